@@ -159,12 +159,9 @@ static void lose_turn(struct worker *w, struct session *s)
 static void before_routes(struct server *server, const struct routes *before, struct routes *next)
 {
     struct followed *followed = store_followed(server->store);
-    bool more = false;
 
     handover_before(server, before, next);
-    for (unsigned i = 0; followed != NULL && i < SLOTS && !more; i++)
-        more = next->holder[i] == ROUTE_HERE && (before == NULL || before->holder[i] != ROUTE_HERE);
-    if (more)
+    if (followed != NULL && routes_have_more(next, before))
         followed_all_deleted(followed, clock_items());
 }
 

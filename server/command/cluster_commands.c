@@ -223,7 +223,7 @@ static void count_served(const struct routes *r, unsigned *slots, unsigned *node
 {
     *slots = *nodes = 0;
     for (unsigned slot = 0; slot < SLOTS; slot++)
-        *slots += r->holder[slot] != ROUTE_NOBODY;
+        *slots += routes_holder(r, slot) != ROUTE_NOBODY;
     for (size_t i = 0; i < r->view->member_count; i++) {
         unsigned g = 0;
 

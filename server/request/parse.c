@@ -268,7 +268,7 @@ void entry_find(struct worker *w, const struct session *session, struct entry *e
 
 static bool is_here(const struct routes *routes, struct entry *e)
 {
-    return e->key.data != NULL && (routes == NULL || routes->holder[entry_slot(e)] == ROUTE_HERE);
+    return e->key.data != NULL && (routes == NULL || routes_holder(routes, entry_slot(e)) == ROUTE_HERE);
 }
 
 /* In a cluster, prefetches only what this node has. The routes may be slightly out of date here. */

@@ -430,7 +430,7 @@ static inline __attribute__((always_inline)) bool is_simply_here(const struct ex
         !command_is_of_one_key(e->command, &e->request))
         return false;
     slot = entry_slot(e);
-    return routes->holder[slot] == ROUTE_HERE && !joined_in_slot(server->joined, slot) &&
+    return routes_holder(routes, slot) == ROUTE_HERE && !joined_in_slot(server->joined, slot) &&
            (!(command_flags(e->command, &e->request) & CMD_WRITE) || !loans_some(server->loans) ||
             !loans_have(server->loans, e->key.hash, x->steady));
 }

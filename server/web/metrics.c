@@ -340,7 +340,7 @@ static void nodes(struct server *server, struct out *to)
     unsigned *slots = r != NULL ? calloc(r->view->member_count + 1, sizeof *slots) : NULL;
 
     for (unsigned slot = 0; slots != NULL && slot < SLOTS; slot++) {
-        uint16_t holder = r->holder[slot] == ROUTE_HERE ? r->self : r->holder[slot];
+        uint16_t holder = routes_holder(r, slot) == ROUTE_HERE ? r->self : routes_holder(r, slot);
 
         slots[holder < r->view->member_count ? holder : r->view->member_count]++;
     }

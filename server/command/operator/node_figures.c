@@ -64,7 +64,7 @@ static void say_place(struct exec *x, struct out *text)
     node_id_to_text(&r->view->members[r->self].id, id);
     routes_address(&r->view->members[r->self], address);
     for (unsigned slot = 0; slot < SLOTS; slot++)
-        slots += r->holder[slot] == ROUTE_HERE;
+        slots += routes_holder(r, slot) == ROUTE_HERE;
     say(text, "node=%s address=%s state=%s slots=%u", id, address,
         control_drains(x->server->control) ? "stopping" : "ok", slots);
 }

@@ -31,7 +31,7 @@ static unsigned granules_held(const struct routes *r, unsigned *pulling)
 
     *pulling = 0;
     for (unsigned g = 0; g < r->view->rules.granules; g++) {
-        if (r->holder[g * (SLOTS / r->view->rules.granules)] != ROUTE_HERE)
+        if (r->holders[g] != ROUTE_HERE)
             continue;
         held++;
         *pulling += r->source[g] != NOBODY;
@@ -154,7 +154,7 @@ bool cluster_is_whole(struct server *server)
     bool whole = routes != NULL;
 
     for (unsigned slot = 0; whole && slot < SLOTS; slot++)
-        whole = routes->holder[slot] != ROUTE_NOBODY;
+        whole = routes_holder(routes, slot) != ROUTE_NOBODY;
     routes_unpin(&routes);
     return whole;
 }

@@ -15,16 +15,16 @@
 
 /* ---- routes ---- */
 
-static void fill_slots(struct routes *r)
+static void fill_holders(struct routes *r)
 {
     const struct view *view = r->view;
 
     r->alone = true;
-    for (unsigned slot = 0; slot < SLOTS; slot++) {
-        uint16_t holder = view->slot_holder[slot];
+    for (unsigned g = 0; g < view->rules.granules; g++) {
+        uint16_t holder = view->holder[g];
 
-        r->holder[slot] = holder == r->self && holder != NOBODY ? ROUTE_HERE : holder;
-        r->alone &= r->holder[slot] == ROUTE_HERE;
+        r->holders[g] = holder == r->self && holder != NOBODY ? ROUTE_HERE : holder;
+        r->alone &= r->holders[g] == ROUTE_HERE;
     }
 }
 
@@ -65,7 +65,7 @@ static struct routes *make_routes(const struct cluster_state *state)
         routes_unpin(&half);
         return NULL;
     }
-    fill_slots(r);
+    fill_holders(r);
     fill_sources(r, state->source);
     if (state->items != NULL)
         memcpy(r->items, state->items, r->view->rules.granules * sizeof *r->items);
@@ -93,8 +93,8 @@ static void count_moves(const struct routes *before, const struct routes *now, u
 {
     *here = *gained = *lost = 0;
     for (unsigned slot = 0; slot < SLOTS; slot++) {
-        bool was = before != NULL && before->holder[slot] == ROUTE_HERE;
-        bool is = now->holder[slot] == ROUTE_HERE;
+        bool was = before != NULL && routes_holder(before, slot) == ROUTE_HERE;
+        bool is = routes_holder(now, slot) == ROUTE_HERE;
 
         *here += is;
         *gained += is && !was;
@@ -148,16 +148,6 @@ static const struct routes *pin_before(const struct control *c)
     return c->before_closing != NULL ? routes_pin(c->before_closing) : routes_pin_current(c->server);
 }
 
-static bool loses_some(const struct routes *before, const struct routes *now)
-{
-    unsigned slot = 0;
-
-    while (before != NULL && slot < SLOTS &&
-           (before->holder[slot] != ROUTE_HERE || now->holder[slot] == ROUTE_HERE))
-        slot++;
-    return before != NULL && slot < SLOTS;
-}
-
 /* Publishes the routes `r`. Takes over the pins of `before` and `r`. */
 static void put_in_place(struct control *c, const struct routes *before, struct routes *r)
 {
@@ -168,7 +158,7 @@ static void put_in_place(struct control *c, const struct routes *before, struct 
     routes_unpin(&c->before_closing);
     /* only this thread replaces routes, so `r` stays valid until then */
     c->straggles = !routes_publish(c->server, r);
-    if (c->straggles && loses_some(before, r)) {
+    if (c->straggles && routes_have_more(before, r)) {
         c->strays = true;
         serving_lapsed(&c->server->serving);
     }

@@ -36,9 +36,9 @@ struct routes *routes_new(const struct view *view, uint16_t self)
     r->self = self;
     r->alone = r->pulls = false;
     r->description = NULL;
-    for (unsigned slot = 0; slot < SLOTS; slot++)
-        r->holder[slot] = ROUTE_NOBODY;
+    r->slot_bits = (unsigned)__builtin_ctz(SLOTS / view->rules.granules);
     for (unsigned granule = 0; granule < GRANULES_MAX; granule++) {
+        r->holders[granule] = ROUTE_NOBODY;
         r->source[granule] = NOBODY;
         r->items[granule] = r->moved[granule] = 0;
     }
@@ -47,18 +47,24 @@ struct routes *routes_new(const struct view *view, uint16_t self)
 
 void routes_close(struct routes *r, const bool *granules)
 {
-    for (unsigned slot = 0; slot < SLOTS; slot++) {
-        if (!granules[routes_granule(r, slot)])
-            continue;
-        r->holder[slot] = ROUTE_NOBODY;
-        r->alone = false;
-    }
     r->pulls = false;
     for (unsigned g = 0; g < r->view->rules.granules; g++) {
-        if (granules[g])
+        if (granules[g]) {
+            r->holders[g] = ROUTE_NOBODY;
             r->source[g] = NOBODY;
+            r->alone = false;
+        }
         r->pulls |= r->source[g] != NOBODY;
     }
+}
+
+bool routes_have_more(const struct routes *a, const struct routes *b)
+{
+    for (unsigned g = 0; a != NULL && g < a->view->rules.granules; g++) {
+        if (a->holders[g] == ROUTE_HERE && (b == NULL || b->holders[g] != ROUTE_HERE))
+            return true;
+    }
+    return false;
 }
 
 const struct routes *routes_pin(const struct routes *routes)

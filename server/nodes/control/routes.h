@@ -24,7 +24,10 @@ struct routes {
     bool alone;              /* this node serves all slots */
     bool pulls;              /* at least one granule has a source */
     const struct description *description;
-    uint16_t holder[SLOTS]; /* index in view->members, ROUTE_HERE or ROUTE_NOBODY */
+    unsigned slot_bits; /* a granule has 2^slot_bits slots */
+    /* For each granule: an index in view->members, ROUTE_HERE or ROUTE_NOBODY. Each request reads this, and a
+     * table for each slot would not stay in the processor's cache. */
+    uint16_t holders[GRANULES_MAX];
     /* For each granule that this node serves: the node that still has some of its items, or NOBODY. */
     uint16_t source[GRANULES_MAX];
     /* identifies its items, like in cluster_state; 0: old items must not be used */
@@ -70,7 +73,17 @@ static inline bool routes_of_several(const struct routes *r)
 
 static inline unsigned routes_granule(const struct routes *r, unsigned slot)
 {
-    return granule_of_slot(slot, r->view->rules.granules);
+    return slot >> r->slot_bits;
 }
+
+/* Returns which node serves a slot: an index in view->members, ROUTE_HERE or ROUTE_NOBODY. */
+static inline uint16_t routes_holder(const struct routes *r, unsigned slot)
+{
+    return r->holders[routes_granule(r, slot)];
+}
+
+/* Returns true if this node serves some granule by the routes `a`, but not by `b`. NULL means that it serves
+ * none. */
+bool routes_have_more(const struct routes *a, const struct routes *b);
 
 #endif

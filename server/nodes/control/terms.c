@@ -8,7 +8,7 @@
 
 static bool is_here(const struct routes *r, unsigned granule)
 {
-    return r->holder[granule * (SLOTS / r->view->rules.granules)] == ROUTE_HERE;
+    return r->holders[granule] == ROUTE_HERE;
 }
 
 /* for a node that serves nothing: it only forwards requests, which needs no lease */

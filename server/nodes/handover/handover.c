@@ -66,7 +66,8 @@ static uint16_t source_of(const struct handover *h, const struct routes *r, stru
 {
     unsigned slot = slot_of_key(name), granule = routes_granule(r, slot);
 
-    if (r->holder[slot] != ROUTE_HERE || atomic_load_explicit(&h->void_source[granule], memory_order_relaxed))
+    if (routes_holder(r, slot) != ROUTE_HERE ||
+        atomic_load_explicit(&h->void_source[granule], memory_order_relaxed))
         return NOBODY;
     return r->source[granule];
 }

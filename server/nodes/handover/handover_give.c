@@ -80,7 +80,7 @@ static bool are_its_own(const struct routes *r, uint16_t asker, struct slice bod
     struct slice name;
     uint8_t db;
 
-    while (keys > 0 && key_name_cut(&body, &db, &name) && r->holder[slot_of_key(name)] == asker)
+    while (keys > 0 && key_name_cut(&body, &db, &name) && routes_holder(r, slot_of_key(name)) == asker)
         keys--;
     return keys == 0 && body.len == 0;
 }
@@ -137,7 +137,7 @@ static void list(void *arg, const struct scan_item *item)
     struct listing *l = arg;
 
     if (server_db_is_hidden(l->server, item->db) || (!l->all && !item->fetched) ||
-        l->routes->holder[slot_of_key(item->key)] != l->asker)
+        routes_holder(l->routes, slot_of_key(item->key)) != l->asker)
         return;
     out_commit(l->out, key_name_put(out_room(l->out, KEY_NAME_HEAD + item->key.len), item->db, item->key));
     l->keys++;
@@ -303,7 +303,7 @@ static void begin_sweep(struct server *server, bool all)
 
     h->sweep_at = h->sweep_dropped = 0;
     for (unsigned g = 0; g < h->granules; g++) {
-        bool waits = h->items[g] != 0 && r->holder[g * (SLOTS / h->granules)] == ROUTE_NOBODY;
+        bool waits = h->items[g] != 0 && r->holders[g] == ROUTE_NOBODY;
 
         h->swept[g] = h->closed_len > 0 ? h->closed[g] : all && h->leftovers[g] && !waits;
         h->swept_len += h->swept[g];
@@ -346,7 +346,8 @@ static void mark_guests(struct server *server, const struct routes *before, cons
     for (unsigned slot = 0; slot < SLOTS; slot++) {
         unsigned g = routes_granule(next, slot);
 
-        if (next->holder[slot] != ROUTE_HERE || (before != NULL && before->holder[slot] == ROUTE_HERE) ||
+        if (routes_holder(next, slot) != ROUTE_HERE ||
+            (before != NULL && routes_holder(before, slot) == ROUTE_HERE) ||
             !joined_in_slot(server->joined, slot))
             continue;
         h->leftovers_len += !h->leftovers[g];
@@ -362,7 +363,7 @@ static void keep_own(struct handover *h, const struct routes *next)
 {
     for (unsigned g = 0; g < h->granules; g++) {
         if (!h->leftovers[g] || h->items[g] == 0 || h->items[g] != next->items[g] ||
-            next->holder[g * (SLOTS / h->granules)] != ROUTE_HERE)
+            next->holders[g] != ROUTE_HERE)
             continue;
         h->leftovers[g] = false;
         h->leftovers_len--;
@@ -374,7 +375,7 @@ static void keep_own(struct handover *h, const struct routes *next)
 static void close_returning(struct handover *h, struct routes *next)
 {
     for (unsigned g = 0; g < h->granules; g++) {
-        bool returns = h->leftovers[g] && next->holder[g * (SLOTS / h->granules)] == ROUTE_HERE;
+        bool returns = h->leftovers[g] && next->holders[g] == ROUTE_HERE;
 
         if (returns && !h->closed[g])
             h->swept_len = 0;
@@ -444,7 +445,8 @@ static void note_copies(struct server *server, const struct routes *before, cons
     bool slots[SLOTS], some = false;
 
     for (unsigned slot = 0; slot < SLOTS; slot++)
-        some |= slots[slot] = before->holder[slot] != ROUTE_HERE && now->holder[slot] == ROUTE_HERE &&
+        some |= slots[slot] = routes_holder(before, slot) != ROUTE_HERE &&
+                              routes_holder(now, slot) == ROUTE_HERE &&
                               now->source[routes_granule(now, slot)] == now->self;
     if (some)
         store_note_lost(server->store, slots, NULL, clock_items());
@@ -462,7 +464,7 @@ void handover_after(struct server *server, const struct routes *before, const st
     for (unsigned slot = 0; slot < SLOTS; slot++) {
         unsigned g = routes_granule(now, slot);
 
-        if (before->holder[slot] != ROUTE_HERE || now->holder[slot] == ROUTE_HERE)
+        if (routes_holder(before, slot) != ROUTE_HERE || routes_holder(now, slot) == ROUTE_HERE)
             continue;
         some = true;
         h->leftovers_len += !h->leftovers[g];

@@ -62,7 +62,7 @@ bool joint_node(struct worker *w, uint16_t *node)
 {
     const struct routes *r = w->routes.routes;
 
-    *node = r->holder[0];
+    *node = r->holders[0];
     if (option_live(w->exec.options, joined_keys_max) == 0)
         return false;
     for (uint16_t i = 0; i < r->view->member_count; i++) {
@@ -166,7 +166,7 @@ void joint_look_for(void *arg, struct slice name)
     struct exec *x = s->x;
     struct joined *j = x->server->joined;
     const struct routes *r = x->worker->routes.routes;
-    uint16_t holder = r->holder[slot_of_key(name)];
+    uint16_t holder = routes_holder(r, slot_of_key(name));
     struct borrowed_moment now;
     struct question *q;
 
@@ -230,7 +230,7 @@ void joint_take_in(struct question *q, const struct call_answer *answer)
         struct parcel parcel;
         enum taken_what what;
         bool here = (sound = sound && joint_cut_item(w, &bytes, &key, &what, &parcel)) &&
-                    what != TAKEN_LATER && r->holder[slot_of_key(name)] != ROUTE_HERE &&
+                    what != TAKEN_LATER && routes_holder(r, slot_of_key(name)) != ROUTE_HERE &&
                     joined_guest(j, db, name, &q->to, &q->sent) == GUEST_COMES;
 
         if (here)
@@ -327,7 +327,7 @@ bool joint_may_run(struct exec *x, const struct command *c, const struct request
     links->placed.command = c;
     links->placed.request = rq;
     links->placed.version = joined_version(j);
-    if (r->holder[0] == ROUTE_HERE && !r->alone && needs_all_nodes(x, c) && joint_may_connect(x)) {
+    if (r->holders[0] == ROUTE_HERE && !r->alone && needs_all_nodes(x, c) && joint_may_connect(x)) {
         joint_wait(x, c, rq);
         return false;
     }

@@ -224,7 +224,7 @@ static bool are_all_here(const struct routes *r, struct slice keys)
     uint8_t db;
 
     while (keys.len > 0) {
-        if (!key_name_cut(&keys, &db, &name) || r->holder[slot_of_key(name)] != ROUTE_HERE)
+        if (!key_name_cut(&keys, &db, &name) || routes_holder(r, slot_of_key(name)) != ROUTE_HERE)
             return false;
     }
     return true;
@@ -392,7 +392,7 @@ static bool has_moved(void *arg, struct slice name)
     const struct move *m = arg;
     unsigned slot = slot_of_key(name);
 
-    return m->before->holder[slot] == ROUTE_HERE && m->now->holder[slot] != ROUTE_HERE;
+    return routes_holder(m->before, slot) == ROUTE_HERE && routes_holder(m->now, slot) != ROUTE_HERE;
 }
 
 void joint_follow(struct server *server, const struct routes *before, const struct routes *now)
@@ -405,7 +405,7 @@ void joint_follow(struct server *server, const struct routes *before, const stru
 
 static bool is_here_now(void *arg, struct slice name)
 {
-    return ((const struct routes *)arg)->holder[slot_of_key(name)] == ROUTE_HERE;
+    return routes_holder(arg, slot_of_key(name)) == ROUTE_HERE;
 }
 
 void joint_forget(struct server *server, const struct routes *next)

@@ -59,7 +59,7 @@ static bool tidy(void *arg, uint8_t db, struct slice name, const struct node_id 
 {
     struct tidying *t = arg;
     const struct routes *r = t->worker->routes.routes;
-    uint16_t holder = r->holder[slot_of_key(name)];
+    uint16_t holder = routes_holder(r, slot_of_key(name));
 
     if (state == GUEST_COMES || holder >= ROUTE_HERE)
         return false;
@@ -81,7 +81,7 @@ static void delete_lost(struct worker *w, const struct question *q)
 
     while (key_name_cut(&keys, &db, &name)) {
         struct key key = store_key_in(w->server->store, db, name);
-        uint16_t holder = r->holder[slot_of_key(name)];
+        uint16_t holder = routes_holder(r, slot_of_key(name));
 
         joint_begin_alone(w, &key);
         if (holder < ROUTE_HERE &&
@@ -136,7 +136,7 @@ static void tidy_up(struct worker *w)
 {
     struct borrowed_moment now;
     struct tidying t = {.worker = w,
-                        .all = w->routes.routes->holder[0] != ROUTE_HERE ||
+                        .all = w->routes.routes->holders[0] != ROUTE_HERE ||
                                control_drains(w->server->control) ||
                                option_live(w->exec.options, joined_keys_max) == 0};
     struct question *q, *next;

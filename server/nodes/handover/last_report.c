@@ -63,15 +63,6 @@ static void ask(struct worker *w, uint16_t member, const char name[FOLLOWED_NAME
         free(q);
 }
 
-static bool serves(const struct routes *r)
-{
-    unsigned slot = 0;
-
-    while (slot < SLOTS && r->holder[slot] != ROUTE_HERE)
-        slot++;
-    return slot < SLOTS;
-}
-
 /* Asks each other node about each limit. */
 static void ask_all(struct worker *w, const struct routes *r, struct survey *s)
 {
@@ -104,7 +95,7 @@ void last_report_tick(struct worker *w)
     routes_enter(w->server, &w->routes);
     r = w->routes.routes;
     /* If the node serves keys, but knows no other node, there is none. */
-    if (r != NULL && (knows_others(r) || serves(r)) && (s = malloc(sizeof *s)) != NULL) {
+    if (r != NULL && (knows_others(r) || routes_have_more(r, NULL)) && (s = malloc(sizeof *s)) != NULL) {
         *s = (struct survey){.followed = f, .sent = w->now, .open = 1};
         followed_begin_asking(f);
         ask_all(w, r, s);

@@ -281,7 +281,6 @@ static bool gather_frames(struct worker *w, struct inbound *h, struct dispatch_i
 static void prefetch(struct worker *w, struct session *s)
 {
     struct batch *b = w->batch;
-    const struct routes *routes = w->routes.routes;
 
     for (unsigned i = 0; i < b->len; i++) {
         struct entry *e = &b->entries[i];
@@ -290,8 +289,6 @@ static void prefetch(struct worker *w, struct session *s)
         if (is_first)
             assume(s, &b->asked[i].header);
         entry_find(w, s, e, is_first ? NULL : e - 1, b->len > 1);
-        if (routes != NULL && e->key.data != NULL)
-            __builtin_prefetch(&routes->holder[entry_slot(e)]); /* whether the key is here is checked first */
     }
     if (b->len > 1)
         store_prefetch_items(w->exec.store, &b->entries[0].key, sizeof b->entries[0], b->len);

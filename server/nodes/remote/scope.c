@@ -66,7 +66,7 @@ static bool joint_ready(struct exec *x, const struct command *command, const str
 
 static bool is_joint_node(const struct exec *x)
 {
-    return x->worker->routes.routes->holder[0] == ROUTE_HERE && option_live(x->options, joined_keys_max) > 0;
+    return x->worker->routes.routes->holders[0] == ROUTE_HERE && option_live(x->options, joined_keys_max) > 0;
 }
 
 /* Returns true if a script must run at the joint node although its declared keys are on one node. It needs
@@ -230,7 +230,7 @@ struct loss {
 
 static bool is_lost(const struct loss *loss, unsigned slot)
 {
-    return loss->before->holder[slot] == ROUTE_HERE && loss->now->holder[slot] != ROUTE_HERE;
+    return routes_holder(loss->before, slot) == ROUTE_HERE && routes_holder(loss->now, slot) != ROUTE_HERE;
 }
 
 static bool key_is_lost(void *arg, struct slice name)
@@ -254,11 +254,8 @@ void scope_lost_any(struct server *server)
 void scope_lost_slots(struct server *server, const struct routes *before, const struct routes *now)
 {
     struct loss loss = {before, now};
-    unsigned slot = 0;
 
-    while (slot < SLOTS && !is_lost(&loss, slot))
-        slot++;
-    if (slot == SLOTS)
+    if (!routes_have_more(before, now))
         return;
     watch_lost(server, key_is_lost, &loss);
     post_everybody(server, LETTER_ALL_INVALID);

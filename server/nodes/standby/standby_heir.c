@@ -392,8 +392,7 @@ static bool is_coming(const struct worker *w, unsigned granule, unsigned kept)
     const struct routes *r = w->routes.routes;
 
     return atomic_load_explicit(&w->server->standby->inherited[granule], memory_order_relaxed) == kept &&
-           r->source[granule] == r->self &&
-           r->holder[granule * (SLOTS / r->view->rules.granules)] == ROUTE_HERE;
+           r->source[granule] == r->self && r->holders[granule] == ROUTE_HERE;
 }
 
 static bool has_inherited(const struct standby *s, const struct kept *k)

@@ -62,7 +62,7 @@ static double given_part(const struct server *server, const struct routes *r)
     unsigned granules = r->view->rules.granules, held = 0, given = 0;
 
     for (unsigned g = 0; g < granules; g++) {
-        uint16_t member = r->holder[g * (SLOTS / granules)] == ROUTE_HERE ? view_heir(r->view, g) : NOBODY;
+        uint16_t member = r->holders[g] == ROUTE_HERE ? view_heir(r->view, g) : NOBODY;
         const struct heir *h = member != NOBODY ? find(s, &r->view->members[member].id) : NULL;
 
         held += member != NOBODY;
@@ -126,14 +126,7 @@ static void log_lost(const struct heir *h)
 
 void standby_after(struct server *server, const struct routes *before, const struct routes *now)
 {
-    unsigned slot = 0;
-
-    if (server->standby == NULL)
-        return;
-    while (slot < SLOTS &&
-           (now->holder[slot] != ROUTE_HERE || (before != NULL && before->holder[slot] == ROUTE_HERE)))
-        slot++;
-    if (slot < SLOTS)
+    if (server->standby != NULL && routes_have_more(now, before))
         atomic_store(&server->standby->gained, voids_number(server->voids));
 }
 
@@ -434,7 +427,7 @@ static void note_given(struct page *p, unsigned heir, bool ends)
     for (unsigned g = 0; g < granules; g++) {
         uint8_t bit = (uint8_t)(1 << g % 8), *given = &s->given[heir][g / 8],
                 *sought = &s->sought[heir][g / 8];
-        bool its = r->holder[g * (SLOTS / granules)] == ROUTE_HERE && is_for_asker(p, g);
+        bool its = r->holders[g] == ROUTE_HERE && is_for_asker(p, g);
 
         if (!its)
             *given &= (uint8_t)~bit;
@@ -457,7 +450,7 @@ static void choose(void *arg, const struct scan_item *item)
         (item->state & ~(unsigned)(ITEM_FILTER | ITEM_COLLECTION)) != 0)
         return;
     slot = slot_of_key(item->key);
-    if (r->holder[slot] != ROUTE_HERE || !is_for_asker(p, routes_granule(r, slot)) ||
+    if (routes_holder(r, slot) != ROUTE_HERE || !is_for_asker(p, routes_granule(r, slot)) ||
         !is_chosen(server, item))
         return;
     p->looked++;
@@ -572,7 +565,7 @@ static void copy_named(struct worker *w, struct page *p, struct slice names, uin
     while (key_name_cut(&names, &db, &name)) {
         unsigned slot = slot_of_key(name);
 
-        if (r->holder[slot] == ROUTE_HERE && is_for_asker(p, routes_granule(r, slot)) &&
+        if (routes_holder(r, slot) == ROUTE_HERE && is_for_asker(p, routes_granule(r, slot)) &&
             !server_db_is_hidden(w->server, db))
             p->len = (size_t)(key_name_put(p->names + p->len, db, name) - p->names);
     }

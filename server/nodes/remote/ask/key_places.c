@@ -7,7 +7,7 @@
 
 static uint16_t holder_of(struct worker *w, uint8_t db, struct slice name, unsigned slot)
 {
-    uint16_t holder = w->routes.routes->holder[slot];
+    uint16_t holder = routes_holder(w->routes.routes, slot);
 
     if (__builtin_expect(joined_in_slot(w->server->joined, slot), 0))
         return hooks.place_of_joined(w, db, name, holder);
@@ -41,11 +41,11 @@ void keys_place(struct exec *x, const struct request *rq, struct key_words keys,
 
         if (!place->some)
             *place = (struct key_place){
-                .some = true, .slot = slot, .holder = holder, .home = routes->holder[slot]};
+                .some = true, .slot = slot, .holder = holder, .home = routes_holder(routes, slot)};
         place->many_slots |= slot != place->slot;
         place->many_holders |= holder != place->holder;
-        place->many_homes |= routes->holder[slot] != place->home;
-        place->joined |= holder != routes->holder[slot];
+        place->many_homes |= routes_holder(routes, slot) != place->home;
+        place->joined |= holder != routes_holder(routes, slot);
     }
 }
 

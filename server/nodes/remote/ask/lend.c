@@ -125,7 +125,7 @@ enum peer_status lend_serve(struct worker *w, const struct node_question *q, str
     int64_t ms = 0;
 
     if (body.len <= LEND_HEAD || name.len > STORE_KEY_MAX || h->db >= (unsigned)w->exec.options->databases ||
-        w->routes.routes->holder[slot_of_key(name)] != ROUTE_HERE)
+        routes_holder(w->routes.routes, slot_of_key(name)) != ROUTE_HERE)
         return PEER_NOT_MINE;
     (void)lend_read_ticket(body, &loan.ticket);
     key = store_key_in(w->exec.store, server_db(w->server, h->db), name);

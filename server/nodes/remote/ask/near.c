@@ -374,7 +374,7 @@ bool near_gives(struct exec *x, const struct entry *e, struct slice name)
     if (s->dialect == DIALECT_RESP)
         figures_count(&figures_of(w->figures, e->command)->calls);
     if (borrowed_ends_soon(b, f->ticket)) {
-        holder = w->routes.routes->holder[slot_of_key(name)];
+        holder = routes_holder(w->routes.routes, slot_of_key(name));
         if (holder < ROUTE_HERE)
             ask_for(w, s, holder, name, f->key);
     }

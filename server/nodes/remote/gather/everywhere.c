@@ -118,7 +118,7 @@ bool everywhere_serves(const struct exec *x)
     const struct routes *r = routes_of(x);
 
     for (unsigned slot = 0; slot < SLOTS; slot++) {
-        if (r->holder[slot] != ROUTE_HERE && !view_lives(r->view, r->holder[slot]))
+        if (routes_holder(r, slot) != ROUTE_HERE && !view_lives(r->view, routes_holder(r, slot)))
             return false;
     }
     return true;

@@ -72,8 +72,8 @@ static struct routes *make(const struct view *view, uint16_t mark)
     struct routes *r = routes_new(view, 0);
 
     assert_non_null(r);
-    for (unsigned slot = 0; slot < SLOTS; slot++)
-        r->holder[slot] = mark;
+    for (unsigned g = 0; g < view->rules.granules; g++)
+        r->holders[g] = mark;
     return r;
 }
 
@@ -84,7 +84,7 @@ static void new_routes_contain_no_holders(void **state)
 
     (void)state;
     assert_non_null(r);
-    assert_int_equal(r->holder[0], ROUTE_NOBODY);
+    assert_int_equal(r->holders[0], ROUTE_NOBODY);
     assert_int_equal(r->source[GRANULES_MAX - 1], NOBODY);
     assert_int_equal(routes_granule(r, SLOTS - 1), GRANULES_MIN - 1);
     routes_unpin(&r);
@@ -110,20 +110,20 @@ static void a_batch_keeps_its_routes(void **state)
     routes_publish(&server, make(view, 1));
     routes_enter(&server, user);
     assert_int_equal(user->routes->version, 1);
-    assert_int_equal(user->routes->holder[5], 1);
+    assert_int_equal(routes_holder(user->routes, 5), 1);
     routes_leave(user);
     /* this does not wait, because the worker is between two batches */
     routes_publish(&server, make(view, 2));
-    assert_int_equal(user->routes->holder[5], 1);
+    assert_int_equal(routes_holder(user->routes, 5), 1);
     routes_enter(&server, user);
     assert_int_equal(user->routes->version, 2);
-    assert_int_equal(user->routes->holder[5], 2);
+    assert_int_equal(routes_holder(user->routes, 5), 2);
     routes_leave(user);
 
     seen = routes_pin_current(&server);
     assert_ptr_equal(seen, user->routes);
     routes_publish(&server, make(view, 3));
-    assert_int_equal(seen->holder[0], 2);
+    assert_int_equal(seen->holders[0], 2);
     routes_unpin(&seen);
     view_unpin(&view);
 }
@@ -140,8 +140,8 @@ static void the_thread_does_not_wait_for_a_long_batch(void **state)
     r->source[3] = r->source[4] = 0;
     r->alone = r->pulls = true;
     routes_close(r, closed);
-    assert_int_equal(r->holder[3 * SLOTS / GRANULES_MIN], ROUTE_NOBODY);
-    assert_int_equal(r->holder[4 * SLOTS / GRANULES_MIN], ROUTE_HERE);
+    assert_int_equal(routes_holder(r, 3 * SLOTS / GRANULES_MIN), ROUTE_NOBODY);
+    assert_int_equal(routes_holder(r, 4 * SLOTS / GRANULES_MIN), ROUTE_HERE);
     assert_int_equal(r->source[3], NOBODY);
     assert_true(r->pulls && !r->alone);
     assert_false(routes_publish(&server, r));
@@ -164,8 +164,8 @@ static void *work(void *arg)
         if (user->routes != NULL) {
             uint64_t version = user->routes->version;
 
-            if (version < before || version < last || user->routes->holder[0] != (uint16_t)version ||
-                user->routes->holder[SLOTS - 1] != (uint16_t)version)
+            if (version < before || version < last || user->routes->holders[0] != (uint16_t)version ||
+                routes_holder(user->routes, SLOTS - 1) != (uint16_t)version)
                 atomic_fetch_add(&errors, 1);
             /* This is the rule to test: while a batch runs, no later version counts as published. */
             for (int i = 0; i < 20; i++)
@@ -187,7 +187,7 @@ static void *look(void *arg)
     while (!atomic_load_explicit(&stop, memory_order_relaxed)) {
         const struct routes *r = routes_pin_current(&server);
 
-        if (r != NULL && r->holder[7] != (uint16_t)r->version)
+        if (r != NULL && routes_holder(r, 7) != (uint16_t)r->version)
             atomic_fetch_add(&errors, 1);
         routes_unpin(&r);
         usleep(20);

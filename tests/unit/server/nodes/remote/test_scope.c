@@ -165,7 +165,7 @@ static void test_places(void **state)
     assert_non_null(server);
     server->joined = joined_new();
     for (unsigned i = 0; i < SLOTS; i++)
-        routes->holder[i] = i < SLOTS / 2 ? ROUTE_HERE : 1;
+        routes->holders[routes_granule(routes, i)] = i < SLOTS / 2 ? ROUTE_HERE : 1;
     rq = words(argv, "mget foo bar", room); /* slots 12182 and 5061 */
     keys_place(&x, &rq, command_keys(command_find(argv[0]), &rq), &place);
     assert_true(place.some && place.many_slots && place.many_holders);
