@@ -21,7 +21,7 @@
 #include "server/nodes/remote/gather/gather.h"
 #include "server/nodes/remote/gather/several_nodes.h"
 #include "server/nodes/remote/gather/split_transaction.h"
-#include "server/nodes/remote/scope.h"
+#include "server/nodes/remote/lost_slots.h"
 #include "server/request/dispatch.h"
 #include "server/request/parse.h"
 #include "server/request/trace.h"
@@ -57,7 +57,7 @@ static void end_gather(struct worker *w, struct session *s, enum ending ending)
 {
     (void)w;
     (void)ending;
-    gather_leave(s);
+    gather_end(s);
 }
 
 static void end_calls(struct worker *w, struct session *s, enum ending ending)
@@ -109,7 +109,7 @@ static void end_transaction(struct worker *w, struct session *s, enum ending end
 
 static const struct session_part parts[] = {
     {"another-node", HOLDS_GATHER, gather_holds, end_gather},
-    {"another-node", HOLDS_FORWARDS, queue_holds, end_calls},
+    {"another-node", HOLDS_FORWARDS, NULL, end_calls},
     {"a-fill", HOLDS_FILL, NULL, end_fill},
     {NULL, 0, NULL, end_leases},
     {"an-origin", HOLDS_WRITE, NULL, end_origin_write},
@@ -171,7 +171,7 @@ static void after_routes(struct server *server, const struct routes *before, con
     standby_after(server, before, now);
     if (before == NULL)
         return;
-    scope_lost_slots(server, before, now);
+    lost_slots(server, before, now);
     joint_follow(server, before, now);
 }
 
@@ -189,13 +189,13 @@ static void before_flush(struct server *server)
 static void strays_followed(struct server *server)
 {
     herd_flushed(server, CHANGES_ALL_DATABASES);
-    scope_lost_any(server);
+    lost_all_slots(server);
 }
 
 const struct hooks hooks = {
     .dispatch = dispatch,
     .look_ahead = dispatch_look_ahead,
-    .waits_long = forward_waits_long,
+    .waits_long = queue_waits_long,
     .parts = parts,
     .parts_len = sizeof parts / sizeof *parts,
     .lose_turn = lose_turn,

@@ -73,7 +73,7 @@ struct entry {
 static inline unsigned entry_slot(struct entry *e)
 {
     if (e->slot == 0)
-        e->slot = (uint16_t)(slot_of_key((struct slice){e->key.data, e->key.len}) + 1);
+        e->slot = (uint16_t)(slot_of_key(key_slice(&e->key)) + 1);
     return e->slot - 1u;
 }
 

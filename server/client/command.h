@@ -117,6 +117,10 @@ struct command {
     /* Memcached: the redis command that the user must be allowed to use; "": none. */
     const char *rights;
     uint8_t words_max; /* memcached: the most words in a line; 0: any number */
+    /* With CMD_BLOCKING: the timeout in seconds is the first argument (1) or the last one (-1). */
+    int8_t timeout_word;
+    /* With so many words or more, it may write to another database; 0: it never does. */
+    uint8_t words_for_other_db;
     enum command_asks asks;
     enum command_writes writes;
     /* Returns the flags for these arguments. */

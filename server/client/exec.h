@@ -61,7 +61,7 @@ struct exec {
     struct key first_key; /* if the command has a key, this one is already hashed and prefetched */
     /* The state of a read of several keys, see herd/protect.h; else NULL. */
     struct several_keys *several_keys;
-    /* The replies of other nodes that take part in the request, see remote/scope.h; else NULL. */
+    /* The replies of other nodes that take part in the request, see remote/plan.h; else NULL. */
     struct gather *gathered;
     uint32_t writes;      /* counts some writes, to note a part of them; see herd/protect.h */
     struct blob *backing; /* the blob that contains the request's bytes, or NULL */

@@ -97,7 +97,7 @@ struct user;
 struct transaction;
 struct exec;
 struct misses;
-struct forward;
+struct queue;
 struct blocked_pop;
 struct trace;
 
@@ -199,9 +199,8 @@ struct session {
     _Atomic uint64_t commands; /* number of requests that were answered */
     _Atomic uint64_t bytes_in, bytes_out; /* received from the client and sent to it, after decryption */
     uint64_t position;                    /* how many bytes from the client have been processed */
-    /* Requests that other nodes execute; owned by remote/ask/forward.c. */
-    struct forward *forwards, *forwards_last;
-    size_t forwards_bytes;       /* their memory, with the replies that have arrived */
+    struct queue *queue;                  /* requests that other nodes execute; remote/ask/queue.h */
+    size_t asks_bytes;           /* the memory of all its questions to other nodes, with their replies */
     uint64_t refused;            /* with ENDS_REFUSED: where the request ends, counted like `position` */
     struct session *next, *prev; /* links of the registry; only clients.c uses them */
 };

@@ -90,7 +90,7 @@ static void reply_kept(struct exec *x, const struct key *key, const struct lease
         return;
     }
     reply_edited(x, edit);
-    herd_note_stale_served(x, (struct slice){key->data, key->len});
+    herd_note_stale_served(x, key_slice(key));
 }
 
 /* The client gets the lease, because the key has no fresh value and no other client has the lease. If there

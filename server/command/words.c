@@ -153,6 +153,15 @@ struct key_words stream_keys(const struct request *rq)
     return (struct key_words){0};
 }
 
+uint32_t stream_flags(uint32_t flags, const struct request *rq)
+{
+    uint32_t i = 1;
+
+    while (i < rq->argc && !slice_is(rq->argv[i], "block")) /* a key with this name does no harm */
+        i++;
+    return i < rq->argc ? flags : flags & ~(uint32_t)CMD_BLOCKING;
+}
+
 struct key_words memory_keys(const struct request *rq)
 {
     bool has_key = rq->argc >= 3 && slice_is(rq->argv[1], "usage");

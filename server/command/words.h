@@ -22,6 +22,8 @@ uint32_t script_flags(uint32_t flags, const struct request *rq);
 struct key_words object_keys(const struct request *rq);
 struct key_words stream_key(const struct request *rq);  /* the key of XGROUP and XINFO */
 struct key_words stream_keys(const struct request *rq); /* the keys after STREAMS */
+/* XREAD and XREADGROUP wait only with the option BLOCK. */
+uint32_t stream_flags(uint32_t flags, const struct request *rq);
 struct key_words memory_keys(const struct request *rq);
 /* The keys of EVAL and similar commands, where a number says how many of the next arguments are keys. */
 struct key_words script_keys(const struct request *rq);

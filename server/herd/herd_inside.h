@@ -59,7 +59,7 @@ static inline struct prefix herd_prefix(const struct exec *x, struct slice name)
 }
 static inline struct slice herd_name(const struct store_edit *edit)
 {
-    return (struct slice){edit->key.data, edit->key.len};
+    return key_slice(&edit->key);
 }
 
 #endif

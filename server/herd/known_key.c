@@ -52,7 +52,7 @@ bool known_find(const struct exec *x, const struct key *key, struct known *k)
 bool known_has_origin(struct exec *x, const struct key *key)
 {
     return (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_ORIGINS) &&
-           hooks.has_origin(x, (struct slice){key->data, key->len});
+           hooks.has_origin(x, key_slice(key));
 }
 
 /* Returns a number that is the same for all keys that the client asks for at once. Returns 0 for a request
@@ -91,7 +91,7 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
                              .looks_twice = habit->looks_twice};
 
     if (store_followed(x->store) != NULL)
-        by.limited = followed_has(store_followed(x->store), key->db, (struct slice){key->data, key->len});
+        by.limited = followed_has(store_followed(x->store), key->db, key_slice(key));
     if (rule != NULL || by.limited) {
         by.copies = by.one = true;
         by.first = 1;

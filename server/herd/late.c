@@ -24,7 +24,7 @@ static bool take_miss(struct exec *x, const struct key *key, const struct fetchi
     if (!is_before(x->steady, after(miss->at, (span){option_live(x->options, lease_max_ms)})))
         return false;
     *late |= fetching_has_changed(x->server->herd->fetching, by->key, miss->when) ||
-             miss->moved != misses_moved(x->worker, (struct slice){key->data, key->len});
+             miss->moved != misses_moved(x->worker, key_slice(key));
     return true;
 }
 
@@ -114,7 +114,7 @@ void protect_refused(struct exec *x, const struct key *key)
         return;
     fetching_left(f, key->hash, client);
     places_leave(x->server, client, key, false, x->steady, 0);
-    herd_changed(x->server, key->db, (struct slice){key->data, key->len}, false);
+    herd_changed(x->server, key->db, key_slice(key), false);
 }
 
 /* The client disconnects: other clients may load the keys that it has missed. */

@@ -30,8 +30,7 @@ bool places_take(struct exec *x, const struct store_edit *edit, uint32_t lease_m
 bool places_take_for(struct exec *x, const struct key *key, const struct herd_rule *rule, bool several)
 {
     struct fetch fetch = {key->hash, places_owner(x), several};
-    span lease = {rule->lease_ms > 0 ? rule->lease_ms
-                                     : herd_lease_ms(x, (struct slice){key->data, key->len})};
+    span lease = {rule->lease_ms > 0 ? rule->lease_ms : herd_lease_ms(x, key_slice(key))};
 
     return limit_take(rule->tally->limit, &fetch, x->steady, lease, rule->lease_ms == 0);
 }
@@ -39,7 +38,7 @@ bool places_take_for(struct exec *x, const struct key *key, const struct herd_ru
 void places_leave(struct server *server, uint64_t owner, const struct key *key, bool others, instant steady,
                   uint32_t took_ms)
 {
-    struct limit *limit = places_limit(server, (struct slice){key->data, key->len});
+    struct limit *limit = places_limit(server, key_slice(key));
     struct fetch fetch = {.key = key->hash, .owner = owner};
 
     if (limit != NULL && limit_leave(limit, &fetch, others, took_ms))

@@ -136,7 +136,7 @@ static void remember(struct exec *x, const struct key *key, int64_t awaited_ms)
                         .client = places_owner(x),
                         .when = fetching_time(f),
                         .at = x->steady,
-                        .moved = misses_moved(x->worker, (struct slice){key->data, key->len}),
+                        .moved = misses_moved(x->worker, key_slice(key)),
                         .db = key->db,
                         .awaited_s = (uint16_t)least((awaited_ms + 999) / 1000, UINT16_MAX)};
     const struct miss *before = misses_find(owner, miss.key, miss.client);
@@ -282,7 +282,7 @@ static enum protect_verdict send_first(struct exec *x, const struct key *key, co
 
     (void)fetching_missed(x->server->herd->fetching, &by, false, &until);
     habits_sent(x->server->herd->habits, k->prefix, x->steady);
-    herd_note_granted(x, (struct slice){key->data, key->len});
+    herd_note_granted(x, key_slice(key));
     return PROTECT_MISS;
 }
 
@@ -309,7 +309,7 @@ static enum protect_verdict note_stale(struct exec *x, const struct key *key)
     if (several != NULL && several->stale_len < PROTECT_STALE_MAX)
         several->stale[several->stale_len++] = *key;
     else
-        herd_note_stale_served(x, (struct slice){key->data, key->len});
+        herd_note_stale_served(x, key_slice(key));
     return PROTECT_STALE;
 }
 

@@ -24,7 +24,7 @@ static void check_request(const struct conn *c)
     CHECK(!c->woken || c->touched);
     /* The memory statistics miss parts whose bit in `holding` is not set. */
     CHECK(s->gather == NULL || (s->holding & HOLDS_GATHER));
-    CHECK(s->forwards != NULL ? (s->holding & HOLDS_FORWARDS) != 0 : s->forwards_bytes == 0);
+    CHECK(s->queue != NULL ? (s->holding & HOLDS_FORWARDS) != 0 : s->gather != NULL || s->asks_bytes == 0);
     CHECK(s->transaction == NULL || (s->holding & HOLDS_TRANSACTION));
 }
 
@@ -42,7 +42,7 @@ static void check_answered(const struct conn *c)
     CHECK(s->outcome == PARK_FRESH);
     CHECK(w->ticket == 0 && !w->joined && !w->granted && !w->gave_up && !w->turned_away);
     CHECK(s->pop == NULL);
-    CHECK(s->gather == NULL && s->forwards == NULL);
+    CHECK(s->gather == NULL && s->queue == NULL);
     CHECK((s->holding & HOLDS_OF_REQUEST) == 0);
 }
 

@@ -66,7 +66,8 @@ static size_t all_held(const struct conn *c, size_t *blobs)
     *blobs = request + reply;
     replies += c->withheld != NULL ? withheld_bytes(c) : 0;
     return (c->tls != NULL ? tls_holds(c->tls) : 0) + c->rest_len + request + replies + reply +
-           c->session.misses_bytes + (c->session.holding != 0 ? parts_hold(&c->session, blobs) : 0);
+           c->session.misses_bytes + c->session.asks_bytes +
+           (c->session.holding != 0 ? parts_hold(&c->session, blobs) : 0);
 }
 
 size_t conn_holds(const struct conn *c)

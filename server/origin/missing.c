@@ -63,13 +63,13 @@ static bool take_live(struct exec *x, const struct key *key, struct origin *o, u
 /* No client waits for this fetch. While it is running, its lease prevents another one. */
 static void refresh(struct exec *x, const struct key *key)
 {
-    struct origin *o = origins_match(x->server->origins, (struct slice){key->data, key->len});
+    struct origin *o = origins_match(x->server->origins, key_slice(key));
     struct fetch *f;
     uint64_t token;
 
     if (o == NULL)
         return;
-    if (origin_refuses(o, (struct slice){key->data, key->len}) == NULL && origin_reserve(o) == PLACE_KEPT) {
+    if (origin_refuses(o, key_slice(key)) == NULL && origin_reserve(o) == PLACE_KEPT) {
         f = origins_fetch_new(x->server->origins, o, key);
         if (f != NULL)
             origin_pin(o);
@@ -103,7 +103,7 @@ bool origins_has(struct exec *x, struct slice name)
 
 bool origins_ask(struct exec *x, const struct key *key)
 {
-    if (!origins_has(x, (struct slice){key->data, key->len}))
+    if (!origins_has(x, key_slice(key)))
         return false;
     x->session->parked = PARK_ASKING;
     return true;

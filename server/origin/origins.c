@@ -367,7 +367,7 @@ void origins_forget(struct origins *os, const struct key *key)
 {
     LOCKED(&os->lock);
 
-    outcomes_remove(os->outcomes, key->db, (struct slice){key->data, key->len});
+    outcomes_remove(os->outcomes, key->db, key_slice(key));
 }
 
 void origins_leave(struct server *server, struct session *session)

@@ -34,8 +34,7 @@
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/ask/queue.h"
-#include "server/request/batch_end.h"
-#include "server/request/behind.h"
+#include "server/request/batch_run.h"
 #include "server/request/memcached.h"
 #include "server/request/parse.h"
 #include "server/request/stages.h"
@@ -311,15 +310,13 @@ static bool is_answered_plainly(const struct session *s)
     return s->replies == REPLY_ON && !(s->modes & SESSION_MULTI);
 }
 
-/* Replaces the replies of a batch. This node was frozen for so long that other nodes may serve its keys by
- * now. So the results of this batch are worthless. None of the replies has been sent. */
+/* Replaces the replies of a void batch. None of them has been sent. */
 static void answer_anew(struct worker *w, unsigned done, size_t mark, size_t pins)
 {
     struct exec *x = &w->exec;
     enum park_kind parked = x->session->parked; /* of the request behind these, if it waits */
 
-    counter_add(x->counters, batches_void, 1);
-    behind_void(x->session);
+    queue_void(x->session);
     session_end_producer(x->session);
     out_cut(x->out, mark, pins);
     x->session->parked = PARK_NOT;
@@ -394,17 +391,10 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
 
     x->session = s;
-    x->errors = 0;
-    if (__builtin_expect(routed, 0)) {
-        routes_enter(w->server, &w->routes);
-        forward_ahead(w, in);
-    }
-    if (!gate_pass(w->server->gate, w->index, batch_is_concerned, w)) {
-        group_io_send(w->group_io);
-        gate_wait(w->server->gate, w->index, batch_is_concerned, w);
-        worker_look_at_clock(w);
+    if (batch_enter(w, routed, batch_is_concerned))
         modes |= atomic_load_explicit(&w->server->modes, memory_order_relaxed) & (SERVER_BUSY | SERVER_USERS);
-    }
+    if (__builtin_expect(routed, 0))
+        near_begin(w);
     if (s->dialect == DIALECT_RESP)
         figures_batch_begin(w->figures, b->len, slow_requests_time_each(w->server->slow_requests));
     else
@@ -418,8 +408,6 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
         run_entry(x, e, modes);
         if (__builtin_expect(s->parked != PARK_NOT, 0)) {
             i--;
-            if (s->parked == PARK_CALL)
-                behind_run(w, in, i);
             break;
         }
         if (__builtin_expect(was_parked, 0)) {
@@ -430,9 +418,10 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
             x->out->len + x->out->pinned_bytes >= x->turn_bytes)
             break;
     }
-    is_void = __builtin_expect(routed, 0) && routes_are_void(w->server, &w->routes);
-    if (__builtin_expect(is_void, 0))
+    if ((is_void = batch_is_void(w, routed)))
         answer_anew(w, i, mark, pins);
+    else if (routed && s->parked == PARK_CALL)
+        queue_hold(x, mark == 0 && w->server->voids == NULL);
     look_at_batch(w, i, batch_leave(w, routed, is_void));
     session_count(&s->commands, i);
     counter_add(x->counters, commands_processed, i);
@@ -534,10 +523,10 @@ static bool gives_way(const struct dispatch_input *in, size_t end)
 /* Uses replies of other nodes that may have arrived. Returns true if there is nothing more to do now. */
 static bool answered_elsewhere(struct worker *w, struct dispatch_input *in, enum dispatch_status *status)
 {
-    forward_answer(w, in);
+    queue_answer(w, in);
     if (in->session->parked != PARK_NOT) {
         *status = DISPATCH_PARKED;
-        return !gives_way(in, (size_t)(in->session->forwards->ends - in->session->position));
+        return !gives_way(in, (size_t)(queue_first(in->session)->ends - in->session->position));
     }
     if (w->out.len + w->out.pinned_bytes >= FULL_BYTES)
         *status = DISPATCH_FULL;
@@ -558,7 +547,7 @@ static enum dispatch_status dispatch_requests(struct worker *w, struct dispatch_
     /* A long reply ends before the replies that other nodes have sent for later requests. */
     if (in->session->producer != NULL && !produce(w, in->session))
         return DISPATCH_FULL;
-    if (__builtin_expect(in->session->forwards != NULL, 0) && answered_elsewhere(w, in, &status))
+    if (__builtin_expect(in->session->queue != NULL, 0) && answered_elsewhere(w, in, &status))
         return status;
     b->end = in->consumed;
     /* The first byte of a memcached connection shows whether it uses the binary protocol. */

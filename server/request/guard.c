@@ -11,7 +11,7 @@ static struct key guard_key(const struct exec *x, const struct origin *o)
 
 static uint64_t hash_of(const struct key *key)
 {
-    return filter_hash((struct slice){key->data, key->len});
+    return filter_hash(key_slice(key));
 }
 
 bool guard_denies(struct exec *x, const struct origin *o, const struct key *key)

@@ -71,7 +71,7 @@ static void fail(struct reading *r, const struct key *key, struct origin *o, con
     if (has_stale(x, key)) {
         x->origin_may_answer = true;
         origin_count(o, stale_served);
-        herd_note_stale_served(x, (struct slice){key->data, key->len});
+        herd_note_stale_served(x, key_slice(key));
         return;
     }
     if (!r->failed)
@@ -154,7 +154,7 @@ static void fetch(struct reading *r, const struct key *key, struct origin *o)
     origin_pin(o); /* this pin belongs to the fetch */
     taken = take(r, key, o, &token);
     if (taken == TAKEN_GRANTED) {
-        herd_note_granted(x, (struct slice){key->data, key->len});
+        herd_note_granted(x, key_slice(key));
         origins_submit(f, token);
         return;
     }
@@ -177,8 +177,7 @@ static bool told(struct reading *r, const struct key *key, struct origin *o)
     bool told;
 
     pthread_mutex_lock(&os->lock);
-    told =
-        outcomes_get(os->outcomes, key->db, (struct slice){key->data, key->len}, origin_ticks_ms(), &outcome);
+    told = outcomes_get(os->outcomes, key->db, key_slice(key), origin_ticks_ms(), &outcome);
     pthread_mutex_unlock(&os->lock);
     if (!told)
         return false;
@@ -196,7 +195,7 @@ static bool told(struct reading *r, const struct key *key, struct origin *o)
 /* Loads a missing key, or finds out why this is impossible. */
 static void supply(struct reading *r, const struct key *key, struct origin *o)
 {
-    const char *refusal = origin_refuses(o, (struct slice){key->data, key->len});
+    const char *refusal = origin_refuses(o, key_slice(key));
 
     if (refusal != NULL) {
         fail(r, key, o, refusal);
@@ -232,7 +231,7 @@ static void read_key(struct reading *r, const struct key *key)
             origins_hit(x, key, &peek);
         return;
     }
-    o = origins_match(x->server->origins, (struct slice){key->data, key->len});
+    o = origins_match(x->server->origins, key_slice(key));
     if (o == NULL)
         return;
     if (!guard_denies(x, o, key))

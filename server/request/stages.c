@@ -1,7 +1,6 @@
 #include "server/request/stages.h"
 
 #include "cluster/slot.h"
-#include "server/base/check.h"
 #include "server/client/blocked_pops.h"
 #include "server/client/figures/hot_keys.h"
 #include "server/client/hooks.h"
@@ -25,8 +24,7 @@
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/ask/tracked.h"
-#include "server/nodes/remote/gather/one_holder.h"
-#include "server/nodes/remote/scope.h"
+#include "server/request/ahead.h"
 #include "server/request/memcached.h"
 #include "server/request/origin_reads.h"
 #include "server/request/origin_writes.h"
@@ -44,6 +42,7 @@ struct passage {
     struct entry *e;      /* e->request is the part of the request that this node has to execute */
     struct request whole; /* the request as it was received */
     unsigned modes;
+    struct plan plan;
 };
 
 /* ---- calling the handler ---- */
@@ -97,10 +96,7 @@ static bool is_served(const struct exec *x)
 /* Returns how far other nodes are with this request. */
 static enum elsewhere stands(const struct passage *p)
 {
-    if (!(p->modes & SERVER_CLUSTER))
-        return ELSEWHERE_NOT;
-    return p->x->session->gather != NULL ? one_holder_progress(p->x->session)
-                                         : forward_progress(p->x->session, p->e);
+    return p->modes & SERVER_CLUSTER ? forward_progress(p->x, p->e) : ELSEWHERE_NOT;
 }
 
 /* The request now waits at another node. So this node must not execute it any more when the key changes here,
@@ -256,15 +252,12 @@ static enum verdict hold_back(struct passage *p)
     return DONE;
 }
 
-/* Handles requests with keys of several nodes, and requests for all nodes. Afterwards, e->request is the part
- * for this node. */
+/* Makes the plan. If several nodes execute the request, e->request is the part for this node afterwards. */
 static enum verdict find_nodes(struct passage *p)
 {
     struct request *part = &p->whole;
 
-    if (forward_has(p->x->session, p->e)) /* the request was already sent to another node */
-        return GO_ON;
-    if (!scope_ready(p->x, p->e->command, &part)) {
+    if (!plan_begin(p->x, p->e, &part, &p->plan)) {
         wait_elsewhere(p->x);
         return DONE;
     }
@@ -283,21 +276,17 @@ static enum verdict queue(struct passage *p)
     return DONE;
 }
 
-/* Forwards a request with one key if another node serves this key. */
+/* Forwards a request that one other node executes. */
 static enum verdict pass_on(struct passage *p)
 {
-    if (scope_is_open(p->x))
+    if (p->plan.where != PLAN_NODE)
         return GO_ON;
-    switch (forward_request(p->x, p->e)) {
-    case FORWARD_HERE: return GO_ON;
-    case FORWARD_MISS: return RUN_NOW;
-    case FORWARD_DONE:
-        wait_elsewhere(p->x);
-        if (p->modes & SERVER_MONITORED)
-            show_monitors(p->x, p->e);
-        return DONE;
-    }
-    CHECK_UNREACHABLE();
+    if (forward_request(p->x, p->e, &p->plan) == FORWARD_MISS)
+        return RUN_NOW;
+    wait_elsewhere(p->x);
+    if ((p->modes & SERVER_MONITORED) && p->plan.of_one_key) /* others are shown where they are executed */
+        show_monitors(p->x, p->e);
+    return DONE;
 }
 
 static enum verdict bring_keys(struct passage *p)
@@ -319,7 +308,7 @@ static enum verdict call_in_loans(struct passage *p)
 static enum verdict try_local_first(struct passage *p)
 {
     if ((p->modes & ~(unsigned)SERVER_CLUSTER) != SERVER_ORIGINS || !(p->e->command->flags & CMD_ASKS_LATE) ||
-        scope_is_open(p->x) || exec_outcome(p->x) != PARK_FRESH)
+        plan_is_open(p->x) || exec_outcome(p->x) != PARK_FRESH)
         return GO_ON;
     p->x->park_on_origin_miss = true;
     run(p->x, p->e, 0);
@@ -426,7 +415,7 @@ static inline __attribute__((always_inline)) bool is_simply_here(const struct ex
 
     if (modes != SERVER_CLUSTER || (x->session->holding & ~(unsigned)HOLDS_FORWARDS) != 0 ||
         x->session->redirects || routes == NULL || routes->pulls || e->key.data == NULL ||
-        e->command->row_with != NULL || (e->command->flags & CMD_NOT_QUEUED) ||
+        e->key.db != x->db || e->command->row_with != NULL || (e->command->flags & CMD_NOT_QUEUED) ||
         !command_is_of_one_key(e->command, &e->request))
         return false;
     slot = entry_slot(e);
@@ -502,8 +491,8 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
         joint_done(x);
     }
     x->origin_may_answer = false;
-    if (scope_is_open(x))
-        scope_end(x, e->command);
+    if (plan_is_open(x))
+        plan_end(x, e->command);
     if (tracks && x->session->parked == PARK_NOT)
         tracked_answered(x, e->command, &p.whole);
     p.whole.data = data;
@@ -513,12 +502,14 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
 
 void stages_run(struct exec *x, struct entry *e, unsigned modes)
 {
-    const struct forward *f = x->session->forwards;
+    const struct forward *f = queue_first(x->session);
 
     modes = stages_modes(x, modes);
-    if (forward_waits(x, e))
-        return;
     /* a request that was sent to another node has its reply there, even if its key is here now */
-    if ((f != NULL && f->ends <= queue_place(x->session, e->end)) || !stages_run_here(x, e, modes))
+    if ((f == NULL || f->ends > queue_place(x->session, e->end)) && stages_run_here(x, e, modes))
+        return;
+    if (f == NULL && (modes & SERVER_CLUSTER) && ahead_run(x, e, modes))
+        return;
+    if (!queue_waits(x, e))
         pass_stages(x, e, modes);
 }

@@ -12,6 +12,7 @@
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/gather/gather.h"
+#include "server/nodes/remote/gather/gather.h"
 #include "server/request/dispatch.h"
 #include "server/request/parse.h"
 
@@ -155,11 +156,14 @@ static void write_place(struct text *t, const struct exec *x, const struct entry
 /* For pass_on: describes the request to another node for which the client now waits. */
 static void write_call(struct text *t, const struct exec *x, const struct entry *e)
 {
-    const struct forward *f = x->session->forwards;
+    const struct ask *a = queue_first(x->session)->ask;
 
-    say(t, f->state == FORWARD_ASKED ? "asked " : "will ask ");
-    write_holders(t, x, e, command_keys(e->command, &e->request));
-    if (f->through)
+    say(t, a->state == ASK_SENT ? "asked " : "will ask ");
+    if (a->state == ASK_SENT && !a->through && a->version == x->worker->routes.routes->version)
+        write_node(t, x, a->node);
+    else
+        write_holders(t, x, e, command_keys(e->command, &e->request));
+    if (a->through)
         say(t, " by way of another node");
 }
 
@@ -175,7 +179,7 @@ void trace_stage(struct exec *x, const struct entry *e, const char *stage, const
         say(&t, "the other node has not replied, so the key counts as missing");
     else if (step == TRACE_ENDS && s->parked == PARK_NOT)
         say(&t, x->out->len > 0 && x->out->data[0] == '-' ? "refused" : "the reply is here");
-    else if (step == TRACE_ENDS && s->parked == PARK_CALL && s->forwards != NULL)
+    else if (step == TRACE_ENDS && s->parked == PARK_CALL && s->queue != NULL && s->gather == NULL)
         write_call(&t, x, e);
     else if (passed == NULL)
         write_place(&t, x, e);

@@ -58,8 +58,7 @@ void store_hide_old(const struct store *store, instant now)
 void store_edit_deleted(const struct store_edit *e)
 {
     if (__builtin_expect(e->shard->followed != NULL, 0))
-        followed_deleted(e->shard->followed, e->key.db, (struct slice){e->key.data, e->key.len}, e->key.hash,
-                         e->now);
+        followed_deleted(e->shard->followed, e->key.db, key_slice(&e->key), e->key.hash, e->now);
 }
 
 /* The value is brief from now on, and is gone at this time, including its grace. */

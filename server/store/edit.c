@@ -96,7 +96,7 @@ static bool begin_stale(struct store_edit *e, const struct found *f, instant unt
     e->expired = true;
     if (e->state & ITEM_PENDING) { /* the item was kept only for its lease, so no client has seen it */
         edit_drop_quietly(e);
-        shard_tell_lease_lost(e->shard, e->key.db, (struct slice){e->key.data, e->key.len});
+        shard_tell_lease_lost(e->shard, e->key.db, key_slice(&e->key));
         return true;
     }
     if (e->graced && is_before(after(e->expires, (span){e->herd.grace_ms}), until))
@@ -221,7 +221,7 @@ static enum store_status rewrite(struct store_edit *e, struct store_value *v)
     struct blob *blob = NULL;
     enum store_status status;
 
-    v->packed = e->packed && packing_is_current(e->shard, (struct slice){e->key.data, e->key.len}, e->stored);
+    v->packed = e->packed && packing_is_current(e->shard, key_slice(&e->key), e->stored);
     v->head = v->packed ? e->stored : store_edit_value(e);
     v->flags = e->flags;
     v->key_binary = e->key_binary;
@@ -342,7 +342,7 @@ enum store_status store_edit_mark(struct store_edit *e, uint8_t state, instant e
     if (status == STORE_OK && shows(e) != showed)
         tell(e, showed ? CHANGE_REMOVED : CHANGE_WRITTEN);
     else if (status == STORE_OK && leased && e->herd.token == 0)
-        shard_tell_lease_lost(e->shard, e->key.db, (struct slice){e->key.data, e->key.len});
+        shard_tell_lease_lost(e->shard, e->key.db, key_slice(&e->key));
     return status;
 }
 

@@ -66,7 +66,7 @@ static inline bool exists(const struct store_edit *e)
 
 static inline void tell_more(struct store_edit *e, struct store_change change)
 {
-    shard_tell(e->shard, e->local->owner, e->key.db, (struct slice){e->key.data, e->key.len}, change);
+    shard_tell(e->shard, e->local->owner, e->key.db, key_slice(&e->key), change);
 }
 
 static inline void tell(struct store_edit *e, enum change_kind kind)

@@ -462,8 +462,7 @@ static enum store_status put_quietly(struct store_edit *e, const struct store_va
                 (v->brief ? ITEM_META_BRIEF : 0) | (uint32_t)e->key.db << ITEM_META_DB_SHIFT,
         .cas = v->cas,
         .expires = v->expires,
-        .kept = s->keep.rules != NULL &&
-                keep_has(s->keep.rules, e->key.db, (struct slice){e->key.data, e->key.len}),
+        .kept = s->keep.rules != NULL && keep_has(s->keep.rules, e->key.db, key_slice(&e->key)),
     };
     size_t value_len = v->head.len + v->tail.len;
     enum store_status status = STORE_OK;
@@ -519,7 +518,7 @@ static enum store_status __attribute__((noinline)) put_aged(struct store_edit *e
 {
     struct store_value aged;
 
-    if (!followed_has(e->shard->followed, e->key.db, (struct slice){e->key.data, e->key.len}))
+    if (!followed_has(e->shard->followed, e->key.db, key_slice(&e->key)))
         return put_quietly(e, v);
     aged = *v;
     aged_limit(e, &aged);

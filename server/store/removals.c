@@ -249,8 +249,7 @@ static struct removal vanished(const struct store *store, const struct key *key)
 {
     uint32_t flushed =
         (uint32_t)(atomic_load_explicit(&store->flushed_ms[key->db], memory_order_relaxed) >> TICK);
-    uint64_t lost = atomic_load_explicit(&store->lost[slot_of_key((struct slice){key->data, key->len})],
-                                         memory_order_relaxed);
+    uint64_t lost = atomic_load_explicit(&store->lost[slot_of_key(key_slice(key))], memory_order_relaxed);
 
     if (lost != 0 && lost >> 32 >= flushed)
         return (struct removal){

@@ -54,6 +54,11 @@ struct key {
     uint64_t hash;
 };
 
+static inline struct slice key_slice(const struct key *key)
+{
+    return (struct slice){key->data, key->len};
+}
+
 /* The state of an item, as a combination of bits. herd/lease.h explains what the combinations mean. */
 enum item_state {
     ITEM_LIVE = 0,

@@ -622,8 +622,8 @@ sorted()
         not grep 'nothing was done' "$OUT.rename" "$OUT.exec"
     }
     while_it_hangs "$there" fill ask
-    grep '^CLUSTERDOWN the node that holds the keys has not answered: .* unknown' "$OUT.rename"
-    grep '^-CLUSTERDOWN the node that holds the keys has not answered: .* unknown' "$OUT.exec"
+    grep '^CLUSTERDOWN the node that has the data has not answered, so the outcome is unknown' "$OUT.rename"
+    grep '^-CLUSTERDOWN the node that has the data has not answered, so the outcome is unknown' "$OUT.exec"
 }
 
 @test "a client that disconnects while its request is at other nodes leaves nothing behind" {

@@ -255,6 +255,7 @@ miss_in_vain()
     is "$(printf '6\n2')" net_cli 1 MGET "$a" "$b"
     is OK net_cli 1 MSET "$b" 3 "$c" 4
     is 2 net_cli 1 DEL "$b" "$c"
+    is 1 net_cli 1 COPY "$a" "{$a}copy" # a request with several keys of one node
     is 0 net_info 1 cluster_members_dead
     echo "SET $late old" >&"${CLIENT[1]}"
     is '' lines "${CLIENT[0]}" 1

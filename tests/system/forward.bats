@@ -98,7 +98,7 @@ store_both()
     at 0 SET "$THEIRS" there
 }
 
-@test "the replies in front of a request do not wait for another node" {
+@test "the replies in front of a request do not wait for a node that hangs" {
     start_three
     MINE=$(key_at 0) THEIRS=$(key_at 1)
     { resp GET "$MINE" && resp GET "$THEIRS"; } >"$BATS_TEST_TMPDIR/both"
@@ -107,6 +107,26 @@ store_both()
     read -r -t 60 -u "$BOTH" value
     read -r -t 60 -u "$BOTH" value
     [ "$value" = $'there\r' ]
+}
+
+@test "the requests behind BLPOP wait for it, wherever their keys are" {
+    local list key i j
+
+    start_three
+    for i in 0 1; do
+        for j in 0 1 2; do
+            list=$(key_at "$i" "list$j") key=$(key_at "$j" "behind$i")
+            { resp GET "$(key_at 2)" && resp BLPOP "$list" 0 && resp SET "$key" done && resp QUIT; } >"$BATS_TEST_TMPDIR/requests"
+            exec {CLIENT}<>"/dev/tcp/127.0.0.1/${PORTS[0]}"
+            cat "$BATS_TEST_TMPDIR/requests" >&"$CLIENT"
+            eventually is 1 figure_at 0 blocked_clients
+            is 0 at 0 EXISTS "$key"
+            at 0 LPUSH "$list" job
+            timeout 60 cat <&"$CLIENT" | grep -q job
+            exec {CLIENT}<&-
+            is done at 0 GET "$key"
+        done
+    done
 }
 
 # reaches NUMBER NODE FIELD: returns true if the node's figure is at least this number
@@ -692,8 +712,9 @@ two_wait()
     start_three
     two_wait
     is OK at 0 ACL SETUSER bob -blpop
+    [[ $(lines 7 1) == "-NOPERM "* ]]
     [[ $(lines 8 1) == "-NOPERM "* ]]
-    eventually is 1 info_at 1 total_blocking_keys
+    eventually is 0 info_at 1 total_blocking_keys
     is 1 at 1 RPUSH "{$queue}b" two
     # This request must not get the reply to the one before.
     printf 'EXISTS {%s}a {%s}b\r\n' "$queue" "$queue" >&8

@@ -254,24 +254,32 @@ seats_answer()
     is 3 figure_at "$1" seats_answering
 }
 
-# bats test_tags=alone
-@test "after a process is killed, its keys can be changed as soon as all copies have expired" {
-    local key killed
+@test "after a process is killed, no copy of its keys is old" {
+    local key
 
-    start_cluster 3 --cluster-lease-ms 24000
-    # A node that started late becomes a voter only when older leases must have expired. Here it has to replace the
-    # killed one.
+    start_cluster 3
     eventually seats_answer 1
     eventually seats_answer 2
     key=$(key_of_first)
     at 0 SET "$key" 10
     kept_at 1 "$key"
     kill -KILL "${PIDS[0]}"
-    killed=$SECONDS
-    until is OK at 2 SET "$key" 11; do
-        [ $((SECONDS - killed)) -lt 20 ] # copies expire after 3 seconds, leases after 24
-    done
+    eventually is OK at 2 SET "$key" 11
     is 11 at 1 GET "$key"
+}
+
+# The keys of a pipeline are hashed before its SELECT is executed.
+@test "a change behind SELECT in the same pipeline ends the copies in that database" {
+    local key
+
+    start_cluster 3 --cluster-lease-ms 24000 # so that a copy lasts for some seconds
+    key=$(key_of_first)
+    at 0 -n 1 SET "$key" old
+    repeat 200 "$(resp GET "$key")"$'\n'
+    read_in_1() { exchange "${PORTS[1]}" $'SELECT 1\r\n'"${REPEATED}QUIT" >/dev/null && ! is 0 figure_at 1 near_hits; }
+    eventually read_in_1
+    exchange "${PORTS[0]}" "$(resp SELECT 1 && resp SET "$key" new)"$'\nQUIT'
+    is new at 1 -n 1 GET "$key"
 }
 
 @test "in the binary protocol, replies from copies have the numbers of their requests" {

@@ -334,7 +334,7 @@ static void warn_if_nearly_full(struct writing *w, size_t size, size_t most)
 
     if (w->len < much && size >= much && worker_may_log(w->x->worker))
         log_event(LOG_LEVEL_WARNING, "collection_nearly_full", "key=\"%s\" bytes=%zu limit=%zu",
-                  LOG_TEXT(((struct slice){w->edit.key.data, w->edit.key.len})), size, most);
+                  LOG_TEXT((key_slice(&w->edit.key))), size, most);
 }
 
 /* Collections grow by large steps. If the next step would exceed the limit, it ends at the limit. */

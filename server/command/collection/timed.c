@@ -117,7 +117,7 @@ void writing_tell(struct writing *w, const char *event)
     if (running == NULL)
         return;
     w->x->running = &deed;
-    hooks.key_event(w->x->server, w->x, key->db, (struct slice){key->data, key->len},
+    hooks.key_event(w->x->server, w->x, key->db, key_slice(key),
                     (struct store_change){.kind = CHANGE_WRITTEN});
     w->x->running = running;
 }

@@ -267,7 +267,7 @@ static void touch_or_miss(struct exec *x, const struct key *key, bool hit, insta
     }
     counter_add(x->counters, keyspace_hits, hit);
     counter_add(x->counters, keyspace_misses, !hit);
-    note_get(x, (struct slice){key->data, key->len}, hit);
+    note_get(x, key_slice(key), hit);
 }
 
 /* Returns false if the request has to wait. Then no expiry time was changed. */

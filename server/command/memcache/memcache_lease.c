@@ -108,7 +108,7 @@ static bool answer_edit(struct exec *x, const struct key *key, struct store_edit
     case LEASE_LIVE: put_kept(x, key, 0, edit); return true;
     case LEASE_STALE:
         put_kept(x, key, take(x, edit), edit);
-        herd_note_stale_served(x, (struct slice){key->data, key->len});
+        herd_note_stale_served(x, key_slice(key));
         return false;
     case LEASE_ABSENT:
     case LEASE_PENDING:
@@ -130,7 +130,7 @@ static bool answer_key(struct exec *x, const struct key *key)
         store_edit_end(&edit);
     }
     if (prefixes_on(&x->server->prefixes))
-        memcache_note(x, (struct slice){key->data, key->len}, hit ? PREFIX_HIT : PREFIX_GET);
+        memcache_note(x, key_slice(key), hit ? PREFIX_HIT : PREFIX_GET);
     return hit;
 }
 

@@ -78,7 +78,7 @@ static void note_fill(struct exec *x, const struct key *key, const struct store_
 {
     int64_t took = since(x->steady, lease->granted).ms;
 
-    herd_note_filled(x, (struct slice){key->data, key->len}, took > 0 ? (uint32_t)took : 1);
+    herd_note_filled(x, key_slice(key), took > 0 ? (uint32_t)took : 1);
 }
 
 static enum memcache_outcome run_ms(struct exec *x, const struct key *key, const struct memcache_put *put,

@@ -46,7 +46,7 @@ static inline bool mg_takes_stale(const struct meta_request *meta)
 static inline void mg_note_stale(struct exec *x, const struct key *key, const struct mg_view *view)
 {
     if (__builtin_expect((view->marks.state & ITEM_STALE) != 0, 0) && view->with_value)
-        herd_note_stale_served(x, (struct slice){key->data, key->len});
+        herd_note_stale_served(x, key_slice(key));
 }
 
 /* Replies with a value that is in the log, or was copied from it. */

@@ -77,8 +77,7 @@ void stream_tell(struct exec *x, const struct key *key, const char *event)
     if (running == NULL)
         return;
     x->running = &deed; // cppcheck-suppress autoVariables ; put back below
-    hooks.key_event(x->server, x, key->db, (struct slice){key->data, key->len},
-                    (struct store_change){.kind = CHANGE_WRITTEN});
+    hooks.key_event(x->server, x, key->db, key_slice(key), (struct store_change){.kind = CHANGE_WRITTEN});
     x->running = running;
 }
 

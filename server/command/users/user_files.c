@@ -81,7 +81,8 @@ void users_look_at_sessions(struct worker *w)
         session_look_at_user(s);
         if (!may_stay(s))
             atomic_store_explicit(&s->killed, true, memory_order_relaxed);
-        else if ((s->modes & SESSION_LIMITED) && s->parked == PARK_WAITING)
+        else if ((s->modes & SESSION_LIMITED) &&
+                 (session_waits_openly(s) || (s->parked == PARK_CALL && (s->modes & SESSION_MULTI))))
             /* its user may have lost the right for the request that is waiting */
             conn_wake_later(c, PARK_WOKEN);
     }

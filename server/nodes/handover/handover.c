@@ -85,7 +85,7 @@ void handover_flush(struct server *server)
 /* Returns the id of the key in `pulls` for this handover. */
 static uint64_t pull_id(const struct worker *w, const struct key *key)
 {
-    unsigned slot = slot_of_key((struct slice){key->data, key->len});
+    unsigned slot = slot_of_key(key_slice(key));
     unsigned granule = routes_granule(w->routes.routes, slot);
     uint64_t gained = atomic_load_explicit(&w->server->handover->gained[granule], memory_order_relaxed);
 
@@ -274,7 +274,7 @@ static void take_one(struct exec *x, const struct key *key, uint64_t id, uint16_
     }
     *t = (struct taking){.worker = w, .len = 1};
     t->keys[0] = (struct taken){key->hash, id, key->db};
-    CHECK(body_add(&body, key->db, (struct slice){key->data, key->len}));
+    CHECK(body_add(&body, key->db, key_slice(key)));
     if (!send_take(t, source, &body))
         not_sent(t);
 }
@@ -315,7 +315,7 @@ bool handover_has(struct exec *x, struct slice name, bool reads)
 bool handover_is_settled(struct worker *w, const struct key *key)
 {
     struct handover *h = w->server->handover;
-    uint16_t source = source_of(h, w->routes.routes, (struct slice){key->data, key->len});
+    uint16_t source = source_of(h, w->routes.routes, key_slice(key));
     uint64_t id;
 
     if (source == NOBODY || is_here(&w->exec, key))

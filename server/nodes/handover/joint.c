@@ -7,7 +7,6 @@
 #include "server/base/gate.h"
 #include "server/client/state.h"
 #include "server/client/transaction.h"
-#include "server/command/handlers.h"
 #include "server/command/refuse.h"
 #include "server/command/string/float.h"
 #include "server/nodes/control/routes.h"
@@ -55,7 +54,10 @@ uint16_t joint_place(struct worker *w, uint8_t db, struct slice name, uint16_t h
  */
 bool joint_may_connect(const struct exec *x)
 {
-    return exec_outcome(x) == PARK_FRESH || since(x->steady, x->session->parked_first).ms < JOINT_CONNECT_MS;
+    const struct session *s = x->session;
+
+    return (s->outcome == PARK_FRESH && s->queue == NULL) ||
+           since(x->steady, s->parked_first).ms < JOINT_CONNECT_MS;
 }
 
 bool joint_node(struct worker *w, uint16_t *node)
@@ -80,41 +82,13 @@ bool joint_node(struct worker *w, uint16_t *node)
 
 /* ---- the keys of a request ---- */
 
-/* Calls `each` for every key of the request. */
-void joint_each_key(struct exec *x, const struct command *c, const struct request *rq,
-                    void (*each)(void *arg, struct slice name), void *arg)
-{
-    const struct transaction *t = x->session->transaction;
-    uint8_t room[COMMAND_KEY_ROOM];
-    struct key_words keys;
-
-    if (c->asks == ASK_BY_QUEUE) {
-        for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next)
-            joint_each_key(x, q->command, &q->request, each, arg);
-        for (const struct expected *e = t != NULL ? t->expected : NULL; e != NULL; e = e->next)
-            each(arg, (struct slice){e->name, e->len});
-        return;
-    }
-    if (c->flags & CMD_PUBSUB)
-        return;
-    keys = command_keys(c, rq);
-    for (uint32_t n = 0; n < keys_count(keys); n++) {
-        struct slice name = command_key(c, rq, keys_word(keys, n), room);
-
-        if (name.data != NULL && name.len <= STORE_KEY_MAX)
-            each(arg, name);
-    }
-}
-
 /* Returns for how long BLPOP and similar commands may wait. 0: without limit, or the handler will find out.
  */
 static int64_t timeout_ms(const struct command *c, const struct request *rq)
 {
-    bool is_first = strcmp(c->name, "blmpop") == 0 || strcmp(c->name, "bzmpop") == 0;
     long double ms;
 
-    if (c->handler == cmd_xread || c->handler == cmd_xreadgroup ||
-        !float_read(rq->argv[is_first ? 1 : rq->argc - 1], &ms))
+    if (c->timeout_word == 0 || !float_read(rq->argv[c->timeout_word > 0 ? 1 : rq->argc - 1], &ms))
         return 0;
     ms *= 1000;
     return ms > 0 && ms < (long double)INT32_MAX ? (int64_t)ms + 1 : 0;
@@ -275,7 +249,7 @@ bool joint_look_for_all(struct exec *x, const struct command *c, const struct re
     struct search s = {.x = x, .all = true};
     struct question *q, *next;
 
-    joint_each_key(x, c, rq, joint_look_for, &s);
+    keys_each(x, c, rq, joint_look_for, &s);
     for (q = s.questions; q != NULL; q = next) {
         next = q->next;
         if (q->len > JOINT_PROCESS_BYTES && question_send(q, PEER_JOIN, joint_on_answer))
@@ -333,7 +307,7 @@ bool joint_may_run(struct exec *x, const struct command *c, const struct request
     }
     if (joined_sizes(j).away + joined_sizes(j).guests == 0)
         return true;
-    if ((c->handler == cmd_move || (c->handler == cmd_copy && rq->argc > 4)) &&
+    if (c->words_for_other_db != 0 && rq->argc >= c->words_for_other_db &&
         joined_in_slot(j, slot_of_key(rq->argv[1]))) { /* the key may also exist in the other database */
         refuse_request(x, rq, "TRYAGAIN", "the key is used together with keys of other nodes at the moment");
         return false;
@@ -370,7 +344,7 @@ bool joint_serves(struct exec *x, const struct command *c, const struct request 
     struct check check = {x, true};
 
     /* Needed even if this node has no guests: the second list of BLMOVE may have been the last one. */
-    joint_each_key(x, c, rq, check_key, &check);
+    keys_each(x, c, rq, check_key, &check);
     return check.all;
 }
 
@@ -386,7 +360,7 @@ bool joint_still_here(struct exec *x)
     if (x->session->gather != NULL && links->placed.command->asks == ASK_BY_QUEUE)
         check.all = split_is_here(x, x->session->transaction);
     else
-        joint_each_key(x, links->placed.command, links->placed.request, check_key, &check);
+        keys_each(x, links->placed.command, links->placed.request, check_key, &check);
     if (check.all)
         return true;
     x->alone = false; /* so that the request may wait */

@@ -74,9 +74,6 @@ struct search {
 void joint_look_for(void *search, struct slice name);
 /* Asks for the keys that are not here. Returns true if there are none. */
 bool joint_look_for_all(struct exec *x, const struct command *c, const struct request *rq);
-/* Calls `each` for every key of the request. */
-void joint_each_key(struct exec *x, const struct command *c, const struct request *rq,
-                    void (*each)(void *arg, struct slice name), void *arg);
 /* The home of these keys has answered. `answer` is NULL if the question was not sent. */
 void joint_take_in(struct question *q, const struct call_answer *answer);
 void joint_on_answer(void *arg, struct call *call, const struct call_answer *answer);

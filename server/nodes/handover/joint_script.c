@@ -6,6 +6,7 @@
 #include "server/nodes/handover/joint_inside.h"
 #include "server/nodes/near/joined.h"
 #include "server/push/park.h"
+#include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/link/link_now.h"
 
@@ -55,7 +56,7 @@ static bool bring_now(struct exec *x, const struct command *c, const struct requ
 
         if (round > 1) /* the answer was "later" */
             nanosleep(&pause, NULL);
-        joint_each_key(x, c, rq, joint_look_for, &s);
+        keys_each(x, c, rq, joint_look_for, &s);
         for (q = s.questions; q != NULL; q = next) {
             next = q->next;
             answers &= ask_now(q, until - clock_ticks_ms());

@@ -74,12 +74,14 @@ static bool queue_all(struct exec *x, struct slice body)
     return ok;
 }
 
-void inbound_transaction(struct exec *x, struct slice body)
+void inbound_transaction(struct exec *x, const struct entry *frame)
 {
     struct slice word = slice_of("exec");
     struct entry exec = {.request = {.argv = &word, .argc = 1, .argv_max = 1},
                          .status = PARSE_DONE,
-                         .command = command_find(word)};
+                         .command = command_find(word),
+                         .begin = frame->begin,
+                         .end = frame->end};
     struct session *s = x->session;
 
     /* removes the commands that were queued before the transaction had to wait */
@@ -90,7 +92,7 @@ void inbound_transaction(struct exec *x, struct slice body)
     }
     transaction_begin(s);
     x->backing = NULL;
-    if (queue_all(x, body))
+    if (queue_all(x, frame->request.data))
         entry_run(x, &exec);
     if (s->parked == PARK_NOT)
         transaction_end(x->server, s);

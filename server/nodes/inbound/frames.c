@@ -23,7 +23,7 @@
 #include "server/net/memory.h"
 #include "server/push/park.h"
 #include "server/push/push.h"
-#include "server/request/batch_end.h"
+#include "server/request/batch_run.h"
 #include "server/request/dispatch.h"
 #include "server/request/parse.h"
 #include "server/tls/channel.h"
@@ -197,8 +197,7 @@ bool inbound_is_served(struct worker *w, struct session *s)
  * that node knows whether an element was taken for it. */
 static bool waits_elsewhere(const struct session *s)
 {
-    return s->forwards != NULL ? (s->forwards->row->flags & CMD_BLOCKING) != 0
-                               : s->gather != NULL && s->waits_by_wish;
+    return s->queue != NULL && (queue_first(s)->row->flags & CMD_BLOCKING);
 }
 
 /* Handles one frame from another node. Requests are only added to the batch here, and executed together. */
@@ -352,7 +351,7 @@ static bool answer(struct worker *w, const struct inbound *h, struct entry *e, s
     if (s->producer != NULL)
         ; /* the request has waited in the middle of its work */
     else if (asked->header.kind == PEER_TRANSACTION)
-        inbound_transaction(x, e->request.data);
+        inbound_transaction(x, e);
     else if (errand_allowed(x, e))
         entry_run(x, e);
     produce(h, x, mark, pinned);
@@ -385,7 +384,7 @@ static bool answer(struct worker *w, const struct inbound *h, struct entry *e, s
            !s->close_after_reply;
 }
 
-/* Tells the asking node that the request has to wait, unless a third node will do this (forward_told()). The
+/* Tells the asking node that the request has to wait, unless a third node will do this (ask.c). The
  * request may also come back from there, because its key was on the way to this node. */
 static void tell_if_here(struct worker *w, struct conn *c)
 {
@@ -478,7 +477,6 @@ static void answer_anew(struct worker *w, struct inbound *h, unsigned done, size
 {
     const struct conn *waits;
 
-    counter_add(w->exec.counters, batches_void, 1);
     out_cut(&w->out, mark, pins);
     for (unsigned i = 0; i < done; i++) {
         uint32_t id = w->batch->asked[i].header.id;
@@ -511,7 +509,24 @@ static bool batch_is_concerned(void *arg, const struct gate_keys *keys)
     return false;
 }
 
-/* Executes the batch in the same way as dispatch.c does; the comments there are also true here. */
+/* Begins a batch for this session. The limit for replies counts for each request, not for the link. */
+static void enter(struct worker *w, struct inbound *h, struct session *s)
+{
+    h->reply_most = w->exec.out->limit;
+    w->exec.out->limit = 0;
+    w->exec.session = s;
+    /* this process may have been frozen since its turn began, and other nodes may have noticed this */
+    if (!batch_enter(w, true, batch_is_concerned))
+        worker_look_at_clock(w);
+    figures_batch_whole(w->figures);
+}
+
+static void leave(struct worker *w, const struct inbound *h, bool is_void)
+{
+    (void)batch_leave(w, true, is_void);
+    w->exec.out->limit = h->reply_most;
+}
+
 static unsigned execute_batch(struct worker *w, struct inbound *h, struct dispatch_input *in, bool *alive)
 {
     struct exec *x = &w->exec;
@@ -519,20 +534,11 @@ static unsigned execute_batch(struct worker *w, struct inbound *h, struct dispat
     unsigned done;
     bool is_void;
 
-    h->reply_most = x->out->limit;
-    x->out->limit = 0;
-    x->errors = 0;
-    x->session = &h->spare->session;
-    routes_enter(w->server, &w->routes);
-    (void)gate_enter_if(w->server->gate, w->index, batch_is_concerned, w);
-    /* this process may have been frozen since its turn began, and other nodes may have noticed this */
-    worker_look_at_clock(w);
-    figures_batch_whole(w->figures);
+    enter(w, h, &h->spare->session);
     done = execute(w, h, in, alive);
-    if ((is_void = routes_are_void(w->server, &w->routes)))
+    if ((is_void = batch_is_void(w, true)))
         answer_anew(w, h, done, mark, pins);
-    (void)batch_leave(w, true, is_void);
-    x->out->limit = h->reply_most;
+    leave(w, h, is_void);
     counter_add(x->counters, forward_served, done);
     return done;
 }
@@ -601,25 +607,15 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
     if (g->stood_behind)
         c->session.outcome = PARK_FRESH; /* the request has not been executed before */
     g->stood_behind = false;
-    h->reply_most = x->out->limit;
-    x->out->limit = 0;
-    x->session = &c->session;
     x->backing = NULL;
-    x->errors = 0;
     g->asked.status = PEER_OK;
-    routes_enter(w->server, &w->routes);
-    if (gate_enter_if(w->server->gate, w->index, batch_is_concerned, w))
-        worker_look_at_clock(w);
-    figures_batch_whole(w->figures);
+    enter(w, h, &c->session);
     alive = answer(w, h, &b->entries[0], &g->asked);
-    is_void = c->session.parked == PARK_NOT && routes_are_void(w->server, &w->routes);
-    if (is_void) {
-        counter_add(x->counters, batches_void, 1);
+    if ((is_void = c->session.parked == PARK_NOT && batch_is_void(w, true))) {
         out_cut(x->out, mark, pins);
         inbound_put_status(x->out, w, &g->asked.header, PEER_LOST);
     }
-    (void)batch_leave(w, true, is_void);
-    x->out->limit = h->reply_most;
+    leave(w, h, is_void);
     if (c->session.parked != PARK_NOT) {
         tell_if_here(w, c);
         return DISPATCH_PARKED;

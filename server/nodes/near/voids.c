@@ -154,7 +154,7 @@ static void note_end(void *arg, const struct key *key)
         v->some_lost = true;
     } else {
         *to = VOID_KEY;
-        key_name_put(to + 1, key->db, (struct slice){key->data, key->len});
+        key_name_put(to + 1, key->db, key_slice(key));
     }
 }
 
@@ -169,7 +169,7 @@ static void note_time(void *arg, const struct key *key, instant expires)
         *to++ = VOID_TIME;
         *to++ = key->db;
         to = number_put(to, (uint64_t)expires.ms, 8);
-        put_name(to, (struct slice){key->data, key->len});
+        put_name(to, key_slice(key));
     }
 }
 

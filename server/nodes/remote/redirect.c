@@ -7,8 +7,6 @@
 #include "server/client/state.h"
 #include "server/client/transaction.h"
 #include "server/nodes/remote/ask/key_places.h"
-#include "server/nodes/remote/gather/gather.h"
-#include "server/nodes/remote/gather/one_holder.h"
 
 bool redirect_tells(instant *told, instant created, instant changed, instant steady)
 {
@@ -55,7 +53,7 @@ static bool is_on_the_way(const struct exec *x, const struct key_place *place)
 }
 
 /* Tells the client where the keys are, or why it cannot use them. */
-static void reply_place(struct exec *x, const struct key_place *place)
+static struct plan refuse(struct exec *x, const struct key_place *place)
 {
     if (place->many_slots)
         reply_cross_slot(x);
@@ -63,6 +61,8 @@ static void reply_place(struct exec *x, const struct key_place *place)
         reply_not_served(x);
     else
         reply_moved(x, place->slot, &x->worker->routes.routes->view->members[place->holder]);
+    transaction_spoil(x->session);
+    return (struct plan){.where = PLAN_REFUSED};
 }
 
 static bool is_here(const struct key_place *place)
@@ -91,33 +91,22 @@ static bool in_multi(const struct exec *x)
     return x->session->modes & SESSION_MULTI;
 }
 
-/* For EXEC at cluster-client-port: returns true if this node executes the transaction. Otherwise, the client
- * waits or gets MOVED. */
-static bool exec_ready(struct exec *x)
+/* A transaction is never forwarded. If its slot is moving, it waits. */
+static struct plan plan_of_exec(struct exec *x)
 {
     struct transaction *t = x->session->transaction;
-    struct gather *g = gather_of(x);
     struct key_place place = {0};
 
-    if (g != NULL) /* EXEC has waited, and left the state MULTI for this time */
-        x->session->modes |= SESSION_MULTI;
-    if (!in_multi(x) || t->spoilt || (g == NULL && keys_are_broken(x, t)))
-        return true;
+    if (!in_multi(x) || t->spoilt || keys_are_broken(x, t))
+        return (struct plan){.where = PLAN_HERE};
     for (const struct queued *q = t->first; q != NULL; q = q->next)
         keys_place(x, &q->request, command_keys(q->command, &q->request), &place);
     for (const struct queued *q = t->first; q != NULL; q = q->next)
         take_home(x, q->command, &q->request, &place);
-    if (is_on_the_way(x, &place) && (g != NULL || (g = gather_new(x, 0, 0)) != NULL)) {
-        g->at_one_holder = true;
-        if (gather_waits_in_multi(x, g, true))
-            return false;
-    }
-    gather_end(x->session);
-    if (is_here(&place) || keys_are_broken(x, t))
-        return true;
+    if (is_here(&place) || is_on_the_way(x, &place))
+        return plan_at(place.some ? place.holder : ROUTE_HERE, &place);
     counter_add(x->counters, transactions_aborted, 1);
-    reply_place(x, &place);
-    return false;
+    return refuse(x, &place);
 }
 
 /* ---- all requests ---- */
@@ -129,34 +118,27 @@ static bool may_pass_on(const struct exec *x, const struct command *command)
     return !in_multi(x) && !(command->flags & CMD_OF_SESSION) && !(x->session->modes & SESSION_TRACKING);
 }
 
-bool redirect_ready(struct exec *x, const struct command *command, const struct request *rq)
+struct plan redirect_plan(struct exec *x, struct entry *e, bool was_sent)
 {
-    const struct routes *routes = x->worker->routes.routes;
+    const struct command *command = e->command;
+    const struct request *rq = &e->request;
     struct key_place place = {0};
     const char *why =
         command->refused_in_cluster != NULL ? command->refused_in_cluster(rq, PORT_CLUSTER_CLIENT) : NULL;
 
     if (command->asks == ASK_BY_QUEUE)
-        return exec_ready(x);
-    if (why != NULL) {
-        reply_error(x, "%s", why);
-        transaction_spoil(x->session);
-        return false;
-    }
+        return plan_of_exec(x);
+    if (why != NULL)
+        return plan_refuse(x, why);
     keys_place(x, rq, command_keys(command, rq), &place);
     take_home(x, command, rq, &place);
-    if (gather_of(x) != NULL)
-        return one_holder_ready(x, command, rq, &place);
     if (is_here(&place) || (in_multi(x) && !(command->flags & CMD_NOT_QUEUED) && is_on_the_way(x, &place)))
-        return true; /* EXEC checks the keys again */
-    if (is_on_the_way(x, &place) && may_pass_on(x, command))
-        return one_holder_ready(x, command, rq, &place);
+        return (struct plan){.where = PLAN_HERE}; /* EXEC checks the keys again */
+    if (was_sent || (is_on_the_way(x, &place) && may_pass_on(x, command)))
+        return plan_at(place.holder, &place);
     if (place.many_slots || place.holder == ROUTE_NOBODY || !may_pass_on(x, command) ||
-        redirect_tells(&x->session->moved, x->session->created, routes->since, x->steady)) {
-        reply_place(x, &place);
-        transaction_spoil(x->session);
-        return false;
-    }
+        redirect_tells(&x->session->moved, x->session->created, x->worker->routes.routes->since, x->steady))
+        return refuse(x, &place);
     counter_add(x->counters, redirect_passed_on, 1);
-    return one_holder_ready(x, command, rq, &place);
+    return plan_at(place.holder, &place);
 }

@@ -17,8 +17,7 @@
 #ifndef CORRAL_REDIRECT_H
 #define CORRAL_REDIRECT_H
 
-#include "server/client/command.h"
-#include "server/client/exec.h"
+#include "server/nodes/remote/plan.h"
 
 enum { REDIRECT_LEARN_MS = 1000 };
 
@@ -27,8 +26,7 @@ enum { REDIRECT_LEARN_MS = 1000 };
  * the current epoch began. */
 bool redirect_tells(instant *told, instant created, instant changed, instant steady);
 
-/* Returns true if the handler should run or, in MULTI, if the request should be queued. Returns false if
- * the request was answered, or waits while another node executes it. */
-bool redirect_ready(struct exec *x, const struct command *command, const struct request *rq);
+/* Returns the plan for a request at this port. `was_sent`: it has waited for another node before. */
+struct plan redirect_plan(struct exec *x, struct entry *e, bool was_sent);
 
 #endif

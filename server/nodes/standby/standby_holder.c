@@ -470,7 +470,7 @@ static bool copy(struct worker *w, const struct key *key, uint64_t bit, struct o
 {
     bool copied;
     struct standby *s = w->server->standby;
-    unsigned granule = routes_granule(w->routes.routes, slot_of_key((struct slice){key->data, key->len}));
+    unsigned granule = routes_granule(w->routes.routes, slot_of_key(key_slice(key)));
     struct store_edit e;
     struct parcel p;
     uint8_t *to;

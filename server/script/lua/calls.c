@@ -124,9 +124,9 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
 
     if (routes == NULL || routes->alone)
         return NULL;
-    if (everywhere_knows(c) && x->session->redirects && c->asks != ASK_ALL_AGREED)
+    if (command_asks_all(c) && x->session->redirects && c->asks != ASK_ALL_AGREED)
         return NULL;
-    if (everywhere_knows(c) && (i->run.everywhere = everywhere_now_kind(c, rq)) == EVERYWHERE_REFUSED)
+    if (command_asks_all(c) && (i->run.everywhere = everywhere_now_kind(c, rq)) == EVERYWHERE_REFUSED)
         return "ERR this command asks every node of the cluster, which a script cannot; "
                "send it by itself, or use the cluster-client-port, where it means that "
                "node alone";

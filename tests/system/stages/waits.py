@@ -52,6 +52,8 @@ class Wait:
 
 class Fill(Wait):
     """for the value that another client loads"""
+    served = {"here": "-NOPERM...", "there": "-NOPERM..."}
+
     def prepare(self):
         granted = self.at.plain.ask("GETLEASE", self.key)
         self.token = granted.split('"token" :')[1].split()[0]
@@ -67,6 +69,8 @@ class Fill(Wait):
 
 class Element(Wait):
     """for an element of a list"""
+    served = Fill.served
+
     def request(self):
         return [("BLPOP", self.key, 0)]
 

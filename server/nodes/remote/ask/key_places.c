@@ -1,33 +1,58 @@
 #include "server/nodes/remote/ask/key_places.h"
 
-#include "cluster/slot.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
-#include "server/nodes/near/joined.h"
-
-static uint16_t holder_of(struct worker *w, uint8_t db, struct slice name, unsigned slot)
-{
-    uint16_t holder = routes_holder(w->routes.routes, slot);
-
-    if (__builtin_expect(joined_in_slot(w->server->joined, slot), 0))
-        return hooks.place_of_joined(w, db, name, holder);
-    return holder;
-}
-
 uint16_t keys_holder(struct worker *w, uint8_t db, struct slice name)
 {
     const struct routes *routes = w->routes.routes;
 
     if (routes == NULL || routes->alone)
         return ROUTE_HERE;
-    return holder_of(w, db, name, slot_of_key(name));
+    return key_holder(w, &(struct key){.data = name.data, .len = (uint32_t)name.len, .db = db},
+                      slot_of_key(name));
 }
 
-uint16_t entry_holder(struct worker *w, uint8_t db, struct entry *e, struct slice name)
+struct key entry_key(const struct exec *x, const struct entry *e, uint8_t room[COMMAND_KEY_ROOM])
 {
-    if (e->key.data != name.data)
-        return keys_holder(w, db, name);
-    return holder_of(w, db, name, entry_slot(e));
+    const struct command *c = e->command;
+    const struct request *rq = &e->request;
+    struct key_words keys;
+    struct slice name;
+
+    if (c == NULL || (c->flags & (CMD_PUBSUB | CMD_NOT_QUEUED)))
+        return (struct key){0};
+    /* The key was hashed before the requests in front of this one were executed, and one of them may have
+     * been SELECT. */
+    if (command_is_of_one_key(c, rq) && e->key.data == rq->argv[c->first_key].data && e->key.db == x->db)
+        return e->key;
+    keys = command_keys(c, rq);
+    if (keys_count(keys) != 1 || (name = command_key(c, rq, keys_word(keys, 0), room)).data == NULL ||
+        name.len > STORE_KEY_MAX)
+        return (struct key){0};
+    return store_key_in(x->store, x->db, name);
+}
+
+void keys_each(struct exec *x, const struct command *c, const struct request *rq,
+               void (*each)(void *arg, struct slice name), void *arg)
+{
+    const struct transaction *t = x->session->transaction;
+    uint8_t room[COMMAND_KEY_ROOM];
+    struct key_words keys;
+
+    if (c->asks == ASK_BY_QUEUE) {
+        for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next)
+            keys_each(x, q->command, &q->request, each, arg);
+        for (const struct expected *e = t != NULL ? t->expected : NULL; e != NULL; e = e->next)
+            each(arg, (struct slice){e->name, e->len});
+        return;
+    }
+    if (c->flags & CMD_PUBSUB)
+        return;
+    keys = command_keys(c, rq);
+    for (uint32_t n = 0; n < keys_count(keys); n++) {
+        struct slice name = command_key(c, rq, keys_word(keys, n), room);
+
+        if (name.data != NULL && name.len <= STORE_KEY_MAX)
+            each(arg, name);
+    }
 }
 
 void keys_place(struct exec *x, const struct request *rq, struct key_words keys, struct key_place *place)
@@ -35,9 +60,10 @@ void keys_place(struct exec *x, const struct request *rq, struct key_words keys,
     const struct routes *routes = x->worker->routes.routes;
 
     for (uint32_t n = 0; n < keys_count(keys); n++) {
-        uint32_t i = keys_word(keys, n);
-        unsigned slot = slot_of_key(rq->argv[i]);
-        uint16_t holder = holder_of(x->worker, x->db, rq->argv[i], slot);
+        struct slice name = rq->argv[keys_word(keys, n)];
+        unsigned slot = slot_of_key(name);
+        uint16_t holder = key_holder(
+            x->worker, &(struct key){.data = name.data, .len = (uint32_t)name.len, .db = x->db}, slot);
 
         if (!place->some)
             *place = (struct key_place){

@@ -3,8 +3,10 @@
 #define CORRAL_KEY_PLACES_H
 
 #include "server/client/batch.h"
+#include "server/client/hooks.h"
 #include "server/client/transaction.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/near/joined.h"
 
 /* Where the keys of one or more requests are. Begin with zeros, which mean "no keys so far". */
 struct key_place {
@@ -18,12 +20,37 @@ struct key_place {
     uint16_t home;     /* the node that serves the slot of the first key */
 };
 void keys_place(struct exec *x, const struct request *rq, struct key_words keys, struct key_place *place);
+static inline bool keys_are_here(const struct key_place *place)
+{
+    return !place->some || (!place->many_holders && place->holder == ROUTE_HERE);
+}
+
+/* Calls `each` for every key of the request. For EXEC, these are the keys of the queued requests, and those
+ * that the client watches at other nodes. */
+void keys_each(struct exec *x, const struct command *c, const struct request *rq,
+               void (*each)(void *arg, struct slice name), void *arg);
 
 /* Returns which node serves a key, by the routes of the current batch: ROUTE_HERE, a member, or ROUTE_NOBODY.
  * `db` is the store's number of the database. */
 uint16_t keys_holder(struct worker *worker, uint8_t db, struct slice name);
-/* The same for a key of this request. Faster if it is the first one. */
-uint16_t entry_holder(struct worker *w, uint8_t db, struct entry *e, struct slice name);
+/* The same if the slot is known. */
+static inline uint16_t key_holder(struct worker *w, const struct key *key, unsigned slot)
+{
+    uint16_t holder = routes_holder(w->routes.routes, slot);
+
+    if (__builtin_expect(joined_in_slot(w->server->joined, slot), 0))
+        return hooks.place_of_joined(w, key->db, key_slice(key), holder);
+    return holder;
+}
+
+/* Returns the only key of a request. It has no data if the request has none, several, or is never forwarded
+ * by its key. `room` is for a key that is encoded as base64. */
+struct key entry_key(const struct exec *x, const struct entry *e, uint8_t room[COMMAND_KEY_ROOM]);
+/* Returns the slot of this key of the request. */
+static inline unsigned entry_key_slot(struct entry *e, const struct key *key)
+{
+    return key->data == e->key.data ? entry_slot(e) : slot_of_key(key_slice(key));
+}
 
 /* Returns true if the last key of an MSET has no value. The handler will refuse such a request. */
 bool keys_lack_words(const struct command *command, const struct request *rq);

@@ -66,7 +66,7 @@ static int64_t keeps_ms(struct worker *w, const struct key *key)
     if (status == PEEK_MISS || peek.herded || !state_shows(peek.state) || !store_peek_ok(&peek))
         return 0;
     if (followed != NULL) /* the other node must not show the key for longer than this one */
-        until = followed_visible_until(followed, key->db, (struct slice){key->data, key->len}).ms;
+        until = followed_visible_until(followed, key->db, key_slice(key)).ms;
     until = peek.expires.ms != 0 ? least(until, peek.expires.ms) : until;
     return until != INT64_MAX ? until - w->now.ms : INT64_MAX;
 }

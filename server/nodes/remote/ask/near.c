@@ -4,7 +4,6 @@
 
 #include <xxhash.h>
 
-#include "cluster/slot.h"
 #include "protocol/memcache_binary.h"
 #include "server/client/figures/figures.h"
 #include "server/client/node_question.h"
@@ -28,27 +27,14 @@ struct heat {
     uint32_t reads;
 };
 
-/* A stored reply for a request of the batch. When it is the request's turn, the loan is checked again. */
-struct found {
-    struct slice reply; /* its data is NULL if there is none */
-    uint64_t key;
-    uint64_t ticket;     /* of the loan; 0: the key is not borrowed */
-    struct answer_id id; /* of the request, if its reply may be stored */
-    bool lasts;          /* a copy may answer such a request */
-    bool named;          /* `id` is set */
-};
-
 struct near {
     struct answers *answers;
     struct heat heat[COUNTED];
-    /* For the current batch. */
-    /* the time when the requests had arrived, or when the last one was executed */
+    /* Reading the clocks takes long, so this is the time when the requests of the batch had arrived, or when
+     * the last one got a copy. */
     struct borrowed_moment now;
-    size_t next; /* index of the request for which this time is still correct; BATCH: it was not read yet */
-    uint32_t known; /* a bit for each request for which a reply was already searched */
-    struct found found[BATCH];
-    unsigned skipped_len; /* number of keys whose requests wait for their turn */
-    uint64_t skipped[BATCH];
+    const struct entry
+        *next; /* the request for which this time is still correct; NULL: it was not read yet */
 };
 
 static unsigned most(const struct worker *w)
@@ -79,19 +65,7 @@ void near_free(struct near **near)
     free(n);
 }
 
-/* ---- identifying keys and requests ---- */
-
-/* Returns the hash of the request's key. The store's hash uses a secret seed, so nobody can choose keys with
- * the same hash. */
-static uint64_t key_mark(const struct worker *w, const struct session *s, const struct entry *e,
-                         struct slice name)
-{
-    uint64_t hash = e->key.data == name.data
-                        ? e->key.hash
-                        : store_key_in(w->exec.store, server_db(w->server, s->db), name).hash;
-
-    return hash | 1;
-}
+/* ---- identifying requests ---- */
 
 static uint8_t *put(uint8_t *p, const void *bytes, size_t len)
 {
@@ -127,44 +101,6 @@ static bool lasts(const struct session *s, const struct command *c, const struct
 {
     return (command_flags(c, rq) & CMD_LASTS) &&
            (s->modes & ~(unsigned)(SESSION_NO_TOUCH | SESSION_LIMITED | SESSION_TRACED)) == 0;
-}
-
-/* Returns the time when the requests had arrived. */
-static const struct borrowed_moment *arrival(struct near *n)
-{
-    if (n->next == BATCH) {
-        borrowed_now(&n->now);
-        n->next = 0;
-    }
-    return &n->now;
-}
-
-/* Looks for a copy that can answer this request of the batch. */
-static struct found *find(struct worker *w, const struct session *s, const struct entry *e, struct slice name)
-{
-    struct near *n = w->links->near;
-    size_t number = (size_t)(e - w->batch->entries);
-    struct found *f = &n->found[number];
-    const struct borrowed *b = w->server->borrowed;
-    uint64_t ticket;
-
-    _Static_assert(BATCH <= 32, "a bit for each entry");
-    if (n->known >> number & 1)
-        return f;
-    n->known |= UINT32_C(1) << number;
-    f->key = key_mark(w, s, e, name);
-    f->reply = (struct slice){0};
-    f->ticket = 0;
-    f->lasts = lasts(s, e->command, &e->request);
-    if (!f->lasts || !borrowed_may_have(b, f->key, most(w)) ||
-        (f->ticket = borrowed_ticket(b, f->key, most(w), arrival(n))) == 0)
-        return f;
-    f->named = identify(w, s, e->command, &e->request, &f->id);
-    if (f->named)
-        f->reply = answers_find(n->answers, f->id, &ticket);
-    if (f->reply.data != NULL && ticket != f->ticket) /* it belongs to an earlier loan */
-        f->reply = (struct slice){0};
-    return f;
 }
 
 /* ---- asking for a loan ---- */
@@ -211,7 +147,7 @@ static void ask_for(struct worker *w, const struct session *s, uint16_t holder, 
                     uint64_t key)
 {
     struct borrowed *b = w->server->borrowed;
-    const struct link *l = links_find(w->links, holder);
+    const struct link *l = holder < ROUTE_HERE ? links_find(w->links, holder) : NULL;
     struct asking *a;
     uint8_t body[LEND_HEAD + STORE_KEY_MAX];
     struct call_options o = {.kind = PEER_LEND,
@@ -235,24 +171,7 @@ static void ask_for(struct worker *w, const struct session *s, uint16_t holder, 
     }
 }
 
-/* ---- forwarded reads ---- */
-
-bool near_asks(struct worker *w, const struct session *s, const struct entry *e, struct slice name,
-               uint16_t holder, struct near_read *out)
-{
-    const struct borrowed *b = w->server->borrowed;
-    struct near *n = most(w) > 0 ? near_of(w) : NULL;
-    const struct found *f;
-
-    if (n == NULL || !(f = find(w, s, e, name))->lasts)
-        return false;
-    if (f->ticket == 0 ? is_hot(n, f->key, w->ticks_ms) : borrowed_ends_soon(b, f->ticket))
-        ask_for(w, s, holder, name, f->key);
-    if (f->ticket == 0 || !f->named)
-        return false;
-    *out = (struct near_read){.id = f->id, .ticket = f->ticket};
-    return true;
-}
+/* ---- replies of other nodes ---- */
 
 static bool begins(struct slice reply, const char *text, size_t len)
 {
@@ -281,60 +200,46 @@ void near_answered(struct worker *w, const struct near_read *read, struct slice 
 
 /* ---- reads that are answered from copies ---- */
 
-static bool has_any(const struct worker *w)
-{
-    return w->links->near != NULL && answers_bytes(w->links->near->answers) > 0 && most(w) > 0;
-}
-
-static bool is_skipped(const struct near *n, uint64_t key)
-{
-    unsigned i = 0;
-
-    while (i < n->skipped_len && n->skipped[i] != key)
-        i++;
-    return i < n->skipped_len;
-}
-
 void near_begin(struct worker *w)
 {
-    struct near *n = w->links->near;
-
-    if (n == NULL)
-        return;
-    n->known = n->skipped_len = 0;
-    n->next = BATCH;
+    if (w->links->near != NULL)
+        w->links->near->next = NULL;
 }
 
-enum near_verdict near_looks_ahead(struct worker *w, const struct session *s, const struct entry *e,
-                                   struct slice name, uint16_t holder, struct near_read *out)
+/* Returns the ticket of the key, or 0 if it is not borrowed. */
+static uint64_t ticket_of(struct worker *w, const struct entry *e, uint64_t key)
 {
-    unsigned copies = most(w);
-    struct near *n = copies > 0 ? near_of(w) : w->links->near;
-    uint64_t key = key_mark(w, s, e, name);
+    struct near *n = w->links->near;
 
-    if (n == NULL)
-        return NEAR_ASK;
-    if (is_skipped(n, key))
-        return command_flags(e->command, &e->request) & CMD_LASTS ? NEAR_SKIP : NEAR_STOP;
-    if (copies == 0 || !lasts(s, e->command, &e->request))
-        return NEAR_ASK;
-    if (!borrowed_may_have(w->server->borrowed, key, copies)) { /* as for most keys */
-        if (is_hot(n, key, w->ticks_ms))
-            ask_for(w, s, holder, name, key);
-        return NEAR_ASK;
+    if (!borrowed_may_have(w->server->borrowed, key, most(w))) /* as for most keys */
+        return 0;
+    if (n->next == NULL) {
+        borrowed_now(&n->now);
+        n->next = e;
     }
-    if (find(w, s, e, name)->reply.data == NULL)
-        return near_asks(w, s, e, name, holder, out) ? NEAR_ASK_AND_KEEP : NEAR_ASK;
-    n->skipped[n->skipped_len++] = key;
-    return NEAR_SKIP;
+    return borrowed_ticket(w->server->borrowed, key, most(w), &n->now);
 }
 
-void near_skipped(struct worker *w, const struct session *s, const struct entry *e, struct slice name)
+struct slice near_find(struct exec *x, const struct entry *e, const struct key *key, uint16_t holder,
+                       struct near_read *read)
 {
-    struct near *n = w->links->near;
+    struct worker *w = x->worker;
+    const struct session *s = x->session;
+    /* The store's hash uses a secret seed, so nobody can choose keys with the same hash. */
+    uint64_t mark = key->hash | 1, ticket, stored_with;
+    struct slice reply;
 
-    if (n != NULL)
-        n->skipped[n->skipped_len++] = key_mark(w, s, e, name);
+    if (most(w) == 0 || !lasts(s, e->command, &e->request) || near_of(w) == NULL)
+        return (struct slice){0};
+    ticket = ticket_of(w, e, mark);
+    if (ticket == 0 ? is_hot(w->links->near, mark, w->ticks_ms)
+                    : borrowed_ends_soon(w->server->borrowed, ticket))
+        ask_for(w, s, holder, key_slice(key), mark);
+    if (ticket == 0 || !identify(w, s, e->command, &e->request, &read->id))
+        return (struct slice){0};
+    read->ticket = ticket;
+    reply = answers_find(w->links->near->answers, read->id, &stored_with);
+    return reply.data != NULL && stored_with == ticket ? reply : (struct slice){0};
 }
 
 /* A reply in the binary protocol repeats a number from the request, so this number is replaced. */
@@ -352,32 +257,21 @@ static void give(struct exec *x, const struct request *rq, struct slice reply)
     out_append(x->out, reply.data, reply.len);
 }
 
-bool near_gives(struct exec *x, const struct entry *e, struct slice name)
+bool near_give(struct exec *x, const struct entry *e, struct slice reply, const struct near_read *read)
 {
-    struct worker *w = x->worker;
-    const struct session *s = x->session;
-    struct borrowed *b = w->server->borrowed;
-    struct near *n = w->links->near;
-    size_t number = (size_t)(e - w->batch->entries);
-    const struct found *f;
-    uint16_t holder;
+    struct near *n = x->worker->links->near;
 
-    if (!has_any(w) || (f = find(w, s, e, name))->reply.data == NULL)
+    if (reply.data == NULL)
         return false;
-    if (n->next != number) /* the requests in between may have taken long */
+    if (n->next != e) /* the requests in between may have taken long */
         borrowed_now(&n->now);
-    n->next = number + 1;
-    if (!borrowed_was_good(b, f->ticket, &n->now))
+    n->next = e + 1;
+    if (!borrowed_was_good(x->server->borrowed, read->ticket, &n->now))
         return false;
-    give(x, &e->request, f->reply);
+    give(x, &e->request, reply);
     counter_add(x->counters, near_hits, 1);
-    if (s->dialect == DIALECT_RESP)
-        figures_count(&figures_of(w->figures, e->command)->calls);
-    if (borrowed_ends_soon(b, f->ticket)) {
-        holder = routes_holder(w->routes.routes, slot_of_key(name));
-        if (holder < ROUTE_HERE)
-            ask_for(w, s, holder, name, f->key);
-    }
+    if (x->session->dialect == DIALECT_RESP)
+        figures_count(&figures_of(x->worker->figures, e->command)->calls);
     return true;
 }
 

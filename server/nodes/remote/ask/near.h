@@ -7,8 +7,8 @@
  * loan shortly before the end.
  *
  * Rules:
- * 1. The requests of a client for the same key are executed in their order. So a read that will be answered
- *    from a copy waits for its turn, and no later request for the same key is sent ahead of it.
+ * 1. The requests of a client for the same key are executed in their order. So no copy answers a read while
+ *    an earlier request for its key is under way.
  * 2. Only replies that depend on nothing but the key and the words of the request are stored (CMD_LASTS), and
  *    only values, no misses or errors.
  * 3. Reads of clients that track keys always go to the holder. */
@@ -21,31 +21,21 @@
 struct near;
 void near_free(struct near **near);
 
-/* A forwarded read, and the name under which its reply may be stored. */
+/* A read of a borrowed key, and the name under which its reply is stored. */
 struct near_read {
     struct answer_id id;
-    uint64_t ticket;
+    uint64_t ticket; /* of the loan; 0: the key is not borrowed, or no copy may answer such a request */
 };
-/* Call it for each read that is sent to another node when it is its turn. Returns true if its reply may be
- * stored. Only then, `out` is set. */
-bool near_asks(struct worker *w, const struct session *s, const struct entry *e, struct slice key,
-               uint16_t holder, struct near_read *out);
-void near_answered(struct worker *w, const struct near_read *read, struct slice reply);
 
-/* Call it before the requests of a batch are examined. Forgets what was found for the previous batch. */
+/* Call it before the requests of a batch are executed. */
 void near_begin(struct worker *w);
-enum near_verdict {
-    NEAR_ASK,          /* send the request ahead of its turn */
-    NEAR_ASK_AND_KEEP, /* the same, and its reply may be stored: `out` is set */
-    NEAR_SKIP,         /* do not send it, because a copy will probably answer it */
-    NEAR_STOP          /* send no more requests, because this one must not overtake a skipped one */
-};
-/* Call it for each request that `holder` has to execute. */
-enum near_verdict near_looks_ahead(struct worker *w, const struct session *s, const struct entry *e,
-                                   struct slice key, uint16_t holder, struct near_read *out);
-/* Call it for a request that an earlier look at the same input has skipped, and that still waits. */
-void near_skipped(struct worker *w, const struct session *s, const struct entry *e, struct slice key);
-/* Call it when it is the request's turn. Returns true if a copy has answered it. */
-bool near_gives(struct exec *x, const struct entry *e, struct slice key);
+/* Call it for each request for a key of `holder`. Returns the stored reply, whose data is NULL if there is
+ * none. Asks for a loan if the key is hot. `read` must have no ticket before. */
+struct slice near_find(struct exec *x, const struct entry *e, const struct key *key, uint16_t holder,
+                       struct near_read *read);
+/* Answers the request with such a reply. Returns false if there is none, or if its loan has ended. */
+bool near_give(struct exec *x, const struct entry *e, struct slice reply, const struct near_read *read);
+/* Stores the holder's reply to a read that has got a ticket. */
+void near_answered(struct worker *w, const struct near_read *read, struct slice reply);
 
 #endif

@@ -2,152 +2,350 @@
 
 #include <stdlib.h>
 
-#include "server/client/state.h"
+#include "server/base/check.h"
+#include "server/client/figures/figures.h"
+#include "server/client/hooks.h"
 #include "server/net/conn.h"
-#include "server/nodes/remote/ask/bundle.h"
-#include "server/nodes/remote/ask/remote_misses.h"
+#include "server/nodes/remote/ask/script_text.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/push/push.h"
 
-/* ---- memory ---- */
+enum {
+    /* The longest time for which replies wait for those of other nodes. It must be longer than a round trip
+     * between two busy nodes. */
+    HOLD_MS = 5,
+    HOLD_BYTES = 16 * 1024, /* longer replies need several packets anyway */
+};
 
-enum { SPARES_MOST = 1024 };
+/* ---- adding ---- */
 
-static struct forward *take_memory(struct links *links)
+/* Continues the client if it can get a reply now, or has to do something. */
+static void on_changed(struct ask *a)
 {
-    struct forward *f = links->spare;
+    struct session *s = a->session;
+    struct queue *q = s->queue;
+    struct conn *c = conn_of(s);
 
-    if (f == NULL)
-        return malloc(sizeof *f);
-    links->spare = f->next;
-    links->spares--;
-    __builtin_prefetch(f->next, 1); /* for the next request, which follows soon */
-    return f;
-}
-
-static void give_memory(struct links *links, struct forward *f)
-{
-    if (links->spares == SPARES_MOST) {
-        free(f);
+    if (s->parked != PARK_CALL)
         return;
-    }
-    f->next = links->spare;
-    links->spare = f;
-    links->spares++;
+    if (q->holds ? a->state == ASK_ANSWERED && --q->sent > 0 : a != q->of[q->at].ask)
+        return;
+    /* If a client's request waits there, the worker has to notice from now on when the client disconnects. */
+    if (a->state != ASK_SENT || c->inbound == NULL || queue_is_in_a_hurry(c->worker, s, q->of[q->at].row))
+        conn_wake_later(c, PARK_WOKEN);
 }
 
-void queue_free_spares(struct links *links)
+/* A request of another node gets only the time that this node has left. If its time is over, it has waited
+ * here, and the other node still waits for it. */
+struct ask *queue_ask(const struct exec *x)
 {
-    while (links->spare != NULL)
-        free(take_memory(links));
+    const struct peer_header *h = x->asked != NULL ? &x->asked->header : NULL;
+    span own = {option_live(x->options, cluster_forward_timeout)}, left = own;
+
+    if (h != NULL)
+        left = h->flags & PEER_BY_CLOCK ? peer_clock_left(h->time_ms, x->steady) : (span){h->time_ms};
+    return ask_new(x->session, after(x->steady, left.ms > 0 && left.ms < own.ms ? left : own), on_changed);
 }
 
-static void free_forward(struct links *links, struct forward *f)
+static size_t size_for(unsigned cap)
 {
-    f->session->forwards_bytes -= sizeof *f;
-    if (f->bundle != NULL) {
-        bundle_leave(f);
-    } else {
-        f->session->forwards_bytes -= remote_reply_holds(&f->reply);
-        call_forget(&f->call);
-        remote_reply_free(&f->reply);
+    return sizeof(struct queue) + cap * sizeof(struct forward);
+}
+
+bool queue_begin(struct exec *x, unsigned cap)
+{
+    struct session *s = x->session;
+
+    if ((s->queue = malloc(size_for(cap))) == NULL)
+        return false;
+    *s->queue = (struct queue){.cap = cap};
+    s->holding |= HOLDS_FORWARDS;
+    s->asks_bytes += size_for(cap);
+    if (s->outcome == PARK_FRESH)
+        s->parked_first = x->steady;
+    return true;
+}
+
+struct forward *queue_add_first(struct exec *x, const struct entry *e)
+{
+    struct session *s = x->session;
+    struct ask *a = queue_ask(x);
+
+    if (a == NULL)
+        return NULL;
+    if (s->queue != NULL) {
+        /* The request was left for this node when the round began, but its key has moved since. The first
+         * request of the round has ended, so there is room. */
+        CHECK(s->queue->at > 0);
+        return queue_set(s, &s->queue->of[--s->queue->at], e, a);
     }
-    give_memory(links, f);
+    if (queue_begin(x, 1))
+        return queue_set(s, &s->queue->of[s->queue->len++], e, a);
+    ask_release(a);
+    return NULL;
 }
 
 /* ---- removing ---- */
 
-size_t queue_holds(const struct session *s, size_t *blobs)
+static void end_notes(struct session *s, const struct forward *f)
 {
-    (void)blobs; /* these are counted where they were received */
-    return s->forwards_bytes;
+    struct worker *w = conn_of(s)->worker;
+    struct forward_notes *n = f->notes;
+
+    if (n->near.ticket != 0 && f->ask->state == ASK_ANSWERED)
+        near_answered(w, &n->near, f->ask->reply);
+    if (n->has_miss)
+        remote_miss_end(w, s, &n->miss, n->reads, f->ask->reply);
+    free(n);
+}
+
+static void end_round(struct session *s)
+{
+    struct queue *q = s->queue;
+
+    if (q->front != NULL)
+        ask_release(q->front);
+    s->asks_bytes -= size_for(q->cap);
+    s->holding &= ~(unsigned)HOLDS_FORWARDS;
+    s->queue = NULL;
+    free(q);
 }
 
 void queue_pop(struct session *s)
 {
-    struct worker *w = conn_of(s)->worker;
-    struct forward *f = s->forwards;
+    struct queue *q = s->queue;
+    const struct forward *f = &q->of[q->at++];
 
-    if (f->noted)
-        remote_miss_end(w, s, &f->miss, f->reads,
-                        f->state == FORWARD_ANSWERED ? f->reply.bytes : (struct slice){0});
-    s->forwards = f->next;
-    if (s->forwards == NULL) {
-        s->forwards_last = NULL;
-        s->holding &= ~(unsigned)HOLDS_FORWARDS;
-    }
-    free_forward(w->links, f);
+    if (f->notes != NULL)
+        end_notes(s, f);
+    ask_release(f->ask);
+    if (q->at == q->len)
+        end_round(s);
 }
 
 /* Removes the first request. Its client does not get the reply. */
 static void give_up_first(struct session *s)
 {
-    struct forward *f = s->forwards;
+    const struct forward *f = queue_first(s);
 
-    put_back(conn_of(s)->worker, &f->call, f->reply.bytes, f->puts_back, (uint8_t)s->db);
+    if (f->notes != NULL)
+        put_back(conn_of(s)->worker, &f->ask->call, f->ask->reply, f->notes->puts_back, (uint8_t)s->db);
     queue_pop(s);
+}
+
+/* Removes all requests before position `ends`, because they have been handled. Returns the request that ends
+ * at this position, or NULL. */
+static struct forward *advance(struct session *s, uint64_t ends)
+{
+    struct forward *f;
+
+    while ((f = queue_first(s)) != NULL && f->ends < ends)
+        queue_pop(s);
+    return f != NULL && f->ends == ends ? f : NULL;
 }
 
 void queue_refuse(struct session *s, uint64_t ends)
 {
-    if (queue_advance(s, ends) != NULL)
+    if (advance(s, ends) != NULL)
         give_up_first(s);
 }
 
 void queue_leave(struct session *s)
 {
-    while (s->forwards != NULL)
+    while (s->queue != NULL)
         give_up_first(s);
 }
 
-struct forward *queue_advance(struct session *s, uint64_t ends)
+void queue_void(struct session *s)
 {
-    while (s->forwards != NULL && s->forwards->ends < ends)
-        queue_pop(s);
-    return s->forwards != NULL && s->forwards->ends == ends ? s->forwards : NULL;
+    for (unsigned i = s->queue != NULL ? s->queue->at : 0; s->queue != NULL && i < s->queue->len; i++) {
+        struct ask *a = s->queue->of[i].ask;
+
+        if (a->node != ROUTE_HERE)
+            continue;
+        ask_again(a);
+        a->end = CALL_LOST;
+    }
 }
 
-static void put_in_line(struct session *s, struct forward *f, const struct entry *e, struct forward **at)
+/* ---- replies ---- */
+
+/* Finds the reply to a request, whose ask has an answer. Returns how the request has ended. */
+static inline enum call_end reply_to(const struct forward *f, struct slice *reply)
 {
-    f->key = e->key.hash;
-    f->begins = queue_place(s, e->begin);
-    f->ends = queue_place(s, e->end);
-    if (s->forwards_last != NULL && s->forwards_last->ends < f->ends)
-        at = &s->forwards_last->next;
-    while (*at != NULL && (*at)->ends < f->ends)
-        at = &(*at)->next;
-    f->next = *at;
-    *at = f;
-    if (f->next == NULL)
-        s->forwards_last = f;
-    s->holding |= HOLDS_FORWARDS;
-    s->forwards_bytes += sizeof *f;
+    struct ask *a = f->ask;
+    struct slice left = a->left, part;
+
+    if (f->nth == 0) {
+        *reply = a->reply;
+        return f->row->with_text != NULL && !a->with_text && script_text_is_missing(f->row, a->reply)
+                   ? CALL_NOT_MINE
+                   : CALL_ANSWERED;
+    }
+    for (;; a->left = left, a->parts++) { /* earlier replies stay in `left` until now */
+        if (!peer_next_part(&left, &part) || part.len == 0)
+            return CALL_LOST;
+        if (a->parts + 1 == f->nth)
+            break;
+    }
+    *reply = (struct slice){part.data + 1, part.len - 1};
+    return part.data[0] == PEER_OK ? CALL_ANSWERED : call_end_of(part.data[0]);
 }
 
-struct forward *queue_add(struct session *s, const struct entry *e, struct forward **from)
+/* The request has ended without a reply. From now on, it has an ask of its own, unless memory is short. */
+static void leave_bundle(struct exec *x, struct forward *f, enum call_end end)
 {
-    struct forward *f = take_memory(conn_of(s)->worker->links);
+    struct ask *bundle = f->ask, *a = ask_new(x->session, bundle->deadline, on_changed);
 
-    if (f == NULL)
-        return NULL;
-    memset(f, 0, offsetof(struct forward, reply.room));
-    f->session = s;
-    f->row = e->command;
-    f->state = FORWARD_AGAIN;
-    if ((e->command->flags & CMD_BLOCKING) && conn_of(s)->inbound == NULL)
-        f->puts_back = put_back_of(e->command, &e->request);
-    put_in_line(s, f, e, from);
+    if (a == NULL)
+        return;
+    a->end = end;
+    a->lost = ask_is_lost(a);
+    a->node = bundle->node;
+    a->version = bundle->version;
+    a->tries = bundle->tries;
+    a->look = bundle->look;
+    f->ask = a;
+    f->nth = 0;
+    ask_release(bundle);
+}
+
+struct forward *queue_find(struct exec *x, const struct entry *e)
+{
+    struct forward *f = advance(x->session, queue_place(x->session, e->end));
+    struct slice reply;
+    enum call_end end;
+
+    if (f == NULL || f->ask->state == ASK_SENT)
+        return f;
+    end = f->ask->state == ASK_ANSWERED ? reply_to(f, &reply) : f->ask->end;
+    if (f->nth != 0 && end != CALL_ANSWERED) {
+        leave_bundle(x, f, end);
+    } else if (f->ask->state == ASK_ANSWERED && end != CALL_ANSWERED) {
+        ask_again(f->ask);
+        f->ask->with_text = true;
+    }
     return f;
 }
 
-struct forward *queue_add_like(const struct forward *like, const struct entry *e)
+static inline bool give(struct exec *x, const struct forward *f)
 {
-    struct session *s = like->session;
-    struct forward *f = take_memory(conn_of(s)->worker->links);
+    struct slice reply;
 
-    if (f == NULL)
-        return NULL;
-    memcpy(f, like, offsetof(struct forward, reply.room));
-    f->copied = false;
-    put_in_line(s, f, e, &s->forwards);
-    return f;
+    if (f->ask->state != ASK_ANSWERED || reply_to(f, &reply) != CALL_ANSWERED)
+        return false;
+    /* If this node has written the reply, the request was counted then. */
+    if (x->session->dialect == DIALECT_RESP && f->ask->node != ROUTE_HERE)
+        figures_count(&figures_of(x->worker->figures, f->row)->calls);
+    ask_put(f->ask, reply, x->out);
+    queue_pop(x->session);
+    return true;
+}
+
+bool queue_give(struct exec *x)
+{
+    return give(x, queue_first(x->session));
+}
+
+/* ---- waiting ---- */
+
+void queue_wait(struct exec *x)
+{
+    struct session *s = x->session;
+    const struct forward *f = queue_first(s);
+    const struct ask *a = f->ask;
+    bool openly = a->waits_there && !a->call->hurried;
+
+    s->parked = PARK_CALL;
+    s->yields = openly && a->call->yields;
+    /* CLIENT UNBLOCK finds the client through its struct push. */
+    s->waits_by_wish = openly && (f->row->flags & CMD_BLOCKING) && push_of(x) != NULL;
+    s->park_until = (instant){0};
+    s->park_look = a->state == ASK_OPEN ? a->look : (instant){0};
+}
+
+bool queue_waits_long(const struct session *s)
+{
+    return s->queue != NULL && queue_first(s)->ask->waits_there;
+}
+
+/* Returns true if the request that begins at this byte of the input only has to wait for its reply. */
+static bool is_under_way(const struct exec *x, size_t at)
+{
+    const struct forward *f = queue_first(x->session);
+
+    return f != NULL && f->begins == queue_place(x->session, at) && f->ask->state == ASK_SENT &&
+           !queue_is_in_a_hurry(x->worker, x->session, f->row);
+}
+
+bool queue_waits(struct exec *x, const struct entry *e)
+{
+    const struct session *s = x->session;
+
+    if (!is_under_way(x, e->begin) || s->outcome != PARK_FRESH || s->holding != HOLDS_FORWARDS ||
+        !queue_is_plain(x, SERVER_MONITORED))
+        return false;
+    queue_wait(x);
+    return true;
+}
+
+void queue_hold(struct exec *x, bool with_output)
+{
+    struct session *s = x->session;
+    struct queue *q = s->queue;
+    struct out *out = x->out;
+
+    if (q == NULL || q->at > 0 || q->of[0].ask->state != ASK_SENT || q->of[0].ask->tries > 0 ||
+        !queue_is_plain(x, SERVER_MONITORED))
+        return;
+    q->sent = 0;
+    for (unsigned i = 0; i < q->len; i++)
+        q->sent += q->of[i].nth <= 1 && q->of[i].ask->state == ASK_SENT;
+    if (with_output && out->len > 0 && out->len <= HOLD_BYTES && out->pins_len == 0 &&
+        (q->front = queue_ask(x)) != NULL && ask_answer(q->front, (struct slice){out->data, out->len}))
+        out_rollback(out, 0);
+    q->holds = q->sent > 1 || q->front != NULL;
+    if (q->holds)
+        s->park_look = after(x->steady, (span){HOLD_MS});
+}
+
+static void end_hold(struct exec *x, struct queue *q)
+{
+    q->holds = false;
+    if (q->front == NULL)
+        return;
+    ask_put(q->front, q->front->reply, x->out);
+    ask_release(q->front);
+    q->front = NULL;
+}
+
+void queue_answer(struct worker *w, struct dispatch_input *in)
+{
+    struct session *s = in->session;
+    struct exec *x = &w->exec;
+    const struct forward *f;
+    unsigned n = 0;
+
+    x->session = s;
+    end_hold(x, s->queue);
+    if (!queue_is_plain(x, SERVER_MONITORED))
+        return;
+    while ((f = queue_first(s)) != NULL && f->begins == queue_place(s, in->consumed) &&
+           x->out->len + x->out->pinned_bytes < EXEC_TURN_BYTES) {
+        size_t end = (size_t)(f->ends - s->position);
+
+        if (!give(x, f))
+            break;
+        in->consumed = end;
+        n++;
+    }
+    if (n > 0 && s->outcome != PARK_FRESH) { /* it has also waited at this node, where its key was before */
+        s->outcome = PARK_FRESH;
+        request_ends(w, s, ENDS_ANSWERED);
+    }
+    CHECK(in->consumed <= in->len);
+    session_count(&s->commands, n);
+    counter_add(x->counters, commands_processed, n);
+    if (is_under_way(x, in->consumed))
+        queue_wait(x);
 }

@@ -1,65 +1,43 @@
-/* queue.h - the requests of a session that were sent to other nodes, until their turn: `session->forwards`.
+/* queue.h - the requests of a client that are under way at other nodes, in their order: `session->queue`.
  *
- * A request is added when it is sent to another node, and removed when the client gets its reply. The
- * queue has the order in which the client has sent the requests. Each entry contains its position in the
- * client's input. */
+ * The queue has the requests of one *round*: a request for another node, and those of its batch that were
+ * sent or executed together with it (request/ahead.h). The next round begins when the queue is empty. When it
+ * is a request's turn, its reply is appended to the client's output. If the reply is not here yet, the
+ * connection waits (PARK_CALL). */
 #ifndef CORRAL_REMOTE_QUEUE_H
 #define CORRAL_REMOTE_QUEUE_H
 
 #include "server/client/batch.h"
-#include "server/client/session.h"
+#include "server/client/state.h"
+#include "server/nodes/remote/ask/ask.h"
 #include "server/nodes/remote/ask/near.h"
 #include "server/nodes/remote/ask/put_back.h"
 #include "server/nodes/remote/ask/remote_misses.h"
-#include "server/nodes/remote/ask/remote_reply.h"
 
-struct bundle;
-struct links;
-
-enum forward_state {
-    FORWARD_ASKED,
-    FORWARD_ANSWERED,
-    FORWARD_AGAIN,   /* not executed, or may be executed twice: must be sent again */
-    FORWARD_UNKNOWN, /* may have been executed, and must not be executed twice */
-    FORWARD_BUSY,    /* like FORWARD_UNKNOWN, but the other node lives and was busy for too long */
-    FORWARD_TOO_LONG /* executed, but the reply is too long for the client */
+/* What a few requests need when they end. Such requests are never in a bundle. */
+struct forward_notes {
+    enum put_back puts_back; /* where to put an element back if the client disconnects */
+    struct near_read near;   /* if it has a ticket, the reply may also answer other clients */
+    bool reads, has_miss;    /* has_miss: `miss` is set */
+    struct remote_miss miss;
 };
 
-/* A request, and its reply. A pipeline has many of them, and while they wait, the node handles the requests
- * of other clients. So most of the time goes into loading them into the cache again. Everything that a usual
- * request needs is therefore in the first 128 bytes, and queue_add() only clears these. */
+/* A request in the queue: an ask with a place in the client's input. */
 struct forward {
-    struct forward *next;
-    struct session *session;
-    uint64_t begins, ends;     /* its position in the client's input */
-    const struct command *row; /* for all protocols */
-    struct call *call;         /* set in the state FORWARD_ASKED */
-    uint64_t key;              /* the hash of its key */
-    enum forward_state state : 8;
-    unsigned nth : 8; /* its place in the bundle */
-    unsigned tries : 16;
-    bool reads : 1, repeats : 1; /* it changes nothing; it may be executed twice */
-    bool waits_there : 1;        /* the request has to wait at the other node, perhaps for a long time */
-    bool yields : 1;             /* it waits there only until the client sends another request */
-    bool hurried : 1;            /* this node has asked that node not to wait any longer */
-    bool lost : 1;               /* a node may have executed it, although its reply has not arrived */
-    bool through : 1;            /* it was sent by a detour (detour.h) */
-    bool by_itself : 1;          /* no other request is sent after it before its reply has arrived */
-    bool here : 1;               /* this node has executed it before its turn: request/behind.h */
-    bool with_text : 1;          /* the other node did not know the script, so its text is sent too */
-    bool extended : 1;           /* `last` is set */
-    bool copied : 1;             /* `near` is set: the reply may also answer other clients */
-    bool noted : 1;              /* `miss` is set */
-    enum put_back puts_back : 8; /* where to put an element back if the client disconnects */
-    struct bundle *bundle;       /* if it was sent together with others: bundle.h */
-    uint64_t version;            /* of the routes when it was last sent */
-    instant deadline;            /* extended while the other node works, at most until `last` */
-    instant worth; /* until when the other node may execute it: no later than any request before it */
-    instant look;  /* in the state FORWARD_AGAIN: earliest time to send it again */
-    struct remote_reply reply; /* set in the state FORWARD_ANSWERED */
-    instant last;
-    struct near_read near;
-    struct remote_miss miss;
+    uint64_t begins, ends;
+    const struct command *row;
+    struct ask *ask;
+    struct forward_notes *notes; /* usually NULL */
+    uint8_t nth;                 /* its number in a bundle, counted from 1; 0: the ask is its own */
+    bool of_one_key;             /* see struct plan */
+};
+
+struct queue {
+    unsigned at, len, cap; /* of[at] is the first request, and of[len - 1] the last */
+    unsigned sent;         /* how many asks have no answer yet, while `holds` is set */
+    bool holds;            /* see queue_hold() */
+    struct ask *front;     /* the replies to earlier requests that queue_hold() keeps, or NULL */
+    struct forward of[];
 };
 
 /* Returns the position of byte `at` of the current input in all bytes that the client has sent. */
@@ -68,17 +46,77 @@ static inline uint64_t queue_place(const struct session *s, size_t at)
     return s->position + at;
 }
 
-/* Adds a request that must still be sent. Returns NULL if memory is short. Its place is where `from` points,
- * or behind that: &s->forwards is always right. Most requests become the last ones. But a request that had to
- * wait at this node may have its key at another node when it continues. */
-struct forward *queue_add(struct session *s, const struct entry *e, struct forward **from);
-/* The same for a request with the same command and as many words as `like`, which must not have been sent
- * yet.
+/* Returns the first request of the queue, or NULL. */
+static inline struct forward *queue_first(const struct session *s)
+{
+    return s->queue != NULL ? &s->queue->of[s->queue->at] : NULL;
+}
+
+/* Returns true if no mode of the session or the server changes how requests are executed or answered. */
+static inline bool queue_is_plain(const struct exec *x, unsigned more_modes)
+{
+    const struct session *s = x->session;
+    unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed);
+
+    return s->replies == REPLY_ON && s->authenticated && !s->redirects &&
+           (s->modes & ~(unsigned)SESSION_NO_TOUCH) == 0 &&
+           !(modes & (SERVER_PAUSED | SERVER_USERS | SERVER_BUSY | more_modes));
+}
+
+/* Returns true if the request must not wait for an event at another node any longer, because of its timeout,
+ * because its client does not want this any more, or because this node stops. */
+static inline bool queue_is_in_a_hurry(const struct worker *w, const struct session *s,
+                                       const struct command *c)
+{
+    return session_waits_no_more(s) || ((c->flags & CMD_BLOCKING) && w->finishing);
+}
+
+/* ---- adding ---- */
+
+/* Returns an open ask for the queue, or NULL if memory is short. */
+struct ask *queue_ask(const struct exec *x);
+/* Begins a round of up to `cap` requests. Returns false if memory is short. */
+bool queue_begin(struct exec *x, unsigned cap);
+/* Fills in the place `f` for a request. It takes over one user of the ask. */
+static inline struct forward *queue_set(const struct session *s, struct forward *f, const struct entry *e,
+                                        struct ask *ask)
+{
+    *f = (struct forward){.begins = queue_place(s, e->begin),
+                          .ends = queue_place(s, e->end),
+                          .row = e->command,
+                          .ask = ask,
+                          .of_one_key = true};
+    return f;
+}
+/* Adds the request whose turn it is, with an open ask of its own. Returns NULL if memory is short. */
+struct forward *queue_add_first(struct exec *x, const struct entry *e);
+
+/* ---- replies ---- */
+
+/* Returns the place of the request whose turn it is, or NULL if it is not in the queue. If the request was in
+ * a bundle and got no reply, it gets an ask of its own. */
+struct forward *queue_find(struct exec *x, const struct entry *e);
+/* If the reply to the first request has arrived, appends it to the output, removes the request, and returns
+ * true. */
+bool queue_give(struct exec *x);
+/* Lets the client wait for the reply to the first request, or until it is time to ask again. */
+void queue_wait(struct exec *x);
+/* Returns true if the request is under way, and no stage has anything to do with it. The client then waits.
  */
-struct forward *queue_add_like(const struct forward *like, const struct entry *e);
-/* Removes all requests before position `ends`, because they have been handled. Returns the request that
- * ends at this position, or NULL if there is none. */
-struct forward *queue_advance(struct session *s, uint64_t ends);
+bool queue_waits(struct exec *x, const struct entry *e);
+/* Appends the replies that have arrived for the first requests of the input, without parsing these requests
+ * again. Sets in->consumed to the end of the answered requests, and session->parked if the next one has to
+ * wait. Call it only if the session has a queue. */
+void queue_answer(struct worker *w, struct dispatch_input *in);
+/* Call it when the client begins to wait for a round. The client then continues only when all nodes have
+ * answered, or after a few milliseconds. So all replies of a pipeline usually leave in one packet, which
+ * saves more time than anything else. If `with_output` is true, those in x->out wait, too. */
+void queue_hold(struct exec *x, bool with_output);
+/* Returns true if the first request has to wait at the other node. This may take long. */
+bool queue_waits_long(const struct session *session);
+
+/* ---- removing ---- */
+
 /* Removes the first request. */
 void queue_pop(struct session *s);
 /* Removes the request that ends at this position, if there is one, because its client gets an error. */
@@ -86,18 +124,8 @@ void queue_refuse(struct session *s, uint64_t ends);
 /* Removes all requests, because the session ends, or because the client's input must not be executed any
  * more. */
 void queue_leave(struct session *s);
-/* The reply to this request is in f->reply now. If it is a part of the reply to its bundle, that one counts.
- */
-static inline void queue_answered(struct forward *f)
-{
-    f->state = FORWARD_ANSWERED;
-    if (f->bundle == NULL)
-        f->session->forwards_bytes += remote_reply_holds(&f->reply);
-}
-/* Returns how many bytes the requests and their replies use. */
-size_t queue_holds(const struct session *s, size_t *blobs);
-
-/* Frees the memory that was kept for later requests. */
-void queue_free_spares(struct links *links);
+/* This node has lost its right to serve keys during the batch. So the replies that it has written for the
+ * requests of this round are worthless. */
+void queue_void(struct session *s);
 
 #endif

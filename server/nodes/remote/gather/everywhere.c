@@ -67,13 +67,6 @@ uint64_t scan_next(const struct view *view, uint16_t member, uint64_t at)
     return next != NOBODY ? (uint64_t)scan_number(view, next) << CURSOR_BITS : 0;
 }
 
-/* ---- which commands ---- */
-
-bool everywhere_knows(const struct command *command)
-{
-    return command_asks_all(command);
-}
-
 /* ---- asking ---- */
 
 static const struct routes *routes_of(const struct exec *x)
@@ -100,15 +93,15 @@ bool everywhere_ask(struct exec *x, struct gather *g, const struct request *rq)
     bool open = false;
 
     for (uint32_t i = 0; i < g->parts_len; i++) {
-        struct part *p = g->parts[i];
+        struct ask *p = g->parts[i];
         uint16_t to = view_find(view, &p->to);
 
-        if (p->state != PART_AGAIN && p->state != PART_GONE) /* a node that had gone may be back */
+        if (p->state != ASK_OPEN && p->state != ASK_GONE) /* a node that had gone may be back */
             continue;
-        p->state = view_lives(view, to) ? PART_AGAIN : PART_GONE;
-        if (p->state == PART_AGAIN)
+        p->state = view_lives(view, to) ? ASK_OPEN : ASK_GONE;
+        if (p->state == ASK_OPEN)
             gather_ask(x, p, rq, PEER_LOCAL);
-        open |= p->state == PART_AGAIN;
+        open |= p->state == ASK_OPEN;
     }
     return open;
 }
@@ -127,7 +120,7 @@ bool everywhere_serves(const struct exec *x)
 static bool lacks_some(const struct gather *g)
 {
     for (uint32_t i = 0; i < g->parts_len; i++) {
-        if (g->parts[i]->state == PART_AGAIN)
+        if (g->parts[i]->state == ASK_OPEN)
             return true;
     }
     return false;
@@ -278,7 +271,7 @@ static bool scan_ready(struct exec *x, struct request **rq)
         return true;
     }
     if (gathered(x, &g->words, false) && !failed(x, g))
-        put_scanned(x, g->parts[0]->reply.bytes, member);
+        put_scanned(x, g->parts[0]->reply, member);
     x->gathered = NULL;
     return false;
 }
@@ -315,16 +308,16 @@ static bool choose(struct exec *x, const struct gather *g)
     struct slice value;
 
     for (uint32_t i = 0; i < g->parts_len; i++)
-        n += g->parts[i]->state == PART_ANSWERED && cut_bulk(g->parts[i]->reply.bytes, &value);
+        n += g->parts[i]->state == ASK_ANSWERED && cut_bulk(g->parts[i]->reply, &value);
     if (n == 0 || (here && dice % n == 0))
         return false;
     seen = here;
     for (uint32_t i = 0; i < g->parts_len; i++) {
-        const struct part *p = g->parts[i];
+        const struct ask *p = g->parts[i];
 
-        if (p->state != PART_ANSWERED || !cut_bulk(p->reply.bytes, &value) || seen++ != dice % n)
+        if (p->state != ASK_ANSWERED || !cut_bulk(p->reply, &value) || seen++ != dice % n)
             continue;
-        reply_raw(x, p->reply.bytes.data, p->reply.bytes.len);
+        reply_raw(x, p->reply.data, p->reply.len);
         return true;
     }
     return false;
@@ -338,8 +331,8 @@ static void leave_out_older(struct gather *g)
     static const char refused[] = "-ERR other nodes may not ask for this\r\n";
 
     for (uint32_t i = 0; i < g->parts_len; i++) {
-        if (g->parts[i]->state == PART_ANSWERED && slice_equals(g->parts[i]->reply.bytes, slice_of(refused)))
-            g->parts[i]->state = PART_GONE;
+        if (g->parts[i]->state == ASK_ANSWERED && slice_equals(g->parts[i]->reply, slice_of(refused)))
+            g->parts[i]->state = ASK_GONE;
     }
 }
 
@@ -350,7 +343,7 @@ bool everywhere_answer(const struct exec *x, uint32_t i, struct slice *answer)
 
     if (g == NULL || i >= g->parts_len)
         return false;
-    *answer = g->parts[i]->state == PART_ANSWERED ? g->parts[i]->reply.bytes : none;
+    *answer = g->parts[i]->state == ASK_ANSWERED ? g->parts[i]->reply : none;
     return true;
 }
 
@@ -396,7 +389,7 @@ bool everywhere_ready(struct exec *x, const struct command *command, struct requ
     struct gather *g;
     bool done;
 
-    CHECK(everywhere_knows(command));
+    CHECK(command_asks_all(command));
     if (x->session->dialect == DIALECT_MEMCACHE && command->asks != ASK_ALL_AGREED)
         return flush_ready(x, *rq);
     if (command->asks == ASK_ALL_SCAN && !scan_begins(*rq))
@@ -426,7 +419,7 @@ static void add_up(struct exec *x, const struct gather *g)
     if (!cut_integer(here, &sum))
         return;
     for (uint32_t i = 0; i < g->parts_len; i++) {
-        if (g->parts[i]->state == PART_ANSWERED && cut_integer(g->parts[i]->reply.bytes, &one))
+        if (g->parts[i]->state == ASK_ANSWERED && cut_integer(g->parts[i]->reply, &one))
             sum += one;
     }
     out_rollback(x->out, g->mark);
@@ -467,9 +460,9 @@ size_t everywhere_keys(const struct exec *x)
     size_t n = 0, count;
 
     for (uint32_t i = 0; g != NULL && i < g->parts_len; i++) {
-        struct slice left = g->parts[i]->reply.bytes;
+        struct slice left = g->parts[i]->reply;
 
-        if (g->parts[i]->state == PART_ANSWERED && cut_array(&left, &count))
+        if (g->parts[i]->state == ASK_ANSWERED && cut_array(&left, &count))
             n += count;
     }
     return n;
@@ -481,10 +474,10 @@ void everywhere_put_keys(struct exec *x)
     size_t count;
 
     for (uint32_t i = 0; g != NULL && i < g->parts_len; i++) {
-        struct slice left = g->parts[i]->reply.bytes;
+        struct slice left = g->parts[i]->reply;
 
-        if (g->parts[i]->state == PART_ANSWERED && cut_array(&left, &count))
-            gather_put(x, g->parts[i], left);
+        if (g->parts[i]->state == ASK_ANSWERED && cut_array(&left, &count))
+            ask_put(g->parts[i], left, x->out);
     }
     gather_end(x->session);
 }

@@ -33,9 +33,6 @@
 struct view;
 struct gather;
 
-/* Returns true if the command needs replies of all nodes. */
-bool everywhere_knows(const struct command *command);
-
 /* Like several_nodes_ready() and several_nodes_end(). */
 bool everywhere_ready(struct exec *x, const struct command *command, struct request **rq);
 void everywhere_end(struct exec *x, const struct command *command);

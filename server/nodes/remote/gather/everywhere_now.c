@@ -164,7 +164,7 @@ bool everywhere_now(struct exec *x, enum everywhere_kind kind, const struct requ
 bool everywhere_in_queue(const struct transaction *t)
 {
     for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next)
-        if (everywhere_knows(q->command))
+        if (command_asks_all(q->command))
             return true;
     return false;
 }

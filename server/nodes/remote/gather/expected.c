@@ -151,7 +151,7 @@ static bool ask(struct exec *x, struct gather *g, const struct request *rq)
         if (holder < ROUTE_HERE && gather_part(x, g, holder) != NULL) {
             g->from[k] = (uint16_t)(g->parts_len - 1);
             gather_ask(x, g->parts[g->from[k]], &one, 0);
-            open |= g->parts[g->from[k]]->state == PART_AGAIN;
+            open |= g->parts[g->from[k]]->state == ASK_OPEN;
         }
         open |= g->from[k] == FROM_OPEN;
     }
@@ -164,7 +164,7 @@ static bool is_refused(struct gather *g)
     bool by_dump = g->by_dump;
 
     for (uint32_t i = 0; i < g->parts_len && !by_dump; i++) {
-        if (g->parts[i]->state != PART_ANSWERED || !cut_is_error(g->parts[i]->reply.bytes))
+        if (g->parts[i]->state != ASK_ANSWERED || !cut_is_error(g->parts[i]->reply))
             continue;
         gather_again(g->parts[i]);
         g->by_dump = true;
@@ -175,19 +175,19 @@ static bool is_refused(struct gather *g)
 /* Returns false if there was an error. */
 static bool note(struct exec *x, const struct gather *g, uint32_t k, struct slice name)
 {
-    const struct part *p = g->from[k] < g->parts_len ? g->parts[g->from[k]] : NULL;
+    const struct ask *p = g->from[k] < g->parts_len ? g->parts[g->from[k]] : NULL;
     struct key key = store_key_in(x->store, x->db, name);
 
-    if (g->from[k] != FROM_HERE && (p == NULL || p->state != PART_ANSWERED)) {
+    if (g->from[k] != FROM_HERE && (p == NULL || p->state != ASK_ANSWERED)) {
         counter_add(x->counters, gather_lost, 1);
         reply_error(x, "CLUSTERDOWN a node that has one of the keys does not answer");
         return false;
     }
-    if (p != NULL && cut_is_error(p->reply.bytes)) {
-        reply_raw(x, p->reply.bytes.data, p->reply.bytes.len);
+    if (p != NULL && cut_is_error(p->reply)) {
+        reply_raw(x, p->reply.data, p->reply.len);
         return false;
     }
-    if (p != NULL ? transaction_expect(x, name, mark_of(p->reply.bytes)) : transaction_watch(x, &key))
+    if (p != NULL ? transaction_expect(x, name, mark_of(p->reply)) : transaction_watch(x, &key))
         return true;
     refuse_more(x);
     return false;

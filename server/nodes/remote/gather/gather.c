@@ -8,7 +8,6 @@
 #include "server/client/state.h"
 #include "server/net/conn.h"
 #include "server/push/park.h"
-#include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
 
@@ -27,7 +26,6 @@ struct gather *gather_new(struct exec *x, uint32_t keys, uint32_t words)
         return NULL;
     }
     g->words.argv_max = words;
-    g->session = x->session;
     g->deadline = after(x->steady, (span){option_live(x->options, cluster_forward_timeout)});
     g->last = after(g->deadline, (span){option_live(x->options, cluster_busy_timeout)});
     g->limit = x->out->limit;
@@ -47,26 +45,11 @@ void gather_end(struct session *s)
         return;
     s->gather = NULL;
     s->holding &= ~(unsigned)HOLDS_GATHER;
-    for (uint32_t i = 0; i < g->parts_len; i++) {
-        call_forget(&g->parts[i]->call);
-        remote_reply_free(&g->parts[i]->reply);
-        free(g->parts[i]);
-    }
+    for (uint32_t i = 0; i < g->parts_len; i++)
+        ask_release(g->parts[i]);
     free(g->parts);
     free(g->words.argv);
     free(g);
-}
-
-void gather_leave(struct session *s)
-{
-    struct gather *g = s->gather;
-
-    for (uint32_t i = 0; g != NULL && i < g->parts_len; i++) {
-        struct part *p = g->parts[i];
-
-        put_back(conn_of(s)->worker, &p->call, p->reply.bytes, g->puts_back, (uint8_t)s->db);
-    }
-    gather_end(s);
 }
 
 size_t gather_holds(const struct session *s, size_t *blobs)
@@ -74,27 +57,26 @@ size_t gather_holds(const struct session *s, size_t *blobs)
     const struct gather *g = s->gather;
 
     (void)blobs;
-    return sizeof *g + g->keys * sizeof *g->from + g->words.argv_max * sizeof *g->words.argv +
-           g->parts_len * sizeof(struct part) + g->bytes;
+    return sizeof *g + g->keys * sizeof *g->from + g->words.argv_max * sizeof *g->words.argv;
 }
 
-struct part *gather_part(struct exec *x, struct gather *g, uint16_t to)
+static void on_changed(struct ask *p);
+
+struct ask *gather_part(struct exec *x, struct gather *g, uint16_t to)
 {
-    struct part *p;
+    struct ask *p;
 
     if (g->parts_len == g->parts_cap) {
         uint32_t cap = g->parts_cap > 0 ? 2 * g->parts_cap : 4;
-        struct part **parts = g->parts_cap < PARTS_MAX ? realloc(g->parts, cap * sizeof *parts) : NULL;
+        struct ask **parts = g->parts_cap < PARTS_MAX ? realloc(g->parts, cap * sizeof *parts) : NULL;
 
         if (parts == NULL)
             return NULL;
         g->parts = parts;
         g->parts_cap = cap;
     }
-    if (g->parts_len == PARTS_MAX || (p = calloc(1, sizeof *p)) == NULL)
+    if (g->parts_len == PARTS_MAX || (p = ask_new(x->session, g->deadline, on_changed)) == NULL)
         return NULL;
-    p->gather = g;
-    p->state = PART_AGAIN;
     p->to = x->worker->routes.routes->view->members[to].id;
     g->parts[g->parts_len++] = p;
     return p;
@@ -115,157 +97,131 @@ uint16_t gather_from(struct exec *x, struct gather *g, uint32_t round, uint16_t 
 
 /* ---- asking ---- */
 
-void gather_again(struct part *p)
-{
-    CHECK(p->state == PART_ANSWERED);
-    p->gather->bytes -= p->reply.bytes.len;
-    remote_reply_free(&p->reply);
-    p->state = PART_AGAIN;
-}
-
-static void keep(struct part *p, const struct call_answer *answer)
-{
-    struct gather *g = p->gather;
-    size_t len = answer->bytes.len;
-
-    g->over =
-        g->over || (g->limit != 0 && g->bytes + len > g->limit) || !remote_reply_keep(&p->reply, answer);
-    if (g->over)
-        return;
-    p->state = PART_ANSWERED;
-    g->bytes += len;
-}
-
 /* Returns true if the request must not wait for long, because of CLIENT UNBLOCK or a timeout, or because this
  * node stops. It still waits for the replies of other nodes, but not for an event at another node. */
-static bool is_in_a_hurry(const struct gather *g)
+static bool is_in_a_hurry(struct session *s)
 {
-    return session_waits_no_more(g->session) || conn_of(g->session)->worker->finishing;
-}
-
-static void on_told(void *arg, uint32_t ms)
-{
-    struct part *p = arg;
-
-    (void)ms;
-    p->waits_there = true;
-    if (is_in_a_hurry(p->gather))
-        conn_wake_later(conn_of(p->gather->session), PARK_WOKEN);
-    /* the client's other requests must not wait while another client loads a value */
-    if (p->call->yields && !p->gather->insists)
-        call_hurry(p->call);
+    return session_waits_no_more(s) || conn_of(s)->worker->finishing;
 }
 
 /* Gives the request new time if it had to wait at the other node, or if that node was busy or had no room
  * for it. If a node was busy for too long, the whole request ends. */
-static void set_time(struct worker *w, const struct part *p, const struct call_answer *answer)
+static void set_time(struct worker *w, struct gather *g, const struct ask *p)
 {
-    struct gather *g = p->gather;
     uint16_t member = view_find(w->routes.routes->view, &p->to);
 
     if (gather_is_busy(g))
         g->deadline = w->steady;
-    else if (call_was_doubted(p->call, answer))
-        return;
-    else if (p->waits_there || (answer->end == CALL_REFUSED && is_before(w->steady, g->last) &&
-                                member != NOBODY && links_work(w->links, member)))
+    else if (is_before(g->deadline, p->deadline))
+        g->deadline = p->deadline;
+    else if (p->end == CALL_REFUSED && is_before(w->steady, g->last) && member != NOBODY &&
+             links_work(w->links, member))
         g->deadline = after(w->steady, (span){option_live(w->exec.options, cluster_forward_timeout)});
 }
 
-/* A part has its answer, or the call has failed. The request continues when no call is under way any more. */
-static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
+/* The replies are dropped as soon as they are too long together. */
+static void check_length(struct gather *g, struct ask *p)
 {
-    struct part *p = arg;
-    struct gather *g = p->gather;
-    struct worker *w = conn_of(g->session)->worker;
-
-    CHECK(p->call == call);
-    p->busy = answer->end == CALL_BUSY;
-    p->lost = answer->end == CALL_LOST || p->busy;
-    /* if it is asked again, it has to wait there again */
-    g->abandoned |= call->hurried && answer->end != CALL_ANSWERED && is_in_a_hurry(g);
-    set_time(w, p, answer);
-    p->waits_there = false;
-    p->call = NULL;
-    p->state = PART_AGAIN;
-    g->under_way--;
-    g->over |= answer->end == CALL_TOO_LONG;
-    if (answer->end == CALL_ANSWERED)
-        keep(p, answer);
-    else
-        g->again = after(w->steady, (span){LOOK_AGAIN_MS});
-    if (g->under_way == 0)
-        conn_wake_later(conn_of(g->session), PARK_WOKEN);
+    g->bytes += p->reply.len;
+    g->over |= p->end == CALL_TOO_LONG || (g->limit != 0 && g->bytes > g->limit);
+    if (g->over)
+        gather_again(p);
 }
 
-static struct call_options options_of(struct exec *x, struct part *p, enum peer_kind kind, uint8_t flags)
+/* The request continues when no call is under way any more. */
+static void on_changed(struct ask *p)
 {
-    struct session *s = x->session;
-    enum peer_dialect dialect = s->binary ? PEER_TEXT : call_dialect(s); /* flush_all is sent as text */
+    struct conn *c = conn_of(p->session);
+    struct gather *g = p->session->gather;
 
-    return (struct call_options){
-        .kind = kind,
-        .dialect = p->gather->settles ? PEER_RESP2 : dialect,
-        .db = (uint8_t)s->db,
-        .flags = flags | tracked_flags(x, s) | (s->modes & SESSION_NO_TOUCH ? PEER_NO_TOUCH : 0),
-        .hops = (uint8_t)(x->asked != NULL ? (x->asked->header.flags & PEER_HOPS) + 1 : 0),
-        .patience_ms = (uint32_t)since(p->gather->deadline, x->steady).ms,
-        .stays = p->gather->is_once || kind == PEER_TRANSACTION,
-        .asker = call_asker(s), /* the same number as in forward.c */
-        .done = on_answer,
-        .told = on_told,
-        .arg = p};
+    if (p->state == ASK_SENT) { /* the part has to wait at the other node */
+        if (is_in_a_hurry(p->session))
+            conn_wake_later(c, PARK_WOKEN);
+        /* the client's other requests must not wait while another client loads a value */
+        if (p->call->yields && !g->insists)
+            call_hurry(p->call);
+        return;
+    }
+    /* if it is asked again, it has to wait there again */
+    g->abandoned |= p->hurried && p->state == ASK_OPEN && is_in_a_hurry(p->session);
+    set_time(c->worker, g, p);
+    check_length(g, p);
+    if (p->state == ASK_OPEN)
+        g->again = after(c->worker->steady, (span){LOOK_AGAIN_MS});
+    if (--g->under_way == 0)
+        conn_wake_later(c, PARK_WOKEN);
+}
+
+void gather_again(struct ask *p)
+{
+    p->session->gather->bytes -= p->reply.len;
+    ask_again(p);
+}
+
+static struct call_options options_of(struct exec *x, struct ask *p, enum peer_kind kind)
+{
+    struct call_options o;
+
+    p->deadline = gather_of(x)->deadline;
+    p->repeats = kind != PEER_TRANSACTION;
+    o = ask_options(x, p, kind);
+    if (gather_of(x)->settles)
+        o.dialect = PEER_RESP2;
+    else if (x->session->binary)
+        o.dialect = PEER_TEXT; /* flush_all is sent as text */
+    return o;
 }
 
 /* Returns the member to which the part is to be sent. Returns NOBODY if it must not be sent now, or if the
  * node has left. */
-static uint16_t whom_to_ask(const struct exec *x, const struct part *p)
+static uint16_t whom_to_ask(const struct exec *x, const struct ask *p)
 {
     const struct routes *routes = x->worker->routes.routes;
-    struct gather *g = p->gather;
+    const struct gather *g = gather_of(x);
 
-    CHECK(p->call == NULL && p->state == PART_AGAIN);
-    if (g->abandoned || g->over || p->busy || !is_before(x->steady, g->deadline) ||
+    CHECK(p->call == NULL && p->state == ASK_OPEN);
+    if (g->abandoned || g->over || p->end == CALL_BUSY || !is_before(x->steady, g->deadline) ||
         (is_before(x->steady, g->again) && routes->version == g->version))
         return NOBODY;
     return view_find(routes->view, &p->to);
 }
 
-static void is_asked(struct exec *x, struct part *p, struct call *call)
+static void is_asked(struct exec *x, struct ask *p, uint16_t node, struct call *call)
 {
+    struct gather *g = gather_of(x);
+
+    ask_sent(x, p, node, call);
     if (call == NULL)
         return;
-    p->call = call;
-    p->state = PART_ASKED;
-    p->gather->version = x->worker->routes.routes->version;
-    p->gather->under_way++;
+    g->version = p->version;
+    g->under_way++;
     counter_add(x->counters, gather_calls, 1);
 }
 
-void gather_ask(struct exec *x, struct part *p, const struct request *rq, uint8_t flags)
+void gather_ask(struct exec *x, struct ask *p, const struct request *rq, uint8_t flags)
 {
-    struct call_options options = options_of(x, p, PEER_REQUEST, flags);
     uint16_t to = whom_to_ask(x, p), by = to;
+    struct call_options options;
 
     if (to == NOBODY)
         return;
-    if (x->asked != NULL)
-        options.flags |= x->asked->header.flags & PEER_MISSED;
-    else if (!(flags & PEER_LOCAL))
-        by = detour_to(x->worker, to, p->gather->parts_len);
-    options.through = by != to;
-    if (options.through)
+    if (x->asked == NULL && !(flags & PEER_LOCAL))
+        by = detour_to(x->worker, to, gather_of(x)->parts_len);
+    p->through = by != to;
+    options = options_of(x, p, PEER_REQUEST);
+    options.flags |= flags;
+    if (p->through)
         options.hops = HOPS_BY_ANOTHER;
-    is_asked(x, p, call_begin(x->worker, by, rq, &options));
+    is_asked(x, p, by, call_begin(x->worker, by, rq, &options));
 }
 
-void gather_ask_body(struct exec *x, struct part *p, struct slice body)
+void gather_ask_body(struct exec *x, struct ask *p, struct slice body)
 {
-    struct call_options options = options_of(x, p, PEER_TRANSACTION, 0);
+    struct call_options options = options_of(x, p, PEER_TRANSACTION);
     uint16_t to = whom_to_ask(x, p);
 
     if (to != NOBODY)
-        is_asked(x, p, call_message(x->worker, to, body, &options));
+        is_asked(x, p, to, call_message(x->worker, to, body, &options));
 }
 
 /* ---- waiting ---- */
@@ -276,7 +232,7 @@ static void wait_in_a_hurry(struct exec *x, const struct gather *g, instant look
     struct session *s = x->session;
 
     for (uint32_t i = 0; i < g->parts_len; i++) {
-        if (g->parts[i]->state == PART_ASKED)
+        if (g->parts[i]->state == ASK_SENT)
             call_hurry(g->parts[i]->call);
     }
     s->parked = PARK_CALL;
@@ -300,7 +256,7 @@ bool gather_waits(struct exec *x, struct gather *g, bool open)
         return false;
     if (g->under_way == 0)
         look = after(x->steady, (span){LOOK_AGAIN_MS});
-    if (is_in_a_hurry(g))
+    if (is_in_a_hurry(x->session))
         wait_in_a_hurry(x, g, look);
     else
         exec_park_look(x, (span){0}, look);
@@ -335,18 +291,13 @@ void gather_use(struct exec *x, struct gather *g)
     g->here_begun = true;
 }
 
-void gather_put(struct exec *x, const struct part *p, struct slice bytes)
-{
-    remote_reply_put(&p->reply, bytes, x->out);
-}
-
 struct slice gather_error(const struct gather *g)
 {
     for (uint32_t i = 0; i < g->parts_len; i++) {
-        const struct part *p = g->parts[i];
+        const struct ask *p = g->parts[i];
 
-        if (p->state == PART_ANSWERED && cut_is_error(p->reply.bytes))
-            return p->reply.bytes;
+        if (p->state == ASK_ANSWERED && cut_is_error(p->reply))
+            return p->reply;
     }
     return (struct slice){0};
 }
@@ -355,7 +306,7 @@ bool gather_is_busy(const struct gather *g)
 {
     uint32_t i = 0;
 
-    while (i < g->parts_len && !g->parts[i]->busy)
+    while (i < g->parts_len && g->parts[i]->end != CALL_BUSY)
         i++;
     return i < g->parts_len;
 }

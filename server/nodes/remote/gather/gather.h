@@ -1,10 +1,10 @@
 /* gather.h - collects the replies of several nodes to one request.
  *
- * A gather belongs to the session, while its request waits at the head of the connection. Its parts say which
- * node was asked, and what it replied. Whenever the request is executed again, the caller checks which
- * replies are still missing and asks for them by the current routes. Then it either continues to wait, or
- * uses the replies. So if a key moves to another node in the meantime, the request follows it there. Replies
- * that have arrived are kept.
+ * A gather belongs to the session, while its request waits at the head of the connection. Its parts are asks
+ * (ask/ask.h), which say which node was asked, and what it replied. Whenever the request is executed again,
+ * the caller checks which replies are still missing and asks for them by the current routes. Then it either
+ * continues to wait, or uses the replies. So if a key moves to another node in the meantime, the request
+ * follows it there. Replies that have arrived are kept.
  *
  * Rules:
  * 1. Only requests that may be executed twice are gathered.
@@ -18,42 +18,12 @@
 #define CORRAL_GATHER_H
 
 #include "server/nodes/control/routes.h"
-#include "server/nodes/remote/ask/put_back.h"
-#include "server/nodes/remote/ask/remote_reply.h"
-#include "server/nodes/remote/link/call.h"
-
-/* How far other nodes are with a request. */
-enum elsewhere {
-    ELSEWHERE_NOT,
-    ELSEWHERE_WAITS,  /* the request waits at another node, perhaps for an event that never comes */
-    ELSEWHERE_BEGUN,  /* the request may have been executed there: only the reply says what happened */
-    ELSEWHERE_PARTLY, /* like ELSEWHERE_BEGUN, and this node has to execute the rest */
-};
-
-enum part_state {
-    PART_ASKED,
-    PART_ANSWERED,
-    PART_AGAIN, /* no reply yet: ask again */
-    PART_GONE   /* the node has left the cluster and is not asked any more */
-};
-
-struct part {
-    struct gather *gather;
-    struct call *call; /* set in the state PART_ASKED */
-    struct node_id to;
-    enum part_state state;
-    bool waits_there;          /* the request has to wait at that node, perhaps for a long time */
-    bool lost;                 /* the last call may have been executed, but its outcome is unknown */
-    bool busy;                 /* like `lost`, but the node lives and was busy for too long */
-    struct slice left;         /* the rest of the reply while the handler uses it */
-    struct remote_reply reply; /* set in the state PART_ANSWERED */
-};
+#include "server/nodes/remote/ask/ask.h"
 
 /* Where the reply for a key comes from: one of these values, or else the index of a part. */
 enum { FROM_HERE = 0xffff, FROM_NOBODY = 0xfffe, FROM_OPEN = 0xfffd, PARTS_MAX = 0xfff0 };
 
 struct gather {
-    struct session *session;
     /* the end of the waiting time. It moves while an asked node is busy or lets the request wait */
     instant deadline;
     instant last; /* the latest end if a node is busy */
@@ -64,20 +34,15 @@ struct gather {
     size_t limit, bytes; /* of all replies together: the allowed and the current number */
     bool over;           /* the replies were longer than `limit` */
     bool abandoned;      /* another node cannot reply yet, and the request must not wait any longer */
-    /* for one_holder.c: the other node did not know the script, so its text is sent too */
-    bool with_text;
     bool by_dump; /* for expected.c: a node of an older version has refused WATCH, so it is asked for the
                      value */
-    enum put_back puts_back; /* for one_holder.c: where to put an element back if the client disconnects */
-    bool settles;            /* for invalidate_all.c: all nodes have executed it, and are being told so */
+    bool settles; /* for invalidate_all.c: all nodes have executed it, and are being told so */
     /* the handler has already run for the keys on this node, perhaps without success */
     bool here_begun;
-    bool at_one_holder; /* for one_holder.c: this node executes no part of the request */
-    bool is_once;       /* for one_holder.c: the request must not be executed twice */
-    bool is_split;      /* for split_transaction.c: this gather belongs to a transaction, ... */
-    bool is_cut_up;     /* ... and several nodes, including this one, answer its current request */
+    bool is_split;  /* for split_transaction.c: this gather belongs to a transaction, ... */
+    bool is_cut_up; /* ... and several nodes, including this one, answer its current request */
     uint32_t under_way;
-    struct part **parts;
+    struct ask **parts;
     uint32_t parts_len, parts_cap;
     struct request words; /* room for the words of the request that one part needs */
     uint8_t text[20];     /* a number as text, used as a word of the request */
@@ -104,7 +69,7 @@ struct gather *gather_new(struct exec *x, uint32_t keys, uint32_t words);
 
 /* Adds a part for the member `to` of the worker's routes. Returns NULL if there are too many parts, or if
  * memory is short. */
-struct part *gather_part(struct exec *x, struct gather *g, uint16_t to);
+struct ask *gather_part(struct exec *x, struct gather *g, uint16_t to);
 /* Returns where the reply for a key of this holder comes from: FROM_HERE, or the index of a part. Only parts
  * from index `round` on count; if there is none, a new one is added. Returns FROM_OPEN if no node serves the
  * key now, or if no part can be added. */
@@ -112,16 +77,16 @@ uint16_t gather_from(struct exec *x, struct gather *g, uint32_t round, uint16_t 
 /* Returns true if `from` is a part that has a reply, waits for it, or must not be asked again. */
 static inline bool gather_is_settled(const struct gather *g, uint16_t from)
 {
-    const struct part *p = from < g->parts_len ? g->parts[from] : NULL;
+    const struct ask *p = from < g->parts_len ? g->parts[from] : NULL;
 
-    return p != NULL && (p->state != PART_AGAIN || (g->is_split && p->lost));
+    return p != NULL && (p->state != ASK_OPEN || (g->is_split && ask_is_lost(p)));
 }
-/* Sends a request for this part. If the call cannot be made, or not in time, the part stays PART_AGAIN. */
-void gather_ask(struct exec *x, struct part *part, const struct request *rq, uint8_t flags);
+/* Sends a request for this part. If the call cannot be made, or not in time, the part stays ASK_OPEN. */
+void gather_ask(struct exec *x, struct ask *part, const struct request *rq, uint8_t flags);
 /* Drops the reply of a part because it cannot be used. The node will be asked again. */
-void gather_again(struct part *part);
+void gather_again(struct ask *part);
 /* Like gather_ask(), with the body of a TRANSACTION frame. */
-void gather_ask_body(struct exec *x, struct part *part, struct slice body);
+void gather_ask_body(struct exec *x, struct ask *part, struct slice body);
 /* Returns true if the request was made to wait for a reply. Returns false if all replies have arrived that
  * can arrive. If `open` is set, some replies are missing; false then also means that there is no time left
  * for them. */
@@ -135,18 +100,14 @@ bool gather_waits_in_multi(struct exec *x, struct gather *g, bool open);
 bool gather_is_too_long(struct exec *x, const struct gather *g);
 /* Sets x->gathered. Call it just before the handler runs. */
 void gather_use(struct exec *x, struct gather *g);
-/* Appends these bytes of a part's reply to the client's output. Large replies are not copied. */
-void gather_put(struct exec *x, const struct part *part, struct slice bytes);
 /* Returns the first reply that is an error. Its length is 0 if there is none. */
 struct slice gather_error(const struct gather *g);
 /* Returns true if a living node was busy for too long. Its keys must then not be reported as missing. */
 bool gather_is_busy(const struct gather *g);
 
-/* Frees the gather, if there is one. scope.c calls this when a request was answered without its handler. */
+/* Frees the gather, if there is one. plan.c calls this when a request was answered without its handler. */
 void gather_end(struct session *session);
-/* Called when the client has disconnected. */
-void gather_leave(struct session *session);
-/* Returns how many bytes of memory the session's gather uses. */
+/* Returns how many bytes of memory the session's gather uses besides its parts. */
 size_t gather_holds(const struct session *session, size_t *blobs);
 
 #endif

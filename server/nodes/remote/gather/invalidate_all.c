@@ -27,12 +27,12 @@ enum { LOOK_AGAIN_MS = 20 };
 
 /* Returns true if the part's reply contains the same members. An error counts as agreement, in any
  * protocol. */
-static bool agrees(const struct part *p, uint64_t members)
+static bool agrees(const struct ask *p, uint64_t members)
 {
     char text[KNOWN_MEMBERS_TEXT];
 
     known_members_text(members, text);
-    return cut_is_error(p->reply.bytes) || slice_equals(p->reply.bytes, slice_of(text));
+    return cut_is_error(p->reply) || slice_equals(p->reply, slice_of(text));
 }
 
 /* Members with a different answer are asked again, after a pause. */
@@ -41,9 +41,9 @@ static void compare(struct exec *x, struct gather *g)
     uint64_t members = known_members(x->worker->routes.routes);
 
     for (uint32_t i = 0; i < g->parts_len; i++) {
-        struct part *p = g->parts[i];
+        struct ask *p = g->parts[i];
 
-        if (p->state != PART_ANSWERED || agrees(p, members))
+        if (p->state != ASK_ANSWERED || agrees(p, members))
             continue;
         gather_again(p);
         g->again = after(x->steady, (span){LOOK_AGAIN_MS});
@@ -60,7 +60,7 @@ bool everywhere_settles(struct exec *x, struct gather *g)
     g->settles = true;
     g->again = (instant){0};
     for (uint32_t i = 0; i < g->parts_len; i++) {
-        if (g->parts[i]->state != PART_ANSWERED)
+        if (g->parts[i]->state != ASK_ANSWERED)
             continue;
         gather_again(g->parts[i]);
         gather_ask(x, g->parts[i], &rq, PEER_LOCAL);
@@ -75,7 +75,7 @@ static bool may_come_late(const struct gather *g)
 {
     uint32_t i = 0;
 
-    while (i < g->parts_len && !(g->parts[i]->state == PART_AGAIN && g->parts[i]->lost))
+    while (i < g->parts_len && !(g->parts[i]->state == ASK_OPEN && ask_is_lost(g->parts[i])))
         i++;
     return i < g->parts_len;
 }

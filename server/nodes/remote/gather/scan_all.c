@@ -6,7 +6,7 @@
 
 /* What one node has listed. */
 struct scanned {
-    const struct part *part; /* NULL: this node */
+    const struct ask *part; /* NULL: this node */
     struct slice keys;
     size_t count;
     uint64_t at; /* the node's own cursor */
@@ -36,7 +36,7 @@ static bool scanned_by(const struct exec *x, const struct gather *g, struct slic
     for (uint32_t i = 0; i < g->parts_len; i++) {
         s->part = g->parts[i];
         if (node_id_compare(&s->part->to, &routes->view->members[member].id) == 0)
-            return s->part->state == PART_ANSWERED && read_scanned(s->part->reply.bytes, s);
+            return s->part->state == ASK_ANSWERED && read_scanned(s->part->reply, s);
     }
     return false;
 }
@@ -74,7 +74,7 @@ static void put_keys(struct exec *x, const struct gather *g, struct slice own, u
         if (view->members[i].state == VIEW_FAILED || !scanned_by(x, g, own, i, &s))
             continue;
         if (s.part != NULL)
-            gather_put(x, s.part, s.keys);
+            ask_put(s.part, s.keys, x->out);
         else
             reply_raw(x, s.keys.data, s.keys.len);
     }

@@ -71,7 +71,7 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
         if (command->asks == ASK_HOLDERS_OK)
             flags = remote_misses_flag(x, &g->words, keys.first, keys.step);
         gather_ask(x, g->parts[i], &g->words, flags);
-        open |= g->parts[i]->state == PART_AGAIN;
+        open |= g->parts[i]->state == ASK_OPEN;
     }
     return open;
 }
@@ -86,14 +86,14 @@ bool several_nodes_begin(struct gather *g, uint32_t places, bool lists)
     for (uint32_t k = 0; k < places; k++) {
         uint16_t from = g->from[k];
 
-        if (from == FROM_HERE || (from < g->parts_len && g->parts[from]->state == PART_ANSWERED))
+        if (from == FROM_HERE || (from < g->parts_len && g->parts[from]->state == ASK_ANSWERED))
             continue;
         g->from[k] = FROM_NOBODY;
         lost = true;
     }
     g->at = 0;
     for (uint32_t i = 0; i < g->parts_len; i++) {
-        g->parts[i]->left = g->parts[i]->reply.bytes;
+        g->parts[i]->left = g->parts[i]->reply;
         if (lists)
             (void)cut_array(&g->parts[i]->left, &count);
     }
@@ -125,7 +125,7 @@ size_t several_nodes_replied(const struct exec *x)
     return n;
 }
 
-static void put_value(struct exec *x, struct part *p, struct slice key)
+static void put_value(struct exec *x, struct ask *p, struct slice key)
 {
     struct slice reply;
 
@@ -133,13 +133,13 @@ static void put_value(struct exec *x, struct part *p, struct slice key)
         reply_null(x);
         return;
     }
-    gather_put(x, p, reply);
+    ask_put(p, reply, x->out);
     if (x->gathered->plain && cut_is_miss(reply, false))
         remote_misses_add(x, key, &p->to);
 }
 
 /* memcached omits keys that are missing. */
-static void put_hit(struct exec *x, struct part *p, struct slice wanted)
+static void put_hit(struct exec *x, struct ask *p, struct slice wanted)
 {
     struct slice left, key, hit;
 
@@ -151,7 +151,7 @@ static void put_hit(struct exec *x, struct part *p, struct slice wanted)
             remote_misses_add(x, wanted, &p->to);
         return;
     }
-    gather_put(x, p, hit);
+    ask_put(p, hit, x->out);
     p->left = left;
 }
 
@@ -161,7 +161,7 @@ static void put_elsewhere(struct exec *x)
     struct gather *g = x->gathered;
 
     for (; g->at < g->keys && g->from[g->at] != FROM_HERE; g->at++) {
-        struct part *p = g->from[g->at] < g->parts_len ? g->parts[g->from[g->at]] : NULL;
+        struct ask *p = g->from[g->at] < g->parts_len ? g->parts[g->from[g->at]] : NULL;
         struct slice key = {0}; /* a transaction does not remember misses */
 
         if (g->whole != NULL)
@@ -187,10 +187,10 @@ void several_nodes_put_rest(struct exec *x)
 
 /* ---- replies that are a number or OK ---- */
 
-bool several_nodes_next(struct part *p, struct slice *reply)
+bool several_nodes_next(struct ask *p, struct slice *reply)
 {
-    if (cut_is_error(p->reply.bytes)) {
-        *reply = p->reply.bytes;
+    if (cut_is_error(p->reply)) {
+        *reply = p->reply;
         return true;
     }
     return cut_reply(&p->left, reply);

@@ -39,7 +39,7 @@ void several_nodes_put_rest(struct exec *x);
 /* ---- for split_transaction.c, which does the same with each request of a transaction ---- */
 
 struct gather;
-struct part;
+struct ask;
 
 /* Returns true if several nodes can each execute a part of the request. */
 bool several_nodes_divide(const struct command *command, const struct request *rq);
@@ -53,7 +53,7 @@ void several_nodes_write(const struct gather *g, const struct command *command, 
 bool several_nodes_begin(struct gather *g, uint32_t places, bool lists);
 /* Returns the next reply of a part. If a node has refused everything, its error is the reply to each request.
  * Returns false if there is no further reply. */
-bool several_nodes_next(struct part *p, struct slice *reply);
+bool several_nodes_next(struct ask *p, struct slice *reply);
 /* Returns true if some of the reply to the current request comes from `from`. */
 bool several_nodes_has(const struct gather *g, uint16_t from);
 /* Replies with an error: a node has not answered, so the outcome is unknown. */

@@ -119,7 +119,7 @@ static bool ask(struct exec *x, struct gather *g, const struct transaction *t)
     }
     for (uint32_t i = round; i < g->parts_len; i++) {
         ask_part(x, g, t, (uint16_t)i);
-        open |= g->parts[i]->state == PART_AGAIN;
+        open |= g->parts[i]->state == ASK_OPEN;
     }
     return open;
 }
@@ -142,13 +142,9 @@ bool split_is_here(struct exec *x, const struct transaction *t)
     return true;
 }
 
-bool split_under_way(const struct exec *x)
+bool split_ready(struct exec *x)
 {
-    return gather_of(x) != NULL && gather_of(x)->is_split;
-}
-
-bool split_ready(struct exec *x, struct transaction *t)
-{
+    struct transaction *t = x->session->transaction;
     struct gather *g = gather_of(x);
     uint32_t most_words, places = places_of_all(t, &most_words);
 
@@ -174,7 +170,7 @@ static void put_answer(struct exec *x, const struct gather *g, uint16_t from)
     struct slice answer;
 
     if (from < g->parts_len && several_nodes_next(g->parts[from], &answer))
-        gather_put(x, g->parts[from], answer);
+        ask_put(g->parts[from], answer, x->out);
     else
         several_nodes_lost(x);
 }
@@ -188,7 +184,7 @@ static void open_lists(struct gather *g)
         size_t count;
 
         if (!several_nodes_has(g, (uint16_t)i) ||
-            (!cut_is_error(g->parts[i]->reply.bytes) && cut_array(&g->parts[i]->left, &count)))
+            (!cut_is_error(g->parts[i]->reply) && cut_array(&g->parts[i]->left, &count)))
             continue;
         (void)several_nodes_next(g->parts[i], &answer);
         for (uint32_t k = g->at; k < g->keys; k++)

@@ -3,7 +3,7 @@
  * Many programs use MULTI only to send many commands at once, so refusing such transactions would break them.
  * Each node executes its share without interruption. Between the shares of two nodes, other clients may
  * change keys, as between two keys of an MSET. If a client uses WATCH, it expects more than that, so its
- * transaction is refused (one_holder.c).
+ * transaction is refused (plan_transaction.c).
  *
  * All other nodes first get their shares at the same time. When their replies have arrived, EXEC runs for
  * the keys of this node and puts each reply in its place. */
@@ -17,10 +17,8 @@ struct transaction;
 
 /* Returns false if one of the transaction's requests has keys on several nodes and cannot be split. */
 bool split_is_possible(struct exec *x, const struct transaction *t);
-/* Returns true if the session's gather belongs to such a transaction. */
-bool split_under_way(const struct exec *x);
 /* Returns true if EXEC should run, and false if it has to wait or was answered. */
-bool split_ready(struct exec *x, struct transaction *t);
+bool split_ready(struct exec *x);
 
 /* ---- for EXEC, while x->gathered is set ---- */
 

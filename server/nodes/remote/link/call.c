@@ -333,7 +333,7 @@ static void put_time(const struct link *l, struct peer_header *h, instant deadli
     }
 }
 
-/* Until the link is up, the frames contain their deadline by the clock of this node: see begin(). */
+/* Until the link is up, the frames contain their deadline by the clock of this node: see call_room(). */
 void calls_stamp(struct link *l)
 {
     instant now = l->links->worker->steady;
@@ -369,10 +369,8 @@ static bool is_full(const struct links *links, const struct link *l, size_t more
            (pending > 0 && pending + more > option_live(o, cluster_link_buffer));
 }
 
-/* Takes a slot and begins a frame with room for `size` bytes behind its header. *body is set to this room,
- * or to NULL if there is nothing to write. Returns NULL if memory is short. */
-static struct call *begin(struct worker *w, uint16_t to, size_t size, const struct call_options *o,
-                          uint8_t **body)
+struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct call_options *o,
+                       uint8_t **body)
 {
     struct links *links = w->links;
     struct peer_header h = {.kind = (uint8_t)o->kind,
@@ -433,7 +431,7 @@ static struct call *begin(struct worker *w, uint16_t to, size_t size, const stru
 struct call *call_begin(struct worker *w, uint16_t to, const struct request *rq, const struct call_options *o)
 {
     uint8_t *body;
-    struct call *c = begin(w, to, peer_request_size(rq), o, &body);
+    struct call *c = call_room(w, to, peer_request_size(rq), o, &body);
 
     if (body != NULL)
         peer_put_request(body, rq, o->asker);
@@ -449,7 +447,7 @@ struct call *call_bundle(struct worker *w, uint16_t to, const struct request *co
 
     for (unsigned i = 0; i < n; i++)
         size += PEER_LENGTH + peer_request_size(requests[i]);
-    c = begin(w, to, size, o, &at);
+    c = call_room(w, to, size, o, &at);
     for (unsigned i = 0; i < n && at != NULL; i++)
         at = peer_put_part(at, requests[i], o->asker);
     return c;
@@ -458,7 +456,7 @@ struct call *call_bundle(struct worker *w, uint16_t to, const struct request *co
 struct call *call_message(struct worker *w, uint16_t to, struct slice bytes, const struct call_options *o)
 {
     uint8_t *body;
-    struct call *c = begin(w, to, bytes.len, o, &body);
+    struct call *c = call_room(w, to, bytes.len, o, &body);
 
     if (body != NULL && bytes.len > 0)
         memcpy(body, bytes.data, bytes.len);

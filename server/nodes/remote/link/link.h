@@ -154,10 +154,8 @@ struct links {
     uint64_t inbound_keys;
     struct inbound *strangers;
     uint32_t strangers_len;
-    uint32_t old;          /* number of links that are up, to nodes that do not understand all flags */
-    struct taken *taken;   /* for put_back.c */
-    struct forward *spare; /* for queue.c */
-    unsigned spares;
+    uint32_t old;        /* number of links that are up, to nodes that do not understand all flags */
+    struct taken *taken; /* for put_back.c */
     struct near *near;   /* for near.c; NULL until it is needed */
     bool holds_loans;    /* for lend.c: the current request keeps other nodes from getting new loans */
     struct {             /* for event_news.c */
@@ -225,6 +223,13 @@ static inline struct link *links_to(struct links *links, uint16_t member)
 }
 /* Like links_to(), but returns NULL if there is no link yet, and never connects. */
 struct link *links_find(struct links *links, uint16_t member);
+/* Returns true if that member has announced these bits of enum peer_knows. */
+static inline bool links_know(struct links *links, uint16_t member, unsigned bits)
+{
+    const struct link *l = links_to(links, member);
+
+    return l != NULL && (l->knows & bits) == bits;
+}
 void link_touch(struct link *link);
 /* Returns true if the other process lives and its machine acknowledges what it gets. If such a node does
  * not answer, it is busy. */

@@ -11,7 +11,6 @@
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/near.h"
 #include "server/nodes/remote/ask/put_back.h"
-#include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/link/link_inside.h"
 
@@ -147,7 +146,6 @@ void links_free(struct links **links)
         free(all->slots[chunk]);
     free(all->slots);
     free(all->by_member);
-    queue_free_spares(all);
     near_free(&all->near);
     free(all);
 }

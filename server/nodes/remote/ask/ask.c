@@ -1,0 +1,158 @@
+#include "server/nodes/remote/ask/ask.h"
+
+#include <stdlib.h>
+
+#include "server/client/hooks.h"
+#include "server/net/conn.h"
+#include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/remote/link/link.h"
+
+/* The pause before a question is sent again doubles with each attempt. New routes end it. */
+enum { PAUSE_FIRST_MS = 5, PAUSE_MOST_MS = 100 };
+
+struct ask *ask_new(struct session *s, instant deadline, void (*changed)(struct ask *ask))
+{
+    struct ask *a = malloc(sizeof *a);
+
+    if (a == NULL)
+        return NULL;
+    memset(a, 0, offsetof(struct ask, to));
+    a->session = s;
+    a->changed = changed;
+    a->end = CALL_UNSENT;
+    a->users = 1;
+    a->deadline = deadline;
+    s->asks_bytes += sizeof *a;
+    return a;
+}
+
+void ask_release(struct ask *a)
+{
+    if (--a->users > 0)
+        return;
+    call_forget(&a->call);
+    ask_again(a);
+    a->session->asks_bytes -= sizeof *a;
+    free(a);
+}
+
+/* ---- the reply ---- */
+
+static void is_answered(struct ask *a, struct slice reply)
+{
+    a->state = ASK_ANSWERED;
+    a->reply = a->left = reply;
+    a->session->asks_bytes += reply.len;
+}
+
+bool ask_answer(struct ask *a, struct slice reply)
+{
+    uint8_t *copy = reply.len <= sizeof a->room ? a->room : malloc(reply.len);
+
+    if (copy == NULL)
+        return false;
+    if (reply.len > 0)
+        memcpy(copy, reply.data, reply.len);
+    is_answered(a, (struct slice){copy, reply.len});
+    return true;
+}
+
+/* A large reply stays in the buffer into which it was received, and is sent to the client from there. */
+static bool keep(struct ask *a, const struct call_answer *answer)
+{
+    if (answer->blob == NULL || answer->bytes.len < ASK_LARGE_BYTES)
+        return ask_answer(a, answer->bytes);
+    blob_pin(a->blob = answer->blob);
+    is_answered(a, answer->bytes);
+    return true;
+}
+
+void ask_again(struct ask *a)
+{
+    a->session->asks_bytes -= a->reply.len;
+    if (a->blob != NULL)
+        blob_unpin(&a->blob);
+    else if (a->reply.data != a->room)
+        free((void *)(uintptr_t)a->reply.data);
+    a->reply = a->left = (struct slice){0};
+    a->state = ASK_OPEN;
+}
+
+/* ---- the call ---- */
+
+void ask_later(struct ask *a, instant steady)
+{
+    int64_t ms = (int64_t)PAUSE_FIRST_MS << (a->tries < 6 ? a->tries : 6);
+
+    if (a->tries < UINT16_MAX)
+        a->tries++;
+    a->look = after(steady, (span){ms < PAUSE_MOST_MS ? ms : PAUSE_MOST_MS});
+}
+
+static void on_done(void *arg, struct call *call, const struct call_answer *answer)
+{
+    struct ask *a = arg;
+    struct conn *c = conn_of(a->session);
+    const struct worker *w = c->worker;
+
+    if (a->waits_there && !call_was_doubted(call, answer))
+        a->deadline = after(w->steady, (span){option_live(w->exec.options, cluster_forward_timeout)});
+    a->waits_there = false;
+    a->hurried = call->hurried;
+    a->call = NULL;
+    a->state = ASK_OPEN;
+    a->end = answer->end == CALL_ANSWERED && !keep(a, answer) ? CALL_LOST : answer->end;
+    a->lost |= ask_is_lost(a);
+    if (a->state == ASK_OPEN)
+        ask_later(a, w->steady);
+    if (a->reply.len >= ASK_LARGE_BYTES)
+        conn_account(c); /* a client could make this node keep many large replies */
+    a->changed(a);
+}
+
+static void on_told(void *arg, uint32_t ms)
+{
+    struct ask *a = arg;
+    struct conn *c = conn_of(a->session);
+
+    a->waits_there = true;
+    /* The node that has sent the request to this one must not give up either. */
+    if (c->inbound != NULL && a->session->parked == PARK_CALL)
+        hooks.request_waits(c, a->call->yields ? ms | PEER_PARKED_YIELDS : ms);
+    a->changed(a);
+}
+
+struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_kind kind)
+{
+    const struct session *s = x->session;
+    int64_t left = since(a->deadline, x->steady).ms;
+    struct call_options o = {.kind = kind,
+                             .dialect = call_dialect(s),
+                             .db = (uint8_t)s->db,
+                             .flags = (s->modes & SESSION_NO_TOUCH ? PEER_NO_TOUCH : 0) | tracked_flags(x, s),
+                             .patience_ms = left > 0 ? (uint32_t)left : 1,
+                             .through = a->through,
+                             .stays = !a->repeats,
+                             .asker = call_asker(s),
+                             .done = on_done,
+                             .told = on_told,
+                             .arg = a};
+
+    if (x->asked != NULL) {
+        o.hops = (uint8_t)((x->asked->header.flags & PEER_HOPS) + 1);
+        o.asker = x->asked->asker;
+        o.flags |= x->asked->header.flags & PEER_MISSED;
+    }
+    return o;
+}
+
+void ask_sent(const struct exec *x, struct ask *a, uint16_t node, struct call *call)
+{
+    a->node = node;
+    a->version = x->worker->routes.routes->version;
+    a->call = call;
+    if (call != NULL)
+        a->state = ASK_SENT;
+    else
+        ask_later(a, x->steady);
+}

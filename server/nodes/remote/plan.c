@@ -1,0 +1,253 @@
+#include "server/nodes/remote/plan.h"
+
+#include "server/base/check.h"
+#include "server/client/hooks.h"
+#include "server/nodes/near/joined.h"
+#include "server/nodes/remote/ask/forward.h"
+#include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/gather/everywhere.h"
+#include "server/nodes/remote/gather/everywhere_now.h"
+#include "server/nodes/remote/gather/expected.h"
+#include "server/nodes/remote/gather/gather.h"
+#include "server/nodes/remote/gather/several_nodes.h"
+#include "server/nodes/remote/gather/split_transaction.h"
+#include "server/nodes/remote/link/detour.h"
+#include "server/nodes/remote/redirect.h"
+
+struct plan plan_at(uint16_t node, const struct key_place *place)
+{
+    return (struct plan){
+        .where = node == ROUTE_HERE ? PLAN_HERE : PLAN_NODE, .node = node, .slot = place->slot};
+}
+
+struct plan plan_refuse(struct exec *x, const char *why)
+{
+    reply_error(x, "%s", why);
+    transaction_spoil(x->session);
+    return (struct plan){.where = PLAN_REFUSED};
+}
+
+struct plan plan_hand_back(struct exec *x)
+{
+    x->asked->status = PEER_NOT_MINE;
+    return (struct plan){.where = PLAN_REFUSED};
+}
+
+static bool in_multi(const struct exec *x)
+{
+    return x->session->modes & SESSION_MULTI;
+}
+
+static bool has_origins(const struct exec *x)
+{
+    return atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_ORIGINS;
+}
+
+/* ---- requests with several keys ---- */
+
+static bool is_joint_node(const struct exec *x)
+{
+    return x->worker->routes.routes->holders[0] == ROUTE_HERE && option_live(x->options, joined_keys_max) > 0;
+}
+
+/* If another node has sent a script to the joint node, it has already found out that this is necessary. */
+bool plan_needs_joint_node(const struct exec *x, const struct command *command, const struct request *rq)
+{
+    if (x->session->holding & HOLDS_JOINT)
+        return true;
+    if (!command_is_script(command) || has_origins(x))
+        return false;
+    if (x->asked != NULL)
+        return is_joint_node(x);
+    return rq->argc > 1 && option_live(x->options, joined_keys_max) > 0 &&
+           joined_knows_script(x->server->joined, rq->argv[1]);
+}
+
+/* `joint`: the request needs the joint node, wherever its declared keys are. */
+static struct plan plan_of_keys(struct exec *x, const struct command *command, const struct key_place *place,
+                                bool joint)
+{
+    uint16_t node;
+
+    /* With PLAN_JOINT, the joint node notes that the keys of other nodes are still needed. */
+    if (keys_are_here(place) && !joint)
+        return (struct plan){.where =
+                                 place->joined && !several_nodes_knows(command) ? PLAN_JOINT : PLAN_HERE};
+    if (several_nodes_knows(command))
+        return (struct plan){.where = PLAN_PARTS};
+    if (!place->many_holders && !joint)
+        return plan_at(place->holder, place);
+    if (hooks.joint_node(x->worker, &node) && !has_origins(x))
+        return node == ROUTE_HERE ? (struct plan){.where = PLAN_JOINT} : plan_at(node, place);
+    counter_add(x->counters, redirect_crossslot, 1);
+    return plan_refuse(x, "CROSSSLOT the keys of the request are on several nodes; give those that belong "
+                          "together a common part in braces, as {user1}.name");
+}
+
+/* For requests that another node has forwarded. If this node does not serve all keys, that node must look for
+ * their holder again. There are two exceptions. If that node cannot reach the holder itself, this node asks
+ * it. And it cannot know which keys are at the joint node. */
+static struct plan plan_for_node(struct exec *x, const struct entry *e, bool joint)
+{
+    unsigned hops = x->asked->header.flags & PEER_HOPS;
+    struct key_place place = {0};
+
+    keys_place(x, &e->request, command_keys(e->command, &e->request), &place);
+    if (keys_are_here(&place) && !(x->session->holding & HOLDS_JOINT))
+        return plan_of_keys(x, e->command, &place, false);
+    if (hops < PEER_HOPS && (place.joined || joint || hops == HOPS_BY_ANOTHER ||
+                             (place.many_holders && !several_nodes_knows(e->command) && is_joint_node(x))))
+        return plan_of_keys(x, e->command, &place, joint);
+    return plan_hand_back(x);
+}
+
+/* ---- other requests ---- */
+
+/* For requests between MULTI and EXEC. One that concerns all nodes is only possible at the joint node. */
+static struct plan plan_in_multi(struct exec *x, const struct command *command, const struct request *rq)
+{
+    uint16_t node;
+
+    if (!command_asks_all(command) ||
+        (everywhere_now_kind(command, rq) != EVERYWHERE_REFUSED && !has_origins(x) &&
+         transactions_may_join(x) && hooks.joint_node(x->worker, &node)))
+        return (struct plan){.where = PLAN_HERE};
+    reply_error(x, "ERR %s asks every node of the cluster, which a transaction cannot; send it by itself%s",
+                command->name,
+                command->asks == ASK_ALL_AGREED
+                    ? ""
+                    : ", or use the cluster-client-port, where it means that node alone");
+    transaction_spoil(x->session);
+    return (struct plan){.where = PLAN_REFUSED};
+}
+
+static struct plan plan_of_watch(struct exec *x, const struct key_place *place)
+{
+    uint16_t node;
+
+    if (in_multi(x) || keys_are_here(place))
+        return (struct plan){.where = PLAN_HERE};
+    if (hooks.joint_node(x->worker, &node))
+        return (struct plan){.where = PLAN_WATCH};
+    return plan_refuse(x, "CROSSSLOT a key on another node cannot be watched from here; use the "
+                          "cluster-client-port of the node that holds it");
+}
+
+static struct plan plan_for_client(struct exec *x, const struct entry *e, bool joint)
+{
+    const struct command *command = e->command;
+    const struct request *rq = &e->request;
+    struct key_place place = {0};
+    const char *why;
+
+    if (command->refused_in_cluster != NULL &&
+        (why = command->refused_in_cluster(rq, PORT_ANY_CLIENT)) != NULL)
+        return plan_refuse(x, why);
+    if (in_multi(x) && !(command->flags & CMD_NOT_QUEUED))
+        return plan_in_multi(x, command, rq);
+    if (command_asks_all(command))
+        return (struct plan){.where = PLAN_ALL};
+    /* Channels are keys only on the cluster-client-port. On this port, all nodes get all messages. */
+    if (!(command->flags & CMD_PUBSUB) && !keys_lack_words(command, rq))
+        keys_place(x, rq, command_keys(command, rq), &place);
+    return command->asks == ASK_HERE_ONLY ? plan_of_watch(x, &place)
+                                          : plan_of_keys(x, command, &place, joint);
+}
+
+/* ---- all requests ---- */
+
+/* A request whose parts are under way keeps its plan. */
+static struct plan plan_of_gather(const struct command *command)
+{
+    if (command->asks == ASK_BY_QUEUE || command->asks == ASK_HERE_ONLY)
+        return (struct plan){.where = command->asks == ASK_BY_QUEUE ? PLAN_SPLIT : PLAN_WATCH};
+    return (struct plan){.where = command_asks_all(command) ? PLAN_ALL : PLAN_PARTS};
+}
+
+/* `was_sent`: the request has been at another node, which has not executed it. */
+static struct plan plan_of(struct exec *x, struct entry *e, bool was_sent)
+{
+    const struct routes *routes = x->worker->routes.routes;
+    const struct command *command = e->command;
+    uint8_t room[COMMAND_KEY_ROOM];
+    struct key key;
+    bool joint;
+
+    if (routes == NULL || (x->asked != NULL && (x->asked->header.flags & PEER_LOCAL)))
+        return (struct plan){.where = PLAN_HERE};
+    if (x->session->redirects && command->asks != ASK_ALL_AGREED)
+        return redirect_plan(x, e, was_sent);
+    /* The cursors of SCAN always contain the number of a node, because other nodes may join during the
+     * SCAN. */
+    if (routes->alone && (command->asks != ASK_ALL_SCAN || in_multi(x)))
+        return (struct plan){.where = PLAN_HERE};
+    if (command->asks == ASK_BY_QUEUE)
+        return plan_of_transaction(x);
+    joint = plan_needs_joint_node(x, command, &e->request);
+    if (!joint && !in_multi(x) && (key = entry_key(x, e, room)).data != NULL) {
+        struct key_place place = {.slot = entry_key_slot(e, &key)};
+        struct plan plan = plan_at(key_holder(x->worker, &key, place.slot), &place);
+
+        plan.of_one_key = true;
+        return plan;
+    }
+    return x->asked != NULL ? plan_for_node(x, e, joint) : plan_for_client(x, e, joint);
+}
+
+/* The joint node may have refused the request because it does not have this key any more. */
+static void doubt(void *x, struct slice name)
+{
+    hooks.joint_doubt(x, name);
+}
+
+static struct plan choose(struct exec *x, struct entry *e)
+{
+    const struct forward *f = queue_find(x, e);
+    struct plan plan;
+
+    if (x->session->gather != NULL)
+        return plan_of_gather(e->command);
+    if (f != NULL && forward_progress(x, e) != ELSEWHERE_NOT) /* even if its keys are here now */
+        return (struct plan){.where = PLAN_NODE, .of_one_key = f->of_one_key};
+    if (f != NULL && f->ask->tries > 0)
+        keys_each(x, e->command, &e->request, doubt, x);
+    plan = plan_of(x, e, f != NULL);
+    if (f != NULL && plan.where != PLAN_NODE)
+        queue_pop(x->session);
+    return plan;
+}
+
+static bool is_ready(struct exec *x, const struct command *command, struct request **rq,
+                     enum plan_where where)
+{
+    switch (where) {
+    case PLAN_HERE:
+    case PLAN_NODE: return true;
+    case PLAN_JOINT: return hooks.joint_ready(x, command, *rq);
+    case PLAN_PARTS: return several_nodes_ready(x, command, rq);
+    case PLAN_SPLIT: return split_ready(x);
+    case PLAN_ALL: return everywhere_ready(x, command, rq);
+    case PLAN_WATCH: return expected_watch(x, *rq);
+    case PLAN_REFUSED: return false;
+    }
+    CHECK_UNREACHABLE();
+}
+
+bool plan_begin(struct exec *x, struct entry *e, struct request **rq, struct plan *plan)
+{
+    CHECK(x->gathered == NULL);
+    *plan = choose(x, e);
+    if (is_ready(x, e->command, rq, plan->where))
+        return true;
+    if (x->session->parked == PARK_NOT) /* the request was answered */
+        gather_end(x->session);
+    return false;
+}
+
+void plan_end(struct exec *x, const struct command *command)
+{
+    if (command_asks_all(command))
+        everywhere_end(x, command);
+    else
+        several_nodes_end(x, command);
+}

@@ -1,0 +1,140 @@
+/* plan_transaction.c - decides which nodes execute a transaction. If one node has all its keys, that node
+ * executes it without interruption, as this one would do. */
+#include "server/client/hooks.h"
+#include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/gather/everywhere.h"
+#include "server/nodes/remote/gather/everywhere_now.h"
+#include "server/nodes/remote/gather/expected.h"
+#include "server/nodes/remote/gather/split_transaction.h"
+#include "server/nodes/remote/plan.h"
+
+/* Returns true if another node may execute the command for the client's session, because the command does
+ * not change the session. */
+static bool is_about_keys(const struct queued *q)
+{
+    return keys_count(command_keys(q->command, &q->request)) > 0 || (q->command->flags & CMD_PASSABLE) ||
+           q->command->asks == ASK_ALL_TELL || command_asks_all(q->command);
+}
+
+static bool all_about_keys(const struct transaction *t)
+{
+    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+        if (!is_about_keys(q))
+            return false;
+    }
+    return true;
+}
+
+/* Returns where the keys of all queued requests are. A request that concerns all nodes counts as one with
+ * keys of several nodes. */
+static struct key_place place_of(struct exec *x, const struct transaction *t)
+{
+    struct key_place place = {0};
+
+    place.some = place.many_holders = everywhere_in_queue(t);
+    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+        if (!(q->command->flags & CMD_PUBSUB)) /* a published message goes to all nodes anyway */
+            keys_place(x, &q->request, command_keys(q->command, &q->request), &place);
+    }
+    for (const struct expected *e = t->expected; e != NULL; e = e->next) {
+        struct slice name = {e->name, e->len};
+
+        keys_place(x, &(struct request){.argv = &name, .argc = 1}, (struct key_words){.step = 1}, &place);
+    }
+    return place;
+}
+
+/* Returns why the transaction cannot be sent to another node, or NULL if it can. */
+static const char *refusal(struct exec *x, const struct transaction *t, const struct key_place *place)
+{
+    uint16_t node;
+
+    if (place->many_holders)
+        return "CROSSSLOT the keys of the transaction are on several nodes; give those that belong together "
+               "a "
+               "common part in braces, as {user1}.name";
+    if ((t->watched.len > 0 || t->expected != NULL) && !hooks.joint_node(x->worker, &node))
+        return "CROSSSLOT watched keys are on this node, those of the transaction on another one; watch and "
+               "change keys with a common part in braces, or use the cluster-client-port";
+    if (!all_about_keys(t))
+        return "ERR the keys of the transaction are on another node, where only commands on keys can be "
+               "executed; leave out the others";
+    return NULL;
+}
+
+enum { SPLIT, REFUSE, TOGETHER }; /* in the order in which the option cluster-transactions lists them */
+
+bool transactions_may_join(const struct exec *x)
+{
+    return option_live(x->options, cluster_transactions) != REFUSE;
+}
+
+/* Returns true if the transaction only reads, replaces or deletes whole values, as applications do when they
+ * fill a cache. Each node then does its part, which takes less than half of the time. */
+static bool fills_cache(const struct transaction *t)
+{
+    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+        if ((command_flags(q->command, &q->request) & CMD_WRITE) && q->command->writes == WRITES_OTHER)
+            return false;
+    }
+    return true;
+}
+
+static bool may_be_split(struct exec *x, const struct transaction *t)
+{
+    return transactions_may_join(x) && t->watched.len == 0 && t->expected == NULL &&
+           !everywhere_in_queue(t) && all_about_keys(t) && split_is_possible(x, t);
+}
+
+/* Returns true if the joint node can execute the transaction. It does not know what the client watches here,
+ * so that must be this node. */
+static bool may_be_joint(struct exec *x, const struct transaction *t, const struct key_place *place,
+                         uint16_t *node)
+{
+    unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed);
+    int how = option_live(x->options, cluster_transactions);
+
+    if (x->asked == NULL && place->many_holders &&
+        (how == REFUSE || (how == SPLIT && fills_cache(t) && may_be_split(x, t))))
+        return false;
+    return (place->many_holders || place->joined) && !(modes & SERVER_ORIGINS) && all_about_keys(t) &&
+           hooks.joint_node(x->worker, node);
+}
+
+/* Another node cannot see the keys that the client watches here, so the transaction takes their numbers
+ * along. */
+static struct plan send_to(struct exec *x, struct transaction *t, uint16_t node,
+                           const struct key_place *place)
+{
+    if (expected_leave(x, t))
+        return plan_at(node, place);
+    if (watch_is_broken(x, &t->watched))
+        return (struct plan){.where = PLAN_HERE}; /* the handler finds the change, too */
+    return plan_refuse(x, "EXECABORT too many watched keys (client-watch-limit)");
+}
+
+struct plan plan_of_transaction(struct exec *x)
+{
+    struct transaction *t = x->session->transaction;
+    struct key_place place;
+    const char *why;
+    uint16_t node;
+
+    if (!(x->session->modes & SESSION_MULTI) || t->spoilt || keys_are_broken(x, t))
+        return (struct plan){.where = PLAN_HERE};
+    place = place_of(x, t);
+    if (x->asked == NULL && option_live(x->options, cluster_transactions) == REFUSE)
+        place.many_holders |= place.many_homes; /* also if the joint node has all keys at the moment */
+    if (keys_are_here(&place))
+        return (struct plan){.where = place.joined ? PLAN_JOINT : PLAN_HERE};
+    if (may_be_joint(x, t, &place, &node))
+        return node == ROUTE_HERE ? (struct plan){.where = PLAN_JOINT} : send_to(x, t, node, &place);
+    if (x->asked != NULL)
+        return plan_hand_back(x);
+    if ((why = refusal(x, t, &place)) == NULL)
+        return send_to(x, t, place.holder, &place);
+    if (may_be_split(x, t))
+        return (struct plan){.where = PLAN_SPLIT};
+    counter_add(x->counters, transactions_aborted, 1);
+    return plan_refuse(x, why);
+}

@@ -1,0 +1,312 @@
+#include "server/request/ahead.h"
+
+#include <stdlib.h>
+
+#include "server/herd/protect.h"
+#include "server/nodes/remote/ask/forward.h"
+#include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/link/detour.h"
+#include "server/nodes/remote/link/link.h"
+#include "server/request/stages.h"
+
+enum { BUNDLED_BYTES = 4096 /* a longer request is sent by itself, because the store may keep its memory */ };
+
+struct round {
+    struct exec *x;
+    unsigned modes;
+    const struct entry *end;            /* of the batch */
+    const struct entry *entries[BATCH]; /* for each place of the queue */
+    struct ask *bundles[BATCH];         /* that are not sent yet */
+    unsigned bundles_len;
+    unsigned sent; /* the requests before this place of the queue are under way */
+    /* The replies that this node has written are behind this mark of the output, in the form of an answer to
+     * a bundle. `own` gets them in the end. */
+    size_t mark;
+    struct ask *own;
+    bool runs; /* see rule 3 */
+};
+
+/* What is the same for requests with the same command and the same number of words. Most pipelines consist of
+ * them. */
+struct kind {
+    uint32_t flags;
+    bool again;   /* the next such request is like this one, and its key is e->key */
+    bool quick;   /* they may be bundled */
+    bool repeats; /* they may be executed twice */
+    bool blocks;  /* they may wait for an element. GETLEASE only waits for a value, like GET */
+};
+
+/* Adds a request to the queue. Returns false if memory is short. */
+static bool add(struct round *r, const struct entry *e, struct ask *ask, unsigned nth)
+{
+    struct session *s = r->x->session;
+
+    if (ask == NULL || (s->queue == NULL && !queue_begin(r->x, (unsigned)(r->end - e))))
+        return false;
+    r->entries[s->queue->len] = e;
+    queue_set(s, &s->queue->of[s->queue->len++], e, ask)->nth = (uint8_t)nth;
+    return true;
+}
+
+/* Returns false if the request certainly has another key. It may name its key in base64, for example. */
+static bool entry_may_have_key(const struct entry *e, const struct key *key)
+{
+    return e->key.hash == key->hash || e->key.db != key->db ||
+           !command_is_of_one_key(e->command, &e->request);
+}
+
+/* ---- replies of this node ---- */
+
+static size_t begin_own(struct out *out)
+{
+    size_t at = out_mark(out);
+
+    out_commit(out, out_room(out, PEER_RESULT_HEAD) + PEER_RESULT_HEAD);
+    return at;
+}
+
+/* Keeps the reply that begins at this mark. If that is not possible, removes it and returns false. The
+ * request is then executed again when it is its turn. */
+static bool end_own(struct round *r, const struct entry *e, size_t at, size_t pins, bool answered)
+{
+    struct out *out = r->x->out;
+
+    if (answered && out->pins_len == pins && !out->failed) {
+        if (r->own != NULL)
+            r->own->users++;
+        else if ((r->own = queue_ask(r->x)) != NULL)
+            r->own->node = ROUTE_HERE;
+        if (add(r, e, r->own, r->own != NULL ? r->own->users : 0)) {
+            peer_put_result(out->data + at, PEER_OK, out->len - at - PEER_RESULT_HEAD);
+            return true;
+        }
+    }
+    out_cut(out, at, pins);
+    return false;
+}
+
+/* Executes a request for this node. Returns false if it is left for its turn. */
+static bool run_here(struct round *r, struct entry *e, const struct kind *kind)
+{
+    struct exec *x = r->x;
+    size_t pins = x->out->pins_len, at;
+
+    if (!kind->quick || !(kind->flags & (kind->flags & CMD_WRITE ? CMD_REPEATS : CMD_LASTS)) ||
+        x->turn_bytes == 0)
+        return false;
+    at = begin_own(x->out);
+    x->first_key = e->key;
+    x->backing = NULL;
+    return end_own(r, e, at, pins, stages_run_at_once(x, e, r->modes));
+}
+
+/* A near copy must not answer a request if another node may still execute one for the same key, because that
+ * one may change the value, or see a newer one. */
+static bool give_copy(struct round *r, const struct entry *e, const struct key *key, struct slice copy,
+                      const struct near_read *read)
+{
+    struct exec *x = r->x;
+    const struct queue *q = x->session->queue;
+    size_t at;
+
+    for (unsigned i = 0; i < q->len; i++) {
+        if (q->of[i].ask != r->own && entry_may_have_key(r->entries[i], key))
+            return false;
+    }
+    at = begin_own(x->out);
+    return end_own(r, e, at, x->out->pins_len, near_give(x, e, copy, read));
+}
+
+/* ---- requests for other nodes ---- */
+
+static void send_bundle(struct round *r, struct ask *bundle)
+{
+    struct queue *q = r->x->session->queue;
+    const struct request *requests[BATCH];
+    struct call_options o = ask_options(r->x, bundle, PEER_BUNDLE);
+    unsigned n = 0, last = 0;
+
+    _Static_assert((int)BATCH <= (int)PEER_BUNDLE_MOST, "a node takes no more requests");
+    for (unsigned i = r->sent; n < bundle->users; i++) {
+        if (q->of[i].ask == bundle)
+            requests[n++] = &r->entries[last = i]->request;
+    }
+    if (n > 1) {
+        ask_sent(r->x, bundle, bundle->node, call_bundle(r->x->worker, bundle->node, requests, n, &o));
+        return;
+    }
+    q->of[last].nth = 0; /* by itself, the request may also wait at the other node */
+    forward_send(r->x, &q->of[last], r->entries[last], &r->entries[last]->key, bundle->node);
+}
+
+static void send_bundles(struct round *r)
+{
+    for (unsigned i = 0; i < r->bundles_len; i++)
+        send_bundle(r, r->bundles[i]);
+    r->bundles_len = 0;
+    r->sent = r->x->session->queue->len;
+}
+
+static struct ask *bundle_for(const struct round *r, uint16_t node)
+{
+    for (unsigned i = 0; i < r->bundles_len; i++) {
+        if (r->bundles[i]->node == node)
+            return r->bundles[i];
+    }
+    return NULL;
+}
+
+/* Returns true if a bundle with this key is under way (rule 2). */
+static bool is_in_sent_bundle(const struct round *r, const struct key *key)
+{
+    for (unsigned i = 0; i < r->sent; i++) {
+        const struct forward *f = &r->x->session->queue->of[i];
+
+        if (f->nth != 0 && f->ask != r->own && entry_may_have_key(r->entries[i], key))
+            return true;
+    }
+    return false;
+}
+
+/* Sends a request, or adds it to a bundle. Returns false if no further request may be sent. */
+static bool send(struct round *r, const struct entry *e, const struct key *key, const struct kind *kind,
+                 uint16_t node, const struct near_read *read)
+{
+    struct exec *x = r->x;
+    struct ask *a = bundle_for(r, node);
+    struct forward noted = {.notes = NULL}, *f;
+    bool bundled = kind->quick && x->session->modes == 0 && e->end - e->begin <= BUNDLED_BYTES;
+
+    /* If one of the requests took a detour, their order could change. */
+    if (is_in_sent_bundle(r, key) || (a == NULL && detour_to(x->worker, node, 0) != node))
+        return false;
+    if (!kind->quick || read->ticket != 0 || protect_on(x))
+        forward_prepare(x, &noted, e, key, read);
+    bundled = bundled && noted.notes == NULL &&
+              (a != NULL || links_know(x->worker->links, node, PEER_KNOWS_BUNDLES));
+    if (bundled && a != NULL) {
+        a->repeats &= kind->repeats;
+        return add(r, e, a, ++a->users);
+    }
+    if (!add(r, e, a = queue_ask(x), bundled)) {
+        if (a != NULL)
+            ask_release(a);
+        free(noted.notes);
+        return false;
+    }
+    if (bundled) {
+        a->node = node;
+        a->repeats = kind->repeats;
+        r->bundles[r->bundles_len++] = a;
+        return true;
+    }
+    f = &x->session->queue->of[x->session->queue->len - 1];
+    f->notes = noted.notes;
+    send_bundles(r); /* the node gets the requests in their order */
+    if (is_in_sent_bundle(r, key))
+        return false; /* it is sent when it is its turn */
+    forward_send(x, f, e, key, node);
+    return a->state == ASK_SENT && !kind->blocks;
+}
+
+/* ---- the round ---- */
+
+/* Returns the key of a request that may be handled before its turn. Otherwise, the key has no data. */
+static inline struct key examine(const struct exec *x, const struct entry *e, struct kind *kind,
+                                 uint8_t *room)
+{
+    const struct command *c = e->command;
+    struct key key;
+
+    if (kind->again && e->repeats && e->key.data != NULL)
+        return e->key;
+    kind->again = false;
+    if (e->status != PARSE_DONE || c == NULL || !command_arity_ok(c->arity, e->request.argc) ||
+        (c->flags & CMD_EXCLUSIVE) ||
+        ((c->flags & CMD_MOVABLE_KEYS) && plan_needs_joint_node(x, c, &e->request)))
+        return (struct key){0};
+    key = entry_key(x, e, room);
+    kind->flags = command_flags(c, &e->request);
+    kind->blocks = (kind->flags & CMD_BLOCKING) && c->writes != WRITES_TIME;
+    kind->repeats = forward_repeats(x, kind->flags);
+    kind->quick =
+        (kind->flags & (CMD_FAST | CMD_BRIEF)) && !(c->flags & CMD_BLOCKING) && key.data == e->key.data;
+    kind->again = key.data == e->key.data && key.db == e->key.db && key.data != NULL &&
+                  c->flags_with == NULL && c->keys_with == NULL;
+    return key;
+}
+
+/* Returns true if a near copy has answered the first request, so that no round begins. */
+static bool run_round(struct round *r, struct entry *e)
+{
+    struct exec *x = r->x;
+    uint8_t room[COMMAND_KEY_ROOM];
+    struct kind kind = {.again = false};
+
+    for (const struct entry *first = e; e < r->end; e++) {
+        struct key key = examine(x, e, &kind, room);
+        struct near_read read = {.ticket = 0};
+        struct slice copy = {0};
+        uint16_t node =
+            key.data != NULL ? key_holder(x->worker, &key, entry_key_slot(e, &key)) : ROUTE_NOBODY;
+
+        if (e != first && node == ROUTE_HERE) {
+            r->runs = r->runs && run_here(r, e, &kind);
+            if (kind.blocks)
+                break;
+            continue;
+        }
+        if (e != first && key.data == NULL && e->status == PARSE_DONE && e->command != NULL &&
+            (e->command->flags & CMD_PASSABLE)) {
+            r->runs = false;
+            continue;
+        }
+        if (node >= ROUTE_HERE)
+            break;
+        if (kind.flags & CMD_LASTS)
+            copy = near_find(x, e, &key, node, &read);
+        if (copy.data != NULL && e == first)
+            return !(r->modes & SERVER_MONITORED) && near_give(x, e, copy, &read);
+        if ((copy.data == NULL || !give_copy(r, e, &key, copy, &read)) &&
+            !send(r, e, &key, &kind, node, &read))
+            break;
+    }
+    return false;
+}
+
+bool ahead_run(struct exec *x, struct entry *e, unsigned modes)
+{
+    struct session *s = x->session;
+    const struct batch *b = x->worker->batch;
+    const struct routes *routes = x->worker->routes.routes;
+    const struct key first_key = x->first_key;
+    const char *doing = session_does(s);
+    struct round r; /* without an initializer, which would clear the arrays */
+
+    /* A request that has waited for an element (HOLDS_POP) may have got it already. If its key has left this
+     * node since then, another node would take a second element, which no client would get. */
+    if (x->asked != NULL || e + 1 >= b->entries + b->len || routes == NULL || routes->alone ||
+        !queue_is_plain(x, 0) || (s->holding & (HOLDS_GATHER | HOLDS_JOINT | HOLDS_POP)) ||
+        session_waits_no_more(s))
+        return false;
+    r.x = x;
+    r.modes = modes;
+    r.end = b->entries + b->len;
+    r.bundles_len = r.sent = 0;
+    r.mark = out_mark(x->out);
+    r.own = NULL;
+    r.runs =
+        modes == SERVER_CLUSTER && x->server->voids == NULL && s->outcome == PARK_FRESH && !protect_on(x);
+    if (run_round(&r, e))
+        return true;
+    if (s->queue != NULL)
+        send_bundles(&r);
+    if (r.own != NULL) {
+        if (x->out->failed || !ask_answer(r.own, (struct slice){x->out->data + r.mark, x->out->len - r.mark}))
+            r.own->end = CALL_LOST;
+        out_rollback(x->out, r.mark);
+    }
+    x->first_key = first_key;
+    session_doing(s, doing);
+    return false;
+}
