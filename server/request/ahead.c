@@ -36,16 +36,18 @@ struct kind {
     bool blocks;  /* they may wait for an element. GETLEASE only waits for a value, like GET */
 };
 
-/* Adds a request to the queue. Returns false if memory is short. */
-static bool add(struct round *r, const struct entry *e, struct ask *ask, unsigned nth)
+/* Adds a request to the queue, as the last user of the ask. Returns NULL if memory is short. */
+static inline struct forward *add(struct round *r, const struct entry *e, struct ask *ask)
 {
     struct session *s = r->x->session;
+    struct forward *f;
 
     if (ask == NULL || (s->queue == NULL && !queue_begin(r->x, (unsigned)(r->end - e))))
-        return false;
+        return NULL;
     r->entries[s->queue->len] = e;
-    queue_set(s, &s->queue->of[s->queue->len++], e, ask)->nth = (uint8_t)nth;
-    return true;
+    f = queue_set(s, &s->queue->of[s->queue->len++], e, ask);
+    f->nth = ask->users;
+    return f;
 }
 
 /* Returns false if the request certainly has another key. It may name its key in base64, for example. */
@@ -76,7 +78,7 @@ static bool end_own(struct round *r, const struct entry *e, size_t at, size_t pi
             r->own->users++;
         else if ((r->own = queue_ask(r->x)) != NULL)
             r->own->node = ROUTE_HERE;
-        if (add(r, e, r->own, r->own != NULL ? r->own->users : 0)) {
+        if (add(r, e, r->own) != NULL) {
             peer_put_result(out->data + at, PEER_OK, out->len - at - PEER_RESULT_HEAD);
             return true;
         }
@@ -168,45 +170,53 @@ static bool is_in_sent_bundle(const struct round *r, const struct key *key)
     return false;
 }
 
+/* Returns false if the request is only sent when it is its turn. */
+static bool send_alone(struct round *r, struct forward *f, const struct entry *e, const struct key *key)
+{
+    f->nth = 0;
+    send_bundles(r); /* the node gets the requests in their order */
+    if (!is_in_sent_bundle(r, key))
+        forward_send(r->x, f, e, key, f->ask->node);
+    return f->ask->state == ASK_SENT;
+}
+
 /* Sends a request, or adds it to a bundle. Returns false if no further request may be sent. */
 static bool send(struct round *r, const struct entry *e, const struct key *key, const struct kind *kind,
                  uint16_t node, const struct near_read *read)
 {
     struct exec *x = r->x;
     struct ask *a = bundle_for(r, node);
-    struct forward noted = {.notes = NULL}, *f;
-    bool bundled = kind->quick && x->session->modes == 0 && e->end - e->begin <= BUNDLED_BYTES;
+    struct forward_notes *notes = NULL;
+    struct forward *f;
+    bool bundled;
 
     /* If one of the requests took a detour, their order could change. */
     if (is_in_sent_bundle(r, key) || (a == NULL && detour_to(x->worker, node, 0) != node))
         return false;
     if (!kind->quick || read->ticket != 0 || protect_on(x))
-        forward_prepare(x, &noted, e, key, read);
-    bundled = bundled && noted.notes == NULL &&
+        notes = forward_prepare(x, e, key, read);
+    bundled = kind->quick && x->session->modes == 0 && e->end - e->begin <= BUNDLED_BYTES &&
+              (notes == NULL || !notes->has_miss) &&
               (a != NULL || links_know(x->worker->links, node, PEER_KNOWS_BUNDLES));
     if (bundled && a != NULL) {
+        a->users++;
         a->repeats &= kind->repeats;
-        return add(r, e, a, ++a->users);
-    }
-    if (!add(r, e, a = queue_ask(x), bundled)) {
-        if (a != NULL)
-            ask_release(a);
-        free(noted.notes);
-        return false;
-    }
-    if (bundled) {
+    } else if ((a = queue_ask(x)) != NULL) {
         a->node = node;
         a->repeats = kind->repeats;
-        r->bundles[r->bundles_len++] = a;
-        return true;
     }
-    f = &x->session->queue->of[x->session->queue->len - 1];
-    f->notes = noted.notes;
-    send_bundles(r); /* the node gets the requests in their order */
-    if (is_in_sent_bundle(r, key))
-        return false; /* it is sent when it is its turn */
-    forward_send(x, f, e, key, node);
-    return a->state == ASK_SENT && !kind->blocks;
+    if ((f = add(r, e, a)) == NULL) {
+        if (a != NULL)
+            ask_release(a);
+        free(notes);
+        return false;
+    }
+    f->notes = notes;
+    if (!bundled)
+        return send_alone(r, f, e, key) && !kind->blocks;
+    if (a->users == 1)
+        r->bundles[r->bundles_len++] = a;
+    return true;
 }
 
 /* ---- the round ---- */

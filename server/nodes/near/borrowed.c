@@ -27,7 +27,9 @@ struct place {
 struct borrowed {
     pthread_mutex_t lock;
     uint64_t tickets, seed;
-    /* The keys of the places. They lie together, because each forwarded read looks at WAYS of them. */
+    /* The keys of the places. They lie together, because each forwarded read looks at WAYS of them. The last
+     * bit is cleared while the key has no loan, so that keys which change all the time cost no more than
+     * others. */
     _Alignas(64) _Atomic uint64_t keys[BORROWED_MOST];
     struct place places[BORROWED_MOST];
 };
@@ -156,6 +158,7 @@ static void new_ticket(struct borrowed *b, struct place *p)
 {
     uint64_t ticket = b->tickets++ << PLACE_BITS | (uint64_t)(p - b->places);
 
+    atomic_fetch_and(&b->keys[p - b->places], ~UINT64_C(1));
     atomic_store_explicit(&p->ticket, ticket, memory_order_release);
     for (enum serving_clock c = 0; c < SERVING_CLOCKS; c++)
         atomic_store_explicit(&p->until_us[c], INT64_MIN, memory_order_release);
@@ -167,17 +170,16 @@ static struct place *find_or_clear(struct borrowed *b, uint64_t key, unsigned mo
     struct place *p = NULL;
 
     for (size_t i = first; i < first + WAYS; i++) {
-        if (atomic_load_explicit(&b->keys[i], memory_order_relaxed) == key)
+        if ((atomic_load_explicit(&b->keys[i], memory_order_relaxed) | 1) == key)
             return &b->places[i];
         if (!b->places[i].asked && is_over(&b->places[i]))
             p = &b->places[i];
     }
     if (p == NULL)
         return NULL;
-    atomic_store_explicit(&b->keys[p - b->places], 0, memory_order_release);
     new_ticket(b, p);
     p->ask_at_us = INT64_MIN;
-    atomic_store_explicit(&b->keys[p - b->places], key, memory_order_release);
+    atomic_store_explicit(&b->keys[p - b->places], key & ~UINT64_C(1), memory_order_release);
     return p;
 }
 
@@ -226,6 +228,7 @@ static void answered(struct borrowed *b, struct place *p, const struct borrowed_
     atomic_store_explicit(&p->half_us, a->sent.us[SERVING_TICKS] + us / 2, memory_order_relaxed);
     for (enum serving_clock c = 0; c < SERVING_CLOCKS; c++)
         atomic_store_explicit(&p->until_us[c], a->sent.us[c] + us, memory_order_release);
+    atomic_fetch_or(&b->keys[p - b->places], 1);
 }
 
 void borrowed_answered(struct borrowed *b, const struct borrowed_answer *a)

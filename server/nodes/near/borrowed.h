@@ -13,7 +13,8 @@
  * (3) When a loan is renewed, it keeps its ticket only if the other node confirms that there was no gap
  *     between the two loans. Otherwise, the key may have changed in the gap.
  *
- * Any thread may call these functions. Looking up a key takes no lock. */
+ * Keys are identified by 64 bits, of which the last one is 1. Any thread may call these functions. Looking up
+ * a key takes no lock. */
 #ifndef CORRAL_BORROWED_H
 #define CORRAL_BORROWED_H
 
@@ -32,7 +33,7 @@ void borrowed_now(struct borrowed_moment *now);
 /* Returns NULL if there is not enough memory. */
 struct borrowed *borrowed_new(void);
 void borrowed_free(struct borrowed **borrowed);
-/* Returns a seed that is different in each process. Use it to compute the 64 bits of a key. */
+/* Returns a seed that is different in each process. Use it for the hashes of requests. */
 uint64_t borrowed_seed(const struct borrowed *borrowed);
 
 /* Returns the ticket of the key if it was borrowed at that moment. Otherwise, returns 0. */

@@ -31,10 +31,10 @@ static uint32_t flags_of(const struct entry *e)
 
 /* ---- sending ---- */
 
-void forward_prepare(struct exec *x, struct forward *f, const struct entry *e, const struct key *key,
-                     const struct near_read *near)
+struct forward_notes *forward_prepare(struct exec *x, const struct entry *e, const struct key *key,
+                                      const struct near_read *near)
 {
-    struct forward_notes n = {.near = *near, .reads = !(flags_of(e) & CMD_WRITE)};
+    struct forward_notes n = {.near = *near, .reads = !(flags_of(e) & CMD_WRITE)}, *notes;
 
     if (x->asked == NULL && x->session->dialect == DIALECT_RESP && command_is_script(e->command))
         script_text_keep(x->worker, e->command, &e->request);
@@ -43,11 +43,12 @@ void forward_prepare(struct exec *x, struct forward *f, const struct entry *e, c
     if (key->data != NULL && protect_on(x))
         n.has_miss = remote_miss_begin(x->worker, x->session, x->asked, e->command, key_slice(key), &n.miss);
     if (n.puts_back == PUT_NOTHING && n.near.ticket == 0 && !n.has_miss)
-        return;
-    if ((f->notes = malloc(sizeof n)) != NULL)
-        *f->notes = n;
+        return NULL;
+    if ((notes = malloc(sizeof n)) != NULL)
+        *notes = n;
     else
         x->out->failed = true;
+    return notes;
 }
 
 /* Sends the requests between MULTI and EXEC, and the keys that the client watches. */
@@ -336,7 +337,7 @@ enum forward_verdict forward_request(struct exec *x, struct entry *e, const stru
     }
     f->of_one_key = plan->of_one_key;
     if (is_new)
-        forward_prepare(x, f, e, &key, &near);
+        f->notes = forward_prepare(x, e, &key, &near);
     if (stays_unsent(x, f, e, is_new) || !send_or_pause(x, f, e, &key, plan))
         return fail(x, e);
     queue_wait(x);

@@ -70,11 +70,11 @@ static inline bool forward_repeats(const struct exec *x, uint32_t flags)
 {
     return !(flags & CMD_WRITE) || ((flags & CMD_REPEATS) && !serving_is_strict(&x->server->serving));
 }
-/* Prepares a request that has just got a place with an ask of its own. `key` has no data if the request has
- * not exactly one. `near` is what near_find() has noted. */
-void forward_prepare(struct exec *x, struct forward *f, const struct entry *e, const struct key *key,
-                     const struct near_read *near);
-/* Sends it to this node. */
+/* Call it once before a request is sent. Returns its notes, or NULL if it needs none. `key` has no data if
+ * the request has not exactly one. `near` is what near_find() has noted. */
+struct forward_notes *forward_prepare(struct exec *x, const struct entry *e, const struct key *key,
+                                      const struct near_read *near);
+/* Sends a request of the queue, which has an ask of its own, before its turn. */
 void forward_send(struct exec *x, const struct forward *f, const struct entry *e, const struct key *key,
                   uint16_t node);
 

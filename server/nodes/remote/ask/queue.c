@@ -87,18 +87,6 @@ struct forward *queue_add_first(struct exec *x, const struct entry *e)
 
 /* ---- removing ---- */
 
-static void end_notes(struct session *s, const struct forward *f)
-{
-    struct worker *w = conn_of(s)->worker;
-    struct forward_notes *n = f->notes;
-
-    if (n->near.ticket != 0 && f->ask->state == ASK_ANSWERED)
-        near_answered(w, &n->near, f->ask->reply);
-    if (n->has_miss)
-        remote_miss_end(w, s, &n->miss, n->reads, f->ask->reply);
-    free(n);
-}
-
 static void end_round(struct session *s)
 {
     struct queue *q = s->queue;
@@ -116,8 +104,11 @@ void queue_pop(struct session *s)
     struct queue *q = s->queue;
     const struct forward *f = &q->of[q->at++];
 
-    if (f->notes != NULL)
-        end_notes(s, f);
+    if (f->notes != NULL) {
+        if (f->notes->has_miss)
+            remote_miss_end(conn_of(s)->worker, s, &f->notes->miss, f->notes->reads, f->ask->reply);
+        free(f->notes);
+    }
     ask_release(f->ask);
     if (q->at == q->len)
         end_round(s);
@@ -237,6 +228,8 @@ static inline bool give(struct exec *x, const struct forward *f)
     /* If this node has written the reply, the request was counted then. */
     if (x->session->dialect == DIALECT_RESP && f->ask->node != ROUTE_HERE)
         figures_count(&figures_of(x->worker->figures, f->row)->calls);
+    if (f->notes != NULL && f->notes->near.ticket != 0)
+        near_answered(x->worker, &f->notes->near, reply);
     ask_put(f->ask, reply, x->out);
     queue_pop(x->session);
     return true;

@@ -14,7 +14,7 @@
 #include "server/nodes/remote/ask/put_back.h"
 #include "server/nodes/remote/ask/remote_misses.h"
 
-/* What a few requests need when they end. Such requests are never in a bundle. */
+/* What a few requests need when they end. In a bundle, only `near` may be set. */
 struct forward_notes {
     enum put_back puts_back; /* where to put an element back if the client disconnects */
     struct near_read near;   /* if it has a ticket, the reply may also answer other clients */
