@@ -109,6 +109,30 @@ END
     kept_at 1 "$key"
 }
 
+@test "no client sees a part of a script's changes while a copy has the old value" {
+    local key flag script reader reply
+
+    LEASE_MS=24000 # so that a copy lasts for some seconds
+    start_cluster 3 --cluster-forward-timeout 60000 --cluster-hold-ms 60000
+    key=$(key_of_first)
+    at 0 MSET "$key" 1 "{$key}flag" 1
+    kept_at 1 "$key"
+    exec {reader}<>"/dev/tcp/127.0.0.1/${PORTS[1]}"
+    kill -STOP "${PIDS[1]}"
+    at 0 EVAL "redis.call('SET', KEYS[2], 2) redis.call('SET', KEYS[1], 2)" 2 "$key" "{$key}flag" &
+    script=$!
+    waits_or_is_done() { ! is 0 figure_at 0 near_waits || is 2 at 0 GET "{$key}flag"; }
+    eventually waits_or_is_done
+    flag=$(at 0 GET "{$key}flag")
+    printf 'GET %s\r\n' "$key" >&"$reader"
+    kill -CONT "${PIDS[1]}"
+    read -r _ <&"$reader"
+    read -r reply <&"$reader"
+    [ "${reply%$'\r'}" -ge "$flag" ]
+    wait "$script"
+    is 2 at 1 GET "$key"
+}
+
 @test "a script that has already changed something gets a hot key of another node" {
     local key n
 
