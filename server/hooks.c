@@ -196,6 +196,7 @@ const struct hooks hooks = {
     .dispatch = dispatch,
     .look_ahead = dispatch_look_ahead,
     .waits_long = queue_waits_long,
+    .put_held = queue_put_held,
     .parts = parts,
     .parts_len = sizeof parts / sizeof *parts,
     .lose_turn = lose_turn,

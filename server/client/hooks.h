@@ -78,6 +78,8 @@ struct hooks {
                            size_t len);
     /* Returns true if the session waits for a request that may take long at another node. */
     bool (*waits_long)(const struct session *session);
+    /* Appends the replies that only wait in order to leave together with those of other nodes. */
+    void (*put_held)(struct session *session, struct out *out);
     const struct session_part *parts;
     size_t parts_len;
     /* The session's request was woken, but its connection cannot continue yet. So it gives up its place in

@@ -181,6 +181,8 @@ struct out *conn_push_buffer(struct conn *c)
 
         return out_pending(aside) <= conn_output_limit(c) ? aside : NULL;
     }
+    if (c->session.queue != NULL) /* a message must not overtake replies that were written before it */
+        hooks.put_held(&c->session, w->serving == c ? &w->out : &c->pending);
     if (w->serving == c && c->session.replies == REPLY_ON)
         return &w->out;
     /* A client must not get an invalidation before the older value to which it refers. */

@@ -33,7 +33,7 @@ struct kind {
     bool again;   /* the next such request is like this one, and its key is e->key */
     bool quick;   /* they may be bundled */
     bool repeats; /* they may be executed twice */
-    bool blocks;  /* they may wait for an element. GETLEASE only waits for a value, like GET */
+    bool blocks;  /* they may wait for an element, unlike GETLEASE (WRITES_TIME), which waits like GET */
 };
 
 /* Adds a request to the queue, as the last user of the ask. Returns NULL if memory is short. */
@@ -50,7 +50,7 @@ static inline struct forward *add(struct round *r, const struct entry *e, struct
     return f;
 }
 
-/* Returns false if the request certainly has another key. It may name its key in base64, for example. */
+/* Returns true if the request has this key, or if `e->key` does not tell, as for a key in base64. */
 static bool entry_may_have_key(const struct entry *e, const struct key *key)
 {
     return e->key.hash == key->hash || e->key.db != key->db ||

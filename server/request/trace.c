@@ -12,7 +12,6 @@
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/gather/gather.h"
-#include "server/nodes/remote/gather/gather.h"
 #include "server/request/dispatch.h"
 #include "server/request/parse.h"
 

@@ -109,6 +109,26 @@ store_both()
     [ "$value" = $'there\r' ]
 }
 
+@test "an invalidation does not overtake the replies that wait for another node" {
+    local mine id line lines=()
+
+    start_three
+    mine=$(key_at 0)
+    exec 7<>"/dev/tcp/127.0.0.1/${PORTS[0]}" 8<>"/dev/tcp/127.0.0.1/${PORTS[0]}"
+    printf 'HELLO 3\r\nCLIENT ID\r\nECHO end\r\n' >&7
+    while read -r -t 60 -u 7 line && [ "$line" != $'end\r' ]; do
+        [[ $line != :* ]] || id=${line//[:$'\r']/}
+    done
+    printf 'CLIENT TRACKING ON REDIRECT %s\r\nGET %s\r\n' "$id" "$mine" >&8
+    read -r -t 60 -u 8 line && read -r -t 60 -u 8 line
+    { resp PING && resp SET "$mine" 1 && resp GET "$(key_at 1)"; } >"$BATS_TEST_TMPDIR/asked"
+    cat "$BATS_TEST_TMPDIR/asked" >&7
+    while read -r -t 60 -u 7 line && [ "$line" != $'invalidate\r' ]; do
+        lines+=("$line")
+    done
+    [ "${lines[0]}/$line" = $'+PONG\r/invalidate\r' ]
+}
+
 @test "the requests behind BLPOP wait for it, wherever their keys are" {
     local list key i j
 

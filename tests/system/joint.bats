@@ -346,6 +346,27 @@ exec_after()
     done
 }
 
+@test "a write that its home passes on is executed once, also above cluster-guests-max" {
+    local joint home other client clients=()
+
+    serve_cluster
+    keys_apart
+    joint=$(holder_of '{06S}') home=$(((joint + 1) % 3)) other=$(((joint + 2) % 3)) # this key has slot 0
+    at "$home" CONFIG SET cluster-guests-max 1
+    at "$other" EVAL "return redis.call('SET', KEYS[1], 0)" 2 "${K[home]}" "${K[joint]}"
+    for _ in {1..8}; do
+        exec {client}<>"/dev/tcp/127.0.0.1/${PORTS[other]}"
+        clients+=("$client")
+    done
+    for client in "${clients[@]}"; do
+        printf 'INCR %s\r\n' "${K[home]}" >&"$client"
+    done
+    for client in "${clients[@]}"; do
+        read -r -t 60 -u "$client" _
+    done
+    is 8 at "$other" GET "${K[home]}"
+}
+
 # slots I COMMAND...: sends a command to the cluster-client-port of node I.
 slots()
 {

@@ -339,6 +339,19 @@ while told:
     [ "$(figure_at 1 near_hits)" -gt "$before" ]
 }
 
+@test "a read does not overtake a script or a key in base64 that waits for a copy" {
+    local key
+
+    start_cluster 3 --cluster-lease-ms 24000 # so that a copy lasts for some seconds
+    key=$(key_of_first)
+    at 0 SET "$key" 1
+    kept_at 1 "$key"
+    is $'+OK\n$1\n2\n+OK' exchange "${PORTS[1]}" \
+        "$(resp EVAL "return redis.call('SET', KEYS[1], 2)" 1 "$key" && resp GET "$key")"$'\nQUIT'
+    kept_at 1 "$key"
+    is $'HD\nVA 1\n3' exchange "${MC_PORTS[1]}" "ms $(printf %s "$key" | base64) 1 b"$'\r\n3\r\n'"mg $key v"$'\r\nquit'
+}
+
 @test "a read does not see the writes behind it in a long pipeline" {
     start_cluster 3 --threads 2
     python3 "$BATS_TEST_DIRNAME/near/pipelines.py" "${PORTS[0]}"

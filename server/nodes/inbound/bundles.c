@@ -17,7 +17,7 @@ static bool has_others_before(const struct worker *w, const struct inbound *h, u
 
     while (k < i && (b->asked[k].status != PEER_ALONE || b->entries[k].key.hash != b->entries[i].key.hash))
         k++;
-    return k < i || (h->lines != NULL && inbound_has_line(h, line_of(&b->asked[i], &b->entries[i])));
+    return k < i || inbound_has_line(&w->exec, h, &b->asked[i], &b->entries[i]);
 }
 
 /* Executes a request. Returns false if it must be left out, because it may have to wait, or because
@@ -49,7 +49,6 @@ void inbound_run_bundle(struct worker *w, const struct inbound *h, unsigned firs
     asked->node = h->node;
     x->asked = asked;
     x->backing = NULL;
-    x->db = server_db(w->server, x->session->db);
     for (unsigned i = first; i < first + asked->parts && !out->failed; i++) {
         enum peer_status *status = &w->batch->asked[i].status;
         size_t at = out_mark(out), pins = out->pins_len, before = out->pinned_bytes, len;

@@ -404,13 +404,15 @@ static bool take_in(struct worker *w, struct inbound *h, const struct entry *e, 
     struct conn *c = h->spare;
 
     h->spare = NULL;
-    inbound_enlist(h, c, line_of(asked, e));
+    w->exec.db = server_db(w->server, c->session.db);
+    inbound_enlist(h, c, inbound_line(&w->exec, asked, e));
     request_of(c)->asked = *asked;
     if (!inbound_needs_spare(h)) {
         c->session.parked = PARK_NOT; /* the waiting request was not counted yet */
         return false;
     }
-    if (h->waiting_len > (uint32_t)option_live(w->exec.options, cluster_guests_max)) {
+    if (h->waiting_len > (uint32_t)option_live(w->exec.options, cluster_guests_max) &&
+        !inbound_is_passed_on(c)) {
         counter_add(w->exec.counters, forward_guests_refused, 1);
         c->session.parked = PARK_NOT;
         /* this also removes what the request has registered; inbound_request_leave() tells the asking node */
@@ -451,9 +453,10 @@ static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_inp
         /* so that a waiting request has the same position in the copy that it keeps */
         s->position = 0 - (uint64_t)e->begin;
         x->backing = entry_backing(w, in, &e->request);
+        x->db = server_db(w->server, s->db);
         if (b->asked[i].header.kind == PEER_BUNDLE) {
             inbound_run_bundle(w, h, i);
-        } else if (inbound_has_line(h, line_of(&b->asked[i], e))) {
+        } else if (inbound_has_line(x, h, &b->asked[i], e)) {
             /* a client's requests for one key are executed in their order */
             s->parked = PARK_WAITING;
             s->park_until = s->park_look = (instant){0};

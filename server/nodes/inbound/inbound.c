@@ -12,6 +12,8 @@
 #include "server/client/state.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover.h"
+#include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/tls/channel.h"
 #include "server/tls/seal.h"
@@ -50,9 +52,23 @@ static struct remote_request *last_in_line(const struct inbound *h, uint64_t lin
     return last;
 }
 
-bool inbound_has_line(const struct inbound *h, uint64_t line)
+uint64_t inbound_line(const struct exec *x, const struct asked *asked, const struct entry *e)
 {
-    return last_in_line(h, line) != NULL;
+    uint8_t room[COMMAND_KEY_ROOM];
+    struct key key;
+
+    if (asked->asker == 0 || (asked->header.flags & PEER_HOPS) || e->command == NULL ||
+        !command_arity_ok(e->command->arity, e->request.argc))
+        return 0;
+    if ((key = entry_key(x, e, room)).data == NULL)
+        key = e->key; /* the first of several keys */
+    return key.data != NULL ? key.hash ^ asked->asker * 0x9e3779b97f4a7c15u : 0;
+}
+
+bool inbound_has_line(const struct exec *x, const struct inbound *h, const struct asked *asked,
+                      const struct entry *e)
+{
+    return h->lines != NULL && last_in_line(h, inbound_line(x, asked, e)) != NULL;
 }
 
 static void set_last(struct inbound *h, struct remote_request *was, struct remote_request *is)
@@ -100,6 +116,13 @@ void inbound_each(struct conn *link, void (*visit)(struct conn *request))
 {
     for (struct conn *c = link->inbound->waiting; c != NULL; c = c->next)
         visit(c);
+}
+
+bool inbound_is_passed_on(const struct conn *c)
+{
+    const struct forward *f = queue_first(&c->session);
+
+    return f != NULL ? !(f->row->flags & CMD_BLOCKING) : c->session.gather != NULL;
 }
 
 struct conn *inbound_find(const struct inbound *h, uint32_t id)
@@ -150,7 +173,7 @@ void inbound_request_waits(struct conn *c, uint32_t ms)
     inbound_put_parked(inbound_answers(c->inbound->link), c->worker, request_of(c)->asked.header.id, ms);
 }
 
-/* Returns true if this node could execute most requests at once now; see is_simply_here() in stages.c. */
+/* Returns true if this node could execute most requests at once now; see stages_run_here(). */
 static bool takes_bundles(const struct worker *w)
 {
     return atomic_load_explicit(&w->server->modes, memory_order_relaxed) == SERVER_CLUSTER &&
@@ -334,7 +357,7 @@ static void answer_served(struct worker *w, struct inbound *h)
     }
 }
 
-/* Ends a link. Its other waiting requests were not executed, and the asking node learns this. Then that node
+/* Ends a link. The asking node learns which of its waiting requests were not executed. Then that node
  * has a moment to close the link itself, so that it gets all answers. */
 static void end(struct worker *w, struct inbound *h)
 {
@@ -345,8 +368,10 @@ static void end(struct worker *w, struct inbound *h)
                   ? "it is not sealed, and cluster-links is 'sealed' now"
                   : "the key that proved it was taken away");
     answer_served(w, h);
-    while (h->waiting != NULL)
-        conn_close(h->waiting);
+    for (struct conn *c; (c = h->waiting) != NULL; conn_close(c)) {
+        if ((request_of(c)->answered = inbound_is_passed_on(c)))
+            inbound_put_status(inbound_answers(h->link), w, &request_of(c)->asked.header, PEER_LOST);
+    }
     if (!timers_set(&w->timers, &h->link->timer, after(w->steady, (span){GOODBYE_MS})))
         conn_close(h->link);
 }

@@ -50,14 +50,13 @@ bool inbound_needs_spare(struct inbound *h);
  * Returns 0 if the request has no client or no key, or was forwarded before. The last case matters while
  * slots move, when two nodes may each take the other for the holder: a request that comes back to a node
  * that has forwarded it must not wait there for itself. */
-static inline uint64_t line_of(const struct asked *asked, const struct entry *e)
-{
-    return asked->asker == 0 || e->key.data == NULL || (asked->header.flags & PEER_HOPS)
-               ? 0
-               : e->key.hash ^ asked->asker * 0x9e3779b97f4a7c15u;
-}
-/* Returns true if a request of this line is waiting. */
-bool inbound_has_line(const struct inbound *h, uint64_t line);
+uint64_t inbound_line(const struct exec *x, const struct asked *asked, const struct entry *e);
+/* Returns true if a request in the line of this one is waiting. */
+bool inbound_has_line(const struct exec *x, const struct inbound *h, const struct asked *asked,
+                      const struct entry *e);
+/* Returns true if a third node may execute this request, so that it must not be reported as not executed.
+ * What a BLPOP has taken there is put back instead. */
+bool inbound_is_passed_on(const struct conn *request);
 /* Returns the waiting request with this id, or NULL. */
 struct conn *inbound_find(const struct inbound *h, uint32_t id);
 /* Lets a request wait, behind the other ones of its line. It must have been the spare request of the link. */

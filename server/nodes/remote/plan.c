@@ -200,6 +200,15 @@ static void doubt(void *x, struct slice name)
     hooks.joint_doubt(x, name);
 }
 
+/* Returns true if forward.c has to end a request that it has begun, even if the keys are here now. The
+ * handler of a BLPOP that another node has withdrawn would report a timeout, although the client still waits.
+ */
+static bool stays_forwarded(struct exec *x, const struct entry *e)
+{
+    return forward_progress(x, e) != ELSEWHERE_NOT ||
+           ((e->command->flags & CMD_BLOCKING) && queue_is_in_a_hurry(x->worker, x->session, e->command));
+}
+
 static struct plan choose(struct exec *x, struct entry *e)
 {
     const struct forward *f = queue_find(x, e);
@@ -207,7 +216,7 @@ static struct plan choose(struct exec *x, struct entry *e)
 
     if (x->session->gather != NULL)
         return plan_of_gather(e->command);
-    if (f != NULL && forward_progress(x, e) != ELSEWHERE_NOT) /* even if its keys are here now */
+    if (f != NULL && stays_forwarded(x, e))
         return (struct plan){.where = PLAN_NODE, .of_one_key = f->of_one_key};
     if (f != NULL && f->ask->tries > 0)
         keys_each(x, e->command, &e->request, doubt, x);

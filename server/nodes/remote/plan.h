@@ -45,7 +45,7 @@ bool plan_needs_joint_node(const struct exec *x, const struct command *command, 
 
 struct key_place;
 
-/* Returns the plan for a request that this node executes alone. `node` may also be ROUTE_HERE. */
+/* Returns the plan for a request that the given node executes alone. `node` may also be ROUTE_HERE. */
 struct plan plan_at(uint16_t node, const struct key_place *place);
 /* Replies with an error. Between MULTI and EXEC, this also makes the transaction fail. */
 struct plan plan_refuse(struct exec *x, const char *why);

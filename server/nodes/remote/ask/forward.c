@@ -78,8 +78,7 @@ static struct call *call_transaction(struct exec *x, uint16_t node, const struct
 
 /* Returns after what time without any news the request is sent again, perhaps by a detour. 0: not before
  * its time is over. This is only possible if the request may be executed twice, and if no other request
- * was sent after it. When the time is over, the other node refuses the first request as late, but it would
- * still execute one that was sent after it. */
+ * was sent after it. Otherwise, the repeated request could be executed after that later one. */
 static uint32_t doubt_of(const struct exec *x, const struct forward *f)
 {
     const struct queue *q = x->session->queue;

@@ -35,8 +35,8 @@ static void on_changed(struct ask *a)
         conn_wake_later(c, PARK_WOKEN);
 }
 
-/* A request of another node gets only the time that this node has left. If its time is over, it has waited
- * here, and the other node still waits for it. */
+/* A request of another node gets only the time that is left of its deadline. If its time is over, it has
+ * waited here, and the other node still waits for it. */
 struct ask *queue_ask(const struct exec *x)
 {
     const struct peer_header *h = x->asked != NULL ? &x->asked->header : NULL;
@@ -226,7 +226,7 @@ static inline bool give(struct exec *x, const struct forward *f)
     if (f->ask->state != ASK_ANSWERED || reply_to(f, &reply) != CALL_ANSWERED)
         return false;
     /* If this node has written the reply, the request was counted then. */
-    if (x->session->dialect == DIALECT_RESP && f->ask->node != ROUTE_HERE)
+    if (x->session->dialect == DIALECT_RESP && f->of_one_key && f->ask->node != ROUTE_HERE)
         figures_count(&figures_of(x->worker->figures, f->row)->calls);
     if (f->notes != NULL && f->notes->near.ticket != 0)
         near_answered(x->worker, &f->notes->near, reply);
@@ -302,12 +302,13 @@ void queue_hold(struct exec *x, bool with_output)
         s->park_look = after(x->steady, (span){HOLD_MS});
 }
 
-static void end_hold(struct exec *x, struct queue *q)
+void queue_put_held(struct session *s, struct out *out)
 {
-    q->holds = false;
+    struct queue *q = s->queue;
+
     if (q->front == NULL)
         return;
-    ask_put(q->front, q->front->reply, x->out);
+    ask_put(q->front, q->front->reply, out);
     ask_release(q->front);
     q->front = NULL;
 }
@@ -320,7 +321,8 @@ void queue_answer(struct worker *w, struct dispatch_input *in)
     unsigned n = 0;
 
     x->session = s;
-    end_hold(x, s->queue);
+    s->queue->holds = false;
+    queue_put_held(s, x->out);
     if (!queue_is_plain(x, SERVER_MONITORED))
         return;
     while ((f = queue_first(s)) != NULL && f->begins == queue_place(s, in->consumed) &&

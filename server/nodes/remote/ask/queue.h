@@ -22,7 +22,7 @@ struct forward_notes {
     struct remote_miss miss;
 };
 
-/* A request in the queue: an ask with a place in the client's input. */
+/* A request in the queue: its place in the client's input, and its ask, which a bundle shares. */
 struct forward {
     uint64_t begins, ends;
     const struct command *row;
@@ -109,9 +109,12 @@ bool queue_waits(struct exec *x, const struct entry *e);
  * wait. Call it only if the session has a queue. */
 void queue_answer(struct worker *w, struct dispatch_input *in);
 /* Call it when the client begins to wait for a round. The client then continues only when all nodes have
- * answered, or after a few milliseconds. So all replies of a pipeline usually leave in one packet, which
- * saves more time than anything else. If `with_output` is true, those in x->out wait, too. */
+ * answered, or after a few milliseconds. So all replies of a pipeline usually leave in one packet. A packet
+ * costs the kernel more time than a pipeline of 16 requests costs the node. If `with_output` is true, those
+ * in x->out wait, too. */
 void queue_hold(struct exec *x, bool with_output);
+/* Appends the replies that queue_hold() has taken from the output. The session must have a queue. */
+void queue_put_held(struct session *s, struct out *out);
 /* Returns true if the first request has to wait at the other node. This may take long. */
 bool queue_waits_long(const struct session *session);
 
