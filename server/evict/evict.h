@@ -135,6 +135,8 @@ struct evict_type {
     bool (*begin)(struct evict_policy *p, const struct evict_config *config);
     void (*end)(struct evict_policy *p);
 
+    /* This key will probably arrive or be evicted soon, so the policy may prefetch its ghost. May be NULL. */
+    void (*expects)(const struct evict_policy *p, uint64_t hash);
     /* Call this before a new item enters the cache. The policy looks for its ghost, adapts itself, and
      * returns the queue for the item (0 if it has no queues). */
     unsigned (*arriving)(struct evict_policy *p, uint64_t hash, uint32_t weight);

@@ -96,6 +96,11 @@ static void leave_window(struct evict_policy *p)
         move_to(p, p->lists[IN_WINDOW].tail, IN_SMALL, 0);
 }
 
+static void clock2q_expects(const struct evict_policy *p, uint64_t hash)
+{
+    prints_prefetch(p->ghost, hash);
+}
+
 static unsigned clock2q_arriving(struct evict_policy *p, uint64_t hash, uint32_t weight)
 {
     p->known = prints_take(p->ghost, hash, weight);
@@ -198,6 +203,7 @@ const struct evict_type evict_clock2q = {
     .size = sizeof(struct evict_policy),
     .begin = clock2q_begin,
     .end = clock2q_end,
+    .expects = clock2q_expects,
     .arriving = clock2q_arriving,
     .admitted = clock2q_admitted,
     .touched = clock2q_touched,

@@ -44,6 +44,11 @@ static void s3fifo_end(struct evict_policy *p)
     prints_free(&p->ghost);
 }
 
+static void s3fifo_expects(const struct evict_policy *p, uint64_t hash)
+{
+    prints_prefetch(p->ghost, hash);
+}
+
 static unsigned s3fifo_arriving(struct evict_policy *p, uint64_t hash, uint32_t weight)
 {
     return prints_take(p->ghost, hash, weight) ? QUEUE_MAIN : QUEUE_SMALL;
@@ -163,6 +168,7 @@ const struct evict_type evict_s3fifo = {
     .size = sizeof(struct evict_policy),
     .begin = s3fifo_begin,
     .end = s3fifo_end,
+    .expects = s3fifo_expects,
     .arriving = s3fifo_arriving,
     .admitted = s3fifo_admitted,
     .adopted = s3fifo_adopted,

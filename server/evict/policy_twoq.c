@@ -41,6 +41,11 @@ static void twoq_end(struct evict_policy *p)
     prints_free(&p->out);
 }
 
+static void twoq_expects(const struct evict_policy *p, uint64_t hash)
+{
+    prints_prefetch(p->out, hash);
+}
+
 static unsigned twoq_arriving(struct evict_policy *p, uint64_t hash, uint32_t weight)
 {
     p->known = prints_take(p->out, hash, weight);
@@ -128,6 +133,7 @@ const struct evict_type evict_twoq = {
     .size = sizeof(struct evict_policy),
     .begin = twoq_begin,
     .end = twoq_end,
+    .expects = twoq_expects,
     .arriving = twoq_arriving,
     .admitted = twoq_admitted,
     .touched = twoq_touched,

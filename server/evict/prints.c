@@ -114,6 +114,14 @@ static struct bucket *other_bucket(const struct table *t, const struct bucket *b
     return &t->buckets[sum >= at ? sum - at : sum + t->count - at];
 }
 
+void prints_prefetch(const struct prints *p, uint64_t hash)
+{
+    const struct bucket *b = first_bucket(&p->tables[0], hash);
+
+    __builtin_prefetch(b);
+    __builtin_prefetch(other_bucket(&p->tables[0], b, (uint32_t)hash << STAMP_BITS));
+}
+
 /* Moves one entry of a full bucket to its other bucket. Returns a mask with the slot that is free now, or
  * 0 if no entry can move. */
 static unsigned displace(const struct prints *p, const struct bucket *b)

@@ -18,6 +18,8 @@ struct prints *prints_new(uint64_t capacity);
 void prints_free(struct prints **);
 /* Adds a key. All 64 bits of the hash must be well mixed. */
 void prints_add(struct prints *, uint64_t hash, uint32_t weight);
+/* Loads the memory that prints_add() and prints_take() will need for this hash. */
+void prints_prefetch(const struct prints *prints, uint64_t hash);
 /* Returns true if the key was remembered, and removes it. `weight` is the current weight of the item. */
 bool prints_take(struct prints *, uint64_t hash, uint32_t weight);
 /* Changes the capacity, and removes surplus entries. */

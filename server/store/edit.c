@@ -1,6 +1,7 @@
 /* edit.c - opens and ends an edit, and changes everything of an item except its value.
  * edit_put.c stores a new value, and edit_write.c changes the bytes of a value. */
 #include "server/base/spin.h"
+#include "server/base/ticks.h"
 #include "server/store/dropped.h"
 #include "server/store/edit_inside.h"
 #include "server/store/eviction/policy_change.h"
@@ -109,19 +110,29 @@ static bool begin_stale(struct store_edit *e, const struct found *f, instant unt
     return true;
 }
 
-/* Other workers hold the lock for less than a microsecond. A thread that sleeps and is woken needs much
- * longer, so it first tries again for a while. */
-static void lock_soon(pthread_mutex_t *lock)
+static uint64_t ns_since(uint64_t ticks)
 {
-    enum { TRIES = 100, PAUSES = 8 };
+    return ticks_to_ns(ticks_between(ticks, ticks_now()));
+}
 
-    for (unsigned tries = 0; tries < TRIES; tries++) {
-        if (__builtin_expect(pthread_mutex_trylock(lock) == 0, 1))
-            return;
-        for (unsigned i = 0; i < PAUSES; i++)
+/* Other workers hold the lock for less than a microsecond. A thread that sleeps and is woken needs much
+ * longer, so it first tries again for a while.
+ *
+ * If this thread has just met another one at the same shard, both probably write to it all the
+ * time. If they took turns, each write would have to fetch the shard's cache lines from the other core. So
+ * this thread then waits for longer, and the other one does several writes meanwhile. */
+static void __attribute__((noinline)) wait_for_lock(struct store_local *local, struct shard *s)
+{
+    enum { SHORT_NS = 100, LONG_NS = 4000, LATELY_NS = 50000, TRIES = 32 };
+    uint64_t ns = local->crowded == s && ns_since(local->crowded_at) < LATELY_NS ? LONG_NS : SHORT_NS;
+    unsigned tries = 0;
+
+    do {
+        for (uint64_t began = ticks_now(); ns_since(began) < ns;)
             spin_pause();
-    }
-    pthread_mutex_lock(lock);
+    } while (++tries < TRIES ? pthread_mutex_trylock(&s->lock) : pthread_mutex_lock(&s->lock));
+    local->crowded = s;
+    local->crowded_at = ticks_now();
 }
 
 void store_edit_begin(struct store *store, struct store_local *local, const struct key *key, instant now,
@@ -138,12 +149,15 @@ void store_edit_begin(struct store *store, struct store_local *local, const stru
     e->expired = false;
     e->lapsed = false;
     e->beyond = 0;
-    lock_soon(&s->lock);
+    if (__builtin_expect(pthread_mutex_trylock(&s->lock) != 0, 0))
+        wait_for_lock(local, s);
     s->now = now;
     if (local->rings[number].count != 0)
         shard_drain_touches(s, &local->rings[number]);
     struct found f = shard_find(s, key);
-    if (f.ref != 0 && __builtin_expect(shard_hides(s), 0)) {
+    if (f.ref == 0) {
+        shard_prefetch_ghost(s, key->hash);
+    } else if (__builtin_expect(shard_hides(s), 0)) {
         instant until;
         enum dropped dropped = dropped_take(s, &f, &until);
 

@@ -208,6 +208,9 @@ static item_ref append(struct shard *s, unsigned queue, uint32_t size, bool evic
         (void)shard_trim_index(s);
         shard_refresh_budget(s);
     }
+    /* The next item follows this one. Its writer should not wait for this memory while it has the lock. */
+    for (unsigned ahead = 64; ahead <= 192; ahead += 64)
+        __builtin_prefetch(segment_item(&s->log, ref) + size + ahead, 1);
     return ref;
 }
 

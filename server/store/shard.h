@@ -275,6 +275,12 @@ static inline void shard_prefetch_bucket(const struct shard *s, uint64_t hash)
     __builtin_prefetch(
         &s->index.buckets[index_home(atomic_load_explicit(&s->index.shape, memory_order_relaxed), hash)]);
 }
+/* Call it if this key will probably be stored for the first time, or evicted. */
+static inline void shard_prefetch_ghost(const struct shard *s, uint64_t hash)
+{
+    if (s->policy != NULL && s->type->expects != NULL)
+        s->type->expects(s->policy, hash);
+}
 /* Returns the queue of the log that contains the item. */
 static inline unsigned shard_queue_of(const struct shard *s, item_ref ref)
 {

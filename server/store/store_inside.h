@@ -98,6 +98,8 @@ struct store_local {
     uint8_t *scratch; /* buffer for values that an edit reads from the item that it replaces */
     size_t scratch_cap;
     struct touch_ring *rings;       /* one for each shard */
+    const struct shard *crowded;    /* where this worker last had to wait for the lock */
+    uint64_t crowded_at;            /* and when, in ticks */
     uint64_t tags[STORE_TAGS_MOST]; /* tags of the item that is being written */
     struct sample_ring samples;
     struct packer *packer;   /* exists if a value may be packed */

@@ -54,6 +54,7 @@ static void look_ahead(struct shard *s, unsigned queue, item_ref ref)
         return;
     c[1] = learn(s, next);
     shard_prefetch_bucket(s, c[1].hash);
+    shard_prefetch_ghost(s, c[1].hash);
     __builtin_prefetch(segment_item(&s->log, next) + 192); /* where the item after it probably begins */
 }
 

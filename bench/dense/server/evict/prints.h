@@ -86,6 +86,11 @@ REPLAY_INLINE void prints_add(struct prints *p, uint64_t key, uint32_t weight)
     CHECK(p->newest < UINT32_MAX);
 }
 
+REPLAY_INLINE void prints_prefetch(const struct prints *p, uint64_t key)
+{
+    __builtin_prefetch(&p->epochs[key]);
+}
+
 REPLAY_INLINE bool prints_take(struct prints *p, uint64_t key, uint32_t weight)
 {
     uint32_t epoch = p->epochs[key];
