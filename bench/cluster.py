@@ -14,7 +14,9 @@ Rules:
 (2) "All know" is the time of the last log line in which one of the other nodes reports the event.
 (3) The script only ends processes that it has started.
 (4) Each wait has a timeout.
+(5) `forward` also measures twemproxy if it is installed (the Debian package is nutcracker).
 """
+import collections
 import datetime
 import itertools
 import json
@@ -40,6 +42,7 @@ REPORT = "bench/RESULTS-CLUSTER.md"
 EXPERIMENTS = ["detect", "writable", "idle", "forward", "hot", "copies", "change"]
 TAG = "cb%d" % (os.getpid() % 100000)
 NET = "10.%d.%d" % (random.randint(100, 200), random.randint(1, 250))
+LOCAL_PORT = 18000 + os.getpid() % 500 * 20
 
 started = []
 lines = []
@@ -496,10 +499,21 @@ def idle(folder):
 
 # ---- three nodes on loopback --------------------------------------------------------------------------------
 
+def cpu_seconds(processes):
+    total = 0
+    for process in processes:
+        if process.poll() is None:
+            with open("/proc/%d/stat" % process.pid) as f:
+                fields = f.read().rsplit(")", 1)[1].split()
+            total += int(fields[11]) + int(fields[12])
+    return total / os.sysconf("SC_CLK_TCK")
+
+
 class Local:
-    def __init__(self, folder, n=3, extra=()):
+    def __init__(self, folder, n=3, extra=(), nth=0):
+        """Clusters that run at the same time need different numbers `nth`, from 0 to 2."""
         self.folder = folder
-        self.base = 18000 + os.getpid() % 500 * 20
+        self.base = LOCAL_PORT + 10 * nth
         self.extra = list(extra)
         self.nodes = []
         self.seeds = " ".join("127.0.0.1:%d" % (self.base + 80 + 2 * i) for i in range(n))
@@ -541,13 +555,7 @@ class Local:
 
     def cpu(self, only=None):
         """Returns the CPU seconds (user and system) that all nodes, or one node, have used so far."""
-        total = 0
-        for process, _ in self.nodes if only is None else [self.nodes[only]]:
-            if process.poll() is None:
-                with open("/proc/%d/stat" % process.pid) as f:
-                    fields = f.read().rsplit(")", 1)[1].split()
-                total += int(fields[11]) + int(fields[12])
-        return total / os.sysconf("SC_CLK_TCK")
+        return cpu_seconds(process for process, _ in (self.nodes if only is None else [self.nodes[only]]))
 
     def close(self):
         for process, _ in self.nodes:
@@ -559,38 +567,76 @@ def load(port, seconds, *words):
     return json.loads(out)
 
 
+Target = collections.namedtuple("Target", "port processes")
+
+
+def corral_target(folder, n, nth, *extra):
+    local = Local(tempfile.mkdtemp(dir=folder), n, extra, nth)
+    return Target(local.nodes[0][1]["resp"], [process for process, _ in local.nodes])
+
+
+def answering(port, processes):
+    until("port %d answers" % port, lambda: call("redis-cli", "-p", str(port), "EXISTS", "k", check=False).strip() == "0")
+    return Target(port, processes)
+
+
+def redis_target(folder, port):
+    words = ["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--dir", folder, "--save", ""]
+    return answering(port, [spawn(words, os.path.join(folder, "redis.%d" % port))])
+
+
+def twemproxy_target(folder, port):
+    """A proxy in front of three redis servers, which is the usual way to shard keys for ordinary clients."""
+    servers = [redis_target(folder, port + 1 + k) for k in range(3)]
+    config = os.path.join(folder, "twemproxy.yml")
+    with open(config, "w") as f:
+        f.write("cache:\n  listen: 127.0.0.1:%d\n  redis: true\n  servers:\n" % port)
+        f.writelines("    - 127.0.0.1:%d:1\n" % server.port for server in servers)
+    proxy = spawn(["nutcracker", "-c", config, "-a", "127.0.0.1", "-s", str(port + 4)], config + ".log")
+    return answering(port, [proxy] + [server.processes[0] for server in servers])
+
+
+def request_ns(target, *words):
+    """Returns the processor time that all processes of the target need for a request."""
+    before = cpu_seconds(target.processes)
+    requests = find(load(target.port, 1, "--keys", "100k", "--connections", "50", *words), "requests")
+    return (cpu_seconds(target.processes) - before) / requests * 1e9
+
+
 def forward(folder):
-    seconds = 2 if QUICK else 5
+    rounds = 3 if QUICK else 9
     say("## Requests that another node has to answer")
     say()
-    say("This compares a single node with a cluster of three nodes. Each node has one worker. 50 clients are connected to one "
-        "node, which forwards two thirds of their requests. There are ten GETs for each SET, 100,000 keys of 32 bytes, and "
-        "values of 100 bytes. The times are the processor time of all nodes for a request.")
+    say("This compares a single server with a cluster of three. Each server has one thread. 50 clients are connected to one "
+        "node, which forwards two thirds of their requests. twemproxy forwards all. There are ten GETs for each SET, 100,000 "
+        "keys of 32 bytes, and values of 100 bytes. The times are the processor time of all processes for a request. All "
+        "systems are measured in turn, and each number is the median of %d rounds." % rounds)
     say()
-    say("| pipeline | single node, ns | 1000 requests/s | cluster, ns | 1000 requests/s | a forwarded request | ratio to a direct one |")
-    say("|---|---|---|---|---|---|---|")
-    common = ["--keys", "100k", "--connections", "50"]
-    figures = {}
-    for n in (1, 3):
-        local = Local(tempfile.mkdtemp(dir=folder), n)
-        for pipeline in (1, 16):
-            words = common + ["--pipeline", str(pipeline)]
-            load(local.nodes[0][1]["resp"], 1, *words)
-            rounds = []
-            for _ in range(2 if QUICK else 5):
-                before = local.cpu()
-                got = load(local.nodes[0][1]["resp"], seconds / 2, *words)
-                requests = find(got, "requests")
-                rounds.append(((local.cpu() - before) / requests * 1e9, requests / (seconds / 2) / 1000))
-            figures[n, pipeline] = [statistics.median(r[i] for r in rounds) for i in (0, 1)]
-        local.close()
+    say("| pipeline | system | single server, ns | cluster, ns | a forwarded request, ns | ratio to a direct one |")
+    say("|---|---|---|---|---|---|")
+    secret = os.path.join(tempfile.mkdtemp(dir=folder), "key")
+    call(BIN + "/corral", "keygen", secret)
+    single = corral_target(folder, 1, 0)
+    # name, single server, cluster, the part of the requests that is forwarded
+    systems = [("Corral", single, corral_target(folder, 3, 1), 2 / 3),
+               ("Corral with TLS between nodes", single, corral_target(folder, 3, 2, "--cluster-secret-file", secret), 2 / 3)]
+    if shutil.which("nutcracker"):
+        systems.append(("redis with twemproxy", redis_target(folder, LOCAL_PORT + 30), twemproxy_target(folder, LOCAL_PORT + 31), 1))
+    targets = {target.port: target for system in systems for target in system[1:3]}.values()
+    for target in targets:
+        load(target.port, 0, "--keys", "100k", "--preload")
     for pipeline in (1, 16):
-        direct, through = figures[1, pipeline], figures[3, pipeline]
-        # The first node answers a third of the requests itself.
-        forwarded = (through[0] - direct[0] / 3) * 3 / 2
-        say("| %d | %.0f | %.0f | %.0f | %.0f | %.0f ns | %.2f |" % (
-            pipeline, direct[0], direct[1], through[0], through[1], forwarded, forwarded / direct[0]))
+        times = [{target.port: request_ns(target, "--pipeline", str(pipeline)) for target in targets} for _ in range(rounds)]
+        for name, alone, cluster, part in systems:
+            rows = []
+            for direct, mean in ((ns[alone.port], ns[cluster.port]) for ns in times):
+                forwarded = (mean - direct * (1 - part)) / part
+                rows.append((direct, mean, forwarded, forwarded / direct))
+            say("| %d | %s | %.0f | %.0f | %.0f | %.2f |" % (pipeline, name, *map(statistics.median, zip(*rows))))
     say()
+    for target in targets:
+        for process in target.processes:
+            stop(process, signal.SIGKILL)
 
 
 def owner_of(local, key):

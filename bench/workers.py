@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""bench/workers.py --distance PROGRAM [--keys N] [--rounds N] SERVER... - how many more requests do two threads serve?
+"""bench/workers.py --distance PROGRAM [--keys N] [--rounds N] [--full] SERVER... - how many more requests do two threads serve?
 
 `bench/run workers` starts the servers, fills them with corral-load, and calls this program, which prints a table.
 
@@ -52,6 +52,9 @@ CASES = [
     Case("10 % SET, all keys equally popular", 1000, 250, 0.1, 0),
     Case("a single GET from each of 4000 clients", 4000, 1, 0, 0.99),
 ]
+NEW_KEYS = Case("SET of new keys, memory is full", 250, 200, 1, 0)
+FULL_CASES = [Case("SET of the same keys, memory is full", 500, 200, 1, 0.99), NEW_KEYS]
+PREFIXES = (b"%04d" % n for n in itertools.count())
 
 
 def set_priority(thread, priority):
@@ -149,11 +152,16 @@ def measure_once(servers, requests):
     return took, sum(waited for run, waited in spent if run > busiest / 10) / took
 
 
-def measure(servers, requests):
+def with_new_keys(requests):
+    prefix = next(PREFIXES)
+    return [(data.replace(b"key:", prefix), length) for data, length in requests]
+
+
+def measure(servers, requests, case):
     """Measures until no other program has disturbed the servers, and returns the time in ns."""
     tries = []
     while len(tries) < TRIES and (not tries or tries[-1][1] > WAITED_MAX):
-        tries.append(measure_once(servers, requests))
+        tries.append(measure_once(servers, with_new_keys(requests) if case is NEW_KEYS else requests))
     return min(tries, key=lambda one: one[1])[0]
 
 
@@ -167,10 +175,10 @@ def compare(case, protocol, servers, args):
     all_clients, half = one.clients, one.clients[::2]
     rounds = []
     for _ in range(args.rounds + 1):
-        alone = measure([one], requests)
-        threads = measure([two], requests)
+        alone = measure([one], requests, case)
+        threads = measure([two], requests, case)
         one.clients = half
-        processes = measure([one, twin], requests)
+        processes = measure([one, twin], requests, case)
         one.clients = all_clients
         distance = int(subprocess.run([args.distance], stdout=subprocess.PIPE, check=True).stdout)
         rate = case.connections * case.pipeline * 1e6 / alone
@@ -183,6 +191,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--keys", default="1m", type=lambda text: int(text.replace("k", "000").replace("m", "000000")))
     parser.add_argument("--rounds", default=20, type=int)
+    parser.add_argument("--full", action="store_true", help="the keys do not fit into the servers: only send SET")
     parser.add_argument("--distance", required=True, help="the compiled program core_distance.c")
     parser.add_argument("servers", nargs="+", metavar="SERVER")
     args = parser.parse_args()
@@ -190,7 +199,7 @@ def main():
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     print("| requests | server | 1 thread, kops/s | 2 threads, kops/s | 2 threads / 1 thread | 2 processes / 1 process |"
           " core to core and back, ns |\n|---|---|---|---|---|---|---|")
-    for case in CASES:
+    for case in FULL_CASES if args.full else CASES:
         for words in args.servers:
             name, protocol, *numbers = words.split(",")
             servers = [Server(*numbers[at:at + 2]) for at in (0, 2, 4)]

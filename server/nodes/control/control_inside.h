@@ -78,7 +78,7 @@ struct control {
         TERM_ELSEWHERE,
         TERM_RUNS,
         TERM_OVER
-    } terms[GRANULES_MAX];         /* of the granules, at the last check */
+    } terms[GRANULES_MAX]; /* of the granules, at the last check */
     struct consistency_log consistency;
     struct consistency_signs signs;
     /* Before granules are given away, no node serves them for a moment. These are the routes before that,
