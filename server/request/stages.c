@@ -24,7 +24,7 @@
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/ask/tracked.h"
-#include "server/request/ahead.h"
+#include "server/request/round.h"
 #include "server/request/memcached.h"
 #include "server/request/origin_reads.h"
 #include "server/request/origin_writes.h"
@@ -508,7 +508,7 @@ void stages_run(struct exec *x, struct entry *e, unsigned modes)
     /* a request that was sent to another node has its reply there, even if its key is here now */
     if ((f == NULL || f->ends > queue_place(x->session, e->end)) && stages_run_here(x, e, modes))
         return;
-    if (f == NULL && (modes & SERVER_CLUSTER) && ahead_run(x, e, modes))
+    if (f == NULL && (modes & SERVER_CLUSTER) && round_run(x, e, modes))
         return;
     if (!queue_waits(x, e))
         pass_stages(x, e, modes);

@@ -1,4 +1,4 @@
-/* bundles.c - executes several requests that another node has sent in one frame; request/ahead.h. */
+/* bundles.c - executes several requests that another node has sent in one frame; request/round.h. */
 #include "server/client/state.h"
 #include "server/nodes/inbound/inbound_inside.h"
 #include "server/request/stages.h"

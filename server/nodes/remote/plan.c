@@ -78,7 +78,7 @@ static struct plan plan_of_keys(struct exec *x, const struct command *command, c
     if (!place->many_holders && !joint)
         return plan_at(place->holder, place);
     if (hooks.joint_node(x->worker, &node) && !has_origins(x))
-        return node == ROUTE_HERE ? (struct plan){.where = PLAN_JOINT} : plan_at(node, place);
+        return node != ROUTE_HERE ? plan_at(node, place) : (struct plan){.where = PLAN_JOINT};
     counter_add(x->counters, redirect_crossslot, 1);
     return plan_refuse(x, "CROSSSLOT the keys of the request are on several nodes; give those that belong "
                           "together a common part in braces, as {user1}.name");

@@ -128,7 +128,7 @@ struct plan plan_of_transaction(struct exec *x)
     if (keys_are_here(&place))
         return (struct plan){.where = place.joined ? PLAN_JOINT : PLAN_HERE};
     if (may_be_joint(x, t, &place, &node))
-        return node == ROUTE_HERE ? (struct plan){.where = PLAN_JOINT} : send_to(x, t, node, &place);
+        return node != ROUTE_HERE ? send_to(x, t, node, &place) : (struct plan){.where = PLAN_JOINT};
     if (x->asked != NULL)
         return plan_hand_back(x);
     if ((why = refusal(x, t, &place)) == NULL)

@@ -62,7 +62,7 @@ void forward_refused(struct exec *x, const struct entry *e);
  * call it within a batch. */
 void forward_routes_changed(struct worker *w);
 
-/* ---- for request/ahead.c, which sends requests before their turn ---- */
+/* ---- for request/round.c, which sends requests before their turn ---- */
 
 /* Returns true if a request with these flags may be sent again although it may have been executed. With
  * strict consistency, a write is not, because this could undo later writes of other clients. */

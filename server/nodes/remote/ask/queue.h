@@ -1,7 +1,7 @@
 /* queue.h - the requests of a client that are under way at other nodes, in their order: `session->queue`.
  *
  * The queue has the requests of one *round*: a request for another node, and those of its batch that were
- * sent or executed together with it (request/ahead.h). The next round begins when the queue is empty. When it
+ * sent or executed together with it (request/round.h). The next round begins when the queue is empty. When it
  * is a request's turn, its reply is appended to the client's output. If the reply is not here yet, the
  * connection waits (PARK_CALL). */
 #ifndef CORRAL_REMOTE_QUEUE_H

@@ -1,4 +1,4 @@
-#include "server/request/ahead.h"
+#include "server/request/round.h"
 
 #include <stdlib.h>
 
@@ -247,7 +247,7 @@ static inline struct key examine(const struct exec *x, const struct entry *e, st
 }
 
 /* Returns true if a near copy has answered the first request, so that no round begins. */
-static bool run_round(struct round *r, struct entry *e)
+static bool look_through(struct round *r, struct entry *e)
 {
     struct exec *x = r->x;
     uint8_t room[COMMAND_KEY_ROOM];
@@ -284,7 +284,7 @@ static bool run_round(struct round *r, struct entry *e)
     return false;
 }
 
-bool ahead_run(struct exec *x, struct entry *e, unsigned modes)
+bool round_run(struct exec *x, struct entry *e, unsigned modes)
 {
     struct session *s = x->session;
     const struct batch *b = x->worker->batch;
@@ -307,7 +307,7 @@ bool ahead_run(struct exec *x, struct entry *e, unsigned modes)
     r.own = NULL;
     r.runs =
         modes == SERVER_CLUSTER && x->server->voids == NULL && s->outcome == PARK_FRESH && !protect_on(x);
-    if (run_round(&r, e))
+    if (look_through(&r, e))
         return true;
     if (s->queue != NULL)
         send_bundles(&r);

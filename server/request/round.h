@@ -1,4 +1,4 @@
-/* ahead.h - begins a round: handles the requests behind one that another node has to execute.
+/* round.h - begins a round: handles the requests behind one that another node has to execute.
  *
  * Without this, a pipeline would wait for the network once for each request. So when the first request for
  * another node has its turn, the rest of its batch is examined, too. Requests for other nodes are sent at
@@ -14,14 +14,14 @@
  * 3. This node executes only quick requests that no stage concerns, and only until it has to leave one for
  *    its turn. With standby copies, it executes none, because a reply may then depend on a change that other
  *    nodes must be told first (net/withheld.h). */
-#ifndef CORRAL_AHEAD_H
-#define CORRAL_AHEAD_H
+#ifndef CORRAL_ROUND_H
+#define CORRAL_ROUND_H
 
 #include "server/client/batch.h"
 
 /* Call it in a cluster when it is the turn of `e`, and the client has no queue. If another node has the key,
  * the request may be the first one in the queue afterwards. Returns true if a near copy has answered it
  * instead. `modes` is what stages_modes() has returned. */
-bool ahead_run(struct exec *x, struct entry *e, unsigned modes);
+bool round_run(struct exec *x, struct entry *e, unsigned modes);
 
 #endif
