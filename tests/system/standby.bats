@@ -63,6 +63,23 @@ all_taken_over()
     [ "$held" = 1024 ]
 }
 
+all_vouch() # I
+{
+    is "$(info_at "$1" cluster_seats)" info_at "$1" cluster_seats_vouching
+}
+
+# start_voting N [options]: like start_cluster. A voter that has started late is silent for the time of a lease. If a
+# node died meanwhile, no majority would know that its copies are current.
+start_voting()
+{
+    local i
+
+    start_cluster "$@"
+    for ((i = 0; i < $1; i++)); do
+        eventually all_vouch "$i"
+    done
+}
+
 # kill_node I: as in a crash, without a word to the others
 kill_node()
 {
@@ -71,7 +88,8 @@ kill_node()
 }
 
 @test "when a node is killed, another one serves its keys" {
-    start_cluster 3 --standby yes
+    LEASE_MS=15000 # the copies have to outlast the leases of the dead node
+    start_voting 3 --standby yes
     fill 1 first
     eventually copied 0 1 2
     kill_node 1
@@ -95,7 +113,7 @@ jobs_and_sessions()
 
 @test "with standby kept, sessions and jobs survive a crash while the cache is full" {
     OUT=$BATS_TEST_TMPDIR/out
-    start_cluster 3 --standby kept --keep 'db:1 session:*' --maxmemory 64mb --pack no
+    start_voting 3 --standby kept --keep 'db:1 session:*' --maxmemory 64mb --pack no
     jobs_and_sessions 'SET session:%.0f user EX 200' 'LPUSH queue:%.0f job'
     eventually all_copied
     jobs_and_sessions 'EXPIRE session:%.0f 3600' 'EXISTS queue:%.0f'
@@ -111,7 +129,7 @@ jobs_and_sessions()
 
 # The keys whose copies were at the first dead node get new ones.
 @test "when another node is killed later, nothing is lost either" {
-    start_cluster 5 --standby yes
+    start_voting 5 --standby yes
     fill 1 first
     eventually copied 0 1 2 3 4
     kill_node 1
@@ -122,7 +140,7 @@ jobs_and_sessions()
 }
 
 @test "a node that is killed and starts again at once gets its keys back" {
-    start_cluster 3 --standby yes
+    start_voting 3 --standby yes
     fill 1 first
     eventually copied 0 1 2
     kill -KILL "${PIDS[1]}"
@@ -133,7 +151,7 @@ jobs_and_sessions()
 }
 
 @test "nobody reads the old value of a key that changed before its node was killed" {
-    start_cluster 3 --standby yes
+    start_voting 3 --standby yes
     fill 1 first
     eventually copied 0 1 2
     fill 2 second 2
@@ -146,7 +164,7 @@ jobs_and_sessions()
 }
 
 @test "INVALIDATE, scripts, a shorter life and FLUSHALL also concern the copies" {
-    start_cluster 3 --standby yes
+    start_voting 3 --standby yes
     for key in {1..30}; do
         printf 'SET group:%d old\nSET script:%d old\nSET short:%d old\n' "$key" "$key" "$key"
     done | at 0 --pipe
@@ -174,7 +192,7 @@ jobs_and_sessions()
 @test "a copy learns when a client prolongs the life of its key" {
     local i way ways='expire getex pexpireat script persist touch gat mg hash tagged far' before kept prolonged
 
-    start_cluster 3 --standby yes
+    start_voting 3 --standby yes
     for _ in {1..10}; do
         is OK at 0 FLUSHALL
         eventually copied 0 1 2 # otherwise, the first search copies some keys twice
@@ -220,7 +238,7 @@ jobs_and_sessions()
 }
 
 @test "a frozen node keeps nobody waiting, and its copies become invalid" {
-    start_cluster 3 --standby yes
+    start_voting 3 --standby yes
     fill 1 first
     eventually copied 0 1 2
     answer_within 2000 0 1 # a request that was on its way to node 2 ends then
@@ -237,7 +255,7 @@ jobs_and_sessions()
 }
 
 @test "clients that read and write meanwhile see no old value when nodes are killed" {
-    start_cluster 3 --standby yes --threads 2
+    start_voting 3 --standby yes --threads 2
     begin_loop --keys 4000 --lossy "${PORTS[0]}" "m${MC_PORTS[0]}"
     for node in 1 2; do
         eventually copied 0 1 2

@@ -23,7 +23,7 @@ enum {
     PAGE_PAUSE_MS = 250, /* older holders search in each answer: see standby_holder.c */
     RETRY_MS = 200,      /* after a question that was not answered */
     REFUSED_MS = 5000,   /* how long copies are kept if the holder does not know the session any more */
-    FORGET_MS = 10000,   /* copies are kept for this time after the death of their holder */
+    FORGET_MS = 10000,   /* copies are kept for this time after the leases of their dead holder */
     BRING = 64,          /* items that are moved in one turn */
     FULL_PART = 2,       /* while memory is short, at most one item in FULL_PART is a copy */
     LOOK_MS = 1000,
@@ -460,7 +460,7 @@ static void look_at(struct worker *w, struct kept *k)
         }
     } else if (k->died.ms == 0) {
         k->died = w->steady;
-    } else if (since(w->steady, k->died).ms > FORGET_MS && !k->asking) {
+    } else if (since(w->steady, k->died).ms > FORGET_MS + w->exec.options->cluster_lease_ms && !k->asking) {
         give_up_lost(w, (unsigned)(k - s->kept) + 1);
         if (!has_inherited(s, k))
             forget(w->server, k);
