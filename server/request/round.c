@@ -26,7 +26,7 @@ struct round {
     bool runs; /* see rule 3 */
 };
 
-/* What is the same for requests with the same command and the same number of words. Most pipelines consist of
+/* Properties of all requests with the same command and the same number of words. Most pipelines consist of
  * them. */
 struct kind {
     uint32_t flags;

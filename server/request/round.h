@@ -19,9 +19,9 @@
 
 #include "server/client/batch.h"
 
-/* Call it in a cluster when it is the turn of `e`, and the client has no queue. If another node has the key,
- * the request may be the first one in the queue afterwards. Returns true if a near copy has answered it
- * instead. `modes` is what stages_modes() has returned. */
+/* Call it in a cluster when `e` is the client's next request, and the client has no queue. If another node
+ * has the key, the request may be the first one in the queue afterwards. Returns true if a near copy has
+ * answered it instead. `modes` is what stages_modes() has returned. */
 bool round_run(struct exec *x, struct entry *e, unsigned modes);
 
 #endif

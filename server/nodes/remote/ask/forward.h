@@ -30,7 +30,7 @@ enum elsewhere {
     ELSEWHERE_BEGUN,  /* the request may have been executed there: only the reply says what happened */
     ELSEWHERE_PARTLY, /* like ELSEWHERE_BEGUN, and this node has to execute the rest */
 };
-/* Returns this for the request whose turn it is. */
+/* Returns how far other nodes are with the client's next request. */
 enum elsewhere forward_progress(struct exec *x, const struct entry *e);
 
 enum forward_verdict {

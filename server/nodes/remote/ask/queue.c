@@ -161,7 +161,7 @@ void queue_void(struct session *s)
 
 /* ---- replies ---- */
 
-/* Finds the reply to a request, whose ask has an answer. Returns how the request has ended. */
+/* Finds the reply to a request in the answer of its ask. Returns how the request has ended. */
 static inline enum call_end reply_to(const struct forward *f, struct slice *reply)
 {
     struct ask *a = f->ask;

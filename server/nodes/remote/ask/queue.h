@@ -88,12 +88,12 @@ static inline struct forward *queue_set(const struct session *s, struct forward 
                           .of_one_key = true};
     return f;
 }
-/* Adds the request whose turn it is, with an open ask of its own. Returns NULL if memory is short. */
+/* Adds the client's next request, with an open ask of its own. Returns NULL if memory is short. */
 struct forward *queue_add_first(struct exec *x, const struct entry *e);
 
 /* ---- replies ---- */
 
-/* Returns the place of the request whose turn it is, or NULL if it is not in the queue. If the request was in
+/* Returns the place of the client's next request, or NULL if it is not in the queue. If the request was in
  * a bundle and got no reply, it gets an ask of its own. */
 struct forward *queue_find(struct exec *x, const struct entry *e);
 /* If the reply to the first request has arrived, appends it to the output, removes the request, and returns
@@ -109,9 +109,8 @@ bool queue_waits(struct exec *x, const struct entry *e);
  * wait. Call it only if the session has a queue. */
 void queue_answer(struct worker *w, struct dispatch_input *in);
 /* Call it when the client begins to wait for a round. The client then continues only when all nodes have
- * answered, or after a few milliseconds. So all replies of a pipeline usually leave in one packet. A packet
- * costs the kernel more time than a pipeline of 16 requests costs the node. If `with_output` is true, those
- * in x->out wait, too. */
+ * answered, or after a few milliseconds. So all replies of a pipeline usually leave in one packet, which
+ * saves time in the kernel. If `with_output` is true, the replies in x->out wait, too. */
 void queue_hold(struct exec *x, bool with_output);
 /* Appends the replies that queue_hold() has taken from the output. The session must have a queue. */
 void queue_put_held(struct session *s, struct out *out);
