@@ -289,6 +289,7 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
     struct leases *l = c->leases;
     struct tenure *t = &l->tenures[g];
     const struct lineage *copied;
+    enum tenure_advice advice;
 
     /* The items of this node will be saved, or come from a file and wait until it knows the others. */
     if ((c->left && l->will_save) || (l->from_file[g] && !c->learned))
@@ -319,21 +320,19 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
     }
     if (l->from_file[g] && claim_saved(c, g, now))
         return;
-    /* If most voters are too old to know about copies, they do not answer. */
-    if (t->copied.number > 0 && now - l->told[g].began_us > 2 * c->options.lease_us) {
+    advice = now < l->rest_us[g] ? TENURE_GO_ON : tenure_advice(&l->terms, t, now);
+    /* The voters do not vouch for the copies, or are too old to know about them. This node must not go on
+     * asking as the heir, because it and the owner could outbid each other for ever. */
+    if (t->copied.number > 0 &&
+        (advice != TENURE_GO_ON || now - l->told[g].began_us > 2 * c->options.lease_us)) {
         l->told[g].lineage = (struct lineage){0};
-        leases_begin_empty(c, g);
-        return;
+        advice = TENURE_BEGIN;
     }
-    switch (now < l->rest_us[g] ? TENURE_GO_ON : tenure_advice(&l->terms, t, now)) {
+    switch (advice) {
     case TENURE_GO_ON:
     case TENURE_RENAME: return;
     case TENURE_BEGIN: leases_begin_empty(c, g); return;
     case TENURE_RELEASE:
-        if (t->copied.number > 0) { /* the voters would not know the copies any more */
-            leases_begin_empty(c, g);
-            return;
-        }
         l->released[g] = tenure_release(t);
         l->rest_us[g] = now + cluster_jitter(c, c->options.lease_us / 2);
         return;

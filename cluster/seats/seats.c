@@ -4,6 +4,8 @@
 
 #include "server/base/check.h"
 
+enum { RESERVED_PART = 4 }; /* of a lease. A node that waits for a granule asks four times in this time */
+
 int lineage_compare(const struct lineage *a, const struct lineage *b)
 {
     if (a->number != b->number)
@@ -95,13 +97,18 @@ static void look_at_clock(struct seat *s, int64_t now)
     s->latest_us = now;
 }
 
+static bool has_copies(const struct seat_entry *e, const struct seat_question *q)
+{
+    return q->copied.number > 0 && lineage_compare(&q->copied, &e->lineage) == 0;
+}
+
 /* Only the last holder of the items can have given them away, and it has stopped serving them before. So the
  * new holder need not wait until the old grant expires, and the old holder need not release it. */
 static bool is_free(const struct seat *s, const struct seat_entry *e, uint64_t asker,
-                    const struct lineage *wanted, int64_t now)
+                    const struct seat_question *q, int64_t now)
 {
-    return e->holder == asker || now >= (e->held ? s->held_until_us : e->until_us) ||
-           lineage_continues(&e->lineage, wanted);
+    return e->holder == asker || lineage_continues(&e->lineage, &q->lineage) ||
+           (now >= (e->held ? s->held_until_us : e->until_us) && (now >= e->reserved_us || has_copies(e, q)));
 }
 
 struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_question *q, int64_t now)
@@ -119,11 +126,12 @@ struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_qu
     if (order == 0 && e->holder == asker) {
         e->vouches = e->vouches || serves;
         e->anew = e->anew || (s->joint && serves);
-    } else if (order <= 0 || !is_free(s, e, asker, &q->lineage, now)) {
+    } else if (order <= 0 || !is_free(s, e, asker, q, now)) {
+        if (has_copies(e, q))
+            e->reserved_us = now + s->lease_us / RESERVED_PART;
         return (struct seat_answer){.lineage = e->lineage};
     } else {
-        same = unchanged || lineage_continues(&e->lineage, &q->lineage) ||
-               (q->copied.number > 0 && lineage_compare(&q->copied, &e->lineage) == 0);
+        same = unchanged || lineage_continues(&e->lineage, &q->lineage) || has_copies(e, q);
         if (e->holder != asker)
             e->before_us = 0;
         else if (!lineage_continues(&e->lineage, &q->lineage))

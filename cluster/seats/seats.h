@@ -22,7 +22,8 @@
  * voter in common.
  * (5) A node may have standby copies of another node's items (heirs.c). A voter vouches for them if it
  * vouches for the items, and if these still have the lineage under which they were copied. So the holder
- * makes all copies worthless by giving its items a new lineage.
+ * makes all copies worthless by giving its items a new lineage. While such a node waits for the end of a
+ * grant, nodes without copies do not get the granule.
  * (6) The voters can change (voter_record.h). While the record is joint, a voter of the new set does not know
  * yet which nodes serve. So it vouches *anew* only after a node has served under the joint record. When the
  * next record comes, all other vouches end.
@@ -83,6 +84,7 @@ struct seat_entry {
      * that questions may arrive late, and that the asker may have got older items since. So after a release,
      * the voter still has to wait until this time. */
     int64_t before_us;
+    int64_t reserved_us; /* until this time, only a node with standby copies can become the holder */
     bool vouches, anew;
     bool held; /* see seat_recall() */
 };

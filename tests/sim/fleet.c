@@ -145,6 +145,36 @@ static void on_change(void *owner, enum member_event event, const struct record 
                record->id.bytes[0], record->id.bytes[1], record->weight, member_event_name(event));
 }
 
+static uint64_t on_session(void *owner, const struct holder *holder)
+{
+    (void)owner, (void)holder;
+    return 1;
+}
+
+static bool on_has_heir(void *owner, const struct node_id *heir, uint64_t session)
+{
+    (void)owner, (void)heir;
+    return session == 1;
+}
+
+static void on_heir_knows(void *owner, const struct node_id *heir, bool all)
+{
+    (void)owner, (void)heir, (void)all;
+}
+
+static void on_known(void *owner, const struct holder *holder)
+{
+    (void)owner, (void)holder;
+}
+
+static void on_inherits(void *owner, unsigned granule, const struct holder *holder)
+{
+    const struct fleet_node *n = owner;
+
+    (void)granule, (void)holder;
+    n->fleet->inherited++;
+}
+
 struct fleet *fleet_new(unsigned nodes, uint64_t seed)
 {
     struct fleet *f = calloc(1, sizeof *f);
@@ -231,6 +261,13 @@ void fleet_start(struct fleet *f, unsigned node)
         hooks.remember = NULL;
         fleet_wipe(f, node);
         self.id = world_id(f->world, node);
+    }
+    if (f->standby) {
+        hooks.session = on_session;
+        hooks.has_heir = on_has_heir;
+        hooks.heir_knows = on_heir_knows;
+        hooks.known = on_known;
+        hooks.inherits = on_inherits;
     }
     seam = world_transport(f->world, node);
     self.zone[0] = (char)('a' + node % 3);

@@ -62,8 +62,10 @@ struct fleet {
     uint64_t doubled_ever;
     uint64_t epoch_fell;
     uint64_t events[MEMBER_CONFLICT + 1];
-    bool forgets;  /* nodes that start from now on have no state file, and another id each time */
-    bool seedless; /* nodes that start from now on have no seeds */
+    bool forgets; /* nodes that start from now on have no state file, and another id each time */
+    bool standby; /* in nodes that start from now on, all second copies are always complete and current */
+    unsigned inherited; /* how often a node began to serve a granule with its copies */
+    bool seedless;      /* nodes that start from now on have no seeds */
     bool saves; /* nodes have a save-file, and write a new value into each of their granules all the time */
     unsigned *written; /* the last value of each granule */
     unsigned lost,

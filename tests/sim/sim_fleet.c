@@ -574,6 +574,7 @@ static bool swarm(uint64_t seed, unsigned nodes, unsigned rounds, bool mixed, in
     int64_t us;
 
     f->mixed = mixed;
+    f->standby = nodes % 2 == 0;
     f->options.rules.granules = GRANULES_MIN;
     f->trace = getenv("TRACE") != NULL;
     for (unsigned i = 0; i < nodes; i++)
