@@ -423,7 +423,7 @@ print(time.time() - began, errors)
 
 
 def until_writable(ns, host, port, keys, kill):
-    words = (["ip", "netns", "exec", ns] if ns else []) + [sys.executable, "-c", WRITER, host, str(port), str(keys)]
+    words = ["ip", "netns", "exec", ns, sys.executable, "-c", WRITER, host, str(port), str(keys)]
     writer = subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     started.append(writer)
     time.sleep(1)
@@ -442,7 +442,7 @@ def writable(folder):
     say("## How soon all keys can be written again after a crash")
     say()
     say("Seconds until a client has stored 20 keys for each of the old nodes, one after the other. Each node is in its own "
-        "network namespace, except in the last row. The errors are those of the worst trial.")
+        "network namespace. The errors are those of the worst trial.")
     say()
     say("| what happens | nodes | trials | median | worst | errors |")
     say("|---|---|---|---|---|---|")
@@ -469,12 +469,6 @@ def writable(folder):
             system.close()
         finally:
             net.close()
-    got = []
-    for _ in range(TRIALS):
-        local = Local(tempfile.mkdtemp(dir=folder), 3)
-        got.append(until_writable(None, "127.0.0.1", local.nodes[0][1]["resp"], 60, local.nodes[2][0].kill))
-        local.close()
-    say_writable("a process is killed, all on one machine", 3, got)
     say()
 
 

@@ -177,12 +177,6 @@ void cluster_remembered(struct cluster *, uint64_t save);
  * no voters, if a majority of them answers, or if the node stops. */
 bool cluster_voters_are_lost(struct cluster *);
 
-/* Returns the random number by which the voters know this process, or 0 if it asks for no leases. */
-uint64_t cluster_process(const struct cluster *);
-/* Reports that a process has certainly ended; `process` is its number from cluster_process(). If this node
- * is a voter, it can then grant the granules of that process to other nodes at once. */
-void cluster_process_ended(struct cluster *, uint64_t process);
-
 /* Gives all items of this node a new lineage, so that the copies of other nodes are worth nothing any more.
  * cluster_is_renamed() returns true when a majority of the voters knows the new lineages. */
 void cluster_rename(struct cluster *);

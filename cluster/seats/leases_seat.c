@@ -58,14 +58,3 @@ bool leases_answer(struct cluster *c, const struct seat_message *m, struct seat_
     }
     return reply.type != SEAT_ANSWERS || w->count > 0;
 }
-
-uint64_t cluster_process(const struct cluster *c)
-{
-    return leases_kept(c) ? c->leases->terms.self : 0;
-}
-
-void cluster_process_ended(struct cluster *c, uint64_t process)
-{
-    if (c->leases != NULL)
-        seat_ended(&c->leases->seat, process);
-}

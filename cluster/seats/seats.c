@@ -185,16 +185,6 @@ void seat_release(struct seat *s, uint64_t asker, unsigned granule, const struct
     }
 }
 
-void seat_ended(struct seat *s, uint64_t asker)
-{
-    for (unsigned g = 0; g < s->granules; g++) {
-        if (s->entries[g].holder != asker || s->entries[g].lineage.number == 0)
-            continue;
-        s->entries[g].holder = 0;
-        s->entries[g].until_us = s->entries[g].before_us = 0;
-    }
-}
-
 /* The marks of one voter are close together, so they are spread over all bits first, with the last step of
  * SplitMix64. */
 uint64_t seat_add_mark(uint64_t marks, uint64_t mark)

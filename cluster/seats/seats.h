@@ -142,9 +142,6 @@ bool seat_renew(struct seat *, uint64_t asker, uint64_t marks, int64_t now_us);
 /* Reports that the asker does not need this lineage any more. The asker must never ask for it again, because
  * this message may arrive late. */
 void seat_release(struct seat *, uint64_t asker, unsigned granule, const struct lineage *);
-/* Reports that the asker's process has ended. Its grants end at once. Messages that it sent before may still
- * arrive. */
-void seat_ended(struct seat *, uint64_t asker);
 /* Adds a mark to a sum of marks. The order of the marks makes no difference. */
 uint64_t seat_add_mark(uint64_t marks, uint64_t mark);
 /* Ends the process if the data is inconsistent. */

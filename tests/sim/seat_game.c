@@ -609,18 +609,9 @@ void game_restarts_seat(struct game *g, unsigned seat)
         recall(g, seat, &p->file);
 }
 
-/* Some voters may be on the same machine. They know for certain that the process has ended. */
-static void end_process(struct game *g, unsigned node)
-{
-    for (unsigned s = 0; s < GAME_PLACES; s++)
-        if (pick(g, 2) == 0)
-            seat_ended(&g->place[s].seat, g->node[node].terms.self);
-}
-
 void game_restarts_node(struct game *g, unsigned node)
 {
     SAY("node %u is killed, and starts again", node);
-    end_process(g, node);
     start_node(g, node, g->node[node].list);
 }
 
@@ -649,7 +640,6 @@ void game_resumes_node(struct game *g, unsigned node)
     if (g->mistake == ITEMS_TOO_OLD && serves(g, n))
         game_writes(g, node);
     lineage = tenure_give(&n->tenure);
-    end_process(g, node);
     start_node(g, node, n->list);
     if (lineage.number > 0 && tenure_receive(&n->tenure, &lineage))
         n->value = value;

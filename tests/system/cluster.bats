@@ -355,23 +355,6 @@ hurry()
     [ ! -e "$BATS_TEST_TMPDIR/up/node-3.pid" ]
 }
 
-# bats test_tags=alone
-@test "the keys of a killed node are served again at once, even if leases last for a minute" {
-    # Nodes that start before cluster-opens do not have to wait for older leases.
-    PATIENCE_MS=180000 start_cluster 3 --cluster-lease-ms 60000 --cluster-opens $(($(date +%s) + 5))
-    for i in 0 1; do # a node that started later does not vote yet
-        PATIENCE_MS=180000 eventually is 3 info_at "$i" cluster_seats_answering
-    done
-    is OK at 0 SET k v
-    kill -KILL "${PIDS[2]}"
-    killed=$SECONDS
-    eventually together 2 0 1
-    [ $((SECONDS - killed)) -lt 40 ] # the leases of the dead node would have lasted for at least 45 s
-    for i in {1..30}; do
-        is OK at 1 SET "k:$i" v
-    done
-}
-
 takes_and_gives() # I J VALUE: stores the value at node I, and reads it from node J
 {
     is OK at "$1" SET k "$3" && is "$3" at "$2" GET k

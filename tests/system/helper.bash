@@ -209,8 +209,7 @@ ready_or_gone()
 # The nodes of a cluster, by number from 0: ports, process ids and logs.
 PORTS=() MC_PORTS=() CLUSTER_PORTS=() LINK_PORTS=() CLIENT_PORTS=() PIDS=() LOGS=()
 
-# cluster-lease-ms of the nodes. On a busy machine, a node may freeze for a second or two. The keys of a killed node
-# are served again sooner, because all nodes run on one machine.
+# cluster-lease-ms of the nodes. On a busy machine, a node may freeze for a second or two.
 LEASE_MS=6000
 
 # cluster-forward-timeout and cluster-hold-ms of the nodes. These are the defaults.

@@ -353,11 +353,10 @@ static void strike(struct control *c)
 static void turn(struct control *c, int limit_ms)
 {
     struct pollfd fds[] = {{.fd = c->eventfd, .events = POLLIN},
-                           {.fd = real_transport_fd(c->transport), .events = POLLIN},
-                           {.fd = neighbours_fd(c->neighbours), .events = POLLIN}};
+                           {.fd = real_transport_fd(c->transport), .events = POLLIN}};
     int64_t now;
 
-    poll(fds, 3, limit_ms);
+    poll(fds, 2, limit_ms);
     if (fds[0].revents != 0)
         open_letters(c);
     real_transport_turn(c->transport, 0);
@@ -372,7 +371,6 @@ static void turn(struct control *c, int limit_ms)
     if (c->writer != NULL)
         cluster_remembered(c->cluster, state_writer_saved(c->writer));
     now = now_ms();
-    neighbours_turn(c->neighbours, c->cluster, now);
     secrets_step(c->secrets, now);
     if (secrets_version(c->secrets) != c->keys) {
         c->keys = secrets_version(c->secrets);
@@ -583,8 +581,6 @@ bool control_start(struct server *server)
         state_writer_give(c->writer, &c->state);
     c->state_dirty = false;
     cluster_start(c->cluster);
-    if (cluster_process(c->cluster) != 0)
-        c->neighbours = neighbours_new(c->identity.id, &c->place.told, loans_memory(server->loans));
     seeds_tell(c);
     if (c->seed_count > 0)
         seeds_look_up(c);
@@ -616,7 +612,6 @@ void control_free(struct server *server)
     if (c == NULL)
         return;
     routes_unpin(&c->before_closing);
-    neighbours_free(&c->neighbours);
     cluster_free(&c->cluster);
     real_transport_free(&c->transport);
     secrets_free(&c->secrets);

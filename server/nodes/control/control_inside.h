@@ -7,7 +7,6 @@
 #include "server/base/log.h"
 #include "server/nodes/control/consistency.h"
 #include "server/nodes/control/control.h"
-#include "server/nodes/control/neighbours.h"
 #include "server/nodes/control/secrets.h"
 #include "server/nodes/control/state_file.h"
 #include "server/options/announce.h"
@@ -79,8 +78,7 @@ struct control {
         TERM_ELSEWHERE,
         TERM_RUNS,
         TERM_OVER
-    } terms[GRANULES_MAX];         /* of the granules, at the last check */
-    struct neighbours *neighbours; /* may be NULL */
+    } terms[GRANULES_MAX]; /* of the granules, at the last check */
     struct consistency_log consistency;
     struct consistency_signs signs;
     /* Before granules are given away, no node serves them for a moment. These are the routes before that,

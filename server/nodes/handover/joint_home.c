@@ -8,7 +8,6 @@
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint_inside.h"
 #include "server/nodes/near/joined.h"
-#include "server/nodes/near/loans.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/lend.h"
 
@@ -246,8 +245,6 @@ enum peer_status joint_serve_join(struct worker *w, const struct node_question *
     if (!joint_cut_number(&body, JOINT_PROCESS_BYTES, &process) || ms == 0 || !are_all_here(r, body) ||
         !joined_give_grant(w->server->joined, q->from, process, w->steady, ms, &grant))
         return PEER_NOT_MINE;
-    /* A later holder of this node's slots waits for that time, too. */
-    loans_note(w->server->loans, after(w->steady, (span){2 * ms}));
     number_put(number_put(number_put(number_put(head, grant.process, 8), grant.since, 8), grant.number, 8),
                grant.ms, 4);
     out_append(out, head, sizeof head);

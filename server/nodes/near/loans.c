@@ -1,8 +1,6 @@
 #include "server/nodes/near/loans.h"
 
 #include <stdatomic.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include "server/base/check.h"
 #include "server/base/lock.h"
@@ -33,9 +31,6 @@ struct rest {
 
 struct loans {
     _Atomic uint32_t count, holds;
-    int memory;
-    _Atomic int64_t *last_ms, unshared_ms; /* loans_memory() */
-    _Atomic int64_t noted_ms;              /* loans_note() */
     pthread_mutex_t lock;
     instant closed_until;
     uint16_t lines[LINES], free;
@@ -44,30 +39,12 @@ struct loans {
     struct rest rests[RESTS], all; /* `all` is for changes that may concern any key */
 };
 
-/* Creates the shared memory for loans_memory(). If this fails, the time stays private to this process. */
-static void share_last(struct loans *l)
-{
-    void *at = MAP_FAILED;
-
-    l->last_ms = &l->unshared_ms;
-    l->memory = memfd_create("corral-loans", MFD_CLOEXEC);
-    if (l->memory >= 0 && ftruncate(l->memory, sizeof *l->last_ms) == 0)
-        at = mmap(NULL, sizeof *l->last_ms, PROT_READ | PROT_WRITE, MAP_SHARED, l->memory, 0);
-    if (at != MAP_FAILED) {
-        l->last_ms = at;
-    } else if (l->memory >= 0) {
-        close(l->memory);
-        l->memory = -1;
-    }
-}
-
 struct loans *loans_new(void)
 {
     struct loans *l = pages_reserve(sizeof *l);
 
     if (l == NULL)
         return NULL;
-    share_last(l);
     pthread_mutex_init(&l->lock, NULL);
     return l;
 }
@@ -79,10 +56,6 @@ void loans_free(struct loans **loans)
     *loans = NULL;
     if (l == NULL)
         return;
-    if (l->memory >= 0) {
-        munmap((void *)l->last_ms, sizeof *l->last_ms);
-        close(l->memory);
-    }
     pthread_mutex_destroy(&l->lock);
     pages_release(l, sizeof *l);
 }
@@ -107,8 +80,7 @@ static void drop(struct loans *l, uint16_t *at)
     *at = r->next;
     r->next = l->free;
     l->free = number;
-    if (atomic_fetch_sub(&l->count, 1) == 1)
-        atomic_store(l->last_ms, atomic_load(&l->noted_ms));
+    atomic_fetch_sub(&l->count, 1);
 }
 
 /* Calls `each` for every running loan of the list, and removes those that have ended. */
@@ -192,29 +164,6 @@ static bool add(struct loans *l, const struct loan *loan)
     return true;
 }
 
-/* Notes when the last loan ends. This must happen before the other node gets the answer. */
-static void raise(_Atomic int64_t *last_ms, int64_t ms)
-{
-    int64_t was = atomic_load(last_ms);
-
-    while (was < ms && !atomic_compare_exchange_weak(last_ms, &was, ms))
-        ;
-}
-
-void loans_note(struct loans *l, instant until)
-{
-    LOCKED(&l->lock);
-
-    raise(&l->noted_ms, until.ms);
-    raise(l->last_ms, until.ms);
-}
-
-static enum loans_answer lent(struct loans *l, const struct loan *loan, enum loans_answer answer)
-{
-    raise(l->last_ms, loan->until.ms);
-    return answer;
-}
-
 /* Notes a loan, or makes an existing one longer. Returns LOANS_BE_ALONE if the caller must first stop all
  * other workers. */
 enum loans_answer loans_lend(struct loans *l, const struct loan *loan, instant now, bool alone)
@@ -228,12 +177,12 @@ enum loans_answer loans_lend(struct loans *l, const struct loan *loan, instant n
     if (s.same != NULL) {
         if (is_before(s.same->loan.until, loan->until))
             s.same->loan.until = loan->until;
-        return lent(l, loan, LOANS_LONGER);
+        return LOANS_LONGER;
     }
     /* the thread that called loans_hold() may be a script, which runs alone for a long time */
     if (!s.lent && !alone)
         return atomic_load(&l->holds) > 0 ? LOANS_REFUSED : LOANS_BE_ALONE;
-    return add(l, loan) ? lent(l, loan, LOANS_LENT) : LOANS_REFUSED;
+    return add(l, loan) ? LOANS_LENT : LOANS_REFUSED;
 }
 
 bool loans_have(struct loans *l, uint64_t key, instant now)
@@ -356,16 +305,6 @@ instant loans_close(struct loans *l, instant now, instant until)
     for (unsigned i = 0; i < LINES; i++)
         look_through(l, &l->lines[i], now, &last, note_last);
     return last;
-}
-
-int loans_memory(const struct loans *l)
-{
-    return l->memory;
-}
-
-bool loans_last(int memory, int64_t *ms)
-{
-    return pread(memory, ms, sizeof *ms, 0) == sizeof *ms;
 }
 
 void loans_check(struct loans *l)

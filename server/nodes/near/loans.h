@@ -65,9 +65,6 @@ struct loans_due {
  * not asked back before. It must be empty at first, and you may pass it for several keys. */
 bool loans_call_in(struct loans *loans, uint64_t key, instant now, struct loans_due *due);
 bool loans_call_in_all(struct loans *loans, instant now, struct loans_due *due);
-/* The joint node may serve keys of this node until then (joined.h). So loans_last() returns at least this
- * time. */
-void loans_note(struct loans *loans, instant until);
 void loans_returned(struct loans *loans, const struct loan *loan);
 
 /* Call these before and after a change as described in rule 3. The check for loans must be between them,
@@ -77,14 +74,6 @@ void loans_go_on(struct loans *loans);
 
 /* Lends no keys until `until`. Returns when the last loan ends, or ms 0 if there are none. */
 instant loans_close(struct loans *loans, instant now, instant until);
-
-/* The copies on other nodes may exist longer than this process. So the time when the last loan ends (by
- * clock_steady()) is in shared memory. Another process on this machine can read it after this one has
- * ended. Returns the file descriptor of this memory, or -1. */
-int loans_memory(const struct loans *loans);
-/* Reads this time in ms from such a descriptor. 0 means that there were no loans. Returns false if it
- * cannot be read. */
-bool loans_last(int memory, int64_t *ms);
 
 /* Aborts if the data is not consistent. */
 void loans_check(struct loans *loans);

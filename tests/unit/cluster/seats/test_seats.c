@@ -98,19 +98,6 @@ static void copies_count_with_the_present_lineage_only(void **state)
     assert_true(seat_ask(&seats[0], BOB, &with_copies, now).vouches);
 }
 
-static void who_has_ended_is_not_waited_for(void **state)
-{
-    struct lineage its = lineage(1, ALICE, 0);
-
-    (void)state;
-    assert_true(ask(ALICE, its, false, 0).granted);
-    seat_ended(&seats[0], BOB);
-    assert_false(ask(BOB, lineage(2, BOB, 0), false, 0).granted);
-    seat_ended(&seats[0], ALICE);
-    assert_false(ask(ALICE, its, true, 0).granted); /* this question was sent before the process ended */
-    assert_true(ask(BOB, lineage(2, BOB, 0), false, 0).granted);
-}
-
 static void it_never_goes_back(void **state)
 {
     struct seat_answer a;
@@ -387,7 +374,6 @@ int main(void)
     const struct CMUnitTest tests[] = {TEST(it_is_silent_until_old_grants_are_over),
                                        TEST(it_grants_to_one_at_a_time),
                                        TEST(copies_count_with_the_present_lineage_only),
-                                       TEST(who_has_ended_is_not_waited_for),
                                        TEST(it_never_goes_back),
                                        TEST(a_gift_need_not_wait),
                                        TEST(it_vouches_for_what_it_has_seen),

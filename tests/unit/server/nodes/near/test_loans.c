@@ -164,36 +164,10 @@ static void there_is_a_highest_number_of_loans(void **state)
     loans_free(&l);
 }
 
-/* After a process has ended, a voter can read in this memory when its last loan ends. */
-static void the_end_of_the_last_loan_is_visible_without_a_lock(void **state)
-{
-    struct loans *l = loans_new();
-    struct loans_due due;
-    int64_t last = -1;
-
-    (void)state;
-    assert_true(loans_memory(l) >= 0);
-    assert_true(loans_last(loans_memory(l), &last));
-    assert_int_equal(last, 0);
-    lend(l, 7, 1, 0, true);
-    lend(l, 8, 1, 100, true);
-    lend(l, 7, 1, 50, false);
-    assert_true(loans_last(loans_memory(l), &last));
-    assert_int_equal(last, at(350).ms);
-    call_in(l, 7, 120, &due);
-    loans_returned(l, &due.loans[0]);
-    call_in(l, 8, 120, &due);
-    loans_returned(l, &due.loans[0]);
-    assert_true(loans_last(loans_memory(l), &last));
-    assert_int_equal(last, 0);
-    loans_free(&l);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_loan_of_a_key_needs_the_gate),
-        cmocka_unit_test(the_end_of_the_last_loan_is_visible_without_a_lock),
         cmocka_unit_test(a_change_waits_for_all_loans),
         cmocka_unit_test(a_change_of_everything_recalls_all_loans),
         cmocka_unit_test(no_key_is_lent_after_a_writer_has_checked),
