@@ -88,7 +88,6 @@ kill_node()
 }
 
 @test "when a node is killed, another one serves its keys" {
-    LEASE_MS=15000 # the copies have to outlast the leases of the dead node
     start_voting 3 --standby yes
     fill 1 first
     eventually copied 0 1 2
@@ -98,6 +97,17 @@ kill_node()
     eventually is 0 info_at 0 cluster_granules_pulling
     eventually copied 0 2
     [ "$(info_at 0 cluster_standby_inherited)" -gt 0 ]
+}
+
+@test "the copies outlast long leases of a frozen node" {
+    LEASE_MS=16000
+    start_voting 3 --standby yes
+    fill 1 first
+    eventually copied 0 1 2
+    kill -STOP "${PIDS[1]}"
+    eventually all_taken_over 0 2
+    [ "$(count first)" -ge $((KEYS * 99 / 100)) ]
+    kill -KILL "${PIDS[1]}"
 }
 
 all_copied()
