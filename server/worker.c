@@ -352,23 +352,27 @@ static int send_or_go_on(struct worker *w)
     return 0;
 }
 
-/* If busy-poll-us is set, looks for more work for that long before it sleeps. */
-static int wait_for_work(struct worker *w, bool was_busy)
+/* `found` is the number of events in the last turn. If busy-poll-us is set, the worker looks for more work
+ * for that long before it sleeps. Otherwise, it may let some requests gather first. */
+static int wait_for_work(struct worker *w, int found)
 {
     int64_t spin_ns = (int64_t)option_live(w->exec.options, busy_poll_us) * 1000;
-    int64_t start;
-    int n;
+    int n, timeout_ms;
 
     if (w->links != NULL && w->links->dirty != NULL && (n = send_or_go_on(w)) > 0)
         return n;
-    if (spin_ns > 0 && was_busy) {
-        start = clock_ticks_ns();
+    if (spin_ns > 0 && found > 0) {
+        int64_t start = clock_ticks_ns();
+
         do {
             if ((n = loop_wait(w->loop, 0)) > 0)
                 return n;
         } while (clock_ticks_ns() - start < spin_ns);
     }
-    return loop_wait(w->loop, sleep_ms(w));
+    timeout_ms = sleep_ms(w);
+    if (spin_ns == 0 && timeout_ms > 0 && loop_pause(w->loop, found, w->ticks_ms))
+        counter_add(&w->counters, worker_pauses, 1);
+    return loop_wait(w->loop, timeout_ms);
 }
 
 static bool stopping(const struct worker *w)
@@ -597,7 +601,7 @@ void worker_run(struct worker *w)
     (void)out_room(&w->out, 1);
     crash_report_thread(describe_work, w);
     while (!stopping(w)) {
-        n = wait_for_work(w, n > 0);
+        n = wait_for_work(w, n);
         worker_look_at_clock(w);
         turn(w, n);
         if (w->store_busy || w->store_packs || w->ticks_ms >= w->next_tick_ms)

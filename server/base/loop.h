@@ -6,6 +6,9 @@
 #define CORRAL_LOOP_H
 
 #include <stdbool.h>
+#include <stdint.h>
+
+#include "server/base/moderation.h"
 
 struct loop;
 
@@ -28,6 +31,7 @@ struct loop_source {
     /* May be NULL. `nth` is the position of the source in its group. The function must not remove a
      * source. */
     void (*prepare)(struct loop_source *source, enum loop_round round, unsigned nth);
+    struct moderation_source moderation; /* only for the loop */
 };
 
 /* For a module that does something for a whole group at once. The loop calls `after` after each round, and
@@ -52,6 +56,9 @@ void loop_remove(struct loop *loop, int fd);
 /* A loop can have only one loop_group. It must not move in memory. */
 void loop_watch_groups(struct loop *loop, struct loop_group *group);
 
+/* Sleeps for a moment if the next wait will then find several events, and no client is slowed down by it
+ * (moderation.h). `found` is the result of the last wait. Returns true if it has slept. */
+bool loop_pause(struct loop *loop, int found, int64_t now_ms);
 /* Waits for at most timeout_ms (0: does not wait). Returns how many sources are ready. */
 int loop_wait(struct loop *loop, int timeout_ms);
 /* Calls the n sources that the last wait has found. A source may remove and free itself, but no other

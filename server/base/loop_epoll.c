@@ -5,6 +5,8 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/prctl.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "server/base/check.h"
@@ -12,18 +14,18 @@
 struct loop {
     int fd;
     bool cut;
+    bool has_paused;
+    struct moderation moderation;
     struct loop_group *watching; /* may be NULL */
     struct epoll_event found[LOOP_EVENTS_MAX];
 };
 
 struct loop *loop_new(void)
 {
-    struct loop *loop = malloc(sizeof *loop);
+    struct loop *loop = calloc(1, sizeof *loop);
 
     if (loop == NULL)
         return NULL;
-    loop->cut = false;
-    loop->watching = NULL;
     if ((loop->fd = epoll_create1(EPOLL_CLOEXEC)) < 0) {
         free(loop);
         return NULL;
@@ -71,6 +73,17 @@ void loop_remove(struct loop *loop, int fd)
 void loop_watch_groups(struct loop *loop, struct loop_group *group)
 {
     loop->watching = group;
+}
+
+bool loop_pause(struct loop *loop, int found, int64_t now_ms)
+{
+    if (!moderation_pauses(&loop->moderation, found, now_ms))
+        return false;
+    if (!loop->has_paused) /* by default, the kernel lets a thread sleep for 50 us more than it asks for */
+        prctl(PR_SET_TIMERSLACK, 1UL);
+    loop->has_paused = true;
+    nanosleep(&(struct timespec){.tv_nsec = MODERATION_PAUSE_US * 1000L}, NULL);
+    return true;
 }
 
 int loop_wait(struct loop *loop, int timeout_ms)
@@ -133,6 +146,7 @@ void loop_run(struct loop *loop, int n)
         for (unsigned i = 0; i < len; i++) {
             struct loop_source *source = group[i].data.ptr;
 
+            moderation_count(&loop->moderation, &source->moderation);
             source->ready(source, events_of(&group[i]));
         }
         if (len > 1)

@@ -309,6 +309,7 @@ static void info_stats(struct info *info)
     number(info, "instantaneous_ops_per_sec", atomic_load_explicit(&rates->commands, memory_order_relaxed));
     number(info, "total_net_input_bytes", c->net_input_bytes);
     number(info, "total_net_output_bytes", c->net_output_bytes);
+    counters(info, "worker_pauses");
     line(info, "instantaneous_input_kbps:%.2f",
          (double)atomic_load_explicit(&rates->input_bytes, memory_order_relaxed) / 1024);
     line(info, "instantaneous_output_kbps:%.2f",

@@ -1,0 +1,49 @@
+#include "server/base/moderation.h"
+
+enum {
+    PERIOD_MS = 16,
+    EVENTS_LEAST = 25 * PERIOD_MS, /* rule 1 */
+    SOURCE_MOST = 2 * PERIOD_MS,   /* rule 2 */
+    LOSS_PART = 8,                 /* rule 3: a smaller difference may be chance */
+    /* With a trust of n, 2^n periods with pauses follow. With -n, as many without pauses come first. */
+    TRUST_MOST = 4,
+    TRUST_LEAST = -7,
+    FOUND_ENOUGH = 8, /* a thread that finds so many events at once has little to save */
+};
+
+/* Compares a period without pauses with the one before it. */
+static void judge(struct moderation *m, uint32_t events)
+{
+    m->trust += events > m->paused_events + m->paused_events / LOSS_PART ? -2 : 1;
+    m->trust = m->trust > TRUST_MOST ? TRUST_MOST : m->trust < TRUST_LEAST ? TRUST_LEAST : m->trust;
+    m->rests = m->trust < 0 ? 1U << -m->trust : 0;
+}
+
+static void end_period(struct moderation *m, int64_t now_ms)
+{
+    uint32_t events = (uint32_t)((int64_t)m->events * PERIOD_MS / (now_ms - m->began_ms));
+    bool suits = events >= EVENTS_LEAST && m->most <= SOURCE_MOST;
+
+    if (m->pausing > 0) {
+        m->pausing = suits ? m->pausing - 1 : 0;
+        m->paused_events = events;
+    } else {
+        if (m->paused_events > 0 && suits)
+            judge(m, events);
+        m->paused_events = 0;
+        if (m->rests > 0)
+            m->rests--;
+        else if (suits)
+            m->pausing = m->trust > 0 ? 1U << m->trust : 1;
+    }
+    m->period++;
+    m->began_ms = now_ms;
+    m->events = m->most = 0;
+}
+
+bool moderation_pauses(struct moderation *m, int found, int64_t now_ms)
+{
+    if (now_ms - m->began_ms >= PERIOD_MS)
+        end_period(m, now_ms);
+    return m->pausing > 0 && m->most <= SOURCE_MOST && found > 0 && found < FOUND_ENOUGH;
+}
