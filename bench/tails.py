@@ -96,11 +96,9 @@ def cluster(number):
 def hand_over(_):
     """Another node joins, gets half of the keys, and leaves."""
     other = Server(PORT + 2, *CORRAL, *cluster(1))
-    try:
-        while other.client.dbsize() < KEYS * 0.4:
-            time.sleep(0.1)
-    finally:
-        other.stop()
+    while other.client.dbsize() < KEYS * 0.4:
+        time.sleep(0.1)
+    other.stop()
 
 
 ROWS = [("nothing else", nothing), ("`KEYS *`", all_keys), ("a value of 32 MB is written and read", large_value),
@@ -113,10 +111,13 @@ ROWS = [("nothing else", nothing), ("`KEYS *`", all_keys), ("a value of 32 MB is
 # ---- measuring ----
 
 def repeat(slow, port):
-    """Runs until the process is ended. It runs only while a core has nothing else to do, so the readers do not wait for it."""
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    """Runs until its process group is ended. It stays off the core of the server, and runs only while the readers
+    sleep, so that they do not wait for it."""
+    os.setpgid(0, 0)
     if slow is not hand_over:  # which starts a node
         os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
+    if PINNED:
+        os.sched_setaffinity(0, {1})
     client = redis.Redis(port=port, socket_timeout=120)
     while True:
         slow(client)
@@ -147,10 +148,11 @@ class Server:
         readers = self.load("--rate", str(RATE), "--ratio", "1:0", "--seconds", str(SECONDS))
         client = multiprocessing.Process(target=repeat, args=(slow, self.port))
         client.start()
-        found = json.loads(readers.communicate()[0])
-        client.terminate()
-        client.join()
-        return found
+        try:
+            return json.loads(readers.communicate()[0])
+        finally:
+            os.killpg(client.pid, signal.SIGKILL)
+            client.join()
 
     def stop(self):
         self.process.terminate()

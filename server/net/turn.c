@@ -26,6 +26,8 @@ enum {
     /* If clients have closed their sending side while their request waits, at most this part of maxclients
      * (one in four) is kept. */
     HUNG_UP_PART = 4,
+    /* A turn reads less than it sends, because the kernel has to clear new pages for a large request. */
+    READ_BYTES = TURN_BYTES / 2,
 };
 
 /* ---- events ---- */
@@ -254,7 +256,7 @@ void turn_read_ahead(struct conn *c, uint8_t *stage, ssize_t n)
 
 /* Gets the next bytes, which continue the unfinished request. They were either read ahead, or are read from
  * the socket now. Returns the same as recv(). */
-static ssize_t receive(struct conn *c, struct window *in, size_t *asked)
+static ssize_t receive(struct conn *c, struct window *in, size_t most, size_t *asked)
 {
     if (c->staged != NULL) {
         *in = (struct window){c->staged, 0, WORKER_STAGE_BYTES, NULL};
@@ -263,7 +265,7 @@ static ssize_t receive(struct conn *c, struct window *in, size_t *asked)
         return (ssize_t)c->staged_len;
     }
     *in = window_open(c);
-    *asked = in->room < TURN_BYTES ? in->room : TURN_BYTES;
+    *asked = in->room < most ? in->room : most;
     return wire_receive(c, in->data + in->len, *asked);
 }
 
@@ -275,7 +277,7 @@ static bool read_turn(struct conn *c)
     while (!c->paused && !c->draining && c->session.parked == PARK_NOT) {
         struct window in;
         size_t asked;
-        ssize_t n = receive(c, &in, &asked);
+        ssize_t n = receive(c, &in, READ_BYTES - turn, &asked);
 
         if (n == 0)
             return end_of_input(c);
@@ -289,7 +291,7 @@ static bool read_turn(struct conn *c)
             return false;
         if (c->owned_blob > 0 && c->big == NULL) /* the memory of a large request is free for the next one */
             conn_account(c);
-        if (((size_t)n < asked && !wire_has_more(c)) || turn >= TURN_BYTES)
+        if (((size_t)n < asked && !wire_has_more(c)) || turn >= READ_BYTES)
             break;
     }
     if (c->big != NULL)

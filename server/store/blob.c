@@ -2,6 +2,8 @@
 
 #include <malloc.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "server/base/check.h"
 
@@ -9,6 +11,13 @@
  * values. */
 static _Alignas(64) _Atomic uint64_t bytes_alive;
 static _Atomic uint64_t bytes_rounding;
+
+enum {
+    FADING_LEAST = 8 << 20, /* the kernel needs about a millisecond to take back so much */
+    FADING_STEP = 1 << 20,
+};
+/* The blob whose pages are being returned. Its `capacity` is the part that is left. */
+static _Alignas(64) struct blob *_Atomic fading;
 
 /* Returns how many bytes the allocator has added. Its size classes differ by up to a fifth. */
 static size_t rounding(struct blob *blob)
@@ -49,6 +58,37 @@ void blob_pin(struct blob *blob)
     CHECK(before > 0 && before < UINT32_MAX);
 }
 
+static void end_fading(struct blob *blob)
+{
+    atomic_fetch_sub_explicit(&bytes_rounding, malloc_usable_size(blob), memory_order_relaxed);
+    free(blob);
+}
+
+/* Only one blob fades at a time, so that little memory is returned late. */
+static void let_fade(struct blob *blob)
+{
+    struct blob *none = NULL;
+
+    if (blob->capacity < FADING_STEP || !atomic_compare_exchange_strong(&fading, &none, blob))
+        end_fading(blob);
+}
+
+bool blob_fade(void)
+{
+    struct blob *blob;
+    uintptr_t page, begin;
+
+    if (atomic_load_explicit(&fading, memory_order_relaxed) == NULL ||
+        (blob = atomic_exchange(&fading, NULL)) == NULL)
+        return false;
+    page = (uintptr_t)sysconf(_SC_PAGESIZE);
+    blob->capacity -= FADING_STEP;
+    begin = ((uintptr_t)blob->data + blob->capacity + page - 1) & ~(page - 1);
+    madvise((void *)begin, FADING_STEP - page, MADV_DONTNEED);
+    let_fade(blob);
+    return true;
+}
+
 void blob_unpin(struct blob **blob)
 {
     struct blob *b = *blob;
@@ -61,7 +101,12 @@ void blob_unpin(struct blob **blob)
     if (atomic_fetch_sub_explicit(&b->pins, 1, memory_order_acq_rel) != 1)
         return;
     account_gone(b);
-    free(b);
+    if (b->capacity < FADING_LEAST) {
+        free(b);
+        return;
+    }
+    atomic_fetch_add_explicit(&bytes_rounding, malloc_usable_size(b), memory_order_relaxed);
+    let_fade(b);
 }
 
 bool blob_is_sole(const struct blob *blob)

@@ -24,6 +24,10 @@ struct blob *blob_new(size_t capacity);
 void blob_pin(struct blob *blob);
 /* Removes a pin and sets *blob to NULL. The last unpin frees the memory. *blob may be NULL. */
 void blob_unpin(struct blob **blob);
+/* The kernel needs milliseconds to take back the pages of a very large blob. So such a blob *fades*: each
+ * call of this function returns one megabyte. Returns false if there was nothing to do. Any thread may call
+ * it. */
+bool blob_fade(void);
 /* Returns true if the caller's pin is the only one. Then all other threads have finished using the bytes.
  * This stays true only while no other thread can find the blob and pin it. */
 bool blob_is_sole(const struct blob *blob);
@@ -36,7 +40,8 @@ struct blob *blob_shorten(struct blob *blob, size_t capacity);
 /* Returns the heap bytes of all blobs of the process. */
 uint64_t blob_bytes_total(void);
 /* Returns the bytes that the allocator has reserved for blobs beyond that, because it rounds up or
- * because they may grow. These are only addresses, because no thread touches them. */
+ * because they may grow. These are only addresses, because no thread touches them. A fading blob counts here,
+ * too, so that no item is evicted for it. */
 uint64_t blob_bytes_rounding(void);
 
 #endif

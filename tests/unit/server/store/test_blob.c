@@ -60,13 +60,44 @@ static void a_blob_uses_no_memory_beyond_its_capacity(void **state)
         assert_int_equal(used(blob, capacity, ROOM), 0);
     }
     blob_unpin(&blob);
+    while (blob_fade())
+        ;
     assert_int_equal(blob_bytes_total(), 0);
+    assert_int_equal(blob_bytes_rounding(), 0);
+}
+
+static struct blob *filled(size_t capacity)
+{
+    struct blob *blob = blob_new(capacity);
+
+    assert_non_null(blob);
+    memset(blob->data, 1, capacity);
+    return blob;
+}
+
+static void a_very_large_blob_is_returned_in_steps(void **state)
+{
+    struct blob *first = filled(32 * MIB), *second = filled(16 * MIB);
+    const struct blob *fading = first;
+    unsigned steps = 0;
+
+    (void)state;
+    blob_unpin(&first);
+    blob_unpin(&second); /* is freed at once, because the first one fades */
+    assert_int_equal(blob_bytes_total(), 0);
+    for (; steps < 24; steps++)
+        assert_true(blob_fade());
+    assert_in_range(used(fading, 0, 31 * MIB), 8 * MIB, 9 * MIB);
+    while (blob_fade())
+        steps++;
+    assert_int_equal(steps, 32);
     assert_int_equal(blob_bytes_rounding(), 0);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_blob_uses_no_memory_beyond_its_capacity)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_blob_uses_no_memory_beyond_its_capacity),
+                                       cmocka_unit_test(a_very_large_blob_is_returned_in_steps)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
