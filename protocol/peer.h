@@ -82,7 +82,9 @@ enum peer_knows {
     PEER_KNOWS_BUNDLES = 1,
     PEER_KNOWS_NAMED = 2, /* a COPY that names the items */
     PEER_KNOWS_EVENTS = 4,
-    PEER_KNOWS_NEWEST = 8,     /* a COPY costs little if there are no new items */
+    PEER_KNOWS_NEWEST = 8,        /* a COPY costs little if there are no new items */
+    PEER_KNOWS_TEXT_BUNDLES = 16, /* a BUNDLE may contain memcached's `get` */
+    PEER_KNOWS_IN_ANSWER = 255,
     PEER_KNOWS_FLAGS = 1 << 8, /* all PEER_FLAGS */
     PEER_KNOWS_LOANS = 1 << 9,
     PEER_KNOWS_JOINS = 1 << 10
@@ -90,7 +92,7 @@ enum peer_knows {
 /* The bits of all messages, as far as they are in an ANSWER. */
 enum {
     PEER_KNOWS_MESSAGES = 0
-#define MESSAGE(name, kind, needs, ...) | ((needs)&255)
+#define MESSAGE(name, kind, needs, ...) | ((needs)&PEER_KNOWS_IN_ANSWER)
 #include "protocol/messages.def"
 };
 

@@ -93,8 +93,11 @@ static bool run_here(struct round *r, struct entry *e, const struct kind *kind)
     struct exec *x = r->x;
     size_t pins = x->out->pins_len, at;
 
-    if (!kind->quick || !(kind->flags & (kind->flags & CMD_WRITE ? CMD_REPEATS : CMD_LASTS)) ||
-        x->turn_bytes == 0)
+    /* If the reply is large, a read is executed again. So it must not be one that may win a lease, like `mg`.
+     */
+    if (!kind->quick || x->turn_bytes == 0 ||
+        (kind->flags & CMD_WRITE ? !(kind->flags & CMD_REPEATS)
+                                 : !(kind->flags & CMD_LASTS) || e->command->writes == WRITES_TIME))
         return false;
     at = begin_own(x->out);
     x->first_key = e->key;
@@ -158,6 +161,12 @@ static struct ask *bundle_for(const struct round *r, uint16_t node)
     return NULL;
 }
 
+static bool takes_bundles(const struct exec *x, uint16_t node)
+{
+    return link_knows(links_to(x->worker->links, node),
+                      x->session->dialect == DIALECT_RESP ? PEER_KNOWS_BUNDLES : PEER_KNOWS_TEXT_BUNDLES);
+}
+
 /* Returns true if a bundle with this key is under way (rule 2). */
 static bool is_in_sent_bundle(const struct round *r, const struct key *key)
 {
@@ -196,8 +205,7 @@ static bool send(struct round *r, const struct entry *e, const struct key *key, 
     if (!kind->quick || read->ticket != 0 || protect_on(x))
         notes = forward_prepare(x, e, key, read);
     bundled = kind->quick && x->session->modes == 0 && e->end - e->begin <= BUNDLED_BYTES &&
-              (notes == NULL || !notes->has_miss) &&
-              (a != NULL || links_know(x->worker->links, node, PEER_KNOWS_BUNDLES));
+              (notes == NULL || !notes->has_miss) && (a != NULL || takes_bundles(x, node));
     if (bundled && a != NULL) {
         a->users++;
         a->repeats &= kind->repeats;

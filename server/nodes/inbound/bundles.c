@@ -28,7 +28,7 @@ static bool run(struct worker *w, const struct inbound *h, unsigned first, unsig
     struct entry *e = &w->batch->entries[i];
     const struct command *c = e->command;
 
-    if (c == NULL || c->asks != ASK_BY_KEYS || (c->flags & CMD_OF_SESSION) ||
+    if (c == NULL || (c->asks != ASK_BY_KEYS && c->asks != ASK_HOLDERS_HITS) || (c->flags & CMD_OF_SESSION) ||
         has_others_before(w, h, first, i))
         return false;
     x->first_key = e->key;

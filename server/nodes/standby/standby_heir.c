@@ -259,9 +259,7 @@ static uint16_t living(const struct routes *r, const struct holder *holder)
 
 static bool holder_knows(const struct worker *w, uint16_t holder, enum peer_knows what)
 {
-    const struct link *l = holder != NOBODY && w->links != NULL ? links_find(w->links, holder) : NULL;
-
-    return l != NULL && (l->knows & what);
+    return holder != NOBODY && w->links != NULL && link_knows(links_find(w->links, holder), what);
 }
 
 /* Returns when to ask the holder for changed items again. The pause grows with the number of items and of

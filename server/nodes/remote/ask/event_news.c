@@ -130,11 +130,11 @@ static void tell(struct links *links, uint16_t member, struct slice message)
     const struct link *l = links_to(links, member);
     struct slice word = slice_of("ping");
 
-    if (l != NULL && link_takes(l, PEER_EVENTS)) {
+    if (link_takes(l, PEER_EVENTS)) {
         options.kind = PEER_EVENTS;
         if (call_message(links->worker, member, message, &options) == NULL)
             try_again(links);
-    } else if (l != NULL && l->knows == 0) {
+    } else if (l != NULL && !(l->knows & PEER_KNOWS_IN_ANSWER)) {
         options.kind = PEER_REQUEST;
         options.flags = PEER_LOCAL;
         (void)call_begin(links->worker, member, &(struct request){.argv = &word, .argc = 1}, &options);

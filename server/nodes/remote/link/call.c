@@ -123,7 +123,7 @@ void calls_answered(struct link *l, const struct peer_header *h, struct slice bo
     uint8_t status = body.data[0];
 
     hear_clock(l, h, status == PEER_LATE);
-    l->knows = h->knows;
+    l->knows = (uint16_t)((l->knows & ~PEER_KNOWS_IN_ANSWER) | h->knows);
     if (c == NULL)
         return; /* the call has timed out, or was forgotten */
     if (status == PEER_CLOSING)
@@ -323,7 +323,7 @@ static void put_time(const struct link *l, struct peer_header *h, instant deadli
     instant now = l->links->worker->steady;
     int64_t left = since(deadline, now).ms;
 
-    if (!(l->knows_always & PEER_KNOWS_FLAGS))
+    if (!link_knows(l, PEER_KNOWS_FLAGS))
         h->flags &= PEER_FLAGS_OLD;
     if (l->clock.known) {
         h->flags |= PEER_BY_CLOCK;

@@ -56,7 +56,7 @@ void link_take_down(struct link *l)
     l->ends = false;
     l->links->gone -= l->gone;
     l->gone = false;
-    l->links->old -= l->state == LINK_UP && !(l->knows_always & PEER_KNOWS_FLAGS);
+    l->links->old -= l->state == LINK_UP && !link_knows(l, PEER_KNOWS_FLAGS);
     tracked_lost(l);
 
     tls_free(&l->seal);
@@ -327,7 +327,7 @@ static void is_up(struct link *l)
     struct worker *w = l->links->worker;
 
     l->state = LINK_UP;
-    l->links->old += !(l->knows_always & PEER_KNOWS_FLAGS);
+    l->links->old += !link_knows(l, PEER_KNOWS_FLAGS);
     l->retry_ms = 0;
     l->down_since_ms = 0;
     calls_stamp(l);
@@ -392,9 +392,8 @@ static bool greeted(struct link *l, const struct peer_header *h, struct slice bo
         worker_look_at_clock(w);
         peer_clock_heard(&l->clock, shows, w->steady);
     }
-    l->knows_always = (uint16_t)peer_nonce_knows(l->handshake.answerer_nonce);
+    l->knows = (uint16_t)peer_nonce_knows(l->handshake.answerer_nonce);
     l->met = true;
-    l->knows = 0;
     if (l->handshake.seals)
         return seal(l);
     if (!send_greeting(l, l->proof, end)) {

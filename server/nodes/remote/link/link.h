@@ -80,11 +80,10 @@ struct link {
     uint8_t proof[PEER_GREETING_MAX]; /* the PROOF, which is the first encrypted frame */
     size_t proof_len;
     struct peer_clock clock;
-    bool met;              /* the link was up once */
-    uint16_t knows_always; /* enum peer_knows, from the handshake */
-    uint8_t knows;         /* the same, from the last answer */
-    struct out out;        /* frames to send, without those of the handshake */
-    uint64_t out_base;     /* position of the first byte of `out` in all bytes that were ever queued */
+    bool met;          /* the link was up once */
+    uint16_t knows;    /* enum peer_knows, from the handshake and the last answer */
+    struct out out;    /* frames to send, without those of the handshake */
+    uint64_t out_base; /* position of the first byte of `out` in all bytes that were ever queued */
     struct link *dirty_next;
     /* the link will end: it sends only the frames that are queued now, and a new link sends the others */
     bool ends;
@@ -125,10 +124,16 @@ struct link {
     instant watched, heard_until;
 };
 
+/* Returns true if the other node has announced these bits of enum peer_knows. `link` may be NULL. */
+static inline bool link_knows(const struct link *link, unsigned bits)
+{
+    return link != NULL && (link->knows & bits) == bits;
+}
+
 /* Returns true if the other node has announced that it understands such a message. */
 static inline bool link_takes(const struct link *link, enum peer_kind kind)
 {
-    return (peer_needs(kind) & ~(unsigned)(link->knows_always | link->knows)) == 0;
+    return link_knows(link, peer_needs(kind));
 }
 
 /* All links of one worker. */
@@ -223,13 +228,6 @@ static inline struct link *links_to(struct links *links, uint16_t member)
 }
 /* Like links_to(), but returns NULL if there is no link yet, and never connects. */
 struct link *links_find(struct links *links, uint16_t member);
-/* Returns true if that member has announced these bits of enum peer_knows. */
-static inline bool links_know(struct links *links, uint16_t member, unsigned bits)
-{
-    const struct link *l = links_to(links, member);
-
-    return l != NULL && (l->knows & bits) == bits;
-}
 void link_touch(struct link *link);
 /* Returns true if the other process lives and its machine acknowledges what it gets. If such a node does
  * not answer, it is busy. */
