@@ -81,7 +81,6 @@ struct origin {
     struct timer again; /* when to try the patient jobs again */
     int64_t next_log_ms;
     uint64_t dice;
-    struct origin *next_busy; /* in the thread's list of origins whose jobs can continue */
     /* any thread may use the following fields */
     _Atomic unsigned pins;
     _Atomic unsigned jobs;         /* jobs that are reserved, waiting or running, without patient ones */

@@ -34,3 +34,18 @@ void exec_park_look(struct exec *x, span most, instant look)
     s->yields = false;
     s->parked = PARK_WAITING;
 }
+
+bool exec_park_early(struct exec *x, span most, instant look, const char *waits_for)
+{
+    struct session *s = x->session;
+    unsigned modes = s->modes;
+    bool may;
+
+    s->modes &= ~(unsigned)SESSION_MULTI;
+    if ((may = exec_may_wait_for_fill(x) && !session_waits_no_more(s))) {
+        exec_park_look(x, most, look);
+        s->waits_for = waits_for;
+    }
+    s->modes = modes;
+    return may;
+}

@@ -125,22 +125,6 @@ static void end_transaction(const struct passage *p)
         transaction_end(p->x->server, p->x->session);
 }
 
-/* Lets the request wait until the script has ended. This is also possible for EXEC, because this node has
- * executed nothing of it yet. Returns false if the request must not wait. */
-static bool wait_for_script(struct exec *x)
-{
-    struct session *s = x->session;
-    unsigned modes = s->modes;
-    bool may;
-
-    s->modes &= ~(unsigned)SESSION_MULTI;
-    if ((may = exec_may_park(x) && !session_waits_no_more(s)))
-        exec_park_look(x, (span){0}, after(x->steady, (span){LOOK_MS}));
-    s->waits_for = "a-script";
-    s->modes = modes;
-    return may;
-}
-
 /* ---- the stages ---- */
 
 /* Returns true if the transaction contains a script. Another node may execute the whole transaction, and that
@@ -199,7 +183,8 @@ static enum verdict refuse_busy(struct passage *p)
     if ((c != NULL && (command_flags(c, &p->e->request) & CMD_WHEN_BUSY)) || elsewhere == ELSEWHERE_WAITS ||
         elsewhere == ELSEWHERE_BEGUN)
         return GO_ON;
-    if (elsewhere == ELSEWHERE_PARTLY && wait_for_script(x))
+    if (elsewhere == ELSEWHERE_PARTLY &&
+        exec_park_early(x, (span){0}, after(x->steady, (span){LOOK_MS}), "a-script"))
         return DONE;
     refused(p);
     counter_add(x->counters, scripts_busy_refused, 1);

@@ -100,21 +100,13 @@ static void joint_wait(struct exec *x, const struct command *c, const struct req
 {
     int64_t most =
         c->flags & CMD_BLOCKING ? timeout_ms(c, rq) : option_live(x->options, cluster_forward_timeout);
-    struct session *s = x->session;
-    unsigned modes = s->modes;
 
-    s->modes &= ~(unsigned)SESSION_MULTI;
-    if (exec_may_park(x) && !session_waits_no_more(s)) {
-        if (exec_outcome(x) == PARK_FRESH)
-            counter_add(x->counters, joint_waits, 1);
-        exec_park_look(x, (span){most}, after(x->steady, (span){JOINT_LOOK_MS}));
-        s->waits_for = "another-node";
-    } else {
+    if (exec_park_early(x, (span){most}, after(x->steady, (span){JOINT_LOOK_MS}), "another-node"))
+        counter_add(x->counters, joint_waits, exec_outcome(x) == PARK_FRESH);
+    else
         refuse_request(
             x, rq, "CLUSTERDOWN",
             refuse_undone(x, "a node that has keys of the request does not answer; nothing was done"));
-    }
-    s->modes = modes;
 }
 
 /* ---- at the joint node ---- */

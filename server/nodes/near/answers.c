@@ -93,8 +93,3 @@ void answers_keep(struct answers *a, struct answer_id id, uint64_t ticket, struc
     *place = (struct answer){.id = id, .ticket = ticket, .len = (uint32_t)reply.len, .data = data};
     a->bytes += reply.len;
 }
-
-size_t answers_bytes(const struct answers *a)
-{
-    return a->bytes;
-}

@@ -32,7 +32,5 @@ struct slice answers_find(const struct answers *answers, struct answer_id id, ui
 /* Keeps a reply and replaces the old one. The new reply may be too long, or there may not be enough
  * memory. Then no reply is kept. */
 void answers_keep(struct answers *answers, struct answer_id id, uint64_t ticket, struct slice reply);
-/* Returns the bytes of all replies. */
-size_t answers_bytes(const struct answers *answers);
 
 #endif

@@ -293,22 +293,13 @@ static bool is_queue_lent(struct exec *x, struct loans_due *due)
  * must not wait. */
 static bool wait_for(struct exec *x, const struct loans_due *due)
 {
-    struct session *s = x->session;
-    unsigned modes = s->modes;
     instant look = after(x->steady, (span){LOOK_MS});
-    bool may;
 
-    /* EXEC may wait, because none of its commands has been executed yet */
-    s->modes &= ~(unsigned)SESSION_MULTI;
-    if ((may = exec_may_wait_for_fill(x) && !session_waits_no_more(s))) {
-        if (exec_outcome(x) == PARK_FRESH)
-            counter_add(x->counters, near_waits, 1);
-        exec_park_look(x, (span){option_live(x->options, cluster_lease_ms)},
-                       is_before(due->until, look) ? after(due->until, (span){1}) : look);
-        s->waits_for = "another-node";
-    }
-    s->modes = modes;
-    return may;
+    if (!exec_park_early(x, (span){option_live(x->options, cluster_lease_ms)},
+                         is_before(due->until, look) ? after(due->until, (span){1}) : look, "another-node"))
+        return false;
+    counter_add(x->counters, near_waits, exec_outcome(x) == PARK_FRESH);
+    return true;
 }
 
 bool lend_ready(struct exec *x, const struct command *c, const struct request *rq)

@@ -3,9 +3,8 @@
  * In the code, such a copy is a loan: this node lends the key, and calls the loan in before a change.
  * near/loans.h says what is guaranteed and why. near.h is the side of the node that gets the copy.
  *
- *   LEND      8 ticket   the key          answer: 1 whether it was lent until now   4 milliseconds, 0:
- *   refused
- *   CALL_IN   8 ticket                    answer: nothing; the copy is not used any more
+ *   LEND      8 ticket   the key   answer: 1 whether it was lent until now   4 milliseconds, 0: refused
+ *   CALL_IN   8 ticket             answer: nothing; the copy is not used any more
  *
  * Rules:
  * 1. A loan ends before this node may lose its right to serve the key (client/serving.h). So a later holder
