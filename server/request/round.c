@@ -93,11 +93,9 @@ static bool run_here(struct round *r, struct entry *e, const struct kind *kind)
     struct exec *x = r->x;
     size_t pins = x->out->pins_len, at;
 
-    /* If the reply is large, a read is executed again. So it must not be one that may win a lease, like `mg`.
-     */
-    if (!kind->quick || x->turn_bytes == 0 ||
-        (kind->flags & CMD_WRITE ? !(kind->flags & CMD_REPEATS)
-                                 : !(kind->flags & CMD_LASTS) || e->command->writes == WRITES_TIME))
+    /* If the reply is large, the request is executed again. `mg` may have got a lease the first time. */
+    if (!kind->quick || !(kind->flags & (kind->flags & CMD_WRITE ? CMD_REPEATS : CMD_LASTS)) ||
+        x->turn_bytes == 0 || ((e->command->flags & CMD_SHOWS) && e->command->writes == WRITES_TIME))
         return false;
     at = begin_own(x->out);
     x->first_key = e->key;

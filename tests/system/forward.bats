@@ -220,6 +220,20 @@ reaches()
     diff "$BATS_TEST_TMPDIR/wanted" "$BATS_TEST_TMPDIR/got"
 }
 
+@test "mg of a large value is executed once, also behind a request for another node" {
+    start_three
+    {
+        for k in {1..12}; do
+            printf 'ms big%d 200000 q\r\n%0200000d\r\n' "$k" 0
+        done
+        printf 'mn\r\nquit\r\n'
+    } | timeout 300 nc -w 60 127.0.0.1 "${MC_PORTS[2]}" | grep -q '^MN'
+    # T-1 deletes the item after it was read.
+    { printf 'mg big%d v T-1\r\n' {1..12} && printf 'quit\r\n'; } |
+        timeout 300 nc -w 60 127.0.0.1 "${MC_PORTS[2]}" >"$BATS_TEST_TMPDIR/got"
+    is 12 grep -c '^VA 200000' "$BATS_TEST_TMPDIR/got"
+}
+
 # packet OPCODE KEY OPAQUE: prints a request of the binary protocol without extras and value.
 packet()
 {
