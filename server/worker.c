@@ -327,7 +327,7 @@ static int sleep_ms(const struct worker *w)
 
     if (timers_some(&w->timers) && timers_next(&w->timers).ms - w->steady.ms < left)
         left = timers_next(&w->timers).ms - w->steady.ms;
-    if (w->store_busy || w->frees || w->copies_wait || w->touched != NULL || w->shaking != NULL ||
+    if (w->store_busy || w->blob_fades || w->copies_wait || w->touched != NULL || w->shaking != NULL ||
         w->left != NULL || left <= 0 || push_waits(w) || (w->links != NULL && links_wait(w->links)) ||
         (w->store_packs && w->packs_ns > 0))
         return 0;
@@ -611,7 +611,7 @@ void worker_run(struct worker *w)
         if (w->happened.len > 0)
             event_news_send(w->links);
         push_flush(w);
-        w->frees = blob_fade();
+        w->blob_fades = blob_fade();
     }
     if (w->index == 0) {
         saved_close(w->server);

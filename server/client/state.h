@@ -309,7 +309,7 @@ struct worker {
     bool last_call;
     bool finishing;   /* the last part of the shutdown: new connections are closed as soon as possible */
     bool copies_wait; /* standby_turn() has more to do */
-    bool frees;       /* blob_fade() may have more to do */
+    bool blob_fades;  /* blob_fade() has more to do */
     bool store_busy;  /* store_tick() has more to do, and wants to be called again soon */
     bool store_packs; /* store_pack() has more to do */
     struct worker_inbox inbox;

@@ -187,8 +187,7 @@ void memory_is_short(struct worker *w, uint64_t bytes)
             "the node evicts large values. Lower maxmemory, or raise the limit of the process",
             (unsigned long long)bytes);
     store_free_blobs(w->server->store, 2 * bytes);
-    while (blob_fade())
-        ;
+    blob_fade_now(SIZE_MAX);
 }
 
 void memory_take(struct server *server, uint64_t bytes)

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "server/base/check.h"
+#include "server/base/lock.h"
 
 /* This counter has its own cache line, because all workers change it when they create and free large
  * values. */
@@ -14,10 +15,13 @@ static _Atomic uint64_t bytes_rounding;
 
 enum {
     FADING_LEAST = 8 << 20, /* the kernel needs about a millisecond to take back so much */
+    FADING_MOST = 65 << 20, /* the process may exceed its limit by so much for a moment */
     FADING_STEP = 1 << 20,
 };
-/* The blob whose pages are being returned. Its `capacity` is the part that is left. */
+/* The blob whose pages are being returned, or NULL. Its `capacity` is the part that is left. Any thread may
+ * set the pointer while it is NULL. For everything else, it needs the lock. */
 static _Alignas(64) struct blob *_Atomic fading;
+static pthread_mutex_t fading_lock = PTHREAD_MUTEX_INITIALIZER;
 
 /* Returns how many bytes the allocator has added. Its size classes differ by up to a fifth. */
 static size_t rounding(struct blob *blob)
@@ -37,12 +41,73 @@ static void account_gone(struct blob *blob)
     atomic_fetch_sub_explicit(&bytes_rounding, rounding(blob), memory_order_relaxed);
 }
 
+/* ---- fading ---- */
+
+static bool is_fading(void)
+{
+    return atomic_load_explicit(&fading, memory_order_relaxed) != NULL;
+}
+
+static void end_fading(struct blob *blob)
+{
+    atomic_fetch_sub_explicit(&bytes_rounding, malloc_usable_size(blob), memory_order_relaxed);
+    free(blob);
+}
+
+static void let_fade(struct blob *blob)
+{
+    struct blob *none = NULL;
+
+    atomic_fetch_add_explicit(&bytes_rounding, malloc_usable_size(blob), memory_order_relaxed);
+    if (!atomic_compare_exchange_strong(&fading, &none, blob))
+        end_fading(blob);
+}
+
+/* Returns about so many bytes of the fading blob to the kernel, at least FADING_STEP. Needs the lock. */
+static void fade(size_t bytes)
+{
+    struct blob *blob = atomic_load(&fading);
+    uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE), begin, end;
+
+    if (blob == NULL)
+        return;
+    if (bytes >= blob->capacity) {
+        end_fading(blob);
+        atomic_store(&fading, NULL);
+        return;
+    }
+    end = ((uintptr_t)blob->data + blob->capacity) & ~(page - 1);
+    blob->capacity -= bytes;
+    begin = ((uintptr_t)blob->data + blob->capacity + page - 1) & ~(page - 1);
+    madvise((void *)begin, end - begin, MADV_DONTNEED);
+}
+
+bool blob_fade(void)
+{
+    if (!is_fading() || pthread_mutex_trylock(&fading_lock) != 0)
+        return false;
+    fade(FADING_STEP);
+    pthread_mutex_unlock(&fading_lock);
+    return is_fading();
+}
+
+void blob_fade_now(size_t bytes)
+{
+    if (bytes < FADING_STEP || !is_fading())
+        return;
+    LOCKED(&fading_lock);
+    fade(bytes);
+}
+
+/* ---- blobs ---- */
+
 struct blob *blob_new(size_t capacity)
 {
     struct blob *blob;
 
     if (capacity > SIZE_MAX - sizeof *blob)
         return NULL;
+    blob_fade_now(capacity);
     if ((blob = malloc(sizeof *blob + capacity)) == NULL)
         return NULL;
     atomic_init(&blob->pins, 1);
@@ -58,37 +123,6 @@ void blob_pin(struct blob *blob)
     CHECK(before > 0 && before < UINT32_MAX);
 }
 
-static void end_fading(struct blob *blob)
-{
-    atomic_fetch_sub_explicit(&bytes_rounding, malloc_usable_size(blob), memory_order_relaxed);
-    free(blob);
-}
-
-/* Only one blob fades at a time, so that little memory is returned late. */
-static void let_fade(struct blob *blob)
-{
-    struct blob *none = NULL;
-
-    if (blob->capacity < FADING_STEP || !atomic_compare_exchange_strong(&fading, &none, blob))
-        end_fading(blob);
-}
-
-bool blob_fade(void)
-{
-    struct blob *blob;
-    uintptr_t page, begin;
-
-    if (atomic_load_explicit(&fading, memory_order_relaxed) == NULL ||
-        (blob = atomic_exchange(&fading, NULL)) == NULL)
-        return false;
-    page = (uintptr_t)sysconf(_SC_PAGESIZE);
-    blob->capacity -= FADING_STEP;
-    begin = ((uintptr_t)blob->data + blob->capacity + page - 1) & ~(page - 1);
-    madvise((void *)begin, FADING_STEP - page, MADV_DONTNEED);
-    let_fade(blob);
-    return true;
-}
-
 void blob_unpin(struct blob **blob)
 {
     struct blob *b = *blob;
@@ -101,12 +135,10 @@ void blob_unpin(struct blob **blob)
     if (atomic_fetch_sub_explicit(&b->pins, 1, memory_order_acq_rel) != 1)
         return;
     account_gone(b);
-    if (b->capacity < FADING_LEAST) {
+    if (b->capacity >= FADING_LEAST && b->capacity <= FADING_MOST)
+        let_fade(b);
+    else
         free(b);
-        return;
-    }
-    atomic_fetch_add_explicit(&bytes_rounding, malloc_usable_size(b), memory_order_relaxed);
-    let_fade(b);
 }
 
 bool blob_is_sole(const struct blob *blob)
@@ -124,6 +156,7 @@ struct blob *blob_grow(struct blob *blob, size_t capacity, size_t room)
     if (capacity > SIZE_MAX - sizeof *blob)
         return NULL;
     room = room > capacity && room <= SIZE_MAX - sizeof *blob ? room : capacity;
+    blob_fade_now(capacity - blob->capacity);
     account_gone(blob);
     if (malloc_usable_size(blob) < sizeof *blob + capacity &&
         (grown = realloc(blob, sizeof *blob + room)) == NULL &&

@@ -24,10 +24,12 @@ struct blob *blob_new(size_t capacity);
 void blob_pin(struct blob *blob);
 /* Removes a pin and sets *blob to NULL. The last unpin frees the memory. *blob may be NULL. */
 void blob_unpin(struct blob **blob);
-/* The kernel needs milliseconds to take back the pages of a very large blob. So such a blob *fades*: each
- * call of this function returns one megabyte. Returns false if there was nothing to do. Any thread may call
- * it. */
+/* The kernel needs milliseconds to take back the pages of a very large blob. So one such blob at a time
+ * *fades*: each call of blob_fade() returns one megabyte. The result is true if the caller should call it
+ * again soon. blob_fade_now() returns about so many bytes at once, because they are needed. New and growing
+ * blobs do this by themselves. Any thread may call both functions. */
 bool blob_fade(void);
+void blob_fade_now(size_t bytes);
 /* Returns true if the caller's pin is the only one. Then all other threads have finished using the bytes.
  * This stays true only while no other thread can find the blob and pin it. */
 bool blob_is_sole(const struct blob *blob);

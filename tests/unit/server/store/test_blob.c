@@ -60,8 +60,7 @@ static void a_blob_uses_no_memory_beyond_its_capacity(void **state)
         assert_int_equal(used(blob, capacity, ROOM), 0);
     }
     blob_unpin(&blob);
-    while (blob_fade())
-        ;
+    blob_fade_now(SIZE_MAX);
     assert_int_equal(blob_bytes_total(), 0);
     assert_int_equal(blob_bytes_rounding(), 0);
 }
@@ -90,14 +89,31 @@ static void a_very_large_blob_is_returned_in_steps(void **state)
     assert_in_range(used(fading, 0, 31 * MIB), 8 * MIB, 9 * MIB);
     while (blob_fade())
         steps++;
-    assert_int_equal(steps, 32);
+    assert_int_equal(steps, 31);
+    assert_int_equal(blob_bytes_rounding(), 0);
+}
+
+static void a_new_blob_takes_the_place_of_a_fading_one(void **state)
+{
+    struct blob *old = filled(32 * MIB), *young;
+    const struct blob *fading = old;
+
+    (void)state;
+    blob_unpin(&old);
+    young = filled(4 * MIB);
+    assert_in_range(used(fading, 0, 31 * MIB), 27 * MIB, 28 * MIB);
+    assert_non_null(young = blob_grow(young, 40 * MIB, 0));
+    assert_false(blob_fade());
+    blob_unpin(&young);
+    blob_fade_now(SIZE_MAX);
     assert_int_equal(blob_bytes_rounding(), 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_blob_uses_no_memory_beyond_its_capacity),
-                                       cmocka_unit_test(a_very_large_blob_is_returned_in_steps)};
+                                       cmocka_unit_test(a_very_large_blob_is_returned_in_steps),
+                                       cmocka_unit_test(a_new_blob_takes_the_place_of_a_fading_one)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
