@@ -4,7 +4,8 @@
 
 #include "server/base/check.h"
 
-enum { RESERVED_PART = 4 }; /* of a lease. A node that waits for a granule asks four times in this time */
+/* A reservation lasts a quarter of a lease. A node that waits for a granule asks four times in this time. */
+enum { RESERVED_PART = 4 };
 
 int lineage_compare(const struct lineage *a, const struct lineage *b)
 {
@@ -46,13 +47,11 @@ struct seat_kept seat_keep(const struct seat *s, unsigned granule)
 {
     const struct seat_entry *e = &s->entries[granule];
 
-    /* A process that has ended has no grant any more, but may have saved its items. */
     return (struct seat_kept){.lineage = e->lineage,
                               .holder = e->holder,
                               .vouches = e->vouches,
                               .anew = e->anew,
-                              .held =
-                                  e->vouches && (e->held || e->holder == 0 || e->until_us > e->before_us)};
+                              .held = e->vouches && (e->held || e->until_us > e->before_us)};
 }
 
 static uint64_t next_mark(struct seat *s)

@@ -5,7 +5,7 @@ enum {
     EVENTS_LEAST = 25 * PERIOD_MS, /* rule 1 */
     SOURCE_MOST = 2 * PERIOD_MS,   /* rule 2 */
     LOSS_PART = 8,                 /* rule 3: a smaller difference may be chance */
-    /* With a trust of n, 2^n periods with pauses follow. With -n, as many without pauses come first. */
+    /* Each point of trust doubles the periods with pauses. Each point below 0 doubles those without. */
     TRUST_MOST = 4,
     TRUST_LEAST = -7,
     FOUND_ENOUGH = 8, /* a thread that finds so many events at once has little to save */

@@ -8,7 +8,8 @@
  * (2) It does not pause while any source has more than two events in a millisecond. So no connection spends
  * more than a tenth of its time on pauses.
  * (3) A busy client may also use many connections in turn. So the thread regularly goes without pauses for a
- * moment. If it then gets more events, it pauses less and less often.
+ * moment. If it then gets over an eighth more events, it pauses less and less often. So such a client goes
+ * unnoticed if it causes only a small part of all events.
  * The functions are pure: the caller passes the time. */
 #ifndef CORRAL_MODERATION_H
 #define CORRAL_MODERATION_H

@@ -29,8 +29,8 @@ void exec_park(struct exec *x, span most);
 /* The same, but if nothing wakes the request, it is tried again at `look` (on the clock of x->steady). Then
  * the outcome is also PARK_WOKEN. 0 ms: never. */
 void exec_park_look(struct exec *x, span most, instant look);
-/* For the stages, which run before anything of a request is executed, so that even EXEC may wait. Does the
- * same as exec_park_look() if the request may still wait, and returns false otherwise. */
+/* For a request that has changed nothing yet, so that it may wait even if it is EXEC. Does the same as
+ * exec_park_look() if the request may still wait, and returns false otherwise. */
 bool exec_park_early(struct exec *x, span most, instant look, const char *waits_for);
 static inline enum park_outcome exec_outcome(const struct exec *x)
 {
