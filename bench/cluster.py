@@ -567,12 +567,14 @@ def load(port, seconds, *words):
     return json.loads(out)
 
 
-Target = collections.namedtuple("Target", "port processes")
+Target = collections.namedtuple("Target", "port processes protocol", defaults=["resp"])
 
 
-def corral_target(folder, n, nth, *extra):
+def corral_targets(folder, n, nth, *extra):
+    """Returns the same nodes twice: for RESP, and for memcached's text protocol."""
     local = Local(tempfile.mkdtemp(dir=folder), n, extra, nth)
-    return Target(local.nodes[0][1]["resp"], [process for process, _ in local.nodes])
+    ports, processes = local.nodes[0][1], [process for process, _ in local.nodes]
+    return Target(ports["resp"], processes), Target(ports["mc"], processes, "memcache")
 
 
 def answering(port, processes):
@@ -599,7 +601,8 @@ def twemproxy_target(folder, port):
 def request_ns(target, *words):
     """Returns the processor time that all processes of the target need for a request."""
     before = cpu_seconds(target.processes)
-    requests = find(load(target.port, 1, "--keys", "100k", "--connections", "50", *words), "requests")
+    requests = find(load(target.port, 1, "--protocol", target.protocol, "--keys", "100k", "--connections", "50", *words),
+                    "requests")
     return (cpu_seconds(target.processes) - before) / requests * 1e9
 
 
@@ -616,15 +619,16 @@ def forward(folder):
     say("|---|---|---|---|---|---|")
     secret = os.path.join(tempfile.mkdtemp(dir=folder), "key")
     call(BIN + "/corral", "keygen", secret)
-    single = corral_target(folder, 1, 0)
+    single, three = corral_targets(folder, 1, 0), corral_targets(folder, 3, 1)
+    sealed = corral_targets(folder, 3, 2, "--cluster-secret-file", secret)
     # name, single server, cluster, the part of the requests that is forwarded
-    systems = [("Corral", single, corral_target(folder, 3, 1), 2 / 3),
-               ("Corral with TLS between nodes", single, corral_target(folder, 3, 2, "--cluster-secret-file", secret), 2 / 3)]
+    systems = [("Corral", single[0], three[0], 2 / 3), ("Corral, memcached's text protocol", single[1], three[1], 2 / 3),
+               ("Corral with TLS between nodes", single[0], sealed[0], 2 / 3)]
     if shutil.which("nutcracker"):
         systems.append(("redis with twemproxy", redis_target(folder, LOCAL_PORT + 30), twemproxy_target(folder, LOCAL_PORT + 31), 1))
     targets = {target.port: target for system in systems for target in system[1:3]}.values()
     for target in targets:
-        load(target.port, 0, "--keys", "100k", "--preload")
+        load(target.port, 0, "--protocol", target.protocol, "--keys", "100k", "--preload")
     for pipeline in (1, 16):
         times = [{target.port: request_ns(target, "--pipeline", str(pipeline)) for target in targets} for _ in range(rounds)]
         for name, alone, cluster, part in systems:
