@@ -275,6 +275,7 @@ static void a_blob_with_enough_room_does_not_move(void **state)
         assert_true(blob_bytes_rounding() >= rounding + 50 * MIB - size);
     }
     blob_unpin(&blob);
+    blob_fade_now(SIZE_MAX);
     assert_true(blob_bytes_total() == before && blob_bytes_rounding() == rounding);
 }
 
