@@ -185,6 +185,7 @@ def measure(slow, words):
 
 
 def main():
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the other processes are ended, too
     rows = [row for row in ROWS if len(sys.argv) == 1 or any(part in row[0] for part in sys.argv[1:])]
     print("| meanwhile | server | p50 ms | p99 ms | p99.9 ms | max ms |\n|---|---|---|---|---|---|")
     for title, slow in rows:
