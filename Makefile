@@ -191,6 +191,11 @@ all: $(PROGRAMS) ## build the programs into bin/
 $(OBJ)/%.o: %.c config.mk
 	$(call SAY,cc)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 
+# Only one thread runs these parts of cluster/. With the thread sanitizer, they would be so slow that nodes declare each
+# other dead.
+$(OBJ_tsan)/cluster/seats/%.o $(OBJ_tsan)/cluster/holders/%.o $(OBJ_tsan)/cluster/placement.o: \
+    CFLAGS += -O2 -fno-sanitize=thread
+
 $(OBJ)/server/web/web.o: server/web/page.html
 
 $(OBJ)/bench/sim/policies/%.o: bench/sim/replay_compiled.c server/evict/policy_%.c config.mk
