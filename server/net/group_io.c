@@ -5,11 +5,11 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "server/base/uring.h"
 #include "server/client/state.h"
 #include "server/net/conn.h"
 #include "server/net/sending.h"
 #include "server/net/turn.h"
+#include "server/net/uring.h"
 #include "server/net/withheld.h"
 
 enum {

@@ -1,4 +1,4 @@
-#include "server/base/uring.h"
+#include "server/net/uring.h"
 
 #include <stdlib.h>
 
