@@ -56,8 +56,8 @@ void loop_remove(struct loop *loop, int fd);
 /* A loop can have only one loop_group. It must not move in memory. */
 void loop_watch_groups(struct loop *loop, struct loop_group *group);
 
-/* Sleeps for a moment if the next wait will then find several events, and no client is slowed down by it
- * (moderation.h). `found` is the result of the last wait. Returns true if it has slept. */
+/* Sleeps for a moment if moderation.h says so, so that the next wait finds several events. `found` is the
+ * result of the last wait. Returns true if the thread has slept. */
 bool loop_pause(struct loop *loop, int found, int64_t now_ms);
 /* Waits for at most timeout_ms (0: does not wait). Returns how many sources are ready. */
 int loop_wait(struct loop *loop, int timeout_ms);

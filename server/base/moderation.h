@@ -5,11 +5,10 @@
  * clients that only wait for their replies.
  * Rules:
  * (1) The thread pauses only if it has so many events that one pause saves several wake-ups.
- * (2) It does not pause while any source has more than two events in a millisecond. So no connection spends
- * more than a tenth of its time on pauses.
+ * (2) The thread does not pause while any source has more than two events in a millisecond.
  * (3) A busy client may also use many connections in turn. So the thread regularly goes without pauses for a
- * moment. If it then gets over an eighth more events, it pauses less and less often. So such a client goes
- * unnoticed if it causes only a small part of all events.
+ * moment. If it then gets over an eighth more events, it pauses less and less often. A client that causes
+ * only a small part of all events goes unnoticed.
  * The functions are pure: the caller passes the time. */
 #ifndef CORRAL_MODERATION_H
 #define CORRAL_MODERATION_H

@@ -18,8 +18,8 @@ enum {
     FADING_MOST = 65 << 20, /* the process may exceed its limit by so much for a moment */
     FADING_STEP = 1 << 20,
 };
-/* The blob whose pages are being returned, or NULL. Its `capacity` is the part that is left. Any thread may
- * set the pointer while it is NULL. For everything else, it needs the lock. */
+/* The blob that fades, or NULL. Its `capacity` is the part that is left. Any thread may set the pointer while
+ * it is NULL. For everything else, a thread needs the lock. */
 static _Alignas(64) struct blob *_Atomic fading;
 static pthread_mutex_t fading_lock = PTHREAD_MUTEX_INITIALIZER;
 

@@ -383,7 +383,7 @@ static void heirs_get_all_granules_of_a_dead_node(void **state)
     }
 }
 
-/* One of three voters is dead, and the heirs do not reach the second one for a while. So the owner may get
+/* Voter 1 is dead, and node 3, which is an heir, does not reach voter 2 for a while. So the owner may get
  * one vote, and the heir the other. Then the heir must give up. */
 static void heir_and_owner_do_not_outbid_each_other(void **state)
 {
