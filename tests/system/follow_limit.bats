@@ -186,12 +186,18 @@ continues()
     [ "${version:-0}" -gt "$SEEN" ] && SEEN=$version
 }
 
+is_followed() { [[ $(info follow0) == *hidden=0* ]]; }
+
 restart_command() # N: the first or the second one
 {
     kill -KILL "${COMMANDS[$1]}" 2>/dev/null || true
     FOLLOWED=$FOLLOWED.$1 run_follow --max-age 2s
     COMMANDS[$1]=$FOLLOW
 }
+
+# The limit only holds at a node that knows it. The command sets it, but may be down itself when a node starts. So these
+# nodes start with the option, as the manual says.
+LIMIT=(--max-age 'shop 2s product: page:')
 
 hidings() { grep -c event=follow_hidden "$LOG" || true; }
 
@@ -214,16 +220,16 @@ fault()
     node)
         kill -KILL "$PID"
         eventually gone "$PID"
-        start_node
+        start_node "${LIMIT[@]}"
         ;;
     member)
         kill -KILL "${PIDS[1]}"
         eventually continues
-        start_member 1 && use 0
+        start_member 1 "${LIMIT[@]}" && use 0
         ;;
     planned)
         stop_node "${PIDS[2]}" || true
-        start_member 2 && use 0
+        start_member 2 "${LIMIT[@]}" && use 0
         ;;
     esac
 }
@@ -235,12 +241,14 @@ survives()
 
     restart_command 0
     restart_command 1
+    eventually is_followed
     read_and_change "${ports[@]:-$PORT}"
     eventually continues
     for fault in "$@" ${MORE_FAULTS:-}; do
         fault "$fault"
         eventually continues
     done
+    eventually is_followed
     readers_end
     [[ $RESULT == *" 0 too old,"* ]] && [ "${RESULT%% *}" -gt 1000 ]
 }
@@ -248,13 +256,13 @@ survives()
 # bats test_tags=long
 @test "no answer is older than the limit while commands, connections, the database and the node fail" {
     needs python3
-    start_node
+    start_node "${LIMIT[@]}"
     survives command connections node frozen commands database node command
 }
 
 # bats test_tags=long
 @test "no answer is older than the limit while nodes of a cluster fail" {
     needs python3
-    start_cluster 3
+    start_cluster 3 "${LIMIT[@]}"
     survives command member connections planned commands member database
 }
