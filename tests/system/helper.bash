@@ -254,7 +254,9 @@ start_cluster()
         choose_port "CLUSTER_PORTS[$i]"
         SEEDS="$SEEDS 127.0.0.1:${CLUSTER_PORTS[i]}"
     done
-    opens=$((EPOCHSECONDS + 1 + n / 3)) # most nodes have started by then, so they do not have to wait for older leases
+    # A node that starts after this time has to wait until older leases have ended. So long leases get a larger margin.
+    opens=$((${EPOCHREALTIME/[.,]/} / 1000 + n * 400 + LEASE_MS / 20))
+    opens=${opens%???}.${opens: -3}
     for ((i = 0; i < n; i++)); do
         start_member "$i" --cluster-opens "$opens" "$@" || return 1
     done
