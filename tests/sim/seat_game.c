@@ -834,8 +834,11 @@ static void move(struct game *g)
             ask_all(g, node);
         break;
     case 1:
-        if (g->letters > 0)
-            game_delivers(g, pick(g, g->letters), pick(g, 4) == 0);
+        if (g->letters > 0) {
+            bool again = pick(g, 4) == 0; /* compilers evaluate arguments in different orders */
+
+            game_delivers(g, pick(g, g->letters), again);
+        }
         break;
     case 2: pass(g); break;
     case 3: game_gives(g, node, (node + 1 + pick(g, g->nodes - 1)) % g->nodes); break;
