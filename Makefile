@@ -117,7 +117,7 @@ BIN := $(if $(filter obj,$(OBJ)),bin,$(OBJ)/bin)
 FLAGS_release = -O2 -g1
 FLAGS_debug   = -O0 -g3
 FLAGS_asan    = -O1 -g -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=all
-FLAGS_tsan    = -O1 -g -fno-omit-frame-pointer -fsanitize=thread
+FLAGS_tsan    = -O2 -g1 -fno-omit-frame-pointer -fsanitize=thread
 FLAGS_fuzz    = -O1 -g -fno-omit-frame-pointer -fsanitize=fuzzer-no-link,address,undefined \
                 -fno-sanitize-recover=all
 FLAGS := $(FLAGS_$(VARIANT))
@@ -143,6 +143,17 @@ endif
 ifeq ($(VARIANT),fuzz)
 CC = clang
 WARNINGS = -w
+endif
+
+# With the thread sanitizer of clang 14, a node writes more than twice as fast as with that of gcc 12. So this variant uses
+# clang if it is installed. ./configure says why clang needs -fwrapv. The code asks for a macro that only gcc defines.
+ifeq ($(VARIANT),tsan)
+ifneq ($(shell ls "$$(clang -print-runtime-dir 2>/dev/null)" 2>/dev/null | grep tsan),)
+CC = clang
+ARCH_FLAGS = -fwrapv
+WARNINGS = -w
+CPPFLAGS += -D__SANITIZE_THREAD__
+endif
 endif
 
 # ---- sources ----------------------------------------------------------

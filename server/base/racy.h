@@ -8,7 +8,8 @@
  *     after it has made the version odd, and the release store that makes it even again.
  * In C11, such a race is undefined for plain accesses, so words are read and written as relaxed atomics. In
  * production, whole values are copied by memcpy(), because no compiler that we know turns it into anything
- * but loads. For ThreadSanitizer, they are copied as relaxed bytes, so that it can check everything else. */
+ * but loads. For ThreadSanitizer, they are copied as relaxed atomics, so that it can check everything else.
+ */
 #ifndef CORRAL_RACY_H
 #define CORRAL_RACY_H
 
@@ -35,15 +36,45 @@ static inline void racy_store8(void *to, uint8_t v)
 }
 
 #if defined(__SANITIZE_THREAD__)
+/* The sanitizer needs as long to check a byte as to check a word. */
+static inline bool racy_word_fits(const void *racy, size_t left)
+{
+    return left >= sizeof(uint64_t) && (uintptr_t)racy % sizeof(uint64_t) == 0;
+}
 static inline void racy_read(void *to, const void *from, size_t n)
 {
-    for (size_t i = 0; i < n; i++)
-        ((uint8_t *)to)[i] = racy_load8((const uint8_t *)from + i);
+    const uint8_t *racy = from;
+    uint8_t *mine = to;
+
+    for (size_t i = 0; i < n;) {
+        if (racy_word_fits(racy + i, n - i)) {
+            uint64_t word = __atomic_load_n((const uint64_t *)(racy + i), __ATOMIC_RELAXED);
+
+            memcpy(mine + i, &word, sizeof word);
+            i += sizeof word;
+        } else {
+            mine[i] = racy_load8(racy + i);
+            i++;
+        }
+    }
 }
 static inline void racy_write(void *to, const void *from, size_t n)
 {
-    for (size_t i = 0; i < n; i++)
-        racy_store8((uint8_t *)to + i, ((const uint8_t *)from)[i]);
+    const uint8_t *mine = from;
+    uint8_t *racy = to;
+
+    for (size_t i = 0; i < n;) {
+        if (racy_word_fits(racy + i, n - i)) {
+            uint64_t word;
+
+            memcpy(&word, mine + i, sizeof word);
+            __atomic_store_n((uint64_t *)(racy + i), word, __ATOMIC_RELAXED);
+            i += sizeof word;
+        } else {
+            racy_store8(racy + i, mine[i]);
+            i++;
+        }
+    }
 }
 static inline bool racy_equals(const void *racy, const void *mine, size_t n)
 {
