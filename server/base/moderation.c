@@ -1,14 +1,11 @@
 #include "server/base/moderation.h"
 
 enum {
-    PERIOD_MS = 16,
-    EVENTS_LEAST = 25 * PERIOD_MS, /* rule 1 */
-    SOURCE_MOST = 2 * PERIOD_MS,   /* rule 2 */
-    LOSS_PART = 8,                 /* rule 3: a smaller difference may be chance */
+    EVENTS_LEAST = 25 * MODERATION_PERIOD_MS, /* rule 1 */
+    LOSS_PART = 8,                            /* rule 3: a smaller difference may be chance */
     /* Each point of trust doubles the periods with pauses. Each point below 0 doubles those without. */
     TRUST_MOST = 4,
     TRUST_LEAST = -7,
-    FOUND_ENOUGH = 8, /* a thread that finds so many events at once has little to save */
 };
 
 /* Compares a period without pauses with the one before it. */
@@ -19,10 +16,10 @@ static void judge(struct moderation *m, uint32_t events)
     m->rests = m->trust < 0 ? 1U << -m->trust : 0;
 }
 
-static void end_period(struct moderation *m, int64_t now_ms)
+void moderation_end_period(struct moderation *m, int64_t now_ms)
 {
-    uint32_t events = (uint32_t)((int64_t)m->events * PERIOD_MS / (now_ms - m->began_ms));
-    bool suits = events >= EVENTS_LEAST && m->most <= SOURCE_MOST;
+    uint32_t events = (uint32_t)((int64_t)m->events * MODERATION_PERIOD_MS / (now_ms - m->began_ms));
+    bool suits = events >= EVENTS_LEAST && m->most <= MODERATION_SOURCE_MOST;
 
     if (m->pausing > 0) {
         m->pausing = suits ? m->pausing - 1 : 0;
@@ -39,11 +36,4 @@ static void end_period(struct moderation *m, int64_t now_ms)
     m->period++;
     m->began_ms = now_ms;
     m->events = m->most = 0;
-}
-
-bool moderation_pauses(struct moderation *m, int found, int64_t now_ms)
-{
-    if (now_ms - m->began_ms >= PERIOD_MS)
-        end_period(m, now_ms);
-    return m->pausing > 0 && m->most <= SOURCE_MOST && found > 0 && found < FOUND_ENOUGH;
 }

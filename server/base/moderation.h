@@ -16,7 +16,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { MODERATION_PAUSE_US = 45 };
+enum {
+    MODERATION_PAUSE_US = 45,
+    MODERATION_PERIOD_MS = 16,
+    MODERATION_SOURCE_MOST = 2 * MODERATION_PERIOD_MS, /* rule 2 */
+    MODERATION_FOUND_ENOUGH = 8, /* a thread that finds so many events at once has little to save */
+};
 
 /* Each source of events has one. Zeroed memory is a valid start. */
 struct moderation_source {
@@ -25,7 +30,7 @@ struct moderation_source {
 
 /* Zeroed memory is a valid start. */
 struct moderation {
-    uint32_t period; /* number of the present period of about 16 ms */
+    uint32_t period; /* number of the present period */
     int64_t began_ms;
     uint32_t events, most;   /* in this period: of all sources, and of the busiest one */
     uint32_t paused_events;  /* in the period before, if it had pauses. Otherwise 0 */
@@ -42,7 +47,15 @@ static inline void moderation_count(struct moderation *m, struct moderation_sour
         m->most = source->events;
 }
 
+void moderation_end_period(struct moderation *m, int64_t now_ms);
+
 /* Returns true if the thread should pause now. `found` is the number of events of its last wait. */
-bool moderation_pauses(struct moderation *m, int found, int64_t now_ms);
+static inline bool moderation_pauses(struct moderation *m, int found, int64_t now_ms)
+{
+    if (now_ms - m->began_ms >= MODERATION_PERIOD_MS)
+        moderation_end_period(m, now_ms);
+    return m->pausing > 0 && m->most <= MODERATION_SOURCE_MOST && found > 0 &&
+           found < MODERATION_FOUND_ENOUGH;
+}
 
 #endif

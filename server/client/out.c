@@ -167,11 +167,6 @@ void out_insert(struct out *out, size_t mark, const void *data, size_t n)
         out->pins[i].at += n;
 }
 
-size_t out_pending(const struct out *out)
-{
-    return out->failed ? 0 : out->len + out->pinned_bytes - out->sent;
-}
-
 /* Adds the part of a piece that is behind the first *skip bytes. Returns false if `iov` is full. */
 static bool add_piece(struct iovec *iov, int *used, int max, const uint8_t *data, size_t len, size_t *skip)
 {

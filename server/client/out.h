@@ -70,7 +70,11 @@ void out_cut(struct out *out, size_t mark, size_t pins);
  * also moved, so do not take a mark directly behind a blob. */
 void out_insert(struct out *out, size_t mark, const void *data, size_t n);
 
-size_t out_pending(const struct out *out); /* bytes not yet sent, blobs included */
+/* Returns how many bytes are not sent yet, including those of blobs. */
+static inline size_t out_pending(const struct out *out)
+{
+    return out->failed ? 0 : out->len + out->pinned_bytes - out->sent;
+}
 /* Fills at most `max` iovecs with the bytes that must still be sent. Returns the number of iovecs. */
 int out_iovecs(const struct out *out, struct iovec *iov, int max);
 /* Removes n bytes that were sent, and unpins the blobs that were sent completely. */

@@ -57,7 +57,7 @@ static size_t parts_hold(const struct session *s, size_t *blobs)
 }
 
 /* Returns the bytes of all buffers, and of everything that other modules keep for the session. */
-static size_t all_held(const struct conn *c, size_t *blobs)
+static inline size_t all_held(const struct conn *c, size_t *blobs)
 {
     size_t replies = c->pending.failed ? 0 : c->pending.cap + c->pending.pins_cap * sizeof(struct out_pin);
     size_t request = c->big != NULL ? sizeof *c->big + c->big->capacity : 0;

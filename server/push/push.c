@@ -410,12 +410,6 @@ static void fetch(struct worker *w)
     atomic_store_explicit(&inbox->some, false, memory_order_relaxed);
 }
 
-bool push_waits(const struct worker *w)
-{
-    return w->opening.first != NULL || w->opening.all_invalid ||
-           atomic_load_explicit(&w->inbox.post.some, memory_order_relaxed);
-}
-
 void push_deliver(struct worker *w)
 {
     struct post_box *opening = &w->opening;

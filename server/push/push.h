@@ -51,7 +51,11 @@ struct blob *push_words(const struct slice *words, size_t n);
  * executed come before its next reply. The messages for all other clients are sent after the turn. */
 void push_deliver(struct worker *worker);
 /* Returns true if there are messages to deliver. */
-bool push_waits(const struct worker *worker);
+static inline bool push_waits(const struct worker *w)
+{
+    return w->opening.first != NULL || w->opening.all_invalid ||
+           atomic_load_explicit(&w->inbox.post.some, memory_order_relaxed);
+}
 
 /* Call this after each batch and after background work. Sends the messages that it has caused. */
 void push_flush_slow(struct worker *worker);
