@@ -139,14 +139,19 @@ ifneq ($(filter asan tsan fuzz,$(VARIANT)),)
 CPPFLAGS += -DCORRAL_SANITIZED
 JEMALLOC_LIBS =
 endif
-# The fuzzer needs clang. Its warnings are turned off, because the other variants show those of gcc.
+# With -fwrapv, the sanitizer would not report overflows.
+ifeq ($(VARIANT),asan)
+ARCH_FLAGS := $(filter-out -fwrapv,$(ARCH_FLAGS))
+endif
+# The fuzzer needs clang, which rejects some options that ./configure has chosen for gcc. Its warnings are turned off,
+# because the other variants show those of gcc.
 ifeq ($(VARIANT),fuzz)
 CC = clang
+ARCH_FLAGS =
 WARNINGS = -w
 endif
-
-# With the thread sanitizer of clang 14, a node writes more than twice as fast as with that of gcc 12. So this variant uses
-# clang if it is installed. ./configure says why clang needs -fwrapv. The code asks for a macro that only gcc defines.
+# With the thread sanitizer of clang 14, a node writes more than twice as fast as with that of gcc 12. So this variant
+# uses it if it is installed. ./configure says why clang needs -fwrapv. Only gcc defines __SANITIZE_THREAD__ itself.
 ifeq ($(VARIANT),tsan)
 ifneq ($(shell ls "$$(clang -print-runtime-dir 2>/dev/null)" 2>/dev/null | grep tsan),)
 CC = clang
@@ -205,7 +210,7 @@ $(OBJ)/%.o: %.c config.mk
 # Only one thread runs these parts of cluster/. With the thread sanitizer, they would be so slow that nodes declare each
 # other dead.
 $(OBJ_tsan)/cluster/seats/%.o $(OBJ_tsan)/cluster/holders/%.o $(OBJ_tsan)/cluster/placement.o: \
-    CFLAGS += -O2 -fno-sanitize=thread
+    CFLAGS += -fno-sanitize=thread
 
 $(OBJ)/server/web/web.o: server/web/page.html
 
