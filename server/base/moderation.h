@@ -47,6 +47,7 @@ static inline void moderation_count(struct moderation *m, struct moderation_sour
         m->most = source->events;
 }
 
+/* Only for moderation_pauses(). */
 void moderation_end_period(struct moderation *m, int64_t now_ms);
 
 /* Returns true if the thread should pause now. `found` is the number of events of its last wait. */

@@ -265,7 +265,12 @@ static void trouble(struct fleet *f, bool wipes)
     case 4: world_stall(f->world, node, (int64_t)pick(f, 4000) * FLEET_MS); return;
     case 5: world_side(f->world, node, pick(f, 2)); return;
     case 6: world_cut(f->world, node, other, pick(f, 2) == 0); return;
-    case 7: world_node_loss(f->world, node, 0.01 * pick(f, 50), 0.01 * pick(f, 50)); return;
+    case 7: {
+        double in = 0.01 * pick(f, 50), out = 0.01 * pick(f, 50);
+
+        world_node_loss(f->world, node, out, in);
+        return;
+    }
     }
 }
 

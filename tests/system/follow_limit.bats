@@ -186,7 +186,7 @@ continues()
     [ "${version:-0}" -gt "$SEEN" ] && SEEN=$version
 }
 
-is_followed() { [[ $(info follow0) == *hidden=0* ]]; }
+is_followed() { [[ $(info follow0) == *,hidden=0,* ]]; }
 
 restart_command() # N: the first or the second one
 {
@@ -195,7 +195,7 @@ restart_command() # N: the first or the second one
     COMMANDS[$1]=$FOLLOW
 }
 
-# The limit only holds at a node that knows it. The command sets it, but may be down itself when a node starts. So these
+# The limit only holds at a node that knows it. corral follow sets it, but may be down when a node starts. So these
 # nodes start with the option, as the manual says.
 LIMIT=(--max-age 'shop 2s product: page:')
 

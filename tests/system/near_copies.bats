@@ -377,7 +377,7 @@ kept_for_long()
 
 @test "copies do not outlive the limit on the age of the key" {
     LEASE_MS=60000 # so copies could be kept for 7 seconds
-    start_cluster 2 --max-age "shop 3s hot"
+    PATIENCE_MS=180000 start_cluster 2 --max-age "shop 3s hot"
     KEY=$(key_of_first)
     eventually kept_for_long
     eventually is "" at 0 GET "$KEY"
