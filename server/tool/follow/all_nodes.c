@@ -275,9 +275,10 @@ static void aim(struct wire *wire)
         return;
     for (size_t i = 0; i < peers_len; i++) {
         struct peer *p = peers[next++ % peers_len];
-        struct node node = p->wire.node;
 
         if (p->wire.state == WIRE_OPEN && p->port != 0) {
+            struct node node = p->wire.node; /* while a wire opens, another thread writes this */
+
             node.port = p->port;
             wire_aim(wire, &node);
             return;
