@@ -139,7 +139,7 @@ ifneq ($(filter asan tsan fuzz,$(VARIANT)),)
 CPPFLAGS += -DCORRAL_SANITIZED
 JEMALLOC_LIBS =
 endif
-# With -fwrapv, the sanitizer would not report overflows.
+# ./configure chooses -fwrapv for clang. With this option, the sanitizer would not report signed overflows.
 ifeq ($(VARIANT),asan)
 ARCH_FLAGS := $(filter-out -fwrapv,$(ARCH_FLAGS))
 endif
@@ -150,8 +150,8 @@ CC = clang
 ARCH_FLAGS =
 WARNINGS = -w
 endif
-# With the thread sanitizer of clang 14, a node writes more than twice as fast as with that of gcc 12. So this variant
-# uses it if it is installed. ./configure says why clang needs -fwrapv. Only gcc defines __SANITIZE_THREAD__ itself.
+# Nodes are faster with the thread sanitizer of clang 14 than with that of gcc 12, so this variant prefers clang.
+# ./configure says why clang needs -fwrapv. The code tests __SANITIZE_THREAD__, which clang 14 does not define.
 ifeq ($(VARIANT),tsan)
 ifneq ($(shell ls "$$(clang -print-runtime-dir 2>/dev/null)" 2>/dev/null | grep tsan),)
 CC = clang

@@ -36,7 +36,7 @@ static inline void racy_store8(void *to, uint8_t v)
 }
 
 #if defined(__SANITIZE_THREAD__)
-/* Returns true if an aligned word can be copied here. The sanitizer checks a word as fast as a byte. */
+/* Returns true if an aligned word can be copied here. Words need fewer checks of the sanitizer than bytes. */
 static inline bool racy_word_fits(const void *racy, size_t left)
 {
     return left >= sizeof(uint64_t) && (uintptr_t)racy % sizeof(uint64_t) == 0;

@@ -277,7 +277,7 @@ static void aim(struct wire *wire)
         struct peer *p = peers[next++ % peers_len];
 
         if (p->wire.state == WIRE_OPEN && p->port != 0) {
-            struct node node = p->wire.node; /* while a wire opens, another thread writes this */
+            struct node node = p->wire.node; /* only now has the connecting thread finished with it */
 
             node.port = p->port;
             wire_aim(wire, &node);
