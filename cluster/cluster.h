@@ -111,12 +111,13 @@ struct cluster_hooks {
     /* These five are for standby copies (server/standby); all NULL if there are none. session() returns the
      * number of the session in which this node has copies of that process's items, or 0. has_heir() returns
      * true if that node has copies of this node's items, and all of them are current. heir_knows() reports
-     * whether the other node knows the present lineages, because its copies are of no use without them.
-     * known() reports that the other process supports standby copies, but does not know the session.
-     * inherits() reports that this node serves a granule with the copies that it had from this holder. */
+     * the granules whose present lineages the other node knows (NULL: none). Its copies of other granules are
+     * of no use yet. known() reports that the other process supports standby copies, but does not know the
+     * session. inherits() reports that this node serves a granule with the copies that it had from this
+     * holder. */
     uint64_t (*session)(void *owner, const struct holder *holder);
     bool (*has_heir)(void *owner, const struct node_id *heir, uint64_t session);
-    void (*heir_knows)(void *owner, const struct node_id *heir, bool all);
+    void (*heir_knows)(void *owner, const struct node_id *heir, const bool *granules);
     void (*known)(void *owner, const struct holder *holder);
     void (*inherits)(void *owner, unsigned granule, const struct holder *holder);
 };

@@ -166,7 +166,7 @@ static void answer(struct cluster *c, const struct origin *from, const struct se
         if ((granules[g] = stands_for(c, g, heir)))
             reply.marks = add(reply.marks, g, &c->leases->tenures[g].lineage);
     }
-    c->hooks.heir_knows(c->hooks.owner, &from->id, reply.list != 0 && reply.marks == m->marks);
+    c->hooks.heir_knows(c->hooks.owner, &from->id, reply.marks == m->marks ? granules : NULL);
     seat_write(&w, room, sizeof room, granules_of(c), &reply);
     for (unsigned g = 0; reply.marks != m->marks && g < granules_of(c); g++) {
         struct seat_item item = {.granule = g, .lineage = c->leases->tenures[g].lineage};

@@ -158,7 +158,7 @@ struct hooks {
     void (*bring_copy)(struct worker *worker, const struct key *key);
     uint64_t (*copies_session)(struct server *server, const struct holder *holder);
     bool (*has_heir)(struct server *server, const struct node_id *heir, uint64_t session);
-    void (*heir_knows)(struct server *server, const struct node_id *heir, bool all);
+    void (*heir_knows)(struct server *server, const struct node_id *heir, const bool *granules);
     void (*knows_copies)(struct server *server, const struct holder *holder);
     void (*inherits)(struct server *server, unsigned granule, const struct holder *holder);
     bool (*must_strike)(struct server *server);

@@ -157,9 +157,16 @@ static bool on_has_heir(void *owner, const struct node_id *heir, uint64_t sessio
     return session == 1;
 }
 
-static void on_heir_knows(void *owner, const struct node_id *heir, bool all)
+static void on_heir_knows(void *owner, const struct node_id *heir, const bool *granules)
 {
-    (void)owner, (void)heir, (void)all;
+    struct fleet_node *n = owner;
+
+    for (unsigned g = 0; g < n->fleet->options.rules.granules; g++) {
+        if (granules != NULL && granules[g])
+            n->known_at[g] = *heir;
+        else if (node_id_equals(&n->known_at[g], heir))
+            n->known_at[g] = (struct node_id){0};
+    }
 }
 
 static void on_known(void *owner, const struct holder *holder)
@@ -206,6 +213,7 @@ struct fleet *fleet_new(unsigned nodes, uint64_t seed)
                                           .serves = calloc(GRANULES_MAX, sizeof(bool)),
                                           .serves_until = calloc(GRANULES_MAX, sizeof(int64_t)),
                                           .lease_until = calloc(GRANULES_MAX, sizeof(int64_t)),
+                                          .known_at = calloc(GRANULES_MAX, sizeof(struct node_id)),
                                           .pulls_until = calloc(GRANULES_MAX, sizeof(int64_t)),
                                           .value = calloc(GRANULES_MAX, sizeof(unsigned)),
                                           .items = calloc(GRANULES_MAX, sizeof(uint32_t))};
@@ -223,6 +231,7 @@ void fleet_free(struct fleet **f)
         free((*f)->nodes[i].serves_until);
         free((*f)->nodes[i].lease_until);
         free((*f)->nodes[i].pulls_until);
+        free((*f)->nodes[i].known_at);
         free((*f)->nodes[i].value);
         free((*f)->nodes[i].items);
         free((*f)->nodes[i].file);

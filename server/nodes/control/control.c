@@ -264,11 +264,11 @@ static bool on_has_heir(void *owner, const struct node_id *heir, uint64_t sessio
     return hooks.has_heir(c->server, heir, session);
 }
 
-static void on_heir_knows(void *owner, const struct node_id *heir, bool all)
+static void on_heir_knows(void *owner, const struct node_id *heir, const bool *granules)
 {
     const struct control *c = owner;
 
-    hooks.heir_knows(c->server, heir, all);
+    hooks.heir_knows(c->server, heir, granules);
 }
 
 static void on_known(void *owner, const struct holder *holder)

@@ -65,7 +65,7 @@ void standby_bring(struct worker *worker, const struct key *key);
 void standby_after(struct server *server, const struct routes *before, const struct routes *now);
 uint64_t standby_session(struct server *server, const struct holder *holder);
 bool standby_has_heir(struct server *server, const struct node_id *heir, uint64_t session);
-void standby_heir_knows(struct server *server, const struct node_id *heir, bool all);
+void standby_heir_knows(struct server *server, const struct node_id *heir, const bool *granules);
 void standby_known(struct server *server, const struct holder *holder);
 void standby_inherits(struct server *server, unsigned granule, const struct holder *holder);
 /* Returns true if some heirs have not answered. The control thread then gives all items a new lineage, and

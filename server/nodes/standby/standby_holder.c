@@ -54,8 +54,8 @@ static uint64_t stored_items(const struct server *server)
     return stats_of(server).items_total - server->standby->received;
 }
 
-/* Returns the part of this node's granules whose heir was given all items. Other granules have a new heir,
- * because nodes have joined or died. */
+/* Returns the part of this node's granules whose heir was given all items, and can inherit them. Other
+ * granules are new here or have a new heir, because nodes have joined or died. */
 static double given_part(const struct server *server, const struct routes *r)
 {
     struct standby *s = server->standby;
@@ -66,8 +66,8 @@ static double given_part(const struct server *server, const struct routes *r)
         const struct heir *h = member != NOBODY ? find(s, &r->view->members[member].id) : NULL;
 
         held += member != NOBODY;
-        given +=
-            h != NULL && h->state == HEIR_COPIES && h->knows && (s->given[h - s->heirs][g / 8] >> g % 8 & 1);
+        if (h != NULL && h->state == HEIR_COPIES)
+            given += (s->given[h - s->heirs][g / 8] & s->knows[h - s->heirs][g / 8]) >> g % 8 & 1;
     }
     return held > 0 ? (double)given / held : 0;
 }
@@ -183,6 +183,7 @@ static struct heir *begin_session(struct server *server, const struct node_id *n
             *h = (struct heir){
                 .state = HEIR_COPIES, .node = *node, .session = session, .stored = stored_items(server)};
             memset(s->given[i], 0, sizeof s->given[i]);
+            memset(s->knows[i], 0, sizeof s->knows[i]);
             return h;
         }
     }
@@ -361,8 +362,8 @@ void standby_struck(struct server *server)
             free(s->heirs[i].newest);
             s->heirs[i] = (struct heir){.state = HEIR_NONE};
         }
-        s->heirs[i].knows = false; /* the items have a new lineage */
     }
+    memset(s->knows, 0, sizeof s->knows); /* the items have a new lineage */
 }
 
 /* ---- copies ---- */
@@ -519,14 +520,17 @@ static bool copy_page(struct worker *w, struct page *p, uint64_t bit, struct out
     return all;
 }
 
-void standby_heir_knows(struct server *server, const struct node_id *node, bool knows)
+void standby_heir_knows(struct server *server, const struct node_id *node, const bool *granules)
 {
     struct standby *s = server->standby;
     struct heir *h;
     LOCKED(&s->lock);
 
-    if ((h = find(s, node)) != NULL)
-        h->knows = knows;
+    if ((h = find(s, node)) == NULL)
+        return;
+    memset(s->knows[h - s->heirs], 0, sizeof *s->knows);
+    for (unsigned g = 0; granules != NULL && g < GRANULES_MAX; g++)
+        s->knows[h - s->heirs][g / 8] |= (uint8_t)(granules[g] << g % 8);
 }
 
 /* Notes how much of the search is done. */

@@ -32,7 +32,6 @@ struct heir {
     enum { HEIR_NONE, HEIR_COPIES, HEIR_FAILED, HEIR_STRUCK } state;
     struct node_id node;
     uint64_t session;
-    bool knows; /* the lineages of the items, without which the voters do not accept the copies */
     /* This node's clock of items is ahead of the heir's by this time, or by less. So if the heir gets an
      * expiry minus this, its copy does not live longer than the item. Valid if the heir has a clock. */
     bool has_clock;
@@ -90,6 +89,8 @@ struct standby {
      * A granule gets another heir when nodes join or die. Then its items still have the marks from the old
      * one. */
     uint8_t given[HEIRS_MAX][GRANULES_MAX / 8], sought[HEIRS_MAX][GRANULES_MAX / 8];
+    /* In the same form: the heir knows the lineage, without which the voters do not accept its copies. */
+    uint8_t knows[HEIRS_MAX][GRANULES_MAX / 8];
     struct kept kept[HOLDERS_MAX];
     bool hidden[STORE_DATABASES_MAX]; /* hidden databases in use */
     uint64_t ahead; /* bytes that have arrived too early for the limit of half of cluster-handover-rate */

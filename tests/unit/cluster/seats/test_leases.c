@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "cluster/cluster_inside.h"
+#include "cluster/heir.h"
 #include "tests/sim/fleet.h"
 
 enum { NODES = 3 };
@@ -383,6 +384,43 @@ static void heirs_get_all_granules_of_a_dead_node(void **state)
     }
 }
 
+/* Returns true if the node would report that all its keys have a second copy. */
+static bool is_safe(const struct fleet *f, unsigned node)
+{
+    const struct view *view = f->nodes[node].cluster->state.view;
+
+    for (unsigned g = 0; g < f->options.rules.granules; g++) {
+        if (fleet_serves(f, node, g) &&
+            !node_id_equals(&f->nodes[node].known_at[g], &view->members[view_heir(view, g)].id))
+            return false;
+    }
+    return true;
+}
+
+/* The heirs of node 4 already know the lineages of its own granules. Those that it gets from node 3 are safe
+ * only when the heirs have asked again. */
+static void a_node_knows_when_its_new_granules_are_safe(void **state)
+{
+    (void)state;
+    for (unsigned seed = 1; seed <= SEEDS; seed++) {
+        struct fleet *f = with_copies(seed);
+        unsigned share;
+
+        fleet_kill(f, 3);
+        assert_true(fleet_until_agreed(f, FLEET_MS, 60 * FLEET_SECOND) >= 0);
+        for (int64_t waited = 0; !is_safe(f, 4); waited += FLEET_MS) {
+            assert_true(waited < f->options.lease_us);
+            fleet_run(f, FLEET_MS);
+        }
+        share = fleet_share(f, 4);
+        f->inherited = 0;
+        fleet_kill(f, 4);
+        assert_true(fleet_until_agreed(f, 10 * FLEET_MS, 60 * FLEET_SECOND) >= 0);
+        assert_int_equal(f->inherited, share);
+        fleet_free(&f);
+    }
+}
+
 /* Voter 1 is dead, and node 3, which is an heir, does not reach voter 2 for a while. So the owner may get
  * one vote, and the heir the other. Then the heir must give up. */
 static void heir_and_owner_do_not_outbid_each_other(void **state)
@@ -414,6 +452,7 @@ int main(void)
                                        cmocka_unit_test(a_node_with_another_list_of_seeds_gets_no_lease),
                                        cmocka_unit_test(a_leaving_node_waits_for_a_restarted_voter),
                                        cmocka_unit_test(heirs_get_all_granules_of_a_dead_node),
+                                       cmocka_unit_test(a_node_knows_when_its_new_granules_are_safe),
                                        cmocka_unit_test(heir_and_owner_do_not_outbid_each_other)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
