@@ -219,6 +219,21 @@ static void late_question_and_release(struct game *g)
     asks(g, C, "01");
 }
 
+/* B gives away items with a lineage that no voter knows. The gift reaches A after A has served other items,
+ * for which the voters still vouch. */
+static void gift_after_other_items(struct game *g)
+{
+    serves_and_writes(g, B, "012");
+    game_renames(g, B);
+    gives_late(g, B, A);
+    lease_ends(g);
+    serves_and_writes(g, A, "012");
+    lease_ends(g);
+    asks(g, A, "0");
+    game_delivers(g, 0, false);
+    asks(g, A, "012");
+}
+
 /* A made the copy of B worthless, but voter 2 has not heard of it. Voter 1 has forgotten it, and then gets a
  * message of A from before. */
 static void copies_of_a_forgotten_grant(struct game *g)
@@ -430,6 +445,7 @@ static const struct {
                                  [ALL_RELEASED] = {late_question_and_release, true, false},
                                  [GIFT_TO_LATER] = {gift_outlives_a_process, true, false},
                                  [RENEW_ANY] = {renewals_of_nothing, true, false},
+                                 [RENAME_MARKS] = {gift_after_other_items, false, false},
                                  [HURRY] = {final_record_at_once, true, true},
                                  [RECORD_LOST] = {restart_of_an_earlier_voter, true, true},
                                  [BRIDGE_SERVES] = {lease_of_the_previous_voter, true, true},
