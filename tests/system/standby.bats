@@ -137,13 +137,16 @@ jobs_and_sessions()
     is 1000 grep -c '^job$' "$OUT"
 }
 
-# The keys whose copies were at the first dead node get new ones.
+# The keys whose copies were at the first dead node get new ones, and so do its own keys. The second node is killed as
+# soon as all nodes report this.
 @test "when another node is killed later, nothing is lost either" {
     start_voting 5 --standby yes
     fill 1 first
     eventually copied 0 1 2 3 4
     kill_node 1
-    eventually all_taken_over 0 2 3 4
+    for i in 0 2 3 4; do
+        eventually grep -q standby_lost "${LOGS[i]}" # this node has noticed the death
+    done
     eventually copied 0 2 3 4
     kill_node 2
     [ "$(count first)" -ge $((KEYS * 99 / 100)) ]

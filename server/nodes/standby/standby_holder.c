@@ -72,6 +72,16 @@ static double given_part(const struct server *server, const struct routes *r)
     return held > 0 ? (double)given / held : 0;
 }
 
+/* The keys of a dead node exist only once until an heir serves them, and no node counts them as its own. */
+static double served_part(const struct routes *r)
+{
+    unsigned granules = r->view->rules.granules, served = 0;
+
+    for (unsigned g = 0; g < granules; g++)
+        served += r->holders[g] != ROUTE_NOBODY;
+    return (double)served / granules;
+}
+
 /* The last search of each heir does not know the items that were stored since its last question. Each heir
  * should get its part of them. */
 unsigned standby_percent(struct server *server, const struct routes *routes)
@@ -82,7 +92,7 @@ unsigned standby_percent(struct server *server, const struct routes *routes)
     double part;
 
     pthread_mutex_lock(&s->lock);
-    part = given_part(server, routes);
+    part = given_part(server, routes) * served_part(routes);
     stored = stored_items(server);
     for (unsigned i = 0; i < HEIRS_MAX; i++) {
         const struct heir *h = &s->heirs[i];
