@@ -140,6 +140,8 @@ jobs_and_sessions()
 # The keys whose copies were at the first dead node get new ones, and so do its own keys. The second node is killed as
 # soon as all nodes report this.
 @test "when another node is killed later, nothing is lost either" {
+    local i held=0
+
     start_voting 5 --standby yes
     fill 1 first
     eventually copied 0 1 2 3 4
@@ -147,6 +149,12 @@ jobs_and_sessions()
     for i in 0 2 3 4; do
         eventually grep -q standby_lost "${LOGS[i]}" # this node has noticed the death
     done
+    eventually copied 0 2 3 4
+    for i in 0 2 3 4; do
+        held=$((held + $(info_at "$i" cluster_granules_held)))
+    done
+    [ "$held" -gt 900 ] # the nodes say so only when they also serve the keys of the dead one
+    eventually together 4 0 2 3 4 # no granule is on its way from an heir to its owner
     eventually copied 0 2 3 4
     kill_node 2
     [ "$(count first)" -ge $((KEYS * 99 / 100)) ]

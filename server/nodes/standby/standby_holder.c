@@ -72,7 +72,8 @@ static double given_part(const struct server *server, const struct routes *r)
     return held > 0 ? (double)given / held : 0;
 }
 
-/* The keys of a dead node exist only once until an heir serves them, and no node counts them as its own. */
+/* Returns the part of all granules that some node serves. The keys of a dead node exist only once until an
+ * heir serves them, and no node counts them as its own. */
 static double served_part(const struct routes *r)
 {
     unsigned granules = r->view->rules.granules, served = 0;
@@ -134,10 +135,41 @@ static void log_lost(const struct heir *h)
               (unsigned long long)h->copies);
 }
 
+/* Returns true if this node still holds one of its granules, and the granule still has the same heir. */
+static bool is_unchanged(const struct routes *before, const struct routes *now, unsigned granule)
+{
+    uint16_t was = view_heir(before->view, granule), is = view_heir(now->view, granule);
+
+    return now->view->holder[granule] == now->self && was != NOBODY && is != NOBODY &&
+           node_id_equals(&before->view->members[was].id, &now->view->members[is].id);
+}
+
+/* From now on, the items of the granule get their marks for another heir. If the earlier one becomes its heir
+ * again, it needs all items, with or without a mark. */
+static void forget_heir(struct standby *s, unsigned granule)
+{
+    uint8_t bit = (uint8_t)(1 << granule % 8);
+    LOCKED(&s->lock);
+
+    for (unsigned i = 0; i < HEIRS_MAX; i++) {
+        s->given[i][granule / 8] &= (uint8_t)~bit;
+        s->sought[i][granule / 8] &= (uint8_t)~bit;
+        s->knows[i][granule / 8] &= (uint8_t)~bit;
+    }
+}
+
 void standby_after(struct server *server, const struct routes *before, const struct routes *now)
 {
-    if (server->standby != NULL && routes_have_more(now, before))
+    if (server->standby == NULL)
+        return;
+    if (routes_have_more(now, before))
         atomic_store(&server->standby->gained, voids_number(server->voids));
+    if (before == NULL || before->self == NOBODY || before->view == now->view)
+        return;
+    for (unsigned g = 0; g < before->view->rules.granules; g++) {
+        if (before->view->holder[g] == before->self && !is_unchanged(before, now, g))
+            forget_heir(server->standby, g);
+    }
 }
 
 /* Ends the session with an heir that did not delete its copies in time. The control thread then makes all

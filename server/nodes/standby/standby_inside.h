@@ -89,7 +89,7 @@ struct standby {
      * A granule gets another heir when nodes join or die. Then its items still have the marks from the old
      * one. */
     uint8_t given[HEIRS_MAX][GRANULES_MAX / 8], sought[HEIRS_MAX][GRANULES_MAX / 8];
-    /* In the same form: the heir knows the lineage, without which the voters do not accept its copies. */
+    /* These bits say that the heir knows the lineage, without which the voters refuse its copies. */
     uint8_t knows[HEIRS_MAX][GRANULES_MAX / 8];
     struct kept kept[HOLDERS_MAX];
     bool hidden[STORE_DATABASES_MAX]; /* hidden databases in use */

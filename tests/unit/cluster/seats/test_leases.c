@@ -384,7 +384,7 @@ static void heirs_get_all_granules_of_a_dead_node(void **state)
     }
 }
 
-/* Returns true if the node would report that all its keys have a second copy. */
+/* Returns true if heir_knows() has reported all granules of the node. */
 static bool is_safe(const struct fleet *f, unsigned node)
 {
     const struct view *view = f->nodes[node].cluster->state.view;
