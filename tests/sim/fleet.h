@@ -33,8 +33,7 @@ struct fleet_node {
     uint64_t save;
     int64_t writes_us;
     int64_t *pulls_until; /* when the node will have pulled all items of the granule; 0: it has no source */
-    struct node_id
-        *known_at; /* for each granule: the heir that knows its lineage, as far as this node knows */
+    struct node_id *known_at; /* for each granule: the heir that has confirmed its lineage */
     /* Only if `saves`: the number of the last value in each granule, and the number that identifies its items
      * (see cluster_state). `file` is what the node has saved. */
     unsigned *value;

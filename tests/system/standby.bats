@@ -137,8 +137,8 @@ jobs_and_sessions()
     is 1000 grep -c '^job$' "$OUT"
 }
 
-# The keys whose copies were at the first dead node get new ones, and so do its own keys. The second node is killed as
-# soon as all nodes report this.
+# The first dead node had its own keys, and copies of other keys. Both kinds get new copies. The second node is killed
+# as soon as cluster_standby_percent says so, and no granule moves.
 @test "when another node is killed later, nothing is lost either" {
     local i held=0
 
@@ -153,7 +153,7 @@ jobs_and_sessions()
     for i in 0 2 3 4; do
         held=$((held + $(info_at "$i" cluster_granules_held)))
     done
-    [ "$held" -gt 900 ] # the nodes say so only when they also serve the keys of the dead one
+    [ "$held" -gt 900 ] # the percentage stays low until the granules of the dead node are served
     eventually together 4 0 2 3 4 # no granule is on its way from an heir to its owner
     eventually copied 0 2 3 4
     kill_node 2

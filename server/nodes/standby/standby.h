@@ -72,8 +72,8 @@ void standby_inherits(struct server *server, unsigned granule, const struct hold
  * calls standby_struck() when a majority of the voters knows it. */
 bool standby_must_strike(struct server *server);
 void standby_struck(struct server *server);
-/* Returns how many keys of this node have a copy, in percent. It is lower while some granules are not served.
- */
+/* Returns how many keys of this node have a copy, in percent. Granules that no node serves lower the
+ * result. */
 unsigned standby_percent(struct server *server, const struct routes *routes);
 
 #endif

@@ -54,7 +54,7 @@ static uint64_t stored_items(const struct server *server)
     return stats_of(server).items_total - server->standby->received;
 }
 
-/* Returns the part of this node's granules whose heir was given all items, and can inherit them. Other
+/* Returns the part of this node's granules for which the heir has all items and knows the lineage. Other
  * granules are new here or have a new heir, because nodes have joined or died. */
 static double given_part(const struct server *server, const struct routes *r)
 {
@@ -144,8 +144,8 @@ static bool is_unchanged(const struct routes *before, const struct routes *now, 
            node_id_equals(&before->view->members[was].id, &now->view->members[is].id);
 }
 
-/* From now on, the items of the granule get their marks for another heir. If the earlier one becomes its heir
- * again, it needs all items, with or without a mark. */
+/* Call this when a granule gets another heir or holder. The mark of an item does not say which heir has the
+ * copy. So if the earlier heir comes back, it needs all items again. */
 static void forget_heir(struct standby *s, unsigned granule)
 {
     uint8_t bit = (uint8_t)(1 << granule % 8);
