@@ -120,7 +120,8 @@ store_both()
         [[ $line != :* ]] || id=${line//[:$'\r']/}
     done
     printf 'CLIENT TRACKING ON REDIRECT %s\r\nGET %s\r\n' "$id" "$mine" >&8
-    read -r -t 60 -u 8 line && read -r -t 60 -u 8 line
+    read -r -t 60 -u 8 line
+    read -r -t 60 -u 8 line
     { resp PING && resp SET "$mine" 1 && resp GET "$(key_at 1)"; } >"$BATS_TEST_TMPDIR/asked"
     cat "$BATS_TEST_TMPDIR/asked" >&7
     while read -r -t 60 -u 7 line && [ "$line" != $'invalidate\r' ]; do

@@ -407,7 +407,9 @@ stop_all()
         done
     fi
     # At the end, no node is left to which the others could hand their keys. The second signal tells them not to wait.
-    [ ${#PIDS[@]} = 0 ] || { kill -TERM "${PIDS[@]}" 2>/dev/null && pause_ms 100; }
+    if [ ${#PIDS[@]} != 0 ] && kill -TERM "${PIDS[@]}" 2>/dev/null; then
+        pause_ms 100
+    fi
     for pid in "${STARTED[@]}"; do
         kill -TERM "$pid" 2>/dev/null || continue
         kill -CONT "$pid" 2>/dev/null || true # the process may be frozen if a test has failed
@@ -504,7 +506,7 @@ redis-cli()
         echo "Could not connect to Redis at $host:$port: Connection refused" >&2
         return 1
     }
-    request="*$((${size:+1 +} $#))"$'\r\n'
+    request="*$((${size:+1} + $#))"$'\r\n'
     for word; do
         request+="\$${#word}"$'\r\n'"$word"$'\r\n'
     done
@@ -533,7 +535,8 @@ print_answer()
     '$-1' | '*-1' | '*0') ;;
     '$'*)
         if [ "${line:1}" -le 65536 ]; then
-            IFS= read -r -u "$1" -N "${line:1}" i && printf %s "$i"
+            IFS= read -r -u "$1" -N "${line:1}" i || return
+            printf %s "$i"
         else
             head -c "${line:1}" <&"$1"
         fi

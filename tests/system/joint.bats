@@ -275,7 +275,7 @@ exec_after()
 
     exec {node}<>"/dev/tcp/127.0.0.1/${PORTS[$1]}"
     printf 'WATCH %s\r\n' "$2" >&"$node"
-    is +OK lines "$node" 1
+    is +OK lines "$node" 1 || return
     for change in "${@:3}"; do
         at "$((($1 + 1) % 3))" $change >"$OUT.change"
     done

@@ -28,7 +28,7 @@ comes_back()
 
     report 0/1 0/2
     cli SET product:1 new
-    eventually is "" cli GET product:1
+    eventually is "" cli GET product:1 || return
     is "$why" cli CORRAL WHY product:1 && is "$why" cli CORRAL WHY product:1 && report 0/1 0/3 &&
         is new cli GET product:1 && is "the key exists" cli CORRAL WHY product:1
 }
@@ -83,7 +83,8 @@ shows() { [[ $(corral status | grep '^follows') == "follows   shop: "*"$1"* ]]; 
         done
         memcache "touch product:1 1000" "gat 1000 product:1" "mg product:1 T1000"
         ttl=$(cli TTL product:1)
-        [ "$ttl" -gt 200 ] && [ "$ttl" -le 300 ]
+        [ "$ttl" -gt 200 ]
+        [ "$ttl" -le 300 ]
     done
     is OK cli SET other 1
     is -1 cli TTL other
@@ -101,7 +102,8 @@ shows() { [[ $(corral status | grep '^follows') == "follows   shop: "*"$1"* ]]; 
     start_node "${options[@]}"
     is new cli GET product:1
     is OK cli SET product:2 perhaps-old
-    [ "$(cli TTL product:2)" -le 30 ] && not is -1 cli TTL product:2
+    [ "$(cli TTL product:2)" -le 30 ]
+    not is -1 cli TTL product:2
     report 0/2 0/6 # this program has read all changes since 0/2
     is new cli GET product:1
     stop_node

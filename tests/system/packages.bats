@@ -41,7 +41,8 @@ built()
         [ "$status" -eq 0 ]
     fi
     # An upgrade must not stop or restart the node, because all machines may get it at the same time.
-    ! dpkg-deb -I "$package" postinst | grep -w restart
+    dpkg-deb -I "$package" postinst >"$BATS_TEST_TMPDIR/postinst"
+    not grep -w restart "$BATS_TEST_TMPDIR/postinst"
     dpkg-deb -I "$package" prerm | grep -B1 -w stop | grep '"$1" = remove'
     in_a_copy true || skip "no overlay of the machine can be mounted here"
 

@@ -176,7 +176,7 @@ has_read()
     eventually has_read "$!" 3000000
     kill -KILL "$!"
     wait "$!" || true
-    ! grep event=ready "$BATS_TEST_TMPDIR/killed"
+    not grep event=ready "$BATS_TEST_TMPDIR/killed"
     start_node --save-file "$SAVED"
     is end cli GETRANGE large 3000000 -1
     [ ! -e "$SAVED" ]

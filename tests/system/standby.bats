@@ -198,7 +198,7 @@ jobs_and_sessions()
     for key in {1..30}; do
         printf 'GET group:%d\nGET script:%d\nGET short:%d\n' "$key" "$key" "$key"
     done | at 0 >"$BATS_TEST_TMPDIR/read"
-    ! grep old "$BATS_TEST_TMPDIR/read"
+    not grep old "$BATS_TEST_TMPDIR/read"
     grep -q new "$BATS_TEST_TMPDIR/read"
 
     start_member 2 --standby yes
