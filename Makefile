@@ -11,7 +11,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: all deps run test test-long test-size sim sim-long chaos lint asan tsan fuzz bench bench-herd bench-cluster bench-eviction placement \
+.PHONY: all deps run test test-long test-size sim sim-long chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-cluster bench-eviction placement \
         lab docs install \
         deb clean help
 
@@ -29,6 +29,10 @@ DEPS_CLIENTS = python3-redis python3-pymemcache python3-pylibmc python3-django p
 # podman and the packages behind it are for tests/system/compose.bats.
 DEPS_TOOLS = clang clang-format clang-tidy cppcheck libclang-rt-14-dev debhelper \
              podman runc netavark aardvark-dns iptables docker-compose
+# `make deps run` and `make deps lab` do not need the linters of tests/lint/scripts.
+ifeq ($(filter run lab,$(MAKECMDGOALS)),)
+DEPS_TOOLS += shellcheck shfmt flake8 mypy nodejs
+endif
 
 help: ## list all targets
 	@sed -n 's/^\([a-z-]*\):[^#]*## \(.*\)/  make \1|\2/p' Makefile | \
@@ -96,7 +100,7 @@ deps: ## install what you need to build and test Corral (Debian and Ubuntu)
 
 # ---- configuration ----------------------------------------------------
 
-ifneq ($(filter-out help clean,$(or $(MAKECMDGOALS),all)),)
+ifneq ($(filter-out help clean lint-scripts,$(or $(MAKECMDGOALS),all)),)
 include config.mk
 endif
 
@@ -425,11 +429,14 @@ CPPCHECK = cppcheck --quiet --std=c11 --language=c --enable=warning,performance,
            --suppress=missingIncludeSystem --suppress=unmatchedSuppression --suppress=legacyUninitvar \
            --template='{file}:{line}: {severity}: {message} [{id}]' -D_GNU_SOURCE -D__x86_64__ -D__SSE2__ -I.
 
-lint: config.mk ## check the format, the scripts, the layers, the file names, and the pages that `make docs` writes. Also runs cppcheck
-	@clang-format --dry-run -Werror $(C_FILES)
+lint-scripts: ## lint only the shell, bats, Python, JavaScript, PHP and Ruby files (seconds)
 	@for script in $(SCRIPTS); do \
 	    if head -n 1 $$script | grep -q bash; then bash -n $$script; else sh -n $$script; fi || exit 1; \
 	done
+	@tests/lint/scripts
+
+lint: config.mk lint-scripts ## check the format, the scripts, the layers, the file names, and the pages that `make docs` writes. Also runs cppcheck
+	@clang-format --dry-run -Werror $(C_FILES)
 	@for header in $(filter-out $(HEADERS_BUILT_ALONE),$(filter %.h,$(C_FILES))); do \
 	    $(CC) $(CPPFLAGS) $(CMOCKA_CFLAGS) -std=gnu11 $(ARCH_FLAGS) $(WARNINGS) -fsyntax-only -x c $$header || \
 	        { echo "$$header does not compile alone" >&2; exit 1; }; \
