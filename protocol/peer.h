@@ -8,7 +8,7 @@
  *   id     of the call. The asking node chooses it, and all frames about this call contain it
  *   time   in a REQUEST: the time until which executing it makes sense. With the flag PEER_BY_CLOCK, this is
  *          a time of the receiver's clock, otherwise the milliseconds that are left
- *          in its ANSWER: the current time of the same clock
+ *          in its ANSWER: the time of the same clock when the answer was written
  *          in a PARKED: how long the request may have to wait; all bits are set if this is unknown
  *   epoch  of the sender's view of the cluster, in the lower 7 bytes. In an ANSWER, the highest byte is enum
  *          peer_knows. Older nodes write 0 and ignore it

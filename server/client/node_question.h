@@ -5,6 +5,7 @@
 
 #include "cluster/node_id.h"
 #include "protocol/peer.h"
+#include "server/base/clock.h"
 #include "server/client/out.h"
 
 struct gate_keys;
@@ -17,6 +18,9 @@ struct node_question {
     struct session *link;       /* the connection over which the question came */
     const struct peer_header *header;
     struct slice body;
+    /* When this node began to write the answer, by the clock of items and by the steady clock; only set
+     * within a batch. The answer carries this time, so the times of all its items must count from here. */
+    instant began, began_steady;
 };
 
 /* Writes the body of the answer. If the result is not PEER_OK, the answer has no body. */

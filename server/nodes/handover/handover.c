@@ -146,7 +146,7 @@ static void store_arrival(void *arg)
 }
 
 /* Handles the answer for one key. Returns false if it is malformed, and so the rest cannot be read. */
-static bool arrive(struct taking *t, const struct taken *key, struct slice *bytes)
+static bool arrive(struct taking *t, const struct taken *key, struct slice *bytes, instant written)
 {
     struct worker *w = t->worker;
     struct handover *h = w->server->handover;
@@ -163,6 +163,7 @@ static bool arrive(struct taking *t, const struct taken *key, struct slice *byte
         if (!parcel_take(bytes, &parcel) || parcel.db != key->db ||
             store_key_in(w->server->store, parcel.db, parcel.key).hash != key->hash)
             return false;
+        parcel_age(&parcel, since(w->now, written));
         if (!unpacker_take(h->unpacker, &parcel, key->hash, w->now, key->id, t->settled))
             pulls_end(h->pulls, w->server, key->id, true, store_arrival, &arrival);
         return true;
@@ -183,6 +184,7 @@ static void store_unpacked(struct worker *w)
         struct arrival arrival = {w, p->settled, &p->parcel};
         bool sound = p->status == STORE_OK;
 
+        parcel_age(&p->parcel, since(w->now, p->now));
         gate_enter(w->server->gate, w->index);
         routes_enter(w->server, &w->routes);
         if (!sound) {
@@ -209,7 +211,7 @@ static void on_taken(void *arg, struct call *call, const struct call_answer *ans
     gate_enter(w->server->gate, w->index);
     routes_enter(w->server, &w->routes);
     for (uint16_t i = 0; i < t->len; i++) {
-        if (sound && (sound = arrive(t, &t->keys[i], &bytes)))
+        if (sound && (sound = arrive(t, &t->keys[i], &bytes, answer->written)))
             continue;
         if (!answered) {
             pulls_drop(h->pulls, t->keys[i].id);

@@ -49,7 +49,7 @@ bool page_open(struct slice *page, uint64_t *cursor, unsigned *keys)
 
 /* ---- giving items away ---- */
 
-bool handover_give(struct worker *w, const struct key *key, struct out *out, size_t room)
+bool handover_give(struct worker *w, const struct key *key, struct out *out, size_t room, instant began)
 {
     struct store_edit edit;
     struct parcel parcel;
@@ -65,6 +65,7 @@ bool handover_give(struct worker *w, const struct key *key, struct out *out, siz
         given = false;
     } else {
         *to = TAKEN_PARCEL;
+        parcel_age(&parcel, since(began, w->now));
         out_commit(out, parcel_put(to + 1, &parcel));
         store_edit_drop_moved(&edit);
         counter_add(&w->counters, handover_given, 1);
@@ -115,7 +116,8 @@ enum peer_status handover_serve_take(struct worker *w, const struct node_questio
             continue;
         }
         /* The first item is sent even if it is larger than the limit. Otherwise it could never be sent. */
-        if (given >= ANSWER_MAX || !handover_give(w, &key, out, i == 0 ? SIZE_MAX : ANSWER_MAX - given))
+        if (given >= ANSWER_MAX ||
+            !handover_give(w, &key, out, i == 0 ? SIZE_MAX : ANSWER_MAX - given, q->began))
             out_append(out, &later, 1);
     }
     return PEER_OK;

@@ -71,8 +71,9 @@ static inline uint64_t rate_burst(const struct worker *w)
 void round_took(struct handover *h, struct round *r, size_t bytes, bool answered);
 
 /* Writes what a TAKE answers about one key: one byte of enum taken_what, and its item if there is one. Then
- * deletes the item here. Returns false if it needs more than `room` bytes; it then stays. */
-bool handover_give(struct worker *worker, const struct key *key, struct out *out, size_t room);
+ * deletes the item here. Returns false if it needs more than `room` bytes; it then stays. The times of
+ * the item count from `began`, see struct node_question. */
+bool handover_give(struct worker *worker, const struct key *key, struct out *out, size_t room, instant began);
 /* Returns true if the item of this key is here, if there is one, and not at the previous node. Otherwise
  * begins to pull it. */
 bool handover_is_settled(struct worker *worker, const struct key *key);

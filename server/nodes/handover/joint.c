@@ -195,7 +195,7 @@ void joint_take_in(struct question *q, const struct call_answer *answer)
         struct key key = store_key_in(w->server->store, db, name);
         struct parcel parcel;
         enum taken_what what;
-        bool here = (sound = sound && joint_cut_item(w, &bytes, &key, &what, &parcel)) &&
+        bool here = (sound = sound && joint_cut_item(w, &bytes, answer->written, &key, &what, &parcel)) &&
                     what != TAKEN_LATER && routes_holder(r, slot_of_key(name)) != ROUTE_HERE &&
                     joined_guest(j, db, name, &q->to, &q->sent) == GUEST_COMES;
 

@@ -94,7 +94,7 @@ static void take_back(struct question *q, const struct call_answer *answer)
         struct parcel parcel;
         enum taken_what what;
 
-        sound = sound && joint_cut_item(w, &bytes, &key, &what, &parcel);
+        sound = sound && joint_cut_item(w, &bytes, answer->written, &key, &what, &parcel);
         if (!sound || what == TAKEN_LATER) {
             joined_is_not_back(j, db, name, gone, w->steady);
             continue;
@@ -154,11 +154,12 @@ void joint_doubt(struct exec *x, struct slice name)
 /* Sends the item to another node. The caller is alone with the key. Clients that wait for the key, watch it
  * or track it have to look for it at that node. `begun` is the length of the output before the first item of
  * this answer, which may be larger than the limit. Returns false if the item does not fit. */
-static bool send_item(struct worker *w, const struct key *key, struct out *out, size_t begun)
+static bool send_item(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
+                      size_t begun)
 {
     size_t sent = out->len - begun;
 
-    if (sent >= ANSWER_MAX || !handover_give(w, key, out, sent == 0 ? SIZE_MAX : ANSWER_MAX - sent))
+    if (sent >= ANSWER_MAX || !handover_give(w, key, out, sent == 0 ? SIZE_MAX : ANSWER_MAX - sent, q->began))
         return false;
     changes_moved(w->server, key);
     return true;
@@ -199,7 +200,7 @@ static bool may_leave(struct worker *w, const struct node_id *asker, const struc
 }
 
 /* Gives a key to the joint node. If it cannot leave now, the joint node has to ask again. */
-static void serve_join_key(struct worker *w, const struct node_id *asker, const struct key *key,
+static void serve_join_key(struct worker *w, const struct node_question *q, const struct key *key,
                            uint64_t number, struct out *out, size_t begun)
 {
     static const uint8_t later = TAKEN_LATER;
@@ -208,10 +209,10 @@ static void serve_join_key(struct worker *w, const struct node_id *asker, const 
     size_t most = (size_t)option_live(w->exec.options, joined_keys_max);
 
     joint_begin_alone(w, key);
-    if (is_busy(w) || !may_leave(w, asker, key) || out->len - begun >= ANSWER_MAX ||
-        !joined_leaves(j, key->db, name, asker, number, most)) {
+    if (is_busy(w) || !may_leave(w, q->from, key) || out->len - begun >= ANSWER_MAX ||
+        !joined_leaves(j, key->db, name, q->from, number, most)) {
         out_append(out, &later, 1);
-    } else if (!send_item(w, key, out, begun)) {
+    } else if (!send_item(w, q, key, out, begun)) {
         joined_stays(j, key->db, name);
         out_append(out, &later, 1);
     }
@@ -252,15 +253,15 @@ enum peer_status joint_serve_join(struct worker *w, const struct node_question *
     while (key_name_cut(&body, &db, &name)) {
         struct key key = store_key_in(w->server->store, db, name);
 
-        serve_join_key(w, q->from, &key, grant.number, out, begun);
+        serve_join_key(w, q, &key, grant.number, out, begun);
     }
     joint_call_back(w);
     return PEER_OK;
 }
 
 /* This node is the joint node here: it gives a key back to the node that serves its slot. */
-static void serve_back_key(struct worker *w, const struct key *key, uint64_t number, struct out *out,
-                           size_t begun)
+static void serve_back_key(struct worker *w, const struct node_question *q, const struct key *key,
+                           uint64_t number, struct out *out, size_t begun)
 {
     static const uint8_t none = TAKEN_NONE, later = TAKEN_LATER;
     struct joined *j = w->server->joined;
@@ -271,7 +272,7 @@ static void serve_back_key(struct worker *w, const struct key *key, uint64_t num
     case RETURN_NONE: out_append(out, &none, 1); break;
     case RETURN_LATER: out_append(out, &later, 1); break;
     case RETURN_NOW:
-        if (send_item(w, key, out, begun))
+        if (send_item(w, q, key, out, begun))
             joined_forget(j, key->db, name);
         else
             out_append(out, &later, 1);
@@ -298,7 +299,7 @@ enum peer_status joint_serve_back(struct worker *w, const struct node_question *
     while (cut_back(&body, &number, &db, &name)) {
         struct key key = store_key_in(w->server->store, db, name);
 
-        serve_back_key(w, &key, number, out, begun);
+        serve_back_key(w, q, &key, number, out, begun);
     }
     return PEER_OK;
 }

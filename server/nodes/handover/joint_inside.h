@@ -56,9 +56,10 @@ bool question_send(struct question *q, enum peer_kind kind,
 /* Stores an item that has arrived from another node; NULL: there is none. An older one with this key may be
  * left from an earlier time, in which this node served its slot. */
 void joint_store_item(struct worker *w, const struct key *key, const struct parcel *parcel, uint64_t settled);
-/* Reads what another node has sent for one key. Returns false if the answer is malformed. */
-bool joint_cut_item(struct worker *w, struct slice *bytes, const struct key *key, enum taken_what *what,
-                    struct parcel *parcel);
+/* Reads what another node has sent for one key. `written` is that of the answer, and the times of the parcel
+ * count from w->now. Returns false if the answer is malformed. */
+bool joint_cut_item(struct worker *w, struct slice *bytes, instant written, const struct key *key,
+                    enum taken_what *what, struct parcel *parcel);
 /* Closes the gate for this key, so that no other worker executes a request about it. */
 void joint_begin_alone(struct worker *w, const struct key *key);
 

@@ -113,17 +113,20 @@ void joint_store_item(struct worker *w, const struct key *key, const struct parc
 }
 
 /* Reads what another node has sent for one key. Returns false if the answer is malformed. */
-bool joint_cut_item(struct worker *w, struct slice *bytes, const struct key *key, enum taken_what *what,
-                    struct parcel *parcel)
+bool joint_cut_item(struct worker *w, struct slice *bytes, instant written, const struct key *key,
+                    enum taken_what *what, struct parcel *parcel)
 {
     uint64_t byte;
 
     if (!joint_cut_number(bytes, 1, &byte) || byte > TAKEN_LATER)
         return false;
     *what = (enum taken_what)byte;
-    return *what != TAKEN_PARCEL ||
-           (parcel_take(bytes, parcel) && parcel->db == key->db &&
-            store_key_in(w->server->store, parcel->db, parcel->key).hash == key->hash);
+    if (*what != TAKEN_PARCEL)
+        return true;
+    if (!parcel_take(bytes, parcel))
+        return false;
+    parcel_age(parcel, since(w->now, written));
+    return parcel->db == key->db && store_key_in(w->server->store, parcel->db, parcel->key).hash == key->hash;
 }
 
 /* Closes the gate for these keys, so that no other worker executes a request about them. */

@@ -196,6 +196,19 @@ bool parcel_of(struct store_edit *e, struct parcel *p)
     return true;
 }
 
+void parcel_age(struct parcel *p, span passed)
+{
+    if (p->timed)
+        p->left_ms -= passed.ms;
+    if (p->clock_ms != 0)
+        p->clock_ms += passed.ms;
+    if (p->leased) {
+        int64_t ago = p->granted_ms_ago + passed.ms;
+
+        p->granted_ms_ago = ago < STORE_LEASE_MAX_MS ? bounded(ago) : STORE_LEASE_MAX_MS;
+    }
+}
+
 static bool is_out_of_time(const struct parcel *p)
 {
     return p->timed && p->left_ms + (int64_t)p->grace_ms <= 0;

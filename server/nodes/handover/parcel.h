@@ -1,7 +1,7 @@
 /* parcel.h - encodes an item with all its properties, to send it to another node or to save it.
  *
- * Times are sent as the time that is left, so the clocks of the two nodes need not agree. The time on the way
- * is unknown, so the item lives longer by this time. All numbers are little-endian, and the number in front
+ * Times are sent as the time that is left, so the clocks of the two nodes need not agree. The receiver
+ * subtracts the time on the way with parcel_age(). All numbers are little-endian, and the number in front
  * of each field is its length in bytes:
  *
  *   1 database   1 state   1 flags   1 number of tags   2 length of the key   4 length of the value
@@ -51,6 +51,9 @@ bool parcel_take(struct slice *bytes, struct parcel *parcel);
 /* Describes the item of an open edit: a normal item, one in its grace, or a pending one. Returns false if
  * there is no item. The parcel is valid while the edit is open. */
 bool parcel_of(struct store_edit *edit, struct parcel *parcel);
+/* Makes all times of the parcel count from a moment that is later by `passed`, which may be negative. The
+ * item, its fields, its grace and its lease still end at the same moments. */
+void parcel_age(struct parcel *parcel, span passed);
 /* Builds a collection ahead, because this takes most of the time when it is stored. `hash` is that of the
  * key. Returns STORE_TOO_BIG if the collection is damaged. */
 enum store_status parcel_build(struct parcel *parcel, uint64_t hash, instant now);

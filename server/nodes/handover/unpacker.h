@@ -16,7 +16,7 @@ struct unpacked {
     enum store_status status;
     uint64_t id, settled; /* values of the caller */
     uint64_t hash;
-    instant now;
+    instant now; /* the times of the parcel count from here */
     size_t size;
     uint8_t bytes[];
 };

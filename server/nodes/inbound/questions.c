@@ -16,16 +16,23 @@ void inbound_begin_answer(struct out *out)
         out_commit(out, p + INBOUND_ANSWER_HEAD);
 }
 
-void inbound_end_answer(struct worker *w, struct out *out, size_t mark, size_t pinned,
-                        const struct asked *asked)
+static void put_head(struct out *out, size_t mark, size_t pinned, const struct peer_header *h,
+                     enum peer_status status)
 {
-    struct peer_header h = inbound_answer_header(w, &asked->header);
     size_t body;
 
     if (out->failed)
         return;
     body = out->len - mark - PEER_HEADER + out->pinned_bytes - pinned;
-    *peer_put_header(out->data + mark, &h, body) = (uint8_t)asked->status;
+    *peer_put_header(out->data + mark, h, body) = (uint8_t)status;
+}
+
+void inbound_end_answer(struct worker *w, struct out *out, size_t mark, size_t pinned,
+                        const struct asked *asked)
+{
+    struct peer_header h = inbound_answer_header(w, &asked->header);
+
+    put_head(out, mark, pinned, &h, asked->status);
 }
 
 bool inbound_hold(struct worker *w, const struct inbound *h, size_t mark, size_t pins)
@@ -93,6 +100,8 @@ static enum peer_status answer_in_batch(struct worker *w, struct node_question *
     gate_enter_if(w->server->gate, w->index, is_concerned, &concern);
     q->member = w->routes.routes == NULL ? NOBODY : view_find(w->routes.routes->view, q->from);
     worker_look_at_clock(w);
+    q->began = w->now;
+    q->began_steady = w->steady;
     if (inbound_is_late(w, q->header))
         status = PEER_LATE;
     else if (q->member != NOBODY)
@@ -109,16 +118,20 @@ bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct
     struct node_question question = {
         .from = &h->handshake.other, .link = &h->link->session, .header = header, .body = body};
     bool alive = true;
-    struct asked asked = {.header = *header};
+    enum peer_status status;
+    struct peer_header head;
     struct out *out = &w->out;
     size_t mark = out_mark(out), pins = out->pins_len, pinned = out->pinned_bytes, limit = out->limit;
 
     out->limit = 0;
     inbound_begin_answer(out);
-    asked.status = kind->in_batch ? answer_in_batch(w, &question, out) : kind->serve(w, &question, out);
-    if (asked.status != PEER_OK && !out->failed)
+    status = kind->in_batch ? answer_in_batch(w, &question, out) : kind->serve(w, &question, out);
+    if (status != PEER_OK && !out->failed)
         out_cut(out, mark + INBOUND_ANSWER_HEAD, pins);
-    inbound_end_answer(w, out, mark, pinned, &asked);
+    head = inbound_answer_header(w, header);
+    if (kind->in_batch && head.time_ms != 0)
+        head.time_ms = (uint32_t)question.began_steady.ms;
+    put_head(out, mark, pinned, &head, status);
     out->limit = limit;
     if (kind->waits_for_changes)
         alive = inbound_hold(w, h, mark, pins);

@@ -187,7 +187,7 @@ struct asking {
     struct holder holder;
     uint64_t session, settled;
     bool named;
-    instant now; /* when the question was sent; the time that an item has left counts from here */
+    instant written; /* of the answer; the time that an item has left counts from here */
 };
 
 /* Prefetches the bucket of the key, and returns its hash. So the cache misses of several keys overlap. */
@@ -221,7 +221,8 @@ static void keep(struct asking *a, struct kept *k, struct parcel *p)
         return;
     p->db = k->hidden[p->db];
     drop_hidden(w, p->db, p->key); /* an older copy would stay */
-    if (parcel_store(w->server->store, w->exec.local, p, a->now, a->settled, NULL) == STORE_OK) {
+    parcel_age(p, since(w->now, a->written));
+    if (parcel_store(w->server->store, w->exec.local, p, w->now, a->settled, NULL) == STORE_OK) {
         counter_add(&w->counters, standby_kept, 1);
         w->server->standby->received++;
     }
@@ -325,6 +326,7 @@ static void on_page(void *arg, struct call *call, const struct call_answer *answ
         cursor = number_get(rest.data, COPY_ANSWER_HEAD);
         rest.data += COPY_ANSWER_HEAD;
         rest.len -= COPY_ANSWER_HEAD;
+        a->written = answer->written;
         while (keep_some(a, &rest))
             ;
         store_local_forget_unsettled(w->exec.local);
@@ -348,7 +350,7 @@ static void ask(struct worker *w, struct kept *k, uint16_t member, bool named)
 
     if (a == NULL)
         return;
-    *a = (struct asking){w, k->holder, k->session, store_settled_drops(w->server->store), named, w->now};
+    *a = (struct asking){w, k->holder, k->session, store_settled_drops(w->server->store), named, {0}};
     number_put(body, k->session, 8);
     number_put(body + 8, k->cursor, 8);
     body[16] =

@@ -79,26 +79,32 @@ static struct call *find(struct link *l, uint32_t id)
 
 /* ---- on the link ---- */
 
-void call_end(struct call *c, enum call_end end, struct slice bytes, struct blob *blob)
+static inline void end_with(struct call *c, const struct call_answer *answer)
 {
     struct links *links = c->link->links;
-    struct call_answer answer = {.end = end, .bytes = bytes, .blob = blob};
 
     DL_DELETE(c->link->calls, c);
     if (c->done != NULL)
-        c->done(c->arg, c, &answer);
+        c->done(c->arg, c, answer);
     free_slot(links, c);
 }
 
-/* Reads the other node's clock from an answer. Only answers to requests with a deadline contain it. */
-static void hear_clock(struct link *l, const struct peer_header *h, bool was_late)
+void call_end(struct call *c, enum call_end end, struct slice bytes, struct blob *blob)
+{
+    end_with(c, &(struct call_answer){.end = end, .bytes = bytes, .blob = blob, .written = c->began_now});
+}
+
+/* Reads the other node's clock from an answer. Only answers to requests with a deadline contain it. Returns
+ * false if it was not needed. */
+static bool hear_clock(struct link *l, const struct peer_header *h, bool was_late)
 {
     struct worker *w = l->links->worker;
 
     if (h->time_ms == 0 || (!was_late && !peer_clock_is_old(&l->clock, w->steady)))
-        return;
+        return false;
     worker_look_at_clock(w);
     peer_clock_heard(&l->clock, h->time_ms, w->steady);
+    return true;
 }
 
 enum call_end call_end_of(uint8_t status)
@@ -121,15 +127,22 @@ void calls_answered(struct link *l, const struct peer_header *h, struct slice bo
 {
     struct call *c = find(l, h->id);
     uint8_t status = body.data[0];
+    bool heard = hear_clock(l, h, status == PEER_LATE);
+    span waited = {0};
 
-    hear_clock(l, h, status == PEER_LATE);
     l->knows = (uint16_t)((l->knows & ~PEER_KNOWS_IN_ANSWER) | h->knows);
     if (c == NULL)
         return; /* the call has timed out, or was forgotten */
+    /* Some replies to clients also keep the estimate fresh. Reading the clock for each would take too long.
+     */
+    if (heard || (c->dated && h->time_ms != 0))
+        waited = peer_clock_answered(&l->clock, h->time_ms, c->began, clock_steady());
     if (status == PEER_CLOSING)
         link_end(l);
-    call_end(c, call_end_of(status), (struct slice){body.data + 1, body.len - 1},
-             status == PEER_OK ? blob : NULL);
+    end_with(c, &(struct call_answer){.end = call_end_of(status),
+                                      .bytes = {body.data + 1, body.len - 1},
+                                      .blob = status == PEER_OK ? blob : NULL,
+                                      .written = after(c->began_now, waited)});
 }
 
 static void ring_at(struct link *l, instant deadline)
@@ -389,7 +402,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
     c->done = o->done;
     c->told = o->told;
     c->arg = o->arg;
-    c->parked = c->hurried = c->forgotten = false;
+    c->dated = c->parked = c->hurried = c->forgotten = false;
     c->through = o->through;
     c->stays = o->stays;
     if (l->state == LINK_DOWN)
@@ -417,6 +430,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
     out_commit(&l->out, *body + size);
     c->deadline = after(w->steady, (span){o->patience_ms / FIRST_LOOK});
     c->began = w->steady;
+    c->began_now = w->now;
     c->doubt = deadline;
     c->last = last;
     c->busy_until = (instant){0};
@@ -458,6 +472,8 @@ struct call *call_message(struct worker *w, uint16_t to, struct slice bytes, con
     uint8_t *body;
     struct call *c = call_room(w, to, bytes.len, o, &body);
 
+    if (c != NULL)
+        c->dated = true;
     if (body != NULL && bytes.len > 0)
         memcpy(body, bytes.data, bytes.len);
     return c;

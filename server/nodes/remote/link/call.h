@@ -56,6 +56,9 @@ struct call_answer {
     /* Contains `bytes` and little else, so the caller may keep a reference to it instead of copying; or
      * NULL. */
     struct blob *blob;
+    /* The other node has written the answer at this time or a little later, by this node's clock of items.
+     * For messages, this is precise even if one of the nodes was busy. */
+    instant written;
 };
 
 struct call_options {

@@ -319,6 +319,7 @@ static void connected(struct link *l)
         return;
     }
     l->state = LINK_GREETING;
+    l->greeted = l->links->worker->steady;
     listen_to(l, LOOP_READ);
 }
 
@@ -387,10 +388,11 @@ static bool greeted(struct link *l, const struct peer_header *h, struct slice bo
         return false;
     }
     l->proof_len = (size_t)(end - l->proof);
-    l->clock.known = peer_nonce_clock(l->handshake.answerer_nonce, &shows);
-    if (l->clock.known) {
+    l->clock = (struct peer_clock){0};
+    if (peer_nonce_clock(l->handshake.answerer_nonce, &shows)) {
         worker_look_at_clock(w);
         peer_clock_heard(&l->clock, shows, w->steady);
+        (void)peer_clock_answered(&l->clock, shows, l->greeted, w->steady);
     }
     l->knows = (uint16_t)peer_nonce_knows(l->handshake.answerer_nonce);
     l->met = true;

@@ -44,11 +44,13 @@ struct call {
     instant deadline; /* ms 0: none, the call lasts as long as the link */
     uint32_t id;
     instant began;
+    instant began_now; /* the same moment by the clock of items */
     /* after this time, the call is lost if nothing has arrived on the link since it began */
     instant doubt;
     instant last; /* after this time, the call is lost in any case */
     /* the node is busy, and the call waits for it until then; ms 0: the node was not found busy */
     instant busy_until;
+    bool dated;     /* the caller may need to know when the answer was written */
     bool parked;    /* the request waits at the other node */
     bool yields;    /* the request must not wait any longer when its client sends another one */
     bool hurried;   /* the other node was told that the request must not wait any longer */
@@ -103,6 +105,7 @@ struct link {
      * overtake a long SET for the same key. */
     bool refuses;
     struct timer timer; /* for the calls; during the handshake, for the handshake */
+    instant greeted;    /* when HELLO was sent */
     instant give_up_at; /* when the handshake has failed */
     instant retry_at;   /* earliest time for the next attempt to connect, in the state LINK_DOWN */
     unsigned retry_ms;

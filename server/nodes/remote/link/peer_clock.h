@@ -4,11 +4,16 @@
  * executes it. If a request arrives later, for example because a cable was cut or a process froze, that node
  * refuses it. By then, the client was told that the request failed, or another node has executed it.
  *
+ * Items travel with the time that they have left. So this node also needs to know when an answer was written.
+ *
  * Rules:
  * 1. The estimate is never ahead of the other clock. The reported time was on its way for a while, and the
  *    two clocks drift apart. So the longer ago the last report was, the more is subtracted.
  * 2. So after an hour without requests, the other node may refuse a request as late although it is in
- *    time. Its answer contains the time of its clock, and the request is sent again. */
+ *    time. Its answer contains the time of its clock, and the request is sent again.
+ * 3. An answer is never taken for younger than it is. This needs a second estimate, which is never behind the
+ *    other clock. It comes from the question that reached the other node fastest, because no node answers a
+ *    question before it was sent. */
 #ifndef CORRAL_PEER_CLOCK_H
 #define CORRAL_PEER_CLOCK_H
 
@@ -24,6 +29,8 @@ struct peer_clock {
     bool known;
     uint32_t ahead; /* compared with the steady clock of this node, in milliseconds that wrap around */
     instant heard;
+    uint32_t ahead_most; /* like `ahead`, but the upper limit (rule 3) */
+    instant asked;       /* when the question was sent that has shown this limit; ms 0: there is none */
 };
 
 /* Returns true if the clock in the next answer should be used. */
@@ -35,7 +42,25 @@ static inline bool peer_clock_is_old(const struct peer_clock *c, instant steady)
 /* Stores the time that the other node has reported. `steady` must have been read after the report arrived. */
 static inline void peer_clock_heard(struct peer_clock *c, uint32_t shows, instant steady)
 {
-    *c = (struct peer_clock){true, shows - (uint32_t)steady.ms, steady};
+    c->known = true;
+    c->ahead = shows - (uint32_t)steady.ms;
+    c->heard = steady;
+}
+
+/* A question was sent at `asked` or later, and the other clock showed `shows` when the answer was written.
+ * Returns how much time, at least, has passed in between. `steady` is like above. */
+static inline span peer_clock_answered(struct peer_clock *c, uint32_t shows, instant asked, instant steady)
+{
+    uint32_t ahead = shows - (uint32_t)asked.ms;
+    int64_t ms = (int32_t)(ahead - c->ahead_most) - since(steady, c->asked).ms / PEER_CLOCK_DRIFT;
+
+    /* If the answer seems to come from the future, this node's clock has stopped for a while, for example
+     * because its machine slept. The old limit is wrong then. The one millisecond is for rounding. */
+    if (c->asked.ms != 0 && ms > 0 && ms <= since(steady, asked).ms + 1)
+        return (span){ms - 1};
+    c->ahead_most = ahead;
+    c->asked = asked;
+    return (span){0};
 }
 
 /* Returns what the other clock shows, at least, when the clock of this node shows `when`. */
