@@ -28,7 +28,7 @@ struct reading {
     int fd;
     struct saved_head head;
     struct cluster_kept *kept; /* NULL: the node was not in a cluster */
-    int64_t away_ms;           /* how long no process was running */
+    instant written;           /* when the times in the file were taken, by this process's clock of items */
     /* Used by all threads, while they hold the lock. */
     pthread_mutex_t lock;
     uint64_t at;
@@ -105,17 +105,6 @@ static bool fetch(struct reader *me, const struct saved_chunk *chunk, uint64_t a
            XXH3_64bits(me->data, chunk->bytes) == chunk->hash;
 }
 
-/* Subtracts the time in which no process was running. */
-static void age(struct parcel *p, int64_t ms)
-{
-    if (p->timed)
-        p->left_ms -= ms;
-    if (p->clock_ms != 0)
-        p->clock_ms += ms;
-    if (p->leased)
-        p->granted_ms_ago = ms < STORE_LEASE_MAX_MS ? p->granted_ms_ago + (uint32_t)ms : STORE_LEASE_MAX_MS;
-}
-
 /* Reads the next few parcels, and prefetches the memory that the store needs for them. */
 static unsigned take_some(struct store *store, struct slice *bytes, struct parcel some[TOGETHER])
 {
@@ -128,7 +117,8 @@ static unsigned take_some(struct store *store, struct slice *bytes, struct parce
     return n;
 }
 
-/* Stores all items of a chunk. Their times to live have gone on while the node was stopped. */
+/* Stores all items of a chunk. Their times to live have gone on while the node was stopped, and while it
+ * read the earlier chunks. */
 static uint32_t store_chunk(struct reader *me, const struct saved_chunk *chunk)
 {
     struct server *server = me->reading->server;
@@ -142,7 +132,7 @@ static uint32_t store_chunk(struct reader *me, const struct saved_chunk *chunk)
         for (struct parcel *p = some; p < some + n; p++) {
             if (p->db >= server->options.databases)
                 continue;
-            age(p, me->reading->away_ms);
+            parcel_age(p, since(me->worker->now, me->reading->written));
             status = parcel_store(server->store, me->worker->exec.local, p, me->worker->now, 0, NULL);
             if (status == STORE_OK)
                 stored++;
@@ -169,7 +159,7 @@ static void *read_chunks(void *arg)
         if (sound && chunk.kind == SAVED_LIBRARIES)
             saved_take_libraries(r->server, text);
         else if (sound && chunk.kind == SAVED_REPORTS)
-            last_report_take(r->server, text, (span){r->away_ms});
+            last_report_take(r->server, text, since(clock_items(), r->written));
         else if (sound)
             stored = store_chunk(me, &chunk);
         pthread_mutex_lock(&r->lock);
@@ -296,13 +286,14 @@ static void ask_voters(struct reading *r)
 static void take_up_flush(const struct reading *r)
 {
     if (r->head.flush_ms != 0)
-        server_flush_at(r->server, after(clock_items(), (span){r->head.flush_ms - r->away_ms}));
+        server_flush_at(r->server, after(r->written, (span){r->head.flush_ms}));
 }
 
 static void read_items(struct reading *r, const char *path)
 {
     struct server *server = r->server;
-    int64_t began = clock_ticks_ms();
+    int64_t began = clock_ticks_ms(), away_ms;
+    instant items_now = clock_items();
     struct saved_head now;
     const char *why;
     /* If the values need more than half of the memory, packing must begin before it is full. */
@@ -310,7 +301,8 @@ static void read_items(struct reading *r, const char *path)
         server->options.pack == PACK_WHEN_FULL && r->head.bytes > server_memory_limit(&server->options) / 2;
 
     saved_look_at_clock(&now);
-    r->away_ms = saved_away_ms(&r->head, &now);
+    away_ms = saved_away_ms(&r->head, &now);
+    r->written = after(items_now, (span){-away_ms});
     if (packs)
         (void)store_set_packing(server->store, PACK_ALWAYS, &why);
     read_all(r);
@@ -321,8 +313,7 @@ static void read_items(struct reading *r, const char *path)
         followed_stop_asking(store_followed(server->store)); /* other nodes know nothing about these items */
     log_event(r->items == r->head.items ? LOG_LEVEL_NOTICE : LOG_LEVEL_WARNING, "items_read",
               "path=%s items=%llu of=%llu away_ms=%lld ms=%lld", path, (unsigned long long)r->items,
-              (unsigned long long)r->head.items, (long long)r->away_ms,
-              (long long)(clock_ticks_ms() - began));
+              (unsigned long long)r->head.items, (long long)away_ms, (long long)(clock_ticks_ms() - began));
 }
 
 static void read_file(struct server *server)
