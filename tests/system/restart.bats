@@ -182,6 +182,27 @@ has_read()
     [ ! -e "$SAVED" ]
 }
 
+@test "a time to live goes on while a node reads its save-file" {
+    local end=$((${EPOCHREALTIME/[.,]/} / 1000 + 3600000)) manager
+
+    needs python3
+    start_node --save-file "$SAVED"
+    cli SETRANGE large 3000000 end # in the first chunk, after which the node waits
+    is OK cli SET used v PXAT "$end"
+    is v cli GET used
+    stop_node
+    busy_manager "$BATS_TEST_TMPDIR/notify"
+    manager=$!
+    NOTIFY_SOCKET=$BATS_TEST_TMPDIR/notify "$CORRAL_BIN/corrald" --port "$PORT" --memcache-port 0 --threads 1 \
+        --save-file "$SAVED" >>"$LOG" 2>&1 3>&- &
+    STARTED+=("$!")
+    eventually has_read "$!" 3000000
+    pause_ms 500
+    kill "$manager"
+    is v cli GET used
+    [ "$(cli PEXPIRETIME used)" -lt $((end + 250)) ]
+}
+
 # Reads from connection 5 when the new node has logged that it waits.
 let_go()
 {

@@ -132,6 +132,37 @@ static void all_properties_of_a_value_are_moved(void **state)
     store_edit_end(&e);
 }
 
+static void the_time_on_the_way_counts_for_value_grace_and_lease(void **state)
+{
+    const struct parcel sent = {.key = slice_of("k"),
+                                .value = slice_of("v"),
+                                .db = 3,
+                                .timed = true,
+                                .left_ms = 1000,
+                                .grace_ms = 500,
+                                .leased = true,
+                                .token = 7,
+                                .lease_ms = 1200,
+                                .granted_ms_ago = 100};
+    struct parcel p = sent;
+    struct store_edit e;
+
+    (void)state;
+    parcel_age(&p, (span){1500});
+    assert_int_equal(parcel_store(to.store, to.local, &p, noon, 0, NULL), STORE_OK);
+    e = open_at(&to, "k", noon);
+    assert_false(e.found || e.graced);
+    store_edit_end(&e);
+    p = sent;
+    parcel_age(&p, (span){1050});
+    assert_int_equal(parcel_store(to.store, to.local, &p, noon, 0, NULL), STORE_OK);
+    e = open_at(&to, "k", noon);
+    assert_true(e.graced && !e.found);
+    assert_int_equal(since(noon, e.expires).ms, 50);
+    assert_int_equal(since(store_edit_steady(&e), e.herd.granted).ms, 1150);
+    store_edit_end(&e);
+}
+
 static void a_value_without_expiry_and_an_empty_one(void **state)
 {
     (void)state;
@@ -417,6 +448,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(all_properties_of_a_value_are_moved, begin, end),
+        cmocka_unit_test_setup_teardown(the_time_on_the_way_counts_for_value_grace_and_lease, begin, end),
         cmocka_unit_test_setup_teardown(a_value_without_expiry_and_an_empty_one, begin, end),
         cmocka_unit_test_setup_teardown(a_large_value_is_moved, begin, end),
         cmocka_unit_test_setup_teardown(a_collection_is_moved, begin, end),

@@ -1,4 +1,5 @@
-/* test_peer_clock.c - a deadline by another node's clock is never later than it was meant. */
+/* test_peer_clock.c - a deadline by another node's clock is never later than it was meant, and an
+ * answer is never taken for younger than it is. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -60,10 +61,55 @@ static void a_deadline_is_the_same_on_both_nodes(void **state)
     }
 }
 
+/* A question is sent at `at`, and answered after `wait`. The answer arrives after `back` more. Returns the
+ * estimate of `wait`. */
+static int64_t answered(struct peer_clock *c, const struct pair *p, int64_t at, int64_t wait, int64_t back)
+{
+    return peer_clock_answered(c, (uint32_t)there(p, at + wait).ms, here(p, at), here(p, at + wait + back))
+        .ms;
+}
+
+static void the_age_of_an_answer_is_known_if_either_node_is_busy(void **state)
+{
+    (void)state;
+    srand(2);
+    for (int i = 0; i < 2000; i++) {
+        struct pair p = {.here = 1 + roll(INT64_C(1) << 40),
+                         .there = roll(INT64_C(1) << 40),
+                         .drift = (double)(roll(1001) - 500) / 1e6};
+        struct peer_clock c = {0};
+        int64_t at = 0, latency = roll(5);
+
+        assert_int_equal(answered(&c, &p, at, latency, roll(3000)), 0);
+        for (int n = 0; n < 50; n++) {
+            int64_t wait = latency + roll(2) * roll(3000), back = roll(2) * roll(3000), known;
+
+            at += roll(i % 2 == 0 ? 1000 : 1000000);
+            known = answered(&c, &p, at, wait, back);
+            assert_in_range(known, 0, wait);
+            assert_true(known >= wait - latency - 2 * (at + wait + back) / PEER_CLOCK_DRIFT - 3);
+        }
+    }
+}
+
+static void a_clock_that_has_stopped_makes_no_answer_younger(void **state)
+{
+    struct pair p = {.here = 50000, .there = 777};
+    struct peer_clock c = {0};
+
+    (void)state;
+    (void)answered(&c, &p, 0, 1, 1);
+    p.here -= 10000; /* this machine has slept for ten seconds */
+    assert_int_equal(answered(&c, &p, 11000, 1, 1), 0);
+    assert_in_range(answered(&c, &p, 11010, 500, 500), 490, 500);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_deadline_is_the_same_on_both_nodes),
+        cmocka_unit_test(the_age_of_an_answer_is_known_if_either_node_is_busy),
+        cmocka_unit_test(a_clock_that_has_stopped_makes_no_answer_younger),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
