@@ -12,6 +12,9 @@ import tempfile
 
 SCREENS = [(1280, "light"), (1280, "dark"), (400, "light"), (400, "dark")]
 PATIENCE_S = 60
+# Without these options, Chromium contacts the servers of its makers at each start.
+OFFLINE = ["--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
+           "--disable-quic", "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
 
 # Contrast as in WCAG 2: 3 is the least for large text, 4.5 for other text.
 FAULTS = """(() => {
@@ -50,7 +53,8 @@ class Browser:
             os.dup2(ends[1], 4)
 
         self.process = subprocess.Popen(
-            ["chromium", "--headless", "--no-sandbox", "--disable-gpu", "--remote-debugging-pipe", "--user-data-dir=" + folder],
+            ["chromium", "--headless", "--disable-gpu", "--remote-debugging-pipe", "--user-data-dir=" + folder, *OFFLINE,
+             *(["--no-sandbox"] if os.geteuid() == 0 else [])],  # root cannot start it otherwise
             preexec_fn=connect, close_fds=False, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         os.close(to_read)
         os.close(to_write)
