@@ -10,13 +10,16 @@ enum {
     STRIPES = 64,
     KNOWN = 4, /* the first fetch of a key and the latest three; the others are only counted */
     ROUNDS_MAX = 7,
-    AGAIN_MOST = 3, /* so often a client may read a key again before it loads it */
-    AT_ONCE_MS = 3, /* hardly any database answers faster than this */
+    AGAIN_MOST = 3,   /* so often a client may read a key again before it loads it */
+    AT_ONCE_MS = 3,   /* hardly any database answers faster than this */
+    SHARED = 1 << 14, /* places for shared connections. A new one may replace another */
 };
 
 struct sent {
-    uint32_t client; /* a hash of by->client */
-    uint32_t ms;     /* the lower half of the time, and of by->drops */
+    uint32_t client : 30; /* a hash of by->client */
+    bool fresh : 1; /* the key was not deleted since, and no value has come over this connection for it */
+    bool twin : 1;  /* the connection was sent once more, and the value of that fetch has come */
+    uint32_t ms;    /* the lower half of the time, and of by->drops */
     uint32_t drops;
 };
 
@@ -53,6 +56,7 @@ struct row {
 struct fetching_rows {
     struct row rows[FETCHING_SETS][FETCHING_WAYS];
     pthread_mutex_t locks[STRIPES];
+    _Atomic uint32_t shared[SHARED]; /* hashes of connections that several threads use */
 };
 
 struct fetching *fetching_new(void)
@@ -132,7 +136,7 @@ static bool end_if_quiet(struct fetching *f, struct row *r)
 
 /* The key was deleted or changed, so the values that clients are loading now are old. Notes how many there
  * are, to recognise them when they are stored. */
-static void overtake(struct row *r, const struct fetching_by *by, unsigned fetches, bool copies)
+static void overtake(struct row *r, const struct fetching_by *by, unsigned count, bool copies)
 {
     r->misses = false;
     /* An ordinary delete does not say that later values are copies, too. */
@@ -141,9 +145,17 @@ static void overtake(struct row *r, const struct fetching_by *by, unsigned fetch
     r->copies = copies;
     r->deleted_ms = (uint32_t)by->now.ms;
     r->deleted_in = by->turn;
-    r->old = (uint16_t)fetches;
-    r->mixed = false;
+    r->old = (uint16_t)count;
+    r->mixed = count < fetches(r);
     r->equal = 0;
+    for (unsigned i = 0; i < r->len && i + r->more < count; i++)
+        r->sent[i].fresh = false;
+}
+
+/* Returns true if the fetch began before the last drop that concerns the key. */
+static bool is_dropped(const struct sent *s, const struct fetching_by *by)
+{
+    return by->dropped != 0 && (int32_t)((uint32_t)by->dropped - s->drops) > 0;
 }
 
 /* Returns how many fetches began before the last drop that concerns the key. Those that are only counted are
@@ -152,7 +164,7 @@ static unsigned dropped_since(const struct row *r, const struct fetching_by *by)
 {
     unsigned n = 0;
 
-    while (n < r->len && (int32_t)((uint32_t)by->dropped - r->sent[n].drops) > 0)
+    while (n < r->len && is_dropped(&r->sent[n], by))
         n++;
     return n > 0 ? n + r->more : 0;
 }
@@ -176,7 +188,7 @@ static struct row *find(struct fetching *f, const struct fetching_by *by)
             overtake(r, by, fetches(r), by->copies);
         r->flushes = flushes_of(f);
         if (by->dropped != 0 && (int32_t)((uint32_t)by->dropped - r->dropped) > 0) {
-            if ((dropped = dropped_since(r, by)) > r->old) {
+            if ((dropped = dropped_since(r, by)) > (r->copies ? r->old : 0)) {
                 overtake(r, by, dropped, true);
                 r->deleted_in = 0;
             }
@@ -215,7 +227,7 @@ static struct row *make(struct fetching *f, const struct fetching_by *by)
 
 static uint32_t client_of(const struct fetching_by *by)
 {
-    return (uint32_t)(by->client * 0x9e3779b97f4a7c15u >> 32);
+    return (uint32_t)(by->client * 0x9e3779b97f4a7c15u >> 34);
 }
 
 /* Returns the latest fetch of this client, or -1. */
@@ -249,15 +261,22 @@ static void add(struct row *r, const struct fetching_by *by)
     if (r->sent_now < UINT16_MAX)
         r->sent_now++;
     r->in_vain |= by->waits;
-    r->sent[r->len++] = (struct sent){client_of(by), (uint32_t)by->now.ms, (uint32_t)by->drops};
+    r->sent[r->len++] = (struct sent){.client = client_of(by) & 0x3fffffff,
+                                      .fresh = true,
+                                      .ms = (uint32_t)by->now.ms,
+                                      .drops = (uint32_t)by->drops};
     r->mixed = r->old > 0;
 }
 
 /* Returns true if a client that is loading the key already reads it once more before its query. If this
- * happens more often, other threads use the connection. */
+ * happens more often, other threads use the connection. After any drop, the read is a new fetch, because the
+ * tags of the value are not known yet. */
 static bool asks_again(struct row *r, const struct fetching_by *by)
 {
-    if (!by->looks_twice || !r->misses || r->again == AGAIN_MOST || r->old > 0 || find_sent(r, by) < 0)
+    int own = by->looks_twice ? find_sent(r, by) : -1;
+
+    if (own < 0 || !r->misses || r->again == AGAIN_MOST || r->old > 0 ||
+        r->sent[own].drops != (uint32_t)by->drops)
         return false;
     r->again++;
     return true;
@@ -401,7 +420,41 @@ bool fetching_is_loaded(struct fetching *f, const struct fetching_by *by)
     return is;
 }
 
+bool fetching_may_be_old(struct fetching *f, const struct fetching_by *by)
+{
+    LOCKED(lock_of(f, by->key));
+    const struct row *r = find(f, by);
+
+    return r != NULL && ((r->old > 0 && r->copies) || r->sent[0].drops != (uint32_t)by->drops);
+}
+
 /* ---- a value comes ---- */
+
+/* Returns true if several threads are known to use the connection. `shows`: this value shows it. */
+static bool is_shared(struct fetching *f, const struct fetching_by *by, bool shows)
+{
+    _Atomic uint32_t *place = &f->rows->shared[client_of(by) % SHARED];
+    bool known = atomic_load_explicit(place, memory_order_relaxed) == client_of(by);
+
+    if (shows && !known)
+        atomic_store_explicit(place, client_of(by), memory_order_relaxed);
+    return known || shows;
+}
+
+/* Returns true if the value belongs to the latest miss of its connection, and nothing has overtaken this
+ * miss. `own` is the result of find_sent(). Each miss can vouch for one value. */
+static bool follows_own_miss(struct fetching *f, struct row *r, const struct fetching_by *by, int own)
+{
+    bool fresh =
+        own >= 0 ? r->sent[own].fresh && !is_dropped(&r->sent[own], by) : by->in_time && by->dropped == 0;
+    bool shared = is_shared(f, by, own >= 0 ? r->sent[own].twin : !by->in_time);
+
+    for (int i = 0; i < own; i++)
+        r->sent[i].twin |= fresh && r->sent[i].fresh && r->sent[i].client == r->sent[own].client;
+    if (own >= 0)
+        r->sent[own].fresh = false;
+    return fresh && !shared && by->trusts;
+}
 
 /* Returns true if this value must have been loaded after the last delete. */
 static bool is_proven(struct row *r, uint32_t value)
@@ -458,7 +511,7 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
                                     .in_vain = r->in_vain,
                                     .unsure = r->in_vain || age_of(&r->sent[r->len - 1], by->now) < took / 2,
                                     .took = {took <= INT32_MAX ? took : 0}};
-        v.old = !by->proven && is_old(r, value);
+        v.old = !follows_own_miss(f, r, by, own) && is_old(r, value);
         v.refused = v.old && r->copies && !(r->mixed && by->limited);
         v.answers |= v.refused;
         r->misses = false;

@@ -17,9 +17,12 @@
  * began before the last delete, so their values may be older than it. mixed: some began before it, and some
  * after it. The key becomes quiet when the last fetch has ended.
  *
- * The node cannot see from which fetch a value comes. So a value of a mixed key only counts as new when it
- * has come more often than there are old fetches: then at least one of them began after the delete. The
- * connection does not say it either: while there is little traffic, all threads of a pool use the same one.
+ * The node cannot see from which fetch a value comes. If a connection has missed the key after the delete,
+ * its next value counts as new, unless the connection is *shared* by several threads. It is known to be
+ * shared once it has stored a value that another connection had missed, or two values for two misses at the
+ * same time. The old fetches still count as under way. So if the node has believed the wrong value, the next
+ * one deletes it. Any other value of a mixed key only counts as new when it has come more often than there
+ * are old fetches: then at least one of them began after the delete.
  *
  * An old value is refused if it is a copy: a rule says so, or the key was not deleted but invalidated, alone
  * or with a group of keys. For this, each fetch remembers how many drops of groups came before it.
@@ -64,7 +67,10 @@ struct fetching_by {
     uint64_t client;
     uint32_t turn; /* differs for each batch of requests of each client; 0: unknown */
     instant now;
-    bool proven; /* the client has certainly loaded its value after the last change */
+    bool trusts; /* a value may count as new because of the connection over which it comes */
+    /* The client has missed the key after its last change. The caller may know this although the table only
+     * counts this fetch. */
+    bool in_time;
     bool copies; /* somebody has said that such values can be loaded again */
     /* Values of a mixed key are not refused, because the caller lets them live only briefly. */
     bool limited;
@@ -111,6 +117,10 @@ bool fetching_has(struct fetching *fetching, uint64_t key, uint64_t client);
 
 /* Returns true if a request for this key would have to wait. Changes nothing. */
 bool fetching_is_loaded(struct fetching *fetching, const struct fetching_by *by);
+
+/* Returns true if a value that comes now may be refused, because the key or some group was invalidated while
+ * a client was loading the key. */
+bool fetching_may_be_old(struct fetching *fetching, const struct fetching_by *by);
 
 struct fetching_value {
     bool fills; /* the value ends a fetch */

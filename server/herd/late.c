@@ -59,8 +59,9 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
         return PROTECT_IN_TIME;
     by = known_fetch(x, &edit->key, value != NULL ? value->tags : NULL, &k);
     own = k.rule != NULL && take_miss(x, &edit->key, &by, &miss, &late);
-    /* the connections of a pool serve many threads, so they prove nothing */
-    by.proven = own && !late && !x->session->is_pooled && x->asked == NULL;
+    by.in_time = own && !late;
+    /* max-age promises more than a guess can keep, and it stores a doubtful value anyway */
+    by.trusts = !by.limited && !x->session->is_pooled;
     v = fetching_stored(x->server->herd->fetching, &by, hash);
     v.refused = v.refused && !(part && k.rule == NULL);
     if (v.fills)

@@ -291,6 +291,23 @@ static bool is_followed(instant steady)
     return (steady.ms >> SLICE_SHIFT) % SLICES == 0;
 }
 
+/* Returns true if a miss of a key without a rule needs no attention. If the key may have been invalidated
+ * since an earlier miss, the new one must be noted, or else its value would be taken for the old one. */
+static bool is_ignored(struct exec *x, const struct key *key, const struct known *k)
+{
+    struct fetching *f = protect_fetching(x);
+    struct fetching_by by;
+
+    if (x->session->hung_up)
+        return true;
+    if (!x->scripted && (!k->habit.rarely || is_followed(x->steady)))
+        return false;
+    if (!fetching_knows(f, key->hash))
+        return true;
+    by = known_fetch(x, key, NULL, k);
+    return !fetching_may_be_old(f, &by);
+}
+
 /* Starts to measure the time of the fetch for the eviction policy. */
 static void note_miss(struct exec *x, const struct key *key)
 {
@@ -333,7 +350,7 @@ static enum protect_verdict missed(struct exec *x, const struct key *key, struct
     }
     if (protect_fetching(x) == NULL || !known_find(x, key, &k) || known_has_origin(x, key))
         return PROTECT_MISS;
-    if (k.rule == NULL && (x->scripted || x->session->hung_up || (k.habit.rarely && !is_followed(x->steady))))
+    if (k.rule == NULL && is_ignored(x, key, &k))
         return PROTECT_MISS;
     if (several == NULL && k.rule == NULL && !fetching_knows(protect_fetching(x), key->hash))
         return send_first(x, key, &k);
