@@ -62,6 +62,31 @@ scene()
     scene dropped_while_loaded "$PORT"
 }
 
+values_around_drops() # REDIS-PORT MEMCACHED-PORT
+{
+    local name
+
+    for name in loaded_after_drop loaded_by_script old_value_comes_last old_value_of_shared_connection; do
+        scene "$name" "$@"
+    done
+}
+
+@test "a value that was loaded after a drop stays, and an older one does not" {
+    start_node
+    values_around_drops "$PORT" "$MC_PORT"
+    stop_all
+    start_node --herd-protect '* park 0'
+    values_around_drops "$PORT" "$MC_PORT"
+}
+
+@test "a value that was loaded after a drop stays, also through another node" {
+    start_cluster 3
+    values_around_drops "${PORTS[0]}" "${MC_PORTS[0]}"
+    is OK at 0 CONFIG SET herd-protect '* park 0'
+    is OK at 0 FLUSHALL
+    values_around_drops "${PORTS[1]}" "${MC_PORTS[1]}"
+}
+
 @test "no client gets an expired value" {
     start_node
     scene expired_is_gone "$PORT"

@@ -267,6 +267,79 @@ def dropped_while_loaded(port, _):
     return one.ask("GET shop:3") == "value"
 
 
+DROPS = "INVALIDATE PREFIX {}", "INVALIDATE TAG {}", "INVALIDATE {}", "DEL {}", "FLUSHDB", "FLUSHALL"
+SPREAD = range(6)  # with so many keys, some belong to other nodes of a cluster
+
+
+def loaded_after_drop(port, memcached):
+    """A client misses a key and stores nothing. After a drop, the same client or another one misses the key, and stores
+    it. This value is new, so it must stay."""
+    one, other, text = Redis(port), Redis(port), Memcached(memcached)
+    lost = []
+    for n, drop in enumerate(DROPS):
+        for i in SPREAD:
+            key, loader = f"own:{n}-{i}", (one, other)[i % 2]
+            assert one.ask(f"GET {key}") is None
+            one.ask(drop.format(key))
+            assert loader.ask(f"GET {key}") is None
+            assert loader.ask(f"SET {key} new TAGS {key}") == "+OK"
+            lost += [drop] * (loader.ask(f"EXISTS {key}") != ":1")
+    for n, drop in enumerate(("mi prefix {}", "mi tag {}", "delete {}", "flush_all")):
+        for i in SPREAD:
+            key = f"text:{n}-{i}"
+            assert text.ask(f"get {key}") is None
+            text.ask(drop.format(key))
+            assert text.ask(f"get {key}") is None
+            text.send(f"ms {key} 3 L{key}", "new")
+            assert text.hear() == "HD"
+            lost += [drop] * (one.ask(f"EXISTS {key}") != ":1")
+    print("lost after", lost)
+    return not lost
+
+
+def loaded_by_script(port, _):
+    """The second miss is one that the node does not normally follow."""
+    one = Redis(port)
+    assert one.ask("GET script:1") is None
+    one.ask("INVALIDATE PREFIX script:")
+    assert one.ask("""EVAL "return redis.call('GET', KEYS[1])" 1 script:1""") is None
+    one.ask("SET script:1 new")
+    return one.ask("GET script:1") == "new"
+
+
+def old_value_comes_last(port, _):
+    """One client misses a key before a drop, and another one after it. The first client is slower."""
+    for n, drop in enumerate(DROPS[:3]):
+        for i in SPREAD:
+            key, slow, quick = f"race:{n}-{i}", Redis(port), Redis(port)
+            assert slow.ask(f"GET {key}") is None
+            if i >= 4:
+                quick.ask(f"DEL {key}")
+            quick.ask(drop.format(key))
+            if i % 2:
+                assert quick.ask(f"GET {key}") is None
+                quick.ask(f"SET {key} new TAGS {key}")
+            slow.ask(f"SET {key} old TAGS {key}")
+            assert slow.ask(f"GET {key}") != "old", (drop, i)
+    return True
+
+
+def old_value_of_shared_connection(port, _):
+    """Two threads have loaded a key at the same time over one connection. From then on, a miss after a drop does not
+    prove that the next value of this connection is new."""
+    shared = Redis(port)
+    for i in SPREAD:
+        key, before = f"two:{{{i}}}", f"before:{{{i}}}"
+        shared.send(*[f"GET {before}"] * 2, *[f"SET {before} value"] * 2)
+        assert [shared.hear() for _ in range(4)] == [None, None, "+OK", "+OK"]
+        assert shared.ask(f"GET {key}") is None
+        shared.ask(f"INVALIDATE PREFIX {key}")
+        assert shared.ask(f"GET {key}") is None
+        shared.ask(f"SET {key} old")
+        assert shared.ask(f"EXISTS {key}") == ":0"
+    return True
+
+
 def expired_is_gone(port, _):
     """A token is popular, and many requests over one connection ask for it. When it expires, nobody may get it."""
     learn(port, "token:")

@@ -419,6 +419,48 @@ static void new_fetches_and_deletes_do_not_prolong_an_invalidation(void **state)
     assert_false(stores(8, 7).refused); /* only one of the two values can be old */
 }
 
+/* The node cannot see whether one thread has missed the key twice, or two threads once each. */
+static void a_miss_after_a_drop_vouches_for_one_value(void **state)
+{
+    (void)state;
+    by.copies = false;
+    by.trusts = true;
+    for (unsigned earlier = 1; earlier <= 8; earlier++) {
+        by.key++;
+        by.dropped = 0;
+        for (unsigned i = 0; i < earlier; i++)
+            asks(earlier, false);
+        by.drops++;
+        asks(earlier, false);
+        by.dropped = by.drops;
+        assert_false(stores(earlier, 5).refused);
+        assert_true(stores(earlier, 6).refused);
+    }
+}
+
+static void a_second_look_after_a_drop_is_a_new_fetch(void **state)
+{
+    (void)state;
+    by.trusts = by.looks_twice = true;
+    misses(1);
+    by.drops = 1;
+    assert_int_equal(asks(1, false), FETCH_SENT);
+    by.dropped = 1;
+    assert_false(stores(1, 5).refused);
+}
+
+static void a_connection_of_a_pool_vouches_for_nothing(void **state)
+{
+    (void)state;
+    by.trusts = true;
+    misses(1);
+    assert_true(stores(2, 5).strayed);
+    misses(1);
+    deletes(3);
+    asks(2, false);
+    assert_true(stores(2, 6).refused);
+}
+
 static void more_keys_than_the_table_has_places_do_no_harm(void **state)
 {
     (void)state;
@@ -570,6 +612,9 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(new_fetches_and_deletes_do_not_prolong_an_invalidation, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(a_miss_after_a_drop_vouches_for_one_value, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_second_look_after_a_drop_is_a_new_fetch, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_connection_of_a_pool_vouches_for_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(more_keys_than_the_table_has_places_do_no_harm, setup, teardown),
         cmocka_unit_test_setup_teardown(no_old_value_is_stored, setup, teardown),
     };
