@@ -301,7 +301,7 @@ bool round_run(struct exec *x, struct entry *e, unsigned modes)
 
     /* A request that has waited for an element (HOLDS_POP) may have got it already. If its key has left this
      * node since then, another node would take a second element, which no client would get. */
-    if (x->asked != NULL || e + 1 >= b->entries + b->len || routes == NULL || routes->alone ||
+    if (x->asked != NULL || e + 1 >= b->entries + b->len || routes_all_here(x->server, routes) ||
         !queue_is_plain(x, 0) || (s->holding & (HOLDS_GATHER | HOLDS_JOINT | HOLDS_POP)) ||
         session_waits_no_more(s))
         return false;

@@ -135,7 +135,7 @@ static bool has_script(const struct passage *p)
     const struct transaction *t = p->x->session->transaction;
     const struct command *c = p->e->command;
 
-    if (!(p->modes & SERVER_CLUSTER) || !(p->modes & SESSION_MULTI) || routes == NULL || routes->alone)
+    if (!(p->modes & SERVER_CLUSTER) || !(p->modes & SESSION_MULTI) || routes_all_here(p->x->server, routes))
         return false;
     if (c->asks != ASK_BY_QUEUE)
         return command_is_script(c);

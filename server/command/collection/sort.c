@@ -64,7 +64,7 @@ static bool may_look_up(struct sort *s, const char *option, struct slice pattern
 {
     const struct routes *routes = s->x->worker->routes.routes;
 
-    if (!has_star(pattern) || routes == NULL || routes->alone || is_in_slot(pattern, s->rq->argv[1]))
+    if (!has_star(pattern) || routes_all_here(s->x->server, routes) || is_in_slot(pattern, s->rq->argv[1]))
         return true;
     return reply_error(
         s->x,

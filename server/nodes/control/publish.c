@@ -19,12 +19,12 @@ static void fill_holders(struct routes *r)
 {
     const struct view *view = r->view;
 
-    r->alone = true;
+    r->all_slots = true;
     for (unsigned g = 0; g < view->rules.granules; g++) {
         uint16_t holder = view->holder[g];
 
         r->holders[g] = holder == r->self && holder != NOBODY ? ROUTE_HERE : holder;
-        r->alone &= r->holders[g] == ROUTE_HERE;
+        r->all_slots &= r->holders[g] == ROUTE_HERE;
     }
 }
 

@@ -34,7 +34,7 @@ struct routes *routes_new(const struct view *view, uint16_t self)
     r->view = view_pin(view);
     r->since = clock_steady();
     r->self = self;
-    r->alone = r->pulls = false;
+    r->all_slots = r->pulls = false;
     r->description = NULL;
     r->slot_bits = (unsigned)__builtin_ctz(SLOTS / view->rules.granules);
     for (unsigned granule = 0; granule < GRANULES_MAX; granule++) {
@@ -52,7 +52,7 @@ void routes_close(struct routes *r, const bool *granules)
         if (granules[g]) {
             r->holders[g] = ROUTE_NOBODY;
             r->source[g] = NOBODY;
-            r->alone = false;
+            r->all_slots = false;
         }
         r->pulls |= r->source[g] != NOBODY;
     }

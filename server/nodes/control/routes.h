@@ -12,6 +12,7 @@
 #include "cluster/describe.h"
 #include "cluster/view.h"
 #include "server/client/state.h"
+#include "server/nodes/near/joined.h"
 
 enum { ROUTE_HERE = 0xfffe, ROUTE_NOBODY = NOBODY };
 
@@ -21,7 +22,7 @@ struct routes {
     const struct view *view; /* this table has a pin */
     instant since;           /* when this node began to use the epoch of the view */
     uint16_t self;           /* index in view->members */
-    bool alone;              /* this node serves all slots */
+    bool all_slots;          /* this node serves all slots. For keys, ask routes_all_here() */
     bool pulls;              /* at least one granule has a source */
     const struct description *description;
     unsigned slot_bits; /* a granule has 2^slot_bits slots */
@@ -69,6 +70,13 @@ void routes_address(const struct view_member *member, char text[ADDRESS_TEXT_MAX
 static inline bool routes_of_several(const struct routes *r)
 {
     return r != NULL && (r->view->member_count > 1 || r->self == NOBODY);
+}
+
+/* Returns true if no other node serves any key. Having all slots is not enough: a node that has just given
+ * its last slots away may have been the joint node, and then it still has keys of this one. */
+static inline bool routes_all_here(const struct server *server, const struct routes *r)
+{
+    return r == NULL || (r->all_slots && joined_sizes(server->joined).away == 0);
 }
 
 static inline unsigned routes_granule(const struct routes *r, unsigned slot)

@@ -164,6 +164,15 @@ static struct plan plan_of_gather(const struct command *command)
     return (struct plan){.where = command_asks_all(command) ? PLAN_ALL : PLAN_PARTS};
 }
 
+/* Returns true if the request needs a plan for all nodes, even though this one serves all keys. The others
+ * may have subscribers, scripts, or items that have not moved here yet. And the cursors of SCAN always
+ * contain the number of a node, because other nodes may join during the SCAN. */
+static bool concerns_nodes_without_slots(const struct exec *x, const struct command *command)
+{
+    return command_asks_all(command) && !in_multi(x) &&
+           (command->asks == ASK_ALL_SCAN || routes_of_several(x->worker->routes.routes));
+}
+
 /* `was_sent`: the request has been at another node, which has not executed it. */
 static struct plan plan_of(struct exec *x, struct entry *e, bool was_sent)
 {
@@ -177,9 +186,7 @@ static struct plan plan_of(struct exec *x, struct entry *e, bool was_sent)
         return (struct plan){.where = PLAN_HERE};
     if (x->session->redirects && command->asks != ASK_ALL_AGREED)
         return redirect_plan(x, e, was_sent);
-    /* The cursors of SCAN always contain the number of a node, because other nodes may join during the
-     * SCAN. */
-    if (routes->alone && (command->asks != ASK_ALL_SCAN || in_multi(x)))
+    if (routes_all_here(x->server, routes) && !concerns_nodes_without_slots(x, command))
         return (struct plan){.where = PLAN_HERE};
     if (command->asks == ASK_BY_QUEUE)
         return plan_of_transaction(x);

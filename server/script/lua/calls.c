@@ -122,7 +122,7 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
     const struct routes *routes = x->worker->routes.routes;
     struct key_place place = {0};
 
-    if (routes == NULL || routes->alone)
+    if (routes_all_here(x->server, routes))
         return NULL;
     if (command_asks_all(c) && x->session->redirects && c->asks != ASK_ALL_AGREED)
         return NULL;

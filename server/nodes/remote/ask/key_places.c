@@ -2,9 +2,7 @@
 
 uint16_t keys_holder(struct worker *w, uint8_t db, struct slice name)
 {
-    const struct routes *routes = w->routes.routes;
-
-    if (routes == NULL || routes->alone)
+    if (routes_all_here(w->server, w->routes.routes))
         return ROUTE_HERE;
     return key_holder(w, &(struct key){.data = name.data, .len = (uint32_t)name.len, .db = db},
                       slot_of_key(name));

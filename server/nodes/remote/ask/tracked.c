@@ -93,7 +93,7 @@ void tracked_ask(struct exec *x, const struct command *c, const struct request *
     const struct routes *routes = x->worker->routes.routes;
     uint64_t *already = noted(x), before = told_so_far(x);
 
-    if (already == NULL || *already != 0 || routes == NULL || routes->alone || x->session->redirects)
+    if (already == NULL || *already != 0 || routes_all_here(x->server, routes) || x->session->redirects)
         return;
     if ((x->session->modes & SESSION_MULTI) && !(c->flags & CMD_NOT_QUEUED))
         return;

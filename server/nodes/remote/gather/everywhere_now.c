@@ -175,7 +175,7 @@ void everywhere_run_queued(struct exec *x, const struct command *command, struct
     enum everywhere_kind kind = EVERYWHERE_REFUSED;
     struct out reply = {.limit = x->out->limit}, *out = x->out;
 
-    if (r != NULL && !r->alone && !x->session->redirects)
+    if (!routes_all_here(x->server, r) && !x->session->redirects)
         kind = everywhere_now_kind(command, rq);
     if (kind == EVERYWHERE_REFUSED) {
         command_run_queued(x, command, rq);

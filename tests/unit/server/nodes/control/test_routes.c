@@ -138,12 +138,12 @@ static void the_thread_does_not_wait_for_a_long_batch(void **state)
     assert_true(routes_publish(&server, make(view, ROUTE_HERE)));
     routes_enter(&server, &workers[1].routes);
     r->source[3] = r->source[4] = 0;
-    r->alone = r->pulls = true;
+    r->all_slots = r->pulls = true;
     routes_close(r, closed);
     assert_int_equal(routes_holder(r, 3 * SLOTS / GRANULES_MIN), ROUTE_NOBODY);
     assert_int_equal(routes_holder(r, 4 * SLOTS / GRANULES_MIN), ROUTE_HERE);
     assert_int_equal(r->source[3], NOBODY);
-    assert_true(r->pulls && !r->alone);
+    assert_true(r->pulls && !r->all_slots);
     assert_false(routes_publish(&server, r));
     assert_false(routes_are_followed(&server));
     routes_leave(&workers[1].routes);
