@@ -378,8 +378,7 @@ static bool flush_ready(struct exec *x, const struct request *rq)
         line[words.argc++] = rq->argv[1];
     if (!gathered(x, &words, true))
         return false;
-    x->gathered = gather_of(x);
-    x->gathered->mark = out_mark(x->out);
+    gather_use(x, gather_of(x));
     x->gathered->whole = rq;
     return true;
 }
@@ -405,18 +404,22 @@ bool everywhere_ready(struct exec *x, const struct command *command, struct requ
         gather_end(x->session);
         return !done;
     }
-    x->gathered = g;
-    g->mark = out_mark(x->out);
+    gather_use(x, g);
     return true;
+}
+
+/* Returns what this node has replied for its own part. */
+static struct slice own_reply(const struct exec *x, const struct gather *g)
+{
+    return (struct slice){x->out->data + g->mark, x->out->len - g->mark};
 }
 
 /* Adds the numbers of all nodes, for example for DBSIZE. */
 static void add_up(struct exec *x, const struct gather *g)
 {
-    struct slice here = {x->out->data + g->mark, x->out->len - g->mark};
     int64_t sum, one;
 
-    if (!cut_integer(here, &sum))
+    if (!cut_integer(own_reply(x, g), &sum))
         return;
     for (uint32_t i = 0; i < g->parts_len; i++) {
         if (g->parts[i]->state == ASK_ANSWERED && cut_integer(g->parts[i]->reply, &one))
@@ -445,7 +448,8 @@ void everywhere_end(struct exec *x, const struct command *command)
         (void)failed(x, g);
     } else if (command->asks == ASK_ALL_SUM && !x->out->failed) {
         add_up(x, g);
-    } else if (command->asks == ASK_ALL_AGREED && !x->out->failed && everywhere_settles(x, g)) {
+    } else if (command->asks == ASK_ALL_AGREED && !x->out->failed && !cut_is_error(own_reply(x, g)) &&
+               everywhere_settles(x, g)) {
         out_rollback(x->out, g->mark);
         return;
     }

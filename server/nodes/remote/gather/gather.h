@@ -98,7 +98,8 @@ bool gather_waits_in_multi(struct exec *x, struct gather *g, bool open);
 
 /* Returns true if the replies are longer than the client's output may be. Its connection is then closed. */
 bool gather_is_too_long(struct exec *x, const struct gather *g);
-/* Sets x->gathered. Call it just before the handler runs. */
+/* Sets x->gathered. Call it just before the handler runs. If the part of this node has to wait, too, its time
+ * begins now. */
 void gather_use(struct exec *x, struct gather *g);
 /* Returns the first reply that is an error. Its length is 0 if there is none. */
 struct slice gather_error(const struct gather *g);
