@@ -11,7 +11,7 @@
  *          in its ANSWER: the time of the same clock when the answer was written
  *          in a PARKED: how long the request may have to wait; all bits are set if this is unknown
  *   epoch  of the sender's view of the cluster, in the lower 7 bytes. In an ANSWER, the highest byte is enum
- *          peer_knows. Older nodes write 0 and ignore it
+ *          peer_knows, and in a REQUEST enum peer_marks. Older nodes write 0 and ignore it
  *
  * The body of each kind:
  *
@@ -84,6 +84,7 @@ enum peer_knows {
     PEER_KNOWS_EVENTS = 4,
     PEER_KNOWS_NEWEST = 8,        /* a COPY costs little if there are no new items */
     PEER_KNOWS_TEXT_BUNDLES = 16, /* a BUNDLE may contain memcached's `get` */
+    PEER_KNOWS_FOLLOWS = 32,      /* it obeys PEER_FOLLOWS */
     PEER_KNOWS_IN_ANSWER = 255,
     PEER_KNOWS_FLAGS = 1 << 8, /* all PEER_FLAGS */
     PEER_KNOWS_LOANS = 1 << 9,
@@ -112,6 +113,13 @@ enum peer_flags {
     PEER_FLAGS_OLD = 31, /* the flags that all versions understand */
 };
 
+/* More flags of a REQUEST, which older nodes ignore. */
+enum peer_marks {
+    /* One of the last PEER_BUNDLE_MOST frames on this link is a REQUEST of the same client for the same key.
+     * If the latest such request was not executed at once, this one must not be executed: see PEER_ALONE. */
+    PEER_FOLLOWS = 1,
+};
+
 enum peer_status {
     PEER_OK,
     PEER_NOT_MINE,   /* this node does not serve the key, and has not executed the request */
@@ -120,7 +128,9 @@ enum peer_status {
     PEER_LOST,       /* forwarded to another node, and the connection was lost: may have been executed */
     PEER_LATE,       /* the request arrived after it had timed out: not executed */
     PEER_TOO_LONG,   /* executed, but the reply is longer than the limit for clients */
-    PEER_ALONE,      /* not executed, because this request of a bundle may have to wait: send it by itself */
+    /* not executed, because this request of a bundle may have to wait, or because the request could overtake
+     * an earlier one: send it by itself */
+    PEER_ALONE,
     PEER_STATUSES
 };
 
@@ -129,7 +139,10 @@ struct peer_header {
     uint8_t kind, dialect, db, flags;
     uint32_t id, time_ms;
     uint64_t epoch;
-    uint8_t knows;
+    union {
+        uint8_t knows; /* in an ANSWER */
+        uint8_t marks; /* in a REQUEST */
+    };
 };
 
 /* Returns the bits of enum peer_knows that a node must have announced to get such a message. */

@@ -11,6 +11,13 @@
 
 enum { BUNDLED_BYTES = 4096 /* a longer request is sent by itself, because the store may keep its memory */ };
 
+/* A request that the round has examined. */
+struct step {
+    uint64_t hash;           /* of its key */
+    uint16_t node;           /* that served the key at this moment */
+    struct forward *forward; /* NULL unless the request is for another node and has no reply yet */
+};
+
 struct round {
     struct exec *x;
     unsigned modes;
@@ -18,7 +25,10 @@ struct round {
     const struct entry *entries[BATCH]; /* for each place of the queue */
     struct ask *bundles[BATCH];         /* that are not sent yet */
     unsigned bundles_len;
-    unsigned sent; /* the requests before this place of the queue are under way */
+    struct step steps[BATCH];
+    unsigned steps_len;
+    uint64_t hashes; /* a bit for the hash of each step, so that most keys need no search */
+    unsigned sent;   /* the requests before this place of the queue are under way */
     /* The replies that this node has written are behind this mark of the output, in the form of an answer to
      * a bundle. `own` gets them in the end. */
     size_t mark;
@@ -50,11 +60,20 @@ static inline struct forward *add(struct round *r, const struct entry *e, struct
     return f;
 }
 
-/* Returns true if the request has this key, or if `e->key` does not tell, as for a key in base64. */
-static bool entry_may_have_key(const struct entry *e, const struct key *key)
+/* Returns the latest request of the round with this key, or NULL. */
+static inline const struct step *last_with_key(const struct round *r, const struct key *key)
 {
-    return e->key.hash == key->hash || e->key.db != key->db ||
-           !command_is_of_one_key(e->command, &e->request);
+    for (unsigned i = r->hashes >> key->hash % 64 & 1 ? r->steps_len : 0; i-- > 0;) {
+        if (r->steps[i].hash == key->hash)
+            return &r->steps[i];
+    }
+    return NULL;
+}
+
+static inline void add_step(struct round *r, const struct key *key, uint16_t node)
+{
+    r->steps[r->steps_len++] = (struct step){key->hash, node, NULL};
+    r->hashes |= (uint64_t)1 << key->hash % 64;
 }
 
 /* ---- replies of this node ---- */
@@ -103,20 +122,11 @@ static bool run_here(struct round *r, struct entry *e, const struct kind *kind)
     return end_own(r, e, at, pins, stages_run_at_once(x, e, r->modes));
 }
 
-/* A near copy must not answer a request if another node may still execute one for the same key, because that
- * one may change the value, or see a newer one. */
-static bool give_copy(struct round *r, const struct entry *e, const struct key *key, struct slice copy,
-                      const struct near_read *read)
+static bool give_copy(struct round *r, const struct entry *e, struct slice copy, const struct near_read *read)
 {
     struct exec *x = r->x;
-    const struct queue *q = x->session->queue;
-    size_t at;
+    size_t at = begin_own(x->out);
 
-    for (unsigned i = 0; i < q->len; i++) {
-        if (q->of[i].ask != r->own && entry_may_have_key(r->entries[i], key))
-            return false;
-    }
-    at = begin_own(x->out);
     return end_own(r, e, at, x->out->pins_len, near_give(x, e, copy, read));
 }
 
@@ -129,7 +139,7 @@ static void send_bundle(struct round *r, struct ask *bundle)
     struct call_options o = ask_options(r->x, bundle, PEER_BUNDLE);
     unsigned n = 0, last = 0;
 
-    _Static_assert((int)BATCH <= (int)PEER_BUNDLE_MOST, "a node takes no more requests");
+    _Static_assert((int)BATCH <= (int)PEER_BUNDLE_MOST, "a node takes and remembers no more requests");
     for (unsigned i = r->sent; n < bundle->users; i++) {
         if (q->of[i].ask == bundle)
             requests[n++] = &r->entries[last = i]->request;
@@ -139,7 +149,7 @@ static void send_bundle(struct round *r, struct ask *bundle)
         return;
     }
     q->of[last].nth = 0; /* by itself, the request may also wait at the other node */
-    forward_send(r->x, &q->of[last], r->entries[last], &r->entries[last]->key, bundle->node);
+    forward_send(r->x, &q->of[last], r->entries[last], &r->entries[last]->key, 0);
 }
 
 static void send_bundles(struct round *r)
@@ -165,44 +175,48 @@ static bool takes_bundles(const struct exec *x, uint16_t node)
                       x->session->dialect == DIALECT_RESP ? PEER_KNOWS_BUNDLES : PEER_KNOWS_TEXT_BUNDLES);
 }
 
-/* Returns true if a bundle with this key is under way (rule 2). */
-static bool is_in_sent_bundle(const struct round *r, const struct key *key)
+static bool is_sent(const struct round *r, const struct forward *f)
 {
-    for (unsigned i = 0; i < r->sent; i++) {
-        const struct forward *f = &r->x->session->queue->of[i];
+    return f < &r->x->session->queue->of[r->sent];
+}
 
-        if (f->nth != 0 && f->ask != r->own && entry_may_have_key(r->entries[i], key))
-            return true;
-    }
-    return false;
+/* Returns true if the other node would notice that it has not executed this request, and would then leave out
+ * a later one for the same key (rule 2). */
+static bool may_be_followed(const struct forward *f)
+{
+    return f->nth == 0 && f->ask->state == ASK_SENT && link_knows(f->ask->call->link, PEER_KNOWS_FOLLOWS);
 }
 
 /* Returns false if the request is only sent when it is its turn. */
-static bool send_alone(struct round *r, struct forward *f, const struct entry *e, const struct key *key)
+static bool send_alone(struct round *r, struct forward *f, const struct entry *e, const struct key *key,
+                       const struct forward *before)
 {
     f->nth = 0;
     send_bundles(r); /* the node gets the requests in their order */
-    if (!is_in_sent_bundle(r, key))
-        forward_send(r->x, f, e, key, f->ask->node);
+    if (before == NULL || may_be_followed(before))
+        forward_send(r->x, f, e, key, before != NULL ? PEER_FOLLOWS : 0);
     return f->ask->state == ASK_SENT;
 }
 
-/* Sends a request, or adds it to a bundle. Returns false if no further request may be sent. */
+/* Sends the request of the last step, or adds it to a bundle. `before` is the previous request for the same
+ * key that has no reply yet, or NULL. Returns false if no further request may be sent. */
 static bool send(struct round *r, const struct entry *e, const struct key *key, const struct kind *kind,
-                 uint16_t node, const struct near_read *read)
+                 const struct near_read *read, struct forward *before)
 {
     struct exec *x = r->x;
+    struct step *step = &r->steps[r->steps_len - 1];
+    uint16_t node = step->node;
     struct ask *a = bundle_for(r, node);
     struct forward_notes *notes = NULL;
+    bool follows = before != NULL && is_sent(r, before), bundled;
     struct forward *f;
-    bool bundled;
 
     /* If one of the requests took a detour, their order could change. */
-    if (is_in_sent_bundle(r, key) || (a == NULL && detour_to(x->worker, node, 0) != node))
+    if ((follows && !may_be_followed(before)) || (a == NULL && detour_to(x->worker, node, 0) != node))
         return false;
     if (!kind->quick || read->ticket != 0 || protect_on(x))
         notes = forward_prepare(x, e, key, read);
-    bundled = kind->quick && x->session->modes == 0 && e->end - e->begin <= BUNDLED_BYTES &&
+    bundled = kind->quick && !follows && x->session->modes == 0 && e->end - e->begin <= BUNDLED_BYTES &&
               (notes == NULL || !notes->has_miss) && (a != NULL || takes_bundles(x, node));
     if (bundled && a != NULL) {
         a->users++;
@@ -211,7 +225,7 @@ static bool send(struct round *r, const struct entry *e, const struct key *key, 
         a->node = node;
         a->repeats = kind->repeats;
     }
-    if ((f = add(r, e, a)) == NULL) {
+    if ((f = step->forward = add(r, e, a)) == NULL) {
         if (a != NULL)
             ask_release(a);
         free(notes);
@@ -219,7 +233,7 @@ static bool send(struct round *r, const struct entry *e, const struct key *key, 
     }
     f->notes = notes;
     if (!bundled)
-        return send_alone(r, f, e, key) && !kind->blocks;
+        return send_alone(r, f, e, key, before) && !kind->blocks;
     if (a->users == 1)
         r->bundles[r->bundles_len++] = a;
     return true;
@@ -265,26 +279,34 @@ static bool look_through(struct round *r, struct entry *e)
         struct slice copy = {0};
         uint16_t node =
             key.data != NULL ? key_holder(x->worker, &key, entry_key_slot(e, &key)) : ROUTE_NOBODY;
+        const struct step *last;
+        struct forward *before;
 
-        if (e != first && node == ROUTE_HERE) {
-            r->runs = r->runs && run_here(r, e, &kind);
-            if (kind.blocks)
-                break;
-            continue;
-        }
         if (e != first && key.data == NULL && e->status == PARSE_DONE && e->command != NULL &&
             (e->command->flags & CMD_PASSABLE)) {
             r->runs = false;
             continue;
         }
-        if (node >= ROUTE_HERE)
+        if (node == ROUTE_NOBODY || (node == ROUTE_HERE && e == first))
             break;
+        /* Another worker may have moved the key to the joint node or back. */
+        if ((last = last_with_key(r, &key)) != NULL && last->node != node)
+            break;
+        add_step(r, &key, node);
+        if (node == ROUTE_HERE) {
+            r->runs = r->runs && run_here(r, e, &kind);
+            if (kind.blocks)
+                break;
+            continue;
+        }
+        before = last != NULL ? last->forward : NULL;
         if (kind.flags & CMD_LASTS)
             copy = near_find(x, e, &key, node, &read);
         if (copy.data != NULL && e == first)
             return !(r->modes & SERVER_MONITORED) && near_give(x, e, copy, &read);
-        if ((copy.data == NULL || !give_copy(r, e, &key, copy, &read)) &&
-            !send(r, e, &key, &kind, node, &read))
+        /* The earlier request may change the value, or see a newer one than that of the copy. */
+        if ((copy.data == NULL || before != NULL || !give_copy(r, e, copy, &read)) &&
+            !send(r, e, &key, &kind, &read, before))
             break;
     }
     return false;
@@ -308,7 +330,8 @@ bool round_run(struct exec *x, struct entry *e, unsigned modes)
     r.x = x;
     r.modes = modes;
     r.end = b->entries + b->len;
-    r.bundles_len = r.sent = 0;
+    r.bundles_len = r.steps_len = r.sent = 0;
+    r.hashes = 0;
     r.mark = out_mark(x->out);
     r.own = NULL;
     r.runs =

@@ -20,6 +20,7 @@
 #include "server/nodes/inbound/forwarded_transaction.h"
 #include "server/net/group_io.h"
 #include "server/nodes/remote/ask/queue.h"
+#include "server/nodes/remote/ask/script_text.h"
 #include "server/net/memory.h"
 #include "server/push/park.h"
 #include "server/push/push.h"
@@ -425,6 +426,42 @@ static bool take_in(struct worker *w, struct inbound *h, const struct entry *e, 
     return conn_park_request(c, frame);
 }
 
+/* Returns true if the request, whose answer begins at this mark, has its final reply. If this node does not
+ * know a script, the other one sends the request again with the text. */
+static bool is_executed(const struct exec *x, const struct entry *e, const struct asked *asked, size_t mark)
+{
+    const struct out *out = x->out;
+    size_t reply = mark + INBOUND_ANSWER_HEAD;
+
+    if (x->session->parked != PARK_NOT || asked->status != PEER_OK || out->failed)
+        return false;
+    return e->command == NULL || e->command->with_text == NULL ||
+           !script_text_is_missing(e->command, (struct slice){out->data + reply, out->len - reply});
+}
+
+/* Executes a REQUEST or TRANSACTION, unless it would overtake an earlier one of its client for the same key.
+ * Returns what answer() does. */
+static bool answer_in_order(struct worker *w, struct inbound *h, struct entry *e, struct asked *asked)
+{
+    struct exec *x = &w->exec;
+    struct session *s = x->session;
+    uint64_t line = inbound_line(x, asked, e);
+    size_t mark = out_mark(x->out);
+    bool alive = true, executed = false;
+
+    if ((asked->header.marks & PEER_FOLLOWS) && !followers_may_run(&h->followers, line)) {
+        inbound_put_status(x->out, w, &asked->header, PEER_ALONE);
+    } else if (inbound_has_line(x, h, asked, e)) {
+        s->parked = PARK_WAITING;
+        s->park_until = s->park_look = (instant){0};
+    } else {
+        alive = answer(w, h, e, asked);
+        executed = is_executed(x, e, asked, mark);
+    }
+    followers_note(&h->followers, line, executed);
+    return alive;
+}
+
 /* Returns how many requests of the batch were executed. The rest waits if there are many bytes to send.
  * Sets *alive to false if the link should be closed. */
 static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_input *in, bool *alive)
@@ -435,39 +472,35 @@ static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_inp
 
     while (i < b->len && *alive) {
         struct entry *e = &b->entries[i];
+        struct asked *asked = &b->asked[i];
         size_t mark = out_mark(x->out), pins = x->out->pins_len;
         struct session *s;
 
-        if (inbound_is_late(w, &b->asked[i].header)) {
-            inbound_put_status(x->out, w, &b->asked[i].header, PEER_LATE);
-            i += b->asked[i].parts;
-            continue;
-        }
         if (!inbound_needs_spare(h)) {
             *alive = false;
             break;
         }
         s = x->session = &h->spare->session;
-        assume(s, &b->asked[i].header);
-        assume_user(w, h, s, &b->asked[i].header, &e->request);
+        assume(s, &asked->header);
+        x->db = server_db(w->server, s->db);
+        i += asked->parts;
+        if (inbound_is_late(w, &asked->header)) {
+            inbound_put_status(x->out, w, &asked->header, PEER_LATE);
+            followers_note(&h->followers, inbound_line(x, asked, e), false);
+            continue;
+        }
+        assume_user(w, h, s, &asked->header, &e->request);
         /* so that a waiting request has the same position in the copy that it keeps */
         s->position = 0 - (uint64_t)e->begin;
         x->backing = entry_backing(w, in, &e->request);
-        x->db = server_db(w->server, s->db);
-        if (b->asked[i].header.kind == PEER_BUNDLE) {
-            inbound_run_bundle(w, h, i);
-        } else if (inbound_has_line(x, h, &b->asked[i], e)) {
-            /* a client's requests for one key are executed in their order */
-            s->parked = PARK_WAITING;
-            s->park_until = s->park_look = (instant){0};
-        } else {
-            *alive = answer(w, h, e, &b->asked[i]);
-        }
+        if (asked->header.kind == PEER_BUNDLE)
+            inbound_run_bundle(w, h, i - asked->parts);
+        else
+            *alive = answer_in_order(w, h, e, asked);
         if (*alive && s->parked == PARK_NOT)
             *alive = inbound_hold(w, h, mark, pins);
         else if (*alive)
-            *alive = take_in(w, h, e, &b->asked[i], (struct slice){in->data + e->begin, e->end - e->begin});
-        i += b->asked[i].parts;
+            *alive = take_in(w, h, e, asked, (struct slice){in->data + e->begin, e->end - e->begin});
         if (x->out->len + x->out->pinned_bytes >= x->turn_bytes)
             break;
     }

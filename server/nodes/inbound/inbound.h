@@ -20,7 +20,9 @@
  *    link.
  * 3. Each REQUEST gets exactly one answer, unless the link ends or the asking node drops the request.
  * 4. If this node does not serve the key of a frame, the frame is forwarded (ask/forward.h) or answered
- *    with NOT_MINE. It is never executed here. */
+ *    with NOT_MINE. It is never executed here.
+ * 5. The requests of a client for one key are executed in their order, also if some of them are refused and
+ *    sent again (followers.h). */
 #ifndef CORRAL_INBOUND_H
 #define CORRAL_INBOUND_H
 

@@ -89,16 +89,16 @@ static uint32_t doubt_of(const struct exec *x, const struct forward *f)
 }
 
 static void send(struct exec *x, const struct forward *f, const struct entry *e, const struct key *key,
-                 uint16_t node, bool is_its_turn)
+                 uint16_t node, uint32_t doubt_ms, uint8_t marks)
 {
     struct ask *a = f->ask;
     struct call_options o;
     struct script_text text = {0};
     const struct request *rq = &e->request;
 
-    a->repeats = forward_repeats(x, flags_of(e));
     o = ask_options(x, a, is_transaction(e) ? PEER_TRANSACTION : PEER_REQUEST);
-    o.doubt_ms = is_its_turn ? doubt_of(x, f) : 0;
+    o.doubt_ms = doubt_ms;
+    o.marks = marks;
     if (a->through && !f->of_one_key)
         o.hops = HOPS_BY_ANOTHER;
     if (f->notes != NULL && f->notes->has_miss)
@@ -114,9 +114,9 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
 }
 
 void forward_send(struct exec *x, const struct forward *f, const struct entry *e, const struct key *key,
-                  uint16_t node)
+                  uint8_t marks)
 {
-    send(x, f, e, key, node, false);
+    send(x, f, e, key, f->ask->node, 0, marks);
 }
 
 /* ---- requests without a reply ---- */
@@ -305,7 +305,8 @@ static bool send_or_pause(struct exec *x, struct forward *f, const struct entry 
         a->version = version;
         ask_later(a, x->steady);
     } else if (a->version != version || !is_before(x->steady, a->look)) {
-        send(x, f, e, key, node, true);
+        a->repeats = forward_repeats(x, flags_of(e));
+        send(x, f, e, key, node, doubt_of(x, f), 0);
     }
     return true;
 }

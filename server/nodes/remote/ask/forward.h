@@ -5,8 +5,8 @@
  *
  * Rules:
  * 1. The client gets its replies in the order of its requests, no matter which node executed them.
- * 2. Requests for the same key are executed in their order, because they go to the same node over the same
- *    link.
+ * 2. Requests for the same key are executed in their order. They go to the same node over the same link, and
+ *    if that node does not execute one of them, it does not execute the later ones (request/round.h).
  * 3. No request waits longer than `cluster-forward-timeout`, unless the other node reports that the request
  *    has to wait there (PEER_PARKED), or the other node lives but is busy.
  * 4. If a request did not reach the other node, or may be executed twice, it gets a new plan and is sent
@@ -74,8 +74,8 @@ static inline bool forward_repeats(const struct exec *x, uint32_t flags)
  * the request has not exactly one. `near` is what near_find() has noted. */
 struct forward_notes *forward_prepare(struct exec *x, const struct entry *e, const struct key *key,
                                       const struct near_read *near);
-/* Sends a request of the queue, which has an ask of its own, before its turn. */
+/* Sends a request of the queue, which has an ask of its own, before its turn. `marks` is enum peer_marks. */
 void forward_send(struct exec *x, const struct forward *f, const struct entry *e, const struct key *key,
-                  uint16_t node);
+                  uint8_t marks);
 
 #endif

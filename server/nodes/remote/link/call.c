@@ -390,6 +390,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
                             .dialect = (uint8_t)o->dialect,
                             .db = o->db,
                             .flags = o->flags | o->hops,
+                            .marks = o->marks,
                             .epoch = epoch_of(links)};
     struct link *l = links_to(links, to);
     struct call *c = l != NULL ? take_slot(links) : NULL;

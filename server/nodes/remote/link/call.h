@@ -47,7 +47,7 @@ enum call_end {
     CALL_TOO_LONG, /* executed, but the reply is longer than client-output-buffer-limit */
     /* like CALL_LOST, but the other node lives: it was busy for longer than cluster-busy-timeout */
     CALL_BUSY,
-    CALL_ALONE /* not executed: this request of a bundle must be sent by itself */
+    CALL_ALONE /* not executed: this request of a pipeline must be sent by itself */
 };
 
 struct call_answer {
@@ -67,6 +67,7 @@ struct call_options {
     enum peer_dialect dialect; /* the protocol in which the other node writes the reply */
     uint8_t db;                /* the number of the session's database, as clients know it */
     uint8_t flags;             /* PEER_NO_TOUCH, PEER_LOCAL */
+    uint8_t marks;             /* enum peer_marks */
     uint8_t hops;              /* how many nodes have already forwarded the request */
     uint32_t patience_ms;      /* how long to wait for the reply, from now on */
     /* If the link is silent for this long, the call ends as lost, and the other node does not execute it
