@@ -232,6 +232,9 @@ static bool send(struct round *r, const struct entry *e, const struct key *key, 
         return false;
     }
     f->notes = notes;
+    f->writes = kind->flags & CMD_WRITE;
+    if (before != NULL)
+        before->next_of_key = (uint8_t)(f - before);
     if (!bundled)
         return send_alone(r, f, e, key, before) && !kind->blocks;
     if (a->users == 1)

@@ -30,6 +30,10 @@ struct forward {
     struct forward_notes *notes; /* usually NULL */
     uint8_t nth;                 /* its number in a bundle, counted from 1; 0: the ask is its own */
     bool of_one_key;             /* see struct plan */
+    /* Only set in a round: how many places later the next request for the same key is, or 0; and whether this
+     * one may change the key. */
+    uint8_t next_of_key;
+    bool writes;
 };
 
 struct queue {
