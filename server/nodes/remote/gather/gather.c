@@ -163,7 +163,7 @@ static struct call_options options_of(struct exec *x, struct ask *p, enum peer_k
     struct call_options o;
 
     p->deadline = gather_of(x)->deadline;
-    p->repeats = kind != PEER_TRANSACTION;
+    p->repeats = !gather_of(x)->once;
     o = ask_options(x, p, kind);
     if (gather_of(x)->settles)
         o.dialect = PEER_RESP2;

@@ -7,7 +7,7 @@
  * follows it there. Replies that have arrived are kept.
  *
  * Rules:
- * 1. Only requests that may be executed twice are gathered.
+ * 1. A part whose reply was lost is asked again, unless `once` is set.
  * 2. After `cluster-forward-timeout`, nothing is asked again. The missing replies are lost, and the caller
  *    returns an error unless a node was only busy.
  * 3. A gather always waits for calls that are under way, because every call ends by itself. This may take
@@ -39,6 +39,7 @@ struct gather {
     bool settles; /* for invalidate_all.c: all nodes have executed it, and are being told so */
     /* the handler has already run for the keys on this node, perhaps without success */
     bool here_begun;
+    bool once;      /* no part may be executed twice */
     bool is_split;  /* for split_transaction.c: this gather belongs to a transaction, ... */
     bool is_cut_up; /* ... and several nodes, including this one, answer its current request */
     uint32_t under_way;
@@ -79,7 +80,7 @@ static inline bool gather_is_settled(const struct gather *g, uint16_t from)
 {
     const struct ask *p = from < g->parts_len ? g->parts[from] : NULL;
 
-    return p != NULL && (p->state != ASK_OPEN || (g->is_split && ask_is_lost(p)));
+    return p != NULL && (p->state != ASK_OPEN || (g->once && ask_is_lost(p)));
 }
 /* Sends a request for this part. If the call cannot be made, or not in time, the part stays ASK_OPEN. */
 void gather_ask(struct exec *x, struct ask *part, const struct request *rq, uint8_t flags);

@@ -8,6 +8,7 @@
 #include "server/command/refuse.h"
 #include "server/herd/protect.h"
 #include "server/push/park.h"
+#include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/remote_misses.h"
 #include "server/nodes/remote/gather/gather.h"
@@ -318,6 +319,9 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
         if ((g = gather_new(x, keys_count(keys), (*rq)->argc)) == NULL)
             return false;
         g->plain = command->flags & CMD_ASKS_LATE;
+        /* A repeated MSET could replace a newer value of another client. A repeated DEL only causes a miss.
+         */
+        g->once = command->asks == ASK_HOLDERS_OK && !forward_repeats(x, command_flags(command, *rq));
         counter_add(x->counters, gather_requests, 1);
     }
     if (gather_waits(x, g, ask(x, g, command, *rq)) || gather_is_too_long(x, g))

@@ -151,7 +151,7 @@ bool split_ready(struct exec *x)
     if (g == NULL) {
         if ((g = gather_new(x, places, most_words)) == NULL)
             return false;
-        g->is_split = true;
+        g->is_split = g->once = true;
         script_text_in_queue(x->worker, t, false);
         counter_add(x->counters, gather_requests, 1);
     }
