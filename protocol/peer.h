@@ -18,11 +18,10 @@
  *   REQUEST      8 asker   4 argc   4 bytes of data   argc * 4 bytes of each word   the words   the data
  *   TRANSACTION  for each part: 4 length   the body of a REQUEST
  *   BUNDLE       the same
- *   ANSWER       1 status, then the reply in the form that the client gets
- *   ANSWER to a BUNDLE   1 status, then for each request: 4 length   1 status   the reply
- *   HELLO        4 version   16 cluster   20 node id   32 nonce
- *   CHALLENGE    4 version   20 node id   32 nonce   4 key id   32 proof
- *   PROOF        4 key id   32 proof
+ *   ANSWER       1 status, then the reply in the form that the client gets. After PEER_NOT_MINE, one more
+ * byte says that the node gets no serving leases; older nodes ignore it ANSWER to a BUNDLE   1 status, then
+ * for each request: 4 length   1 status   the reply HELLO        4 version   16 cluster   20 node id   32
+ * nonce CHALLENGE    4 version   20 node id   32 nonce   4 key id   32 proof PROOF        4 key id   32 proof
  *   PARKED, FORGET   empty
  *   other kinds  see the headers that messages.def names
  *

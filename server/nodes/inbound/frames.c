@@ -380,6 +380,8 @@ static bool answer(struct worker *w, const struct inbound *h, struct entry *e, s
     }
     if (asked->status != PEER_OK && !out->failed)
         out_cut(out, mark + INBOUND_ANSWER_HEAD, pins);
+    if (asked->status == PEER_NOT_MINE && serving_is_cut_off(&w->server->serving))
+        out_append(out, "\1", 1);
     inbound_end_answer(w, out, mark, pinned, asked);
     return (s->modes & ~(unsigned)(SESSION_NO_TOUCH | SESSION_TRACKING | SESSION_LIMITED)) == 0 &&
            !s->close_after_reply;

@@ -103,6 +103,7 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
     a->state = ASK_OPEN;
     a->end = answer->end == CALL_ANSWERED && !keep(a, answer) ? CALL_LOST : answer->end;
     a->lost |= ask_is_lost(a);
+    a->cut_off = a->end == CALL_NOT_MINE && answer->bytes.len > 0;
     if (a->state == ASK_OPEN && a->end != CALL_ALONE)
         ask_later(a, w->steady);
     if (a->reply.len >= ASK_LARGE_BYTES)

@@ -261,6 +261,14 @@ static bool all_stop(const struct exec *x)
     return control_drains(x->server->control) && x->worker->routes.routes->view->owner[0] == NOBODY;
 }
 
+/* Returns true if the other node is only busy, or its keys are moving. A node without a serving lease answers
+ * as if they were, and this may go on for any time. */
+static bool is_worth_waiting(const struct exec *x, const struct ask *a, uint16_t node)
+{
+    return node != ROUTE_NOBODY && links_work(x->worker->links, node) &&
+           (a->end != CALL_NOT_MINE || (!a->cut_off && control_has_majority(x->server->control)));
+}
+
 /* Returns true if the request should not wait any longer, because its node could not be reached for a long
  * time, or because its time is over. If the other node works, the request may wait longer, because that node
  * is busy or has no room for more requests. */
@@ -268,10 +276,12 @@ static bool is_over(struct exec *x, struct ask *a, uint16_t node)
 {
     struct links *links = x->worker->links;
 
-    if (node == ROUTE_NOBODY && (serving_is_cut_off(&x->server->serving) || all_stop(x)))
+    if (node == ROUTE_NOBODY && all_stop(x))
+        return true;
+    if ((node == ROUTE_NOBODY || a->end == CALL_NOT_MINE) && serving_is_cut_off(&x->server->serving))
         return true;
     if (!is_before(x->steady, a->deadline)) {
-        if (node == ROUTE_NOBODY || !links_work(links, node))
+        if (!is_worth_waiting(x, a, node))
             return true;
         if (a->last.ms == 0)
             a->last = after(a->deadline, (span){option_live(x->options, cluster_busy_timeout)});
