@@ -29,6 +29,7 @@ enum session_mode {
     SESSION_NO_TOUCH = 1 << 4,   /* its reads do not count as use of the key */
     SESSION_LIMITED = 1 << 5,    /* its user may not do everything; session_user.h */
     SESSION_TRACED = 1 << 6,     /* executes CORRAL TRACE; request/trace.h */
+    SESSION_DEBUGS = 1 << 7,     /* has asked for the Lua debugger, so its scripts are refused */
 };
 enum server_mode {
     SERVER_MONITORED = 1 << 16, /* at least one client uses MONITOR */

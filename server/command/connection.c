@@ -204,7 +204,7 @@ void cmd_reset(struct exec *x, struct request *rq)
 
     (void)rq;
     push_reset(x);
-    s->modes &= ~(unsigned)SESSION_NO_TOUCH;
+    s->modes &= ~(unsigned)(SESSION_NO_TOUCH | SESSION_DEBUGS);
     session_show(s, SHOWN_NO_EVICT, false);
     set_text(x, &s->name, (struct slice){0});
     set_protocol(x, 2);

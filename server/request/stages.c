@@ -218,6 +218,11 @@ static bool is_allowed(struct exec *x, const struct command *command, unsigned m
         reply_error(x, "ERR Replica can't interact with the keyspace");
         return false;
     }
+    if ((modes & SESSION_DEBUGS) && command_is_script(command)) {
+        transaction_spoil(x->session);
+        return reply_error(x, "ERR the script was not run, because Corral has no debugger. To run it without "
+                              "one, send SCRIPT DEBUG NO first");
+    }
     return true;
 }
 
@@ -322,7 +327,7 @@ static const struct stage {
 } stages[] = {
     {SESSION_LIMITED, false, check_user, "check_user", "the user has the right to do this"},
     {SERVER_BUSY, true, refuse_busy, "refuse_busy", "allowed although a script runs"},
-    {SESSION_SUBSCRIBED | SESSION_MONITOR, false, check_session, "check_session", "allowed"},
+    {SESSION_SUBSCRIBED | SESSION_MONITOR | SESSION_DEBUGS, false, check_session, "check_session", "allowed"},
     {SERVER_PAUSED, true, hold_back, "hold_back", "CLIENT PAUSE does not delay this request"},
     {SERVER_CLUSTER, false, find_nodes, "find_nodes", NULL},
     {SESSION_MULTI, false, queue, "queue", "not queued"},

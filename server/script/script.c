@@ -120,14 +120,20 @@ void script_kill(struct exec *x, struct request *rq)
     }
 }
 
+/* `redis-cli --ldb` ignores the error and sends its script. Its user expects that the script stops before the
+ * first line, and that all changes are undone. So the session's scripts are refused from now on. */
 static void script_debug(struct exec *x, struct request *rq)
 {
-    if (slice_is(rq->argv[2], "no"))
+    if (slice_is(rq->argv[2], "no")) {
+        x->session->modes &= ~(unsigned)SESSION_DEBUGS;
         reply_ok(x);
-    else if (slice_is(rq->argv[2], "yes") || slice_is(rq->argv[2], "sync"))
+    } else if (slice_is(rq->argv[2], "yes") || slice_is(rq->argv[2], "sync")) {
+        if (x->asked == NULL) /* the session of a link serves many clients */
+            x->session->modes |= SESSION_DEBUGS;
         reply_error(x, "ERR there is no debugger for scripts here");
-    else
+    } else {
         reply_error(x, "ERR Use SCRIPT DEBUG YES/SYNC/NO");
+    }
 }
 
 static const struct subcommand script_subcommands[] = {
