@@ -183,7 +183,30 @@ begin_script()
     is $((8000 + $(cat "$BATS_TEST_TMPDIR/incremented"))) cli GET n
 }
 
+@test "redis-cli --ldb does not run the script" {
+    start_node
+    is OK cli SET session ada
+    echo "return redis.call('DEL', KEYS[1])" >"$BATS_TEST_TMPDIR/script.lua"
+    for mode in --ldb --ldb-sync-mode; do
+        cli "$mode" --eval "$BATS_TEST_TMPDIR/script.lua" session </dev/null | grep "the script was not run"
+        is ada cli GET session
+    done
+}
+
 # ---- clusters ----
+
+@test "after SCRIPT DEBUG YES, no node runs the scripts of that client, until it sends NO or RESET" {
+    local script="\"return redis.call('INCR', KEYS[1])\"" said=$BATS_TEST_TMPDIR/said
+
+    start_cluster 2 --cluster-forward-timeout 60000 --cluster-hold-ms 60000
+    for i in 0 1; do # one of the two nodes forwards the script
+        printf '%s\n' "SCRIPT DEBUG YES" "EVAL $script 1 runs" MULTI "EVAL $script 1 runs" EXEC \
+            "SCRIPT DEBUG NO" "EVAL $script 1 runs" "SCRIPT DEBUG SYNC" RESET "EVAL $script 1 runs" | at "$i" >"$said"
+        is 2 grep -c "the script was not run" "$said"
+        is 1 grep -c ^EXECABORT "$said"
+        is $((2 * i + 2)) at "$i" GET runs
+    done
+}
 
 @test "any node accepts a script, and the node that has the keys runs it" {
     start_cluster 3 --cluster-forward-timeout 60000 --cluster-hold-ms 60000
