@@ -30,16 +30,23 @@ built()
     make -q -C "$CORRAL_ROOT" all || skip "the programs are not up to date: installing would build them first"
 }
 
-@test "the Debian package installs, runs as its own user, and leaves nothing behind when it is removed" {
+# Sets $package to the path of a new Debian package.
+make_package()
+{
     needs dh
     built
     DPKG_DEB_COMPRESSOR_TYPE=gzip make -C "$CORRAL_ROOT" DEB="$BATS_TEST_TMPDIR/deb" deb # xz takes seconds
     package=$(echo "$BATS_TEST_TMPDIR"/deb/corral_*.deb)
-    if command -v lintian >/dev/null; then
-        run lintian --allow-root --fail-on error,warning "$package"
-        echo "$output"
-        [ "$status" -eq 0 ]
-    fi
+}
+
+@test "lintian accepts the Debian package" {
+    needs lintian
+    make_package
+    lintian --allow-root --fail-on error,warning "$package"
+}
+
+@test "the Debian package installs, runs as its own user, and leaves nothing behind when it is removed" {
+    make_package
     # An upgrade must not stop or restart the node, because all machines may get it at the same time.
     dpkg-deb -I "$package" postinst >"$BATS_TEST_TMPDIR/postinst"
     not grep -w restart "$BATS_TEST_TMPDIR/postinst"

@@ -48,10 +48,6 @@ good_page()
     get /metrics >"$BATS_TEST_TMPDIR/metrics"
     grep -q '^corral_origin_latency_p50_ms{origin="o:\*"} 0' "$BATS_TEST_TMPDIR/metrics"
     grep -q '^corral_origin_latency_p99_ms{origin="o:\*"} 0' "$BATS_TEST_TMPDIR/metrics"
-    if command -v promtool >/dev/null; then
-        run promtool check metrics <"$BATS_TEST_TMPDIR/metrics"
-        is "0 " echo "$status $output"
-    fi
     /usr/bin/python3 -c 'import prometheus_client' 2>/dev/null || skip "python3-prometheus-client is not installed"
     /usr/bin/python3 - "$BATS_TEST_TMPDIR/metrics" <<'END'
 import sys
@@ -72,7 +68,24 @@ END
         grep -q "^$name[ {]" "$BATS_TEST_TMPDIR/metrics" || echo "$name"
     done)
     is "" echo "$lost"
-    ! command -v promtool >/dev/null || promtool check rules "$CORRAL_ROOT/docs/monitoring/alerts.yml"
+}
+
+@test "promtool accepts the metrics and the alerts" {
+    needs promtool
+    start_node --http-port "$HTTP_PORT" --cluster-enabled yes --cluster-port "$(free_port)" --cluster-link-port "$(free_port)" \
+        --cluster-client-port "$(free_port)" --herd-protect 'a:*' --origin 'o:*' "redis://127.0.0.1:$(free_port)" \
+        --mrc-enabled yes --max-age "shop 10s product:"
+    is PONG cli PING
+    get /metrics >"$BATS_TEST_TMPDIR/metrics"
+    # Prometheus prefers seconds, but dashboards depend on these names. New metrics must follow its conventions.
+    run -3 promtool check metrics <"$BATS_TEST_TMPDIR/metrics"
+    diff <(sort <<<"$output") - <<'END'
+corral_follow_age_ms metric names should not contain abbreviated units
+corral_follow_limit_ms metric names should not contain abbreviated units
+corral_origin_latency_p50_ms metric names should not contain abbreviated units
+corral_origin_latency_p99_ms metric names should not contain abbreviated units
+END
+    promtool check rules "$CORRAL_ROOT/docs/monitoring/alerts.yml"
 }
 
 @test "/healthz is 200 while the node runs, and /readyz while clients may connect" {
