@@ -33,11 +33,15 @@ DEPS_TOOLS = clang clang-format clang-tidy cppcheck libclang-rt-14-dev debhelper
 ifeq ($(filter run lab,$(MAKECMDGOALS)),)
 DEPS_TOOLS += shellcheck shfmt flake8 mypy nodejs
 endif
+# These packages take 800 MB, for a dozen tests. prometheus contains promtool.
+ifeq ($(DEPS),all)
+DEPS_TOOLS += chromium lintian prometheus
+endif
 
 help: ## list all targets
 	@sed -n 's/^\([a-z-]*\):[^#]*## \(.*\)/  make \1|\2/p' Makefile | \
 	    awk -F'|' '{ printf "%-20s %s\n", $$1, $$2 }'
-	@echo "  Variables: VARIANT=release|debug|asan|tsan  ONLY=part-of-a-test's-name"
+	@echo "  Variables: VARIANT=release|debug|asan|tsan  ONLY=part-of-a-test's-name  DEPS=all (deps)"
 	@echo "             PORT=6379 MEMCACHE_PORT=11211 HTTP_PORT=9122 NODES=3 ARGS='--name value' (run)  FUZZ_SECONDS=20  V=1"
 
 # ---- dependencies -----------------------------------------------------
@@ -84,7 +88,7 @@ deps: ## install what you need to build and test Corral (Debian and Ubuntu)
 	[ -n "$$needed" ] || exit 0; \
 	held=; \
 	if [ -d /run/systemd/system ]; then \
-	    for service in redis-server memcached postgresql prometheus-redis-exporter; do \
+	    for service in redis-server memcached postgresql prometheus prometheus-redis-exporter; do \
 	        case " $$needed" in *" $$service "*) held="$$held $$service" ;; esac; \
 	    done; \
 	fi; \

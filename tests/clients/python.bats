@@ -47,7 +47,8 @@ python()
 }
 
 @test "Django's own redis cache" {
-    python_with redis,django.core.cache.backends.redis "python3-redis and Django 4 or newer"
+    python_with redis,django "python3-redis python3-django"
+    "$PYTHON" -c 'import sys, django; sys.exit(django.VERSION < (4,))' || skip "only Django 4 and newer have this cache"
     python django_cache.py redis
     passes "$PYTHON" -B "$HERE/python/django_cache.py" adapter-of-own
 }

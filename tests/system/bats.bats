@@ -52,3 +52,16 @@ END
     run -0 "$CORRAL_ROOT/tests/bats" -f '^(passes|is skipped)$' "$BATS_TEST_TMPDIR/sample.bats"
     [ "${lines[0]}" = 1..2 ]
 }
+
+@test "with MISSING_FAILS, tests/run fails if a test is skipped because its program is missing" {
+    cd "$BATS_TEST_TMPDIR"
+    mkdir tests
+    cp "$CORRAL_ROOT"/tests/{run,bats} tests
+    printf '@test "%s" { %s; }\n' passes true "is skipped" 'skip "only root can do that"' >tests/other.bats
+    printf '@test "%s" { %s; }\n' passes true "is skipped" 'skip "promtool is not installed"' >tests/missing.bats
+    export OBJ=obj ONLY=
+    MISSING_FAILS= tests/run tests/missing.bats
+    MISSING_FAILS=yes tests/run tests/other.bats
+    run -1 env MISSING_FAILS=yes tests/run tests/missing.bats
+    [[ $output == *"promtool is not installed"* ]]
+}
