@@ -342,7 +342,7 @@ static void on_member(void *owner, enum member_event event, const struct record 
     case MEMBER_WENT:
     case MEMBER_UPDATED:
     case MEMBER_CONFLICT: break;
-    case MEMBER_REMOVED: leases_forgot(c, &record->id); return;
+    case MEMBER_REMOVED: leases_forgot(c, record); return;
     case MEMBER_SUSPECTED:
     case MEMBER_REFUTED: return;
     }

@@ -52,6 +52,26 @@ static bool lists_differ(const struct cluster *c)
     return false;
 }
 
+/* Returns true if the member is this voter, or was it until it stopped. The first voters are known only by
+ * their addresses. */
+static bool is_voter_at(const struct voters_record *present, unsigned seat, const struct record *r)
+{
+    const struct voter *v = &present->voter[seat];
+
+    return present->number > 0 ? node_id_equals(&v->id, &r->id) : address_equals(&v->at, &r->address);
+}
+
+static bool has_left(const struct cluster *c, const struct voters_record *present, unsigned seat)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while ((r = membership_next(c->members, &cursor)) != NULL)
+        if (r->state == MEMBER_LEFT && is_voter_at(present, seat, r))
+            return true;
+    return false;
+}
+
 /* If another process has the address of a missing voter, the voter will not come back. The first voters are
  * known only by their addresses. So if one is missing, a node with another list may be that voter, at a new
  * address, and cannot wait. */
@@ -59,7 +79,6 @@ static bool must_go(struct cluster *c, const struct voters_record *present, unsi
 {
     int64_t *gone_us = &c->leases->leading.gone_us[seat], now = cluster_now(c);
     const struct record *there = leases_who_has(c, seat);
-    const struct record *known = membership_find(c->members, &present->voter[seat].id, NULL);
 
     if (there != NULL) {
         *gone_us = 0;
@@ -67,18 +86,23 @@ static bool must_go(struct cluster *c, const struct voters_record *present, unsi
     }
     if (*gone_us == 0)
         *gone_us = now;
-    return now - *gone_us >= GONE_US || (known != NULL && known->state == MEMBER_LEFT) ||
+    return now - *gone_us >= GONE_US || has_left(c, present, seat) ||
            (present->number > 0 ? is_taken(c, &present->voter[seat].at) : lists_differ(c));
 }
 
-void leases_forgot(struct cluster *c, const struct node_id *id)
+void leases_forgot(struct cluster *c, const struct record *gone)
 {
-    unsigned seat = c->leases != NULL ? voters_find(&c->leases->record, id) : 0;
+    struct voters_record present;
 
-    if (c->leases == NULL || seat == c->leases->record.count)
+    if (c->leases == NULL)
         return;
-    c->leases->leading.gone_us[seat] = cluster_now(c) - GONE_US;
-    c->leases->leading.look_us = cluster_now(c);
+    present = leases_record(c);
+    for (unsigned s = 0; s < present.count; s++) {
+        if (!is_voter_at(&present, s, gone) || leases_who_has(c, s) != NULL)
+            continue;
+        c->leases->leading.gone_us[s] = cluster_now(c) - GONE_US;
+        c->leases->leading.look_us = cluster_now(c);
+    }
 }
 
 /* ---- the best new voter --------------------------------------------------------- */

@@ -136,10 +136,12 @@ static void set_terms(struct cluster *c)
     l->terms.sets = voters_sets(&l->record);
 }
 
-/* Prepares for the voters of the next record. Answers of nodes that stay voters remain valid. */
+/* Prepares for the voters of the next record. What this node knows about nodes that stay voters
+ * remains valid, but their places may change. */
 static void ask_others(struct cluster *c, const struct voters_record *next)
 {
     struct seat_heard heard[VOTERS_MAX] = {{0}};
+    int64_t gone_us[VOTERS_MAX] = {0};
     struct leases *l = c->leases;
     unsigned places[VOTERS_MAX];
 
@@ -147,10 +149,13 @@ static void ask_others(struct cluster *c, const struct voters_record *next)
     for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
         tenure_adopt(&l->terms, &l->tenures[g], places, cluster_now(c));
     for (unsigned s = 0; s < VOTERS_MAX; s++) {
-        if (places[s] < VOTERS_MAX)
-            heard[s] = l->heard[places[s]];
+        if (places[s] == VOTERS_MAX)
+            continue;
+        heard[s] = l->heard[places[s]];
+        gone_us[s] = l->leading.gone_us[places[s]];
     }
     memcpy(l->heard, heard, sizeof heard);
+    memcpy(l->leading.gone_us, gone_us, sizeof gone_us);
     memset(l->other_us, 0, sizeof l->other_us);
     memset(l->ask_all, 0, sizeof l->ask_all);
 }
