@@ -173,6 +173,13 @@ void cluster_seat_found(struct cluster *, unsigned seat, const struct address *)
 bool cluster_seats_unclear(struct cluster *);
 
 void cluster_remembered(struct cluster *, uint64_t save);
+/* The result of the last attempt to write the state file. */
+enum cluster_disk {
+    CLUSTER_DISK_WORKS,
+    CLUSTER_DISK_IS_FULL, /* the file was written, but only into space that was reserved for this */
+    CLUSTER_DISK_FAILS    /* it was not written, so this node cannot take part in a change of the voters */
+};
+void cluster_disk_is(struct cluster *, enum cluster_disk);
 /* An operator says that a majority of the voters has stopped for good. This node and others become voters,
  * and all keys are lost. If a lost voter still runs, it may serve old keys. Returns false if this node asks
  * no voters, if a majority of them answers, or if the node stops. */
@@ -196,7 +203,8 @@ enum seat_state {
     SEAT_STATE_ANSWERS,
     SEAT_STATE_SILENT, /* the node of the voter lives, but does not answer; perhaps it was just started */
     SEAT_STATE_ABSENT,
-    SEAT_STATE_OTHER_LIST /* the voter has another list of voters, or another lease_us */
+    SEAT_STATE_OTHER_LIST, /* the voter has another list of voters, or another lease_us */
+    SEAT_STATE_DISK_FAILS  /* it does not answer, and cannot write its state file */
 };
 struct cluster_voter {
     struct address at; /* port 0: not known yet */
@@ -215,6 +223,13 @@ struct cluster_voters {
     struct cluster_voter seat[VOTERS_MAX];
     bool enough; /* a majority of the voters answers */
     bool joint;  /* the voters change at this moment, and `seat` has both the old and the new ones */
+    /* If this node stopped, the others would have no majority of the voters, and it cannot hand its vote
+     * over. */
+    bool needed;
+    /* The number of nodes that have reported a full or failing disk, this one included, and one of the others
+     * (port 0: none). `disks_failing` of them cannot write their state files at all. */
+    unsigned disks_bad, disks_failing;
+    struct address bad_disk_at;
     /* cluster_voters() sets these two to false. The caller has to set them from the counters of the
      * transport and of membership. */
     bool strangers; /* nodes with another cluster name or secret send packets to this node */
@@ -235,6 +250,8 @@ void cluster_drain(struct cluster *);
 /* Leaves at once. All items of this node are lost. */
 void cluster_leave(struct cluster *);
 bool cluster_gone(const struct cluster *);
+/* Returns true if this node has left, and the nodes that go on have no majority of the voters without it. */
+bool cluster_took_majority(const struct cluster *);
 /* Returns true if a stopping node has to wait, because granules with their items are on the way to or from
  * it, or because other nodes need its vote to move theirs. */
 bool cluster_is_moving(struct cluster *);

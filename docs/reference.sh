@@ -173,8 +173,12 @@ EOF
 | `cluster_advice` | What to do, if something is wrong |
 | `cluster_seats` | Number of [voters](CLUSTER.md#voters). While they change, the old and the new ones count |
 | `cluster_seats_answering` | Number of voters that answer |
-| `cluster_seat0` ... | A voter: `answers`, `silent` (it may just have started), `absent`, or `other-seeds` |
+| `cluster_seat0` ... | A voter: `answers`, `silent` (it may just have started), `absent`, `other-seeds`, or `disk-fails` |
 | `cluster_seats_vouching` | Number of voters that confirm that this node has the current values. Before you stop another node, wait until this equals `cluster_seats` on all nodes, as `corral restart` does. Otherwise, keys are lost |
+| `cluster_vote_needed` | 1 if the other nodes would have no majority of the voters without this node, and it cannot hand over its vote |
+| `cluster_disks_bad` | Number of nodes whose [disk is full or broken](CLUSTER.md#full-disks), as far as this node knows |
+| `cluster_disks_failing` | Number of these nodes that cannot write their `cluster-config-file` at all |
+| `cluster_disk_advice` | Names one of these disks |
 | `cluster_absent0` ... | Nodes that do not answer |
 | `cluster_probation0` ... | Nodes that get no keys for a while |
 | `cluster_epoch` | Rises with each change. All nodes that agree have the same |

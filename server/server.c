@@ -474,7 +474,7 @@ int server_run(struct server *server)
     }
     for (unsigned i = 1; i <= running; i++)
         pthread_join(server->workers[i]->thread, NULL);
-    control_stop(server);
+    ok = (control_stop(server) || start_again_wanted()) && ok; /* after a restart, the vote is back */
     origins_stop(server, (int64_t)server->options.shutdown_timeout * 1000);
     /* Write the file even if threads could not be started, because the items that were read from it exist
      * nowhere else. */

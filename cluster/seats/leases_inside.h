@@ -51,6 +51,8 @@ struct leases {
      * last of these changes that was written. */
     struct voters_memory memory;
     uint64_t saves, saved;
+    enum cluster_disk disk;
+    bool took_majority; /* see cluster_took_majority() */
     struct leading leading;
     struct seat seat;
     struct seat_entry *entries;
@@ -157,6 +159,10 @@ void notes_ask(struct cluster *);
 const struct voter_note *notes_of(const struct cluster *, const struct record *);
 /* Returns true if the node has lately sent this flag of enum NODE_... */
 bool notes_say(const struct cluster *, const struct record *, uint8_t flag);
+/* Returns true if the node has a state file, but has lately said that it cannot write it. */
+bool notes_disk_fails(const struct cluster *, const struct record *);
+/* Returns true if another node lives, takes granules, and does not stop. */
+bool notes_others_stay(const struct cluster *);
 /* Returns true if all living nodes have said something. */
 bool notes_are_complete(const struct cluster *);
 void notes_hear(struct cluster *, const struct origin *, const struct voter_message *);
@@ -177,6 +183,10 @@ void leading_decide(struct cluster *, int64_t now_us);
 int64_t leading_next_us(const struct cluster *);
 /* Returns true if this node stops, and another one can soon vote instead. */
 bool leading_hands_over(struct cluster *);
+/* Returns true if the nodes that stay have a majority of the voters only with this one. */
+bool leading_is_needed(const struct cluster *);
+/* Returns true if this is so, and no other node can take over its vote. */
+bool leading_is_stuck(const struct cluster *);
 
 /* ---- leases_ask.c: this node asks the voters ---- */
 /* Returns true if the present node of this voter has answered for so long that the voter vouches. */

@@ -20,19 +20,6 @@ enum { HOLD_LEASES = 15 };
 
 /* ---- the stop --------------------------------------------------------------- */
 
-/* A node that stops tells this to the voters first, and its weight of 0 arrives a moment later. */
-static bool others_take_granules(const struct cluster *c)
-{
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while ((r = membership_next(c->members, &cursor)) != NULL)
-        if (r->state <= MEMBER_SUSPECT && r->weight > 0 && !notes_say(c, r, NODE_STOPS) &&
-            !node_id_equals(&r->id, &c->self))
-            return true;
-    return false;
-}
-
 /* Returns true if all items of the granule that the store has are valid. If they are not, the threads drop
  * them as soon as a view says that this node serves the granule. `items` is the number in the last view. */
 static bool has_valid_items(const struct cluster *c, unsigned g)
@@ -51,7 +38,8 @@ void leases_leave(struct cluster *c)
 
     if (!leases_rule(c))
         return;
-    l->will_save = c->hooks.saves != NULL && c->hooks.saves(c->hooks.owner) && !others_take_granules(c);
+    l->took_majority = leading_is_needed(c);
+    l->will_save = c->hooks.saves != NULL && c->hooks.saves(c->hooks.owner) && !notes_others_stay(c);
     for (unsigned g = 0; l->will_save && g < granules_of(c); g++)
         if (!has_valid_items(c, g))
             tenure_drop(&l->tenures[g]);

@@ -4,12 +4,14 @@
  * with the lowest id leads. If two nodes lead at once, the ballots decide (choice.h). So a mistake here can
  * cost keys, but never leads to old values. Rules:
  * (1) A joint record is followed by its new set when all leases from before have expired.
- * (2) A voter is replaced if it stops, has left, was forgotten, or is missing for GONE_US.
+ * (2) A voter is replaced if it stops, has left, was forgotten, is missing for GONE_US, or cannot write its
+ * state file. If a majority could not write theirs, the voters could not change any more.
  * (3) If no other node is ready, nothing changes while the remaining voters are a majority. Otherwise, one of
  * them votes alone.
  * (4) A single voter is joined by two others when three nodes have been ready for GROW_US.
  * (5) A new leader first finishes a change that a former one has begun. Later, its voters may be gone.
- * Only nodes that answer, and that have a state file, become voters. Nothing changes while
+ * (6) If a disk keeps a stopping voter from handing over, and the others need its vote, it does not leave.
+ * Only nodes that answer, and that can write a state file, become voters. Nothing changes while
  * a node lives that does not know records, because its version is too old. */
 #include "cluster/seats/leases_inside.h"
 
@@ -20,7 +22,7 @@ enum {
     GROW_US = 10 * SECOND,
     SEARCH_US = 60 * SECOND,   /* between two searches for the change of a former leader */
     ANSWER_US = 3 * SECOND,    /* the longest time to wait for nodes that have not said anything yet */
-    HAND_OVER_US = 20 * SECOND /* the longest time for which a stopping voter waits for another one */
+    HAND_OVER_US = 20 * SECOND /* how long a stopping voter that is not needed waits for a successor */
 };
 
 /* ---- voters that must be replaced ------------------------------------------------ */
@@ -82,7 +84,7 @@ static bool must_go(struct cluster *c, const struct voters_record *present, unsi
 
     if (there != NULL) {
         *gone_us = 0;
-        return notes_say(c, there, NODE_STOPS);
+        return notes_say(c, there, NODE_STOPS) || notes_disk_fails(c, there);
     }
     if (*gone_us == 0)
         *gone_us = now;
@@ -237,6 +239,20 @@ static bool wants_others(struct cluster *c, const struct voters_record *present,
 
 /* ---- the leader ------------------------------------------------------------------ */
 
+/* Returns true if the voters that live can still choose a record. */
+static bool can_decide(const struct cluster *c, const struct voters_record *present)
+{
+    struct voter_sets sets = voters_sets(present);
+    uint32_t living = 0;
+
+    for (unsigned s = 0; s < present->count; s++) {
+        const struct record *r = leases_who_has(c, s);
+
+        living |= (uint32_t)(r != NULL && !notes_say(c, r, NODE_FORGETS)) << s;
+    }
+    return voters_are_enough(&sets, living);
+}
+
 /* Returns true if this voter can lead. One of the first voters may have been started again with other seeds.
  * Then it votes for itself alone, so it cannot lead before it knows the voters of the others. */
 static bool can_lead(const struct cluster *c, const struct voters_record *present, const struct record *r)
@@ -316,7 +332,7 @@ static void look_at_voters(struct cluster *c, int64_t now)
     } else if (lead->begun.number == present.number + 1) {
         next = lead->begun;
     } else {
-        if (!wants_others(c, &present, &w) || !name_voters(c, &present))
+        if (!wants_others(c, &present, &w) || !can_decide(c, &present) || !name_voters(c, &present))
             return;
         next = voters_joint(&present, w.voter, w.count);
     }
@@ -347,20 +363,6 @@ int64_t leading_next_us(const struct cluster *c)
 
 /* ---- a voter stops ---------------------------------------------------------- */
 
-/* Returns true if the voters that live can still choose a record. */
-static bool can_decide(const struct cluster *c, const struct voters_record *present)
-{
-    struct voter_sets sets = voters_sets(present);
-    uint32_t living = 0;
-
-    for (unsigned s = 0; s < present->count; s++) {
-        const struct record *r = leases_who_has(c, s);
-
-        living |= (uint32_t)(r != NULL && !notes_say(c, r, NODE_FORGETS)) << s;
-    }
-    return voters_are_enough(&sets, living);
-}
-
 /* Returns true if some node is not a voter, and can be one soon. A node that has just started is not ready
  * yet. */
 static bool has_successor(const struct cluster *c, const struct voters_record *present)
@@ -387,20 +389,80 @@ static bool some_are_suspected(const struct cluster *c)
     return false;
 }
 
+/* A voter that was just started will answer soon. One that cannot write the present record will not. */
+bool leading_is_needed(const struct cluster *c)
+{
+    struct voters_record present = leases_record(c);
+    struct voter_sets sets = voters_sets(&present);
+    unsigned self = voters_find(&present, &c->self);
+    uint32_t answering = leases_answering(c), others = 0;
+
+    if (!leases_rule(c) || self == present.count || !notes_others_stay(c))
+        return false;
+    for (unsigned s = 0; s < present.count; s++) {
+        const struct record *r = leases_who_has(c, s);
+
+        if (s != self && r != NULL && !notes_say(c, r, NODE_STOPS) &&
+            ((answering >> s & 1) || !notes_disk_fails(c, r)))
+            others |= 1U << s;
+    }
+    return !voters_are_enough(&sets, others) && voters_are_enough(&sets, others | 1U << self);
+}
+
+/* Returns true if another node can be a voter of the next record, and if all nodes know records. */
+static bool another_can_vote(const struct cluster *c)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while ((r = membership_next(c->members, &cursor)) != NULL)
+        if (r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self) && !notes_say(c, r, NODE_STOPS) &&
+            !notes_say(c, r, NODE_FORGETS))
+            return notes_are_complete(c);
+    return false;
+}
+
+bool leading_is_stuck(const struct cluster *c)
+{
+    struct voters_record present = leases_record(c);
+
+    return leading_is_needed(c) && !(can_decide(c, &present) && another_can_vote(c));
+}
+
+static bool some_disk_fails(const struct cluster *c)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while ((r = membership_next(c->members, &cursor)) != NULL)
+        if (r->state <= MEMBER_SUSPECT && notes_disk_fails(c, r))
+            return true;
+    return false;
+}
+
+/* While the others need this vote, only the caller of cluster_drain() limits the time. */
 bool leading_hands_over(struct cluster *c)
 {
     struct voters_record present = leases_record(c);
     int64_t waited = cluster_now(c) - c->drained_us;
     struct wish w;
 
-    if (voters_find(&present, &c->self) == present.count || waited >= HAND_OVER_US ||
-        membership_live(c->members) <= 1 || !can_decide(c, &present))
+    if (voters_find(&present, &c->self) == present.count || membership_live(c->members) <= 1)
+        return false;
+    if (some_disk_fails(c) && leading_is_needed(c))
+        return true; /* rule 6 */
+    if ((waited >= HAND_OVER_US && !leading_is_needed(c)) || !can_decide(c, &present))
         return false;
     if (voters_are_joint(&present))
         return true;
     if (!notes_are_complete(c))
         return waited < ANSWER_US;
     return some_are_suspected(c) || has_successor(c, &present) || wants_others(c, &present, &w);
+}
+
+bool cluster_took_majority(const struct cluster *c)
+{
+    return c->leases != NULL && c->leases->took_majority;
 }
 
 void leases_drain(struct cluster *c)

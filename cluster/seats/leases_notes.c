@@ -9,12 +9,17 @@ enum {
     POLLED = 10                 /* number of nodes that are asked again at once, besides the voters */
 };
 
+static bool forgets(const struct cluster *c)
+{
+    return c->hooks.remember == NULL || c->leases->disk == CLUSTER_DISK_FAILS;
+}
+
 bool notes_self_is_ready(const struct cluster *c)
 {
     const struct seat *seat = &c->leases->seat;
 
-    return leases_kept(c) && c->hooks.remember != NULL && c->leases->saved > 0 && !c->draining && !c->left &&
-           c->learned && membership_find(c->members, &c->self, NULL)->probation == 0 &&
+    return leases_kept(c) && !forgets(c) && c->leases->saved > 0 && !c->draining && !c->left && c->learned &&
+           membership_find(c->members, &c->self, NULL)->probation == 0 &&
            seat_hears(seat, seat->list, cluster_now(c)) == SEAT_HEARS;
 }
 
@@ -26,14 +31,18 @@ void leases_say(struct cluster *c, const struct address *to, const struct voter_
         c->out.send_datagram(c->out.ctx, to, (struct slice){room, voter_message_write(m, room)});
 }
 
+/* Returns what this node says about itself, except NODE_MOVES. */
+static unsigned own_flags(const struct cluster *c)
+{
+    return (notes_self_is_ready(c) ? NODE_IS_READY : 0U) | (c->draining || c->left ? NODE_STOPS : 0U) |
+           (forgets(c) ? NODE_FORGETS : 0U) | (c->leases->disk != CLUSTER_DISK_WORKS ? NODE_DISK_IS_BAD : 0U);
+}
+
 static void tell(struct cluster *c, const struct address *to, bool asks)
 {
     struct voter_message m = {.type = VOTER_HERE, .list = c->leases->list, .record = c->leases->record};
 
-    m.flags =
-        (uint8_t)((asks ? NODE_ASKS : 0) | (notes_self_is_ready(c) ? NODE_IS_READY : 0) |
-                  (c->draining || c->left ? NODE_STOPS : 0) | (c->hooks.remember == NULL ? NODE_FORGETS : 0) |
-                  (claims_are_open(c) ? NODE_MOVES : 0));
+    m.flags = (uint8_t)(own_flags(c) | (asks ? NODE_ASKS : 0U) | (claims_are_open(c) ? NODE_MOVES : 0U));
     leases_say(c, to, &m);
 }
 
@@ -142,10 +151,26 @@ bool notes_say(const struct cluster *c, const struct record *r, uint8_t flag)
     const struct voter_note *note = notes_of(c, r);
 
     if (node_id_equals(&r->id, &c->self))
-        return flag == NODE_IS_READY  ? notes_self_is_ready(c)
-               : flag == NODE_FORGETS ? c->hooks.remember == NULL
-                                      : c->draining || c->left;
+        return own_flags(c) & flag;
     return note != NULL && cluster_now(c) - note->at_us < FRESH_US && (note->flags & flag);
+}
+
+bool notes_disk_fails(const struct cluster *c, const struct record *r)
+{
+    return notes_say(c, r, NODE_DISK_IS_BAD) && notes_say(c, r, NODE_FORGETS);
+}
+
+/* A node that stops tells this to the voters first, and its weight of 0 arrives a moment later. */
+bool notes_others_stay(const struct cluster *c)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while ((r = membership_next(c->members, &cursor)) != NULL)
+        if (r->state <= MEMBER_SUSPECT && r->weight > 0 && !notes_say(c, r, NODE_STOPS) &&
+            !node_id_equals(&r->id, &c->self))
+            return true;
+    return false;
 }
 
 bool notes_are_complete(const struct cluster *c)

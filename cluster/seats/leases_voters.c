@@ -105,6 +105,14 @@ void cluster_remembered(struct cluster *c, uint64_t save)
     l->voted_us = cluster_now(c);
 }
 
+void cluster_disk_is(struct cluster *c, enum cluster_disk disk)
+{
+    if (c->leases == NULL || c->leases->disk == disk)
+        return;
+    c->leases->disk = disk;
+    notes_tell_voters(c);
+}
+
 bool leases_is_voter(const struct cluster *c)
 {
     const struct voters_record *r = &c->leases->memory.record;

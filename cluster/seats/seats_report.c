@@ -8,6 +8,8 @@ static enum seat_state state_of(const struct cluster *c, unsigned seat, const st
 
     if (seat_answers(&l->heard[seat], now, c->options.lease_us))
         return SEAT_STATE_ANSWERS;
+    if (there != NULL && notes_disk_fails(c, there))
+        return SEAT_STATE_DISK_FAILS;
     if (l->other_us[seat] > 0 && now - l->other_us[seat] < c->options.lease_us)
         return SEAT_STATE_OTHER_LIST;
     return there != NULL ? SEAT_STATE_SILENT : SEAT_STATE_ABSENT;
@@ -41,6 +43,30 @@ static enum cluster_binding binding_of(const struct cluster *c, const struct lea
     return c->leases->alone ? CLUSTER_ALONE : CLUSTER_BINDS;
 }
 
+/* Voters know the disks of all nodes, and the other nodes know those of the voters. In a large cluster, a
+ * node hears from a voter only now and then, so the last note counts however old it is. */
+static void count_bad_disks(const struct cluster *c, struct cluster_voters *out)
+{
+    struct voters_record voters = leases_record(c);
+    bool votes = voters_find(&voters, &c->self) < voters.count;
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    out->disks_bad = c->leases->disk != CLUSTER_DISK_WORKS;
+    out->disks_failing = c->leases->disk == CLUSTER_DISK_FAILS;
+    while ((r = membership_next(c->members, &cursor)) != NULL) {
+        const struct voter_note *note = r->state <= MEMBER_SUSPECT ? notes_of(c, r) : NULL;
+
+        if (note == NULL || !(note->flags & NODE_DISK_IS_BAD) || node_id_equals(&r->id, &c->self) ||
+            (!votes && voters_find(&voters, &r->id) == voters.count))
+            continue;
+        out->disks_bad++;
+        out->disks_failing += (note->flags & NODE_FORGETS) != 0;
+        if (out->bad_disk_at.port == 0 || (note->flags & NODE_FORGETS))
+            out->bad_disk_at = r->address;
+    }
+}
+
 bool cluster_is_bound(const struct cluster *c)
 {
     return leases_rule(c);
@@ -52,8 +78,11 @@ void cluster_voters(const struct cluster *c, struct cluster_voters *out)
 
     *out = (struct cluster_voters){
         .binding = binding_of(c, &others), .without = others.without, .one = others.one};
+    if (c->leases != NULL)
+        count_bad_disks(c, out);
     if (!leases_kept(c))
         return;
+    out->needed = c->left ? cluster_took_majority(c) : leading_is_stuck(c);
     out->seats = c->leases->record.count;
     out->answering = (unsigned)__builtin_popcount(leases_answering(c));
     out->vouching = vouching(c);

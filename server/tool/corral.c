@@ -184,6 +184,9 @@ static void show_consistency(const redisReply *info)
     if (figure(info, "cluster_seats") > 0)
         printf("voters    %.0f of %.0f answer, and %.0f confirm the keys of this node\n",
                figure(info, "cluster_seats_answering"), figure(info, "cluster_seats"), seats_vouching(info));
+    field(info, "cluster_disk_advice", advice);
+    if (advice[0] != '\0')
+        printf("disk      %s\n", advice);
 }
 
 /* Names the nodes that do not answer. For voters, cluster_advice says what to do. */

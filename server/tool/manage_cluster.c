@@ -55,6 +55,9 @@ static void print_advice(const redisReply *info)
     field(info, "cluster_advice", advice);
     if (advice[0] != '\0')
         printf("\n%s\n", advice);
+    field(info, "cluster_disk_advice", advice);
+    if (advice[0] != '\0')
+        printf("\n%s\n", advice);
 }
 
 static void print_absent(const redisReply *info)
@@ -156,15 +159,36 @@ int do_join(struct node *node, int argc, char **argv)
     return 0;
 }
 
-/* Waits until the node closes the connection. */
-static void wait_for_end(struct node *node)
+/* Returns true, and says why, if the cluster needs the vote of this node, and a disk keeps the node from
+ * handing it over. */
+static bool disk_is_in_the_way(const redisReply *info)
 {
-    redisReply *reply;
+    char advice[VALUE_MAX];
 
-    while ((reply = redisCommand(node->link, "PING")) != NULL) {
-        freeReplyObject(reply);
+    if (figure(info, "cluster_vote_needed") == 0 || figure(info, "cluster_disks_failing") == 0)
+        return false;
+    field(info, "cluster_disk_advice", advice);
+    fprintf(stderr,
+            "corral: the cluster would serve nothing without this voter, which cannot hand over its vote.\n"
+            "It says that %s\n",
+            advice);
+    return true;
+}
+
+/* Waits until the node closes the connection. Returns false if the other nodes still needed its vote. */
+static bool wait_for_end(struct node *node)
+{
+    bool needed = false, told = false;
+    redisReply *info;
+
+    while ((info = redisCommand(node->link, "INFO cluster")) != NULL) {
+        if (figure(info, "cluster_enabled") == 1) /* otherwise, the reply is an error */
+            needed = figure(info, "cluster_vote_needed") > 0;
+        told = told || disk_is_in_the_way(info);
+        freeReplyObject(info);
         usleep(LOOK_US);
     }
+    return !needed;
 }
 
 /* `config` is the configuration file that the node has reported. Under systemd, it is a copy in a folder with
@@ -181,6 +205,26 @@ static void say_how_to_start(const char *config)
         printf("corrald %s\n", config[0] != '\0' ? config : "with the same options as before");
 }
 
+/* Returns false if the cluster serves nothing afterwards. */
+static bool drain(struct node *to, const struct member *m, const char *config)
+{
+    bool ok;
+
+    /* if the time is too short, the operator sees a warning and can still raise the limit */
+    share_has_time(m, to->password);
+    freeReplyObject(ask(to, 2, (const char *[]){"CLUSTER", "DRAIN"}));
+    printf("%s hands its %u slots to the other nodes ...\n", m->id, m->slots);
+    fflush(stdout);
+    ok = wait_for_end(to);
+    printf("%s has stopped\n", m->id);
+    say_how_to_start(config);
+    if (!ok)
+        fprintf(
+            stderr,
+            "corral: the node could not hand over its vote, so the other nodes serve nothing without it\n");
+    return ok;
+}
+
 int do_drain(struct node *node, int argc, char **argv)
 {
     struct members members = members_ask(node, SLOTS);
@@ -188,6 +232,7 @@ int do_drain(struct node *node, int argc, char **argv)
     char config[VALUE_MAX];
     redisReply *info;
     struct node to;
+    bool ok;
 
     (void)argc;
     if (m == NULL) {
@@ -196,20 +241,17 @@ int do_drain(struct node *node, int argc, char **argv)
     }
     to = member_node(m, node->password);
     open_link(&to);
-    info = ask(&to, 2, (const char *[]){"INFO", "server"});
+    info = ask_info(&to);
     field(info, "config_file", config);
+    ok = !disk_is_in_the_way(info);
     freeReplyObject(info);
-    /* if the time is too short, the operator sees a warning and can still raise the limit */
-    share_has_time(m, node->password);
-    freeReplyObject(ask(&to, 2, (const char *[]){"CLUSTER", "DRAIN"}));
-    printf("%s hands its %u slots to the other nodes ...\n", m->id, m->slots);
-    fflush(stdout);
-    wait_for_end(&to);
-    printf("%s has stopped\n", m->id);
-    say_how_to_start(config);
+    if (ok)
+        ok = drain(&to, m, config);
+    else
+        fprintf(stderr, "corral: %s is not stopped\n", m->id);
     redisFree(to.link);
     free(members.all);
-    return 0;
+    return !ok;
 }
 
 const char voters_usage[] =

@@ -66,6 +66,9 @@ static void put_status(struct sheet *sheet, const struct control_status *s)
     put(sheet, "seats", s->voters.seats);
     put(sheet, "seats_answering", s->voters.answering);
     put(sheet, "seats_vouching", s->voters.vouching);
+    put(sheet, "vote_needed", s->voters.needed);
+    put(sheet, "disks_bad", s->voters.disks_bad);
+    put(sheet, "disks_failing", s->voters.disks_failing);
 #define X(name, help) put(sheet, #name, s->cluster.name);
     CLUSTER_COUNTERS(X)
 #undef X
@@ -137,7 +140,12 @@ bool cluster_line(struct server *server, size_t i, char *line, size_t len)
         consistency_line(&status.voters, i, line, len);
         return true;
     }
-    if ((i -= first) < status.absent.count) {
+    i -= first;
+    if (status.disk_advice[0] != '\0' && i-- == 0) {
+        snprintf(line, len, "disk_advice:%s", status.disk_advice);
+        return true;
+    }
+    if (i < status.absent.count) {
         noted_line(&status.absent, "absent", i, line, len);
         return true;
     }

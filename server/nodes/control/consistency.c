@@ -74,6 +74,7 @@ static unsigned name_absent(const struct cluster_voters *s, char *text, size_t l
 static void advise_on_seats(const struct cluster_voters *s, char *text, size_t len)
 {
     const struct cluster_voter *other = find(s, SEAT_STATE_OTHER_LIST), *absent = find(s, SEAT_STATE_ABSENT);
+    const struct cluster_voter *failing = find(s, SEAT_STATE_DISK_FAILS);
     char at[ADDRESS_TEXT_MAX] = "", nodes[SEATS_MAX * ADDRESS_TEXT_MAX + 32];
     int written;
     bool one;
@@ -83,6 +84,14 @@ static void advise_on_seats(const struct cluster_voters *s, char *text, size_t l
         snprintf(text, len,
                  "cluster-seeds or cluster-lease-ms differ between %s and this node: make them the same on "
                  "all nodes",
+                 at);
+        return;
+    }
+    if (failing != NULL && absent == NULL) {
+        address_print(&failing->at, at);
+        snprintf(text, len,
+                 "the voter at %s does not answer, and cannot write its cluster-config-file: free or repair "
+                 "its disk",
                  at);
         return;
     }
@@ -140,11 +149,33 @@ void consistency_advice(const struct cluster_voters *s, char text[CONSISTENCY_AD
     }
 }
 
+/* Names a disk that fails before one that is only full, and the disk of this node before others. */
+void consistency_disk_advice(const struct cluster_voters *s, const char *path,
+                             const struct state_written *own, char *text, size_t len)
+{
+    char at[ADDRESS_TEXT_MAX], which[256], more[48] = "";
+    bool fails = s->disks_failing > 0;
+
+    text[0] = '\0';
+    if (s->disks_bad == 0)
+        return;
+    address_print(&s->bad_disk_at, at);
+    if (own->disk == (fails ? CLUSTER_DISK_FAILS : CLUSTER_DISK_IS_FULL))
+        snprintf(which, sizeof which, "this node (%.100s: %.60s)", path, own->why);
+    else
+        snprintf(which, sizeof which, "the node with cluster-port %s", at);
+    if (s->disks_bad > 1)
+        snprintf(more, sizeof more, ". %u nodes have such trouble", s->disks_bad);
+    snprintf(text, len, "the disk of %.200s is full or broken%s: free or repair it%s", which,
+             fails ? ", so the node cannot write its cluster-config-file, nor help to change the voters" : "",
+             more);
+}
+
 /* ---- INFO ---- */
 
 static const char *seat_state_name(enum seat_state state)
 {
-    static const char *const names[] = {"answers", "silent", "absent", "other-seeds"};
+    static const char *const names[] = {"answers", "silent", "absent", "other-seeds", "disk-fails"};
 
     return names[state];
 }

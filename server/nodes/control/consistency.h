@@ -4,12 +4,16 @@
 #define CORRAL_CONTROL_CONSISTENCY_H
 
 #include "cluster/cluster.h"
+#include "server/nodes/control/state_file.h"
 
 /* Returns the consistency that the cluster has now: "strict" or "available". */
 const char *consistency_promise(const struct cluster_voters *voters);
 /* Writes one sentence that says what is wrong and what to do. The text is empty if all is well. */
 enum { CONSISTENCY_ADVICE_MAX = 600 };
 void consistency_advice(const struct cluster_voters *voters, char text[CONSISTENCY_ADVICE_MAX]);
+/* The same for disks on which nodes cannot write their state files. `path` and `own` are of this node. */
+void consistency_disk_advice(const struct cluster_voters *voters, const char *path,
+                             const struct state_written *own, char *text, size_t len);
 
 /* consistency_lines() returns the number of lines for INFO. consistency_line() writes one of them, in the
  * form "name:text". */

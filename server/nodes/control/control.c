@@ -189,6 +189,17 @@ void control_recall(struct control *c, struct cluster_kept *kept, uint32_t *item
     cluster_recall(c->cluster, kept, items);
 }
 
+static void tell_delay(struct control *c, int64_t now)
+{
+    if (c->told_delay || !c->status.voters.needed || c->status.voters.disks_failing == 0)
+        return;
+    c->told_delay = true;
+    log_event(
+        LOG_LEVEL_WARNING, "cluster_stop_delayed",
+        "limit_s=%lld advice=\"%s\": the other nodes need the vote of this one, and it cannot hand it over",
+        (long long)(c->drain_until_ms - now) / 1000, LOG_STRING(c->status.disk_advice));
+}
+
 /* Looks whether the handover of a stopping node is complete or has taken too long, and then lets the server
  * stop. */
 static void follow_drain(struct control *c, int64_t now)
@@ -204,10 +215,12 @@ static void follow_drain(struct control *c, int64_t now)
     if (!gone && now < c->drain_until_ms &&
         (!may_leave(c) || somebody_is_there(c, 1) || control_may_find_others(c) ||
          cluster_is_moving(c->cluster))) {
+        tell_delay(c, now);
         supervisor_ask_for_time();
         return;
     }
     c->drain_until_ms = 0;
+    c->waited = !c->left;
     alone = !gone && !somebody_is_there(c, 1);
     log_event(complete || (alone && on_saves(c)) ? LOG_LEVEL_NOTICE : LOG_LEVEL_WARNING, "cluster_drained",
               "complete=%d", complete);
@@ -368,16 +381,14 @@ static void turn(struct control *c, int limit_ms)
     }
     if (c->server->standby != NULL)
         strike(c);
-    if (c->writer != NULL)
-        cluster_remembered(c->cluster, state_writer_saved(c->writer));
     now = now_ms();
+    identity_keep(c, now);
     secrets_step(c->secrets, now);
     if (secrets_version(c->secrets) != c->keys) {
         c->keys = secrets_version(c->secrets);
         server_wake_workers(c->server); /* workers then end the links whose key was removed */
     }
     follow_drain(c, now);
-    identity_keep(c, now);
     show(c, now);
 }
 
@@ -589,12 +600,12 @@ bool control_start(struct server *server)
     return c->running;
 }
 
-void control_stop(struct server *server)
+bool control_stop(struct server *server)
 {
     struct control *c = server->control;
 
     if (c == NULL)
-        return;
+        return true;
     if (c->running) {
         while (!mailbox_put(c, &(struct notice){.kind = NOTICE_STOP}))
             usleep(1000); /* the mailbox is full, but the thread is emptying it */
@@ -602,6 +613,13 @@ void control_stop(struct server *server)
         c->running = false;
     }
     state_writer_free(&c->writer);
+    if (!cluster_took_majority(c->cluster))
+        return true;
+    log_event(LOG_LEVEL_WARNING, "cluster_majority_lost",
+              "reason=\"this node has stopped without handing over its vote\": the other nodes serve nothing "
+              "until a "
+              "majority of the voters runs again");
+    return !c->waited;
 }
 
 void control_free(struct server *server)

@@ -22,8 +22,9 @@ bool control_open(struct server *server, char *err, size_t err_len);
 /* Publishes the first routes and starts the thread. Call it before any client can connect. */
 bool control_start(struct server *server);
 /* Tells the other nodes that this one leaves, if this has not happened yet, and ends the thread. Call it
- * after the workers have ended. */
-void control_stop(struct server *server);
+ * after the workers have ended. Returns false if the node has stopped as planned, but the other nodes have no
+ * majority of the voters without it. */
+bool control_stop(struct server *server);
 void control_free(struct server *server);
 
 /* ---- for any thread, while there is a control ---- */
@@ -96,6 +97,7 @@ struct control_status {
     /* alive, but get no keys for a while, because they have failed too often */
     struct control_noted on_probation;
     struct cluster_voters voters;
+    char disk_advice[384]; /* names a node whose disk is full or fails; "": there is none */
     struct cluster_counters cluster;
     struct membership_counters membership;
     struct real_counters transport;

@@ -61,6 +61,7 @@ struct control {
     bool state_dirty;
     int64_t state_due_ms;
     struct state_writer *writer; /* NULL: there is no state file, or it must not be overwritten */
+    struct state_written written;
     /* those of the option cluster-seeds, then those of CLUSTER MEET */
     char seeds[SEEDS_MAX + MET_MAX][SEED_TEXT_MAX];
     size_t seed_count, met_count;
@@ -70,6 +71,8 @@ struct control {
     bool seats_unclear;      /* this was already logged */
     int64_t drain_until_ms;  /* 0: the node does not drain */
     int64_t joined_until_ms; /* until then, a draining node waits for joined keys (near/joined.h) */
+    bool waited;             /* the drain is over, and no operator has ended it early */
+    bool told_delay;         /* the log has said why the stop takes so long */
     bool striking;           /* waits until the voters know the new lineages, see standby/standby.h */
     bool stop, left, members_changed, seeds_changed;
     /* for consistency strict: until when each serving lease lasts, as reported by cluster.h */
@@ -122,7 +125,7 @@ void mailbox_show_figures(struct control *control);
 void identity_remember(struct control *control);
 /* Returns the first number for the frames that this node sends. */
 uint64_t self_frames_begin_at(const struct control *control);
-/* Writes the state file when it is time to do so. */
+/* Tells the cluster what was written to the state file, and writes it again when it is time to do so. */
 void identity_keep(struct control *control, int64_t now_ms);
 
 /* seeds.c */

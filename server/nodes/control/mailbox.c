@@ -237,6 +237,7 @@ void mailbox_show_figures(struct control *c)
     consistency_add_signs(&s->voters, &c->signs,
                           refused[FRAME_FORGED] + refused[FRAME_UNKNOWN_KEY] + refused[FRAME_OTHER_VERSION],
                           membership_counters(members)->conflicts, clock_ticks_ms());
+    consistency_disk_advice(&s->voters, c->state_path, &c->written, s->disk_advice, sizeof s->disk_advice);
     s->cluster = *cluster_counters(c->cluster);
     s->membership = *membership_counters(members);
     s->transport = *real_transport_counters(c->transport);

@@ -9,6 +9,9 @@
 
 enum {
     STATE_GAP_MS = 2000, /* minimum time between two writes of the state file */
+    /* An unchanged file is written again after this time. So a voter notices a failing disk early, while the
+     * others can still replace it. */
+    STATE_AGAIN_MS = 60 * 1000,
     SECONDS_OF_STARTS = 60,
     SECONDS_AHEAD = 100 * 1000
 };
@@ -126,7 +129,13 @@ static void gather_peers(struct control *c)
 
 void identity_keep(struct control *c, int64_t now)
 {
-    if (!c->state_dirty || c->writer == NULL || now < c->state_due_ms)
+    if (c->writer == NULL)
+        return;
+    c->written = state_writer_report(c->writer);
+    cluster_remembered(c->cluster, c->written.save);
+    cluster_disk_is(c->cluster, c->written.disk);
+    if (now <
+        c->state_due_ms + (c->state_dirty || c->written.disk != CLUSTER_DISK_WORKS ? 0 : STATE_AGAIN_MS))
         return;
     c->state_dirty = false;
     c->state_due_ms = now + STATE_GAP_MS;

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "server/base/lock.h"
@@ -147,30 +148,32 @@ static size_t print(const struct state *state, char text[TEXT_BYTES])
     return (size_t)len + state_print_voters(&state->voters, text + len);
 }
 
-static bool write_beside(const char *path, const char *text, size_t len)
+/* Replaces the content of the file, in the blocks that it already has. */
+static bool overwrite(const char *path, int flags, const char *text, size_t len)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    int fd = open(path, O_WRONLY | O_CLOEXEC | flags, 0644);
     bool ok;
 
     if (fd < 0)
         return false;
-    ok = write(fd, text, len) == (ssize_t)len && fsync(fd) == 0;
+    ok = write(fd, text, len) == (ssize_t)len && ftruncate(fd, (off_t)len) == 0 && fsync(fd) == 0;
     return close(fd) == 0 && ok;
 }
 
-/* After this, the new name of the file is also on the disk. If the folder cannot be flushed, this is no
- * reason to fail. */
-static void flush_folder(const char *path)
+/* After this, the new name of the file is also on the disk. Returns false if this is not certain. */
+static bool flush_folder(const char *path)
 {
     char copy[PATH_MAX];
+    bool ok;
     int fd;
 
     snprintf(copy, sizeof copy, "%s", path);
     if ((fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
-        return;
-    if (fsync(fd) != 0)
+        return false;
+    if (!(ok = fsync(fd) == 0))
         log_event(LOG_LEVEL_VERBOSE, "folder_not_flushed", "path=%s reason=\"%s\"", path, strerror(errno));
     close(fd);
+    return ok;
 }
 
 bool state_write(const char *path, const struct state *state, char *err, size_t err_len)
@@ -183,11 +186,44 @@ bool state_write(const char *path, const struct state *state, char *err, size_t 
         return false;
     }
     errno = EIO; /* a short write does not set errno */
-    if (!write_beside(beside, text, len) || rename(beside, path) != 0) {
+    if (!overwrite(beside, O_CREAT, text, len) || rename(beside, path) != 0) {
         snprintf(err, err_len, "%s", strerror(errno));
         unlink(beside);
         return false;
     }
+    flush_folder(path);
+    return true;
+}
+
+/* ---- the spare file ---- */
+
+static bool name_spare(const char *path, char spare[PATH_MAX])
+{
+    return snprintf(spare, PATH_MAX, "%s.spare", path) < PATH_MAX;
+}
+
+/* Reserves the space for the longest text, unless the spare file already has it. */
+static void keep_spare(const char *path)
+{
+    char spare[PATH_MAX], blank[TEXT_BYTES];
+    struct stat st;
+
+    if (!name_spare(path, spare) || (stat(spare, &st) == 0 && st.st_size >= TEXT_BYTES))
+        return;
+    memset(blank, '\n', sizeof blank);
+    (void)overwrite(spare, O_CREAT, blank, sizeof blank); /* if this fails, the next write tries again */
+}
+
+/* Needs no free space, except in file systems that never overwrite data. The old state file becomes the next
+ * spare one. So the last exchange must be on the disk first: otherwise, a crash could leave a half-written
+ * state file. */
+static bool write_with_spare(const char *path, const struct state *state)
+{
+    char spare[PATH_MAX], text[TEXT_BYTES];
+
+    if (!name_spare(path, spare) || !flush_folder(path) || !overwrite(spare, 0, text, print(state, text)) ||
+        renameat2(AT_FDCWD, spare, AT_FDCWD, path, RENAME_EXCHANGE) != 0)
+        return false;
     flush_folder(path);
     return true;
 }
@@ -200,17 +236,48 @@ struct state_writer {
     pthread_cond_t given;
     bool waits, stop;
     struct state state;
-    uint64_t saved;
+    struct state_written written;
     int done;
     char *path;
 };
+
+/* Writes the file, and logs if the disk behaves differently than at the last attempt. */
+static void attempt(const char *path, const struct state *state, struct state_written *w)
+{
+    enum cluster_disk before = w->disk;
+
+    if (state_write(path, state, w->why, sizeof w->why)) {
+        w->disk = CLUSTER_DISK_WORKS;
+        keep_spare(path);
+    } else {
+        w->disk = write_with_spare(path, state) ? CLUSTER_DISK_IS_FULL : CLUSTER_DISK_FAILS;
+    }
+    if (w->disk != CLUSTER_DISK_FAILS)
+        w->save = state->save;
+    if (w->disk == before)
+        return;
+    switch (w->disk) {
+    case CLUSTER_DISK_WORKS: log_event(LOG_LEVEL_NOTICE, "cluster_file_written", "path=%s", path); return;
+    case CLUSTER_DISK_IS_FULL:
+        log_event(LOG_LEVEL_WARNING, "cluster_disk_full",
+                  "path=%s reason=\"%s\": this node writes the file into space that it has reserved", path,
+                  w->why);
+        return;
+    case CLUSTER_DISK_FAILS:
+        log_event(
+            LOG_LEVEL_WARNING, "cluster_file_not_written",
+            "path=%s reason=\"%s\": this node cannot take part in a change of the voters, and may have a new "
+            "id after a restart",
+            path, w->why);
+        return;
+    }
+}
 
 /* The thread that writes the state file, so that the control thread does not wait for the disk. */
 static void *write_all(void *arg)
 {
     struct state_writer *w = arg;
-    char err[128];
-    bool failing = false, saved;
+    struct state_written written = {.disk = CLUSTER_DISK_WORKS};
 
     pthread_setname_np(pthread_self(), "state-file");
     pthread_mutex_lock(&w->lock);
@@ -223,28 +290,20 @@ static void *write_all(void *arg)
         }
         w->waits = false;
         pthread_mutex_unlock(&w->lock);
-        if ((saved = state_write(w->path, &state, err, sizeof err))) {
-            failing = false;
-        } else if (!failing) {
-            failing = true;
-            log_event(LOG_LEVEL_WARNING, "cluster_file_not_written",
-                      "path=%s reason=\"%s\": after a restart, this node may have a new id", w->path, err);
-        }
+        attempt(w->path, &state, &written);
         pthread_mutex_lock(&w->lock);
-        if (saved) {
-            w->saved = state.save;
-            eventfd_write(w->done, 1);
-        }
+        w->written = written;
+        eventfd_write(w->done, 1);
     }
     pthread_mutex_unlock(&w->lock);
     return NULL;
 }
 
-uint64_t state_writer_saved(struct state_writer *w)
+struct state_written state_writer_report(struct state_writer *w)
 {
     LOCKED(&w->lock);
 
-    return w->saved;
+    return w->written;
 }
 
 struct state_writer *state_writer_new(const char *path, int done)

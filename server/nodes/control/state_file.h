@@ -8,11 +8,16 @@
  *
  * The lines about voters are described in state_voters.h. The new content is written to another file, which
  * then replaces the old one. So there is always a complete file. A separate thread writes it, because a slow
- * disk may need seconds, and the node has to answer probes in the meantime. */
+ * disk may need seconds, and the node has to answer probes in the meantime.
+ *
+ * A full disk has no room for the other file. But the voters can only change while they write their state
+ * files, and they must change when such a machine is replaced. So the thread keeps a spare file, PATH.spare.
+ * If the usual way fails, it overwrites the spare file, and then the two files exchange their names. */
 #ifndef CORRAL_STATE_FILE_H
 #define CORRAL_STATE_FILE_H
 
 #include "cluster/address.h"
+#include "cluster/cluster.h"
 #include "cluster/node_id.h"
 #include "cluster/seats/choice.h"
 #include "protocol/bytes.h"
@@ -45,11 +50,15 @@ enum state_verdict state_read(const char *path, struct state *state, char *err, 
 bool state_write(const char *path, const struct state *state, char *err, size_t err_len);
 
 struct state_writer;
-/* Starts the thread. Returns NULL if this fails. After each write, the thread adds 1 to the eventfd `done`.
- */
+/* Starts the thread. Returns NULL if this fails. After each attempt to write, the thread adds 1 to the
+ * eventfd `done`. */
 struct state_writer *state_writer_new(const char *path, int done);
-/* Returns the `save` of the last state that was written. */
-uint64_t state_writer_saved(struct state_writer *writer);
+struct state_written {
+    uint64_t save;          /* of the last state that was written */
+    enum cluster_disk disk; /* how the last attempt has ended */
+    char why[96];           /* why the disk is full or fails */
+};
+struct state_written state_writer_report(struct state_writer *writer);
 /* Waits until the last state was written, or until writing it has failed. */
 void state_writer_free(struct state_writer **writer);
 /* Copies the state. If several states wait, only the last one is written. Of several failures in a row,
