@@ -217,6 +217,60 @@ static bool voter_with_other_seeds(uint64_t seed)
     return true;
 }
 
+static bool votes(const struct fleet *f, unsigned asked, unsigned node)
+{
+    struct address at = world_address(node);
+    struct cluster_voters voters;
+
+    cluster_voters(f->nodes[asked].cluster, &voters);
+    for (unsigned s = 0; s < voters.seats; s++)
+        if (address_equals(&voters.seat[s].at, &at))
+            return true;
+    return false;
+}
+
+/* A voter crashes and is forgotten: first one that is known by its address, then one that is known by its id.
+ */
+static bool voter_is_forgotten(uint64_t seed)
+{
+    struct fleet *f = fleet_of(seed, 3);
+
+    for (unsigned i = 0; i < 5; i++)
+        fleet_start(f, i);
+    EXPECT(until_voters(f, 3, 20 * FLEET_SECOND) >= 0);
+    for (unsigned gone = 0; gone < 2; gone++) {
+        struct node_id id = world_id(f->world, gone);
+
+        fleet_kill(f, gone);
+        fleet_run(f, 10 * FLEET_SECOND);
+        EXPECT(votes(f, 2, gone));
+        for (unsigned i = gone + 1; i < 5; i++)
+            membership_forget(cluster_membership(f->nodes[i].cluster), &id);
+        EXPECT(until_voters(f, 3, 10 * FLEET_SECOND) >= 0);
+        EXPECT(!votes(f, 2, gone));
+    }
+    fleet_check(f);
+    fleet_free(&f);
+    return true;
+}
+
+/* One of the first voters leaves while no other node could vote. The next node that joins takes its place. */
+static bool successor_comes_later(uint64_t seed)
+{
+    struct fleet *f = fleet_of(seed, 3);
+
+    for (unsigned i = 0; i < 3; i++)
+        fleet_start(f, i);
+    EXPECT(until_voters(f, 3, 20 * FLEET_SECOND) >= 0);
+    EXPECT(drain(f, 0) >= 0);
+    fleet_start(f, 3);
+    EXPECT(until_voters(f, 3, 20 * FLEET_SECOND) >= 0);
+    EXPECT(votes(f, 2, 3) && all_is_kept(f, 3));
+    fleet_check(f);
+    fleet_free(&f);
+    return true;
+}
+
 /* Two of three machines are lost for good, and somebody says so. Later, they come back after all. */
 static bool voters_are_lost(uint64_t seed)
 {
@@ -333,6 +387,8 @@ const struct story voter_stories[] = {
     {"voters-files", voters_without_files, false, "without state files, the voters do not change"},
     {"voters-seeds", voter_with_other_seeds, false,
      "one of the first voters crashes, and starts again with other seeds"},
+    {"voters-forget", voter_is_forgotten, false, "a voter crashes, is forgotten, and is replaced at once"},
+    {"voters-later", successor_comes_later, false, "a voter leaves, and a node that joins later replaces it"},
     {"voters-lost", voters_are_lost, false,
      "two of three voters are lost for good, and the cluster gets new ones"},
     {"voters-trouble", voters_change_in_trouble, false,
