@@ -104,7 +104,8 @@ static void on_remember(void *owner, const struct voters_memory *memory, uint64_
 
 static void write_file(struct fleet_node *n)
 {
-    if (n->writes_us == 0 || n->writes_us > world_now_us(n->fleet->world))
+    cluster_disk_is(n->cluster, n->disk_fails ? CLUSTER_DISK_FAILS : CLUSTER_DISK_WORKS);
+    if (n->disk_fails || n->writes_us == 0 || n->writes_us > world_now_us(n->fleet->world))
         return;
     n->writes_us = 0;
     n->disk = n->writes;
@@ -367,7 +368,7 @@ void fleet_save(struct fleet *f, unsigned node)
 
     CHECK(n->file == NULL);
     n->file = cluster_keep(n->cluster);
-    if (n->writes_us > 0) /* a node that stops as planned finishes its state file */
+    if (n->writes_us > 0 && !n->disk_fails) /* a node that stops as planned finishes its state file */
         n->disk = n->writes;
     fleet_kill(f, node);
 }

@@ -32,6 +32,7 @@ struct fleet_node {
     struct voters_memory disk, writes;
     uint64_t save;
     int64_t writes_us;
+    bool disk_fails;      /* nothing is written until this is false again */
     int64_t *pulls_until; /* when the node will have pulled all items of the granule; 0: it has no source */
     struct node_id *known_at; /* for each granule: the heir that has confirmed its lineage */
     /* Only if `saves`: the number of the last value in each granule, and the number that identifies its items

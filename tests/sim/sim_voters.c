@@ -271,6 +271,54 @@ static bool successor_comes_later(uint64_t seed)
     return true;
 }
 
+/* The disks of two voters fail one after the other. Each voter is replaced while the others can still do it.
+ */
+static bool disks_fail_in_turn(uint64_t seed)
+{
+    struct fleet *f = fleet_of(seed, 3);
+
+    for (unsigned i = 0; i < 5; i++)
+        fleet_start(f, i);
+    EXPECT(until_voters(f, 3, 20 * FLEET_SECOND) >= 0);
+    for (unsigned i = 0; i < 2; i++) {
+        f->nodes[i].disk_fails = true;
+        fleet_run(f, 10 * FLEET_SECOND);
+        EXPECT(voters_of(f) == 3 && !votes(f, 2, i));
+    }
+    EXPECT(drain(f, 0) >= 0 && drain(f, 1) >= 0);
+    EXPECT(until_voters(f, 3, 20 * FLEET_SECOND) >= 0);
+    EXPECT(all_is_kept(f, 5));
+    fleet_check(f);
+    fleet_free(&f);
+    return true;
+}
+
+/* They fail at once, so the voters cannot change. The second voter that stops waits until a disk works. */
+static bool disks_fail_at_once(uint64_t seed)
+{
+    struct fleet *f = fleet_of(seed, 3);
+
+    for (unsigned i = 0; i < 5; i++)
+        fleet_start(f, i);
+    EXPECT(until_voters(f, 3, 20 * FLEET_SECOND) >= 0);
+    f->nodes[1].disk_fails = f->nodes[2].disk_fails = true;
+    EXPECT(drain(f, 0) >= 0);
+    EXPECT(drain(f, 1) < 0);
+    EXPECT(fleet_unserved(f) == 0);
+    f->nodes[1].disk_fails = f->nodes[2].disk_fails = false;
+    EXPECT(drain(f, 1) >= 0);
+    EXPECT(until_voters(f, 3, 20 * FLEET_SECOND) >= 0);
+    EXPECT(all_is_kept(f, 5));
+    fleet_check(f);
+    fleet_free(&f);
+    return true;
+}
+
+static bool disks_fail(uint64_t seed)
+{
+    return disks_fail_in_turn(seed) && disks_fail_at_once(seed);
+}
+
 /* Two of three machines are lost for good, and somebody says so. Later, they come back after all. */
 static bool voters_are_lost(uint64_t seed)
 {
@@ -308,7 +356,7 @@ static void trouble(struct fleet *f, bool wipes)
         fleet_start(f, node);
         return;
     }
-    switch (pick(f, 8)) {
+    switch (pick(f, 9)) {
     case 0: fleet_kill(f, node); return;
     case 1:
         fleet_kill(f, node);
@@ -325,12 +373,14 @@ static void trouble(struct fleet *f, bool wipes)
         world_node_loss(f->world, node, out, in);
         return;
     }
+    case 8: f->nodes[node].disk_fails = !f->nodes[node].disk_fails; return;
     }
 }
 
 static void end_trouble(struct fleet *f)
 {
     for (unsigned i = 0; i < MACHINES; i++) {
+        f->nodes[i].disk_fails = false;
         world_side(f->world, i, 0);
         world_node_loss(f->world, i, 0, 0);
         for (unsigned j = 0; j < MACHINES; j++)
@@ -389,9 +439,11 @@ const struct story voter_stories[] = {
      "one of the first voters crashes, and starts again with other seeds"},
     {"voters-forget", voter_is_forgotten, false, "a voter crashes, is forgotten, and is replaced at once"},
     {"voters-later", successor_comes_later, false, "a voter leaves, and a node that joins later replaces it"},
+    {"voters-disks", disks_fail, false,
+     "voters cannot write their state files, and their machines are replaced"},
     {"voters-lost", voters_are_lost, false,
      "two of three voters are lost for good, and the cluster gets new ones"},
     {"voters-trouble", voters_change_in_trouble, false,
-     "the voters change while nodes are cut off, frozen, killed and wiped"},
+     "the voters change while nodes are cut off, frozen, killed and wiped, and disks fail"},
     {NULL, NULL, false, NULL},
 };

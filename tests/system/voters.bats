@@ -138,3 +138,90 @@ leave()
     eventually settled 3 0 1 2
     is value at 2 GET key
 }
+
+# ---- disks ----
+
+fill_keys()
+{
+    seq 1000 | sed 's/.*/SET key& value/' | cli --pipe | grep -q 'errors: 0'
+}
+
+# break_disk I: node I can write neither a new state file, nor its spare one.
+break_disk()
+{
+    local state=$BATS_TEST_TMPDIR/state.$1
+
+    eventually test -s "$state.spare"
+    eventually mkdir "$state.new"
+    rm "$state.spare"
+}
+
+status_says()
+{
+    corral status | grep -q "$1"
+}
+
+@test "a voter whose disk is full hands over its vote, and corral status names the disk" {
+    local disk=$BATS_TEST_TMPDIR/disk
+
+    unshare --mount true || skip "only root can mount a small disk"
+    LEASE_MS=4000
+    mkdir "$disk"
+    # shellcheck disable=SC2016 # the inner shell expands the words
+    INSIDE=(unshare --mount sh -c 'mount -t tmpfs -o size=64k none "$0" && exec "$@"' "$disk")
+    start_member 0 --cluster-config-file "$disk/state"
+    INSIDE=()
+    disk=/proc/$PID/root$disk
+    eventually test -s "$disk/state.spare"
+    eventually is OK cli SET key1 value
+    fill_keys
+    # A write that is under way frees a block afterwards, so the disk is filled again until the node notices it.
+    fill_disk()
+    {
+        head -c 100000 /dev/zero >>"$disk/filler" || true
+        status_says '^disk .*this node (.*/disk/state: No space left on device)'
+    }
+    fill_disk || true
+    join 1 0
+    use 0
+    eventually fill_disk
+    eventually settled 1 0 1
+    use 1
+    eventually status_says "^disk .*cluster-port 127.0.0.1:${CLUSTER_PORTS[0]} is full"
+    leave 0
+    is 1000 cli DBSIZE
+    is 0 info_at 1 cluster_disks_failing
+}
+
+@test "a voter that cannot write its state file stays while the cluster needs it" {
+    LEASE_MS=4000
+    start_cluster 2
+    fill_keys
+    break_disk 0
+    kill -TERM "${PIDS[0]}"
+    eventually grep -q 'event=cluster_stop_delayed .*state.0' "${LOGS[0]}"
+    use 1
+    eventually status_says "^disk .*cluster-port 127.0.0.1:${CLUSTER_PORTS[0]} .*cannot write"
+    run corral drain "127.0.0.1:${CLUSTER_PORTS[0]}"
+    [ "$status" = 1 ]
+    [[ $output == *"cannot hand over its vote"*"is not stopped"* ]]
+    rmdir "$BATS_TEST_TMPDIR/state.0.new"
+    ended "${PIDS[0]}"
+    is 1000 cli DBSIZE
+}
+
+@test "a stop that leaves the other nodes without a majority does not end with 0" {
+    local code=0
+
+    LEASE_MS=4000
+    start_cluster 2 --cluster-config-file ""
+    eventually is 1 info_at 0 cluster_vote_needed
+    is 0 info_at 1 cluster_vote_needed
+    run corral drain "127.0.0.1:${CLUSTER_PORTS[0]}"
+    [ "$status" = 1 ]
+    [[ $output == *"the other nodes serve nothing without it"* ]]
+    ended "${PIDS[0]}" || code=$?
+    [ "$code" = 1 ]
+    grep -q 'warning event=cluster_majority_lost' "${LOGS[0]}"
+    leave 1
+}

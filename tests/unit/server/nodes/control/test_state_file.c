@@ -8,13 +8,14 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <sys/eventfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "server/nodes/control/state_file.h"
 
 static char folder[] = "/tmp/test_state_file.XXXXXX";
-static char path[64], beside[64];
+static char path[64], beside[64], spare[64];
 
 static int set_up(void **state)
 {
@@ -23,6 +24,7 @@ static int set_up(void **state)
         return -1;
     snprintf(path, sizeof path, "%s/state", folder);
     snprintf(beside, sizeof beside, "%s/state.new", folder);
+    snprintf(spare, sizeof spare, "%s/state.spare", folder);
     return 0;
 }
 
@@ -30,6 +32,7 @@ static int tear_down(void **state)
 {
     (void)state;
     unlink(path);
+    unlink(spare);
     return rmdir(folder);
 }
 
@@ -178,6 +181,43 @@ static void the_latest_state_is_written(void **state)
     assert_int_equal(after.boots, 49);
 }
 
+/* Writes the next state, and checks which one the file has afterwards. */
+static void expect_written(struct state_writer *w, int done, struct state *s, enum cluster_disk disk,
+                           uint64_t save)
+{
+    struct state after;
+    eventfd_t attempts;
+    char err[160];
+
+    s->boots = ++s->save;
+    state_writer_give(w, s);
+    assert_int_equal(eventfd_read(done, &attempts), 0);
+    assert_int_equal(state_writer_report(w).disk, disk);
+    assert_int_equal(state_writer_report(w).save, save);
+    assert_int_equal(state_read(path, &after, err, sizeof err), STATE_READ);
+    assert_int_equal(after.boots, save);
+}
+
+static void the_spare_file_is_used_while_the_disk_is_full(void **state)
+{
+    int done = eventfd(0, 0);
+    struct state_writer *w = state_writer_new(path, done);
+    struct state s = some();
+
+    (void)state;
+    expect_written(w, done, &s, CLUSTER_DISK_WORKS, 1);
+    assert_int_equal(mkdir(beside, 0755), 0);
+    expect_written(w, done, &s, CLUSTER_DISK_IS_FULL, 2);
+    s.peer_count = 0; /* nothing of the longer text may remain */
+    expect_written(w, done, &s, CLUSTER_DISK_IS_FULL, 3);
+    assert_int_equal(unlink(spare), 0);
+    expect_written(w, done, &s, CLUSTER_DISK_FAILS, 3);
+    assert_int_equal(rmdir(beside), 0);
+    expect_written(w, done, &s, CLUSTER_DISK_WORKS, 5);
+    state_writer_free(&w);
+    close(done);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -186,6 +226,7 @@ int main(void)
         cmocka_unit_test(a_damaged_file_is_an_error),
         cmocka_unit_test(a_full_disk_does_not_damage_the_file),
         cmocka_unit_test(the_latest_state_is_written),
+        cmocka_unit_test(the_spare_file_is_used_while_the_disk_is_full),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);
