@@ -228,7 +228,9 @@ static void show_cluster(const redisReply *info)
     show_absent(info);
     show_consistency(info);
     field(info, "cluster_standby_percent", state);
-    if (state[0] != '\0')
+    if (state[0] != '\0' && figure(info, "cluster_members_suspect") > 0)
+        printf("copies    not known while a node is suspected\n");
+    else if (state[0] != '\0')
         printf("copies    %s %% of the keys of this node have a second copy\n", state);
 }
 

@@ -95,6 +95,15 @@ static void put_counters(struct sheet *sheet, const struct counters *counters)
     }
 }
 
+/* A suspected node no longer counts as alive, but the routes still have it as a holder and an heir. They also
+ * follow a death or a join only after a moment. Until then, it is not known which copies count. */
+static unsigned copied_percent(struct server *server, const struct routes *r, const struct control_status *s)
+{
+    bool known = s->members[MEMBER_SUSPECT] == 0 && s->members[MEMBER_ALIVE] == r->view->member_count;
+
+    return known ? hooks.copied_percent(server, r) : 0;
+}
+
 size_t cluster_figures(struct server *server, const struct counters *counters,
                        struct cluster_figure figures[CLUSTER_FIGURES_MAX])
 {
@@ -111,7 +120,7 @@ size_t cluster_figures(struct server *server, const struct counters *counters,
     put(&sheet, "joined_away", joined_sizes(server->joined).away);
     put(&sheet, "joined_guests", joined_sizes(server->joined).guests);
     if (server->standby != NULL)
-        put(&sheet, "standby_percent", hooks.copied_percent(server, routes));
+        put(&sheet, "standby_percent", copied_percent(server, routes, &status));
     put_status(&sheet, &status);
     put_counters(&sheet, counters);
     routes_unpin(&routes);

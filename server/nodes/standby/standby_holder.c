@@ -55,7 +55,8 @@ static uint64_t stored_items(const struct server *server)
 }
 
 /* Returns the part of this node's granules for which the heir has all items and knows the lineage. Other
- * granules are new here or have a new heir, because nodes have joined or died. */
+ * granules are new here or have a new heir, because nodes have joined or died. Items that are still at the
+ * previous holder have no copy. */
 static double given_part(const struct server *server, const struct routes *r)
 {
     struct standby *s = server->standby;
@@ -66,7 +67,7 @@ static double given_part(const struct server *server, const struct routes *r)
         const struct heir *h = member != NOBODY ? find(s, &r->view->members[member].id) : NULL;
 
         held += member != NOBODY;
-        if (h != NULL && h->state == HEIR_COPIES)
+        if (h != NULL && h->state == HEIR_COPIES && r->source[g] == NOBODY)
             given += (s->given[h - s->heirs][g / 8] & s->knows[h - s->heirs][g / 8]) >> g % 8 & 1;
     }
     return held > 0 ? (double)given / held : 0;
