@@ -160,6 +160,20 @@ jobs_and_sessions()
     [ "$(count first)" -ge $((KEYS * 99 / 100)) ]
 }
 
+# An operator waits until cluster_members_alive shows the change, and cluster_standby_percent is as high as before.
+@test "the figures do not look recovered while a node is only suspected" {
+    start_voting 3 --standby yes
+    fill 1 first
+    eventually copied 0 1 2
+    freeze "${PIDS[2]}"
+    shows_the_change()
+    {
+        answer_from "${PORTS[0]}" INFO cluster && [[ $SAID != *cluster_members_alive:3* ]]
+    }
+    eventually shows_the_change
+    [[ $SAID == *cluster_members_suspect:0* || $SAID == *cluster_standby_percent:0* ]]
+}
+
 @test "a node that is killed and starts again at once gets its keys back" {
     start_voting 3 --standby yes
     fill 1 first
