@@ -20,7 +20,6 @@ struct asked {
     enum peer_status status;
     struct session *link; /* the connection from which the request came */
     uint64_t node;        /* a number that identifies the other node */
-    uint64_t tracked;     /* the same as tracking_state.elsewhere; push/push.h */
     unsigned parts;       /* number of requests in its frame; 0 if it is not the first of them */
 };
 

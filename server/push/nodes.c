@@ -64,11 +64,12 @@ static bool set_prefixes(struct worker *w, struct push *push, struct slice prefi
     struct exec *x = &w->exec;
     struct slice reply, name;
     size_t count;
-    bool fit = true;
+    bool fit = true, passed_on = push->tracking.passed_on;
 
     if (!cut_array(&prefixes, &count))
         return false;
     tracking_off(w->server, push);
+    push->tracking.passed_on = passed_on;
     push->tracking.bcast = count > 0;
     for (; count > 0 && fit; count--)
         fit = cut_reply(&prefixes, &reply) && cut_bulk(reply, &name) && tracking_add_prefix(x, push, name);

@@ -250,6 +250,8 @@ static void tell_tracker(struct worker *w, struct push *push, const struct lette
 
     if (!t->on)
         return;
+    if (letter == NULL || letter->about != address_of(push->session)) /* not from tracking_repeat() */
+        t->told += body == NULL || (t->bcast && push->session->dialect != DIALECT_PEER);
     if (push->session->dialect == DIALECT_PEER)
         nodes_tell(push, letter);
     else if (t->bcast && letter != NULL && letter->kind == LETTER_INVALID)

@@ -12,6 +12,14 @@
 #include "server/client/state.h"
 #include "server/push/pubsub.h"
 
+/* What tracking keeps about the current request of a session in a cluster; see remote/ask/tracked.h. */
+struct tracked_request {
+    bool reads;           /* it reads keys that must be tracked */
+    bool noted;           /* it has waited for another node, and its keys were added to the table */
+    uint64_t told;        /* tracking_state.told at that time */
+    struct out overtaken; /* the keys whose invalidation must be sent again behind the reply */
+};
+
 /* The state of CLIENT TRACKING for one client; owned by tracking.c. */
 struct tracking_state {
     bool on, bcast, optin, optout, noloop;
@@ -21,8 +29,9 @@ struct tracking_state {
     post_address redirect; /* the client that gets the invalidations; 0: this one */
     /* The session is a link, and its node has read keys of other nodes through this one. */
     bool passed_on;
-    /* Not 0: the current request reads keys that other nodes serve; see remote/ask/tracked.h */
-    uint64_t elsewhere;
+    /* Number of invalidations of all keys that it got. In BCAST mode, all invalidations count. */
+    uint64_t told;
+    struct tracked_request request;
     struct tracking_prefix **prefixes;
     uint32_t prefixes_len, prefixes_cap;
 };

@@ -59,7 +59,6 @@ struct tracking {
     /* Number of names, and number of all uses by clients. */
     _Atomic uint64_t prefixes_len, prefixes_used;
     _Atomic uint64_t prefix_bytes; /* length of all names */
-    _Atomic uint64_t told_wide;    /* see tracking_told_wide() */
     _Atomic uint64_t wide_version; /* changes when a prefix with `wide` is added or removed */
     struct stripe stripes[STRIPES];
 };
@@ -281,25 +280,68 @@ bool tracking_is_noted(const struct exec *x, struct slice name)
     return key != NULL && has_client(key, who_asks(x));
 }
 
+static bool is_by_prefix(const struct exec *x)
+{
+    return x->asked == NULL && x->session->push->tracking.bcast;
+}
+
+/* If `body` is NULL, all keys are invalid. The letter is about its receiver, which shows that it reports no
+ * new change. */
+static void tell_asker(struct exec *x, struct blob *body)
+{
+    post_address who = who_asks(x);
+
+    post_later(x->server, is_by_prefix(x) ? LETTER_CHANGED : LETTER_INVALID, body, who, &who, 1);
+}
+
+static bool has_prefix_of(const struct push *push, struct slice name)
+{
+    for (uint32_t i = 0; i < push->tracking.prefixes_len; i++) {
+        if (slice_begins_with(name, tracking_prefix_name(push, i)))
+            return true;
+    }
+    return false;
+}
+
 void tracking_repeat(struct exec *x, struct slice name)
 {
-    struct blob *body = push_words(&name, 1);
-    post_address who = who_asks(x);
-    bool by_prefix = x->asked == NULL && x->session->push->tracking.bcast;
+    struct blob *body;
 
-    if (body != NULL)
-        post_later(x->server, by_prefix ? LETTER_CHANGED : LETTER_INVALID, body, 0, &who, 1);
-    else
-        post_everybody(x->server, LETTER_ALL_INVALID);
+    if (is_by_prefix(x) && !has_prefix_of(x->session->push, name))
+        return;
+    body = push_words(&name, 1);
+    tell_asker(x, body);
     blob_unpin(&body);
 }
 
-bool tracking_wants(const struct exec *x, const struct command *command)
+void tracking_repeat_all(struct exec *x)
+{
+    tell_asker(x, NULL);
+}
+
+void tracking_list_add(struct out *list, struct slice name)
+{
+    out_commit(list, number_put(out_room(list, 4), name.len, 4));
+    out_append(list, name.data, name.len);
+}
+
+void tracking_end_request(struct push *push)
+{
+    struct tracked_request *r = &push->tracking.request;
+
+    out_free(&r->overtaken);
+    *r = (struct tracked_request){0};
+}
+
+bool tracking_is_read(const struct command *command, const struct request *rq)
+{
+    return (command_flags(command, rq) & CMD_READONLY) && command->first_key > 0;
+}
+
+bool tracking_wants(const struct exec *x)
 {
     const struct tracking_state *state;
 
-    if (!(command->flags & CMD_READONLY) || command->first_key <= 0)
-        return false;
     if (x->asked != NULL)
         return x->asked->header.flags & PEER_TRACKS;
     if (x->session->push == NULL)
@@ -311,14 +353,13 @@ bool tracking_wants(const struct exec *x, const struct command *command)
 
 void tracking_before(struct exec *x, const struct command *command, const struct request *rq)
 {
-    int step = command->key_step;
-    uint32_t last;
+    struct key_words keys;
 
-    if (!tracking_wants(x, command) || (x->asked != NULL && !nodes_listen(x)))
+    if (!tracking_is_read(command, rq) || !tracking_wants(x) || (x->asked != NULL && !nodes_listen(x)))
         return;
-    last = command_last_key(command, rq->argc);
-    for (uint32_t i = (uint32_t)command->first_key; i <= last && i < rq->argc; i += (uint32_t)step)
-        tracking_note(x, rq->argv[i]);
+    keys = command_keys(command, rq);
+    for (uint32_t n = 0; n < keys_count(keys); n++)
+        tracking_note(x, rq->argv[keys_word(keys, n)]);
 }
 
 /* CLIENT CACHING applies to the next command, or to the whole next transaction. */
@@ -567,7 +608,6 @@ void tracking_heard_all(struct server *server, struct slice *names, size_t len, 
     bool *own = calloc(len, sizeof *own);
     struct changed_names changed = {.names = names, .own = own, .len = len};
 
-    atomic_fetch_add_explicit(&t->told_wide, 1, memory_order_acq_rel);
     for (size_t i = 0; i < len && own != NULL; i++)
         own[i] = but != 0;
     if (scratch == NULL || own == NULL) {
@@ -615,11 +655,6 @@ struct blob *tracking_wide(struct tracking *t)
     pthread_mutex_unlock(&t->prefixes_lock);
     free(names);
     return all;
-}
-
-uint64_t tracking_told_wide(const struct tracking *t)
-{
-    return atomic_load_explicit(&t->told_wide, memory_order_acquire);
 }
 
 uint64_t tracking_wide_version(const struct tracking *t)
@@ -817,6 +852,7 @@ void tracking_off(struct server *server, struct push *push)
             SUB(broadcast, 1);
         changes_unwant(server, CHANGES_TRACKING);
     }
+    tracking_end_request(push);
     *state = (struct tracking_state){0};
     push->session->modes &= ~(unsigned)SESSION_TRACKING;
     show(push);

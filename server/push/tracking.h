@@ -42,14 +42,22 @@ void tracking_sort_prefixes(struct push *push);
 /* Call these two before and after a command of a client that uses tracking, or of a node that asks for such a
  * client (nodes.h). */
 void tracking_before(struct exec *x, const struct command *command, const struct request *rq);
-/* Returns true if the keys that the command reads have to be added to the table. */
-bool tracking_wants(const struct exec *x, const struct command *command);
+/* Returns true for a command whose keys a client may track. */
+bool tracking_is_read(const struct command *command, const struct request *rq);
+/* Returns true if the keys that the client reads now have to be added to the table. */
+bool tracking_wants(const struct exec *x);
 /* These three are for a single key, which another node may serve. tracking_note() adds the key and the client
  * to the table. tracking_is_noted() returns true if they are still there. tracking_repeat() sends the client
  * another invalidation. */
 void tracking_note(struct exec *x, struct slice name);
 bool tracking_is_noted(const struct exec *x, struct slice name);
 void tracking_repeat(struct exec *x, struct slice name);
+/* Tells the client to drop all its copies. */
+void tracking_repeat_all(struct exec *x);
+/* Adds a name to a list of struct tracked_request. peer_next_part() reads such a list. */
+void tracking_list_add(struct out *list, struct slice name);
+/* Clears push->tracking.request. */
+void tracking_end_request(struct push *push);
 void tracking_after(struct exec *x, const struct command *command);
 
 /* Call this after a batch if worker->bcast is not empty. Sends the changed keys to the clients in BCAST
@@ -68,8 +76,6 @@ void tracking_heard_all(struct server *server, struct slice *names, size_t len, 
  * Returns NULL if memory is short. The version changes when these prefixes change. */
 struct blob *tracking_wide(struct tracking *tracking);
 uint64_t tracking_wide_version(const struct tracking *tracking);
-/* Returns how often tracking_heard_all() was called. */
-uint64_t tracking_told_wide(const struct tracking *tracking);
 /* Returns true if at least one client uses tracking, or if there are keys in the table. */
 bool tracking_is_used(const struct tracking *tracking);
 

@@ -463,7 +463,7 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
     if (modes & SERVER_MONITORED)
         monitor_begin(x->session, queue_place(x->session, e->end));
     if (tracks)
-        tracked_ask(x, e->command, &p.whole);
+        tracked_before(x, e->command, &p.whole);
     if (__builtin_expect((x->session->holding & (HOLDS_POP | HOLDS_TRACE)) != 0, 0))
         verdict = begin_specially(&p);
     for (size_t i = first_stage(x); i < STAGES && verdict == GO_ON; i++) {
@@ -483,8 +483,8 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
     x->origin_may_answer = false;
     if (plan_is_open(x))
         plan_end(x, e->command);
-    if (tracks && x->session->parked == PARK_NOT)
-        tracked_answered(x, e->command, &p.whole);
+    if (tracks)
+        tracked_after(x, e->command, &p.whole);
     p.whole.data = data;
     /* The memory of the partial request has been freed, and the slowlog may need the words. */
     e->request = p.whole;

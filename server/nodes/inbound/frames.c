@@ -83,7 +83,6 @@ static inline enum parse_status add_request(struct batch *b, const struct peer_h
         return status;
     asked->header = *header;
     asked->status = PEER_OK;
-    asked->tracked = 0;
     asked->parts = 0;
     e->status = PARSE_DONE;
     e->repeats = false;

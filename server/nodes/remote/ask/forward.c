@@ -12,6 +12,7 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/script_text.h"
+#include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/expected.h"
 #include "server/nodes/remote/link/detour.h"
@@ -176,6 +177,7 @@ static enum forward_verdict give_up(struct exec *x, const struct entry *e, bool 
         return hand_back(x, why == NOT_REACHED ? PEER_NOT_MINE : PEER_LOST);
     if (reads && of_one_key && why != TOO_BUSY && !server_stops(x->server)) {
         counter_add(x->counters, forward_reads_given_up, 1);
+        tracked_unanswered(x, e->command, &e->request);
         return answer_as_miss(x);
     }
     counter_add(x->counters, forward_writes_failed, !reads);

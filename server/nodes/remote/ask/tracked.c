@@ -11,7 +11,6 @@
 #include "server/push/nodes.h"
 #include "server/push/push.h"
 #include "server/push/tracking.h"
-#include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/link/link.h"
 
 enum { QUESTIONS = 4 /* number of questions in each cluster-lease-ms */ };
@@ -22,107 +21,119 @@ enum { QUESTIONS = 4 /* number of questions in each cluster-lease-ms */ };
  * the replies to its reads. */
 static bool has_prefixes(const struct exec *x)
 {
-    return x->asked == NULL && x->session->push != NULL && x->session->push->tracking.on &&
-           x->session->push->tracking.bcast;
+    return x->asked == NULL && x->session->push->tracking.bcast;
 }
 
-/* Returns where it is stored that the interest of this request was noted. The stored value is that of
- * told_so_far() at that time. Returns NULL if the client tracks nothing. */
-static uint64_t *noted(struct exec *x)
-{
-    if (x->asked != NULL)
-        return x->asked->header.flags & PEER_TRACKS ? &x->asked->tracked : NULL;
-    return x->session->push != NULL && x->session->push->tracking.on ? &x->session->push->tracking.elsewhere
-                                                                     : NULL;
-}
-
-/* Returns a number that increases whenever an invalidation may have overtaken a reply. It is never 0. */
+/* Returns how often the client, or the node that asks for it, got an invalidation that the table of tracked
+ * keys does not show. */
 static uint64_t told_so_far(const struct exec *x)
 {
-    uint64_t losses = x->worker->links != NULL ? x->worker->links->losses : 0;
-
-    return 1 + losses + (has_prefixes(x) ? tracking_told_wide(x->server->tracking) : 0);
+    return (x->asked != NULL ? x->asked->link : x->session)->push->tracking.told;
 }
 
-/* Calls `each` for every key of the request that must be tracked and that another node serves. Returns
- * true if there was one. */
-static bool each_key(struct exec *x, const struct command *c, const struct request *rq,
-                     void (*each)(struct exec *x, struct slice name))
-{
-    struct key_words keys;
-    bool some = false;
-
-    if (!tracking_wants(x, c) && !(has_prefixes(x) && (c->flags & CMD_READONLY) && c->first_key > 0))
-        return false;
-    keys = command_keys(c, rq);
-    for (uint32_t n = 0; n < keys_count(keys); n++) {
-        struct slice name = rq->argv[keys_word(keys, n)];
-
-        if (keys_holder(x->worker, x->db, name) == ROUTE_HERE)
-            continue;
-        each(x, name);
-        some = true;
-    }
-    return some;
-}
-
-/* Calls `each` for the keys of a request, or of all requests that an EXEC executes. Returns true if there are
- * any. */
+/* Calls `each`, which may be NULL, for the keys of a request that must be tracked. For EXEC, these are the
+ * keys of the queued requests. Returns true if the request reads anything that must be tracked. */
 static bool each_tracked(struct exec *x, const struct command *c, const struct request *rq,
                          void (*each)(struct exec *x, struct slice name))
 {
     const struct transaction *t = x->session->transaction;
+    struct key_words keys;
     bool some = false;
 
-    if (c->asks != ASK_BY_QUEUE)
-        return each_key(x, c, rq, each);
-    for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next)
-        some |= each_key(x, q->command, &q->request, each);
-    return some;
+    if (c->asks == ASK_BY_QUEUE) {
+        for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next)
+            some |= each_tracked(x, q->command, &q->request, each);
+        return some;
+    }
+    if (!tracking_is_read(c, rq) || (!tracking_wants(x) && !has_prefixes(x)))
+        return false;
+    keys = command_keys(c, rq);
+    for (uint32_t n = 0; each != NULL && n < keys_count(keys); n++)
+        each(x, rq->argv[keys_word(keys, n)]);
+    return true;
 }
 
-/* Does nothing. It is the `each` for clients in BCAST mode, because they have no entries for single keys. */
-static void pass_over(struct exec *x, struct slice name)
+static void add_overtaken(struct exec *x, struct slice name)
 {
-    (void)x;
-    (void)name;
+    tracking_list_add(&x->session->push->tracking.request.overtaken, name);
 }
 
-void tracked_ask(struct exec *x, const struct command *c, const struct request *rq)
-{
-    const struct routes *routes = x->worker->routes.routes;
-    uint64_t *already = noted(x), before = told_so_far(x);
-
-    if (already == NULL || *already != 0 || routes_all_here(x->server, routes) || x->session->redirects)
-        return;
-    if ((x->session->modes & SESSION_MULTI) && !(c->flags & CMD_NOT_QUEUED))
-        return;
-    if (x->asked != NULL && !nodes_listen(x))
-        return;
-    if (each_tracked(x, c, rq, has_prefixes(x) ? pass_over : tracking_note))
-        *already = before;
-}
-
-static void look_again(struct exec *x, struct slice name)
+static void add_if_overtaken(struct exec *x, struct slice name)
 {
     if (!has_prefixes(x) && !tracking_is_noted(x, name))
+        add_overtaken(x, name);
+}
+
+/* Returns false if an invalidation may be missing or may have come too early, whatever the table says. */
+static bool is_sure(const struct exec *x, const struct tracked_request *r)
+{
+    /* A node of an older version sends no invalidations. And clients that know the cluster get only the
+     * changes of this node for their prefixes. */
+    return r->told == told_so_far(x) && x->worker->links->old == 0 &&
+           !(has_prefixes(x) && x->session->redirects);
+}
+
+void tracked_before(struct exec *x, const struct command *c, const struct request *rq)
+{
+    struct tracked_request *r;
+
+    if (push_of(x) == NULL || (x->asked != NULL && !nodes_listen(x)))
+        return;
+    r = &x->session->push->tracking.request;
+    if (!r->noted) {
+        r->reads = each_tracked(x, c, rq, NULL);
+        return;
+    }
+    /* Now, because the transaction is gone when EXEC has its reply. This is early enough: the worker delivers
+     * no invalidation until the request has been answered or waits again. */
+    out_clear(&r->overtaken, SIZE_MAX);
+    (void)each_tracked(x, c, rq, is_sure(x, r) ? add_if_overtaken : add_overtaken);
+}
+
+/* The request has begun to wait for another node. Its keys are noted wherever they are, because they may
+ * move. This is early enough, because the worker reads from its links only after the batch. */
+static void note_keys(struct exec *x, const struct command *c, const struct request *rq,
+                      struct tracked_request *r)
+{
+    r->noted = true;
+    r->told = told_so_far(x);
+    if (!has_prefixes(x))
+        (void)each_tracked(x, c, rq, tracking_note);
+}
+
+static void repeat_all(struct exec *x, const struct out *list)
+{
+    struct slice names = {list->data, list->len}, name;
+
+    if (list->failed)
+        tracking_repeat_all(x);
+    while (!list->failed && peer_next_part(&names, &name))
         tracking_repeat(x, name);
 }
 
-void tracked_answered(struct exec *x, const struct command *c, const struct request *rq)
+void tracked_after(struct exec *x, const struct command *c, const struct request *rq)
 {
-    uint64_t *already = noted(x);
-    bool sure;
+    struct session *s = x->session;
+    struct tracked_request *r;
 
-    if (already == NULL || *already == 0)
+    if (s->push == NULL)
         return;
-    /* A node of an older version sends no invalidations, so clients must not keep copies of its keys. */
-    sure = *already == told_so_far(x) && x->worker->links->old == 0;
-    *already = 0;
-    if (x->asked != NULL && x->asked->link->push != NULL)
+    r = &s->push->tracking.request;
+    if (s->parked != PARK_NOT && r->reads && !r->noted && (s->queue != NULL || s->gather != NULL))
+        note_keys(x, c, rq, r);
+    if (x->asked != NULL && r->noted)
         x->asked->link->push->tracking.passed_on = true;
-    (void)each_tracked(x, c, rq, sure ? look_again : tracking_repeat);
+    if (s->parked != PARK_NOT)
+        return;
+    repeat_all(x, &r->overtaken);
+    tracking_end_request(s->push);
     tracking_after(x, c);
+}
+
+void tracked_unanswered(struct exec *x, const struct command *c, const struct request *rq)
+{
+    if ((x->session->modes & SESSION_TRACKING) && x->session->push != NULL)
+        (void)each_tracked(x, c, rq, tracking_repeat);
 }
 
 uint8_t tracked_flags(const struct exec *x, const struct session *s)
@@ -133,7 +144,7 @@ uint8_t tracked_flags(const struct exec *x, const struct session *s)
         return x->asked->header.flags & (PEER_TRACKS | PEER_NOLOOP);
     if (push == NULL || !push->tracking.on)
         return 0;
-    return (push->tracking.elsewhere != 0 && !push->tracking.bcast ? PEER_TRACKS : 0) |
+    return (push->tracking.request.reads && !push->tracking.bcast ? PEER_TRACKS : 0) |
            (push->tracking.noloop ? PEER_NOLOOP : 0);
 }
 
@@ -153,11 +164,9 @@ static bool take_names(struct slice keys, struct slice **names, size_t *count)
     return keys.len == 0;
 }
 
-/* Makes all keys of other nodes invalid. This also covers values that were read, but whose replies have
- * not been sent to the client yet. */
+/* Makes all keys of other nodes invalid. */
 static void all_invalid(struct links *links)
 {
-    links->losses++;
     post_everybody(links->worker->server, LETTER_ALL_ELSEWHERE);
 }
 

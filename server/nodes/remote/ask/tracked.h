@@ -5,11 +5,10 @@
  * (push/tracking.h). For clients in BCAST mode, worker 0 sends their prefixes to all nodes.
  *
  * Rules:
- * 1. This node notes the client's interest before it asks the holder, and the holder notes it before it reads
- *    the key.
- * 2. Within this node, an invalidation may overtake the reply to the read. So after the reply was written,
- *    this node checks whether the interest is still noted. If not, it sends the invalidation to the client
- *    again.
+ * 1. The holder notes the link before it reads the key. This node notes the client's interest before it reads
+ *    anything more from the link.
+ * 2. An invalidation may overtake the reply to the read. So before the reply is written, this node checks
+ *    whether the interest is still noted. If not, the client gets the invalidation again, behind the reply.
  * 3. For each link that is used for tracking, this node asks the other one four times in cluster-lease-ms
  *    whether it still tracks. If the link ends, or if the time in the last answer has passed, all keys
  *    become invalid. So no client keeps a copy longer than the holder may serve the key. */
@@ -21,10 +20,13 @@
 struct link;
 struct links;
 
-/* Call these around a request of a client that tracks keys: the first one before any node is asked, the
- * second one when the request was answered. Both may be called again for the same request. */
-void tracked_ask(struct exec *x, const struct command *command, const struct request *rq);
-void tracked_answered(struct exec *x, const struct command *command, const struct request *rq);
+/* Call these before and after each pass through the stages, for a client that tracks keys and for a node that
+ * asks for such a client. */
+void tracked_before(struct exec *x, const struct command *command, const struct request *rq);
+void tracked_after(struct exec *x, const struct command *command, const struct request *rq);
+/* The reply will report keys of this request as missing, because their node has not answered. That node would
+ * not report a change, so the client must not keep the misses. */
+void tracked_unanswered(struct exec *x, const struct command *command, const struct request *rq);
 /* Returns the flags to send with the request. */
 uint8_t tracked_flags(const struct exec *x, const struct session *session);
 

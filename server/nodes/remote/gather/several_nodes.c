@@ -11,6 +11,7 @@
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/remote_misses.h"
+#include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/gather/gather.h"
 
 bool several_nodes_knows(const struct command *command)
@@ -329,6 +330,8 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
     g->lost = several_nodes_begin(g, g->keys, command->asks == ASK_HOLDERS_LIST);
     if ((shows || !(command->flags & CMD_WRITE)) && is_refused(x, g, keys, *rq))
         return false;
+    if (g->lost)
+        tracked_unanswered(x, command, *rq);
     gather_use(x, g);
     g->whole = *rq;
     g->first_key = keys.first;

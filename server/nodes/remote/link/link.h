@@ -178,7 +178,6 @@ struct links {
         uint64_t version;
     } placed;
     /* For tracked.c. */
-    uint64_t losses;                /* how often a link may have missed an invalidation */
     uint64_t prefixes, followed_by; /* versions of the prefixes and of the routes at the last check */
     bool watch;                     /* some links had to be asked at the last check */
     instant look_at;
