@@ -335,7 +335,9 @@ void tracking_end_request(struct push *push)
 
 bool tracking_is_read(const struct command *command, const struct request *rq)
 {
-    return (command_flags(command, rq) & CMD_READONLY) && command->first_key > 0;
+    /* For a script, the commands that it calls count. */
+    return (command_flags(command, rq) & CMD_READONLY) && !command_is_script(command) &&
+           keys_count(command_keys(command, rq)) > 0;
 }
 
 bool tracking_wants(const struct exec *x)
