@@ -67,6 +67,8 @@ enum {
 /* Two bits of the asker say which library the client uses, if this matters for how long a read may wait;
  * server/herd/patience.c. */
 #define PEER_ASKER_LIBRARY_SHIFT 60
+/* All bits of an asker that are not the client's number. */
+#define PEER_ASKER_FLAGS (UINT64_MAX << PEER_ASKER_LIBRARY_SHIFT)
 
 enum peer_kind {
 #define MESSAGE(name, kind, ...) PEER_##name = (kind),

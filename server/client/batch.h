@@ -15,7 +15,8 @@
 /* A request that another node has forwarded, while it is executed. struct exec points to it. */
 struct asked {
     struct peer_header header;
-    uint64_t asker; /* the id of the client at the other node */
+    uint64_t asker;  /* the id of the client at the other node */
+    uint64_t writer; /* the same, but also known for a transaction; for NOLOOP */
     /* The status that is returned; PEER_OK unless the code that executes the request changes it. */
     enum peer_status status;
     struct session *link; /* the connection from which the request came */

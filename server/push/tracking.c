@@ -193,7 +193,7 @@ static post_address silent_writer(const struct exec *by)
 
     /* The number of the client, which only its own node understands. */
     if (by != NULL && by->asked != NULL)
-        return by->asked->header.flags & PEER_NOLOOP ? by->asked->asker ^ by->asked->node : 0;
+        return by->asked->header.flags & PEER_NOLOOP ? by->asked->writer ^ by->asked->node : 0;
     return push != NULL && push->tracking.on && push->tracking.noloop ? address_of(by->session) : 0;
 }
 
@@ -398,6 +398,24 @@ static void gather(struct worker *w, struct slice name, post_address writer)
         w->bcast_lost = true;
 }
 
+/* Removes a key from the table, and sends its invalidation to all clients except `but`. If `stays` is set,
+ * that client remains in the table. */
+static void invalidate(struct tracking *t, struct slice name, post_address but, bool stays)
+{
+    struct stripe *s = stripe_of(t, name);
+    struct tracked *key;
+
+    pthread_mutex_lock(&s->lock);
+    HASH_FIND(hh, s->keys, name.data, name.len, key);
+    if (key != NULL)
+        take_out(t, s, key);
+    if (key != NULL && stays && has_client(key, but) && !note(t, s, name, but))
+        but = 0; /* it would miss the next change, so it must drop its copy now */
+    pthread_mutex_unlock(&s->lock);
+    if (key != NULL)
+        tell(t, key, but);
+}
+
 /* Called for each change, under the lock of the shard. */
 static void on_change(struct server *server, struct exec *by, uint8_t db, struct slice name,
                       struct store_change change)
@@ -414,7 +432,7 @@ static void on_change(struct server *server, struct exec *by, uint8_t db, struct
         else
             post_everybody(server, LETTER_ALL_INVALID);
     }
-    tracking_heard(server, name, writer);
+    invalidate(t, name, writer, false);
 }
 
 static void forget_all(struct tracking *t)
@@ -590,17 +608,8 @@ void tracking_flush(struct worker *w)
 
 void tracking_heard(struct server *server, struct slice name, post_address but)
 {
-    struct tracking *t = server->tracking;
-    struct stripe *s = stripe_of(t, name);
-    struct tracked *key;
-
-    pthread_mutex_lock(&s->lock);
-    HASH_FIND(hh, s->keys, name.data, name.len, key);
-    if (key != NULL)
-        take_out(t, s, key);
-    pthread_mutex_unlock(&s->lock);
-    if (key != NULL)
-        tell(t, key, but);
+    /* The writer may have read the key again since its change, for example in the same script. */
+    invalidate(server->tracking, name, but, true);
 }
 
 void tracking_heard_all(struct server *server, struct slice *names, size_t len, post_address but)

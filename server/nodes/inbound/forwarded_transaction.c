@@ -14,12 +14,10 @@ enum { WORDS_AT_FIRST = 64 };
 
 /* Reads the words of one command. `rq->argv` grows if necessary. Returns false if the command is
  * malformed, or if memory is short. */
-static bool read_part(struct slice part, struct request *rq)
+static bool read_part(struct slice part, struct request *rq, uint64_t *asker)
 {
-    uint64_t asker;
-
     for (;;) {
-        enum parse_status status = peer_request_decode(part, rq, &asker);
+        enum parse_status status = peer_request_decode(part, rq, asker);
         struct slice *more;
 
         if (status != PARSE_ARGV_FULL)
@@ -61,7 +59,7 @@ static bool queue_all(struct exec *x, struct slice body)
     bool ok = rq.argv != NULL;
 
     while (ok && peer_next_part(&body, &part)) {
-        if (!(ok = read_part(part, &rq)))
+        if (!(ok = read_part(part, &rq, &x->asked->writer)))
             x->asked->status = PEER_OVERLOADED;
         else if (slice_equals(rq.argv[0], slice_of(EVERYWHERE_WORD)))
             continue;

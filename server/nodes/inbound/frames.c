@@ -81,6 +81,7 @@ static inline enum parse_status add_request(struct batch *b, const struct peer_h
     status = peer_request_decode(body, &e->request, &asked->asker);
     if (status != PARSE_DONE)
         return status;
+    asked->writer = asked->asker;
     asked->header = *header;
     asked->status = PEER_OK;
     asked->parts = 0;

@@ -73,7 +73,7 @@ static struct call *call_transaction(struct exec *x, uint16_t node, const struct
     if (marked)
         at = peer_put_part(at, &mark, 0);
     for (const struct queued *q = t->first; q != NULL; q = q->next)
-        at = peer_put_part(at, &q->request, x->session->id);
+        at = peer_put_part(at, &q->request, address_of(x->session));
     return call;
 }
 

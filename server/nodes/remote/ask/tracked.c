@@ -141,7 +141,8 @@ uint8_t tracked_flags(const struct exec *x, const struct session *s)
     const struct push *push = s->push;
 
     if (x->asked != NULL)
-        return x->asked->header.flags & (PEER_TRACKS | PEER_NOLOOP);
+        /* Without PEER_NOLOOP, because this node would take the client's number for one of its own. */
+        return x->asked->header.flags & PEER_TRACKS;
     if (push == NULL || !push->tracking.on)
         return 0;
     return (push->tracking.request.reads && !push->tracking.bcast ? PEER_TRACKS : 0) |
@@ -193,7 +194,7 @@ bool tracked_heard(struct link *l, struct slice body)
     for (unsigned i = 0; i < 8; i++)
         writer |= (uint64_t)body.data[1 + i] << 8 * i;
     if (writer != 0)
-        writer ^= node_id_mark(control_self(w->server->control));
+        writer = (writer ^ node_id_mark(control_self(w->server->control))) & ~PEER_ASKER_FLAGS;
     body.data += 9;
     body.len -= 9;
     if (what == INVALID_ALL)

@@ -4,6 +4,7 @@
 
 #include "protocol/cut.h"
 #include "server/base/check.h"
+#include "server/client/post.h"
 #include "server/client/state.h"
 #include "server/client/transaction.h"
 #include "server/nodes/remote/ask/key_places.h"
@@ -84,7 +85,7 @@ static size_t write_body(struct exec *x, struct gather *g, const struct transact
             continue;
         size += PEER_LENGTH + peer_request_size(&g->words);
         if (at != NULL)
-            at = peer_put_part(at, &g->words, x->session->id);
+            at = peer_put_part(at, &g->words, address_of(x->session));
     }
     return size;
 }
