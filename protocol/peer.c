@@ -175,6 +175,17 @@ bool peer_next_part(struct slice *body, struct slice *part)
     return true;
 }
 
+bool peer_cut_reads(struct slice *reply, struct slice *reads)
+{
+    uint32_t len;
+
+    if (reply->len < 4 || (len = get32(reply->data + reply->len - 4)) > reply->len - 4)
+        return false;
+    reply->len -= 4 + (size_t)len;
+    *reads = (struct slice){reply->data + reply->len, len};
+    return true;
+}
+
 /* ---- the handshake ---- */
 
 static uint8_t *put_greeting(uint8_t *p, enum peer_kind kind, size_t body)

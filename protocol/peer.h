@@ -19,9 +19,12 @@
  *   TRANSACTION  for each part: 4 length   the body of a REQUEST
  *   BUNDLE       the same
  *   ANSWER       1 status, then the reply in the form that the client gets. After PEER_NOT_MINE, one more
- * byte says that the node gets no serving leases; older nodes ignore it ANSWER to a BUNDLE   1 status, then
- * for each request: 4 length   1 status   the reply HELLO        4 version   16 cluster   20 node id   32
- * nonce CHALLENGE    4 version   20 node id   32 nonce   4 key id   32 proof PROOF        4 key id   32 proof
+ *                byte says that the node gets no serving leases; older nodes ignore it. With PEER_OK_READS,
+ *                a list follows the reply. For each key: 4 length   name. At the end: 4 length of the list
+ *   ANSWER to a BUNDLE   1 status, then for each request: 4 length   1 status   the reply
+ *   HELLO        4 version   16 cluster   20 node id   32 nonce
+ *   CHALLENGE    4 version   20 node id   32 nonce   4 key id   32 proof
+ *   PROOF        4 key id   32 proof
  *   PARKED, FORGET   empty
  *   other kinds  see the headers that messages.def names
  *
@@ -119,6 +122,7 @@ enum peer_marks {
     /* One of the last PEER_BUNDLE_MOST frames on this link is a REQUEST of the same client for the same key.
      * If the latest such request was not executed at once, this one must not be executed: see PEER_ALONE. */
     PEER_FOLLOWS = 1,
+    PEER_WANTS_READS = 2, /* the asking node understands PEER_OK_READS; also in a TRANSACTION */
 };
 
 enum peer_status {
@@ -132,6 +136,8 @@ enum peer_status {
     /* not executed, because this request of a bundle may have to wait, or because the request could overtake
      * an earlier one: send it by itself */
     PEER_ALONE,
+    /* Like PEER_OK, with a list of the keys that scripts have read. It is empty if they were too many. */
+    PEER_OK_READS,
     PEER_STATUSES
 };
 
@@ -186,6 +192,8 @@ void peer_put_result(uint8_t *p, enum peer_status status, size_t reply);
 /* Cuts the next part off the body of a TRANSACTION, of a BUNDLE, or of the reply to a BUNDLE. Returns false
  * if there is none, or if it is incomplete. */
 bool peer_next_part(struct slice *body, struct slice *part);
+/* Cuts the list of keys off the end of a reply with PEER_OK_READS. Returns false if there is none. */
+bool peer_cut_reads(struct slice *reply, struct slice *reads);
 
 struct peer_hello {
     uint32_t version;

@@ -15,9 +15,14 @@
 /* What tracking keeps about the current request of a session in a cluster; see remote/ask/tracked.h. */
 struct tracked_request {
     bool reads;           /* it reads keys that must be tracked */
+    bool has_script;      /* some of them are read by a script */
     bool noted;           /* it has waited for another node, and its keys were added to the table */
     uint64_t told;        /* tracking_state.told at that time */
+    uint64_t heard;       /* links->heard at that time */
     struct out overtaken; /* the keys whose invalidation must be sent again behind the reply */
+    bool paused; /* it is a script that has run for long, so invalidations were delivered meanwhile */
+    struct out by_scripts; /* the keys that its scripts have read, here or at other nodes */
+    size_t last;           /* where the last name that was read here begins in that list */
 };
 
 /* The state of CLIENT TRACKING for one client; owned by tracking.c. */

@@ -18,6 +18,8 @@
 
 enum {
     STRIPES = 64,
+    /* If the scripts of a request read more names than this, its client must drop all copies. */
+    READS_BYTES = 1024 * 1024,
     INLINE_CLIENTS = 2,
     /* If one batch changes more names than this, "everything is invalid" is sent. */
     BCAST_BYTES = 1024 * 1024,
@@ -325,11 +327,38 @@ void tracking_list_add(struct out *list, struct slice name)
     out_append(list, name.data, name.len);
 }
 
+struct out *tracking_script_reads(struct push *push)
+{
+    struct out *list = &push->tracking.request.by_scripts;
+
+    list->limit = READS_BYTES;
+    return list;
+}
+
+/* Remembers that a script has read a key. Most scripts use one key again and again. */
+static void add_script_read(struct push *push, struct slice name)
+{
+    struct tracked_request *r = &push->tracking.request;
+    struct out *list = tracking_script_reads(push);
+    struct slice rest, last;
+
+    if (list->failed)
+        return;
+    if (list->len > 0) {
+        rest = (struct slice){list->data + r->last, list->len - r->last};
+        if (peer_next_part(&rest, &last) && slice_equals(last, name))
+            return;
+    }
+    r->last = list->len;
+    tracking_list_add(list, name);
+}
+
 void tracking_end_request(struct push *push)
 {
     struct tracked_request *r = &push->tracking.request;
 
     out_free(&r->overtaken);
+    out_free(&r->by_scripts);
     *r = (struct tracked_request){0};
 }
 
@@ -360,8 +389,11 @@ void tracking_before(struct exec *x, const struct command *command, const struct
     if (!tracking_is_read(command, rq) || !tracking_wants(x) || (x->asked != NULL && !nodes_listen(x)))
         return;
     keys = command_keys(command, rq);
-    for (uint32_t n = 0; n < keys_count(keys); n++)
+    for (uint32_t n = 0; n < keys_count(keys); n++) {
         tracking_note(x, rq->argv[keys_word(keys, n)]);
+        if (x->scripted && x->session->push != NULL)
+            add_script_read(x->session->push, rq->argv[keys_word(keys, n)]);
+    }
 }
 
 /* CLIENT CACHING applies to the next command, or to the whole next transaction. */

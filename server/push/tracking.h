@@ -56,6 +56,9 @@ void tracking_repeat(struct exec *x, struct slice name);
 void tracking_repeat_all(struct exec *x);
 /* Adds a name to a list of struct tracked_request. peer_next_part() reads such a list. */
 void tracking_list_add(struct out *list, struct slice name);
+/* Returns the list of the keys that scripts of the current request have read. It fails if it gets too long.
+ */
+struct out *tracking_script_reads(struct push *push);
 /* Clears push->tracking.request. */
 void tracking_end_request(struct push *push);
 void tracking_after(struct exec *x, const struct command *command);

@@ -21,6 +21,7 @@
 #include "server/net/group_io.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/ask/script_text.h"
+#include "server/nodes/remote/ask/tracked.h"
 #include "server/net/memory.h"
 #include "server/push/park.h"
 #include "server/push/push.h"
@@ -382,6 +383,8 @@ static bool answer(struct worker *w, const struct inbound *h, struct entry *e, s
         out_cut(out, mark + INBOUND_ANSWER_HEAD, pins);
     if (asked->status == PEER_NOT_MINE && serving_is_cut_off(&w->server->serving))
         out_append(out, "\1", 1);
+    if (s->modes & SESSION_TRACKING)
+        tracked_put_reads(s, asked, out);
     inbound_end_answer(w, out, mark, pinned, asked);
     return (s->modes & ~(unsigned)(SESSION_NO_TOUCH | SESSION_TRACKING | SESSION_LIMITED)) == 0 &&
            !s->close_after_reply;

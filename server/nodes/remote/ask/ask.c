@@ -103,6 +103,8 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
     a->state = ASK_OPEN;
     a->end = answer->end == CALL_ANSWERED && !keep(a, answer) ? CALL_LOST : answer->end;
     a->lost |= ask_is_lost(a);
+    if (answer->reads.data != NULL)
+        tracked_take_reads(a->session, answer->reads);
     a->cut_off = a->end == CALL_NOT_MINE && answer->bytes.len > 0;
     if (a->state == ASK_OPEN && a->end != CALL_ALONE)
         ask_later(a, w->steady);

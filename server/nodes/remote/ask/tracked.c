@@ -4,6 +4,7 @@
 
 #include "protocol/cut.h"
 #include "server/client/batch.h"
+#include "server/client/scripts.h"
 #include "server/client/state.h"
 #include "server/client/transaction.h"
 #include "server/nodes/control/control.h"
@@ -32,7 +33,8 @@ static uint64_t told_so_far(const struct exec *x)
 }
 
 /* Calls `each`, which may be NULL, for the keys of a request that must be tracked. For EXEC, these are the
- * keys of the queued requests. Returns true if the request reads anything that must be tracked. */
+ * keys of the queued requests, and for a script those that it declares. Returns true if the request reads
+ * anything that must be tracked. */
 static bool each_tracked(struct exec *x, const struct command *c, const struct request *rq,
                          void (*each)(struct exec *x, struct slice name))
 {
@@ -45,8 +47,9 @@ static bool each_tracked(struct exec *x, const struct command *c, const struct r
             some |= each_tracked(x, q->command, &q->request, each);
         return some;
     }
-    if (!tracking_is_read(c, rq) || (!tracking_wants(x) && !has_prefixes(x)))
+    if ((!tracking_is_read(c, rq) && !command_is_script(c)) || (!tracking_wants(x) && !has_prefixes(x)))
         return false;
+    x->session->push->tracking.request.has_script |= command_is_script(c);
     keys = command_keys(c, rq);
     for (uint32_t n = 0; each != NULL && n < keys_count(keys); n++)
         each(x, rq->argv[keys_word(keys, n)]);
@@ -97,6 +100,7 @@ static void note_keys(struct exec *x, const struct command *c, const struct requ
 {
     r->noted = true;
     r->told = told_so_far(x);
+    r->heard = x->worker->links->heard;
     if (!has_prefixes(x))
         (void)each_tracked(x, c, rq, tracking_note);
 }
@@ -111,6 +115,26 @@ static void repeat_all(struct exec *x, const struct out *list)
         tracking_repeat(x, name);
 }
 
+/* Tracks the keys that scripts have read, because they need not have declared them. The holder has tracked
+ * them since the read, but this node has ignored its invalidations so far. */
+static void note_script_reads(struct exec *x, const struct tracked_request *r)
+{
+    struct slice names = {r->by_scripts.data, r->by_scripts.len}, name;
+    bool sure = !r->paused && is_sure(x, r);
+
+    if (r->by_scripts.failed)
+        tracking_repeat_all(x);
+    while (!r->by_scripts.failed && peer_next_part(&names, &name)) {
+        /* The entry of a link proves nothing, because another request may just have made it. */
+        if (sure && (has_prefixes(x) || (x->asked == NULL && tracking_is_noted(x, name))))
+            continue;
+        if (sure && r->heard == x->worker->links->heard)
+            tracking_note(x, name);
+        else
+            tracking_repeat(x, name);
+    }
+}
+
 void tracked_after(struct exec *x, const struct command *c, const struct request *rq)
 {
     struct session *s = x->session;
@@ -123,11 +147,42 @@ void tracked_after(struct exec *x, const struct command *c, const struct request
         note_keys(x, c, rq, r);
     if (x->asked != NULL && r->noted)
         x->asked->link->push->tracking.passed_on = true;
-    if (s->parked != PARK_NOT)
+    if (s->parked != PARK_NOT) {
+        r->paused |= scripts_is_busy_for(x->server, s);
         return;
+    }
     repeat_all(x, &r->overtaken);
-    tracking_end_request(s->push);
+    if (r->noted || r->paused)
+        note_script_reads(x, r);
+    if (x->asked == NULL) /* otherwise the answer needs the list */
+        tracking_end_request(s->push);
     tracking_after(x, c);
+}
+
+void tracked_put_reads(struct session *s, struct asked *asked, struct out *out)
+{
+    const struct out *list = s->push != NULL ? &s->push->tracking.request.by_scripts : NULL;
+    size_t len;
+
+    if (list == NULL)
+        return;
+    len = list->failed ? 0 : list->len;
+    if (asked->status == PEER_OK && (asked->header.marks & PEER_WANTS_READS) && (len > 0 || list->failed)) {
+        asked->status = PEER_OK_READS;
+        out_append(out, list->data, len);
+        out_commit(out, number_put(out_room(out, 4), len, 4));
+    }
+    tracking_end_request(s->push);
+}
+
+void tracked_take_reads(struct session *s, struct slice reads)
+{
+    struct out *list = s->push != NULL ? tracking_script_reads(s->push) : NULL;
+
+    if (list != NULL && reads.len == 0)
+        list->failed = true;
+    else if (list != NULL)
+        out_append(list, reads.data, reads.len);
 }
 
 void tracked_unanswered(struct exec *x, const struct command *c, const struct request *rq)
@@ -139,13 +194,16 @@ void tracked_unanswered(struct exec *x, const struct command *c, const struct re
 uint8_t tracked_flags(const struct exec *x, const struct session *s)
 {
     const struct push *push = s->push;
+    const struct tracked_request *r;
 
     if (x->asked != NULL)
         /* Without PEER_NOLOOP, because this node would take the client's number for one of its own. */
         return x->asked->header.flags & PEER_TRACKS;
     if (push == NULL || !push->tracking.on)
         return 0;
-    return (push->tracking.request.reads && !push->tracking.bcast ? PEER_TRACKS : 0) |
+    r = &push->tracking.request;
+    /* In BCAST mode, this node only needs to learn what scripts read. */
+    return ((push->tracking.bcast ? r->has_script : r->reads) ? PEER_TRACKS : 0) |
            (push->tracking.noloop ? PEER_NOLOOP : 0);
 }
 
@@ -191,6 +249,7 @@ bool tracked_heard(struct link *l, struct slice body)
     size_t count = 0;
     bool sound = true;
 
+    l->links->heard++;
     for (unsigned i = 0; i < 8; i++)
         writer |= (uint64_t)body.data[1 + i] << 8 * i;
     if (writer != 0)

@@ -9,7 +9,10 @@
  *    anything more from the link.
  * 2. An invalidation may overtake the reply to the read. So before the reply is written, this node checks
  *    whether the interest is still noted. If not, the client gets the invalidation again, behind the reply.
- * 3. For each link that is used for tracking, this node asks the other one four times in cluster-lease-ms
+ * 3. The declared keys of a script are treated in the same way. The holder lists the keys that scripts have
+ *    really read in its answer, so that this node can note the others, too. If any invalidation has arrived
+ *    in the meantime, it may have been for one of them, so the client gets theirs at once.
+ * 4. For each link that is used for tracking, this node asks the other one four times in cluster-lease-ms
  *    whether it still tracks. If the link ends, or if the time in the last answer has passed, all keys
  *    become invalid. So no client keeps a copy longer than the holder may serve the key. */
 #ifndef CORRAL_TRACKED_H
@@ -17,6 +20,7 @@
 
 #include "server/client/command.h"
 
+struct asked;
 struct link;
 struct links;
 
@@ -27,6 +31,10 @@ void tracked_after(struct exec *x, const struct command *command, const struct r
 /* The reply will report keys of this request as missing, because their node has not answered. That node would
  * not report a change, so the client must not keep the misses. */
 void tracked_unanswered(struct exec *x, const struct command *command, const struct request *rq);
+/* Appends the keys that scripts have read to the answer for another node, and ends the request. */
+void tracked_put_reads(struct session *session, struct asked *asked, struct out *out);
+/* The answer of another node has brought such a list. */
+void tracked_take_reads(struct session *session, struct slice reads);
 /* Returns the flags to send with the request. */
 uint8_t tracked_flags(const struct exec *x, const struct session *session);
 

@@ -118,6 +118,7 @@ enum call_end call_end_of(uint8_t status)
     case PEER_TOO_LONG: return CALL_TOO_LONG;
     case PEER_ALONE: return CALL_ALONE;
     case PEER_LOST:
+    case PEER_OK_READS: /* calls_answered() makes it PEER_OK, unless the answer is malformed */
     case PEER_STATUSES: break;
     }
     return CALL_LOST;
@@ -129,6 +130,7 @@ void calls_answered(struct link *l, const struct peer_header *h, struct slice bo
     uint8_t status = body.data[0];
     bool heard = hear_clock(l, h, status == PEER_LATE);
     span waited = {0};
+    struct slice reply = {body.data + 1, body.len - 1}, reads = {0};
 
     l->knows = (uint16_t)((l->knows & ~PEER_KNOWS_IN_ANSWER) | h->knows);
     if (c == NULL)
@@ -139,8 +141,11 @@ void calls_answered(struct link *l, const struct peer_header *h, struct slice bo
         waited = peer_clock_answered(&l->clock, h->time_ms, c->began, clock_steady());
     if (status == PEER_CLOSING)
         link_end(l);
+    if (status == PEER_OK_READS && peer_cut_reads(&reply, &reads))
+        status = PEER_OK;
     end_with(c, &(struct call_answer){.end = call_end_of(status),
-                                      .bytes = {body.data + 1, body.len - 1},
+                                      .bytes = reply,
+                                      .reads = reads,
                                       .blob = status == PEER_OK ? blob : NULL,
                                       .written = after(c->began_now, waited)});
 }
@@ -390,7 +395,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
                             .dialect = (uint8_t)o->dialect,
                             .db = o->db,
                             .flags = o->flags | o->hops,
-                            .marks = o->marks,
+                            .marks = o->marks | (o->flags & PEER_TRACKS ? PEER_WANTS_READS : 0),
                             .epoch = epoch_of(links)};
     struct link *l = links_to(links, to);
     struct call *c = l != NULL ? take_slot(links) : NULL;

@@ -59,6 +59,7 @@ struct call_answer {
     /* The other node has written the answer at this time or a little later, by this node's clock of items.
      * For messages, this is precise even if one of the nodes was busy. */
     instant written;
+    struct slice reads; /* the list of PEER_OK_READS; without data for other answers */
 };
 
 struct call_options {

@@ -178,6 +178,7 @@ struct links {
         uint64_t version;
     } placed;
     /* For tracked.c. */
+    uint64_t heard;                 /* number of INVALID frames so far */
     uint64_t prefixes, followed_by; /* versions of the prefixes and of the routes at the last check */
     bool watch;                     /* some links had to be asked at the last check */
     instant look_at;
