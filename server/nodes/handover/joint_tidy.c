@@ -8,11 +8,13 @@
 #include "server/base/gate.h"
 #include "server/base/log.h"
 #include "server/client/blocked_pops.h"
+#include "server/client/changes.h"
 #include "server/client/state.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint_inside.h"
 #include "server/nodes/near/joined.h"
+#include "server/nodes/remote/ask/tracked.h"
 
 enum {
     LOOKED_THROUGH = 256,      /* number of guests that are checked in each turn */
@@ -87,6 +89,7 @@ static void delete_lost(struct worker *w, const struct question *q)
         if (holder < ROUTE_HERE &&
             joined_guest(j, db, name, &r->view->members[holder].id, &q->sent) == GUEST_NOT) {
             joint_store_item(w, &key, NULL, 0);
+            changes_moved(w->server, &key); /* also if there was no item: clients keep misses, too */
             joined_forget(j, db, name);
         }
         gate_open(w->server->gate, w->index);
@@ -144,8 +147,10 @@ static void tidy_up(struct worker *w)
     borrowed_now(&now);
     joined_look_through(w->server->joined, t.all ? UINT_MAX : LOOKED_THROUGH, tidy, &t);
     for (uint16_t i = 0; i < w->routes.routes->view->member_count; i++) {
-        if ((t.homes >> i % 64 & 1) && i != w->routes.routes->self)
+        if ((t.homes >> i % 64 & 1) && i != w->routes.routes->self) {
             joint_renew(w, i, &now);
+            tracked_rely_on(w, i);
+        }
     }
     for (q = t.lost; q != NULL; q = next) {
         next = q->next;

@@ -9,6 +9,7 @@
 #include "server/client/transaction.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/near/joined.h"
 #include "server/push/nodes.h"
 #include "server/push/push.h"
 #include "server/push/tracking.h"
@@ -145,7 +146,7 @@ void tracked_after(struct exec *x, const struct command *c, const struct request
     r = &s->push->tracking.request;
     if (s->parked != PARK_NOT && r->reads && !r->noted && (s->queue != NULL || s->gather != NULL))
         note_keys(x, c, rq, r);
-    if (x->asked != NULL && r->noted)
+    if (x->asked != NULL && (r->noted || joined_sizes(x->server->joined).guests > 0))
         x->asked->link->push->tracking.passed_on = true;
     if (s->parked != PARK_NOT) {
         r->paused |= scripts_is_busy_for(x->server, s);
@@ -238,6 +239,14 @@ void tracked_begin(struct link *l)
     l->tracks = l->links->watch = true;
     l->watched = w->steady;
     l->heard_until = after(w->steady, (span){option_live(w->exec.options, cluster_lease_ms)});
+}
+
+void tracked_rely_on(struct worker *w, uint16_t home)
+{
+    struct link *l = tracking_is_used(w->server->tracking) ? links_to(w->links, home) : NULL;
+
+    if (l != NULL)
+        tracked_begin(l);
 }
 
 bool tracked_heard(struct link *l, struct slice body)

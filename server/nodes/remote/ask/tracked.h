@@ -40,6 +40,9 @@ uint8_t tracked_flags(const struct exec *x, const struct session *session);
 
 /* A request with PEER_TRACKS is about to use this link. */
 void tracked_begin(struct link *link);
+/* This node serves keys of another one as the joint node. If that home is lost, it or its successor may give
+ * the keys up and take new values, so rule 4 applies to its link. */
+void tracked_rely_on(struct worker *worker, uint16_t home);
 /* Handles an INVALID frame that has arrived on this link. Returns false if it is malformed. */
 bool tracked_heard(struct link *link, struct slice body);
 /* No more invalidations will arrive on this link. */
