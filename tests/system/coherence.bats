@@ -120,6 +120,55 @@ track() # MODE
     track quiet
 }
 
+@test "a client that tracks keys gets the invalidation behind the reply of EXEC" {
+    needs python3
+    start_cluster 3 --threads 2
+    track overtaken
+}
+
+@test "a client that tracks keys leaves out only one request with CLIENT CACHING NO" {
+    needs python3
+    start_cluster 3
+    track optout
+}
+
+@test "a client that tracks keys gets invalidations for what its scripts read at any node" {
+    needs python3
+    start_cluster 3 --threads 2
+    track scripts
+}
+
+@test "a client that tracks keys does not keep the misses of a node that has died" {
+    needs python3
+    start_cluster 3 --cluster-forward-timeout 200
+    kill -KILL "${PIDS[2]}"
+    track unanswered
+}
+
+@test "a client that tracks keys at the joint node must drop all copies if their home freezes" {
+    local joint
+
+    needs python3
+    start_cluster 3
+    redis-cli -p "${PORTS[0]}" BLPOP lost:{0..59} 0 >/dev/null 3>&- & # keeps these keys at the joint node
+    STARTED+=("$!")
+    has_all_keys() {
+        for joint in 0 1 2; do
+            [ "$(info_at "$joint" cluster_joint_requests)" = 0 ] || return 0
+        done
+        return 1
+    }
+    eventually has_all_keys
+    python3 "$BATS_TEST_DIRNAME/coherence/tracking.py" lost "${PORTS[joint]}" >"$BATS_TEST_TMPDIR/client" 3>&- &
+    CLIENT=$!
+    STARTED+=("$CLIENT")
+    eventually grep ready "$BATS_TEST_TMPDIR/client"
+    kill -STOP "${PIDS[(joint + 1) % 3]}"
+    eventually gone "$CLIENT"
+    wait "$CLIENT"
+    kill -CONT "${PIDS[(joint + 1) % 3]}"
+}
+
 @test "a client that tracks keys must drop all copies if the node that has them freezes or dies" {
     needs python3
     start_cluster 3

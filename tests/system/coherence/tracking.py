@@ -9,6 +9,7 @@ import sys
 import time
 
 PATIENCE_S = 60
+READ = "redis.call('GET', KEYS[1]) "
 
 
 class Client:
@@ -16,6 +17,7 @@ class Client:
         self.socket = socket.create_connection(("127.0.0.1", int(port)), PATIENCE_S)
         self.file = self.socket.makefile("rb")
         self.heard = []  # names of invalid keys; None means all keys
+        self.ever_heard = set()
         self.call("HELLO", 3)
 
     def send(self, *words):
@@ -33,6 +35,7 @@ class Client:
             items = [self.read() for _ in range(int(rest))] if int(rest) >= 0 else None
             if kind == b">":
                 self.heard += items[1] if items[1] is not None else [None]
+                self.ever_heard.update(self.heard)
                 return self
             return items
         if kind == b"%":
@@ -49,6 +52,16 @@ class Client:
     def call(self, *words):
         self.send(*words)
         return self.answer()
+
+    def transaction(self, *requests):
+        for words in (("MULTI",), *requests):
+            self.call(*words)
+        return self.call("EXEC")
+
+    def hear_behind(self, names):
+        """Like hear(), but invalidations that came before the last reply do not count."""
+        self.heard = []
+        self.hear(names)
 
     def hear(self, names):
         """Waits for the invalidations of all these names."""
@@ -113,12 +126,21 @@ def noloop(ports):
     for key in keys:
         reader.call("GET", key)
         reader.call("SET", key, 1)
+        reader.transaction(("GET", key), ("INCR", key))
     # Another client also changes another key. When its invalidation arrives, an unwanted one would have arrived, too.
     for key in keys:
         reader.call("GET", "x" + key)
         writer.call("SET", "x" + key, 1)
     reader.hear(["x" + key for key in keys])
-    expect([], [n for n in reader.heard_by_now() if n in keys], "its own changes")
+    reader.heard_by_now()
+    expect([], [key for key in keys if key in reader.ever_heard], "its own changes")
+    # A lock library extends its lock like this, and waits until another client takes it away.
+    for key in keys:
+        reader.call("EVAL", READ + "redis.call('INCR', KEYS[1]) " + READ, 1, key)
+    reader.heard_by_now()
+    for key in keys:
+        writer.call("DEL", key)
+    reader.hear(keys)
 
 
 def redirect(ports):
@@ -143,6 +165,73 @@ def optin(ports):
     writers[-1].call("SET", keys[0], 2)
     reader.hear(keys[:1])
     expect([], reader.heard_by_now(), "what it did not want to hear of")
+
+
+def optout(ports):
+    """CLIENT CACHING NO applies to one request, wherever it is executed."""
+    reader, writer = Client(ports[0]), Client(ports[-1])
+    reader.call("CLIENT", "TRACKING", "ON", "OPTOUT")
+    for i in range(30):
+        reader.call("CLIENT", "CACHING", "NO")
+        reader.call("GET", f"unwanted:{i}")
+        reader.call("GET", f"optout:{i}")
+        writer.call("SET", f"optout:{i}", 1)
+        reader.hear_behind([f"optout:{i}"])
+
+
+def overtaken(ports):
+    """Each request changes the key that it has read, so the invalidation leaves the holder together with the reply."""
+    for options in ((), ("BCAST",)):
+        reader = Client(ports[0])
+        reader.call("CLIENT", "TRACKING", "ON", *options)
+        for key in (f"overtaken:{i}" for i in range(30)):
+            reader.transaction(("GET", key), ("INCR", key))
+            reader.hear_behind([key])
+            reader.transaction(("MGET", key, "x" + key, "y" + key), ("SET", key, 1))
+            reader.hear_behind([key])
+
+
+def scripts(ports):
+    """Scripts and functions read keys at their holder and at the joint node, also keys that they do not declare."""
+    readers, writer = [Client(port) for port in ports], Client(ports[-1])
+    read_argument = "redis.call('GET', ARGV[1]) "
+    library = "#!lua name=reads\nredis.register_function('read', function(KEYS) " + READ + "end)"
+    expect("reads", writer.call("FUNCTION", "LOAD", library), "FUNCTION LOAD")
+    ways = {
+        "declared": lambda key: ("EVAL", READ, 1, key),
+        "function": lambda key: ("FCALL", "read", 1, key),
+        "joint": lambda key: ("EVAL_RO", READ, 3, key, "x" + key, "y" + key),
+        "same slot": lambda key: ("EVAL", read_argument, 1, "{" + key + "}", key),
+        "any slot": lambda key: ("EVAL", read_argument + "return", 0, key),
+    }
+    for r, reader in enumerate(readers):
+        reader.call("CLIENT", "TRACKING", "ON")
+        for way, request in ways.items():
+            for i in range(8):
+                key = f"{way}:{r}:{i}"
+                got = reader.transaction(request(key)) if i % 2 else [reader.call(*request(key))]
+                expect([None], got, way)
+                writer.call("SET", key, 1)
+                reader.hear_behind([key])
+                reader.call("EVAL", read_argument + "redis.call('INCR', ARGV[1])", 1, "{" + key + "}", key)
+                reader.hear_behind([key])
+    for i in range(6):  # too many names for a list
+        reader.call("EVAL", "for i = 1, 1200 do redis.call('GET', KEYS[1] .. ARGV[1] .. i) end", 1, f"{{many:{i}}}", "x" * 1000)
+        writer.call("SET", f"{{many:{i}}}" + "x" * 1000 + "1200", 1)
+        reader.hear_behind([f"{{many:{i}}}" + "x" * 1000 + "1200"])
+
+
+def unanswered(ports):
+    """A node has just died, so its keys are reported as missing. The client must learn when they get values."""
+    reader, writer = Client(ports[0]), Client(ports[0])
+    keys = [f"unanswered:{i}" for i in range(30)]
+    reader.call("CLIENT", "TRACKING", "ON")
+    reader.call("MGET", *keys)
+    reader.heard = []
+    for key in keys:
+        while writer.call("SET", key, 1) != "OK":
+            time.sleep(0.05)
+    reader.hear(keys)
 
 
 def lost(ports):
@@ -186,7 +275,8 @@ def main():
     elif mode in ("get", "mget", "exec"):
         changes(mode, ports)
     else:
-        {"noloop": noloop, "redirect": redirect, "optin": optin, "lost": lost, "quiet": quiet}[mode](ports)
+        modes = (noloop, redirect, optin, optout, overtaken, scripts, unanswered, lost, quiet)
+        {each.__name__: each for each in modes}[mode](ports)
 
 
 main()

@@ -177,6 +177,22 @@ static void the_answer_to_a_bundle_has_a_part_for_each_request(void **state)
     assert_int_equal(left.len, 0);
 }
 
+static void the_keys_that_scripts_have_read_are_cut_off_the_end_of_a_reply(void **state)
+{
+    uint8_t bytes[] = {'+', 'x', 1, 0, 0, 0, 'k', 5, 0, 0, 0};
+    struct slice reply = {bytes, sizeof bytes}, reads, name;
+
+    (void)state;
+    assert_true(peer_cut_reads(&reply, &reads));
+    assert_true(slice_equals(reply, slice_of("+x")));
+    assert_true(peer_next_part(&reads, &name));
+    assert_true(slice_equals(name, slice_of("k")));
+    assert_int_equal(reads.len, 0);
+    assert_false(peer_cut_reads(&reply, &reads));
+    bytes[7] = 8; /* longer than the whole answer */
+    assert_false(peer_cut_reads(&(struct slice){bytes, sizeof bytes}, &reads));
+}
+
 static void parts_of_a_transaction_are_cut_off_completely(void **state)
 {
     uint8_t body[] = {2, 0, 0, 0, 'a', 'b', 0, 0, 0, 0, 9, 0, 0, 0, 'c'};
@@ -217,6 +233,7 @@ int main(void)
         cmocka_unit_test(unused_fields_must_be_zero),
         cmocka_unit_test(an_answer_says_what_its_node_accepts),
         cmocka_unit_test(the_answer_to_a_bundle_has_a_part_for_each_request),
+        cmocka_unit_test(the_keys_that_scripts_have_read_are_cut_off_the_end_of_a_reply),
         cmocka_unit_test(parts_of_a_transaction_are_cut_off_completely),
         cmocka_unit_test(a_nonce_contains_the_features_of_its_node),
     };
