@@ -380,7 +380,7 @@ static const struct verb {
     {"drain", 2, 2, do_drain, true, "a node, as 'corral nodes' shows it", "drain 10.0.0.2:6379",
      "usage: corral drain <node>\n\n"
      "Moves the keys of a node to the others, and then stops it. The node is an address:port, or the\n"
-     "first digits of its id.\n"},
+     "first digits of its id. If the other nodes are full, keys are lost, including kept ones.\n"},
     {"forget", 2, 2, do_forget, true, "the whole id of a node, as 'corral nodes' shows it",
      "forget 07c37dfeb235213a872192d90877d0cd55635b91",
      "usage: corral forget <id>\n\n"

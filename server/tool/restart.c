@@ -25,6 +25,7 @@ const char restart_usage[] =
     "starts again with the version that is installed now, and gets its share of the keys back.\n"
     "Then the next one follows. If a node could not start with its configuration, it does not\n"
     "stop. If a node does not come back, the command ends and leaves the other nodes as they are.\n"
+    "If the other nodes are full, keys are lost, including kept ones.\n"
     "\n"
     "A node keeps its command line, its limits (ulimit), its priority and its user. If systemd\n"
     "runs the nodes, --command sets the shell command that restarts a node. $CORRAL_HOST is the\n"
