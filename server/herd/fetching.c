@@ -42,15 +42,16 @@ struct row {
     bool full : 1;   /* no client waits any more, because their pool has no free connection */
     bool misses : 1; /* clients have missed the key since the first round began */
     bool mixed : 1;
-    bool copies : 1;         /* the fetches that were overtaken load copies */
-    bool asked_again : 1;    /* a client that was sent has read the key again, and had to wait */
-    bool in_vain : 1;        /* a request has waited until its client was sent, too */
-    uint32_t missed_ms;      /* when the first round began */
-    uint32_t round_ms;       /* when this round began */
-    uint32_t came_ms;        /* when the first value came after the last miss */
-    uint32_t deleted_ms;     /* when the key was last deleted */
-    uint32_t dropped;        /* the lower half of the number of the last drop that was looked at */
-    uint32_t deleted_in;     /* in which turn of a client the key was last deleted; see fetching_by */
+    bool copies : 1;      /* the fetches that were overtaken load copies */
+    bool asked_again : 1; /* a client that was sent has read the key again, and had to wait */
+    bool hurried : 1;    /* a client that was sent has read the key again, and could not wait, or no longer */
+    bool in_vain : 1;    /* a request has waited until its client was sent, too */
+    uint32_t missed_ms;  /* when the first round began */
+    uint32_t round_ms;   /* when this round began */
+    uint32_t came_ms;    /* when the first value came after the last miss */
+    uint32_t deleted_ms; /* when the key was last deleted */
+    uint32_t dropped;    /* the lower half of the number of the last drop that was looked at */
+    uint32_t deleted_in; /* in which turn of a client the key was last deleted; see fetching_by */
     struct sent sent[KNOWN]; /* the oldest is the first */
 };
 struct fetching_rows {
@@ -256,7 +257,7 @@ static void add(struct row *r, const struct fetching_by *by)
         r->round = 0;
         r->again = 0;
         r->misses = true;
-        r->asked_again = r->in_vain = r->full = false;
+        r->asked_again = r->hurried = r->in_vain = r->full = false;
     }
     if (r->sent_now < UINT16_MAX)
         r->sent_now++;
@@ -358,16 +359,19 @@ enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_b
     } else if (r != NULL && is_used_at_once(r, by)) {
         answer = r->full ? FETCH_SENT : FETCH_SENT_ALL;
         r->full = true;
-    } else if (r != NULL && may_wait && awaits_old(r, by, until)) {
-        answer = FETCH_WAIT;
+    } else if (r != NULL && may_wait && !(own && by->looks_twice) && awaits_old(r, by, until)) {
+        answer = own ? FETCH_WAIT_FOR_ITSELF : FETCH_WAIT;
     } else if (r != NULL && may_wait && r->misses && !r->full && are_enough(r, by, until) &&
                is_worth_waiting(r, by) && !(own && waits_for_itself(r, by, until))) {
         answer = own ? FETCH_WAIT_FOR_ITSELF : FETCH_WAIT;
         if (!by->waits)
             r->joined = (uint16_t)by->now.ms;
     }
-    if (answer == FETCH_SENT || answer == FETCH_SENT_ALL)
+    if (answer == FETCH_SENT || answer == FETCH_SENT_ALL) {
         add(r != NULL ? r : (r = make(f, by)), by);
+        r->asked_again |= own && by->waits;
+        r->hurried |= own && (by->waits || !may_wait);
+    }
     if (answer == FETCH_SENT && r->round > 0)
         answer = FETCH_SENT_LATE;
     return answer;
@@ -406,6 +410,18 @@ bool fetching_has(struct fetching *f, uint64_t key, uint64_t client)
     int own;
 
     return find_own(f, key, client, &own) != NULL;
+}
+
+bool fetching_was_hurried(struct fetching *f, uint64_t key, uint64_t client)
+{
+    LOCKED(lock_of(f, key));
+    int own;
+    const struct row *r = find_own(f, key, client, &own);
+    bool was = r != NULL && r->misses && r->hurried;
+
+    for (unsigned i = 0; was && i < r->len; i++)
+        was = r->sent[i].client == r->sent[own].client;
+    return was;
 }
 
 bool fetching_is_loaded(struct fetching *f, const struct fetching_by *by)

@@ -114,6 +114,9 @@ enum fetching_answer fetching_missed(struct fetching *fetching, const struct fet
 bool fetching_left(struct fetching *fetching, uint64_t key, uint64_t client);
 /* Returns true if the client is loading the key. */
 bool fetching_has(struct fetching *fetching, uint64_t key, uint64_t client);
+/* Returns true if only this client loads the key, and if it has read the key again without getting the value.
+ */
+bool fetching_was_hurried(struct fetching *fetching, uint64_t key, uint64_t client);
 
 /* Returns true if a request for this key would have to wait. Changes nothing. */
 bool fetching_is_loaded(struct fetching *fetching, const struct fetching_by *by);

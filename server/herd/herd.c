@@ -92,12 +92,25 @@ static uint32_t next_lease_ms(struct exec *x, const struct store_edit *edit)
     return herd_lease_ms(x, herd_name(edit));
 }
 
+static _Atomic uint64_t *lessee_of(const struct exec *x, const struct key *key)
+{
+    return &x->server->herd->lessees[key->hash % HERD_LESSEES];
+}
+
+bool herd_has_lease(const struct exec *x, const struct key *key)
+{
+    return atomic_load_explicit(lessee_of(x, key), memory_order_relaxed) == (key->hash ^ places_owner(x));
+}
+
 static enum lease_answer note_answer(struct exec *x, const struct store_edit *edit, enum lease_answer answer)
 {
-    if (answer == LEASE_GRANTED)
+    if (answer == LEASE_GRANTED) {
         herd_note_granted(x, herd_name(edit));
-    else
+        atomic_store_explicit(lessee_of(x, &edit->key), edit->key.hash ^ places_owner(x),
+                              memory_order_relaxed);
+    } else {
         places_leave(x->server, 0, &edit->key, true, x->steady, 0);
+    }
     return answer;
 }
 

@@ -14,12 +14,16 @@
 #include "server/herd/limit.h"
 #include "server/herd/patience.h"
 
+enum { HERD_LESSEES = 1024 };
+
 struct herd {
     uint64_t seed; /* for prefix_of() */
     struct habits *habits;
     struct fetching *fetching; /* NULL as long as herd-protect has turned everything off */
     struct waiters *waiters;
     struct patience_pools pools;
+    /* Which client got the latest lease on a key: its number XOR the hash of the key, by this hash. */
+    _Atomic uint64_t lessees[HERD_LESSEES];
     struct advice advice;
     _Atomic uint64_t waits[BINS];    /* histogram of the times that answered requests have waited */
     struct fetch_times *fetch_times; /* NULL until an eviction policy needs it */
@@ -37,6 +41,8 @@ static inline const struct herd_rules *herd_rules_now(const struct server *serve
 /* Called for each value that is stored, see struct store_shaper. Applies the rules to the value. */
 uint32_t herd_shape(void *server, const struct store_edit *before, struct store_value *value);
 
+/* Returns true if the latest lease on this key went to this client. Other leases may make it forget this. */
+bool herd_has_lease(const struct exec *x, const struct key *key);
 /* The same as herd_lease_ms(), if the prefix is known already. */
 uint32_t herd_lease_for(struct exec *x, struct prefix prefix);
 

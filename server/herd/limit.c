@@ -165,6 +165,16 @@ bool limit_take(struct limit *l, const struct fetch *f, instant steady, span lea
     return room;
 }
 
+bool limit_belongs_to(struct limit *l, uint64_t owner)
+{
+    LOCKED(&l->lock);
+    unsigned i = 0;
+
+    while (i < l->taken && l->places[i].owner == owner)
+        i++;
+    return i > 0 && i == l->taken;
+}
+
 /* ---- the limit of `fetches auto` ---- */
 
 /* Adapts the limit, once after as many fetches as there are places. If even very few fetches are slow, their

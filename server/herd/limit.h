@@ -42,6 +42,8 @@ struct fetch {
 /* Takes a place. Returns false if there is none. If the owner already has a place for this key, it keeps it.
  * `learned` is true if the length of the lease is only an estimate. */
 bool limit_take(struct limit *limit, const struct fetch *fetch, instant steady, span lease, bool learned);
+/* Returns true if no other client has a place. */
+bool limit_belongs_to(struct limit *limit, uint64_t owner);
 /* Ends a fetch. `took_ms` is its duration, or 0 if it is unknown. `others` is true if the place may belong to
  * another client that was sent for the same key. Returns true if a place became free. */
 bool limit_leave(struct limit *limit, const struct fetch *fetch, bool others, uint32_t took_ms);

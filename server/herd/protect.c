@@ -34,12 +34,18 @@ static bool client_yields(const struct exec *x)
     return x->asked == NULL || (x->asked->asker & PEER_ASKER_YIELDS);
 }
 
-/* Returns true if the wait ends when the client sends another request. If there is a rule, the client waits
- * even if it has sent several requests together, or one for several keys. */
-static bool ends_early(const struct exec *x, const struct known *k)
+/* Returns true if a wait would hold up no other request, and could end as soon as the next one arrives. */
+static bool holds_up_nothing(const struct exec *x)
+{
+    return client_yields(x) && !x->session->hung_up && !sends_together(x);
+}
+
+/* Returns true if the wait ends when the client sends another request. If the request insists, it waits even
+ * if the client has sent it together with others, or if it has several keys. */
+static bool ends_early(const struct exec *x, bool insists)
 {
     return client_yields(x) && !x->session->hung_up &&
-           (k->rule == NULL || (x->several_keys == NULL && (x->asked == NULL || !sends_together(x))));
+           (!insists || (x->several_keys == NULL && (x->asked == NULL || !sends_together(x))));
 }
 
 static bool fills_pool(const struct exec *x)
@@ -51,8 +57,7 @@ static bool fills_pool(const struct exec *x)
 }
 
 /* Returns true if the client is loading another key. Its SET would come later if it had to wait, and two such
- * clients could wait for each other. But the connections of a pool serve many threads, for example if one
- * asks again and again for the key that it is loading itself. */
+ * clients could wait for each other. But the connections of a pool serve many threads. */
 static bool is_busy(const struct exec *x, const struct key *key)
 {
     struct fetching *f = x->server->herd->fetching;
@@ -66,16 +71,29 @@ static bool is_busy(const struct exec *x, const struct key *key)
                since(x->steady, miss->at).ms < miss->awaited_s * 1000 &&
                fetching_has(f, miss->key, miss->client);
     }
-    return busy && !fetching_has(f, key->hash, places_owner(x));
+    return busy;
+}
+
+/* The connection is loading this key itself. The value can only come over another connection if it belongs to
+ * a pool. So the read must not block its connection, and it finds out only once for each load whether there
+ * is a pool. If other requests wait for the key, they are probably the other threads of one. */
+static bool may_wait_for_itself(const struct exec *x, const struct key *key)
+{
+    struct herd *h = x->server->herd;
+
+    return holds_up_nothing(x) && (!fetching_was_hurried(h->fetching, key->hash, places_owner(x)) ||
+                                   waiters_count(h->waiters, key->hash, key->db) > 0);
 }
 
 static bool may_wait(const struct exec *x, const struct key *key, const struct known *k)
 {
     if (session_waits_no_more(x->session) || fills_pool(x))
         return false;
-    if (k->rule != NULL)
-        return k->rule->park_ms > 0 && exec_may_wait_for_fill(x) && !is_busy(x, key);
-    return client_yields(x) && exec_may_park(x) && !sends_together(x);
+    if (k->rule != NULL ? k->rule->park_ms == 0 || !exec_may_wait_for_fill(x) : !exec_may_park(x))
+        return false;
+    if (fetching_has(x->server->herd->fetching, key->hash, places_owner(x)))
+        return may_wait_for_itself(x, key);
+    return k->rule != NULL ? !is_busy(x, key) : holds_up_nothing(x);
 }
 
 /* Returns true if another client will probably store the value. */
@@ -106,12 +124,18 @@ static bool takes_place(struct exec *x, const struct key *key, const struct herd
 /* There is no place for another fetch, so the client must not get a miss. An error is only possible after a
  * wait, because only then do the callers check protect_turns_away(). So a request that has not waited is
  * executed once more. If the request cannot wait (MULTI), or if a script might go on and write something, it
- * gets a miss in any case. */
+ * gets a miss in any case. If its own connection has all places, the request must not hold up the values that
+ * free them. */
 static enum protect_verdict turn_away(struct exec *x, const struct herd_rule *rule,
                                       const struct store_edit *edit, bool may)
 {
-    if (may && herd_wait_for_place(x, edit, rule->park_ms, rule->tally->limit))
+    bool own = may && limit_belongs_to(rule->tally->limit, places_owner(x));
+
+    if (may && (!own || holds_up_nothing(x)) &&
+        herd_wait_for_place(x, edit, rule->park_ms, rule->tally->limit)) {
+        x->session->yields = own;
         return PROTECT_PARKED;
+    }
     if (!exec_may_wait_for_fill(x) || x->scripted || x->session->hung_up)
         return PROTECT_MISS;
     if (exec_outcome(x) == PARK_FRESH) {
@@ -229,6 +253,7 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
         return verdict;
     if (opened) {
         leased = lease_is_out(edit); /* by a client that has asked for it by name */
+        waits = waits && !(leased && herd_has_lease(x, key));
         old = strings && takes_old(k->rule, edit, &by, waits);
     }
     if (leased)
@@ -247,8 +272,8 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
         opened = true;
         if (waits &&
             herd_wait_until(x, edit, (uint32_t)by.patience.ms, until, answer == FETCH_WAIT_FOR_ITSELF)) {
-            x->session->yields = ends_early(x, k);
-            x->session->insists = k->rule != NULL;
+            x->session->insists = k->rule != NULL && answer == FETCH_WAIT;
+            x->session->yields = ends_early(x, x->session->insists);
             store_edit_end(edit);
             return PROTECT_PARKED;
         }

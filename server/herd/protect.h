@@ -13,7 +13,8 @@
  *
  * A rule of herd-protect says that keys are copies. Then one client is sent, and a value is refused if its
  * key has changed since the client missed it. Who invalidates a key or a group of keys says the same. Keys
- * that the option `keep` names, and those with an origin, are not concerned.
+ * that the option `keep` names, and those with an origin, are not concerned. With a rule, a read may hold up
+ * other requests while another connection loads its key, but never while its own connection does.
  *
  * All this costs nothing for a hit. */
 #ifndef CORRAL_PROTECT_H

@@ -31,7 +31,7 @@ void exec_park_look(struct exec *x, span most, instant look)
     s->park_until = most.ms > 0 ? after(s->parked_first, most) : (instant){0};
     s->park_look = look;
     s->waits_for = NULL;
-    s->yields = false;
+    s->yields = s->insists = false;
     s->parked = PARK_WAITING;
 }
 

@@ -251,6 +251,7 @@ void queue_wait(struct exec *x)
 
     s->parked = PARK_CALL;
     s->yields = openly && a->call->yields;
+    s->insists = false;
     /* CLIENT UNBLOCK finds the client through its struct push. */
     s->waits_by_wish = openly && (f->row->flags & CMD_BLOCKING) && push_of(x) != NULL;
     s->park_until = (instant){0};

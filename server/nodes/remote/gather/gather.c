@@ -135,7 +135,7 @@ static void on_changed(struct ask *p)
     struct gather *g = p->session->gather;
 
     if (p->state == ASK_SENT) { /* the part has to wait at the other node */
-        if (is_in_a_hurry(p->session))
+        if (is_in_a_hurry(p->session) || (p->call->yields && g->insists))
             conn_wake_later(c, PARK_WOKEN);
         /* the client's other requests must not wait while another client loads a value */
         if (p->call->yields && !g->insists)
@@ -248,6 +248,16 @@ static bool is_hopeless(const struct exec *x, const struct gather *g)
            serving_is_cut_off(&x->server->serving);
 }
 
+/* Returns true if a part may only wait at its node until the client sends another request. */
+static bool yields(const struct gather *g)
+{
+    uint32_t i = 0;
+
+    while (i < g->parts_len && !(g->parts[i]->state == ASK_SENT && g->parts[i]->call->yields))
+        i++;
+    return g->insists && i < g->parts_len;
+}
+
 bool gather_waits(struct exec *x, struct gather *g, bool open)
 {
     instant look = {0};
@@ -256,10 +266,12 @@ bool gather_waits(struct exec *x, struct gather *g, bool open)
         return false;
     if (g->under_way == 0)
         look = after(x->steady, (span){LOOK_AGAIN_MS});
-    if (is_in_a_hurry(x->session))
+    if (is_in_a_hurry(x->session)) {
         wait_in_a_hurry(x, g, look);
-    else
+    } else {
         exec_park_look(x, (span){0}, look);
+        x->session->yields = yields(g);
+    }
     return true;
 }
 
