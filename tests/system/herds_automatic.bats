@@ -112,6 +112,20 @@ values_around_drops() # REDIS-PORT MEMCACHED-PORT
     scene shared_connection "$PORT"
 }
 
+LONG_WAITS='few:* fetches 3 park 100000 lease 100000; * park 100000 lease 100000'
+
+@test "with a rule, no read holds up the connection that loads its key" {
+    start_node --herd-protect "$LONG_WAITS"
+    scene own_reads "$PORT" "$MC_PORT"
+    scene own_places "$PORT"
+}
+
+@test "with a rule, no read holds up the connection that loads its key, also through another node" {
+    start_cluster 3 --herd-protect "$LONG_WAITS"
+    scene own_reads "${PORTS[0]}" "${MC_PORTS[0]}"
+    scene own_places "${PORTS[0]}"
+}
+
 @test "no client waits for keys that are never stored" {
     start_node
     scene never_stored "$PORT"

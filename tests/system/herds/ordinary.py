@@ -397,6 +397,35 @@ def shared_connection(port, _):
     return True
 
 
+def own_reads(port, memcached):
+    """One connection reads keys that it is loading itself. Run it with a rule whose waits are so long that a read which
+    holds up its connection fails the test. A short wait for each read adds up to 10 s."""
+    resp, text = Redis(port), Memcached(memcached)
+    for i in SPREAD:
+        began = time.monotonic()
+        keys = " ".join(f"many:{i}-{n}" for n in SPREAD)
+        resp.send(*[f"GET one:{i}"] * 100, *[f"MGET {keys}"] * 100, f"DEL one:{i}", *[f"GET one:{i}"] * 100)
+        assert [resp.hear() for _ in range(100)] == [None] * 100
+        assert [hear_all(resp, len(SPREAD)) for _ in range(100)] == [[None] * len(SPREAD)] * 100
+        assert [resp.hear() for _ in range(101)] == [":0"] + [None] * 100
+        text.send(*[f"get text:{i}", f"mg meta:{i} v", "get " + keys.replace("many", "more")] * 100)
+        assert [text.hear() for _ in range(300)] == [None, "EN", None] * 100
+        assert [resp.ask(f"GET single:{i}") for _ in range(100)] == [None] * 100
+        assert text.ask(f"mg leased:{i} N60").endswith(" W")
+        assert text.ask(f"get leased:{i}") is None
+        assert time.monotonic() - began < 9, i
+    return True
+
+
+def own_places(port, _):
+    """The rule allows few queries at a time, and one connection has them all. The reads that are too many must not keep
+    its values waiting."""
+    resp = Redis(port)
+    resp.send(*[f"GET few:{i}" for i in range(30)], "PING")
+    heard = [resp.hear() for _ in range(31)]
+    return {reply and reply.split()[0] for reply in heard} == {None, "-TRYAGAIN", "+PONG"}
+
+
 def burst(shared, key, value):
     """Many threads read a key at the same time over one connection. Each that misses it stores it. Returns how many
     values and how many misses there were."""
