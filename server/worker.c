@@ -353,7 +353,7 @@ static int send_or_go_on(struct worker *w)
 }
 
 /* `found` is the number of events in the last turn. If busy-poll-us is set, the worker looks for more work
- * for that long before it sleeps. Otherwise, it may let some requests gather first. */
+ * for that long before it sleeps. Otherwise, worker-pauses may let some requests gather first. */
 static int wait_for_work(struct worker *w, int found)
 {
     int64_t spin_ns = (int64_t)option_live(w->exec.options, busy_poll_us) * 1000;
@@ -370,7 +370,8 @@ static int wait_for_work(struct worker *w, int found)
         } while (clock_ticks_ns() - start < spin_ns);
     }
     timeout_ms = sleep_ms(w);
-    if (spin_ns == 0 && timeout_ms > 0 && loop_pause(w->loop, found, w->ticks_ms))
+    if (spin_ns == 0 && timeout_ms > 0 && option_live(w->exec.options, worker_pauses) &&
+        loop_pause(w->loop, found, w->ticks_ms))
         counter_add(&w->counters, worker_pauses, 1);
     return loop_wait(w->loop, timeout_ms);
 }
