@@ -137,6 +137,23 @@ count_matching()
     is 0 wrong_values
 }
 
+# Many clients send single requests, at a rate at which pauses save CPU time.
+has_paused()
+{
+    load_with --connections 50 --keys 100 --rate 40000 --seconds 0.5 >/dev/null
+    [ "$(info worker_pauses)" -gt 0 ]
+}
+
+# bats test_tags=alone
+@test "workers pause between their turns only with worker-pauses yes" {
+    start_node --threads 1
+    not has_paused
+    is 0 info worker_pauses
+    is OK cli CONFIG SET worker-pauses yes
+    for _ in 1 2 3 4 5 6; do has_paused && return; done
+    skip 'this machine is too busy or too slow for 25,000 requests a second'
+}
+
 # Adds up the errors of both parts of the run: filling the cache and measuring.
 wrong_values()
 {
