@@ -2,6 +2,8 @@
 #
 #   awk -v columns="redis corral" -v pairs="corral/redis" -f bench/report.awk ROWS SAMPLES
 #
+# With -v latency=1, the metric is the median latency, and the tables have no CPU time.
+#
 # ROWS:    title TAB metric
 # SAMPLES: title TAB round TAB contender TAB the JSON line of corral-load
 
@@ -13,6 +15,8 @@ BEGIN {
     label["corral_text"] = "Corral text"
     label["corral_meta"] = "Corral meta"
     label["corral_unix"] = "Corral"
+    label["paused"] = "Corral with pauses"
+    label["three"] = "three nodes"
 }
 
 NR == FNR {
@@ -94,7 +98,7 @@ function pair_name(name,    side) {
 }
 
 function print_cpu(    i, j, head, line) {
-    head = "| server CPU, ns |"
+    head = latency ? "| median latency, us |" : "| server CPU, ns |"
     line = "|---|"
     for (j = 1; j <= column_count; j++) {
         head = head " " name_of(column[j]) " |"
@@ -116,17 +120,17 @@ function print_cpu(    i, j, head, line) {
     }
 }
 
-function print_rest(    i, j, row, hits, asked) {
-    print "| case | server | kops/s | user + system ns | hits | p50 us | p99 us | p99.9 us | max us |"
-    print "|---|---|---|---|---|---|---|---|---|"
+function print_rest(    i, j, row, hits, asked, spent) {
+    print "| case | server | kops/s |" (latency ? "" : " user + system ns |") " hits | p50 us | p99 us | p99.9 us | max us |"
+    print "|---|---|---|" (latency ? "" : "---|") "---|---|---|---|---|"
     for (i = 1; i <= row_count; i++)
         for (j = 1; j <= column_count; j++) {
             row = title[i]
             hits = median(row, column[j], "hits")
             asked = hits + median(row, column[j], "misses")
-            printf "| %s | %s | %.0f | %.0f + %.0f | %s | %.0f | %.0f | %.0f | %.0f |\n", row, name_of(column[j]),
-                median(row, column[j], "ops") / 1000, median(row, column[j], "user"),
-                median(row, column[j], "system"), (asked > 0 ? sprintf("%.0f %%", 100 * hits / asked) : "-"),
+            spent = latency ? "" : sprintf(" %.0f + %.0f |", median(row, column[j], "user"), median(row, column[j], "system"))
+            printf "| %s | %s | %.0f |%s %s | %.0f | %.0f | %.0f | %.0f |\n", row, name_of(column[j]),
+                median(row, column[j], "ops") / 1000, spent, (asked > 0 ? sprintf("%.0f %%", 100 * hits / asked) : "-"),
                 median(row, column[j], "p50"), median(row, column[j], "p99"), median(row, column[j], "p999"),
                 median(row, column[j], "max")
         }
