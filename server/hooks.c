@@ -13,6 +13,7 @@
 #include "server/origin/origins.h"
 #include "server/push/events.h"
 #include "server/push/push.h"
+#include "server/push/slow_job.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/gather/everywhere.h"
@@ -83,6 +84,13 @@ static void end_joint(struct worker *w, struct session *s, enum ending ending)
     s->holding &= ~(unsigned)HOLDS_JOINT;
 }
 
+static void end_slow_job(struct worker *w, struct session *s, enum ending ending)
+{
+    (void)w;
+    (void)ending;
+    slow_job_leave(s);
+}
+
 static void end_leases(struct worker *w, struct session *s, enum ending ending)
 {
     (void)ending;
@@ -118,6 +126,7 @@ static const struct session_part parts[] = {
     {"an-element", HOLDS_POP, blocked_pops_holds, end_pop},
     {NULL, HOLDS_TRACE, trace_holds, end_trace},
     {NULL, HOLDS_JOINT, NULL, end_joint},
+    {NULL, HOLDS_SLOW_JOB, NULL, end_slow_job},
     {NULL, HOLDS_TRANSACTION, transaction_holds, end_transaction},
 };
 

@@ -37,6 +37,7 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/handover.h"
+#include "server/push/slow_job.h"
 #include "server/save/saved.h"
 #include "server/herd/herd.h"
 #include "server/herd/protect.h"
@@ -78,12 +79,6 @@ static void reload_auth(struct server *server)
                   "reason=\"%s\": the old names and passwords stay in use", LOG_STRING(why));
 }
 
-static bool is_stopping(const struct server *server)
-{
-    return atomic_load_explicit(&server->stopping, memory_order_relaxed) ||
-           (server->control != NULL && control_drains(server->control));
-}
-
 /* The first signal after SHUTDOWN changes nothing, because service managers send one when their stop command
  * has ended. After SHUTDOWN RESTART, the node stops, but does not start again. */
 static void stop_for_signal(struct server *server, unsigned number, int64_t now_ms)
@@ -95,7 +90,7 @@ static void stop_for_signal(struct server *server, unsigned number, int64_t now_
     if (meaning == STOP_SIGNAL_SAME)
         return;
     log_event(LOG_LEVEL_NOTICE, "stopping", "signal=%u again=%d", number, again);
-    if (again || !is_stopping(server))
+    if (again || !server_is_stopping(server))
         server_shutdown(server, !again, again);
 }
 
@@ -479,6 +474,7 @@ int server_run(struct server *server)
     /* Write the file even if threads could not be started, because the items that were read from it exist
      * nowhere else. */
     saved_write(server);
+    slow_jobs_finish();
     log_event(LOG_LEVEL_NOTICE, "stopped", "pid=%d", (int)getpid());
     return ok ? 0 : 1;
 }

@@ -24,7 +24,8 @@ enum ending {
     /* The request has its reply. Other nodes may still execute later requests, so HOLDS_FORWARDS stays.
      * Called inside the gate, except if the reply came from another node and no handler ran
      * (queue_answer()). */
-    ENDS_ANSWERED = HOLDS_FILL | HOLDS_POP | HOLDS_WRITE | HOLDS_GATHER | HOLDS_TRACE | HOLDS_JOINT,
+    ENDS_ANSWERED =
+        HOLDS_FILL | HOLDS_POP | HOLDS_WRITE | HOLDS_GATHER | HOLDS_TRACE | HOLDS_JOINT | HOLDS_SLOW_JOB,
     /* The same, but session->producer writes the rest of the reply. For KEYS, it still needs the replies of
      * other nodes. */
     ENDS_IN_PIECES = ENDS_ANSWERED & ~HOLDS_GATHER,

@@ -87,9 +87,10 @@ enum session_holds {
     /* The replies of other nodes to the first request, and to later ones that were sent ahead. */
     HOLDS_FORWARDS = 1 << 5,
     HOLDS_TRANSACTION = 1 << 6,
-    HOLDS_JOINT = 1 << 7, /* its script needs keys of several nodes; handover/joint.h */
-    HOLDS_OF_REQUEST =
-        HOLDS_FILL | HOLDS_POP | HOLDS_WRITE | HOLDS_GATHER | HOLDS_TRACE | HOLDS_FORWARDS | HOLDS_JOINT
+    HOLDS_JOINT = 1 << 7,    /* its script needs keys of several nodes; handover/joint.h */
+    HOLDS_SLOW_JOB = 1 << 8, /* another thread works for it; push/slow_job.h */
+    HOLDS_OF_REQUEST = HOLDS_FILL | HOLDS_POP | HOLDS_WRITE | HOLDS_GATHER | HOLDS_TRACE | HOLDS_FORWARDS |
+                       HOLDS_JOINT | HOLDS_SLOW_JOB
 };
 enum park_outcome { PARK_FRESH, PARK_WOKEN, PARK_TIMED_OUT, PARK_UNBLOCKED };
 
@@ -100,6 +101,7 @@ struct exec;
 struct misses;
 struct queue;
 struct blocked_pop;
+struct slow_job;
 struct trace;
 
 /* Produces a reply that is too long to be written at once. The connection asks for the next piece when the
@@ -203,6 +205,7 @@ struct session {
     struct queue *queue;                  /* requests that other nodes execute; remote/ask/queue.h */
     size_t asks_bytes;           /* the memory of all its questions to other nodes, with their replies */
     uint64_t refused;            /* with ENDS_REFUSED: where the request ends, counted like `position` */
+    struct slow_job *slow_job;   /* with HOLDS_SLOW_JOB */
     struct session *next, *prev; /* links of the registry; only clients.c uses them */
 };
 

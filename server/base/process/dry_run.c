@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
@@ -10,7 +11,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { SAID_MAX = 4096 };
+#include "server/base/clock.h"
+
+enum { SAID_MAX = 4096, LIMIT_S = 60 };
 
 /* Starts the program with its output to `out`, and without the signals that this thread blocks. Returns 0, or
  * the error. */
@@ -37,24 +40,43 @@ static int spawn(const struct program *p, char *const *argv, int out, pid_t *pid
     return error;
 }
 
-/* Reads until the program has ended. Its last line contains the reason, behind the name of the program. */
-static void listen_to(int in, char *err, size_t err_len)
+/* Like read(), but fails with ETIMEDOUT at the deadline. */
+static ssize_t read_until(int in, char *to, size_t room, instant deadline)
 {
+    int64_t left_ms = since(deadline, clock_steady()).ms;
+    int ready = left_ms > 0 ? poll(&(struct pollfd){.fd = in, .events = POLLIN}, 1, (int)left_ms) : 0;
+
+    if (ready == 0)
+        errno = ETIMEDOUT;
+    return ready > 0 ? read(in, to, room) : -1;
+}
+
+/* Reads until the program has ended. Its last line contains the reason, behind the name of the program.
+ * Returns false if it takes too long. */
+static bool listen_to(int in, char *err, size_t err_len)
+{
+    instant deadline = after(clock_steady(), (span){LIMIT_S * 1000});
     char said[SAID_MAX];
     const char *line;
     size_t len = 0;
     ssize_t n;
 
-    while ((n = read(in, said + len, sizeof said - 1 - len)) > 0 || (n < 0 && errno == EINTR)) {
+    while ((n = read_until(in, said + len, sizeof said - 1 - len, deadline)) > 0 ||
+           (n < 0 && errno == EINTR)) {
         len += n > 0 ? (size_t)n : 0;
         if (len == sizeof said - 1) /* keep the second half */
             memmove(said, said + SAID_MAX / 2, len -= SAID_MAX / 2);
+    }
+    if (n < 0 && errno == ETIMEDOUT) {
+        snprintf(err, err_len, "the check of its configuration has not ended within %d s", LIMIT_S);
+        return false;
     }
     while (len > 0 && said[len - 1] == '\n')
         len--;
     said[len] = '\0';
     line = (line = strrchr(said, '\n')) != NULL ? line + 1 : said;
     snprintf(err, err_len, "%s", strncmp(line, "corrald: ", 9) == 0 ? line + 9 : line);
+    return true;
 }
 
 static bool run(const struct program *p, char *const *argv, char *err, size_t err_len)
@@ -68,10 +90,10 @@ static bool run(const struct program *p, char *const *argv, char *err, size_t er
     }
     error = spawn(p, argv, ends[1], &pid);
     close(ends[1]);
-    if (error == 0)
-        listen_to(ends[0], err, err_len);
-    else
+    if (error != 0)
         snprintf(err, err_len, "%s: %s", p->path, strerror(error));
+    else if (!listen_to(ends[0], err, err_len))
+        kill(pid, SIGKILL);
     close(ends[0]);
     return error == 0 && waitpid(pid, &status, 0) == pid && status == 0;
 }

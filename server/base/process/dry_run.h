@@ -14,7 +14,7 @@ struct program {
 
 /* Runs the program with --check-config behind its other arguments. `node` is the process that the new node
  * would replace. Returns false if the new node could not start; `err` then contains one line with the reason.
- */
+ * The program gets a minute. */
 bool dry_run(const struct program *program, pid_t node, char *err, size_t err_len);
 
 #endif

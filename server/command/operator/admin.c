@@ -8,6 +8,7 @@
 #include "server/client/state.h"
 #include "server/command/handlers.h"
 #include "server/nodes/control/control.h"
+#include "server/push/slow_job.h"
 
 void cmd_time(struct exec *x, struct request *rq)
 {
@@ -22,18 +23,56 @@ void cmd_time(struct exec *x, struct request *rq)
     reply_text(x, text);
 }
 
-/* Returns false after an error reply. With the option `user`, the node has given up the rights that it needed
- * for its start. And systemd copies the configuration for the node only when it starts the unit. */
+/* Asks the installed program whether it could start. */
+struct check {
+    struct slow_job job;
+    bool was_stopping, ok;
+    char why[OPTION_ERROR_MAX];
+};
+
+static void run_check(struct slow_job *job)
+{
+    struct check *check = (struct check *)job;
+
+    check->ok = start_again_check(check->why, sizeof check->why);
+}
+
+static void free_check(struct slow_job *job)
+{
+    free(job);
+}
+
+static struct slow_job *make_check(struct exec *x)
+{
+    struct check *check = malloc(sizeof *check);
+
+    if (check == NULL)
+        return NULL;
+    *check = (struct check){.job = {.run = run_check, .free = free_check},
+                            .was_stopping = server_is_stopping(x->server)};
+    return &check->job;
+}
+
+/* Returns false if the request waits, or after an error reply. With the option `user`, the node has given up
+ * the rights that it needed for its start. And systemd copies the configuration for the node only when it
+ * starts the unit. */
 static bool can_restart(struct exec *x)
 {
-    char why[OPTION_ERROR_MAX];
+    struct check *check;
+    bool ok;
 
     if (x->options->user[0] != '\0')
         return reply_error(x, "ERR with the option user, a node cannot restart itself");
     if (getenv("INVOCATION_ID") != NULL && getppid() == 1)
         return reply_error(x, "ERR systemd runs this node, so it cannot restart itself");
-    return start_again_check(why, sizeof why) ||
-           reply_error(x, "ERR the new process could not start: %s", why);
+    if ((check = (struct check *)slow_job_result(x, make_check)) == NULL)
+        return false;
+    if (server_is_stopping(x->server) && !check->was_stopping) /* the later wish counts */
+        ok = reply_error(x, "ERR the new process could not start: the node was told to stop in the meantime");
+    else
+        ok = check->ok || reply_error(x, "ERR the new process could not start: %s", check->why);
+    free(check);
+    return ok;
 }
 
 /* If save-file is set, SHUTDOWN saves the items unless NOSAVE is given. Without save-file, SAVE has no file

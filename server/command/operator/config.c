@@ -17,6 +17,7 @@
 #include "server/net/overload.h"
 #include "server/options/options_rewrite.h"
 #include "server/push/event_wishes.h"
+#include "server/push/slow_job.h"
 #include "server/tls/identity.h"
 
 /* ---- GET ---- */
@@ -347,39 +348,70 @@ static void config_resetstat(struct exec *x, struct request *rq)
     reply_ok(x);
 }
 
-/* This is the only handler that waits for a disk. */
+/* ---- REWRITE ---- */
+
+struct rewriting {
+    struct slow_job job;
+    struct options options; /* a copy */
+    struct option_error err;
+    bool logs, good;
+};
+
+static void run_rewriting(struct slow_job *job)
+{
+    struct rewriting *r = (struct rewriting *)job;
+
+    r->good = options_rewrite(&r->options, &r->err);
+    if (!r->logs)
+        return;
+    if (r->good && options_have_secret(&r->options))
+        secret_file_look(r->options.file);
+    log_event(r->good ? LOG_LEVEL_NOTICE : LOG_LEVEL_WARNING, "config_rewrite", "file=\"%s\" %s%s",
+              r->options.file, r->good ? "ok=1" : "reason=", r->good ? "" : r->err.text);
+}
+
+static void free_rewriting(struct slow_job *job)
+{
+    options_free(&((struct rewriting *)job)->options);
+    free(job);
+}
+
+static struct slow_job *make_rewriting(struct exec *x)
+{
+    struct rewriting *r = calloc(1, sizeof *r);
+    bool copied;
+
+    pthread_mutex_lock(&x->server->options_lock);
+    copied = r != NULL && options_copy(&r->options, x->options);
+    pthread_mutex_unlock(&x->server->options_lock);
+    if (!copied) {
+        free(r);
+        return NULL;
+    }
+    r->job = (struct slow_job){.run = run_rewriting, .free = free_rewriting};
+    r->logs = worker_may_log(x->worker);
+    if (r->options.aclfile[0] != '\0' || (r->options.users = users_write(x->server->users, false)) != NULL)
+        return &r->job;
+    free_rewriting(&r->job);
+    return NULL;
+}
+
 static void config_rewrite(struct exec *x, struct request *rq)
 {
-    struct options now;
-    struct option_error err;
-    bool copied, good;
+    struct rewriting *r;
 
     (void)rq;
     if (x->options->file == NULL) {
         reply_error(x, "ERR The server is running without a config file");
         return;
     }
-    pthread_mutex_lock(&x->server->options_lock);
-    copied = options_copy(&now, x->options);
-    pthread_mutex_unlock(&x->server->options_lock);
-    if (!copied || (now.aclfile[0] == '\0' && (now.users = users_write(x->server->users, false)) == NULL)) {
-        if (copied)
-            options_free(&now);
-        reply_error(x, "ERR Rewriting config file: out of memory");
+    if ((r = (struct rewriting *)slow_job_result(x, make_rewriting)) == NULL)
         return;
-    }
-    good = options_rewrite(&now, &err);
-    if (worker_may_log(x->worker)) {
-        if (good && options_have_secret(&now))
-            secret_file_look(now.file);
-        log_event(good ? LOG_LEVEL_NOTICE : LOG_LEVEL_WARNING, "config_rewrite", "file=\"%s\" %s%s", now.file,
-                  good ? "ok=1" : "reason=", good ? "" : err.text);
-    }
-    options_free(&now);
-    if (good)
+    if (r->good)
         reply_ok(x);
     else
-        reply_error(x, "ERR Rewriting config file: %s", err.text);
+        reply_error(x, "ERR Rewriting config file: %s", r->err.text);
+    free_rewriting(&r->job);
 }
 
 static const struct subcommand config_subcommands[] = {

@@ -217,29 +217,16 @@ static bool has_file(struct exec *x)
 
 static void acl_load(struct exec *x, struct request *rq)
 {
-    char *errors = NULL;
-
     (void)rq;
-    if (!has_file(x))
-        return;
-    if (users_load(x, &errors))
-        reply_ok(x);
-    else
-        reply_error(x, "ERR %s", errors != NULL ? errors : "out of memory");
-    free(errors);
+    if (has_file(x))
+        users_load(x);
 }
 
 static void acl_save(struct exec *x, struct request *rq)
 {
     (void)rq;
-    if (!has_file(x))
-        return;
-    if (users_save(x))
-        reply_ok(x);
-    else
-        reply_error(x,
-                    "ERR There was an error trying to save the ACLs. Please check the server logs for more "
-                    "information");
+    if (has_file(x))
+        users_save(x);
 }
 
 /* ---- ACL LOG ---- */

@@ -15,6 +15,7 @@
 #include "server/command/users/needs.h"
 #include "server/net/conn.h"
 #include "server/push/pubsub.h"
+#include "server/push/slow_job.h"
 
 /* ---- changes ---- */
 
@@ -104,20 +105,6 @@ static char *read_file(struct server *server, bool starts, char **errors)
     return text;
 }
 
-bool users_load(struct exec *x, char **errors)
-{
-    char *text = read_file(x->server, false, errors);
-    bool began, good;
-
-    if (text == NULL)
-        return false;
-    began = users_begin(x);
-    good = users_read(x->server->users, x->options->aclfile, text, " \t\r", errors);
-    users_end(x, began);
-    secret_file_forget(&text);
-    return good;
-}
-
 void users_reload(struct worker *w)
 {
     struct server *server = w->server;
@@ -160,22 +147,105 @@ static bool write_file(const char *path, const char *text)
     return good;
 }
 
-bool users_save(struct exec *x)
-{
-    char *text = users_write(x->server->users, true);
-    bool good = text != NULL && write_file(x->options->aclfile, text);
+/* ---- ACL LOAD and ACL SAVE ---- */
 
-    if (good) {
+struct file_job {
+    struct slow_job job;
+    struct server *server;
+    char *read, *errors; /* for ACL LOAD: the text of the file, or why there is none */
+    char *to_write;      /* for ACL SAVE */
+    bool written;
+};
+
+static void free_file_job(struct slow_job *job)
+{
+    struct file_job *f = (struct file_job *)job;
+
+    secret_file_forget(&f->read);
+    free(f->errors);
+    free(f->to_write);
+    free(f);
+}
+
+static struct file_job *new_file_job(struct exec *x, void (*run)(struct slow_job *))
+{
+    struct file_job *f = malloc(sizeof *f);
+
+    if (f != NULL)
+        *f = (struct file_job){.job = {.run = run, .free = free_file_job}, .server = x->server};
+    return f;
+}
+
+static void run_load(struct slow_job *job)
+{
+    struct file_job *f = (struct file_job *)job;
+
+    f->read = read_file(f->server, false, &f->errors);
+}
+
+static struct slow_job *make_load(struct exec *x)
+{
+    return (struct slow_job *)new_file_job(x, run_load);
+}
+
+void users_load(struct exec *x)
+{
+    struct file_job *f = (struct file_job *)slow_job_result(x, make_load);
+    bool good = false;
+
+    if (f == NULL)
+        return;
+    if (f->read != NULL) {
         bool began = users_begin(x);
 
-        users_note_file(x->server->users, text);
+        good = users_read(x->server->users, x->options->aclfile, f->read, " \t\r", &f->errors);
         users_end(x, began);
-    } else {
-        log_event(LOG_LEVEL_WARNING, "users_not_saved", "file=\"%s\" reason=\"%s\"",
-                  LOG_STRING(x->options->aclfile), LOG_STRING(strerror(errno)));
     }
-    free(text);
-    return good;
+    if (good)
+        reply_ok(x);
+    else
+        reply_error(x, "ERR %s", f->errors != NULL ? f->errors : "out of memory");
+    free_file_job(&f->job);
+}
+
+static void run_save(struct slow_job *job)
+{
+    struct file_job *f = (struct file_job *)job;
+    const char *path = f->server->options.aclfile;
+
+    errno = ENOMEM;
+    if (!(f->written = f->to_write != NULL && write_file(path, f->to_write)))
+        log_event(LOG_LEVEL_WARNING, "users_not_saved", "file=\"%s\" reason=\"%s\"", LOG_STRING(path),
+                  LOG_STRING(strerror(errno)));
+}
+
+static struct slow_job *make_save(struct exec *x)
+{
+    struct file_job *f = new_file_job(x, run_save);
+
+    if (f != NULL)
+        f->to_write = users_write(x->server->users, true);
+    return (struct slow_job *)f;
+}
+
+void users_save(struct exec *x)
+{
+    struct file_job *f = (struct file_job *)slow_job_result(x, make_save);
+
+    if (f == NULL)
+        return;
+    if (f->written) {
+        bool began = users_begin(x);
+
+        users_note_file(x->server->users, f->to_write);
+        users_end(x, began);
+        reply_ok(x);
+    } else {
+        reply_error(x,
+                    "ERR There was an error trying to save the ACLs. Please check the server logs for more "
+                    "information");
+    }
+    free_file_job(&f->job);
 }
 
 /* ---- the start ---- */

@@ -17,10 +17,10 @@ void users_end(struct exec *x, bool began);
 
 /* Call this after requirepass was set. */
 void users_take_password(struct exec *x);
-/* Reads aclfile again. Returns false if the file has errors. Then nothing has changed, and *errors contains
- * the reason. The caller frees it. */
-bool users_load(struct exec *x, char **errors);
-bool users_save(struct exec *x);
+/* These two execute ACL LOAD and ACL SAVE: they reply, or let the request wait. If aclfile has errors,
+ * nothing changes. */
+void users_load(struct exec *x);
+void users_save(struct exec *x);
 /* Reads the changes of aclfile after SIGHUP, and logs the result. Worker 0 calls this between two
  * requests. */
 void users_reload(struct worker *worker);

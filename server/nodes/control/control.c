@@ -638,6 +638,12 @@ void control_free(struct server *server)
     free(c);
 }
 
+bool server_is_stopping(const struct server *server)
+{
+    return atomic_load_explicit(&server->stopping, memory_order_relaxed) ||
+           (server->control != NULL && control_drains(server->control));
+}
+
 void server_shutdown(struct server *server, bool drain, bool now)
 {
     if (server->options.supervised >= SUPERVISED_SYSTEMD && !start_again_wanted())

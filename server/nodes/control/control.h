@@ -121,5 +121,7 @@ void control_recall(struct control *control, struct cluster_kept *kept, uint32_t
 /* Stops the node when an operator wants it. In a cluster, with `drain`, it first hands its granules over
  * if there is another node. */
 void server_shutdown(struct server *server, bool drain, bool now);
+/* Returns true from then on. */
+bool server_is_stopping(const struct server *server);
 
 #endif
