@@ -125,6 +125,9 @@ struct command {
     enum command_writes writes;
     /* Returns the flags for these arguments. */
     uint32_t (*flags_with)(uint32_t flags, const struct request *rq);
+    /* With CMD_BLOCKING, instead of timeout_word: returns the index of the word with the timeout in
+     * milliseconds, or 0. */
+    uint32_t (*timeout_ms_with)(const struct request *rq);
     /* Returns the keys, instead of first_key and so on. */
     struct key_words (*keys_with)(const struct request *rq);
     /* With some arguments, the command behaves like another one. Returns the row of that one. Use

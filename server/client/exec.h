@@ -34,6 +34,8 @@ struct exec {
     instant now; /* the time at the beginning of this loop turn; decides whether items have expired */
     /* `now` on the steady clock, which nobody can set; used for timeouts and durations. */
     instant steady;
+    /* The request has come back from another node, where it began to wait at this time. ms 0: it has not. */
+    instant waits_since;
     uint8_t db;    /* the store's number of the session's database */
     bool checking; /* only check the words of a subcommand, and do not execute it; see transaction.h */
     bool alone;    /* no other worker executes anything at the moment; see gate.h */

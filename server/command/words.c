@@ -162,6 +162,36 @@ uint32_t stream_flags(uint32_t flags, const struct request *rq)
     return i < rq->argc ? flags : flags & ~(uint32_t)CMD_BLOCKING;
 }
 
+uint32_t stream_timeout(const struct request *rq)
+{
+    uint32_t word = 0;
+
+    for (uint32_t i = 1; i + 1 < rq->argc && !slice_is(rq->argv[i], "streams"); i++) {
+        if (slice_is(rq->argv[i], "block"))
+            word = ++i;
+        else if (slice_is(rq->argv[i], "group"))
+            i += 2;
+    }
+    return word;
+}
+
+/* Returns the index of the word behind the last option with this name, or 0. */
+static uint32_t word_behind(const struct request *rq, uint32_t from, const char *option)
+{
+    uint32_t word = 0;
+
+    for (uint32_t i = from; i + 1 < rq->argc; i++) {
+        if (slice_is(rq->argv[i], option))
+            word = ++i;
+    }
+    return word;
+}
+
+uint32_t getlease_timeout(const struct request *rq)
+{
+    return word_behind(rq, 2, "wait");
+}
+
 struct key_words memory_keys(const struct request *rq)
 {
     bool has_key = rq->argc >= 3 && slice_is(rq->argv[1], "usage");

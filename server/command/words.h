@@ -24,6 +24,9 @@ struct key_words stream_key(const struct request *rq);  /* the key of XGROUP and
 struct key_words stream_keys(const struct request *rq); /* the keys after STREAMS */
 /* XREAD and XREADGROUP wait only with the option BLOCK. */
 uint32_t stream_flags(uint32_t flags, const struct request *rq);
+/* The words behind BLOCK of XREAD and XREADGROUP, and behind WAIT of GETLEASE. */
+uint32_t stream_timeout(const struct request *rq);
+uint32_t getlease_timeout(const struct request *rq);
 struct key_words memory_keys(const struct request *rq);
 /* The keys of EVAL and similar commands, where a number says how many of the next arguments are keys. */
 struct key_words script_keys(const struct request *rq);

@@ -27,7 +27,7 @@ void exec_park_look(struct exec *x, span most, instant look)
     if (push_of(x) == NULL) /* needed so that a message from another worker can find the session */
         return;
     if (s->outcome == PARK_FRESH)
-        s->parked_first = x->steady;
+        s->parked_first = x->waits_since.ms != 0 ? x->waits_since : x->steady;
     s->park_until = most.ms > 0 ? after(s->parked_first, most) : (instant){0};
     s->park_look = look;
     s->waits_for = NULL;

@@ -479,6 +479,7 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
     if (modes & SERVER_CLUSTER) {
         lend_done(x);
         joint_done(x);
+        x->waits_since = (instant){0};
     }
     x->origin_may_answer = false;
     if (plan_is_open(x))

@@ -336,12 +336,11 @@ bool handover_is_settled(struct worker *w, const struct key *key)
     return false;
 }
 
-void handover_park(struct exec *x)
+void handover_park(struct exec *x, span most)
 {
     if (exec_outcome(x) == PARK_FRESH)
         counter_add(x->counters, handover_waits, 1);
-    exec_park_look(x, (span){option_live(x->options, cluster_forward_timeout)},
-                   after(x->steady, (span){LOOK_MS}));
+    exec_park_look(x, most, after(x->steady, (span){LOOK_MS}));
     x->session->waits_for = "another-node";
 }
 

@@ -45,7 +45,7 @@ bool handover_ready(struct exec *x, const struct command *command, const struct 
  * yet. After its last key, the request must then call handover_park() and return without a reply. For keys
  * that other nodes serve, it returns true. */
 bool handover_has(struct exec *x, struct slice name, bool reads);
-void handover_park(struct exec *x);
+void handover_park(struct exec *x, span most);
 /* Call it before the store, or one of its databases, is flushed. No more items are then accepted from
  * previous nodes, because they would appear again after the flush. (This also loses the items of other
  * databases that have not arrived yet.) */

@@ -3,6 +3,17 @@
 #include "server/client/state.h"
 #include "server/client/transaction.h"
 #include "server/nodes/handover/handover.h"
+#include "server/nodes/remote/ask/wait_left.h"
+
+/* Returns how long the request may wait for its keys. The time counts from its first wait, which is long ago
+ * if a BLPOP has followed its key to this node. That must not end before its own timeout. */
+static span patience(const struct exec *x, const struct command *c, const struct request *rq)
+{
+    span usual = {option_live(x->options, cluster_forward_timeout)};
+    bool blocks = c->timeout_word != 0 || (c->timeout_ms_with != NULL && c->timeout_ms_with(rq) != 0);
+
+    return blocks ? wait_for_keys(c, rq, usual) : usual;
+}
 
 /* Asks for all missing keys at once, so that the request has to wait only once. */
 static bool have_keys(struct exec *x, const struct command *c, const struct request *rq)
@@ -23,7 +34,7 @@ static bool have_keys(struct exec *x, const struct command *c, const struct requ
 }
 
 /* EXEC may wait, because none of its commands has been executed yet. */
-static bool have_queued(struct exec *x)
+static bool have_queued(struct exec *x, span most)
 {
     struct session *s = x->session;
     unsigned modes = s->modes;
@@ -37,7 +48,7 @@ static bool have_queued(struct exec *x)
     for (const struct expected *e = s->transaction->expected; e != NULL; e = e->next)
         all &= handover_has(x, (struct slice){e->name, e->len}, true);
     if (!all)
-        handover_park(x);
+        handover_park(x, most);
     s->modes = modes;
     return all;
 }
@@ -51,9 +62,9 @@ bool handover_ready(struct exec *x, const struct command *command, const struct 
     if ((command->flags & CMD_BLOCKING) && session_waits_no_more(x->session))
         return true;
     if (command->asks == ASK_BY_QUEUE)
-        return have_queued(x);
+        return have_queued(x, patience(x, command, rq));
     if (have_keys(x, command, rq))
         return true;
-    handover_park(x);
+    handover_park(x, patience(x, command, rq));
     return false;
 }

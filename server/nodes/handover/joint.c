@@ -8,13 +8,13 @@
 #include "server/client/state.h"
 #include "server/client/transaction.h"
 #include "server/command/refuse.h"
-#include "server/command/string/float.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint_inside.h"
 #include "server/nodes/near/joined.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/wait_left.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/split_transaction.h"
 
@@ -82,26 +82,14 @@ bool joint_node(struct worker *w, uint16_t *node)
 
 /* ---- the keys of a request ---- */
 
-/* Returns for how long BLPOP and similar commands may wait. 0: without limit, or the handler will find out.
- */
-static int64_t timeout_ms(const struct command *c, const struct request *rq)
-{
-    long double ms;
-
-    if (c->timeout_word == 0 || !float_read(rq->argv[c->timeout_word > 0 ? 1 : rq->argc - 1], &ms))
-        return 0;
-    ms *= 1000;
-    return ms > 0 && ms < (long double)INT32_MAX ? (int64_t)ms + 1 : 0;
-}
-
 /* Lets the request wait, also an EXEC, because nothing of it has been executed. If it has waited for too
  * long, it is refused. */
 static void joint_wait(struct exec *x, const struct command *c, const struct request *rq)
 {
-    int64_t most =
-        c->flags & CMD_BLOCKING ? timeout_ms(c, rq) : option_live(x->options, cluster_forward_timeout);
+    span most = c->flags & CMD_BLOCKING ? wait_for_keys(c, rq, (span){JOINT_CONNECT_MS})
+                                        : (span){option_live(x->options, cluster_forward_timeout)};
 
-    if (exec_park_early(x, (span){most}, after(x->steady, (span){JOINT_LOOK_MS}), "another-node"))
+    if (exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node"))
         counter_add(x->counters, joint_waits, exec_outcome(x) == PARK_FRESH);
     else
         refuse_request(

@@ -5,6 +5,7 @@
 #include "server/nodes/near/joined.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/wait_left.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/expected.h"
@@ -228,8 +229,10 @@ static struct plan choose(struct exec *x, struct entry *e)
     if (f != NULL && f->ask->tries > 0)
         keys_each(x, e->command, &e->request, doubt, x);
     plan = plan_of(x, e, f != NULL);
-    if (f != NULL && plan.where != PLAN_NODE)
+    if (f != NULL && plan.where != PLAN_NODE) {
+        wait_left_goes_on_here(x);
         queue_pop(x->session);
+    }
     return plan;
 }
 

@@ -41,6 +41,7 @@ struct ask {
     bool through;     /* it was sent by a detour (link/detour.h) */
     bool with_text;   /* the other node did not know the script, so its text is sent too */
     uint64_t version;
+    instant began;     /* only set by queue.c */
     instant deadline;  /* no node may begin to execute it after this time. It moves if the request waits */
     instant last;      /* the latest deadline if the other node is busy; ms 0: it was not found busy */
     instant look;      /* when to send it again if the routes stay the same */

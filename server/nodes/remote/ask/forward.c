@@ -13,6 +13,7 @@
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/script_text.h"
 #include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/remote/ask/wait_left.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/expected.h"
 #include "server/nodes/remote/link/detour.h"
@@ -95,7 +96,9 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
     struct ask *a = f->ask;
     struct call_options o;
     struct script_text text = {0};
+    struct wait_left left;
     const struct request *rq = &e->request;
+    bool blocks = e->command->flags & CMD_BLOCKING;
 
     o = ask_options(x, a, is_transaction(e) ? PEER_TRANSACTION : PEER_REQUEST);
     o.doubt_ms = doubt_ms;
@@ -106,10 +109,14 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
         o.flags |= remote_miss_flag(x->worker, &f->notes->miss, f->notes->reads, key_slice(key));
     if (a->with_text)
         rq = script_text_begin(&text, x->server, e->command, rq);
+    if (blocks)
+        rq = wait_left_begin(&left, x, f, e);
     ask_sent(x, a, node,
              is_transaction(e) ? call_transaction(x, node, &o) : call_begin(x->worker, node, rq, &o));
     if (a->with_text)
         script_text_end(&text);
+    if (blocks)
+        wait_left_end(&left);
     counter_add(x->counters, forward_passed_on, x->asked != NULL);
     counter_add(x->counters, gather_calls, !f->of_one_key);
 }

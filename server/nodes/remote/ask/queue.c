@@ -41,10 +41,14 @@ struct ask *queue_ask(const struct exec *x)
 {
     const struct peer_header *h = x->asked != NULL ? &x->asked->header : NULL;
     span own = {option_live(x->options, cluster_forward_timeout)}, left = own;
+    struct ask *a;
 
     if (h != NULL)
         left = h->flags & PEER_BY_CLOCK ? peer_clock_left(h->time_ms, x->steady) : (span){h->time_ms};
-    return ask_new(x->session, after(x->steady, left.ms > 0 && left.ms < own.ms ? left : own), on_changed);
+    a = ask_new(x->session, after(x->steady, left.ms > 0 && left.ms < own.ms ? left : own), on_changed);
+    if (a != NULL)
+        a->began = x->steady;
+    return a;
 }
 
 static size_t size_for(unsigned cap)
