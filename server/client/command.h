@@ -119,8 +119,6 @@ struct command {
     uint8_t words_max; /* memcached: the most words in a line; 0: any number */
     /* With CMD_BLOCKING: the timeout in seconds is the first argument (1) or the last one (-1). */
     int8_t timeout_word;
-    /* With so many words or more, it may write to another database; 0: it never does. */
-    uint8_t words_for_other_db;
     enum command_asks asks;
     enum command_writes writes;
     /* Returns the flags for these arguments. */
@@ -128,6 +126,9 @@ struct command {
     /* With CMD_BLOCKING, instead of timeout_word: returns the index of the word with the timeout in
      * milliseconds, or 0. */
     uint32_t (*timeout_ms_with)(const struct request *rq);
+    /* COPY and MOVE: returns the index of the word with the database in which they write their last key, or
+     * 0. */
+    uint32_t (*database_with)(const struct request *rq);
     /* Returns the keys, instead of first_key and so on. */
     struct key_words (*keys_with)(const struct request *rq);
     /* With some arguments, the command behaves like another one. Returns the row of that one. Use

@@ -221,15 +221,24 @@ const char *select_refused(const struct request *rq, enum command_port port)
                : NULL;
 }
 
+uint32_t copy_database(const struct request *rq)
+{
+    return word_behind(rq, 3, "db");
+}
+
+uint32_t move_database(const struct request *rq)
+{
+    (void)rq;
+    return 2;
+}
+
 const char *copy_refused(const struct request *rq, enum command_port port)
 {
-    for (uint32_t i = 3; port == PORT_CLUSTER_CLIENT && i + 1 < rq->argc; i++) {
-        if (slice_is(rq->argv[i], "db"))
-            return is_other_database(rq->argv[i + 1])
-                       ? "ERR Copying to another database is not allowed in cluster mode"
-                       : NULL;
-    }
-    return NULL;
+    uint32_t word = copy_database(rq);
+
+    return port == PORT_CLUSTER_CLIENT && word != 0 && is_other_database(rq->argv[word])
+               ? "ERR Copying to another database is not allowed in cluster mode"
+               : NULL;
 }
 
 const char *move_refused(const struct request *rq, enum command_port port)

@@ -42,6 +42,9 @@ struct key_words stored_keys(const struct request *rq);
 struct key_words georadius_keys(const struct request *rq);
 /* No keys. SUNSUBSCRIBE uses this, so that its channels do not send it to another node. */
 struct key_words no_keys(const struct request *rq);
+/* The word with the target database. */
+uint32_t copy_database(const struct request *rq);
+uint32_t move_database(const struct request *rq);
 
 /* These functions return an error text if a request must not select or name another database, else NULL.
  * Clients of the cluster port have only database 0, like in redis cluster. Clients of the other ports have

@@ -3,6 +3,7 @@
 #include "server/client/state.h"
 #include "server/client/transaction.h"
 #include "server/nodes/handover/handover.h"
+#include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/wait_left.h"
 
 /* Returns how long the request may wait for its keys. The time counts from its first wait, which is long ago
@@ -19,7 +20,8 @@ static span patience(const struct exec *x, const struct command *c, const struct
 static bool have_keys(struct exec *x, const struct command *c, const struct request *rq)
 {
     struct key_words keys = command_keys(c, rq);
-    uint8_t room[COMMAND_KEY_ROOM];
+    uint8_t room[COMMAND_KEY_ROOM], db = x->db;
+    struct key target;
     bool reads = (c->flags & CMD_READONLY) != 0 || c->asks == ASK_HERE_ONLY, all = true;
 
     if (c->flags & CMD_PUBSUB)
@@ -29,6 +31,11 @@ static bool have_keys(struct exec *x, const struct command *c, const struct requ
         struct slice key = command_key(c, rq, i, room);
 
         all &= key.data == NULL || handover_has(x, key, reads);
+    }
+    if (keys_target(x, c, rq, &target)) {
+        x->db = target.db;
+        all &= handover_has(x, key_slice(&target), false);
+        x->db = db;
     }
     return all;
 }

@@ -288,11 +288,6 @@ bool joint_may_run(struct exec *x, const struct command *c, const struct request
     }
     if (joined_sizes(j).away + joined_sizes(j).guests == 0)
         return true;
-    if (c->words_for_other_db != 0 && rq->argc >= c->words_for_other_db &&
-        joined_in_slot(j, slot_of_key(rq->argv[1]))) { /* the key may also exist in the other database */
-        refuse_request(x, rq, "TRYAGAIN", "the key is used together with keys of other nodes at the moment");
-        return false;
-    }
     if (!empties(c) || joined_sizes(j).away == 0)
         return true;
     for (unsigned g = 0; g < r->view->rules.granules; g++)

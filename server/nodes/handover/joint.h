@@ -54,7 +54,6 @@ enum joint_bring joint_bring(struct exec *x, const struct command *command, cons
 enum joint_bring joint_connect(struct exec *x, bool restarts);
 /* Call it before a request is executed. Returns false if the request has to wait, or was refused:
  * - it may need all nodes while it runs, and this node is still connecting to one;
- * - it moves or copies a key to another database, where the joint node may have a key of the same name;
  * - it empties databases while the joint node has keys of this node. */
 bool joint_may_run(struct exec *x, const struct command *command, const struct request *rq);
 /* Call it after the request was executed. */

@@ -93,7 +93,7 @@ static struct plan plan_for_node(struct exec *x, const struct entry *e, bool joi
     unsigned hops = x->asked->header.flags & PEER_HOPS;
     struct key_place place = {0};
 
-    keys_place(x, &e->request, command_keys(e->command, &e->request), &place);
+    keys_place(x, e->command, &e->request, &place);
     if (keys_are_here(&place) && !(x->session->holding & HOLDS_JOINT))
         return plan_of_keys(x, e->command, &place, false);
     if (hops < PEER_HOPS && (place.joined || joint || hops == HOPS_BY_ANOTHER ||
@@ -150,7 +150,7 @@ static struct plan plan_for_client(struct exec *x, const struct entry *e, bool j
         return (struct plan){.where = PLAN_ALL};
     /* Channels are keys only on the cluster-client-port. On this port, all nodes get all messages. */
     if (!(command->flags & CMD_PUBSUB) && !keys_lack_words(command, rq))
-        keys_place(x, rq, command_keys(command, rq), &place);
+        keys_place(x, command, rq, &place);
     return command->asks == ASK_HERE_ONLY ? plan_of_watch(x, &place)
                                           : plan_of_keys(x, command, &place, joint);
 }

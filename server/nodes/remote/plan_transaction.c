@@ -34,13 +34,10 @@ static struct key_place place_of(struct exec *x, const struct transaction *t)
     place.some = place.many_holders = everywhere_in_queue(t);
     for (const struct queued *q = t->first; q != NULL; q = q->next) {
         if (!(q->command->flags & CMD_PUBSUB)) /* a published message goes to all nodes anyway */
-            keys_place(x, &q->request, command_keys(q->command, &q->request), &place);
+            keys_place(x, q->command, &q->request, &place);
     }
-    for (const struct expected *e = t->expected; e != NULL; e = e->next) {
-        struct slice name = {e->name, e->len};
-
-        keys_place(x, &(struct request){.argv = &name, .argc = 1}, (struct key_words){.step = 1}, &place);
-    }
+    for (const struct expected *e = t->expected; e != NULL; e = e->next)
+        key_place(x, x->db, (struct slice){e->name, e->len}, &place);
     return place;
 }
 

@@ -100,7 +100,7 @@ static struct plan plan_of_exec(struct exec *x)
     if (!in_multi(x) || t->spoilt || keys_are_broken(x, t))
         return (struct plan){.where = PLAN_HERE};
     for (const struct queued *q = t->first; q != NULL; q = q->next)
-        keys_place(x, &q->request, command_keys(q->command, &q->request), &place);
+        keys_place(x, q->command, &q->request, &place);
     for (const struct queued *q = t->first; q != NULL; q = q->next)
         take_home(x, q->command, &q->request, &place);
     if (is_here(&place) || is_on_the_way(x, &place))
@@ -130,7 +130,7 @@ struct plan redirect_plan(struct exec *x, struct entry *e, bool was_sent)
         return plan_of_exec(x);
     if (why != NULL)
         return plan_refuse(x, why);
-    keys_place(x, rq, command_keys(command, rq), &place);
+    keys_place(x, command, rq, &place);
     take_home(x, command, rq, &place);
     if (is_here(&place) || (in_multi(x) && !(command->flags & CMD_NOT_QUEUED) && is_on_the_way(x, &place)))
         return (struct plan){.where = PLAN_HERE}; /* EXEC checks the keys again */

@@ -135,7 +135,7 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
         return result_of(hooks.connect(x, i->run.restarts && !i->run.has_written));
     }
     if (!(c->flags & CMD_PUBSUB))
-        keys_place(x, rq, command_keys(c, rq), &place);
+        keys_place(x, c, rq, &place);
     if (!place.some || (!place.many_holders && place.holder == ROUTE_HERE))
         return NULL;
     return result_of(hooks.bring_keys(x, c, rq, i->run.restarts && !i->run.has_written));

@@ -25,15 +25,31 @@ struct key entry_key(const struct exec *x, const struct entry *e, uint8_t room[C
     if (keys_count(keys) != 1 || (name = command_key(c, rq, keys_word(keys, 0), room)).data == NULL ||
         name.len > STORE_KEY_MAX)
         return (struct key){0};
+    /* The target of MOVE has the same slot, so only the joint node can separate the two keys. */
+    if (c->database_with != NULL && joined_in_slot(x->server->joined, slot_of_key(name)))
+        return (struct key){0};
     return store_key_in(x->store, x->db, name);
+}
+
+bool keys_target(struct exec *x, const struct command *c, const struct request *rq, struct key *target)
+{
+    uint32_t word = c->database_with != NULL ? c->database_with(rq) : 0;
+    int64_t db;
+
+    if (word == 0 || !slice_to_i64(rq->argv[word], &db) || db < 0 || db >= x->options->databases ||
+        server_db(x->server, (int)db) == x->db || rq->argv[c->last_key].len > STORE_KEY_MAX)
+        return false;
+    *target = store_key_in(x->store, server_db(x->server, (int)db), rq->argv[c->last_key]);
+    return true;
 }
 
 void keys_each(struct exec *x, const struct command *c, const struct request *rq,
                void (*each)(void *arg, struct slice name), void *arg)
 {
     const struct transaction *t = x->session->transaction;
-    uint8_t room[COMMAND_KEY_ROOM];
+    uint8_t room[COMMAND_KEY_ROOM], db = x->db;
     struct key_words keys;
+    struct key target;
 
     if (c->asks == ASK_BY_QUEUE) {
         for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next)
@@ -51,26 +67,37 @@ void keys_each(struct exec *x, const struct command *c, const struct request *rq
         if (name.data != NULL && name.len <= STORE_KEY_MAX)
             each(arg, name);
     }
+    if (keys_target(x, c, rq, &target)) {
+        x->db = target.db;
+        each(arg, key_slice(&target));
+        x->db = db;
+    }
 }
 
-void keys_place(struct exec *x, const struct request *rq, struct key_words keys, struct key_place *place)
+void key_place(struct exec *x, uint8_t db, struct slice name, struct key_place *place)
 {
-    const struct routes *routes = x->worker->routes.routes;
+    unsigned slot = slot_of_key(name);
+    uint16_t home = routes_holder(x->worker->routes.routes, slot);
+    uint16_t holder =
+        key_holder(x->worker, &(struct key){.data = name.data, .len = (uint32_t)name.len, .db = db}, slot);
 
-    for (uint32_t n = 0; n < keys_count(keys); n++) {
-        struct slice name = rq->argv[keys_word(keys, n)];
-        unsigned slot = slot_of_key(name);
-        uint16_t holder = key_holder(
-            x->worker, &(struct key){.data = name.data, .len = (uint32_t)name.len, .db = x->db}, slot);
+    if (!place->some)
+        *place = (struct key_place){.some = true, .slot = slot, .holder = holder, .home = home};
+    place->many_slots |= slot != place->slot;
+    place->many_holders |= holder != place->holder;
+    place->many_homes |= home != place->home;
+    place->joined |= holder != home;
+}
 
-        if (!place->some)
-            *place = (struct key_place){
-                .some = true, .slot = slot, .holder = holder, .home = routes_holder(routes, slot)};
-        place->many_slots |= slot != place->slot;
-        place->many_holders |= holder != place->holder;
-        place->many_homes |= routes_holder(routes, slot) != place->home;
-        place->joined |= holder != routes_holder(routes, slot);
-    }
+void keys_place(struct exec *x, const struct command *c, const struct request *rq, struct key_place *place)
+{
+    struct key_words keys = command_keys(c, rq);
+    struct key target;
+
+    for (uint32_t n = 0; n < keys_count(keys); n++)
+        key_place(x, x->db, rq->argv[keys_word(keys, n)], place);
+    if (keys_target(x, c, rq, &target))
+        key_place(x, target.db, key_slice(&target), place);
 }
 
 bool keys_lack_words(const struct command *command, const struct request *rq)

@@ -19,14 +19,20 @@ struct key_place {
     uint16_t holder;   /* holder of the first key: index of a member, ROUTE_HERE or ROUTE_NOBODY */
     uint16_t home;     /* the node that serves the slot of the first key */
 };
-void keys_place(struct exec *x, const struct request *rq, struct key_words keys, struct key_place *place);
+/* Add all keys of a request, or one key of this database of the store. */
+void keys_place(struct exec *x, const struct command *c, const struct request *rq, struct key_place *place);
+void key_place(struct exec *x, uint8_t db, struct slice name, struct key_place *place);
 static inline bool keys_are_here(const struct key_place *place)
 {
     return !place->some || (!place->many_holders && place->holder == ROUTE_HERE);
 }
 
-/* Calls `each` for every key of the request. For EXEC, these are the keys of the queued requests, and those
- * that the client watches at other nodes. */
+/* Returns true if the request writes to a key of another database, as MOVE does. That key may be at another
+ * node than the one with the same name in x->db, so it counts as one more key of the request. */
+bool keys_target(struct exec *x, const struct command *c, const struct request *rq, struct key *target);
+
+/* Calls `each` for every key of the request, while x->db is its database. For EXEC, these are the keys of the
+ * queued requests, and those that the client watches at other nodes. */
 void keys_each(struct exec *x, const struct command *c, const struct request *rq,
                void (*each)(void *arg, struct slice name), void *arg);
 

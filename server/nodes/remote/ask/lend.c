@@ -14,6 +14,7 @@
 #include "server/nodes/near/loans.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/forward.h"
+#include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/link/call.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/link/link_now.h"
@@ -263,6 +264,7 @@ static bool is_lent(struct exec *x, const struct command *c, const struct reques
     struct loans *l = x->server->loans;
     bool writes = (command_flags(c, rq) & CMD_WRITE) != 0, some = false;
     struct key_words keys;
+    struct key target;
     uint8_t room[COMMAND_KEY_ROOM];
 
     if (c->flags & CMD_PUBSUB)
@@ -276,6 +278,8 @@ static bool is_lent(struct exec *x, const struct command *c, const struct reques
         if (name.data != NULL && (writes || may_fetch(x, c, name)))
             some |= loans_call_in(l, store_key_in(x->store, x->db, name).hash, x->steady, due);
     }
+    if (keys_target(x, c, rq, &target))
+        some |= loans_call_in(l, target.hash, x->steady, due);
     return some;
 }
 

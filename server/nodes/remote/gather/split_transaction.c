@@ -42,7 +42,7 @@ static uint16_t holder_of_whole(struct exec *x, const struct queued *q)
     struct key_place place = {0};
 
     if (!(q->command->flags & CMD_PUBSUB))
-        keys_place(x, &q->request, command_keys(q->command, &q->request), &place);
+        keys_place(x, q->command, &q->request, &place);
     if (place.many_holders)
         return ROUTE_NOBODY;
     return place.some ? place.holder : ROUTE_HERE;
@@ -55,7 +55,7 @@ bool split_is_possible(struct exec *x, const struct transaction *t)
 
         if (several_nodes_divide(q->command, &q->request) || (q->command->flags & CMD_PUBSUB))
             continue;
-        keys_place(x, &q->request, command_keys(q->command, &q->request), &place);
+        keys_place(x, q->command, &q->request, &place);
         if (place.many_holders)
             return false;
     }
