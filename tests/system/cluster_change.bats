@@ -143,6 +143,18 @@ nodes_come_and_go()
     is "$(cat "$BATS_TEST_TMPDIR/cas")" memcache "gets mc:1"
 }
 
+@test "MOVE does not replace a key of the other database that is still on its way" {
+    local keys=(key{1..600})
+
+    start_cluster 1 --cluster-drain-timeout 0
+    printf "SET %s $(printf '%04000d' 0)\n" "${keys[@]}" | command redis-cli -p "$PORT" -n 1 >"$BATS_TEST_TMPDIR/out"
+    printf 'SET %s v\n' "${keys[@]}" | redis-cli -p "$PORT" >"$BATS_TEST_TMPDIR/out"
+    start_member 1 --cluster-drain-timeout 0 --cluster-handover-rate 64kb
+    eventually not is 0 info_at 1 cluster_handover_taken
+    printf 'MOVE %s 1\n' "${keys[@]}" | redis-cli -p "${PORTS[1]}" >"$BATS_TEST_TMPDIR/out"
+    is 600 grep -c -x 0 "$BATS_TEST_TMPDIR/out"
+}
+
 @test "many large values move to a new node" {
     start_cluster 1 --maxmemory 512mb
     head -c 3000000 /dev/zero | tr '\0' x >"$BATS_TEST_TMPDIR/large"

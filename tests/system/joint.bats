@@ -40,6 +40,40 @@ keys_apart()
     done
 }
 
+in_db() # DATABASE I COMMAND...
+{
+    redis-cli -p "${PORTS[$2]}" -n "$1" "${@:3}"
+}
+
+@test "COPY and MOVE find their target in any database, also if it is at the joint node" {
+    local i from to script="return redis.call('MOVE', KEYS[1], 1)"
+
+    serve_cluster
+    keys_apart
+    for i in 0 1 2; do
+        from=${K[i]} to=${K[(i + 1) % 3]}
+        is OK at "$i" SET "$from" "value$i"
+        is 1 at "$i" COPY "$from" "$to" DB 0 REPLACE
+        is "value$i" at "$i" GET "$to"
+        is 1 at "$i" COPY "$from" "$to" DB 2
+        is 0 at "$i" COPY "$from" "$to" DB 2
+        is "value$i" in_db 2 "$i" GET "$to"
+    done
+    for i in 0 1 2; do
+        # Only the targets are at the joint node.
+        from="{${K[i]}}moved"
+        is OK at "$i" SET "$from" new
+        is 1 in_db 1 "$i" EVAL "redis.call('SET', KEYS[1], 'old') return 1" 4 "$from" "${K[@]}"
+        is 0 at "$i" MOVE "$from" 1
+        is 0 at "$i" EVAL "$script" 1 "$from"
+        is 1 in_db 1 "$i" DEL "$from"
+        use "$i"
+        is $'+OK\n+QUEUED\n*1\n:1\n+OK' inline MULTI "MOVE $from 1" EXEC
+        is new in_db 1 "$(((i + 1) % 3))" GET "$from"
+        is 0 at "$i" EXISTS "$from"
+    done
+}
+
 @test "clients that wait for lists of several nodes get each element once" {
     local i k clients=()
 

@@ -91,3 +91,78 @@ stalled_move()
     stalled_move "$JOINT" "$AWAY" redis-cli -p "${CLIENT_PORTS[AWAY]}" FLUSHDB
     redis-cli -p "$PORT" -n 1 PEXPIRETIME "$KEY" | on_time
 }
+
+# ---- blocking commands ----
+
+now_ms() { echo $((${EPOCHREALTIME/[.,]/} / 1000)); }
+
+# wait_at I COMMAND...: sends a blocking command over a connection of its own, and adds this to WAITING.
+wait_at()
+{
+    local fd
+
+    exec {fd}<>"/dev/tcp/127.0.0.1/${PORTS[$1]}"
+    resp "${@:2}" >&"$fd"
+    WAITING+=("$fd")
+}
+
+# If a timeout of 4 s began again after 3 s, the reply would come after 7 s.
+# times_out_after_move COMMAND...: runs the command, which moves the keys, and checks when the replies arrive.
+times_out_after_move()
+{
+    local began fd
+
+    began=$(now_ms)
+    pause_ms 3000
+    "$@" >"$OUT"
+    for fd in "${WAITING[@]}"; do
+        [[ $(lines "$fd" 1) == '*'* ]] || return 1
+        [ $(($(now_ms) - began)) -gt 3500 ] || return 1
+    done
+    echo "the last reply came after $(($(now_ms) - began)) ms"
+    [ $(($(now_ms) - began)) -lt 6500 ]
+}
+
+wait_in_all_ways() # I KEY
+{
+    at "$1" XGROUP CREATE "{$2}stream" block '$' MKSTREAM >"$OUT"
+    at "$1" GETLEASE "{$2}lease" >"$OUT"
+    wait_at "$1" BLPOP "{$2}list" 4
+    wait_at "$1" BLMOVE "{$2}list" "{$2}other" LEFT LEFT 4.0
+    wait_at "$1" BZMPOP 4 1 "{$2}sorted" MIN
+    wait_at "$1" XREAD BLOCK 4000 STREAMS "{$2}stream" '$'
+    wait_at "$1" XREADGROUP GROUP block block BLOCK 4000 STREAMS "{$2}stream" '>'
+    wait_at "$1" GETLEASE "{$2}lease" WAIT 4000
+}
+
+@test "timeouts go on when a script moves the keys for which clients wait" {
+    start_pair --lease-min-ms 600000 --lease-max-ms 600000
+    wait_in_all_ways "$JOINT" "$KEY"
+    wait_in_all_ways "$AWAY" "$KEY"
+    times_out_after_move to_joint_node "{$KEY}"{list,other,sorted,stream,lease}
+}
+
+@test "timeouts go on when the node of the keys stops, and BLPOP without a timeout goes on waiting" {
+    local stays forever
+
+    ANSWER_MS=2000 # less than the clients wait before their keys move
+    start_pair --lease-min-ms 600000 --lease-max-ms 600000 --cluster-drain-timeout 60
+    stays=$JOINT
+    exec {forever}<>"/dev/tcp/127.0.0.1/${PORTS[stays]}"
+    resp BLPOP "{$KEY}jobs" 0 >&"$forever"
+    wait_in_all_ways "$stays" "$KEY"
+    times_out_after_move kill "${PIDS[AWAY]}"
+    is 1 at "$stays" RPUSH "{$KEY}jobs" job
+    is '*2' lines "$forever" 1
+}
+
+@test "XREAD gets the entry of the script that has moved its stream" {
+    start_pair
+    wait_at "$AWAY" XREAD BLOCK 0 STREAMS "$KEY" '$'
+    eventually is 1 info_at "$AWAY" total_blocking_keys
+    # After its first write, the script runs on without a break. So XREAD cannot follow its stream before XADD.
+    is 1-1 at "$JOINT" EVAL "redis.call('SET', KEYS[1], 1) return redis.call('XADD', ARGV[1], '1-1', 'a', 'b')" \
+        1 '{06S}' "$KEY"
+    read -r -t 10 -u "${WAITING[0]}" line
+    [ "$line" = $'*1\r' ]
+}

@@ -383,3 +383,15 @@ kept_for_long()
     eventually is "" at 0 GET "$KEY"
     is "" at 1 GET "$KEY"
 }
+
+@test "COPY from another database ends the copies of its target" {
+    local key
+
+    start_cluster 2 --cluster-forward-timeout 60000 --cluster-hold-ms 60000 --cluster-drain-timeout 0
+    key=$(key_of_first)
+    is OK at 0 SET "$key" old
+    is OK redis-cli -p "${PORTS[0]}" -n 1 SET "{$key}source" new
+    kept_at 1 "$key"
+    is 1 redis-cli -p "${PORTS[0]}" -n 1 COPY "{$key}source" "$key" DB 0 REPLACE
+    is new at 1 GET "$key"
+}
