@@ -183,7 +183,8 @@ void leading_decide(struct cluster *, int64_t now_us);
 int64_t leading_next_us(const struct cluster *);
 /* Returns true if this node stops, and another one can soon vote instead. */
 bool leading_hands_over(struct cluster *);
-/* Returns true if the nodes that stay have a majority of the voters only with this one. */
+/* Returns true if the nodes that stay have a majority of the voters now, but not without this one and
+ * the other voters that stop. */
 bool leading_is_needed(const struct cluster *);
 /* Returns true if this is so, and no other node can take over its vote. */
 bool leading_is_stuck(const struct cluster *);

@@ -395,18 +395,19 @@ bool leading_is_needed(const struct cluster *c)
     struct voters_record present = leases_record(c);
     struct voter_sets sets = voters_sets(&present);
     unsigned self = voters_find(&present, &c->self);
-    uint32_t answering = leases_answering(c), others = 0;
+    uint32_t answering = leases_answering(c), living = 0, staying = 0;
 
     if (!leases_rule(c) || self == present.count || !notes_others_stay(c))
         return false;
     for (unsigned s = 0; s < present.count; s++) {
         const struct record *r = leases_who_has(c, s);
 
-        if (s != self && r != NULL && !notes_say(c, r, NODE_STOPS) &&
-            ((answering >> s & 1) || !notes_disk_fails(c, r)))
-            others |= 1U << s;
+        if (r == NULL || (!(answering >> s & 1) && notes_disk_fails(c, r)))
+            continue;
+        living |= 1U << s;
+        staying |= (uint32_t)(s != self && !notes_say(c, r, NODE_STOPS)) << s;
     }
-    return !voters_are_enough(&sets, others) && voters_are_enough(&sets, others | 1U << self);
+    return voters_are_enough(&sets, living) && !voters_are_enough(&sets, staying);
 }
 
 /* Returns true if another node can be a voter of the next record, and if all nodes know records. */

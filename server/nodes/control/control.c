@@ -617,8 +617,7 @@ bool control_stop(struct server *server)
         return true;
     log_event(LOG_LEVEL_WARNING, "cluster_majority_lost",
               "reason=\"this node has stopped without handing over its vote\": the other nodes serve nothing "
-              "until a "
-              "majority of the voters runs again");
+              "until a majority of the voters runs again");
     return !c->waited;
 }
 
