@@ -293,7 +293,8 @@ static bool disks_fail_in_turn(uint64_t seed)
     return true;
 }
 
-/* They fail at once, so the voters cannot change. The second voter that stops waits until a disk works. */
+/* Two disks fail at once, so the voters cannot change. The second voter that stops waits until a disk works.
+ */
 static bool disks_fail_at_once(uint64_t seed)
 {
     struct fleet *f = fleet_of(seed, 3);
@@ -314,9 +315,36 @@ static bool disks_fail_at_once(uint64_t seed)
     return true;
 }
 
+/* No single voter is needed if all three stop together, but they must not all leave. */
+static bool all_voters_stop_with_failing_disks(uint64_t seed)
+{
+    struct fleet *f = fleet_of(seed, 3);
+
+    for (unsigned i = 0; i < 5; i++)
+        fleet_start(f, i);
+    EXPECT(until_voters(f, 3, 20 * FLEET_SECOND) >= 0);
+    for (unsigned i = 0; i < 3; i++) {
+        f->nodes[i].disk_fails = true;
+        cluster_drain(f->nodes[i].cluster);
+    }
+    fleet_run(f, 30 * FLEET_SECOND);
+    for (unsigned i = 0; i < 3; i++) {
+        EXPECT(!cluster_gone(f->nodes[i].cluster));
+        f->nodes[i].disk_fails = false;
+    }
+    for (unsigned i = 0; i < 3; i++)
+        EXPECT(drain(f, i) >= 0);
+    fleet_run(f, 10 * FLEET_SECOND);
+    EXPECT(fleet_unserved(f) == 0 && votes(f, 3, 3) && votes(f, 3, 4));
+    EXPECT(all_is_kept(f, 5));
+    fleet_check(f);
+    fleet_free(&f);
+    return true;
+}
+
 static bool disks_fail(uint64_t seed)
 {
-    return disks_fail_in_turn(seed) && disks_fail_at_once(seed);
+    return disks_fail_in_turn(seed) && disks_fail_at_once(seed) && all_voters_stop_with_failing_disks(seed);
 }
 
 /* Two of three machines are lost for good, and somebody says so. Later, they come back after all. */
