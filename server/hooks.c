@@ -252,6 +252,7 @@ const struct hooks hooks = {
     .joint_doubt = joint_doubt,
     .keys_are_still_here = joint_still_here,
     .bring_keys = joint_bring,
+    .fetches_key = joint_fetches,
     .connect = joint_connect,
     .tell_mark = expected_tell,
     .is_as_expected = expected_holds,

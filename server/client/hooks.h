@@ -149,6 +149,7 @@ struct hooks {
     enum joint_bring (*bring_keys)(struct exec *x, const struct command *command, const struct request *rq,
                                    bool restarts);
     enum joint_bring (*connect)(struct exec *x, bool restarts);
+    bool (*fetches_key)(struct exec *x, struct slice name);
     /* Replies to a WATCH that another node has sent. */
     void (*tell_mark)(struct exec *x, struct slice name);
     /* Returns true if no key that the client watches at other nodes has changed. */

@@ -7,12 +7,17 @@
 #include <stdlib.h>
 
 #include "cluster/slot.h"
+#include "server/client/hooks.h"
 #include "server/client/state.h"
 #include "server/collection/sorted.h"
 #include "server/command/collection/elements.h"
 #include "server/command/handlers.h"
+#include "server/command/refuse.h"
 #include "server/command/run.h"
 #include "server/nodes/control/routes.h"
+#include "server/push/park.h"
+
+enum { LOOK_MS = 2 }; /* between two looks for keys that are on their way */
 
 /* ---- parsing the request ---- */
 
@@ -20,6 +25,7 @@ struct sort {
     struct exec *x;
     const struct request *rq;
     bool by_nothing, alpha, down;
+    bool lacks_keys;     /* keys of the patterns are still at another node */
     uint32_t by;         /* the argument with the pattern of BY; 0: sort by the elements themselves */
     uint32_t gets;       /* number of GETs; their patterns are searched again when they are needed */
     uint32_t store;      /* the argument with the key of STORE; 0: the result is sent to the client */
@@ -64,7 +70,7 @@ static bool may_look_up(struct sort *s, const char *option, struct slice pattern
 {
     const struct routes *routes = s->x->worker->routes.routes;
 
-    if (!has_star(pattern) || routes_all_here(s->x->server, routes) || is_in_slot(pattern, s->rq->argv[1]))
+    if (!has_star(pattern) || routes == NULL || routes->all_slots || is_in_slot(pattern, s->rq->argv[1]))
         return true;
     return reply_error(
         s->x,
@@ -133,42 +139,57 @@ static struct slice next_get(const struct sort *s, uint32_t *at)
 
 /* ---- other keys ---- */
 
-/* Replaces the star of the pattern by the element, and copies the value of this key to the end of `bytes`.
- * After "->", the pattern names a field of a hash. Returns false if there is no value. */
-static bool look_up(struct sort *s, struct slice pattern, struct slice element, struct place *place)
+/* Replaces the star of the pattern by the element, and returns this key. It has no data if there is no such
+ * key. After "->", the pattern names a field of a hash. Otherwise, *field has no data. */
+static struct slice key_of(struct slice pattern, struct slice element, uint8_t name[STORE_KEY_MAX],
+                           struct slice *field)
 {
     const uint8_t *end = pattern.data + pattern.len, *star = memchr(pattern.data, '*', pattern.len),
-                  *field = end;
-    size_t mark = s->bytes.len, before, after;
-    struct slice value;
+                  *arrow = end;
+    size_t before, after;
+
+    *field = (struct slice){0};
+    if (star == NULL)
+        return (struct slice){0};
+    for (const uint8_t *at = star; at + 2 < end && arrow == end; at++)
+        if (at[0] == '-' && at[1] == '>')
+            arrow = at;
+    if (arrow != end)
+        *field = (struct slice){arrow + 2, (size_t)(end - arrow) - 2};
+    before = (size_t)(star - pattern.data);
+    after = (size_t)(arrow - star) - 1;
+    if (before + element.len + after > STORE_KEY_MAX)
+        return (struct slice){0};
+    memcpy(name, pattern.data, before);
+    if (element.len > 0)
+        memcpy(name + before, element.data, element.len);
+    memcpy(name + before + element.len, star + 1, after);
+    return (struct slice){name, before + element.len + after};
+}
+
+/* Copies the value that the pattern names for this element to the end of `bytes`. Returns false if there is
+ * no value. */
+static bool look_up(struct sort *s, struct slice pattern, struct slice element, struct place *place)
+{
+    uint8_t room[STORE_KEY_MAX];
+    struct slice value, field, name = key_of(pattern, element, room, &field);
+    size_t mark = s->bytes.len;
     struct store_edit edit;
     struct reading r;
     struct key key;
     bool found;
 
-    if (star == NULL)
+    if (name.data == NULL)
         return false;
-    for (const uint8_t *at = star; at + 2 < end && field == end; at++)
-        if (at[0] == '-' && at[1] == '>')
-            field = at;
-    before = (size_t)(star - pattern.data);
-    after = (size_t)(field - star) - 1;
-    if (before + element.len + after > STORE_KEY_MAX)
-        return false;
-    uint8_t name[STORE_KEY_MAX];
-    memcpy(name, pattern.data, before);
-    if (element.len > 0)
-        memcpy(name + before, element.data, element.len);
-    memcpy(name + before + element.len, star + 1, after);
-    key = store_key_in(s->x->store, s->x->db, (struct slice){name, before + element.len + after});
-    if (field == end) {
+    key = store_key_in(s->x->store, s->x->db, name);
+    if (field.data == NULL) {
         store_edit_begin(s->x->store, s->x->local, &key, s->x->now, &edit);
         if ((found = edit.found && state_shows(edit.state)))
             out_append(&s->bytes, store_edit_value(&edit).data, store_edit_value(&edit).len);
         store_edit_end(&edit);
     } else {
         found = reading_try(s->x, &key, COLLECTION_HASH, &r) == ACCESS_FOUND;
-        if (found && (found = reading_find(&r, (struct slice){field + 2, (size_t)(end - field) - 2}, &value)))
+        if (found && (found = reading_find(&r, field, &value)))
             out_append(&s->bytes, value.data, value.len);
         reading_close(&r);
     }
@@ -402,9 +423,41 @@ static void store_result(struct sort *s)
         reply_collection_refused(s->x, status);
 }
 
+/* In a cluster, the keys of the patterns may not have moved to this node yet. And they, or the sorted key,
+ * may be at the joint node. Asks for all that are missing, and returns true if there are any. */
+static bool fetches_keys(struct sort *s)
+{
+    const struct routes *routes = s->x->worker->routes.routes;
+    uint8_t room[STORE_KEY_MAX];
+    struct joined_sizes joined;
+    bool some = false;
+
+    if (routes == NULL)
+        return false;
+    joined = joined_sizes(s->x->server->joined);
+    if (!routes->pulls && joined.away + joined.guests == 0)
+        return false;
+    for (uint32_t n = 0, at = 1; n < s->gets + (s->by != 0); n++) {
+        struct slice pattern = n < s->gets ? next_get(s, &at) : s->rq->argv[s->by], name, field;
+
+        for (uint32_t i = 0; i < s->count; i++) {
+            name = key_of(pattern, placed(s, s->items[i].element_at), room, &field);
+            some |= name.data != NULL && hooks.fetches_key(s->x, name);
+        }
+    }
+    return some;
+}
+
+static void wait_for_keys(struct exec *x, const struct request *rq)
+{
+    if (!exec_park_early(x, (span){option_live(x->options, cluster_forward_timeout)},
+                         after(x->steady, (span){LOOK_MS}), "another-node"))
+        refuse_request(x, rq, "TRYAGAIN", "keys of the patterns are still at another node");
+}
+
 static void sort_elements(struct sort *s)
 {
-    if (!read_elements(s))
+    if (!read_elements(s) || (s->lacks_keys = !s->bytes.failed && fetches_keys(s)))
         return;
     if (!s->by_nothing) {
         if (!weigh(s))
@@ -444,6 +497,8 @@ static void run_sort(struct exec *x, struct request *rq, bool may_store)
         if (alone)
             command_end_alone(x);
     }
+    if (s.lacks_keys)
+        wait_for_keys(x, rq);
     out_free(&s.bytes);
     free(s.items);
 }

@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "cluster/slot.h"
 #include "server/base/check.h"
@@ -16,7 +17,7 @@
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/parcel.h"
 #include "server/push/park.h"
-#include "server/nodes/remote/link/call.h"
+#include "server/nodes/remote/link/link_now.h"
 
 enum {
     TAKE_KEYS = 128, /* maximum number of keys in a TAKE of the background work */
@@ -174,6 +175,24 @@ static bool arrive(struct taking *t, const struct taken *key, struct slice *byte
     return what == TAKEN_NONE || what == TAKEN_LATER;
 }
 
+/* Items arrive between two batches, or within a script that waits for them (handover_settle_now()). The
+ * script has the gate and the routes already. */
+static void begin_arrivals(struct worker *w)
+{
+    if (w->exec.alone)
+        return;
+    gate_enter(w->server->gate, w->index);
+    routes_enter(w->server, &w->routes);
+}
+
+static void end_arrivals(struct worker *w)
+{
+    if (w->exec.alone)
+        return;
+    routes_leave(&w->routes);
+    gate_leave(w->server->gate, w->index);
+}
+
 /* Stores the collections that the thread of unpacker.c has finished. */
 static void store_unpacked(struct worker *w)
 {
@@ -185,15 +204,13 @@ static void store_unpacked(struct worker *w)
         bool sound = p->status == STORE_OK;
 
         parcel_age(&p->parcel, since(w->now, p->now));
-        gate_enter(w->server->gate, w->index);
-        routes_enter(w->server, &w->routes);
+        begin_arrivals(w);
         if (!sound) {
             counter_add(&w->counters, handover_lost, 1);
             parcel_log_lost(&p->parcel, p->status, &w->log);
         }
         pulls_end(h->pulls, w->server, p->id, true, sound ? store_arrival : NULL, &arrival);
-        routes_leave(&w->routes);
-        gate_leave(w->server->gate, w->index);
+        end_arrivals(w);
         unpacked_free(&p);
     }
 }
@@ -208,8 +225,7 @@ static void on_taken(void *arg, struct call *call, const struct call_answer *ans
     bool sound = answer->end == CALL_ANSWERED, answered = sound;
 
     (void)call;
-    gate_enter(w->server->gate, w->index);
-    routes_enter(w->server, &w->routes);
+    begin_arrivals(w);
     for (uint16_t i = 0; i < t->len; i++) {
         if (sound && (sound = arrive(t, &t->keys[i], &bytes, answer->written)))
             continue;
@@ -220,8 +236,7 @@ static void on_taken(void *arg, struct call *call, const struct call_answer *ans
         counter_add(&w->counters, handover_lost, 1);
         pulls_end(h->pulls, w->server, t->keys[i].id, true, NULL, NULL);
     }
-    routes_leave(&w->routes);
-    gate_leave(w->server->gate, w->index);
+    end_arrivals(w);
     if (t->round != NULL)
         round_took(h, t->round, answer->bytes.len, answer->end == CALL_ANSWERED);
     free(t);
@@ -334,6 +349,42 @@ bool handover_is_settled(struct worker *w, const struct key *key)
     case PULLS_NO_MEMORY: break;
     }
     return false;
+}
+
+/* Returns a TAKE of this worker that waits for its answer on this link, or NULL. */
+static const struct call *take_under_way(const struct link *l)
+{
+    const struct call *c = l != NULL ? l->calls : NULL;
+
+    while (c != NULL && c->done != on_taken)
+        c = c->next;
+    return c;
+}
+
+bool handover_settle_now(struct worker *w, const struct key *key, int64_t most_ms)
+{
+    static const struct timespec pause = {.tv_nsec = 200 * 1000};
+    struct handover *h = w->server->handover;
+    int64_t until = clock_ticks_ms() + most_ms, left;
+
+    CHECK(w->exec.alone);
+    while (!handover_is_settled(w, key)) {
+        struct link *l = links_to(w->links, source_of(h, w->routes.routes, key_slice(key)));
+        const struct call *take = take_under_way(l);
+
+        if ((left = until - clock_ticks_ms()) <= 0)
+            return false;
+        if (take != NULL) {
+            if (!link_answers_now(l, take, left))
+                return false;
+        } else if (unpacker_has_some(h->unpacker)) {
+            nanosleep(&pause, NULL);
+            store_unpacked(w);
+        } else {
+            return false; /* another worker pulls the key, and cannot store it before the script has ended */
+        }
+    }
+    return true;
 }
 
 void handover_park(struct exec *x, span most)
@@ -492,7 +543,8 @@ void round_took(struct handover *h, struct round *r, size_t bytes, bool answered
     if (!answered)
         r->left_some = true;
     h->bytes_ahead += bytes;
-    if (h->bytes_ahead < rate_burst(w) && !unpacker_is_busy(h->unpacker))
+    /* within a script, this is left to handover_tick() */
+    if (!w->exec.alone && h->bytes_ahead < rate_burst(w) && !unpacker_is_busy(h->unpacker))
         round_go_on(w, r);
 }
 

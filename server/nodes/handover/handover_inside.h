@@ -77,6 +77,9 @@ bool handover_give(struct worker *worker, const struct key *key, struct out *out
 /* Returns true if the item of this key is here, if there is one, and not at the previous node. Otherwise
  * begins to pull it. */
 bool handover_is_settled(struct worker *worker, const struct key *key);
+/* Like handover_is_settled(), for a script that runs alone and cannot begin again: waits for the item on the
+ * spot, for at most this time. */
+bool handover_settle_now(struct worker *w, const struct key *key, int64_t most_ms);
 
 /* ---- bodies of BATCH ---- */
 

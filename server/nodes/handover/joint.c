@@ -281,8 +281,8 @@ bool joint_may_run(struct exec *x, const struct command *c, const struct request
     links->placed.command = c;
     links->placed.request = rq;
     links->placed.version = joined_version(j);
-    if (r->holders[0] == ROUTE_HERE && !routes_all_here(x->server, r) && needs_all_nodes(x, c) &&
-        joint_may_connect(x)) {
+    if (((r->holders[0] == ROUTE_HERE && !routes_all_here(x->server, r)) || r->pulls) &&
+        needs_all_nodes(x, c) && joint_may_connect(x)) {
         joint_wait(x, c, rq);
         return false;
     }

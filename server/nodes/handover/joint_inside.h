@@ -3,7 +3,7 @@
  *   joint.c          finds out where keys are, and brings those of a request
  *   joint_question.c  questions between nodes, and the items in their answers
  *   joint_home.c     the other side: sends keys away, and takes them back
- *   joint_script.c   brings keys that a script has not declared
+ *   joint_script.c   brings keys that a script, or SORT, has not declared
  *   joint_tidy.c     gives back what is not needed any more */
 #ifndef CORRAL_JOINT_INSIDE_H
 #define CORRAL_JOINT_INSIDE_H

@@ -1,4 +1,4 @@
-/* joint_script.c - brings keys that a script has not declared. */
+/* joint_script.c - brings keys that a script, or SORT, has not declared. */
 #include <time.h>
 
 #include "server/client/state.h"
@@ -158,4 +158,66 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
         return JOINT_STARTS_AGAIN;
     }
     return bring_now(x, c, rq) ? JOINT_BROUGHT : JOINT_FAILED;
+}
+
+/* ---- items that have not moved to this node yet ---- */
+
+struct awaiting {
+    struct exec *x;
+    struct slice name;
+    bool now, all, declared;
+};
+
+static void compare_name(void *arg, struct slice name)
+{
+    struct awaiting *a = arg;
+
+    a->declared |= slice_equals(name, a->name);
+}
+
+static void await_item(void *arg, struct slice name)
+{
+    struct awaiting *a = arg;
+    struct exec *x = a->x;
+    const struct links *links = x->worker->links;
+    struct key key = store_key_in(x->store, x->db, name);
+
+    if (handover_is_settled(x->worker, &key))
+        return;
+    /* The request has waited for its declared keys before it began, and may have deleted them since. */
+    a->name = name;
+    a->declared = false;
+    if (links->placed.command != NULL)
+        keys_each(x, links->placed.command, links->placed.request, compare_name, a);
+    if (!a->declared)
+        a->all = a->all && a->now && handover_settle_now(x->worker, &key, bring_ms(x));
+}
+
+enum joint_bring joint_await_items(struct exec *x, const struct command *c, const struct request *rq,
+                                   bool restarts)
+{
+    struct awaiting a = {.x = x, .all = true};
+
+    if (!x->worker->routes.routes->pulls)
+        return JOINT_BROUGHT;
+    keys_each(x, c, rq, await_item, &a);
+    if (a.all)
+        return JOINT_BROUGHT;
+    counter_add(x->counters, handover_waits, 1);
+    /* A script that reads many such keys would start again for each one, so it does this only for a while. */
+    if (restarts && has_time(x) && start_again(x, (span){JOINT_LOOK_MS}))
+        return JOINT_STARTS_AGAIN;
+    a.now = a.all = true;
+    keys_each(x, c, rq, await_item, &a);
+    return a.all ? JOINT_BROUGHT : JOINT_FAILED;
+}
+
+bool joint_fetches(struct exec *x, struct slice name)
+{
+    struct slice words[] = {slice_of("get"), name};
+    struct key key = store_key_in(x->store, x->db, name);
+
+    if (keys_holder(x->worker, x->db, name) == ROUTE_HERE)
+        return !handover_is_settled(x->worker, &key);
+    return !joint_look_for_all(x, command_find(words[0]), &(struct request){.argv = words, .argc = 2});
 }

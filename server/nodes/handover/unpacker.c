@@ -120,7 +120,7 @@ struct unpacked *unpacker_next(struct unpacker *u)
 {
     struct unpacked *p;
 
-    if (atomic_load_explicit(&u->bytes, memory_order_relaxed) == 0)
+    if (!unpacker_has_some(u))
         return NULL;
     pthread_mutex_lock(&u->lock);
     if ((p = u->ready) != NULL)
@@ -129,6 +129,11 @@ struct unpacked *unpacker_next(struct unpacker *u)
     if (p != NULL)
         atomic_fetch_sub_explicit(&u->bytes, p->size, memory_order_relaxed);
     return p;
+}
+
+bool unpacker_has_some(const struct unpacker *u)
+{
+    return atomic_load_explicit(&u->bytes, memory_order_relaxed) > 0;
 }
 
 bool unpacker_is_busy(const struct unpacker *u)

@@ -12,6 +12,7 @@
 #include "server/command/run.h"
 #include "server/command/users/permit.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/handover/joint.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/gather/everywhere.h"
@@ -141,6 +142,17 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
     return result_of(hooks.bring_keys(x, c, rq, i->run.restarts && !i->run.has_written));
 }
 
+/* Like refused_in_cluster(), but also waits for items that are still moving to this node. */
+static const char *bring_keys(struct interpreter *i, const struct command **command, struct request *rq)
+{
+    struct exec *x = i->run.x;
+    const char *why = refused_in_cluster(i, command, rq);
+
+    if (why != NULL || x->session->parked != PARK_NOT || x->worker->routes.routes == NULL)
+        return why;
+    return result_of(joint_await_items(x, *command, rq, i->run.restarts && !i->run.has_written));
+}
+
 enum { REFUSAL_MAX = PERMIT_TEXT_MAX + 64 };
 
 /* Checks whether the script may call *command. Returns NULL if so, otherwise the error text, which can be in
@@ -167,7 +179,7 @@ static const char *refusal(struct interpreter *i, struct request *rq, const stru
         snprintf(room, REFUSAL_MAX, "ERR ACL failure in script: %s", why);
         return room;
     }
-    return modes & SERVER_CLUSTER ? refused_in_cluster(i, command, rq) : NULL;
+    return modes & SERVER_CLUSTER ? bring_keys(i, command, rq) : NULL;
 }
 
 static void run_command(struct exec *x, const struct command *c, struct request *rq)
