@@ -197,3 +197,99 @@ track() # MODE
     eventually is OK cli FLUSHALL
     eventually is 0 cli DBSIZE
 }
+
+# numbered FORMAT: prints 300 requests. Each # in the format is the number of the request.
+numbered()
+{
+    local n
+
+    for n in {1..300}; do
+        printf '%s\r\n' "${1//#/$n}"
+    done
+}
+
+@test "scripts and SORT find keys that they have not declared while these keys move" {
+    LEASE_MS=30000 # a script that has written something waits for an item for an eighth of this
+    start_cluster 1
+    load_with --keys 4000 --value-size 2000 --preload --seconds 0 >/dev/null # ballast, so that the other keys move late
+    exec 7<>"/dev/tcp/127.0.0.1/$PORT"
+    numbered 'MSET {#}read 100 {#}count 100 {#}gone old {#}weight:a 2 {#}weight:b 1' >&7
+    is '300 +OK' answers 7 300
+    numbered 'RPUSH {#}list a b' >&7
+    is '300 :2' answers 7 300
+
+    start_member 1 --cluster-handover-rate 64kb
+    eventually together 2
+    numbered "EVAL \"return redis.call('GET', '{#}read') + 0\" 1 {#}" >&7
+    is '300 :100' answers 7 300
+    numbered "EVAL \"redis.call('DEL', KEYS[1]) redis.call('DEL', '{#}gone') return redis.call('INCR', '{#}count')\" 1 {#}" >&7
+    is '300 :101' answers 7 300
+    numbered 'SORT {#}list BY {#}weight:* LIMIT 0 1' >&7
+    is $'300 $1\n300 *1\n300 b' answers 7 900
+    [ "$(info_at 1 cluster_granules_pulling)" -gt 0 ]
+
+    is OK at 1 CONFIG SET cluster-handover-rate 64mb
+    eventually is 0 info_at 1 cluster_granules_pulling
+    numbered 'EXISTS {#}gone' >&7
+    is '300 :0' answers 7 300
+    exec 7>&-
+}
+
+@test "SORT finds the keys of its patterns if they, or the sorted key, are at the joint node" {
+    local joint tag n
+
+    start_cluster 2
+    joint=$(holder_of '{06S}') # this is slot 0
+    for n in {1..100}; do
+        tag="{$n}"
+        [ "$(holder_of "$tag")" = "$joint" ] || break
+    done
+    is 2 at 0 RPUSH "${tag}list" a b
+    is OK at 0 MSET "${tag}weight:a" 2 "${tag}weight:b" 1
+    for n in weight:a list; do
+        eventually is 0 info_at $((1 - joint)) cluster_joined_away
+        is 1 at 0 EVAL 'return 1' 2 "$tag$n" '{06S}'
+        is $'b\na' at 0 SORT "${tag}list" BY "${tag}weight:*"
+    done
+}
+
+@test "INVALIDATE returns the error of the node that was asked, also if the others have done their part" {
+    local prefix= id
+
+    # A node remembers drops of 24 lengths of prefixes, for three times its cluster-forward-timeout.
+    start_cluster 1
+    for _ in {1..24}; do
+        is OK at 0 INVALIDATE PREFIX "a$prefix"
+        prefix+=x
+    done
+    start_member 1
+    eventually together 2
+    exec 7<>"/dev/tcp/127.0.0.1/${PORTS[0]}"
+    printf '%s\r\n' 'CLIENT ID' "INVALIDATE PREFIX $prefix$prefix" >&7
+    id=$(lines 7 1)
+    waits_for_room() { [[ $(at 0 CLIENT LIST ID "${id#:}") == *waits=memory* ]]; }
+    eventually waits_for_room
+    is 1 at 0 CLIENT UNBLOCK "${id#:}"
+    is '-ERR too many different groups were dropped within a moment; try again' lines 7 1
+    exec 7>&-
+}
+
+@test "without a majority of the voters, keys of other living nodes are misses, and writes are refused" {
+    local n asked
+
+    ANSWER_MS=2000 HOLD_MS=400
+    start_cluster 4 # the first three vote
+    start_member 4 --weight 0
+    eventually is 5 info_at 4 cluster_members_alive
+    for n in {1..100}; do
+        [ "$(holder_of "key$n")" != 2 ] || break
+    done
+    is OK at 4 SET "key$n" value
+    kill -KILL "${PIDS[0]}" "${PIDS[1]}"
+    eventually is '' at 2 GET "key$n"
+    for asked in 3 4; do # only the first of these has had serving leases
+        is '' at "$asked" GET "key$n"
+        run at "$asked" SET "key$n" other
+        [[ $output == CLUSTERDOWN* && $output != *unknown* ]]
+    done
+}

@@ -395,3 +395,23 @@ kept_for_long()
     is 1 redis-cli -p "${PORTS[0]}" -n 1 COPY "{$key}source" "$key" DB 0 REPLACE
     is new at 1 GET "$key"
 }
+
+# bats test_tags=long
+@test "INVALIDATE ends the copies and drops the keys of its own node, also after a long wait for another node" {
+    local key invalidates
+
+    wait_for_nodes
+    start_cluster 3 --herd-protect no
+    key=$(key_of_first)
+    is OK at 0 MSET "$key" hot "price:{$key}" old
+    is OK at 2 CLIENT PAUSE $((LEASE_MS + 1000)) WRITE
+    at 0 INVALIDATE PREFIX price: >"$BATS_TEST_TMPDIR/reply" 3>&- &
+    invalidates=$!
+    until gone "$invalidates"; do
+        read_often 1 "$key"
+        pause_ms 50
+    done
+    [ "$(figure_at 1 near_hits)" -gt 0 ]
+    is OK cat "$BATS_TEST_TMPDIR/reply"
+    is '' at 0 GET "price:{$key}"
+}
