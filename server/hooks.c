@@ -239,6 +239,7 @@ const struct hooks hooks = {
     .answers_elsewhere = several_nodes_replied,
     .put_answers_before = several_nodes_put_before,
     .put_answers_left = several_nodes_put_rest,
+    .is_in_share = split_is_in_share,
     .begin_queued = split_begin,
     .end_queued = split_end,
     .run_everywhere = everywhere_run_queued,

@@ -119,6 +119,9 @@ struct command {
     uint8_t words_max; /* memcached: the most words in a line; 0: any number */
     /* With CMD_BLOCKING: the timeout in seconds is the first argument (1) or the last one (-1). */
     int8_t timeout_word;
+    /* The command may need memory, but runs even if memory is full, because workers need it to empty their
+     * queues. */
+    bool consumes;
     enum command_asks asks;
     enum command_writes writes;
     /* Returns the flags for these arguments. */

@@ -130,6 +130,8 @@ struct hooks {
      * reply. If begin_queued() returns false, the reply is complete already. */
     bool (*begin_queued)(struct exec *x, const struct command *command, struct request *rq);
     void (*end_queued)(struct exec *x, const struct command *command);
+    /* Returns true if this node executes the requests for this key in such an EXEC. */
+    bool (*is_in_share)(struct exec *x, struct slice name);
     /* For a queued request that concerns all nodes, for example KEYS. */
     void (*run_everywhere)(struct exec *x, const struct command *command, struct request *rq);
     /* For KEYS: the number of keys that the other nodes have listed, and a function that writes them. */

@@ -12,8 +12,8 @@
 struct server;
 struct libraries;
 
-enum function_flags { FUNCTION_NO_WRITES = 1 }; /* the other names below have one bit each, too */
-extern const char *const function_flag_names[]; /* ends with NULL */
+enum function_flags { FUNCTION_NO_WRITES = 1, FUNCTION_ALLOW_OOM = 2 }; /* one bit for each name below */
+extern const char *const function_flag_names[];                         /* ends with NULL */
 
 struct library_function {
     struct library_function *next;

@@ -1,10 +1,11 @@
 /* pairs.c - RENAME, COPY, MOVE, MSETNX and MSETEX: change several keys in one step.
  *
  * These commands are CMD_EXCLUSIVE, so no other client can see the keys while a value is moved from one to
- * another. If such a command fails, all keys are as they were before. Only MSETEX is different: see there. */
+ * another. If such a command fails, all keys are as they were before. */
 #include <stdlib.h>
 
 #include "server/client/state.h"
+#include "server/command/admission/admission.h"
 #include "server/command/arguments.h"
 #include "server/command/databases.h"
 #include "server/command/handlers.h"
@@ -108,6 +109,13 @@ static enum store_status put(struct exec *x, const struct key *key, const struct
     return status;
 }
 
+/* A move needs no memory. But if the key is kept only under its new name, it counts for keep-memory. */
+static bool may_move(struct exec *x, const struct key *from, const struct key *to, size_t bytes)
+{
+    return !store_keeps(x->store, to->db, key_slice(to)) ||
+           store_keeps(x->store, from->db, key_slice(from)) || store_may_keep(x->store, x->local, bytes);
+}
+
 enum transfer_status { TRANSFERRED, TRANSFER_ABSENT, TRANSFER_OCCUPIED, TRANSFER_REFUSED };
 
 /* Copies or moves the value from `from` to `to`. If the store refuses it, replies with an error. */
@@ -125,7 +133,7 @@ static enum transfer_status transfer(struct exec *x, const struct key *from, con
         return TRANSFER_OCCUPIED;
     }
     cargo.item.moves = cargo.item.accepted = moves;
-    if (load == LOADED)
+    if (load == LOADED && (!moves || may_move(x, from, to, cargo.item.head.len)))
         status = put(x, to, &cargo.item);
     cargo_drop(&cargo);
     if (status != STORE_OK) {
@@ -300,17 +308,6 @@ static bool read_pairs(struct exec *x, const struct request *rq, struct pairs *p
     return read_ttl_moment(x, "msetex", pairs->ttl, &pairs->expires);
 }
 
-/* Returns false if a key or value is too long. This is checked before the first change. */
-static bool all_fit(const struct exec *x, const struct request *rq, uint32_t end)
-{
-    uint64_t most = option_live(x->options, max_item_size);
-
-    for (uint32_t i = 2; i < end; i += 2)
-        if (rq->argv[i].len > STORE_KEY_MAX || (uint64_t)rq->argv[i].len + rq->argv[i + 1].len > most)
-            return false;
-    return true;
-}
-
 static bool existence_holds(struct exec *x, const struct request *rq, const struct pairs *pairs)
 {
     for (uint32_t i = 2; i < pairs->end && pairs->when != IF_ANYTHING; i += 2) {
@@ -342,26 +339,27 @@ static enum store_status put_pair(struct exec *x, const struct request *rq, uint
     return status;
 }
 
-/* If there is no memory for all values, the keys that were already written are removed, so that no client
- * finds only a part of the new values. The old values of these keys are lost, which is allowed in a cache. */
+/* If a value is refused although the request was admitted, for example because it is larger than all memory,
+ * the keys that were already written are removed. So no client finds only a part of the new values. */
 void cmd_msetex(struct exec *x, struct request *rq)
 {
     enum store_status status = STORE_OK;
+    enum overdraft overdraft;
     struct pairs pairs;
     uint32_t i;
 
     if (!read_pairs(x, rq, &pairs))
         return;
-    if (!all_fit(x, rq, pairs.end)) {
-        reply_store_refused(x, STORE_TOO_BIG);
-        return;
-    }
     if (!existence_holds(x, rq, &pairs)) {
         reply_integer(x, 0);
         return;
     }
+    if (!admit_values(x, rq, (struct key_words){.first = 2, .last = pairs.end - 2, .step = 2}))
+        return;
+    overdraft = store_overdraw(x->local, OVERDRAFT_WHOLE);
     for (i = 2; i < pairs.end && status == STORE_OK; i += 2)
         status = put_pair(x, rq, i, &pairs);
+    store_overdraw(x->local, overdraft);
     if (status == STORE_OK) {
         reply_integer(x, 1);
         return;

@@ -8,6 +8,7 @@
 #include "server/client/figures/slow_requests.h"
 #include "server/client/hooks.h"
 #include "server/client/state.h"
+#include "server/command/admission/admission.h"
 #include "server/command/collection/blocking.h"
 #include "server/net/group_io.h"
 #include "server/push/events.h"
@@ -76,20 +77,24 @@ void command_end_alone(struct exec *x)
 }
 
 static void __attribute__((noinline))
-run_alone(struct exec *x, const struct command *command, struct request *rq)
+run_specially(struct exec *x, const struct command *command, struct request *rq)
 {
-    if (!command_begin_alone(x))
-        return;
-    command->handler(x, rq);
-    command_end_alone(x);
+    if (!(command->flags & CMD_EXCLUSIVE) || x->alone) {
+        admission_call(x, command, rq);
+    } else if (command_begin_alone(x)) {
+        admission_call(x, command, rq);
+        command_end_alone(x);
+    }
 }
 
 static inline void run_handler(struct exec *x, const struct command *command, struct request *rq)
 {
-    if (!(command->flags & CMD_EXCLUSIVE) || x->alone)
+    uint32_t kind = command->flags & (CMD_WRITE | CMD_DENYOOM | CMD_EXCLUSIVE | CMD_BLOCKING);
+
+    if (kind == 0 || kind == (CMD_WRITE | CMD_DENYOOM)) /* like GET or SET */
         command->handler(x, rq);
     else
-        run_alone(x, command, rq);
+        run_specially(x, command, rq);
 }
 
 /* This function is not inlined, so that the usual path in command_run() stays short. */

@@ -1,10 +1,12 @@
 /* transaction_commands.c - MULTI, EXEC, DISCARD, WATCH and UNWATCH: execute several requests as one.
  *
  * EXEC runs while no other worker executes requests (CMD_EXCLUSIVE), so no client sees a part of the changes.
- * If one request fails, the others are still executed, like in redis. */
+ * If one request fails, the others are still executed, like in redis. But a lack of memory refuses all writes
+ * or none (admission.h). */
 #include "server/client/transaction.h"
 
 #include "server/client/hooks.h"
+#include "server/command/admission/admission.h"
 #include "server/command/handlers.h"
 #include "server/command/run.h"
 #include "server/net/group_io.h"
@@ -79,27 +81,42 @@ void cmd_unwatch(struct exec *x, struct request *rq)
 
 /* ---- EXEC ---- */
 
-static void run_queued(struct exec *x, struct queued *q)
+struct progress {
+    struct admission admission;
+    bool refused; /* there was no memory for the first write, so the others are refused, too */
+};
+
+static void run_queued(struct exec *x, struct queued *q, struct progress *p)
 {
+    uint64_t refusals = x->counters->oom_refused;
+
+    if (p->refused && (command_flags(q->command, &q->request) & CMD_WRITE)) {
+        reply_store_refused(x, STORE_NO_SPACE);
+        x->errors = 0; /* this is not an error of EXEC itself */
+        return;
+    }
     x->first_key = (struct key){0};
     x->backing = q->backing;
     if (q->backing != NULL)
         memory_becomes_value(x->worker, q->backing->capacity);
+    admission_step_begin(x, &p->admission);
     if (command_asks_all(q->command))
         hooks.run_everywhere(x, q->command, &q->request);
     else
         command_run_queued(x, q->command, &q->request);
+    admission_step_end(x, &p->admission, q->command);
+    p->refused |= !p->admission.begun && x->counters->oom_refused != refusals;
 }
 
 /* Replies to a queued request. In a cluster, other nodes may have executed a part of it or all of it. */
-static void answer_queued(struct exec *x, struct queued *q)
+static void answer_queued(struct exec *x, struct queued *q, struct progress *p)
 {
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
 
     if (x->gathered == NULL) {
-        run_queued(x, q);
+        run_queued(x, q, p);
     } else if (hooks.begin_queued(x, q->command, &q->request)) {
-        run_queued(x, q);
+        run_queued(x, q, p);
         hooks.end_queued(x, q->command);
     }
     if (x->session->replies == REPLY_OFF)
@@ -107,15 +124,16 @@ static void answer_queued(struct exec *x, struct queued *q)
 }
 
 /* If the client has turned replies off, it does not get the beginning of the array either. */
-static void run_queue(struct exec *x, struct queued *first, uint32_t len)
+static void run_queue(struct exec *x, struct queued *first, uint32_t len, bool refused)
 {
+    struct progress progress = {.refused = refused};
     struct queued *next;
 
     if (x->session->replies != REPLY_OFF)
         reply_array(x, len);
     for (struct queued *q = first; q != NULL; q = next) {
         next = q->next;
-        answer_queued(x, q);
+        answer_queued(x, q, &progress);
         transaction_free_queued(&q);
     }
     counter_add(x->counters, commands_processed, len);
@@ -126,6 +144,7 @@ static void run_queue(struct exec *x, struct queued *first, uint32_t len)
 void cmd_exec(struct exec *x, struct request *rq)
 {
     struct transaction *t = x->session->transaction;
+    bool admitted;
     uint32_t len;
 
     (void)rq;
@@ -139,12 +158,17 @@ void cmd_exec(struct exec *x, struct request *rq)
         counter_add(x->counters, transactions_conflicted, 1);
         reply_null_array(x);
         transaction_end(x->server, x->session);
+    } else if (!(admitted = admit_transaction(x, t)) && x->gathered == NULL) {
+        counter_add(x->counters, transactions_aborted, 1);
+        reply_error(x, "EXECABORT Transaction discarded because of: " ADMISSION_REFUSED);
+        transaction_end(x->server, x->session);
     } else {
         counter_add(x->counters, transactions_executed, 1);
         len = t->len;
         if (len > BRIEF_LEN)
             group_io_send(x->worker->group_io);
         transaction_unwatch(x->server, x->session);
-        run_queue(x, transaction_take(x->session), len);
+        /* if other nodes have executed their shares, the client needs their replies in any case */
+        run_queue(x, transaction_take(x->session), len, !admitted);
     }
 }

@@ -192,6 +192,14 @@ uint32_t getlease_timeout(const struct request *rq)
     return word_behind(rq, 2, "wait");
 }
 
+uint32_t xgroup_flags(uint32_t flags, const struct request *rq)
+{
+    bool creates =
+        rq->argc > 1 && (slice_is(rq->argv[1], "create") || slice_is(rq->argv[1], "createconsumer"));
+
+    return creates ? flags | CMD_DENYOOM : flags;
+}
+
 struct key_words memory_keys(const struct request *rq)
 {
     bool has_key = rq->argc >= 3 && slice_is(rq->argv[1], "usage");

@@ -27,6 +27,8 @@ uint32_t stream_flags(uint32_t flags, const struct request *rq);
 /* The words behind BLOCK of XREAD and XREADGROUP, and behind WAIT of GETLEASE. */
 uint32_t stream_timeout(const struct request *rq);
 uint32_t getlease_timeout(const struct request *rq);
+/* Two subcommands of XGROUP add data. */
+uint32_t xgroup_flags(uint32_t flags, const struct request *rq);
 struct key_words memory_keys(const struct request *rq);
 /* The keys of EVAL and similar commands, where a number says how many of the next arguments are keys. */
 struct key_words script_keys(const struct request *rq);

@@ -66,6 +66,7 @@ static inline bool exists(const struct store_edit *e)
 
 static inline void tell_more(struct store_edit *e, struct store_change change)
 {
+    e->local->changes++;
     shard_tell(e->shard, e->local->owner, e->key.db, key_slice(&e->key), change);
 }
 

@@ -267,6 +267,12 @@ static uint64_t weight_of(const struct arrival *a)
     return a->plan->size + a->blob_capacity;
 }
 
+/* Returns true if the item may be stored although the shard has no room for it. */
+static bool may_exceed(const struct store_edit *e, const struct arrival *a)
+{
+    return a->moves || overdraft_covers(e, weight_of(a) > a->old_weight ? weight_of(a) - a->old_weight : 0);
+}
+
 static void announce(const struct store_edit *e, struct arrival *a)
 {
     struct shard *s = e->shard;
@@ -302,13 +308,13 @@ static bool make_room_for(struct store_edit *e, struct arrival *a)
         choose_queue(e, a, &f);
         a->old_weight = f.ref != 0 ? shard_weight_of(&f) : 0;
         if (a->plan->kept && !a->moves &&
-            !keep_has_room(s, weight - (shard_is_kept(s, f.ref) ? a->old_weight : 0)))
+            !store_may_keep(e->store, e->local, weight - (shard_is_kept(s, f.ref) ? a->old_weight : 0)))
             return false;
         bool fits = a->blob_capacity > 0 ? lending_begin(e->store, s, weight) : weight <= s->capacity;
-        if (!fits && !a->moves)
+        if (!fits && !a->moves && (will_track(s, a->plan) || !may_exceed(e, a)))
             return false; /* so no items are evicted in vain */
         uint64_t changes = s->changes;
-        if (weight > a->old_weight && !shard_make_room(s, weight - a->old_weight) && !a->moves)
+        if (weight > a->old_weight && !shard_make_room(s, weight - a->old_weight) && !may_exceed(e, a))
             return false;
         if (changes == s->changes)
             return true;
@@ -320,15 +326,16 @@ static bool make_room_for(struct store_edit *e, struct arrival *a)
 }
 
 /* Writes the item into the log. Returns 0 if there is no room. */
-static item_ref append(struct shard *s, const struct arrival *a)
+static item_ref append(const struct store_edit *e, const struct arrival *a)
 {
+    struct shard *s = e->shard;
     struct item_plan *plan = a->plan;
     unsigned queue = plan->kept || (s->type != NULL && s->type->queues >= 2) ? a->queue : 0;
 
     item_plan(plan, segment_next_base(&s->log, queue, plan->size, s->now));
     item_ref ref = shard_append(s, queue, plan->size);
     /* After an item has become smaller, there is more memory than before, even if the log is full now. */
-    if (ref == 0 && (a->moves || weight_of(a) <= a->old_weight))
+    if (ref == 0 && (weight_of(a) <= a->old_weight || may_exceed(e, a)))
         ref = shard_append_beyond(s, queue, plan->size);
     if (ref == 0)
         return 0;
@@ -350,7 +357,7 @@ static enum store_status put_elsewhere(struct store_edit *e, struct item_plan *p
     plan->meta &= ~ITEM_META_EXPIRY;
     /* computes the size. It can only change if the expiry is over 49 days away */
     item_plan(plan, s->now.ms - 1);
-    if (!make_room_for(e, &a) || (ref = append(s, &a)) == 0)
+    if (!make_room_for(e, &a) || (ref = append(e, &a)) == 0)
         return STORE_NO_SPACE;
     struct found f = find_for(e);
     slot_id slot = f.place.id;

@@ -239,11 +239,13 @@ static enum store_status make_room_for_more(struct store_edit *e, uint64_t more)
                             .backing = blob};
     enum store_status status = STORE_OK;
 
-    if (!lending_begin(e->store, s, shard_weight_of(&f) + more) ||
-        (shard_is_kept(s, f.ref) && !keep_has_room(s, more)))
+    if (!lending_begin(e->store, s, shard_weight_of(&f) + more) &&
+        (shard_tracks(s, &f) || !overdraft_covers(e, more)))
+        return STORE_NO_SPACE;
+    if (shard_is_kept(s, f.ref) && !store_may_keep(e->store, e->local, more))
         return STORE_NO_SPACE;
     blob_pin(blob);
-    if (!shard_make_room(s, more))
+    if (!shard_make_room(s, more) && !overdraft_covers(e, more))
         status = STORE_NO_SPACE;
     f = find_for(e);
     if (f.ref == 0 && status == STORE_OK)

@@ -7,6 +7,7 @@
 #include "server/base/check.h"
 #include "server/store/dropped.h"
 #include "server/store/eviction/policy_change.h"
+#include "server/store/eviction/overdraft.h"
 
 /* ---- the account ---- */
 
@@ -96,6 +97,7 @@ void shard_refresh_budget(struct shard *s)
 
     s->capacity = room - reserve;
     set_policy_capacity(s);
+    overdraft_refresh(s);
     uint64_t for_segments = room > s->blob_bytes ? room - s->blob_bytes : 0;
     s->log_target = (uint32_t)(for_segments / segment);
     if (s->log_target < 4)

@@ -194,6 +194,8 @@ struct shard {
      * them */
     _Atomic uint64_t published, beside;
     uint64_t blob_bytes;
+    uint64_t debt_base;    /* memory above this level is debt, see overdraft.h */
+    _Atomic uint64_t debt; /* when it was last computed. Other shards read it */
     /* number of segments that the log should have. log.limit is higher only while the log is shrinking */
     uint32_t log_target;
     _Atomic uint32_t owed; /* memory above the budget, in segments */

@@ -620,6 +620,7 @@ static bool set_policy(struct store *store, enum evict_scope scope, const struct
         if (!ok)
             return false;
     }
+    atomic_store(&store->scope, scope);
     return true;
 }
 

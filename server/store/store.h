@@ -17,7 +17,7 @@
  * Rules:
  * (1) The store never shows an expired item.
  * (2) After a write was acknowledged, every later peek sees it, in any thread.
- * (3) The store stays below its memory limit.
+ * (3) The store stays below its memory limit, unless a worker allows it an overdraft (overdraft.h).
  * (4) Only the policy decides which items are evicted. */
 #ifndef CORRAL_STORE_H
 #define CORRAL_STORE_H

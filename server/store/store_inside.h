@@ -5,6 +5,7 @@
 #include "cluster/slot.h"
 #include "server/evict/auto.h"
 #include "server/store/copied.h"
+#include "server/store/eviction/overdraft.h"
 
 enum sample_event { SAMPLE_HIT, SAMPLE_MISSED, SAMPLE_STORED, SAMPLE_EXPIRES, SAMPLE_DROPPED };
 /* events of sampled keys that a worker collects before it sends them to the shadows */
@@ -60,6 +61,7 @@ struct store {
     uint64_t seed;
     unsigned workers;
     _Atomic uint64_t item_max, memory_max, other_bytes;
+    _Atomic(enum evict_scope) scope; /* that of the shards, for threads without a lock */
     /* memory that shards have borrowed from others, and the part of it that is already subtracted from
      * the shares */
     _Atomic uint64_t lent, lent_spread;
@@ -97,6 +99,8 @@ struct store_local {
     instant steady;   /* ms 0: not set yet */
     uint8_t *scratch; /* buffer for values that an edit reads from the item that it replaces */
     size_t scratch_cap;
+    enum overdraft overdraft;
+    uint64_t changes;               /* see store_changes_by() */
     struct touch_ring *rings;       /* one for each shard */
     const struct shard *crowded;    /* where this worker last had to wait for the lock */
     uint64_t crowded_at;            /* and when, in ticks */

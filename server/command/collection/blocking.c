@@ -6,6 +6,7 @@
 #include "server/client/blocked_pops.h"
 #include "server/client/hooks.h"
 #include "server/client/state.h"
+#include "server/command/admission/admission.h"
 #include "server/command/collection/taking.h"
 #include "server/command/handlers.h"
 #include "server/command/run.h"
@@ -170,7 +171,7 @@ static bool serve(const struct exec *by, struct blocked_pop *pop)
     if (pop->lacks_key)
         post_later(by->server, LETTER_WAKE, NULL, 0, &pop->who, 1);
     else
-        pop->command->handler(&x, &pop->request);
+        admission_call(&x, pop->command, &pop->request);
     pop->errors = x.errors;
     return out_pending(&pop->answer) > 0;
 }

@@ -1,4 +1,5 @@
 /* list_take.c - LPOP, RPOP, LMOVE and similar commands: remove elements from the ends of lists. */
+#include "server/command/admission/admission.h"
 #include "server/command/collection/taking.h"
 #include "server/command/handlers.h"
 
@@ -81,6 +82,7 @@ bool move_element(struct exec *x, const struct request *rq, enum list_end from, 
 {
     struct key source = exec_key(x, rq, 1), target = exec_key(x, rq, 2);
     size_t mark = out_mark(x->out);
+    enum overdraft overdraft;
     enum store_status status;
     struct slice text;
     struct reading r;
@@ -111,10 +113,13 @@ bool move_element(struct exec *x, const struct request *rq, enum list_end from, 
         return true;
     }
     call_it(x, pop_of[from]);
+    overdraft =
+        store_overdraw(x->local, OVERDRAFT_WHOLE); /* a packed list may grow when it is stored again */
     if (writing_open(x, &source, COLLECTION_LIST, &w) ==
         ACCESS_FOUND) /* the source may have been evicted to make room for the destination */
         elements_drop(&w, from, 1);
     writing_close(&w);
+    store_overdraw(x->local, overdraft);
     return true;
 }
 

@@ -1,6 +1,7 @@
 /* set.c - SADD, SMOVE, SPOP and similar commands for sets.
  *
  * The commands for several sets, for example SUNION, are in algebra.c. */
+#include "server/command/admission/admission.h"
 #include "server/command/collection/access.h"
 #include "server/command/collection/ahead.h"
 #include "server/command/collection/draw.h"
@@ -41,6 +42,7 @@ void cmd_smove(struct exec *x, struct request *rq)
 {
     struct key from = exec_key(x, rq, 1), to = exec_key(x, rq, 2);
     struct slice member = rq->argv[3], nothing = {NULL, 0};
+    enum overdraft overdraft;
     enum store_status status;
     struct reading r;
     struct writing w;
@@ -59,6 +61,9 @@ void cmd_smove(struct exec *x, struct request *rq)
         reply_integer(x, there);
         return;
     }
+    if (!admit_move(x, rq))
+        return;
+    overdraft = store_overdraw(x->local, OVERDRAFT_WHOLE);
     call_it(x, "srem");
     writing_open(x, &from, COLLECTION_SET, &w);
     writing_remove(&w, member);
@@ -72,6 +77,7 @@ void cmd_smove(struct exec *x, struct request *rq)
         writing_set(&w, member, nothing);
         writing_close(&w);
     }
+    store_overdraw(x->local, overdraft);
     reply_collection_count(x, status, 1);
 }
 

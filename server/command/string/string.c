@@ -9,7 +9,9 @@
  * read and write. To prevent this, each command would have to lock many shards and wait for the slowest one.
  * Clients that need isolation can use MULTI, for which all other clients have to wait. */
 #include "server/client/hooks.h"
+#include "server/command/admission/admission.h"
 #include "server/command/arguments.h"
+#include "server/command/run.h"
 #include "server/command/handlers.h"
 #include "server/command/pieces.h"
 #include "server/command/string/value_options.h"
@@ -244,17 +246,11 @@ void cmd_getset(struct exec *x, struct request *rq)
     set_carefully(x, &key, rq->argv[2], &get_old, NULL, (instant){0});
 }
 
-/* Stores the pairs in order. After the first refusal, it replies with an error. The earlier pairs stay
- * stored. Other clients could already have seen them anyway, because MSET is not isolated (see above). */
-void cmd_mset(struct exec *x, struct request *rq)
+static void set_values(struct exec *x, const struct request *rq)
 {
     struct key keys[KEYS_AT_ONCE];
     enum store_status status = STORE_OK;
 
-    if (rq->argc % 2 == 0) {
-        reply_wrong_arity(x, "mset");
-        return;
-    }
     for (uint32_t i = 1; i < rq->argc && status == STORE_OK;) {
         uint32_t n = fetch_keys(x, rq, i, 2, keys);
 
@@ -266,6 +262,32 @@ void cmd_mset(struct exec *x, struct request *rq)
         i += 2 * n;
     }
     reply_stored(x, status);
+}
+
+static void set_all_or_none(struct exec *x, const struct request *rq)
+{
+    struct key_words keys = {.first = 1, .last = rq->argc - 2, .step = 2};
+    enum overdraft overdraft;
+
+    if (!admit_values(x, rq, keys))
+        return;
+    overdraft = store_overdraw(x->local, OVERDRAFT_WHOLE);
+    set_values(x, rq);
+    store_overdraw(x->local, overdraft);
+}
+
+void cmd_mset(struct exec *x, struct request *rq)
+{
+    if (rq->argc % 2 == 0) {
+        reply_wrong_arity(x, "mset");
+    } else if (rq->argc == 3) {
+        set_values(x, rq);
+    } else if (!admission_needs_to_be_alone(x, rq)) {
+        set_all_or_none(x, rq);
+    } else if (command_begin_alone(x)) {
+        set_all_or_none(x, rq);
+        command_end_alone(x);
+    }
 }
 
 /* ---- reading and changing in one step ---- */

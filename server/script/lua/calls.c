@@ -161,6 +161,7 @@ static const char *refusal(struct interpreter *i, struct request *rq, const stru
                            char room[REFUSAL_MAX])
 {
     char why[PERMIT_TEXT_MAX];
+    const char *wrong;
     const struct command *c = *command = command_row(command_find(rq->argv[0]), rq);
     unsigned modes = atomic_load_explicit(&i->worker->server->modes, memory_order_relaxed);
 
@@ -179,7 +180,11 @@ static const char *refusal(struct interpreter *i, struct request *rq, const stru
         snprintf(room, REFUSAL_MAX, "ERR ACL failure in script: %s", why);
         return room;
     }
-    return modes & SERVER_CLUSTER ? bring_keys(i, command, rq) : NULL;
+    if ((modes & SERVER_CLUSTER) && (wrong = bring_keys(i, command, rq)) != NULL)
+        return wrong;
+    if (i->run.x->session->parked != PARK_NOT) /* the script starts again, perhaps at another node */
+        return NULL;
+    return admit_call(i->run.x, &i->run.admission, c, rq) ? NULL : ADMISSION_REFUSED;
 }
 
 static void run_command(struct exec *x, const struct command *c, struct request *rq)
@@ -227,7 +232,9 @@ static void perform(struct interpreter *i, const struct command *c, struct reque
     x->restarts = i->run.restarts = i->run.restarts && (c->flags & CMD_READONLY);
     if (s->resp != i->run.resp)
         s->resp = i->run.resp;
+    admission_step_begin(x, &i->run.admission);
     run_command(x, c, rq);
+    admission_step_end(x, &i->run.admission, c);
     if (s->resp != resp)
         s->resp = resp;
     x->scripted = x->restarts = false;

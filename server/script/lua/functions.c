@@ -345,5 +345,9 @@ void interpreter_call_function(struct exec *x, const struct script_call *call)
     lua_getfield(i->thread, LUA_REGISTRYINDEX, "keys");
     lua_getfield(i->thread, LUA_REGISTRYINDEX, "args");
     interpreter_start(i, x, call,
-                      &(struct run){.name = f->shown, .args = 2, .read_only = f->flags & FUNCTION_NO_WRITES});
+                      &(struct run){.name = f->shown,
+                                    .args = 2,
+                                    .read_only = f->flags & FUNCTION_NO_WRITES,
+                                    .declares = true,
+                                    .admission.allows_oom = f->flags & FUNCTION_ALLOW_OOM});
 }

@@ -10,6 +10,7 @@
 #include "server/base/table.h"
 #include "server/client/command.h"
 #include "server/client/libraries.h"
+#include "server/command/admission/admission.h"
 #include "server/script/script.h"
 
 /* The text of a script, and the Lua function that this worker has compiled from it. */
@@ -17,7 +18,7 @@ struct compiled {
     struct script *script; /* pinned */
     int function;          /* its index in the Lua registry */
     bool declares;         /* the text begins with "#!lua", so its flags are known */
-    bool no_writes;
+    bool no_writes, allows_oom;
     UT_hash_handle by_sha, by_text;
 };
 
@@ -37,6 +38,8 @@ struct run {
     const char *name;              /* the SHA-1 of the script, or the name of the function */
     int args;                      /* number of arguments on the Lua stack at the start */
     bool read_only, has_written;
+    bool declares; /* it has flags, so it is refused at once if memory is full and they do not allow this */
+    struct admission admission;
     bool within_exec; /* runs within EXEC, where no request may wait */
     /* the script may start again from the beginning, because it has not done anything yet that must not
      * happen twice */

@@ -213,6 +213,7 @@ static const char *read_flags(struct slice words, struct compiled *c, char *wron
             return wrong;
         }
         c->no_writes |= i == 0;
+        c->allows_oom |= i == 1;
         words.data += flag.len + (comma != NULL);
         words.len -= flag.len + (comma != NULL);
     }
@@ -694,6 +695,13 @@ void interpreter_start(struct interpreter *i, struct exec *x, const struct scrip
 {
     i->run = *run;
     i->run.read_only |= call->read_only;
+    if (!i->run.read_only && !admission_begin_script(x, &i->run.admission, call->rq, call->keys) &&
+        run->declares && !run->admission.allows_oom) {
+        i->run = (struct run){0};
+        lua_settop(i->thread, 0);
+        reply_store_refused(x, STORE_NO_SPACE);
+        return;
+    }
     i->run.within_exec = x->alone;
     i->run.resp = 2;
     i->run.db = x->session->db;
@@ -722,8 +730,12 @@ void interpreter_call(struct exec *x, const struct script_call *call)
     if (!interpreter_try(i, x, i->set_words_at, call))
         return;
     lua_rawgeti(i->thread, LUA_REGISTRYINDEX, c->function);
-    interpreter_start(
-        i, x, call, &(struct run){.name = c->script->sha, .read_only = c->no_writes, .restarts = !x->alone});
+    interpreter_start(i, x, call,
+                      &(struct run){.name = c->script->sha,
+                                    .read_only = c->no_writes,
+                                    .declares = c->declares,
+                                    .admission.allows_oom = c->allows_oom,
+                                    .restarts = !x->alone});
 }
 
 bool interpreter_is_at_it(const struct exec *x)

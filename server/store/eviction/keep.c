@@ -130,7 +130,7 @@ bool store_set_keep(struct store *store, struct slice text, const _Atomic uint8_
     bool is_empty = text.len == 0 || (text.len == 1 && text.data[0] == ' ');
     struct keep_rules *rules = is_empty && older == NULL ? NULL : rules_new(text, databases);
 
-    atomic_store_explicit(&store->kept.weight_max, bytes, memory_order_relaxed);
+    store_set_keep_max(store, bytes);
     if (rules == NULL)
         return is_empty && older == NULL;
     rules->older = older;
@@ -152,6 +152,7 @@ void store_keep_like(struct store *store, unsigned db, unsigned like)
 void store_set_keep_max(struct store *store, uint64_t bytes)
 {
     atomic_store_explicit(&store->kept.weight_max, bytes, memory_order_relaxed);
+    overdraft_forgive_kept(store);
 }
 
 uint64_t store_keep_max(const struct store *store)
@@ -191,15 +192,6 @@ void keep_weighs(struct shard *s, uint64_t more)
 {
     s->keep.weight += more;
     atomic_fetch_add_explicit(&s->keep.total->weight, more, memory_order_relaxed);
-}
-
-bool keep_has_room(const struct shard *s, uint64_t more)
-{
-    const struct keep_total *total = s->keep.total;
-
-    return s->type == NULL || (int64_t)more <= 0 ||
-           atomic_load_explicit(&total->weight, memory_order_relaxed) + more <=
-               atomic_load_explicit(&total->weight_max, memory_order_relaxed);
 }
 
 /* ---- moving items after the rules have changed ---- */
@@ -244,6 +236,8 @@ static void move(struct shard *s, const struct found *f)
     shard_relocate(s, f, ref);
     now.ref = ref;
     shard_weighs(s, ref, weight, 0);
+    if (!was_kept) /* no request has overdrawn for it */
+        overdraft_keep_existing(s->keep.total, weight);
     s->keep.items += !was_kept;
     tracks = shard_tracks(s, &now);
     if (tracks)

@@ -24,6 +24,7 @@ struct shard_keep {
 
 struct keep_total {
     _Atomic uint64_t weight, weight_max;
+    _Atomic uint64_t debt_base; /* weight above this level is debt, see overdraft.h */
 };
 
 /* Returns true if a rule names this key. */
@@ -33,8 +34,6 @@ void keep_free(struct store *store);
 
 /* Call these with the lock of the shard. `more` may be negative. */
 void keep_weighs(struct shard *s, uint64_t more);
-/* Returns false if an item with `more` bytes than before is too much. */
-bool keep_has_room(const struct shard *s, uint64_t more);
 /* Moves some items to the right queue. Returns true if there are more. */
 bool keep_step(struct shard *s, uint32_t items);
 

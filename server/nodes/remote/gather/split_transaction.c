@@ -128,6 +128,11 @@ static bool ask(struct exec *x, struct gather *g, const struct transaction *t)
 
 /* ---- all replies have arrived ---- */
 
+bool split_is_in_share(struct exec *x, struct slice name)
+{
+    return keys_holder(x->worker, x->db, name) == ROUTE_HERE;
+}
+
 bool split_is_here(struct exec *x, const struct transaction *t)
 {
     const struct gather *g = gather_of(x);

@@ -27,6 +27,8 @@ bool split_ready(struct exec *x);
 bool split_begin(struct exec *x, const struct command *command, struct request *rq);
 void split_end(struct exec *x, const struct command *command);
 
+/* Returns true if the key belongs to this node's share. */
+bool split_is_in_share(struct exec *x, struct slice name);
 /* Returns false if a key of this node's share has moved to another node. */
 bool split_is_here(struct exec *x, const struct transaction *t);
 

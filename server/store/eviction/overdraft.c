@@ -1,0 +1,219 @@
+#include "server/store/eviction/overdraft.h"
+
+#include "server/store/store_inside.h"
+
+enum {
+    OVERDRAFT_LEAST = 16 << 20,
+    OVERDRAFT_PART = 16, /* of maxmemory. With maxmemory 0, a container has twice as much to spare */
+    /* With less free memory, a limit counts as reached. Writes are refused before the last byte is used. */
+    MARGIN = 16 * 1024,
+};
+
+static uint64_t minus(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : 0;
+}
+
+uint64_t store_overdraft_bytes(const struct store *store)
+{
+    uint64_t part = atomic_load_explicit(&store->memory_max, memory_order_relaxed) / OVERDRAFT_PART;
+
+    return part > OVERDRAFT_LEAST ? part : OVERDRAFT_LEAST;
+}
+
+enum overdraft store_overdraft_of(const struct store_local *local)
+{
+    return local->overdraft;
+}
+
+enum overdraft store_overdraw(struct store_local *local, enum overdraft overdraft)
+{
+    enum overdraft before = local->overdraft;
+
+    local->overdraft = overdraft;
+    return before;
+}
+
+uint64_t store_changes_by(const struct store_local *local)
+{
+    return local->changes;
+}
+
+/* ---- debts ---- */
+
+/* Returns the level above which memory is debt. This is the limit, unless the limit was lowered. Then the
+ * level follows the memory in use downwards, until it reaches the new limit. */
+static uint64_t next_base(uint64_t base, uint64_t used, uint64_t limit)
+{
+    if (base > used)
+        base = used;
+    return base > limit ? base : limit;
+}
+
+/* The index counts, too, because it may need nearly as much memory as small items do. */
+static uint64_t shard_used(const struct shard *s)
+{
+    return s->weight + index_bytes(&s->index);
+}
+
+void overdraft_refresh(struct shard *s)
+{
+    s->debt_base = next_base(s->debt_base, shard_used(s), s->capacity + index_bytes(&s->index));
+    atomic_store_explicit(&s->debt, minus(shard_used(s), s->debt_base), memory_order_relaxed);
+}
+
+static uint64_t shard_quarter(const struct store *store)
+{
+    return store_overdraft_bytes(store) / store->shards_len / 4;
+}
+
+bool overdraft_covers(const struct store_edit *e, uint64_t more)
+{
+    struct shard *s = e->shard;
+
+    if (e->local->overdraft == OVERDRAFT_NONE)
+        return false;
+    overdraft_refresh(s);
+    return more == 0 || shard_used(s) + more <= s->debt_base + e->local->overdraft * shard_quarter(e->store);
+}
+
+static enum evict_scope scope_of(const struct store *store)
+{
+    return atomic_load_explicit(&store->scope, memory_order_relaxed);
+}
+
+/* With noeviction, all keys are kept, so keep-memory does not apply. */
+static bool limits_kept(const struct store *store)
+{
+    return atomic_load_explicit(&store->keep_rules, memory_order_relaxed) != NULL &&
+           scope_of(store) != EVICT_NOTHING;
+}
+
+/* Returns the debt that the kept items would have with `more` bytes. */
+static uint64_t kept_debt(struct keep_total *kept, uint64_t more)
+{
+    uint64_t before = atomic_load(&kept->debt_base), weight = atomic_load(&kept->weight);
+    uint64_t base = next_base(before, weight, atomic_load(&kept->weight_max));
+
+    if (base != before) /* if another thread was faster, its value is as good */
+        (void)atomic_compare_exchange_strong(&kept->debt_base, &before, base);
+    return minus(weight + more, base);
+}
+
+void overdraft_forgive_kept(struct store *store)
+{
+    atomic_store(&store->kept.debt_base, UINT64_MAX / 2);
+    (void)kept_debt(&store->kept, 0);
+}
+
+void overdraft_keep_existing(struct keep_total *kept, uint64_t weight)
+{
+    uint64_t debt = kept_debt(kept, 0);
+
+    atomic_fetch_add(&kept->debt_base, debt < weight ? debt : weight);
+}
+
+bool store_may_keep(struct store *store, const struct store_local *local, uint64_t bytes)
+{
+    struct keep_total *kept = &store->kept;
+
+    if ((int64_t)bytes <= 0 || !limits_kept(store) ||
+        atomic_load_explicit(&kept->weight, memory_order_relaxed) + bytes <=
+            atomic_load_explicit(&kept->weight_max, memory_order_relaxed))
+        return true;
+    return local->overdraft != OVERDRAFT_NONE &&
+           kept_debt(kept, bytes) <= local->overdraft * (store_overdraft_bytes(store) / 4);
+}
+
+/* ---- asking for room ---- */
+
+bool store_may_be_full(const struct store *store)
+{
+    return scope_of(store) != EVICT_ALLKEYS ||
+           atomic_load_explicit(&store->keep_rules, memory_order_relaxed) != NULL;
+}
+
+void store_need_begin(struct store_need *need, struct store *store)
+{
+    need->store = store;
+    need->large = 0;
+    need->kept = (struct need_part){0};
+    memset(need->shards, 0, store->shards_len * sizeof need->shards[0]);
+}
+
+static void add_to(struct need_part *part, int64_t bytes)
+{
+    part->used = true;
+    part->bytes += bytes;
+    if (part->bytes > part->most)
+        part->most = part->bytes;
+}
+
+void store_need_add(struct store_need *need, const struct key *key, int64_t bytes)
+{
+    const struct store *store = need->store;
+    uint32_t number = shard_number(store, key->hash);
+
+    if (limits_kept(store) && store_keeps(store, key->db, key_slice(key)))
+        add_to(&need->kept, bytes);
+    else if (scope_of(store) == EVICT_ALLKEYS)
+        bytes = 0; /* the item can be evicted for the next one */
+    if (bytes > store->shards[number].log_item_max && store->shards_len > 1 &&
+        lending_has_spare(store, need->large + (uint64_t)bytes)) {
+        need->large += (uint64_t)bytes;
+        bytes = 0;
+    }
+    add_to(&need->shards[number], bytes);
+}
+
+static enum store_room room_with(uint64_t debt, uint64_t quarter, bool fits)
+{
+    if (debt >= quarter)
+        return debt >= 2 * quarter ? ROOM_SPENT : ROOM_LOW;
+    return fits ? ROOM_FREE : ROOM_FULL;
+}
+
+static enum store_room room_of_kept(struct store *store, const struct need_part *part)
+{
+    uint64_t debt = kept_debt(&store->kept, 0), quarter = store_overdraft_bytes(store) / 4;
+    uint64_t most = store_keep_max(store), margin = most / 64 < MARGIN ? most / 64 : MARGIN;
+
+    if (!part->used)
+        return debt >= 3 * quarter ? ROOM_SPENT : ROOM_FREE;
+    return room_with(debt, quarter, atomic_load(&store->kept.weight) + (uint64_t)part->most + margin < most);
+}
+
+static enum store_room room_of_shard(struct store *store, struct shard *s, const struct need_part *part,
+                                     instant now)
+{
+    uint64_t bytes = (uint64_t)part->most + MARGIN, quarter = shard_quarter(store);
+    bool fits;
+
+    if (!part->used && atomic_load_explicit(&s->debt, memory_order_relaxed) < 3 * quarter)
+        return ROOM_FREE;
+    LOCKED(&s->lock);
+    s->now = now;
+    fits = s->scope == EVICT_ALLKEYS ? s->keep.weight + bytes <= s->capacity : shard_make_room(s, bytes);
+    if (s->weight <= s->capacity && fits && part->used)
+        return ROOM_FREE;
+    overdraft_refresh(s);
+    if (!part->used)
+        return s->debt >= 3 * quarter ? ROOM_SPENT : ROOM_FREE;
+    return room_with(s->debt, quarter, fits);
+}
+
+/* A script may write to keys that it has not declared. So the limits of other keys count, too, when their
+ * overdraft is nearly used up. */
+enum store_room store_room_for(const struct store_need *need, instant now)
+{
+    struct store *store = need->store;
+    enum store_room worst = limits_kept(store) ? room_of_kept(store, &need->kept) : ROOM_FREE;
+
+    for (uint32_t i = 0; i < store->shards_len; i++) {
+        enum store_room room = room_of_shard(store, &store->shards[i], &need->shards[i], now);
+
+        if (room > worst)
+            worst = room;
+    }
+    return worst;
+}
