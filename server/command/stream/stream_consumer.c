@@ -71,7 +71,11 @@ void member_has_read(struct member *m, struct stream_id id)
 
 enum store_status member_close(struct member *m)
 {
-    return stream_close(m->w, m->is_new ? "xgroup-createconsumer" : NULL);
+    bool in_place = m->w->image != NULL && m->w->image != m->w->run && m->w->made == NULL;
+    enum store_status status = stream_close(m->w, m->is_new ? "xgroup-createconsumer" : NULL);
+
+    m->is_stored = status == STORE_OK || in_place;
+    return status;
 }
 
 /* ---- how far a group has read ---- */

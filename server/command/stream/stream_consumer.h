@@ -13,6 +13,9 @@ struct member {
     struct stream_group *group;
     struct stream_consumer *consumer;
     bool is_new; /* the consumer was created by this request */
+    /* After member_close(): the changes are stored. If the store has refused an entry, this is only true for
+     * a large stream, which keeps the entries before that one. */
+    bool is_stored;
 };
 
 /* Finds the consumer or creates it, and updates the time of its last request. Returns false if the group does

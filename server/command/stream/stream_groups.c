@@ -412,6 +412,18 @@ static bool claim(struct exec *x, struct member *m, struct stream_id id, const s
     return true;
 }
 
+/* Stores the claims. If the store refuses them, replaces the reply since `mark` by an error, and returns
+ * false. */
+static bool close_claimer(struct exec *x, struct member *m, size_t mark)
+{
+    enum store_status status = member_close(m);
+
+    if (m->is_stored)
+        return true;
+    out_rollback(x->out, mark);
+    return reply_store_refused(x, status);
+}
+
 static bool read_number(struct exec *x, struct slice word, const char *wrong, int64_t *number)
 {
     return slice_to_i64(word, number) || reply_err(x, wrong);
@@ -486,7 +498,7 @@ void cmd_xclaim(struct exec *x, struct request *rq)
             stream_pending_remove(m.w->image, m.group, id);
     }
     reply_array_close(x, mark, count);
-    member_close(&m);
+    close_claimer(x, &m, mark);
 }
 
 struct autoclaim {
@@ -565,10 +577,11 @@ void cmd_xautoclaim(struct exec *x, struct request *rq)
         stream_id_up(&next);
     }
     reply_array_close(x, mark, (size_t)claimed);
-    member_close(&m);
-    put_cursor(x, mark, next);
-    reply_array(x, (size_t)gone_len);
-    for (int64_t i = 0; i < gone_len; i++)
-        reply_stream_id(x, gone[i]);
+    if (close_claimer(x, &m, mark)) {
+        put_cursor(x, mark, next);
+        reply_array(x, (size_t)gone_len);
+        for (int64_t i = 0; i < gone_len; i++)
+            reply_stream_id(x, gone[i]);
+    }
     free(gone);
 }

@@ -293,9 +293,12 @@ static uint32_t read_group(struct exec *x, const struct request *rq, const struc
     struct member m;
     bool some = true;
 
-    if ((is_new(word) && waits_in_vain(x, &key, w)) ||
-        !member_open(x, &key, w->group, w->consumer, &writing, &m))
+    if (is_new(word) && waits_in_vain(x, &key, w))
         return 0;
+    if (!member_open(x, &key, w->group, w->consumer, &writing, &m)) {
+        *status = writing.status;
+        return 0;
+    }
     if (x->session->resp == 2)
         reply_array(x, 2);
     reply_bulk(x, rq->argv[w->first + i]);
@@ -303,10 +306,11 @@ static uint32_t read_group(struct exec *x, const struct request *rq, const struc
         some = give_new(x, &m, w) > 0;
     else if (parse_stream_id(word, 0, &id))
         reply_history(x, &m, id, w->count);
-    if (!some)
-        out_rollback(x->out, mark);
     *status = member_close(&m);
-    return some;
+    if (some && m.is_stored)
+        return 1;
+    out_rollback(x->out, mark);
+    return 0;
 }
 
 static bool read_groups(struct exec *x, const struct request *rq, const void *arg)
