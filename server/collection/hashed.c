@@ -374,7 +374,7 @@ size_t hashed_wants(const uint8_t *image, struct slice member, struct slice valu
 {
     const struct hashed *h = look_at(image);
     size_t cost = heap_cost(entry_cost(h->head.kind, member, value, moment));
-    size_t more = h->heap.size / 8;
+    size_t more = hashed_step(h->heap.size);
 
     more = (more > cost ? more : cost + 64) & ~(size_t)3;
     if (h->heap.size + more > SIZE_MAX_OF_IMAGE)

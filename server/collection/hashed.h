@@ -59,6 +59,14 @@ bool hashed_remove(uint8_t *image, struct slice member);
 /* Returns an image length that is enough to add this member. It is always longer than the current length.
  * Returns 0 if this exceeds the limit. */
 size_t hashed_wants(const uint8_t *image, struct slice member, struct slice value, double moment);
+/* Returns by how much an image of this size should grow at least. A larger step could be refused although
+ * there is plenty of memory for the new member. */
+static inline size_t hashed_step(size_t size)
+{
+    enum { MOST = 1 << 20 };
+
+    return size / 8 < MOST ? size / 8 : MOST;
+}
 /* Returns how many bytes of `more` new entries fit for sure, without the part that their buckets need. */
 size_t hashed_room(const uint8_t *image, uint32_t more);
 /* Call this after the image was made longer. */

@@ -491,7 +491,7 @@ static size_t bytes_to_add(const struct writing *w, const struct request *rq, ui
 static void make_room_ahead(struct writing *w, const struct request *rq, uint32_t first, size_t bytes)
 {
     uint32_t more = rq->argc - first;
-    size_t room, step = w->len / 8;
+    size_t room, step = hashed_step(w->len);
 
     if (w->kind == COLLECTION_LIST || bytes <= hashed_room(w->image, more))
         return;
