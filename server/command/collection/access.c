@@ -468,7 +468,6 @@ static void keep_in_place(struct writing *w)
 /* Returns how many bytes the arguments need that are not in the collection yet, and counts them. */
 static size_t bytes_to_add(const struct writing *w, const struct request *rq, uint32_t first, uint32_t *more)
 {
-    enum { EACH = 32 }; /* the highest number of bytes that a member needs for links and lengths */
     bool has_values = collection_has_values(w->kind);
     size_t bytes = 0;
 
@@ -480,10 +479,18 @@ static size_t bytes_to_add(const struct writing *w, const struct request *rq, ui
             value = rq->argv[i + 1];
         if (writing_find(w, member, &old) && value.len <= old.len)
             continue;
-        bytes += member.len + value.len + EACH;
+        bytes += member.len + value.len + WRITING_MEMBER_COST;
         ++*more;
     }
     return bytes;
+}
+
+void writing_reserve(struct writing *w, size_t bytes, uint32_t members)
+{
+    size_t room = hashed_room(w->image, members), step = hashed_step(w->len);
+
+    if (bytes > room && w->len + bytes + w->edit.key.len <= option_live(w->x->options, max_item_size))
+        writing_lengthen(w, (w->len + (bytes - room > step ? bytes - room : step) + 7) & ~(size_t)7);
 }
 
 /* Makes the collection long enough for all arguments, which need at most `bytes`. If the store has no memory,
@@ -491,14 +498,11 @@ static size_t bytes_to_add(const struct writing *w, const struct request *rq, ui
 static void make_room_ahead(struct writing *w, const struct request *rq, uint32_t first, size_t bytes)
 {
     uint32_t more = rq->argc - first;
-    size_t room, step = hashed_step(w->len);
 
     if (w->kind == COLLECTION_LIST || bytes <= hashed_room(w->image, more))
         return;
     bytes = bytes_to_add(w, rq, first, &more);
-    room = hashed_room(w->image, more);
-    if (bytes > room)
-        writing_lengthen(w, (w->len + (bytes - room > step ? bytes - room : step) + 7) & ~(size_t)7);
+    writing_reserve(w, bytes, more);
 }
 
 void writing_all_or_none(struct writing *w, const struct request *rq, uint32_t first)

@@ -182,6 +182,10 @@ bool writing_lengthen(struct writing *w, size_t size);
  * for them, which the store may refuse. If one is refused later because the collection would become too
  * large, writing_close() restores the present state. For lists, push() in list_commands.c does the rest. */
 void writing_all_or_none(struct writing *w, const struct request *rq, uint32_t first);
+/* Makes room for new members that need so many bytes in a large hash, set or sorted set, unless it would
+ * become too large. If the store refuses this, w->status says so. */
+enum { WRITING_MEMBER_COST = 32 }; /* the most bytes that a member needs for links and lengths */
+void writing_reserve(struct writing *w, size_t bytes, uint32_t members);
 /* Like reply_store_refused() and reply_stored_count(), but the error text says that the collection is too
  * large. */
 bool reply_collection_refused(struct exec *x, enum store_status why);

@@ -128,6 +128,32 @@ static int set_time(struct writing *w, struct slice field, enum condition condit
     return writing_set_moment(w, field, moment) ? DONE : NOT_MET;
 }
 
+/* A large hash is changed in place, so the store must refuse all fields or none. A field is written anew if
+ * it grows, or if it gets or loses its expiry time. `moment` is the new time. With `keeps_time`, it stays. */
+static void reserve_for(struct writing *w, const struct request *rq, const struct fields *fields,
+                        double moment, bool keeps_time)
+{
+    uint32_t members = 0;
+    size_t bytes = 0;
+
+    if (w->image == NULL || w->image == w->run || fields->count < 2 || moment <= (double)w->x->now.ms)
+        return;
+    for (uint32_t i = 0; i < fields->count; i++) {
+        const struct slice *words = &rq->argv[fields->first + i * fields->step];
+        struct slice old = {0};
+        double before = HASHED_NEVER;
+        bool found = writing_find_until(w, words[0], &old, &before);
+        size_t len = fields->step == 2 ? words[1].len : old.len;
+        bool same_time = keeps_time || (before == HASHED_NEVER) == (moment == HASHED_NEVER);
+
+        if (found ? len == old.len && same_time : fields->step == 1)
+            continue;
+        bytes += words[0].len + len + WRITING_MEMBER_COST + HASHED_MOMENT_COST;
+        members += !found;
+    }
+    writing_reserve(w, bytes, members);
+}
+
 /* Stores the changes. If the store refuses them, the reply since `mark` is replaced by an error. */
 static void close_answered(struct exec *x, struct writing *w, size_t mark, size_t pins)
 {
@@ -184,8 +210,9 @@ static void expire_fields(struct exec *x, const struct request *rq, const char *
         return;
     case ACCESS_FOUND: break;
     }
+    reserve_for(&w, rq, &fields, (double)moment.ms, false);
     reply_array(x, fields.count);
-    for (uint32_t i = 0; i < fields.count; i++) {
+    for (uint32_t i = 0; i < fields.count && w.status == STORE_OK; i++) {
         int done = set_time(&w, rq->argv[fields.first + i], condition, (double)moment.ms);
 
         set += done == DONE;
@@ -227,8 +254,9 @@ void cmd_hpersist(struct exec *x, struct request *rq)
     if (!read_only_fields(x, rq, 2, &fields) ||
         writing_open_first(x, rq, COLLECTION_HASH, &w) == ACCESS_REFUSED)
         return;
+    reserve_for(&w, rq, &fields, HASHED_NEVER, false);
     reply_array(x, fields.count);
-    for (uint32_t i = 0; i < fields.count; i++) {
+    for (uint32_t i = 0; i < fields.count && w.status == STORE_OK; i++) {
         struct slice field = rq->argv[fields.first + i], value;
         double moment;
 
@@ -382,6 +410,11 @@ static bool read_field_options(struct exec *x, const struct request *rq, const c
            read_field_moment(x, command, o->ttl.moment, form_of(o->ttl.option), &o->expires);
 }
 
+static double moment_of(const struct field_options *o)
+{
+    return names_moment(o->ttl) ? (double)o->expires.ms : HASHED_NEVER;
+}
+
 void cmd_hgetex(struct exec *x, struct request *rq)
 {
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
@@ -391,8 +424,9 @@ void cmd_hgetex(struct exec *x, struct request *rq)
     if (!read_field_options(x, rq, "hgetex", false, &o) ||
         writing_open_first(x, rq, COLLECTION_HASH, &w) == ACCESS_REFUSED)
         return;
+    reserve_for(&w, rq, &o.fields, moment_of(&o), !names_moment(o.ttl) && o.ttl.option != TTL_PERSIST);
     reply_array(x, o.fields.count);
-    for (uint32_t i = 0; i < o.fields.count; i++) {
+    for (uint32_t i = 0; i < o.fields.count && w.status == STORE_OK; i++) {
         struct slice field = rq->argv[o.fields.first + i];
 
         reply_found(x, &w, field);
@@ -416,7 +450,7 @@ static bool all_as_wanted(const struct writing *w, const struct request *rq, con
 static void set_field(struct writing *w, const struct field_options *o, struct slice field,
                       struct slice value)
 {
-    double moment = names_moment(o->ttl) ? (double)o->expires.ms : HASHED_NEVER;
+    double moment = moment_of(o);
     struct slice before;
 
     if (moment <= (double)w->x->now.ms) {
@@ -441,6 +475,8 @@ void cmd_hsetex(struct exec *x, struct request *rq)
         return;
     sets = (o.key_when == IF_ANYTHING || (o.key_when == IF_PRESENT) == (access == ACCESS_FOUND)) &&
            all_as_wanted(&w, rq, &o);
+    if (sets)
+        reserve_for(&w, rq, &o.fields, moment_of(&o), o.ttl.option == TTL_KEEP);
     for (uint32_t i = 0; i < o.fields.count && sets && w.status == STORE_OK; i++)
         set_field(&w, &o, rq->argv[o.fields.first + 2 * i], rq->argv[o.fields.first + 2 * i + 1]);
     status = writing_close(&w);
