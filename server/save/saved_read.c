@@ -20,6 +20,7 @@
 #include "server/nodes/handover/last_report.h"
 #include "server/nodes/handover/parcel.h"
 #include "server/save/saved.h"
+#include "server/store/eviction/overdraft.h"
 
 enum { TOGETHER = 16, TEND_US = 5000 };
 
@@ -128,6 +129,7 @@ static uint32_t store_chunk(struct reader *me, const struct saved_chunk *chunk)
     uint32_t stored = 0;
 
     worker_look_at_clock(me->worker);
+    store_overdraw(me->worker->exec.local, OVERDRAFT_QUARTER); /* the node may have stopped above its limit */
     for (unsigned n; (n = take_some(server->store, &bytes, some)) > 0;) {
         for (struct parcel *p = some; p < some + n; p++) {
             if (p->db >= server->options.databases)
@@ -140,6 +142,7 @@ static uint32_t store_chunk(struct reader *me, const struct saved_chunk *chunk)
                 parcel_log_lost(p, status, &me->worker->log);
         }
     }
+    store_overdraw(me->worker->exec.local, OVERDRAFT_NONE);
     return stored;
 }
 

@@ -4,6 +4,7 @@
 
 #include "server/base/gate.h"
 #include "server/nodes/handover/joint_inside.h"
+#include "server/store/eviction/overdraft.h"
 
 enum {
     /* The other node has already deleted the items of an answer that is on its way. So the answer may take
@@ -100,12 +101,15 @@ void joint_store_item(struct worker *w, const struct key *key, const struct parc
     struct server *server = w->server;
     struct store_edit edit;
     enum store_status status = STORE_OK;
+    /* If the home is above its limit, a key that comes back would not find the room that it has left. */
+    enum overdraft overdraft = store_overdraw(w->exec.local, OVERDRAFT_QUARTER);
 
     store_edit_begin(server->store, w->exec.local, key, w->now, &edit);
     store_edit_drop_moved(&edit);
     store_edit_end(&edit);
     if (parcel != NULL)
         status = parcel_store(server->store, w->exec.local, parcel, w->now, settled, NULL);
+    store_overdraw(w->exec.local, overdraft);
     if (status == STORE_OK)
         return;
     counter_add(&w->counters, joined_lost, 1);
