@@ -13,6 +13,7 @@
 #include "server/base/process/secret_file.h"
 #include "server/base/process/start_again.h"
 #include "server/base/process/standard_streams.h"
+#include "server/options/options_doubts.h"
 #include "server/rehearsal.h"
 #include "server/server.h"
 #include "server/store/eviction/policy.h"
@@ -94,6 +95,7 @@ static bool prepare(const struct options *o, bool serves, char *err, size_t err_
     if (o->file_has_secret)
         secret_file_look(o->file);
     options_log_redis(o);
+    options_log_doubts(o, NULL);
     return true;
 }
 

@@ -16,6 +16,7 @@
 #define GUARDED      2U
 #define SECRET       4U
 #define HOST         8U
+#define ADDS         16U
 #define KIB          (UINT64_C(1) << 10)
 #define MIB          (UINT64_C(1) << 20)
 #define TIB          (UINT64_C(1) << 40)
@@ -123,6 +124,7 @@ enum option_status options_change(struct options *o, const char *name, const cha
                                   struct option_error *err)
 {
     const struct option_row *row = option_row_find(name);
+    enum option_status status;
 
     if (row == NULL)
         return option_refuse_unknown(name, err);
@@ -130,7 +132,11 @@ enum option_status options_change(struct options *o, const char *name, const cha
         option_say(err, "can't set immutable config");
         return OPTION_IMMUTABLE;
     }
-    return take(o, row, value, err);
+    if ((status = take(o, row, value, err)) == OPTION_OK && !option_is_redis(row)) {
+        free(o->replaced[row - option_rows]);
+        o->replaced[row - option_rows] = NULL;
+    }
+    return status;
 }
 
 bool options_get(const struct options *o, const char *name, char value[OPTION_VALUE_MAX])
@@ -197,7 +203,7 @@ bool option_is_host(const struct option_row *row)
 
 bool option_adds_up(const struct option_row *row)
 {
-    return row->type == KIND_RULES || row->type == KIND_LINES;
+    return row->type == KIND_RULES || row->type == KIND_LINES || (row->when & ADDS);
 }
 
 const char *options_find(const char *name)
@@ -281,6 +287,10 @@ void options_free(struct options *o)
         free(*field);
         *field = NULL;
     }
+    for (size_t i = 0; i < OPTIONS_OWN; i++) {
+        free(o->replaced[i]);
+        o->replaced[i] = NULL;
+    }
     free(o->file);
     free(o->users);
     free(o->modules);
@@ -292,6 +302,7 @@ bool options_copy(struct options *to, const struct options *from)
     bool good = true;
 
     *to = *from;
+    memset(to->replaced, 0, sizeof to->replaced);
     to->file = from->file != NULL ? strdup(from->file) : NULL;
     to->users = from->users != NULL ? strdup(from->users) : NULL;
     to->modules = from->modules != NULL ? strdup(from->modules) : NULL;

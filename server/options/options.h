@@ -80,6 +80,8 @@ struct options {
     char *modules;
     char *redis[OPTIONS_REDIS]; /* values of the options in redis_options.def; NULL: the default */
     uint8_t given[OPTIONS_OWN]; /* enum option_given */
+    /* For each list of words: those that a later line has replaced, or NULL. A copy does not have them. */
+    char *replaced[OPTIONS_OWN];
 
 #define FLAG(field, name, value, when, help)              bool field;
 #define SWITCH(field, name, value, when, help)            bool field;

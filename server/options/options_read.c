@@ -23,6 +23,8 @@ struct reading {
     /* For each option of redis that promises something: the place where it was set. NULL: it was set
      * elsewhere. */
     char *where[OPTIONS_REDIS];
+    bool in_arguments;              /* the command line is being read, and not a file */
+    bool by_arguments[OPTION_ROWS]; /* the command line has set the option */
 };
 
 /* ---- one option ---- */
@@ -91,15 +93,19 @@ static bool join(const struct option_row *row, const char *const *words, size_t 
 }
 
 /* On failure, `err` contains the text that follows the name of the option. */
-static bool set_row(struct options *o, const struct option_row *row, const char *const *words, size_t count,
+static bool set_row(struct reading *r, const struct option_row *row, const char *const *words, size_t count,
                     struct option_error *err)
 {
-    bool adds = option_adds_up(row);
+    struct options *o = r->o;
+    bool adds = option_adds_up(row) && row->kind != KIND_WORDS;
     char value[OPTION_VALUE_MAX], all[OPTION_VALUE_MAX];
     struct option_error why;
 
     if (!join(row, words, count, value, err))
         return false;
+    if (row->kind == KIND_WORDS)
+        option_list_line(o, row, value, r->in_arguments && !r->by_arguments[row - option_rows]);
+    r->by_arguments[row - option_rows] = r->in_arguments;
     if (adds && value[0] != '\0' && !add_line(o, row, value, all)) {
         option_say(err, ": all its lines together must be shorter than %d bytes", OPTION_VALUE_MAX);
         return false;
@@ -172,7 +178,7 @@ static bool set_option(struct reading *r, const char *where, const char *const *
         option_say(r->err, "%s'%.60s': %s", where, words[0], why.text);
         return false;
     }
-    if (!set_row(r->o, row, words + 1, count - 1, &why)) {
+    if (!set_row(r, row, words + 1, count - 1, &why)) {
         option_say(r->err, "%s'%s'%s", where, row->name, why.text);
         return false;
     }
@@ -519,6 +525,7 @@ static enum options_verdict parse_args(struct reading *r, int argc, char *const 
             return verdict;
         if (verdict == OPTIONS_CHECK)
             does = verdict;
+        r->in_arguments = verdict != OPTIONS_CHECK;
         if (!(verdict == OPTIONS_CHECK ? parse_check : parse_option)(r, argc, argv, &i))
             return OPTIONS_WRONG;
     }

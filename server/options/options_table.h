@@ -86,6 +86,13 @@ enum { OPTION_WORDS_MAX = 256 };
  * reason. */
 int option_line_split(char *line, const char *words[OPTION_WORDS_MAX], const char **why);
 
+/* ---- options_lists.c ---- */
+
+/* Call it before a line sets an option of the kind WORDS. Replaces the line's value by the one to set.
+ * `overrides`: this is the first time that the command line sets the option. */
+void option_list_line(struct options *o, const struct option_row *row, char value[OPTION_VALUE_MAX],
+                      bool overrides);
+
 /* ---- options_users.c ---- */
 
 /* option_is_user_line() returns true if a line with so many words describes a user of redis's ACL.

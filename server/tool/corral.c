@@ -234,6 +234,19 @@ static void show_cluster(const redisReply *info)
         printf("copies    %s %% of the keys of this node have a second copy\n", state);
 }
 
+static void show_options(const redisReply *info)
+{
+    char name[32], advice[VALUE_MAX];
+
+    for (unsigned i = 0;; i++) {
+        snprintf(name, sizeof name, "config_advice%u", i);
+        field(info, name, advice);
+        if (advice[0] == '\0')
+            return;
+        printf("warning   %s\n", advice);
+    }
+}
+
 static int do_status(struct node *node, int argc, char **argv)
 {
     redisReply *info = ask_info(node);
@@ -241,6 +254,7 @@ static int do_status(struct node *node, int argc, char **argv)
     (void)argc;
     (void)argv;
     show_node(info);
+    show_options(info);
     show_cluster(info);
     show_memory(info);
     show_traffic(info);

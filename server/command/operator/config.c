@@ -15,6 +15,7 @@
 #include "server/command/users/user_files.h"
 #include "server/net/certificates.h"
 #include "server/net/overload.h"
+#include "server/options/options_doubts.h"
 #include "server/options/options_rewrite.h"
 #include "server/push/event_wishes.h"
 #include "server/push/slow_job.h"
@@ -264,9 +265,12 @@ static void log_changes(struct worker *w, const struct change *changes, size_t n
     for (size_t i = 0; i < n; i++) {
         const char *name = changes[i].name;
 
-        if (!changes[i].is_none && worker_may_log(w))
-            log_event(LOG_LEVEL_NOTICE, "config_set", "option=%s value=\"%s\"%s", name,
-                      options_is_secret(name) ? "..." : LOG_STRING(changes[i].value), changes[i].effect);
+        if (changes[i].is_none || !worker_may_log(w))
+            continue;
+        log_event(LOG_LEVEL_NOTICE, "config_set", "option=%s value=\"%s\"%s", name,
+                  options_is_secret(name) ? "..." : LOG_STRING(changes[i].value), changes[i].effect);
+        LOCKED(&w->server->options_lock);
+        options_log_doubts(&w->server->options, name);
     }
 }
 

@@ -26,6 +26,7 @@
 #include "server/herd/herd_report.h"
 #include "server/net/memory.h"
 #include "server/net/overload.h"
+#include "server/options/options_doubts.h"
 #include "server/origin/origins.h"
 #include "server/push/pubsub.h"
 #include "server/push/tracking.h"
@@ -125,6 +126,18 @@ static void info_program(struct info *info)
     line(info, "config_file:%.400s", file != NULL ? file : "");
 }
 
+static void info_doubts(struct info *info)
+{
+    char text[OPTION_DOUBT_MAX];
+    unsigned said = 0;
+    LOCKED(&info->server->options_lock);
+
+    for (size_t i = 0; i < options_count(); i++) {
+        if (options_doubt(&info->server->options, i, text))
+            line(info, "config_advice%u:%s", said++, text);
+    }
+}
+
 static void info_server(struct info *info)
 {
     struct server *server = info->server;
@@ -157,6 +170,7 @@ static void info_server(struct info *info)
     number(info, "io_threads_active", server->workers_len > 1);
     number(info, "worker_threads", server->workers_len);
     info_program(info);
+    info_doubts(info);
     line(info, "monotonic_clock:POSIX clock_gettime");
     constants(info, "redis_git_sha1:00000000 multiplexing_api:epoll process_supervised:no redis_git_dirty:0 "
                     "redis_build_id:0 atomicvar_api:c11-builtin "

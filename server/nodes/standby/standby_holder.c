@@ -15,6 +15,7 @@
 #include "server/nodes/near/voids.h"
 #include "server/nodes/remote/link/call.h"
 #include "server/nodes/standby/standby_inside.h"
+#include "server/options/keep_words.h"
 
 enum {
     PATIENCE_MS = 80, /* an heir that needs longer to delete its copies loses them all */
@@ -427,17 +428,14 @@ struct page {
 /* Returns true if the option `standby` asks for a copy of this item. */
 static bool is_chosen(const struct server *server, const struct scan_item *item)
 {
-    const char *patterns = server->options.standby;
-    struct slice name = item->key;
-    bool chosen = strcmp(patterns, "yes") == 0;
+    struct slice words = slice_of(server->options.standby), word;
+    bool chosen = false;
 
-    if (strcmp(patterns, "kept") == 0)
-        return store_keeps(server->store, item->db, name);
-    while (!chosen && *patterns != '\0') {
-        size_t len = strcspn(patterns, " ");
-
-        chosen = len > 0 && glob_matches((struct slice){(const uint8_t *)patterns, len}, name);
-        patterns += len + (patterns[len] == ' ');
+    while (!chosen && keep_word_next(&words, &word)) {
+        if (slice_equals(word, slice_of("kept")))
+            chosen = store_keeps(server->store, item->db, item->key);
+        else
+            chosen = slice_equals(word, slice_of("yes")) || glob_matches(word, item->key);
     }
     return chosen;
 }

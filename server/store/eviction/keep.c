@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "server/options/keep_words.h"
 #include "server/store/dropped.h"
 #include "server/store/eviction/policy_change.h"
 #include "server/store/store_inside.h"
@@ -54,34 +55,7 @@ bool keep_has(const struct keep_rules *rules, unsigned db, struct slice name)
 
 /* ---- reading the option ---- */
 
-enum word { WORD_DATABASE, WORD_PREFIX, WORD_WRONG };
-
-/* Reads "db:3" or "session:*". Sets *db, or the length of the prefix. */
-static enum word read_word(struct slice word, unsigned *db, size_t *len)
-{
-    int64_t number;
-
-    if (word.len > 3 && memcmp(word.data, "db:", 3) == 0 &&
-        slice_to_i64((struct slice){word.data + 3, word.len - 3}, &number)) {
-        *db = (unsigned)number;
-        return number >= 0 && number < STORE_DATABASES_MAX ? WORD_DATABASE : WORD_WRONG;
-    }
-    *len = word.len - 1;
-    if (word.data[*len] != '*' || memchr(word.data, '*', *len) != NULL ||
-        memchr(word.data, '?', *len) != NULL || memchr(word.data, '[', *len) != NULL)
-        return WORD_WRONG;
-    return WORD_PREFIX;
-}
-
-static bool next_word(struct slice *text, struct slice *word)
-{
-    while (text->len > 0 && text->data[0] == ' ')
-        text->data++, text->len--;
-    *word = (struct slice){text->data, 0};
-    while (text->len > 0 && text->data[0] != ' ')
-        text->data++, text->len--, word->len++;
-    return word->len > 0;
-}
+_Static_assert((int)KEEP_DATABASES_MAX == (int)STORE_DATABASES_MAX, "keep_word_read() checks the number");
 
 bool store_keep_ok(struct slice text)
 {
@@ -89,8 +63,8 @@ bool store_keep_ok(struct slice text)
     unsigned db;
     size_t len;
 
-    while (next_word(&text, &word))
-        if (read_word(word, &db, &len) == WORD_WRONG)
+    while (keep_word_next(&text, &word))
+        if (keep_word_read(word, &db, &len) == KEEP_WRONG)
             return false;
     return true;
 }
@@ -110,15 +84,15 @@ static struct keep_rules *rules_new(struct slice text, const _Atomic uint8_t *da
     if (text.len > 0)
         memcpy(copy, text.data, text.len);
     text.data = copy;
-    while (next_word(&text, &word)) {
-        switch (read_word(word, &db, &len)) {
-        case WORD_DATABASE: set_bit(r->dbs, databases[db]); break;
-        case WORD_PREFIX:
+    while (keep_word_next(&text, &word)) {
+        switch (keep_word_read(word, &db, &len)) {
+        case KEEP_DATABASE: set_bit(r->dbs, databases[db]); break;
+        case KEEP_PREFIX:
             r->any |= len == 0;
             set_bit(r->first, word.data[0]);
             r->prefixes[r->prefixes_len++] = (struct slice){word.data, len};
             break;
-        case WORD_WRONG: break; /* store_keep_ok() has refused it */
+        case KEEP_WRONG: break; /* store_keep_ok() has refused it */
         }
     }
     return r;

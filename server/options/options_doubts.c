@@ -1,0 +1,176 @@
+#include "server/options/options_doubts.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include "server/base/escape.h"
+#include "server/base/log.h"
+#include "server/options/keep_words.h"
+#include "server/options/options_table.h"
+
+enum {
+    TINY_BYTES = 16 * 1024, /* a smaller share of the memory is a percentage or a size without its unit */
+    WORD_SHOWN = 60,
+};
+#define SHOWN(word) (int)((word).len < WORD_SHOWN ? (word).len : WORD_SHOWN), (const char *)(word).data
+
+/* Returns true, so that a check can end with it. */
+__attribute__((format(printf, 2, 3))) static bool say(struct option_error *why, const char *format, ...)
+{
+    char text[OPTION_ERROR_MAX];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    option_say(why, "%s", text);
+    return true;
+}
+
+static bool has_any(struct slice word, const char *letters)
+{
+    for (size_t i = 0; i < word.len; i++) {
+        if (strchr(letters, word.data[i]) != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Returns the character behind "db:" and the digits that follow, or -1 if the word does not begin with "db:".
+ * At the end of the word, this is 0. */
+static int behind_database(struct slice word)
+{
+    size_t at = 3;
+
+    if (word.len < at || memcmp(word.data, "db:", at) != 0)
+        return -1;
+    while (at < word.len && isdigit(word.data[at]))
+        at++;
+    return at < word.len ? word.data[at] : 0;
+}
+
+static bool doubts_keep(const struct options *o, struct option_error *why)
+{
+    struct slice text = slice_of(o->keep), word;
+    unsigned db;
+    size_t len;
+
+    while (keep_word_next(&text, &word)) {
+        enum keep_word kind = keep_word_read(word, &db, &len);
+        int next = behind_database(word);
+
+        if (kind == KEEP_DATABASE && db >= (unsigned)o->databases)
+            return say(why, "db:%u keeps nothing, because the last database is %d (the option databases)", db,
+                       o->databases - 1);
+        if (kind == KEEP_PREFIX && next == '*')
+            return say(why,
+                       "%.*s keeps no database, but the keys whose names begin like this. Write db:1 db:2 "
+                       "for databases, or * for all keys",
+                       SHOWN(word));
+        if (kind == KEEP_PREFIX && next > 0 && strchr(",;\t", next) != NULL)
+            return say(
+                why,
+                "%.*s is the beginning of one name, and keeps no database. Write spaces between the words",
+                SHOWN(word));
+    }
+    return false;
+}
+
+/* Returns true for words that look like a switch. */
+static bool is_like_switch(struct slice word)
+{
+    static const char *const words[] = {"yes",  "no",    "kept", "keep", "on", "off",
+                                        "true", "false", "all",  "none", "0",  "1"};
+
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        if (slice_is(word, words[i]))
+            return true;
+    }
+    return false;
+}
+
+static bool doubts_standby(const struct options *o, struct option_error *why)
+{
+    struct slice text = slice_of(o->standby), word;
+    char consistency[OPTION_VALUE_MAX];
+
+    if (o->standby[0] == '\0' || strcmp(o->standby, "no") == 0)
+        return false;
+    while (keep_word_next(&text, &word)) {
+        int next = behind_database(word);
+
+        if (slice_equals(word, slice_of("yes")) || slice_equals(word, slice_of("kept")))
+            continue;
+        if (is_like_switch(word))
+            return say(
+                why,
+                "%.*s copies only the key with this name. Write yes, no, kept, or patterns such as session:*",
+                SHOWN(word));
+        if (next == 0 || next == '*')
+            return say(why,
+                       "%.*s is a pattern for names, and copies no database. Name the database in keep, and "
+                       "write standby kept",
+                       SHOWN(word));
+        if (has_any(word, ",;") && memchr(word.data, '*', word.len - 1) != NULL)
+            return say(why, "%.*s is a single pattern. Write spaces between several patterns", SHOWN(word));
+    }
+    if (strcmp(o->standby, "kept") == 0 && o->keep[0] == '\0')
+        return say(why, "kept copies nothing as long as the option keep names no keys");
+    if (options_get(o, "consistency", consistency) && strcmp(consistency, "strict") != 0)
+        return say(why, "no key gets a second copy, because this needs consistency strict");
+    return false;
+}
+
+static bool doubts_share(const struct options *o, const struct option_row *row, struct option_error *why)
+{
+    size_t bytes = __atomic_load_n((size_t *)option_field(o, row), __ATOMIC_RELAXED);
+
+    if (bytes == 0 && strcmp(row->name, "keep-memory") == 0)
+        return say(
+            why,
+            "0 leaves no memory for kept keys, so the node refuses all of them. For no limit, write 100%%");
+    if (bytes > 0 && bytes < TINY_BYTES)
+        return say(why,
+                   "%zu means %zu bytes, which is enough for hardly anything. Write a percentage or a unit, "
+                   "for example 70%% or 2gb",
+                   bytes, bytes);
+    return false;
+}
+
+static bool doubts_lines(const struct options *o, const struct option_row *row, struct option_error *why)
+{
+    const char *lost = o->replaced[row - option_rows];
+
+    return lost != NULL && say(why,
+                               "a later line or the command line has replaced '%.160s', which has no effect "
+                               "now. Write all words into the last line, and remove the others",
+                               lost);
+}
+
+bool options_doubt(const struct options *o, size_t i, char text[OPTION_DOUBT_MAX])
+{
+    const struct option_row *row = &option_rows[i];
+    struct option_error why;
+
+    if (option_is_redis(row))
+        return false;
+    if (!doubts_lines(o, row, &why) && !(row->kind == KIND_SHARE && doubts_share(o, row, &why)) &&
+        !(strcmp(row->name, "keep") == 0 && doubts_keep(o, &why)) &&
+        !(strcmp(row->name, "standby") == 0 && doubts_standby(o, &why)))
+        return false;
+    snprintf(text, OPTION_DOUBT_MAX, "%.*s: %.*s", OPTION_NAME_MAX, row->name,
+             OPTION_DOUBT_MAX - OPTION_NAME_MAX - 3, why.text);
+    return true;
+}
+
+void options_log_doubts(const struct options *o, const char *name)
+{
+    char text[OPTION_DOUBT_MAX];
+
+    for (size_t i = 0; i < options_count(); i++) {
+        if ((name == NULL || strcmp(name, options_name(i)) == 0) && options_doubt(o, i, text))
+            log_event(LOG_LEVEL_WARNING, "option_doubtful", "option=%s advice=\"%s\"", options_name(i),
+                      LOG_STRING(text));
+    }
+}
