@@ -77,6 +77,33 @@ kept()
     is OK cli SET job:x x
 }
 
+@test "all lines of keep count, also after CONFIG REWRITE" {
+    NODE_FILE=("$BATS_TEST_TMPDIR/corral.conf")
+    printf '%s\n' 'keep db:1' 'keep session:*' >"${NODE_FILE[0]}"
+    start_node
+    make_sessions_and_jobs
+    kept 501
+    is OK cli CONFIG SET keep 'session:* lock:*'
+    is OK cli CONFIG REWRITE
+    stop_node
+    start_node
+    is $'keep\nsession:* lock:*' cli CONFIG GET keep
+    not grep option_doubtful "$LOG"
+}
+
+@test "the log, --check-config and corral status explain a value that is surely a mistake" {
+    local said='keep-memory: 70 means 70 bytes'
+
+    run "$CORRAL_BIN/corrald" --port "$(free_port)" --memcache-port 0 --keep-memory 70 --check-config
+    [[ $status = 0 && $output == *"$said"* ]]
+    start_node --keep-memory 70
+    grep -q "warning event=option_doubtful .*$said" "$LOG"
+    [[ $(corral status) == *$'\n'"warning   $said"* ]]
+    is OK cli CONFIG SET keep-memory 70% keep 'db:*'
+    grep -q 'warning event=option_doubtful option=keep .*keeps no database' "$LOG"
+    [[ $(corral status) != *"$said"* ]]
+}
+
 @test "kept keys stay when they move to another node" {
     wait_for_nodes
     start_cluster 2 --maxmemory 64mb --pack no --keep "db:1 session:*"

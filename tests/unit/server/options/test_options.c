@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "server/options/options.h"
+#include "server/options/options_doubts.h"
 
 enum { KIB = 1024, MIB = 1024 * 1024 };
 
@@ -525,6 +526,86 @@ static void passwords_are_removed_from_the_command_line(void **state)
     }
 }
 
+/* Loads the text into fresh options. Checks the value of the option, and that the only doubt contains
+ * `doubt`. NULL: there is no doubt. */
+static void expect_lines(const char *lines, const char *name, const char *value, const char *doubt)
+{
+    char text[OPTION_DOUBT_MAX];
+    unsigned doubts = 0;
+
+    options_free(&o);
+    options_defaults(&o);
+    assert_true(load(lines));
+    expect_shown(name, value);
+    for (size_t i = 0; i < options_count_all(); i++) {
+        if (!options_doubt(&o, i, text))
+            continue;
+        if (doubt == NULL || strstr(text, doubt) == NULL)
+            fail_msg("%s: %s", lines, text);
+        doubts++;
+    }
+    assert_int_equal(doubts, doubt != NULL);
+}
+
+static void lines_of_keep_and_standby_add_up(void **state)
+{
+    (void)state;
+    expect_lines("keep db:1\nkeep session:* db:1\n", "keep", "db:1 session:*", NULL);
+    expect_lines("keep db:1\nkeep \"\"\nkeep a*\n", "keep", "a*", NULL);
+    expect_lines("standby kept\nstandby a* b*\n", "standby", "kept a* b*", NULL);
+    expect_lines("standby no\nstandby a*\n", "standby", "a*", NULL);
+    expect_lines("standby a*\nstandby yes\n", "standby", "yes", NULL);
+    expect_lines("standby yes\nstandby no\n", "standby", "no", NULL);
+    assert_int_equal(PARSE("--keep", "c*", "--keep=d*"), OPTIONS_RUN);
+    expect_shown("keep", "c* d*");
+}
+
+static void words_that_a_later_line_replaces_are_named(void **state)
+{
+    char lines[2 * OPTION_VALUE_MAX], last[OPTION_VALUE_MAX], text[OPTION_DOUBT_MAX];
+    size_t keep = 0;
+
+    (void)state;
+    expect_lines("standby a*\nstandby no\n", "standby", "no", "replaced 'a*'");
+    expect_lines("standby yes\nstandby a*\n", "standby", "a*", "replaced 'yes'");
+    expect_lines("cluster-seeds a b\ncluster-seeds c\ncluster-seeds b\n", "cluster-seeds", "b",
+                 "replaced 'a c'");
+    expect_lines("bind 10.0.0.1\nbind 127.0.0.1\n", "bind", "127.0.0.1", "replaced '10.0.0.1'");
+    expect_lines("bind 10.0.0.1\nbind 0.0.0.0\n", "bind", "0.0.0.0", NULL);
+    /* The node starts with these, although the lines together would be no valid value. */
+    expect_lines("keep sessions db:2\nkeep db:1\n", "keep", "db:2 db:1", "replaced 'sessions'");
+    snprintf(last, sizeof last, "%01020d*", 0);
+    snprintf(lines, sizeof lines, "keep db:1\nkeep %s\n", last);
+    expect_lines(lines, "keep", last, "replaced 'db:1'");
+    /* The command line wins over the file. */
+    expect_lines("keep db:1\n", "keep", "db:1", NULL);
+    assert_int_equal(PARSE("--keep", "a*"), OPTIONS_RUN);
+    expect_shown("keep", "a*");
+    while (strcmp(options_name(keep), "keep") != 0)
+        keep++;
+    assert_true(options_doubt(&o, keep, text));
+    assert_int_equal(options_change(&o, "keep", "b*", &err), OPTION_OK);
+    assert_false(options_doubt(&o, keep, text));
+}
+
+static void values_that_are_surely_mistakes_are_explained(void **state)
+{
+    (void)state;
+    expect_lines("keep db:*\n", "keep", "db:*", "keep: db:* keeps no database");
+    expect_lines("keep db:1,session:*\n", "keep", "db:1,session:*", "Write spaces");
+    expect_lines("keep db:16\n", "keep", "db:16", "the last database is 15");
+    expect_lines("keep db:15 db:users:* *\n", "keep", "db:15 db:users:* *", NULL);
+    expect_lines("keep-memory 70\n", "keep-memory", "70", "70 means 70 bytes");
+    expect_lines("keep-memory 0%\n", "keep-memory", "0", "refuses all");
+    expect_lines("keep-memory 1%\nmaxmemory-clients 0\n", "keep-memory", "1%", NULL);
+    expect_lines("maxmemory-clients 10\n", "maxmemory-clients", "10", "10 means 10 bytes");
+    expect_lines("standby YES\n", "standby", "YES", "only the key with this name");
+    expect_lines("standby db:1\n", "standby", "db:1", "copies no database");
+    expect_lines("standby kept\n", "standby", "kept", "copies nothing");
+    expect_lines("standby a*,b*\n", "standby", "a*,b*", "single pattern");
+    expect_lines("standby yes\nconsistency available\n", "standby", "yes", "needs consistency strict");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -537,6 +618,9 @@ int main(void)
         TEST(a_running_node_keeps_what_is_fixed),
         TEST(unknown_names_get_a_suggestion),
         TEST(the_command_line_sets_options),
+        TEST(lines_of_keep_and_standby_add_up),
+        TEST(words_that_a_later_line_replaces_are_named),
+        TEST(values_that_are_surely_mistakes_are_explained),
         TEST(the_command_line_says_what_is_wrong),
         TEST(words_that_are_too_long_together_are_refused),
         TEST(what_clients_are_told_is_a_name_or_an_address),
