@@ -16,18 +16,31 @@
 
 enum { AT_ONCE_MOST = 20, CONNECT_MS = 500, REST_MS = 50, READ_SIZE = 65536 };
 
-const struct habits ordinary = {"ordinary", 0, 8, false, {6, 3, 1}, 4, 1, 30, 60, 4, 4};
+const struct habits ordinary = {"ordinary", 0, 8, 0, {6, 3, 1}, 4, 1, 30, 60, 4, 4, false};
 /* Eager clients read the same keys again and again, so that other nodes keep copies of them. Authors change
  * these keys from time to time. */
-const struct habits eager = {"eager", 8, 2, true, {1, 0, 0}, 1, 1, 0, 40 * 60, 1, 0};
-const struct habits author = {"author", 8, 2, false, {7, 12, 1}, 1, 1, 400, 60, 8, 4};
+const struct habits eager = {"eager", 8, 2, 1, {1, 0, 0}, 1, 1, 0, 40 * 60, 1, 0, false};
+const struct habits author = {"author", 8, 2, 0, {7, 12, 1}, 1, 1, 400, 60, 8, 4, false};
 /* Busy clients send as many requests as possible. */
-const struct habits busy = {"busy", 10, 80, false, {6, 3, 1}, 16, AT_ONCE_MOST, 0, 8000, 4000, 50};
+const struct habits busy = {"busy", 10, 80, 0, {6, 3, 1}, 16, AT_ONCE_MOST, 0, 8000, 4000, 50, false};
 /* Readers read many keys at once. Each key changes only every few seconds, so most keys have a standby copy
  * when their node dies. */
-const struct habits reader = {
-    "reader", FIRST_PAGE, KEY_COUNT - FIRST_PAGE, false, {50, 15, 1}, KEYS_AT_ONCE, AT_ONCE_MOST, 0, 8000,
-    400,      0};
+const struct habits reader = {"reader",
+                              FIRST_PAGE,
+                              FIRST_REPEATED - FIRST_PAGE,
+                              0,
+                              {50, 15, 1},
+                              KEYS_AT_ONCE,
+                              AT_ONCE_MOST,
+                              0,
+                              8000,
+                              400,
+                              0,
+                              false};
+/* Repeaters send pipelines that write and read the same few keys several times. */
+const struct habits repeater = {
+    "repeating", FIRST_REPEATED, KEY_COUNT - FIRST_REPEATED, 3, {8, 11, 1}, 1, AT_ONCE_MOST, 10, 1000, 50, 40,
+    true};
 
 struct client {
     struct scene *scene;
@@ -40,6 +53,8 @@ struct client {
     int fd; /* -1: not connected */
     uint32_t watched;
     bool is_connected;
+    bool has_asked; /* on this connection */
+    uint32_t connection;
     unsigned node;
     int64_t patience;
     int64_t wake; /* when the client gives up, or sends its next request */
@@ -47,9 +62,11 @@ struct client {
     unsigned left; /* requests left for this node */
 
     struct request asked[AT_ONCE_MOST];
+    int64_t begins[AT_ONCE_MOST];
     unsigned asked_count;
     unsigned answered;
-    int64_t begin;
+    unsigned large;   /* of four values in this pipeline, so many are large */
+    unsigned unusual; /* of four commands, so many are unusual */
     struct text out;
     size_t sent;
     struct text in;
@@ -93,7 +110,9 @@ struct client *client_new(struct scene *scene, const struct habits *habits, uint
     }
     *c = (struct client){.scene = scene,
                          .habits = habits,
-                         .dialect = number % 2 == 0 ? RESP : MEMCACHED,
+                         .dialect = habits->varies    ? number % DIALECTS
+                                    : number % 2 == 0 ? RESP
+                                                      : MEMCACHED,
                          .number = number,
                          .dice = seed * 1000003 + number,
                          .fd = -1};
@@ -103,14 +122,27 @@ struct client *client_new(struct scene *scene, const struct habits *habits, uint
 
 /* ---- replies ---- */
 
-static void told(struct client *c, const struct request *r, const struct answer *answer)
+/* Returns the operation of the nth request on its first key, without the reply. */
+static struct operation operation_of(const struct client *c, unsigned nth)
 {
-    struct operation o = {.begin = c->begin,
-                          .end = moment(),
-                          .client = (uint16_t)c->number,
-                          .node = (uint8_t)c->node,
-                          .kind = (uint8_t)r->kind};
+    return (struct operation){.begin = c->begins[nth],
+                              .value = c->asked[nth].value,
+                              .connection = c->connection,
+                              .key = c->asked[nth].keys[0],
+                              .client = (uint16_t)c->number,
+                              .dialect = (uint8_t)c->dialect,
+                              .node = (uint8_t)c->node,
+                              .kind = (uint8_t)c->asked[nth].kind,
+                              .outcome = UNKNOWN};
+}
 
+/* Ends the oldest unanswered request. */
+static void told(struct client *c, const struct answer *answer)
+{
+    const struct request *r = &c->asked[c->answered];
+    struct operation o = operation_of(c, c->answered++);
+
+    o.end = moment();
     for (unsigned i = 0; i < r->count; i++) {
         o.key = r->keys[i];
         o.value = r->kind == SET ? r->value : answer->values[i];
@@ -127,7 +159,7 @@ static void go_away(struct client *c)
     static const struct answer none = {.outcome = UNKNOWN};
 
     while (c->answered < c->asked_count)
-        told(c, &c->asked[c->answered++], &none);
+        told(c, &none);
     close(c->fd);
     c->fd = -1;
     wake_at(c, moment() + REST_MS * MS);
@@ -147,7 +179,9 @@ void client_free(struct client **client)
 
 static unsigned choose_key(struct client *c)
 {
-    return c->habits->first_key + (c->habits->has_favourite ? c->favourite : below(c, c->habits->keys));
+    const struct habits *h = c->habits;
+
+    return h->first_key + (c->favourite + below(c, h->favourites > 0 ? h->favourites : h->keys)) % h->keys;
 }
 
 static void choose(struct client *c, struct request *r)
@@ -160,18 +194,14 @@ static void choose(struct client *c, struct request *r)
                                   : chance < weights[GET] + weights[SET] ? SET
                                                                          : DEL,
                           .count = 1,
-                          .keys = {(uint16_t)choose_key(c)}};
+                          .keys = {(uint16_t)choose_key(c)},
+                          .is_unusual = below(c, 4) < c->unusual,
+                          .is_first = !c->has_asked};
+    c->has_asked = true;
     if (r->kind == SET) {
-        r->value = ++written;
-        judge_began(c->scene->judge, &(struct operation){.begin = c->begin,
-                                                         .value = r->value,
-                                                         .key = r->keys[0],
-                                                         .client = (uint16_t)c->number,
-                                                         .node = (uint8_t)c->node,
-                                                         .kind = SET,
-                                                         .outcome = UNKNOWN});
-    } else if (r->kind == DEL && c->dialect == RESP) {
-        if (below(c, c->habits->removals_for_group) == 0)
+        r->value = 2 * ++written + (below(c, 4) < c->large); /* see key_name() */
+    } else if (r->kind == DEL && is_resp(c->dialect)) {
+        if (below(c, c->habits->removals_for_group) == 0 && !c->scene->is_quiet)
             request_widen(r, below(c, 2) ? BY_PREFIX : BY_TAG);
         else
             r->removal = below(c, 2) ? BY_KEY : BY_INVALIDATE;
@@ -183,7 +213,7 @@ static void choose(struct client *c, struct request *r)
              more > 0 && r->keys[r->count - 1] + 1u < last; more--, r->count++)
             r->keys[r->count] = (uint16_t)(r->keys[r->count - 1] + 1);
     }
-    if (c->dialect == RESP && c->habits->joint > 0 && request_may_join(r) && below(c, c->habits->joint) == 0)
+    if (is_resp(c->dialect) && c->habits->joint > 0 && request_may_join(r) && below(c, c->habits->joint) == 0)
         r->together = below(c, 2) ? IN_SCRIPT : IN_TRANSACTION;
 }
 
@@ -227,12 +257,21 @@ static void ask(struct client *c)
     c->left -= c->asked_count;
     c->answered = 0;
     c->out.length = c->sent = 0;
-    c->begin = moment();
+    if (c->habits->varies) {
+        c->large = 2 * below(c, 3);
+        c->unusual = 2 * below(c, 3);
+    }
     for (unsigned i = 0; i < c->asked_count; i++) {
+        struct operation o;
+
+        c->begins[i] = moment();
         choose(c, &c->asked[i]);
+        o = operation_of(c, i);
+        if (o.kind == SET)
+            judge_began(c->scene->judge, &o);
         request_write(&c->asked[i], c->dialect, &c->out);
     }
-    wake_at(c, c->begin + c->patience);
+    wake_at(c, c->begins[0] + c->patience);
     send_more(c);
 }
 
@@ -250,6 +289,7 @@ static void connect_somewhere(struct client *c)
 {
     /* Impatient clients leave requests behind. A node that was frozen finds these later. */
     static const int patience_ms[] = {300, 1000, 5000};
+    static uint32_t connections;
     struct sockaddr_in address = {.sin_family = AF_INET};
     int on = 1;
 
@@ -259,8 +299,10 @@ static void connect_somewhere(struct client *c)
     c->left = 1 + below(c, 2 * c->habits->stay);
     c->asked_count = c->answered = 0;
     c->in.length = 0;
-    c->is_connected = false;
-    address.sin_port = htons((uint16_t)(c->dialect == RESP ? c->scene->resp_port : c->scene->memcached_port));
+    c->is_connected = c->has_asked = false;
+    c->connection = ++connections;
+    address.sin_port =
+        htons((uint16_t)(is_resp(c->dialect) ? c->scene->resp_port : c->scene->memcached_port));
     address.sin_addr.s_addr = htonl(0x0a090000 + c->node);
     if ((c->fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)) < 0) {
         perror("chaos: socket");
@@ -313,8 +355,7 @@ static void listen_to(struct client *c)
             break;
         if (answer.outcome != OK)
             c->scene->complain(answer.complaint);
-        told(c, r, &answer);
-        c->answered++;
+        told(c, &answer);
         taken += (size_t)used;
     }
     c->in.length -= taken;
@@ -360,7 +401,7 @@ bool client_waits(const struct client *c)
 
 int64_t client_oldest(const struct client *c)
 {
-    return client_waits(c) ? c->begin : INT64_MAX;
+    return client_waits(c) ? c->begins[0] : INT64_MAX;
 }
 
 int64_t client_wakes(const struct client *c)

@@ -12,6 +12,7 @@ struct scene {
     unsigned resp_port; /* of each node */
     unsigned memcached_port;
     bool is_ending;    /* no client sends new requests */
+    bool is_quiet;     /* no client deletes a group of keys; weather.py says why */
     int64_t next_wake; /* when the next client has to act by itself */
     struct judge *judge;
     void (*note)(const struct operation *operation);
@@ -24,7 +25,7 @@ struct habits {
     const char *name;
     unsigned first_key;
     unsigned keys;
-    bool has_favourite; /* it uses only one of its keys until it goes to another node */
+    unsigned favourites; /* it uses only so many of its keys until it goes to another node; 0: all */
     unsigned weights[3];
     unsigned reads_at_once;
     unsigned at_once;
@@ -32,9 +33,10 @@ struct habits {
     unsigned stay;
     unsigned removals_for_group; /* one in so many DELs is about a group of keys */
     unsigned joint;              /* one in so many requests also names a key of another node; 0: none */
+    bool varies; /* it may have any dialect, and each pipeline has its own mix of commands and sizes */
 };
 
-extern const struct habits ordinary, eager, author, busy, reader;
+extern const struct habits ordinary, eager, author, busy, reader, repeater;
 
 struct client;
 

@@ -1,9 +1,10 @@
 /* clients.c - runs many clients of a cluster in one thread, and checks their replies at once.
  *
- *     clients NODES SEED BEGAN FOLDER ORDINARY EAGER AUTHORS BUSY READERS
+ *     clients NODES SEED BEGAN FOLDER ORDINARY EAGER AUTHORS BUSY READERS REPEATERS
  *
  * The arguments are the number of nodes, and the number of clients of each kind. BEGAN is the time in seconds
  * from which all times are counted. `chaos` starts this program, which ends when its standard input ends.
+ * The byte 1 there begins a quiet time (client.h), and 0 ends it.
  * Ends with 1 if a reply was wrong, or if there were no replies. */
 #include "tests/chaos/client.h"
 #include "tests/chaos/report.h"
@@ -20,7 +21,7 @@ enum {
     COMPARE_MS = 5,
     COMPARE_LEAST = 200, /* the least number of values of a key */
     PROGRESS_S = 60,
-    KINDS = 5,
+    KINDS = 6,
 };
 
 static struct client **clients;
@@ -82,6 +83,18 @@ static uint64_t requests(const struct habits *habits)
     return sum;
 }
 
+static void read_input(void)
+{
+    char byte;
+
+    if (read(STDIN_FILENO, &byte, 1) == 1) {
+        scene.is_quiet = byte == '1';
+        return;
+    }
+    scene.is_ending = true;
+    epoll_ctl(scene.poll, EPOLL_CTL_DEL, STDIN_FILENO, NULL);
+}
+
 static void play(void)
 {
     int64_t compared = 0, told = moment();
@@ -96,12 +109,10 @@ static void play(void)
             exit(2);
         }
         for (int i = 0; i < n; i++) {
-            if (events[i].data.ptr != NULL) {
+            if (events[i].data.ptr != NULL)
                 client_ready(events[i].data.ptr, events[i].events);
-            } else { /* standard input has ended */
-                scene.is_ending = true;
-                epoll_ctl(scene.poll, EPOLL_CTL_DEL, STDIN_FILENO, NULL);
-            }
+            else
+                read_input();
         }
         wake_clients();
         now = moment();
@@ -120,13 +131,14 @@ static void play(void)
 
 int main(int argc, char **argv)
 {
-    static const struct habits *const kinds[KINDS] = {&ordinary, &eager, &author, &busy, &reader};
+    static const struct habits *const kinds[KINDS] = {&ordinary, &eager, &author, &busy, &reader, &repeater};
     struct epoll_event end = {.events = EPOLLIN};
     uint64_t seed, all;
     bool is_right;
 
     if (argc != 5 + KINDS) {
-        fprintf(stderr, "usage: clients NODES SEED BEGAN FOLDER ORDINARY EAGER AUTHORS BUSY READERS\n");
+        fprintf(stderr,
+                "usage: clients NODES SEED BEGAN FOLDER ORDINARY EAGER AUTHORS BUSY READERS REPEATERS\n");
         return 2;
     }
     seed = strtoull(argv[2], NULL, 10);

@@ -1,10 +1,16 @@
-/* dialect.h - writes requests and reads replies, in RESP and in memcached's text protocol. */
+/* dialect.h - writes requests and reads replies, in RESP2, RESP3 and memcached's three protocols. */
 #ifndef CORRAL_CHAOS_DIALECT_H
 #define CORRAL_CHAOS_DIALECT_H
 
 #include "tests/chaos/judge.h"
 
-enum dialect { RESP, MEMCACHED };
+/* Only RESP and MEMCACHED, the text protocol, are used with tags. META and BINARY read one key at a time. */
+enum dialect { RESP, MEMCACHED, RESP3, META, BINARY, DIALECTS };
+
+static inline bool is_resp(enum dialect dialect)
+{
+    return dialect == RESP || dialect == RESP3;
+}
 
 /* The ways to delete a key. */
 enum removal { BY_KEY, BY_INVALIDATE, BY_PREFIX, BY_TAG };
@@ -13,7 +19,12 @@ enum removal { BY_KEY, BY_INVALIDATE, BY_PREFIX, BY_TAG };
  * executes the request. */
 enum together { ALONE, IN_SCRIPT, IN_TRANSACTION };
 
-enum { KEYS_AT_ONCE = 200, FIRST_PAGE = 90, KEY_COUNT = FIRST_PAGE + 2000 };
+enum {
+    KEYS_AT_ONCE = 200,
+    FIRST_PAGE = 90,
+    FIRST_REPEATED = FIRST_PAGE + 2000,
+    KEY_COUNT = FIRST_REPEATED + 100
+};
 
 struct text {
     char *bytes;
@@ -28,6 +39,9 @@ struct request {
     uint16_t keys[KEYS_AT_ONCE];
     uint64_t value; /* to write */
     enum together together;
+    bool is_unusual; /* uses another command with the same effect, which may take another path through the
+                        node */
+    bool is_first;   /* of its connection */
 };
 
 struct answer {
@@ -37,7 +51,9 @@ struct answer {
 };
 
 /* Returns the name of a key. Keys 0 to 7 are "key:N", 8 and 9 "hot:N", and 10 to 73 "busy:NN". Up to
- * FIRST_PAGE, they are "tagged:NN", each with one of four tags. All others are "page:NNNN". */
+ * FIRST_PAGE, they are "tagged:NN", each with one of four tags. Up to FIRST_REPEATED, they are "page:NNNN".
+ * All others are "again:NN". Their values with odd numbers have more than 4 KB, so nodes forward them one by
+ * one. */
 const char *key_name(unsigned key);
 
 /* Changes a DEL of `key` into one of all keys with the same name up to the last letter, or with the same

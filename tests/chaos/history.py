@@ -12,7 +12,12 @@ within the stay of another value (Gibbons and Korach, "Testing shared memories",
 sorting.
 
 A write whose outcome is unknown counts only if a client has read its value. It may take effect at any time after its
-begin, once or never."""
+begin, once or never.
+
+The requests of one connection also take effect in their order, although those of a pipeline overlap in time. So if a
+connection writes or reads one value of a key and then another one, the first is the older one. This is checked against
+the other operations of that connection, and against the times of both values. Longer cycles, which lead through
+the pipelines of several connections, are not found."""
 import bisect
 import collections
 import math
@@ -20,8 +25,9 @@ import math
 OK, MISS, REFUSED, UNKNOWN = "ok", "miss", "refused", "unknown"
 GET, SET, DEL = "GET", "SET", "DEL"
 
-# begin and end are times of one clock; value is what was written or read, or None; who is for people
-Operation = collections.namedtuple("Operation", "kind key value begin end outcome who", defaults=("",))
+# begin and end are times of one clock; value is what was written or read, or None; who is for people.
+# connection is a number, or 0 if the order is not checked. Its requests begin in the order in which they are sent.
+Operation = collections.namedtuple("Operation", "kind key value begin end outcome who connection", defaults=("", 0))
 Violation = collections.namedtuple("Violation", "key why operations")
 
 Span = collections.namedtuple("Span", "low high write first last")
@@ -49,9 +55,8 @@ def check_key(key, operations):
             found.append(Violation(key, "a value whose write was refused", [write, read]))
         else:
             groups.setdefault(read.value, [write]).append(read)
-    spans = [span_of(group) for group in groups.values()]
-    spans += [span_of([o]) for o in operations if o.kind == DEL and o.outcome == OK]
-    return found + misplaced(key, spans)
+    every = [*groups.values(), *([o] for o in operations if o.kind == DEL and o.outcome == OK)]
+    return found + misplaced(key, list(map(span_of, every))) + out_of_order(key, every)
 
 
 def end_of(operation):
@@ -80,4 +85,30 @@ def misplaced(key, spans):
         at = bisect.bisect_left(lows, visit.high) - 1
         if at >= 0 and visit.low < apart[at].high:
             found.append(Violation(key, "an older value than the last", [apart[at].write, apart[at].first, visit.write, apart[at].last]))
+    return found
+
+
+def out_of_order(key, groups):
+    """Returns the violations of the order of connections. Each group has a write and the reads of its value."""
+    connections = collections.defaultdict(list)
+    for group in groups:
+        span = span_of(group)
+        for o in group:
+            if o.connection and o.outcome == OK:
+                connections[o.connection].append((o, span))
+    found = []
+    for connection, steps in connections.items():
+        before, left = None, {}  # left: for each write, the operation with which this connection has left its value
+        for o, span in sorted(steps, key=lambda step: step[0].begin):
+            moves = before is not None and before is not span
+            if span.write.connection == connection and o.begin < span.write.begin:
+                found.append(Violation(key, "a read saw a later write of its connection", [o, span.write]))
+            elif span.write in left:
+                found.append(Violation(key, "a value came back on one connection", [span.write, left[span.write], o]))
+            elif moves and span.low < before.high:
+                found.append(Violation(key, "two values in another order than on a connection",
+                                       [before.write, span.first, before.last]))
+            if moves:
+                left[before.write] = o
+            before = span
     return found

@@ -8,15 +8,25 @@
  *
  * A value is *over* if a later one was there before any of the running operations began. Each further read of
  * it would be wrong, so it is forgotten, and a read of a forgotten value is reported as wrong. A write with
- * an unknown outcome may take effect at any time. So it is remembered until a client reads its value. */
+ * an unknown outcome may take effect at any time. So it is remembered until a client reads its value.
+ *
+ * A connection *leaves* a value when its next operation on the key has another one. That other value is then
+ * later, even if all of these operations are in one pipeline and overlap in time. */
 #include "tests/chaos/judge.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <uthash.h>
 
 enum {
     IN_TURN = 8 /* number of keys that each call of judge_compare() compares even if they have few values */
+};
+
+/* The operation with which a connection has left a value. */
+struct departure {
+    struct operation by;
+    struct departure *next;
 };
 
 struct value {
@@ -27,6 +37,9 @@ struct value {
     struct operation write;
     struct operation first; /* the operation that ended first */
     struct operation last;  /* the operation that began last */
+    struct departure *departures;
+    /* If there are departures: of all operations on the values that they led to, the one that ended first. */
+    struct operation replaced;
     UT_hash_handle hh;
 };
 
@@ -44,6 +57,13 @@ struct latest {
     struct value *second;
 };
 
+/* The value that a client has last written to a key, or read from it. */
+struct position {
+    uint64_t value; /* 0: it has deleted the key */
+    int64_t begin;  /* of that operation */
+    uint32_t connection;
+};
+
 struct judge {
     struct value *by_number;
     struct key *keys;
@@ -52,6 +72,8 @@ struct judge {
     size_t remembered;
     struct latest *latest;
     size_t latest_room;
+    struct position *positions; /* for each client, one for each key */
+    unsigned client_count;
     judge_hears *accuse;
     void *context;
 };
@@ -92,6 +114,10 @@ static void forget(struct judge *judge, struct value *value)
     if (value->number != 0)
         HASH_DEL(judge->by_number, value);
     judge->remembered--;
+    for (struct departure *next; value->departures != NULL; value->departures = next) {
+        next = value->departures->next;
+        free(value->departures);
+    }
     free(value);
 }
 
@@ -110,8 +136,75 @@ void judge_free(struct judge **judge)
     }
     free((*judge)->keys);
     free((*judge)->latest);
+    free((*judge)->positions);
     free(*judge);
     *judge = NULL;
+}
+
+/* ---- the order of one connection ---- */
+
+static void accuse_order(struct judge *judge, const char *why, struct value *value,
+                         const struct operation *one, const struct operation *other)
+{
+    const struct operation *operations[] = {&value->write, one, other};
+
+    if (!value->accused)
+        judge->accuse(judge->context, why, operations, other != NULL ? 3 : 2);
+    value->accused = true;
+}
+
+static void check_replaced(struct judge *judge, struct value *value)
+{
+    if (value->departures != NULL && value->last.begin > value->replaced.end)
+        accuse_order(judge, "two values in another order than on a connection", value, &value->replaced,
+                     &value->last);
+}
+
+/* Checks an operation against the earlier ones on its value. */
+static void check_order(struct judge *judge, struct value *value, const struct operation *o)
+{
+    if (o->connection != 0 && o->connection == value->write.connection && o->begin < value->write.begin)
+        accuse_order(judge, "a read saw a later write of its connection", value, o, NULL);
+    for (const struct departure *d = value->departures; d != NULL; d = d->next) {
+        if (d->by.connection == o->connection)
+            accuse_order(judge, "a value came back on one connection", value, &d->by, o);
+    }
+    check_replaced(judge, value);
+}
+
+static struct position *position_of(struct judge *judge, const struct operation *o)
+{
+    size_t keys = judge->key_count;
+
+    for (; judge->client_count <= o->client; judge->client_count++) {
+        judge->positions =
+            enough(judge->positions, (judge->client_count + 1) * keys, sizeof *judge->positions);
+        memset(judge->positions + judge->client_count * keys, 0, keys * sizeof *judge->positions);
+    }
+    return &judge->positions[o->client * keys + o->key];
+}
+
+/* Notes that the connection of the operation is at this value now. */
+static void arrive(struct judge *judge, struct value *value, const struct operation *o)
+{
+    struct position *position = position_of(judge, o);
+    struct departure *departure;
+    struct value *left = NULL;
+
+    if (o->connection != 0 && position->connection == o->connection && position->value != value->number) {
+        HASH_FIND(hh, judge->by_number, &position->value, sizeof position->value, left);
+        if (position->value == 0 && value->first.end < position->begin)
+            accuse_order(judge, "a value outlived a delete of the same connection", value, o, NULL);
+    }
+    *position = (struct position){value->number, o->begin, o->connection};
+    if (left == NULL)
+        return;
+    if (left->departures == NULL || value->first.end < left->replaced.end)
+        left->replaced = value->first;
+    departure = enough(NULL, 1, sizeof *departure);
+    *departure = (struct departure){*o, left->departures};
+    left->departures = departure;
+    check_replaced(judge, left);
 }
 
 /* ---- events ---- */
@@ -131,6 +224,8 @@ static void see(struct judge *judge, struct value *value, const struct operation
     }
     if (operation->begin >= value->last.begin)
         value->last = *operation;
+    check_order(judge, value, operation);
+    arrive(judge, value, operation);
 }
 
 /* Reports a wrong read, together with the last operations of the key, which may explain it. */

@@ -1,11 +1,13 @@
 /* judge.h - checks, while the clients are running, whether all replies of a cluster can be true.
  *
- * history.py defines what is right: each key is one linearizable register that may become empty at any time.
+ * history.py defines what is right: each key is one linearizable register that may become empty at any time,
+ * and the requests of one connection take effect in their order.
  * The memory of this judge does not grow with the number of operations, so a run can last as long as you
  * want.
  *
  * All times come from one clock that never returns the same time twice. An operation begins before its
- * request is sent, and ends after its reply has been read. Call judge_ended() in the order of the ends. */
+ * request is sent, and ends after its reply has been read. Call judge_ended() in the order of the ends. The
+ * requests of one connection begin and end in the order in which they are sent. */
 #ifndef CORRAL_CHAOS_JUDGE_H
 #define CORRAL_CHAOS_JUDGE_H
 
@@ -23,8 +25,10 @@ struct operation {
     int64_t end;
     uint64_t value; /* the number of the value that was written or read. Each value is written once; 0 means
                        none */
+    uint32_t connection; /* a number that no other connection has; 0: its order is not checked */
     uint16_t key;
-    uint16_t client;
+    uint16_t client; /* has one connection at a time */
+    uint8_t dialect; /* only for messages, like `node` */
     uint8_t node;
     uint8_t kind;
     uint8_t outcome;

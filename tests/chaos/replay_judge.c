@@ -1,9 +1,11 @@
 /* replay_judge.c - judge.c for histories that are there already: test_history.py holds it against history.py.
  *
  * Each line is an event, in the order in which they happened:
- *     b VALUE KEY BEGIN                           a write begins
- *     e KIND OUTCOME VALUE KEY BEGIN END OLDEST   an operation is over; of those under way one began at
- * OLDEST .                                           the history ends: prints how many violations it has */
+ *     b VALUE KEY CONNECTION BEGIN                           a write begins
+ *     e KIND OUTCOME VALUE KEY CONNECTION BEGIN END OLDEST   an operation ends. OLDEST is the first begin of
+ *                                                            those that are under way
+ *     .                                                      the history ends: prints how many violations it
+ *                                                            has */
 #include "tests/chaos/judge.h"
 
 #include <inttypes.h>
@@ -27,11 +29,15 @@ int main(void)
         struct operation o = {.kind = SET};
         int64_t oldest;
 
-        if (sscanf(line, "b %" SCNu64 " %" SCNu16 " %" SCNd64, &o.value, &o.key, &o.begin) == 3) {
+        if (sscanf(line, "b %" SCNu64 " %" SCNu16 " %" SCNu32 " %" SCNd64, &o.value, &o.key, &o.connection,
+                   &o.begin) == 4) {
             judge_began(judge, &o);
         } else if (sscanf(line,
-                          "e %" SCNu8 " %" SCNu8 " %" SCNu64 " %" SCNu16 " %" SCNd64 " %" SCNd64 " %" SCNd64,
-                          &o.kind, &o.outcome, &o.value, &o.key, &o.begin, &o.end, &oldest) == 7) {
+                          "e %" SCNu8 " %" SCNu8 " %" SCNu64 " %" SCNu16 " %" SCNu32 " %" SCNd64 " %" SCNd64
+                          " %" SCNd64,
+                          &o.kind, &o.outcome, &o.value, &o.key, &o.connection, &o.begin, &o.end,
+                          &oldest) == 8) {
+            o.client = (uint16_t)o.connection;
             judge_ended(judge, &o);
             judge_compare(judge, oldest,
                           0); /* after each event, so that values are forgotten as early as possible */

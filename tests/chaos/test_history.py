@@ -10,20 +10,21 @@ import unittest
 
 sys.dont_write_bytecode = True
 from history import DEL, GET, MISS, OK, REFUSED, SET, UNKNOWN, Operation, check
-from toy import BUGS, Toy
+from toy import BUGS, PIPELINE_BUGS, Toy
 
 
 def history(text):
     """Reads lines such as "SET a 1-3", "GET a 4-5", "GET - 4-5" (a miss) and "DEL 4-5", with "refused" or "unknown"
-    at the end."""
+    at the end. "2: " at the beginning of a line is the number of its connection."""
     operations = []
     for line in filter(None, map(str.strip, text.splitlines())):
         words = line.split()
+        connection = int(words.pop(0)[:-1]) if words[0].endswith(":") else 0
         kind = words.pop(0)
         value = words.pop(0) if kind != DEL else None
         begin, end = map(float, words.pop(0).split("-"))
         outcome = words.pop() if words else MISS if value == "-" else OK
-        operations.append(Operation(kind, "k", None if value == "-" else value, begin, end, outcome))
+        operations.append(Operation(kind, "k", None if value == "-" else value, begin, end, outcome, connection=connection))
     return operations
 
 
@@ -37,6 +38,9 @@ def possible(operations):
             if o.begin > soonest:
                 continue
             if o.kind == GET and o.value != value:
+                continue
+            if o.connection and o.outcome == OK and any(
+                    other.connection == o.connection and other.outcome == OK and other.begin < o.begin for other in left):
                 continue
             if go(left - {o}, value if o.kind == GET else o.value):
                 return True
@@ -58,11 +62,11 @@ def events(history):
         if not ends:
             under_way[n] = moment
             if o.kind == SET:
-                yield "b %d %d %d" % (value, key, moment)
+                yield "b %d %d %d %d" % (value, key, o.connection, moment)
             continue
         begin = under_way.pop(n)
-        yield "e %d %d %d %d %d %d %d" % ([GET, SET, DEL].index(o.kind), [OK, MISS, REFUSED, UNKNOWN].index(o.outcome), value,
-                                          key, begin, moment, next(iter(under_way.values()), moment + 1))
+        yield "e %d %d %d %d %d %d %d %d" % ([GET, SET, DEL].index(o.kind), [OK, MISS, REFUSED, UNKNOWN].index(o.outcome), value,
+                                             key, o.connection, begin, moment, next(iter(under_way.values()), moment + 1))
     yield "."
 
 
@@ -137,17 +141,43 @@ class ByHand(Judged):
         mine = history("SET a 1-2 \n GET a 5-6")
         self.assertEqual([], self.check(mine + [o._replace(key="other") for o in history("SET b 3-4 \n DEL 4-5")]))
 
+    def test_a_read_before_a_write_of_its_pipeline(self):
+        self.right("SET a 1-2 \n 1: GET b 3-5 \n 2: SET b 4-6")
+        self.wrong("SET a 1-2 \n 1: GET b 3-5 \n 1: SET b 4-6", "a read saw a later write of its connection")
+
+    def test_a_read_behind_a_write_of_its_pipeline(self):
+        self.right("1: SET a 1-4 \n 1: SET b 2-5 \n 2: GET a 3-6")
+        self.wrong("1: SET a 1-4 \n 1: SET b 2-5 \n 1: GET a 3-6", "a value came back on one connection")
+        self.wrong("1: SET a 1-4 \n 1: DEL 2-5 \n 1: GET a 3-6", "a value came back on one connection")
+        self.wrong("SET a 1-2 \n 1: SET b 3-5 \n 1: GET a 4-6", "two values in another order than on a connection")
+        self.wrong("SET a 1-2 \n 1: DEL 3-5 \n 1: GET a 4-6", "two values in another order than on a connection")
+
+    def test_another_client_may_write_between_two_requests_of_a_pipeline(self):
+        self.right("1: SET a 1-4 \n 1: GET b 2-5 \n 2: SET b 3-6")
+
+    def test_the_last_write_of_a_pipeline_stays(self):
+        self.right("1: SET a 1-3 \n 1: SET b 2-4 \n 2: GET b 5-6 \n 2: GET - 7-8")
+        self.right("1: SET a 1-3 \n 1: SET b 2-4 refused \n 2: GET a 5-6")
+        self.wrong("1: SET a 1-3 \n 1: SET b 2-4 \n 2: GET a 5-6", "two values in another order than on a connection")
+
 
 class Planted(Judged):
     def test_a_right_cluster_is_right(self):
         for seed in range(200):
             self.assertEqual([], self.check(Toy(seed).play()), "seed %d" % seed)
+            self.assertEqual([], self.check(Toy(seed).play_pipelines(30, clients=1 + seed % 3)), "seed %d" % seed)
 
     def test_every_bug_is_found(self):
         self.assertGreaterEqual(len(BUGS), 12)
         for bug in BUGS:
             found = sum(bool(self.check(Toy(seed, bug).play())) for seed in range(20))
             self.assertGreaterEqual(found, 10, bug)
+
+    def test_every_bug_of_pipelines_is_found_by_their_order(self):
+        for bug in PIPELINE_BUGS:
+            histories = [Toy(seed, bug).play_pipelines() for seed in range(20)]
+            self.assertGreaterEqual(sum(bool(self.check(operations)) for operations in histories), 10, bug)
+            self.assertEqual([], self.check([o._replace(connection=0) for o in histories[0]]), bug)
 
 
 class AgainstEveryOrder(Judged):
@@ -168,6 +198,23 @@ class AgainstEveryOrder(Judged):
             verdicts[right] += 1
             self.assertEqual(right, not self.check(operations), operations)
         self.assertGreater(min(verdicts), 200)
+
+    def test_no_possible_pipelines_are_reported(self):
+        dice = random.Random(5)
+        wrong = 0
+        for _ in range(3000):
+            operations, values = [], ["a", "b", "c"]
+            kinds, moments = dice.sample([SET, SET, SET, DEL, GET, GET, GET, GET], 8), dice.sample(range(100), 16)
+            for connection in (1, 2):
+                times = sorted(moments.pop() for _ in range(8))
+                for begin, end in zip(times[:4], times[4:]):
+                    kind = kinds.pop()
+                    value = values.pop() if kind == SET else dice.choice("abc") if kind == GET else None
+                    operations.append(Operation(kind, "k", value, begin, end, OK, connection=connection))
+            if self.check(operations):
+                wrong += 1
+                self.assertFalse(possible(operations), operations)
+        self.assertTrue(100 < wrong < 2900, wrong)
 
     def test_time_grows_with_length(self):
         began = time.process_time()

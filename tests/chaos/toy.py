@@ -1,8 +1,8 @@
 """toy.py - a simulated cluster with planted bugs, to test the judge.
 
 Clients send requests for a few keys to two nodes. An operation takes effect once between its begin and its end. A
-random clock decides when. Without a bug, every history is right. Each row of BUGS is a function that replaces a part
-of the Toy."""
+random clock decides when. Without a bug, every history is right. Each row of BUGS and PIPELINE_BUGS is a function that
+replaces a part of the Toy."""
 import random
 
 from history import DEL, GET, MISS, OK, REFUSED, SET, UNKNOWN, Operation
@@ -13,7 +13,7 @@ class Toy:
 
     def __init__(self, seed, bug=None):
         self.random = random.Random(seed)
-        self.bug = BUGS.get(bug, {})
+        self.bug = {**BUGS, **PIPELINE_BUGS}.get(bug, {})
         self.values, self.copies, self.late, self.history, self.last = {}, [{}, {}], [], [], None
         self.now = 0
 
@@ -28,19 +28,38 @@ class Toy:
             free[client] = end
             kind = self.random.choice([GET, GET, GET, SET, SET, DEL])
             pending.append((effect, begin, end, kind, "k%d" % self.random.randrange(keys), "v%d" % n, client % 2))
-        for effect, begin, end, kind, key, value, node in sorted(pending):
+        return self.execute(pending)
+
+    def play_pipelines(self, pipelines=100, clients=2, keys=2):
+        """All requests of a pipeline are sent before the first takes effect, and get their replies after the last."""
+        free = [0] * clients
+        pending = []
+        for n in range(pipelines):
+            client = min(range(clients), key=free.__getitem__)
+            length = self.random.randint(1, 6)
+            begins, effects, ends = ([free[client] + part + t for t in sorted(self.random.random() for _ in range(length))]
+                                     for part in range(3))
+            free[client] = ends[-1]
+            kinds = self.random.choices([GET, GET, GET, SET, SET, DEL], k=length)
+            for i, effect in enumerate(self.hook("effects", effects, kinds)):
+                key = "k%d" % self.random.randrange(keys)
+                pending.append((effect, begins[i], ends[i], kinds[i], key, "v%d.%d" % (n, i), client % 2, client + 1))
+        return self.execute(pending)
+
+    def execute(self, pending):
+        for effect, *request in sorted(pending):
             self.now = effect
             self.land()
-            self.do(begin, end, kind, key, value, node)
+            self.do(*request)
         return self.history
 
-    def do(self, begin, end, kind, key, value, node):
+    def do(self, begin, end, kind, key, value, node, connection=0):
         if kind == GET:
             seen = self.hook("read", self.values.get(key), key, node)
             if self.random.random() < 0.05:  # evicted, or the node has no serving lease
                 seen = None
             self.last = seen
-            self.history.append(Operation(GET, key, seen, begin, end, MISS if seen is None else OK))
+            self.history.append(Operation(GET, key, seen, begin, end, MISS if seen is None else OK, connection=connection))
             return
         wanted = value if kind == SET else None
         fate = self.random.random()
@@ -53,7 +72,7 @@ class Toy:
             self.hook("written", None, key, node, before, wanted)
         else:
             self.hook("not_written", None, key, wanted)
-        self.history.append(Operation(kind, key, wanted, begin, end, outcome))
+        self.history.append(Operation(kind, key, wanted, begin, end, outcome, connection=connection))
 
     def hook(self, name, otherwise, *arguments):
         return self.bug[name](self, otherwise, *arguments) if name in self.bug else otherwise
@@ -156,6 +175,20 @@ def torn(toy, value, key, node):
     return value[:-1] + "?" if value is not None and toy.seldom() else value
 
 
+def sent_again(kind):
+    """The first request of this kind comes back without having been executed, and is executed after all others."""
+    def effects(toy, times, kinds):
+        if kind in kinds:
+            times.insert(kinds.index(kind), times.pop())
+        return times
+    return effects
+
+
+def writes_reversed(toy, times, kinds):
+    writes = [time for time, kind in zip(times, kinds) if kind == SET]
+    return [writes.pop() if kind == SET else time for time, kind in zip(times, kinds)]
+
+
 BUGS = {
     "a near copy outlives writes": {"read": near_copy},
     "a near copy hears of sets, not of deletes": {"read": near_copy, "written": forget_sets_only},
@@ -172,4 +205,12 @@ BUGS = {
     "a refused write lands later over a newer one": {"not_written": refused_lands_later},
     "replies are crossed": {"read": replies_crossed},
     "a value is torn": {"read": torn},
+}
+
+# The times alone do not show these, because the requests of a pipeline overlap.
+PIPELINE_BUGS = {
+    "a read is sent again after a later write": {"effects": sent_again(GET)},
+    "a write is sent again after later requests": {"effects": sent_again(SET)},
+    "a delete is sent again after later requests": {"effects": sent_again(DEL)},
+    "the writes of a pipeline change their order": {"effects": writes_reversed},
 }

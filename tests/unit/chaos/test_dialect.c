@@ -129,6 +129,72 @@ static void test_a_reply_to_another_request(void **state)
     assert_int_equal(-1, answer_read(&get, MEMCACHED, "VALUE busy:11 0 1\r\nx\r\nEND\r\n", 27, &answer));
 }
 
+static void test_resp3_begins_with_hello(void **state)
+{
+    const struct request get = {.kind = GET, .count = 1, .keys = {BUSY_10}, .is_first = true};
+    struct text hit = {0};
+
+    (void)state;
+    add(&hit, "%2\r\n$5\r\nproto\r\n:3\r\n$7\r\nmodules\r\n*0\r\n");
+    add_value(&hit, "$", BUSY_10, SHORT);
+    assert_int_equal(SHORT, read_answer(&get, RESP3, &hit).values[0]);
+    assert_int_equal(0, read_line(&get, RESP3, "%0\r\n_\r\n").values[0]);
+}
+
+static void test_an_empty_string_is_a_miss_only_for_getrange(void **state)
+{
+    struct request get = {.kind = GET, .count = 1, .keys = {BUSY_10}};
+
+    (void)state;
+    assert_int_equal(UINT64_MAX, read_line(&get, RESP, "$0\r\n\r\n").values[0]);
+    get.is_unusual = true;
+    assert_int_equal(0, read_line(&get, RESP, "$0\r\n\r\n").values[0]);
+}
+
+static void test_meta(void **state)
+{
+    const struct request get = {.kind = GET, .count = 1, .keys = {BUSY_10}};
+    const struct request set = {.kind = SET, .count = 1, .keys = {BUSY_10}, .value = SHORT};
+    struct text hit = {0};
+
+    (void)state;
+    add_value(&hit, "VA ", BUSY_10, LONG);
+    assert_int_equal(LONG, read_answer(&get, META, &hit).values[0]);
+    assert_int_equal(OK, read_line(&get, META, "EN\r\n").outcome);
+    assert_int_equal(OK, read_line(&set, META, "HD\r\n").outcome);
+    assert_int_equal(REFUSED, read_line(&set, META, "NS\r\n").outcome);
+}
+
+/* Reads a binary reply. The dialect puts the number of the key into the opaque field of a request. */
+static struct answer read_binary(const struct request *request, char status, const char *body, size_t length)
+{
+    char header[24] = {(char)0x81, request->kind == SET, [7] = status, [11] = (char)length};
+    uint32_t opaque = request->keys[0];
+    struct text text = {0};
+
+    memcpy(header + 12, &opaque, sizeof opaque);
+    text_reserve(&text, sizeof header + length);
+    memcpy(text.bytes, header, sizeof header);
+    memcpy(text.bytes + sizeof header, body, length);
+    text.length = sizeof header + length;
+    return read_answer(request, BINARY, &text);
+}
+
+static void test_binary(void **state)
+{
+    const struct request get = {.kind = GET, .count = 1, .keys = {BUSY_10}};
+    const struct request set = {.kind = SET, .count = 1, .keys = {BUSY_10}, .value = SHORT};
+    struct text value = value_of(BUSY_10, SHORT);
+
+    (void)state;
+    assert_int_equal(SHORT, read_binary(&get, 0, value.bytes, value.length).values[0]);
+    assert_int_equal(OK, read_binary(&get, 1, "Not found", 9).outcome);
+    assert_int_equal(OK, read_binary(&set, 0, "", 0).outcome);
+    assert_int_equal(REFUSED, read_binary(&set, 5, "Not stored", 10).outcome);
+    assert_int_equal(UNKNOWN, read_binary(&set, 5, "it is unknown", 13).outcome);
+    free(value.bytes);
+}
+
 static void test_groups(void **state)
 {
     struct request removal = {.kind = DEL, .count = 1, .keys = {BUSY_11}};
@@ -156,6 +222,10 @@ int main(void)
         cmocka_unit_test(test_mixed_values_are_recognised),
         cmocka_unit_test(test_writes),
         cmocka_unit_test(test_a_reply_to_another_request),
+        cmocka_unit_test(test_resp3_begins_with_hello),
+        cmocka_unit_test(test_an_empty_string_is_a_miss_only_for_getrange),
+        cmocka_unit_test(test_meta),
+        cmocka_unit_test(test_binary),
         cmocka_unit_test(test_groups),
     };
 
