@@ -1,4 +1,5 @@
 """probe.py - requests that `chaos` itself sends to the nodes."""
+import re
 import socket
 import threading
 
@@ -26,6 +27,24 @@ def figures(node, names):
     except OSError:
         pass
     return found
+
+
+def is_settled(node, members, needs_slots):
+    """Returns true if the node knows so many living members, moves no keys, and has slots if it needs them."""
+    wanted = {"members_alive": members, "granules_moving": 0, "granules_pulling": 0}
+    found = figures(node, [*wanted, "granules_held"])
+    return (found.pop("granules_held", 0) > 0 or not needs_slots) and found == wanted
+
+
+def joint_node(node):
+    """Returns the number of the node that has slot 0 according to this node, or None if it does not say."""
+    try:
+        with connect(node) as connection:
+            connection.sendall(b"CLUSTER NODES\r\n")
+            found = re.search(rb" 10\.9\.0\.(\d+):.* connected 0\b", connection.recv(1 << 16))
+    except OSError:
+        return None
+    return found and int(found[1])
 
 
 class Sums(threading.Thread):

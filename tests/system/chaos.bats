@@ -21,7 +21,9 @@ weather()
 
 @test "the judge finds planted bugs, and reports nothing else" {
     REPLAY_JUDGE=$programs/tests/chaos/replay_judge python3 "$chaos/test_history.py"
-    python3 "$chaos/test_job_history.py"
+    for subject in job counter tracking; do
+        python3 -B "$chaos/test_${subject}_history.py"
+    done
 }
 
 # The nodes are paused for longer than their leases last, while requests wait in their sockets.
@@ -67,4 +69,15 @@ END
 6.5  0.5  cut 5 1,2,3,4
 EOF
     [ "$status" = 0 ]
+}
+
+# bats test_tags=long
+@test "strict: pipelines, counters and tracking stay right while the cluster shrinks to one node and grows again" {
+    weather 1 --nodes 3 --seed 2 --clients 4 --eager 0 --busy 0 --readers 0 -- --cluster-lease-ms $((2000 * SLOW)) <<'END'
+0.5  0.2  shrink 1 1,1
+0.5  4.5  calm
+END
+    [ "$status" = 0 ]
+    grep -q '^counters: [1-9][0-9]* COUNT ok' <<<"$output"
+    grep -q '^tracking: .* [1-9][0-9]* READ ok' <<<"$output"
 }

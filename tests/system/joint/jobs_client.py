@@ -1,4 +1,4 @@
-"""A redis client that connects to any node that answers. For jobs.py, values.py and tests/chaos/jobs.py.
+"""A redis client that connects to any node that answers. For jobs.py, values.py and tests/chaos/workload.py.
 
 If $PACE_MS is 0, they send requests as fast as they can."""
 import os
@@ -27,12 +27,21 @@ class Client:
         self.file = None
 
     def __call__(self, *words):
+        self.send(words)
+        return self.receive()
+
+    def send(self, *requests):
         if self.file is None:
             self.connect()
+        self.or_gone(self.socket.sendall, b"".join(b"*%d\r\n" % len(words) + b"".join(
+            b"$%d\r\n%s\r\n" % (len(str(w).encode()), str(w).encode()) for w in words) for words in requests))
+
+    def receive(self):
+        return self.or_gone(self.read)
+
+    def or_gone(self, step, *arguments):
         try:
-            self.socket.sendall(b"*%d\r\n" % len(words) + b"".join(
-                b"$%d\r\n%s\r\n" % (len(str(w).encode()), str(w).encode()) for w in words))
-            return self.read()
+            return step(*arguments)
         except OSError as error:
             self.file = None
             raise Gone(str(error)) from None

@@ -1,0 +1,48 @@
+"""counters.py - clients that increment pairs of counters with a script. counter_history.py checks what they see.
+
+The counters of most pairs belong to different nodes, so they are at the joint node."""
+import itertools
+
+from counter_history import COUNT, DROP, check
+from history import OK
+from nodes import now
+from workload import Workload, tally
+
+CLIENTS = 12
+PAIRS = 3       # of each client
+PAUSE = 0.1     # seconds at most between two requests of a client
+HURRIED = 0.01  # the same while the second to last node hands over its slots
+DROPS = 0.01    # of all requests
+LIFE = 10 ** 7  # a counter is its life times this number, plus its count
+SCRIPT = """local counts = {}
+for i, key in ipairs(KEYS) do redis.call('SET', key, ARGV[1], 'NX') counts[i] = redis.call('INCR', key) end
+return counts"""
+
+
+class Counters(Workload):
+    NAME = "counters"
+
+    def __init__(self, *scene):
+        super().__init__(*scene)
+        self.histories = {"pair:%d:" % n: [] for n in range(CLIENTS * PAIRS)}
+        for n in range(CLIENTS):
+            self.run(self.count, self.client(), list(self.histories)[n::CLIENTS])
+
+    def count(self, client, pairs):
+        while not self.over.wait(client.random.uniform(0, HURRIED if now() < self.weather.hurry_until else PAUSE)):
+            self.step(client, client.random.choice(pairs))
+
+    def step(self, client, pair):
+        history, keys = self.histories[pair], [pair + "a", pair + "b"]
+        if client.random.random() < DROPS:
+            words = keys if self.weather.is_quiet else client.random.choice([keys, ["PREFIX", pair]])
+            history.append(self.attempt(client, DROP, pair, lambda: client("INVALIDATE", *words)))
+            return
+        o = self.attempt(client, COUNT, pair, lambda: client("EVAL", SCRIPT, 2, *keys, len(history) * LIFE))
+        history.append(o._replace(value=tuple(divmod(n, LIFE) for n in o.value)) if o.outcome == OK else o)
+
+    def violations(self, upsets):
+        return [violation for history in self.histories.values() for violation in check(history, upsets)]
+
+    def summary(self):
+        return tally(itertools.chain(*self.histories.values()))
