@@ -226,7 +226,7 @@ size_t collection_arrival_size(struct slice bytes)
     return packed_is_sound(bytes.data, bytes.len) ? bytes.len : 0;
 }
 
-bool collection_arrive(uint8_t *to, size_t size, struct slice bytes, uint64_t seed, int64_t ahead)
+bool collection_arrive(uint8_t *to, size_t size, struct slice bytes, int64_t ahead)
 {
     if (is_stream(bytes.data)) {
         stream_copy(to, size, bytes.data, bytes.len);
@@ -236,7 +236,7 @@ bool collection_arrive(uint8_t *to, size_t size, struct slice bytes, uint64_t se
     } else if (is_list(bytes.data)) {
         chain_arrive(to, size, bytes.data);
     } else {
-        return hashed_take_over(to, size, bytes.data, bytes.len, seed, (double)ahead);
+        return hashed_take_over(to, size, bytes.data, bytes.len, (double)ahead);
     }
     return true;
 }

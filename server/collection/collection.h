@@ -116,9 +116,9 @@ const char *collection_encoding(const uint8_t *image);
 /* Make an image from bytes that another node has sent. The bytes are checked completely.
  * collection_arrival_size() returns the length of the new image, or 0 if the bytes are invalid.
  * collection_arrive() writes it to `to`, which must be a multiple of 8. It returns false if it finds only now
- * that the bytes are invalid. `seed`: see hashed.h. `ahead`: this node's clock minus the clock of the other
- * node, in milliseconds. */
+ * that the bytes are invalid. `ahead`: this node's clock minus the clock of the other node, in
+ * milliseconds. */
 size_t collection_arrival_size(struct slice bytes);
-bool collection_arrive(uint8_t *to, size_t size, struct slice bytes, uint64_t seed, int64_t ahead);
+bool collection_arrive(uint8_t *to, size_t size, struct slice bytes, int64_t ahead);
 
 #endif

@@ -424,6 +424,14 @@ uint32_t hashed_count(const uint8_t *image)
     return look_at(image)->count;
 }
 
+uint64_t hashed_seed(const uint8_t *image)
+{
+    uint64_t seed;
+
+    memcpy(&seed, image + offsetof(struct hashed, seed), sizeof seed); /* a received image is not aligned */
+    return seed;
+}
+
 uint32_t hashed_order(const uint8_t *image)
 {
     return look_at(image)->order;
@@ -687,12 +695,12 @@ size_t hashed_size_of(const uint8_t *from, size_t len)
     return size > PACKED_MAX ? size : PACKED_MAX + 8;
 }
 
-bool hashed_take_over(uint8_t *to, size_t size, const uint8_t *from, size_t len, uint64_t seed, double ahead)
+bool hashed_take_over(uint8_t *to, size_t size, const uint8_t *from, size_t len, double ahead)
 {
     struct said said;
     uint32_t at = 0;
 
-    hashed_make(to, size, from[0], from[1], seed);
+    hashed_make(to, size, from[0], from[1], hashed_seed(from));
     while (next_said(from, len, &at, &said) > 0)
         if (set(to, said.member, said.value, said.moment + ahead, false) != HASHED_NEW)
             return false;

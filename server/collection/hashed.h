@@ -82,6 +82,7 @@ void hashed_shorten(uint8_t *image, size_t size);
 bool hashed_is_small(const uint8_t *image);
 
 uint32_t hashed_count(const uint8_t *image);
+uint64_t hashed_seed(const uint8_t *image);
 uint32_t hashed_order(const uint8_t *image);
 bool hashed_find(const uint8_t *image, struct slice member, struct slice *value);
 /* Prefetch the entry of a member, so that a later call finds it without waiting for memory. hashed_load()
@@ -111,9 +112,9 @@ double hashed_next_due(const uint8_t *image, struct slice *member);
 
 /* Make an image from untrusted bytes. Duplicate members and offsets outside of the bytes are refused.
  * hashed_size_of() returns the length of the new image, which is rarely more than `len`, or 0 if the bytes
- * are invalid. `to` must have this size. */
+ * are invalid. `to` must have this size. The new image has the same seed, so a scan can go on. */
 size_t hashed_size_of(const uint8_t *from, size_t len);
-bool hashed_take_over(uint8_t *to, size_t size, const uint8_t *from, size_t len, uint64_t seed, double ahead);
+bool hashed_take_over(uint8_t *to, size_t size, const uint8_t *from, size_t len, double ahead);
 
 void hashed_check(const uint8_t *image);
 

@@ -55,11 +55,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
     if (size == 0 || in[0] == COLLECTION_LIST || in[0] == COLLECTION_STREAM) /* fuzz_list.c, fuzz_stream.c */
         return 0;
     image = malloc(size > PACKED_MAX ? size : PACKED_MAX);
-    if (collection_arrive(image, size, (struct slice){in, len}, 1, 0)) {
+    if (collection_arrive(image, size, (struct slice){in, len}, 0)) {
         again = collection_arrival_size((struct slice){image, size});
         HOLDS(again > 0);
         copy = malloc(again);
-        HOLDS(collection_arrive(copy, again, (struct slice){image, size}, 2, 1000));
+        HOLDS(collection_arrive(copy, again, (struct slice){image, size}, 1000));
         HOLDS(collection_count(copy) == collection_count(image));
         free(copy);
         if (!collection_is_hashed(image))

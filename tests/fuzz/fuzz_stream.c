@@ -48,13 +48,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
         (size = collection_arrival_size((struct slice){in, len})) == 0)
         return 0;
     image = malloc(size);
-    HOLDS(collection_arrive(image, size, (struct slice){in, len}, 1, 0));
+    HOLDS(collection_arrive(image, size, (struct slice){in, len}, 0));
     stream_check(image);
     read_both_ways(image);
     again = collection_arrival_size((struct slice){image, size});
     HOLDS(again > 0 && again <= size);
     copy = malloc(again);
-    HOLDS(collection_arrive(copy, again, (struct slice){image, size}, 2, 0));
+    HOLDS(collection_arrive(copy, again, (struct slice){image, size}, 0));
     HOLDS(collection_count(copy) == collection_count(image));
     free(copy);
     change(image);

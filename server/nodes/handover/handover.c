@@ -165,7 +165,7 @@ static bool arrive(struct taking *t, const struct taken *key, struct slice *byte
             store_key_in(w->server->store, parcel.db, parcel.key).hash != key->hash)
             return false;
         parcel_age(&parcel, since(w->now, written));
-        if (!unpacker_take(h->unpacker, &parcel, key->hash, w->now, key->id, t->settled))
+        if (!unpacker_take(h->unpacker, &parcel, w->now, key->id, t->settled))
             pulls_end(h->pulls, w->server, key->id, true, store_arrival, &arrival);
         return true;
     }

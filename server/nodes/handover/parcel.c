@@ -214,7 +214,7 @@ static bool is_out_of_time(const struct parcel *p)
     return p->timed && p->left_ms + (int64_t)p->grace_ms <= 0;
 }
 
-enum store_status parcel_build(struct parcel *p, uint64_t hash, instant now)
+enum store_status parcel_build(struct parcel *p, instant now)
 {
     size_t size = p->state == ITEM_COLLECTION ? collection_arrival_size(p->value) : 0;
 
@@ -222,15 +222,13 @@ enum store_status parcel_build(struct parcel *p, uint64_t hash, instant now)
         return STORE_TOO_BIG;
     if ((p->built = blob_new(size)) == NULL)
         return STORE_NO_SPACE;
-    return collection_arrive(p->built->data, size, p->value, hash,
-                             p->clock_ms != 0 ? now.ms - p->clock_ms : 0)
+    return collection_arrive(p->built->data, size, p->value, p->clock_ms != 0 ? now.ms - p->clock_ms : 0)
                ? STORE_OK
                : STORE_TOO_BIG;
 }
 
 /* Gets the collection for `v`: the one that was built ahead, or a new one. */
-static enum store_status take_collection(const struct parcel *p, const struct key *key, instant now,
-                                         struct store_value *v)
+static enum store_status take_collection(const struct parcel *p, instant now, struct store_value *v)
 {
     struct parcel building = *p;
     enum store_status status = STORE_OK;
@@ -238,7 +236,7 @@ static enum store_status take_collection(const struct parcel *p, const struct ke
     if (p->built != NULL)
         blob_pin(p->built);
     else
-        status = parcel_build(&building, key->hash, now);
+        status = parcel_build(&building, now);
     v->backing = building.built;
     if (status == STORE_OK)
         v->head = (struct slice){v->backing->data, v->backing->capacity};
@@ -265,7 +263,7 @@ enum store_status parcel_store(struct store *store, struct store_local *local, c
 
     if (is_out_of_time(p))
         return STORE_OK;
-    if (state_is_collection(p->state) && (status = take_collection(p, &key, now, &v)) != STORE_OK) {
+    if (state_is_collection(p->state) && (status = take_collection(p, now, &v)) != STORE_OK) {
         blob_unpin(&v.backing);
         return status;
     }

@@ -54,9 +54,9 @@ bool parcel_of(struct store_edit *edit, struct parcel *parcel);
 /* Makes all times of the parcel count from a moment that is later by `passed`, which may be negative. The
  * item, its fields, its grace and its lease still end at the same moments. */
 void parcel_age(struct parcel *parcel, span passed);
-/* Builds a collection ahead, because this takes most of the time when it is stored. `hash` is that of the
- * key. Returns STORE_TOO_BIG if the collection is damaged. */
-enum store_status parcel_build(struct parcel *parcel, uint64_t hash, instant now);
+/* Builds a collection ahead, because this takes most of the time when it is stored. Returns
+ * STORE_TOO_BIG if the collection is damaged. */
+enum store_status parcel_build(struct parcel *parcel, instant now);
 /* Stores the item, except in three cases. If there already is any item with this key, that item is newer.
  * If the item may belong to a group that was dropped, it is ignored; `settled` is explained at
  * store_edit_may_be_void(). It is also ignored if *refused is true, which is checked while the shard is

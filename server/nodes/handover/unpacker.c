@@ -81,7 +81,7 @@ static void *run(void *arg)
         if ((u->waiting = p->next) == NULL)
             u->last = &u->waiting;
         pthread_mutex_unlock(&u->lock);
-        p->status = parcel_build(&p->parcel, p->hash, p->now);
+        p->status = parcel_build(&p->parcel, p->now);
         pthread_mutex_lock(&u->lock);
         p->next = u->ready;
         u->ready = p;
@@ -90,7 +90,7 @@ static void *run(void *arg)
     return NULL;
 }
 
-bool unpacker_take(struct unpacker *u, const struct parcel *parcel, uint64_t hash, instant now, uint64_t id,
+bool unpacker_take(struct unpacker *u, const struct parcel *parcel, instant now, uint64_t id,
                    uint64_t settled)
 {
     size_t size = parcel_size(parcel);
@@ -103,7 +103,7 @@ bool unpacker_take(struct unpacker *u, const struct parcel *parcel, uint64_t has
         return false;
     if ((p = malloc(sizeof *p + size)) == NULL)
         return false;
-    *p = (struct unpacked){.id = id, .settled = settled, .hash = hash, .now = now, .size = size};
+    *p = (struct unpacked){.id = id, .settled = settled, .now = now, .size = size};
     parcel_put(p->bytes, parcel);
     bytes = (struct slice){p->bytes, size};
     parcel_take(&bytes, &p->parcel);

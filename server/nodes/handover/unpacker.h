@@ -15,8 +15,7 @@ struct unpacked {
     struct parcel parcel; /* `built` contains the finished collection */
     enum store_status status;
     uint64_t id, settled; /* values of the caller */
-    uint64_t hash;
-    instant now; /* the times of the parcel count from here */
+    instant now;          /* the times of the parcel count from here */
     size_t size;
     uint8_t bytes[];
 };
@@ -26,8 +25,8 @@ struct unpacker *unpacker_new(void);
 void unpacker_free(struct unpacker **unpacker);
 /* Gives a copy of the parcel to the thread. Returns false if the parcel is small, or cannot be accepted
  * now. The caller then stores it directly. */
-bool unpacker_take(struct unpacker *unpacker, const struct parcel *parcel, uint64_t hash, instant now,
-                   uint64_t id, uint64_t settled);
+bool unpacker_take(struct unpacker *unpacker, const struct parcel *parcel, instant now, uint64_t id,
+                   uint64_t settled);
 /* Returns a finished collection, or NULL. The caller frees it with unpacked_free(). */
 struct unpacked *unpacker_next(struct unpacker *unpacker);
 void unpacked_free(struct unpacked **unpacked);

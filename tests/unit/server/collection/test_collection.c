@@ -279,7 +279,7 @@ static void damaged_images_are_refused(void **state)
     size_t size = hashed_size_of(s.image, len);
     assert_true(size > 0);
     copy = (struct subject){.image = malloc(size), .len = size, .has_values = true};
-    assert_true(hashed_take_over(copy.image, size, s.image, len, 77, 0));
+    assert_true(hashed_take_over(copy.image, size, s.image, len, 0));
     compare(&copy);
     free(copy.image);
     for (unsigned i = 0; i < 2000; i++) {
@@ -290,7 +290,7 @@ static void damaged_images_are_refused(void **state)
         size = hashed_size_of(s.image, len - 4 * roll(2));
         if (size > 0) {
             copy.image = malloc(size);
-            if (hashed_take_over(copy.image, size, s.image, len, 78, 0))
+            if (hashed_take_over(copy.image, size, s.image, len, 0))
                 hashed_check(copy.image);
             free(copy.image);
         }

@@ -173,7 +173,7 @@ static void travel(struct subject *s, uint8_t *room)
     size_t size = collection_arrival_size(bytes);
 
     assert_in_range(size, PACKED_HEAD + ELEMENT_SHORTEST, ROOM);
-    assert_true(collection_arrive(room, size, bytes, 1, 0));
+    assert_true(collection_arrive(room, size, bytes, 0));
     memcpy(s->image, room, size);
     s->len = size;
 }

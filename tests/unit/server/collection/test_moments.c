@@ -106,7 +106,7 @@ static void large_hashes_find_the_field_that_expires_next(void **state)
     /* The collection moves to another node, whose clock is five seconds ahead. */
     size = ((struct hashed *)(void *)image)->heap.size;
     assert_true(hashed_size_of(image, size) <= ROOM);
-    assert_true(hashed_take_over(other, hashed_size_of(image, size), image, size, 8, 5000));
+    assert_true(hashed_take_over(other, hashed_size_of(image, size), image, size, 5000));
     for (uint32_t i = 0; i < NAMES; i++)
         model[i].moment += 5000;
     compare(other);
@@ -140,7 +140,7 @@ static void small_hashes_store_expiries_behind_the_fields(void **state)
     assert_int_equal(joined, len + 10 * sizeof(double));
     assert_true(packed_is_sound(run, joined));
     assert_true(collection_next_due(run, joined) == 100);
-    assert_true(collection_arrive(there, joined, (struct slice){run, joined}, 0, -50));
+    assert_true(collection_arrive(there, joined, (struct slice){run, joined}, -50));
     assert_true(collection_next_due(there, joined) == 50);
 
     assert_int_equal(moments_part(run, joined, again), len);

@@ -267,7 +267,7 @@ static void the_tree_of_large_images_is_built_again(void **state)
     copy.len = collection_arrival_size((struct slice){s.image, s.len});
     assert_true(copy.len > 0);
     copy.image = malloc(copy.len);
-    assert_true(collection_arrive(copy.image, copy.len, (struct slice){s.image, s.len}, 77, 0));
+    assert_true(collection_arrive(copy.image, copy.len, (struct slice){s.image, s.len}, 0));
     compare(&copy);
     free(copy.image);
     for (unsigned i = 0; i < 2000; i++) {
@@ -278,7 +278,7 @@ static void the_tree_of_large_images_is_built_again(void **state)
         copy.len = collection_arrival_size((struct slice){s.image, s.len});
         if (copy.len > 0) {
             copy.image = malloc(copy.len);
-            if (collection_arrive(copy.image, copy.len, (struct slice){s.image, s.len}, 78, 0) &&
+            if (collection_arrive(copy.image, copy.len, (struct slice){s.image, s.len}, 0) &&
                 collection_is_hashed(copy.image))
                 hashed_check(copy.image);
             free(copy.image);
