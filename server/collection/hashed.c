@@ -569,14 +569,14 @@ static uint64_t reversed(uint64_t v)
     return (v >> 1 & UINT64_C(0x5555555555555555)) | (v & UINT64_C(0x5555555555555555)) << 1;
 }
 
-/* The cursor counts in the bits of the hash that choose a bucket, beginning with the highest one. So the
+/* A position counts in the bits of the hash that choose a bucket, beginning with the highest one. So the
  * visited buckets always stand for the same part of all hashes, even if the number of buckets changes. A
- * bucket that has not been split yet is visited in two parts. */
-uint64_t hashed_scan(const uint8_t *image, uint64_t cursor,
-                     void (*visit)(void *arg, struct slice member, struct slice value), void *arg)
+ * bucket that has not been split yet is visited in two parts. Returns the next position. */
+static uint64_t scan_bucket(const uint8_t *image, uint64_t position,
+                            void (*visit)(void *arg, struct slice member, struct slice value), void *arg)
 {
     const struct hashed *h = look_at(image);
-    uint32_t mask = mask_of(h), wanted = (uint32_t)cursor & mask;
+    uint32_t mask = mask_of(h), wanted = (uint32_t)position & mask;
     struct slice member, value;
 
     for (uint32_t piece = named(image, place_of_bucket(h, bucket_of(h, wanted))); piece != 0;
@@ -585,7 +585,31 @@ uint64_t hashed_scan(const uint8_t *image, uint64_t cursor,
         if (((uint32_t)hash_of(h, member) & mask) == wanted)
             visit(arg, member, value);
     }
-    return reversed(reversed(cursor | ~(uint64_t)mask) + 1);
+    return reversed(reversed(position | ~(uint64_t)mask) + 1);
+}
+
+/* A cursor consists of a mark for the seed and a position. It stays below 2^31, like the cursors of redis,
+ * because some programs keep it in an int. So a step visits several buckets if there are more than 2^18. */
+enum { POSITION_BITS = 18, MARK_BITS = 13 };
+
+/* The mark comes from the hash of one fixed name, so it says no more about the seed than the order of a scan
+ * does. It is never 0, which the cursors of older nodes have. */
+static uint64_t mark_of(const struct hashed *h)
+{
+    return 1 + hash_of(h, slice_of("the mark of a cursor")) % ((1 << MARK_BITS) - 1);
+}
+
+uint64_t hashed_scan(const uint8_t *image, uint64_t cursor,
+                     void (*visit)(void *arg, struct slice member, struct slice value), void *arg)
+{
+    uint64_t mark = mark_of(look_at(image)), given = cursor >> POSITION_BITS;
+    /* With another seed, the members have another order, so the scan must begin again. */
+    uint64_t position = given == mark || given == 0 ? cursor & ((1 << POSITION_BITS) - 1) : 0;
+
+    do
+        position = scan_bucket(image, position, visit, arg);
+    while (position >> POSITION_BITS != 0);
+    return position != 0 ? mark << POSITION_BITS | position : 0;
 }
 
 /* ---- images from elsewhere ---- */

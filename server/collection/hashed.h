@@ -97,7 +97,8 @@ bool hashed_next(const uint8_t *image, uint32_t *at, struct slice *member, struc
 uint32_t hashed_any(const uint8_t *image, uint64_t *dice, struct slice *member, struct slice *value);
 
 /* Visits some members, like redis's SCAN. The cursor is 0 at the beginning and at the end. A member that
- * exists during the whole scan is visited at least once, even if the image changes between the calls. */
+ * exists during the whole scan is visited at least once, even if the image changes between the calls. If it
+ * has got another seed, the scan begins again; one of 8191 such changes goes unnoticed. */
 uint64_t hashed_scan(const uint8_t *image, uint64_t cursor,
                      void (*visit)(void *arg, struct slice member, struct slice value), void *arg);
 

@@ -210,6 +210,22 @@ void writing_begin(struct exec *x, enum collection_kind kind, uint64_t seed, str
     w->made = w->before = NULL;
 }
 
+void writing_begin_for(struct exec *x, enum collection_kind kind, const struct key *key, struct writing *w)
+{
+    uint64_t seed = key->hash;
+    struct store_edit edit;
+
+    store_edit_begin(x->store, x->local, key, x->now, &edit);
+    if (edit_exists(&edit) && state_is_collection(edit.state)) {
+        const uint8_t *image = store_edit_value(&edit).data;
+
+        if (collection_is_kind(image[0]) && collection_is_hashed(image))
+            seed = hashed_seed(image);
+    }
+    store_edit_end(&edit);
+    writing_begin(x, kind, seed, w);
+}
+
 /* Waits until no other thread reads the collection, but not longer than copying it would take. Returns false
  * if there still is a reader. While the shard is locked, no reader can come in addition. */
 static bool wait_for_readers(const struct blob *blob, size_t len)

@@ -145,6 +145,9 @@ static inline enum access_found writing_open_first(struct exec *x, const struct 
 /* Begins an empty collection that belongs to no key yet. `seed` is explained in hashed.h. The hash of any key
  * can be used. */
 void writing_begin(struct exec *x, enum collection_kind kind, uint64_t seed, struct writing *w);
+/* The same for a collection that will replace the value of this key. It gets the seed of that value, so that
+ * a scan of the key need not begin again. The caller must not hold the lock of a shard. */
+void writing_begin_for(struct exec *x, enum collection_kind kind, const struct key *key, struct writing *w);
 /* Stores the collection as the new value of the key, and replaces the old value of any type. If the
  * collection has no members, removes the key. */
 enum store_status writing_store(struct writing *w, const struct key *key);

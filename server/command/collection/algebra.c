@@ -209,7 +209,7 @@ static void store(struct exec *x, const struct request *rq, combine *how)
     struct writing w;
     uint32_t count;
 
-    writing_begin(x, COLLECTION_SET, to.hash, &w);
+    writing_begin_for(x, COLLECTION_SET, &to, &w);
     if (!how(x, rq, (struct key_words){2, rq->argc - 1, 1, 0}, &w)) {
         writing_forget(&w);
         return;

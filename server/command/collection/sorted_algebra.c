@@ -216,7 +216,10 @@ static void run(struct combining c, const char *command)
         return;
     }
     to = exec_key(c.x, c.rq, c.stores ? 1 : c.keys.first);
-    writing_begin(c.x, COLLECTION_SORTED, to.hash, &w);
+    if (c.stores)
+        writing_begin_for(c.x, COLLECTION_SORTED, &to, &w);
+    else
+        writing_begin(c.x, COLLECTION_SORTED, to.hash, &w);
     if (combine(&c, smallest, &w)) {
         if (c.stores) {
             store_and_count(&w, &to);

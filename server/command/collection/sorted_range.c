@@ -288,7 +288,7 @@ void cmd_zrangestore(struct exec *x, struct request *rq)
     struct key to = exec_key(x, rq, 1);
     struct writing w;
 
-    writing_begin(x, COLLECTION_SORTED, to.hash, &w);
+    writing_begin_for(x, COLLECTION_SORTED, &to, &w);
     if (show_range(x, rq, true, (struct showing){.key = 2, .to = &w}))
         store_and_count(&w, &to);
     else

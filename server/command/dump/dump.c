@@ -169,7 +169,7 @@ static bool begin(void *arg, enum value_kind kind)
     struct restore *r = arg;
 
     r->kind = kind;
-    writing_begin(r->x, kinds[kind], r->key.hash, &r->w);
+    writing_begin_for(r->x, kinds[kind], &r->key, &r->w);
     return true;
 }
 
