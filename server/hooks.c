@@ -7,6 +7,7 @@
 #include "server/client/transaction.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/joint.h"
+#include "server/nodes/handover/joint_scan.h"
 #include "server/herd/herd.h"
 #include "server/herd/protect.h"
 #include "server/nodes/inbound/inbound.h"
@@ -91,6 +92,13 @@ static void end_slow_job(struct worker *w, struct session *s, enum ending ending
     slow_job_leave(s);
 }
 
+static void end_scan(struct worker *w, struct session *s, enum ending ending)
+{
+    (void)w;
+    (void)ending;
+    joint_scan_end(s);
+}
+
 static void end_leases(struct worker *w, struct session *s, enum ending ending)
 {
     (void)ending;
@@ -127,6 +135,7 @@ static const struct session_part parts[] = {
     {NULL, HOLDS_TRACE, trace_holds, end_trace},
     {NULL, HOLDS_JOINT, NULL, end_joint},
     {NULL, HOLDS_SLOW_JOB, NULL, end_slow_job},
+    {NULL, HOLDS_SCAN, joint_scan_holds, end_scan},
     {NULL, HOLDS_TRANSACTION, transaction_holds, end_transaction},
 };
 
@@ -248,6 +257,7 @@ const struct hooks hooks = {
     .answer_of_node = everywhere_answer,
     .forget_answers = everywhere_forget,
     .place_of_joined = joint_place,
+    .scan_with_joined = joint_scan,
     .joint_node = joint_node,
     .joint_ready = joint_ready,
     .joint_doubt = joint_doubt,

@@ -14,6 +14,7 @@ struct conn;
 struct holder;
 struct node_id;
 struct routes;
+struct scan_words;
 struct transaction;
 struct server;
 struct worker;
@@ -24,15 +25,15 @@ enum ending {
     /* The request has its reply. Other nodes may still execute later requests, so HOLDS_FORWARDS stays.
      * Called inside the gate, except if the reply came from another node and no handler ran
      * (queue_answer()). */
-    ENDS_ANSWERED =
-        HOLDS_FILL | HOLDS_POP | HOLDS_WRITE | HOLDS_GATHER | HOLDS_TRACE | HOLDS_JOINT | HOLDS_SLOW_JOB,
+    ENDS_ANSWERED = HOLDS_FILL | HOLDS_POP | HOLDS_WRITE | HOLDS_GATHER | HOLDS_TRACE | HOLDS_JOINT |
+                    HOLDS_SLOW_JOB | HOLDS_SCAN,
     /* The same, but session->producer writes the rest of the reply. For KEYS, it still needs the replies of
      * other nodes. */
     ENDS_IN_PIECES = ENDS_ANSWERED & ~HOLDS_GATHER,
     /* Another node executes the request now, or its client does not want the result any more. So nothing at
      * this node may go on with it. Called inside the gate, because another worker could otherwise take an
      * element for the request at the same moment. */
-    ENDS_ELSEWHERE = HOLDS_FILL | HOLDS_POP | HOLDS_WRITE,
+    ENDS_ELSEWHERE = HOLDS_FILL | HOLDS_POP | HOLDS_WRITE | HOLDS_SCAN,
     /* The request gets an error instead of the replies of other nodes. The next request must not get them.
      * session->refused says where the request ends. Called inside the gate. If the request has waited,
      * ENDS_ANSWERED follows. */
@@ -134,6 +135,8 @@ struct hooks {
     bool (*is_in_share)(struct exec *x, struct slice name);
     /* For a queued request that concerns all nodes, for example KEYS. */
     void (*run_everywhere)(struct exec *x, const struct command *command, struct request *rq);
+    /* Executes SCAN for the keys of this node, also for those that the joint node has at the moment. */
+    void (*scan_with_joined)(struct exec *x, uint64_t cursor, const struct scan_words *words);
     /* For KEYS: the number of keys that the other nodes have listed, and a function that writes them. */
     size_t (*keys_elsewhere)(const struct exec *x);
     void (*put_keys_elsewhere)(struct exec *x);

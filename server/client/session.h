@@ -89,8 +89,9 @@ enum session_holds {
     HOLDS_TRANSACTION = 1 << 6,
     HOLDS_JOINT = 1 << 7,    /* its script needs keys of several nodes; handover/joint.h */
     HOLDS_SLOW_JOB = 1 << 8, /* another thread works for it; push/slow_job.h */
+    HOLDS_SCAN = 1 << 9,     /* its SCAN waits for the joint node; handover/joint_scan.h */
     HOLDS_OF_REQUEST = HOLDS_FILL | HOLDS_POP | HOLDS_WRITE | HOLDS_GATHER | HOLDS_TRACE | HOLDS_FORWARDS |
-                       HOLDS_JOINT | HOLDS_SLOW_JOB
+                       HOLDS_JOINT | HOLDS_SLOW_JOB | HOLDS_SCAN
 };
 enum park_outcome { PARK_FRESH, PARK_WOKEN, PARK_TIMED_OUT, PARK_UNBLOCKED };
 
@@ -197,6 +198,7 @@ struct session {
     bool is_pooled; /* the connection has stored a value that another one has missed */
     /* Replies of other nodes that take part in the first request; remote/gather/gather.h */
     struct gather *gather;
+    struct joint_scan *scan;   /* see HOLDS_SCAN */
     struct trace *trace;       /* the lines of CORRAL TRACE, until its request is answered; request/trace.h */
     instant moved;             /* when the client last got MOVED; ms 0: never; remote/redirect.h */
     _Atomic uint64_t commands; /* number of requests that were answered */

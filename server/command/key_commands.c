@@ -1,15 +1,13 @@
-/* key_commands.c - DEL, EXPIRE, TTL, KEYS, SCAN and other commands that work with keys of any type.
+/* key_commands.c - DEL, EXPIRE, TTL, KEYS and other commands that work with keys of any type.
  *
  * Commands with several keys handle them one after the other. string.c explains why they are not isolated
  * from other clients. */
-#include <strings.h>
-
 #include "protocol/resp.h"
 #include "server/base/glob.h"
 #include "server/client/hooks.h"
 #include "server/command/arguments.h"
 #include "server/command/handlers.h"
-#include "server/command/scan_words.h"
+#include "server/command/scan/scan_words.h"
 #include "server/command/type.h"
 #include "server/command/walk.h"
 #include "server/herd/protect.h"
@@ -331,81 +329,4 @@ void cmd_randomkey(struct exec *x, struct request *rq)
     draw->walk.step = 1;
     draw->walk.grows = true;
     walk_run(x, &draw->walk);
-}
-
-/* ---- SCAN ---- */
-
-struct listing {
-    const struct scan_words *words;
-    struct out *keys;
-    size_t listed;
-};
-
-static bool is_of_type(const struct scan_words *words, const struct scan_item *item)
-{
-    const char *type;
-
-    if (words->any_type)
-        return true;
-    type = type_of_value(item->state, state_is_typed(item->state) ? scan_value(item).data : NULL);
-    return words->type.len == strlen(type) &&
-           strncasecmp((const char *)words->type.data, type, words->type.len) == 0;
-}
-
-static void list_scanned(void *arg, const struct scan_item *item)
-{
-    struct listing *list = arg;
-
-    if (!state_exists(item->state) || !is_of_type(list->words, item) ||
-        (!list->words->any_name && !glob_matches(list->words->pattern, item->key)))
-        return;
-    out_commit(list->keys, resp_put_bulk(out_room(list->keys, RESP_BULK_MAX(item->key.len)), item->key));
-    list->listed++;
-}
-
-/* Visits the keys in small steps, so that no other client has to wait long for a shard's lock. The reply has
- * at most about ten thousand keys, even if COUNT is higher. */
-static uint64_t scan(struct exec *x, uint64_t cursor, size_t count, struct listing *list)
-{
-    enum { MOST = 10000, AT_ONCE = 500 };
-
-    uint64_t items = store_db_count(x->store, x->db).items;
-
-    if (items == 0)
-        return 0;
-    count = count < MOST ? count : MOST;
-    /* If these are all keys, go on to the end of the table, so that the client need not ask again. */
-    count += items == count;
-    for (size_t step; count > 0; count -= step) {
-        step = count < AT_ONCE ? count : AT_ONCE;
-        cursor = store_scan(x->store, x->db, cursor, step, x->now, list_scanned, list);
-        if (cursor == 0)
-            break;
-    }
-    return cursor;
-}
-
-/* The reply begins with the next cursor, which is known only at the end. So the keys are first written to a
- * separate buffer. */
-void cmd_scan(struct exec *x, struct request *rq)
-{
-    struct out keys = {.limit = x->out->limit};
-    struct scan_words words;
-    struct listing list = {.words = &words, .keys = &keys};
-    uint8_t text[20];
-    uint64_t cursor;
-
-    if (!read_cursor(rq->argv[1], &cursor)) {
-        reply_error(x, "ERR invalid cursor");
-        return;
-    }
-    if (!read_scan_words(x, rq, 2, true, NULL, &words))
-        return;
-    cursor = scan(x, cursor, words.count, &list);
-    reply_array(x, 2);
-    reply_bulk(x, (struct slice){text, u64_to_text(text, cursor)});
-    reply_array(x, list.listed);
-    x->out->over |= keys.over;
-    out_move(x->out, &keys);
-    out_free(&keys);
 }

@@ -399,6 +399,13 @@ void store_raise_cas(struct store *store, uint64_t cas)
         ;
 }
 
+uint64_t store_scan_place(const struct store *store, const struct key *key)
+{
+    unsigned bits = cursor_position_bits(store);
+
+    return (uint64_t)shard_number(store, key->hash) << bits | index_position(key->hash) >> (32 - bits);
+}
+
 uint64_t store_scan_anywhere(const struct store *store, uint64_t dice)
 {
     unsigned bits = cursor_position_bits(store);

@@ -417,6 +417,8 @@ struct slice scan_value(const struct scan_item *item);
 uint64_t store_scan(struct store *store, unsigned db, uint64_t cursor, size_t count, instant now,
                     void (*visit)(void *arg, const struct scan_item *item), void *arg);
 
+/* Returns the cursor at which a scan would visit this key. Cursors rise during a scan. */
+uint64_t store_scan_place(const struct store *store, const struct key *key);
 /* Returns a cursor somewhere in the middle of the scan, chosen by the random number `dice`. */
 uint64_t store_scan_anywhere(const struct store *store, uint64_t dice);
 

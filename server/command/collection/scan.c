@@ -8,7 +8,7 @@
 #include "server/collection/sorted.h"
 #include "server/command/collection/access.h"
 #include "server/command/collection/score.h"
-#include "server/command/scan_words.h"
+#include "server/command/scan/scan_words.h"
 
 struct listing {
     const struct reading *reading;

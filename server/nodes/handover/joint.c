@@ -176,8 +176,10 @@ void joint_take_in(struct question *q, const struct call_answer *answer)
     struct slice bytes = answer != NULL && answer->end == CALL_ANSWERED ? answer->bytes : (struct slice){0};
     struct joined_grant grant;
     bool sound = cut_grant(&bytes, &grant);
+    uint16_t home = view_find(r->view, &q->to);
     uint8_t db;
 
+    grant.lists = sound && home != NOBODY && link_knows(links_find(w->links, home), PEER_KNOWS_SCANS);
     sound = joined_heard(j, &q->to, sound ? &grant : NULL, &q->sent);
     while (key_name_cut(&keys, &db, &name)) {
         struct key key = store_key_in(w->server->store, db, name);

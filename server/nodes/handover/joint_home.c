@@ -210,7 +210,7 @@ static void serve_join_key(struct worker *w, const struct node_question *q, cons
 
     joint_begin_alone(w, key);
     if (is_busy(w) || !may_leave(w, q->from, key) || out->len - begun >= ANSWER_MAX ||
-        !joined_leaves(j, key->db, name, q->from, number, most)) {
+        !joined_leaves(j, key->db, name, q->from, number, store_scan_place(w->server->store, key), most)) {
         out_append(out, &later, 1);
     } else if (!send_item(w, q, key, out, begun)) {
         joined_stays(j, key->db, name);

@@ -59,6 +59,7 @@ struct joined_grant {
     uint64_t since;   /* keys that the joint node got with a smaller number are void */
     uint64_t number;  /* of the keys in this answer */
     uint32_t ms;      /* length of the grant. 0: there is none */
+    bool lists;       /* the home's SCAN includes the keys that are away: PEER_KNOWS_SCANS */
 };
 
 /* ---- at the home ---- */
@@ -75,9 +76,16 @@ enum joined_place {
 };
 enum joined_place joined_place(struct joined *joined, uint8_t db, struct slice name, struct node_id *taker);
 /* Notes that a key is away. If it was already, the joint node has lost the answer with its item. Returns
- * false if there is no memory, or if `most` keys are away. */
+ * false if there is no memory, or if `most` keys are away. `place` is that of store_scan_place(). */
 bool joined_leaves(struct joined *joined, uint8_t db, struct slice name, const struct node_id *taker,
-                   uint64_t number, size_t most);
+                   uint64_t number, uint64_t place, size_t most);
+/* Visits the keys of a database that are away, and that a scan passes between two cursors. `to` is 0 for the
+ * end. Returns `to`, or an earlier cursor if it has stopped there because it has seen more than `most` keys.
+ */
+uint64_t joined_scan_away(struct joined *joined, uint8_t db, uint64_t from, uint64_t to, size_t most,
+                          void (*visit)(void *arg, uint8_t db, struct slice name), void *arg);
+/* Returns a number that changes whenever a key stops being away. */
+uint64_t joined_returns(const struct joined *joined);
 
 /* The item did not fit into the answer, so the key is not away. */
 void joined_stays(struct joined *joined, uint8_t db, struct slice name);
@@ -128,6 +136,8 @@ enum guest_state joined_guest(struct joined *joined, uint8_t db, struct slice na
 /* Returns true if this node has the key from any home. While it only waits for it, the store may still have
  * an older item, from the time when this node was the home. The next home needs that item. */
 bool joined_is_guest(struct joined *joined, uint8_t db, struct slice name);
+/* Returns true for a guest that SCAN finds at its home. The caller may hold the lock of a shard. */
+bool joined_is_listed_at_home(struct joined *joined, uint8_t db, struct slice name);
 /* Like joined_guest(), if the key is needed for a joint request. It then stays for at least a moment. */
 enum guest_state joined_needs(struct joined *joined, uint8_t db, struct slice name,
                               const struct node_id *home, const struct borrowed_moment *now, instant steady);

@@ -22,6 +22,8 @@ void joined_drop_away(struct joined *j, struct away *a)
     if (a->comes_back && !a->asked)
         DL_DELETE(j->wanted, a);
     HASH_DEL(j->away, a);
+    DL_DELETE2(j->stretches[a->place >> STRETCH_BITS], a, before, behind);
+    atomic_fetch_add(&j->returns, 1);
     a->taker->wanted -= a->comes_back;
     a->taker->keys--;
     joined_count(j, &j->away_len, a->id, a->len, (uint32_t)-1);
@@ -77,7 +79,8 @@ bool joined_give_grant(struct joined *j, const struct node_id *taker, uint64_t p
     if (may)
         t->heard = now;
     if (may)
-        *grant = (struct joined_grant){j->process, t->since, ++j->number, ms};
+        *grant =
+            (struct joined_grant){.process = j->process, .since = t->since, .number = ++j->number, .ms = ms};
     return may;
 }
 
@@ -96,7 +99,7 @@ enum joined_place joined_place(struct joined *j, uint8_t db, struct slice name, 
 
 /* Notes that a key is at the joint node now. Returns false if it has to stay here. */
 bool joined_leaves(struct joined *j, uint8_t db, struct slice name, const struct node_id *taker,
-                   uint64_t number, size_t most)
+                   uint64_t number, uint64_t place, size_t most)
 {
     LOCKED(&j->lock);
     struct away *a = find_away(j, db, name);
@@ -114,16 +117,42 @@ bool joined_leaves(struct joined *j, uint8_t db, struct slice name, const struct
         return false;
     if (HASH_COUNT(j->away) >= most || (a = malloc(sizeof *a + 1 + name.len)) == NULL)
         return false;
-    *a = (struct away){.taker = t, .number = number};
+    *a = (struct away){.taker = t, .number = number, .place = (uint32_t)place};
     a->len = joined_make_id(a->id, db, name);
     HASH_ADD_KEYPTR(hh, j->away, a->id, a->len, a);
     if (a->hh.tbl == NULL) {
         free(a);
         return false;
     }
+    DL_APPEND2(j->stretches[place >> STRETCH_BITS], a, before, behind);
     t->keys++;
     joined_count(j, &j->away_len, a->id, a->len, 1);
     return true;
+}
+
+uint64_t joined_scan_away(struct joined *j, uint8_t db, uint64_t from, uint64_t to, size_t most,
+                          void (*visit)(void *arg, uint8_t db, struct slice name), void *arg)
+{
+    size_t seen = 0;
+    LOCKED(&j->lock);
+
+    for (uint64_t i = from >> STRETCH_BITS; i < STRETCHES && (to == 0 || i << STRETCH_BITS < to); i++) {
+        if (seen > most)
+            return i << STRETCH_BITS;
+        for (const struct away *a = j->stretches[i]; a != NULL; a = a->behind) {
+            if (a->place < from || (to != 0 && a->place >= to))
+                continue;
+            seen++;
+            if (a->id[0] == db)
+                visit(arg, db, joined_name_in(a->id, a->len));
+        }
+    }
+    return to;
+}
+
+uint64_t joined_returns(const struct joined *j)
+{
+    return atomic_load(&j->returns);
 }
 
 void joined_stays(struct joined *j, uint8_t db, struct slice name)

@@ -76,6 +76,14 @@ bool joined_is_guest(struct joined *j, uint8_t db, struct slice name)
     return g != NULL && g->state == GUEST_HERE;
 }
 
+bool joined_is_listed_at_home(struct joined *j, uint8_t db, struct slice name)
+{
+    LOCKED(&j->lock);
+    const struct guest *g = find_guest(j, db, name);
+
+    return g != NULL && g->home->lists;
+}
+
 enum guest_state joined_needs(struct joined *j, uint8_t db, struct slice name, const struct node_id *home,
                               const struct borrowed_moment *now, instant steady)
 {
@@ -174,6 +182,7 @@ static bool heard(struct joined *j, struct home *h, const struct joined_grant *g
     if (grant->since > h->since)
         lose_older(j, h, grant->since);
     h->since = grant->since;
+    h->lists = grant->lists;
     if (is_later) {
         h->heard_us = sent->us[SERVING_TICKS];
         extend(h, grant->ms, sent);

@@ -11,6 +11,8 @@
 enum {
     TAKERS_MAX = 8, /* joint nodes that may have keys of this node at the same time */
     SCRIPTS = 512,
+    STRETCHES = 4096, /* lists of the keys that are away, by the first bits of their place in a scan */
+    STRETCH_BITS = STORE_CURSOR_BITS - 12, /* the other bits */
 };
 
 /* A joint node that may have keys of this node. */
@@ -27,8 +29,10 @@ struct away {
     UT_hash_handle hh;
     struct taker *taker;
     uint64_t number;
-    bool comes_back, asked;   /* the joint node was asked to send it back, and has not answered yet */
-    struct away *next, *prev; /* in `wanted`, unless it was asked */
+    bool comes_back, asked;       /* the joint node was asked to send it back, and has not answered yet */
+    struct away *next, *prev;     /* in `wanted`, unless it was asked */
+    struct away *before, *behind; /* in its stretch */
+    uint32_t place;
     size_t len;
     uint8_t id[]; /* the database and the name */
 };
@@ -41,6 +45,7 @@ struct home {
     int64_t until_us[SERVING_CLOCKS], half_us; /* half_us, heard_us, ask_at_us: by SERVING_TICKS */
     int64_t heard_us;                          /* when the last question that got an answer was sent */
     int64_t ask_at_us;                         /* do not ask for a new grant before this time */
+    bool lists;                                /* see struct joined_grant */
 };
 
 struct guest {
@@ -56,14 +61,14 @@ struct guest {
 struct joined {
     _Atomic uint32_t away_len, guests_len;
     _Atomic uint32_t in_slot[SLOTS];
-    _Atomic uint64_t version;
+    _Atomic uint64_t version, returns;
     _Atomic int64_t closed_until_ms[GRANULES_MAX];
     _Atomic bool some_scripts;
     _Atomic uint64_t scripts[SCRIPTS];
     pthread_mutex_t lock;
     uint64_t process, number;
     struct taker takers[TAKERS_MAX];
-    struct away *away, *wanted;
+    struct away *away, *wanted, *stretches[STRETCHES];
     struct home *homes;
     struct guest *guests;
     size_t coming;      /* number of guests in the state GUEST_COMES */

@@ -10,7 +10,7 @@
 #include "server/client/batch.h"
 #include "server/client/state.h"
 #include "server/command/memcache/memcache.h"
-#include "server/command/scan_words.h"
+#include "server/command/scan/scan_words.h"
 #include "server/nodes/remote/gather/gather.h"
 
 enum { CURSOR_BITS = STORE_CURSOR_BITS }; /* size of a node's own cursor */

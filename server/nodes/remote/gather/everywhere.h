@@ -18,7 +18,8 @@
  * The number of a node is the first 16 bits of its id. If the node before it has the same number, it gets the
  * next free one. (If one of two such nodes leaves during a SCAN, this SCAN may skip the rest of the other
  * one.) When a node leaves, its part of the SCAN is over. Keys that stay on their node during the whole SCAN
- * are listed at least once. A key that moves may be listed twice, or not at all.
+ * are listed at least once, and so are those that visit the joint node (handover/joint_scan.h). A key whose
+ * slot moves may be listed twice, or not at all.
  *
  * PUBLISH and SPUBLISH send the message to the other nodes without waiting for replies. So the returned
  * count contains only the receivers at this node, like in redis cluster. All messages of one client arrive

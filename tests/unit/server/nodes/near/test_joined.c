@@ -107,7 +107,7 @@ static void give(struct game *g, struct message m)
     if (!m.refused && m.key >= 0) {
         place = joined_place(g->home, 0, name_of(m.key), &taker);
         m.refused = place == JOINED_COMES_BACK ||
-                    !joined_leaves(g->home, 0, name_of(m.key), &joint_id, m.grant.number, KEYS);
+                    !joined_leaves(g->home, 0, name_of(m.key), &joint_id, m.grant.number, 0, KEYS);
     }
     send(g, m);
 }

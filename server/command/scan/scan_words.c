@@ -1,4 +1,4 @@
-#include "server/command/scan_words.h"
+#include "server/command/scan/scan_words.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,0 +1,122 @@
+#include "server/command/scan/key_scan.h"
+
+#include <strings.h>
+
+#include "protocol/resp.h"
+#include "server/base/glob.h"
+#include "server/client/hooks.h"
+#include "server/client/state.h"
+#include "server/command/handlers.h"
+#include "server/command/arguments.h"
+#include "server/command/type.h"
+#include "server/push/park.h"
+
+static bool wants_type(const struct scan_words *words, const char *type)
+{
+    return words->any_type || (words->type.len == strlen(type) &&
+                               strncasecmp((const char *)words->type.data, type, words->type.len) == 0);
+}
+
+static bool is_of_type(const struct scan_words *words, const struct scan_item *item)
+{
+    return words->any_type ||
+           wants_type(words,
+                      type_of_value(item->state, state_is_typed(item->state) ? scan_value(item).data : NULL));
+}
+
+bool key_scan_wants_name(const struct scan_words *words, struct slice name)
+{
+    return words->any_name || glob_matches(words->pattern, name);
+}
+
+static void put_key(struct key_listing *list, struct slice name)
+{
+    out_commit(&list->keys, resp_put_bulk(out_room(&list->keys, RESP_BULK_MAX(name.len)), name));
+    list->listed++;
+}
+
+void key_scan_add(struct key_listing *list, struct slice name, const char *type)
+{
+    if (strcmp(type, "none") != 0 && wants_type(list->words, type))
+        put_key(list, name);
+}
+
+const char *key_scan_type(struct exec *x, struct slice name)
+{
+    struct key key = store_key_in(x->store, x->db, name);
+    const char *type = "none";
+    struct store_edit edit;
+
+    store_edit_begin(x->store, x->local, &key, x->now, &edit);
+    if (edit_exists(&edit))
+        type = type_of_value(edit.state, state_is_typed(edit.state) ? store_edit_value(&edit).data : NULL);
+    store_edit_end(&edit);
+    return type;
+}
+
+struct visit {
+    struct exec *x;
+    struct key_listing *list;
+};
+
+static void list_scanned(void *arg, const struct scan_item *item)
+{
+    struct visit *v = arg;
+    struct key_listing *list = v->list;
+
+    if (state_exists(item->state) && is_of_type(list->words, item) &&
+        key_scan_wants_name(list->words, item->key) &&
+        (list->leaves_out == NULL || !list->leaves_out(v->x, item->key)))
+        put_key(list, item->key);
+}
+
+/* Visits the keys in small steps, so that no other client has to wait long for a shard's lock. */
+uint64_t key_scan(struct exec *x, uint64_t cursor, struct key_listing *list)
+{
+    enum { AT_ONCE = 500 };
+    uint64_t items = store_db_count(x->store, x->db).items;
+    size_t count = list->words->count < KEY_SCAN_MOST ? list->words->count : KEY_SCAN_MOST;
+    struct visit visit = {x, list};
+
+    if (items == 0)
+        return 0;
+    /* If these are all keys, go on to the end of the table, so that the client need not ask again. */
+    count += items == count;
+    for (size_t step; count > 0; count -= step) {
+        step = count < AT_ONCE ? count : AT_ONCE;
+        cursor = store_scan(x->store, x->db, cursor, step, x->now, list_scanned, &visit);
+        if (cursor == 0)
+            break;
+    }
+    return cursor;
+}
+
+void key_scan_reply(struct exec *x, uint64_t cursor, struct key_listing *list)
+{
+    uint8_t text[20];
+
+    reply_array(x, 2);
+    reply_bulk(x, (struct slice){text, u64_to_text(text, cursor)});
+    reply_array(x, list->listed);
+    x->out->over |= list->keys.over;
+    out_move(x->out, &list->keys);
+    out_free(&list->keys);
+}
+
+void cmd_scan(struct exec *x, struct request *rq)
+{
+    struct scan_words words;
+    struct key_listing list = {.words = &words, .keys.limit = x->out->limit};
+    uint64_t cursor;
+
+    if (!read_cursor(rq->argv[1], &cursor)) {
+        reply_error(x, "ERR invalid cursor");
+        return;
+    }
+    if (!read_scan_words(x, rq, 2, true, NULL, &words))
+        return;
+    if (x->session->scan != NULL || (x->worker->routes.routes != NULL && exec_may_park(x)))
+        hooks.scan_with_joined(x, cursor, &words);
+    else
+        key_scan_reply(x, key_scan(x, cursor, &list), &list);
+}
