@@ -293,3 +293,17 @@ numbered()
         [[ $output == CLUSTERDOWN* && $output != *unknown* ]]
     done
 }
+
+# ---- scans while keys move ----
+
+@test "HSCAN, SSCAN and ZSCAN return each member once, although the collection moves or is restored" {
+    needs python3
+    start_cluster 3 --threads 2
+    python3 -B "$BATS_TEST_DIRNAME/coherence/scans.py" members "${PORTS[@]}"
+}
+
+@test "SCAN returns each key, although keys move to the joint node and back" {
+    needs python3
+    start_cluster 3 --threads 2
+    python3 -B "$BATS_TEST_DIRNAME/coherence/scans.py" keys "${PORTS[@]}"
+}

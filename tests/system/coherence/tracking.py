@@ -29,7 +29,7 @@ class Client:
         if not line:
             sys.exit("the node has hung up")
         kind, rest = line[:1], line[1:-2]
-        if kind == b"$":
+        if kind in (b"$", b"="):
             return self.file.read(int(rest) + 2)[:-2].decode() if int(rest) >= 0 else None
         if kind in (b"*", b">", b"~"):
             items = [self.read() for _ in range(int(rest))] if int(rest) >= 0 else None
@@ -279,4 +279,5 @@ def main():
         {each.__name__: each for each in modes}[mode](ports)
 
 
-main()
+if __name__ == "__main__":
+    main()

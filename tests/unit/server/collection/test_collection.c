@@ -240,6 +240,85 @@ static void a_scan_returns_all_members_that_stay(void **state)
     }
 }
 
+/* Returns a large set with all names. */
+static struct subject full_set(uint64_t seed)
+{
+    struct subject s;
+
+    begin(&s, COLLECTION_SET, seed);
+    become_hashed(&s);
+    for (uint32_t i = 0; i < NAMES; i++)
+        set(&s, i);
+    return s;
+}
+
+/* Scans half of the first image, and goes on with the second one. Returns the number of steps there. */
+static unsigned scan_two(const uint8_t *first, const uint8_t *second)
+{
+    uint64_t cursor = 0;
+    unsigned steps = 0;
+
+    for (uint32_t i = 0; i < NAMES; i++)
+        model[i].seen = false;
+    for (unsigned i = 0; i < 2048; i++)
+        cursor = hashed_scan(first, cursor, see, NULL);
+    assert_in_range(cursor, 1, INT32_MAX);
+    for (; cursor != 0; steps++)
+        cursor = hashed_scan(second, cursor, see, NULL);
+    for (uint32_t i = 0; i < NAMES; i++)
+        assert_true(model[i].seen);
+    return steps;
+}
+
+static void a_scan_goes_on_after_a_move(void **state)
+{
+    struct subject s = full_set(1);
+    size_t len = ((const struct hashed *)(const void *)s.image)->heap.size,
+           size = hashed_size_of(s.image, len);
+    uint8_t *moved = malloc(size);
+
+    (void)state;
+    assert_true(hashed_take_over(moved, size, s.image, len, 0));
+    assert_int_equal(scan_two(s.image, moved), 2048);
+    free(moved);
+    free(s.image);
+}
+
+static void a_scan_begins_again_if_the_seed_has_changed(void **state)
+{
+    struct subject first = full_set(1), second = full_set(2);
+
+    (void)state;
+    assert_int_equal(scan_two(first.image, second.image), 4096);
+    free(first.image);
+    free(second.image);
+}
+
+static void count_member(void *arg, struct slice member, struct slice value)
+{
+    (void)member, (void)value;
+    ++*(uint32_t *)arg;
+}
+
+static void a_scan_of_more_buckets_than_its_cursor_can_name_returns_all_members(void **state)
+{
+    enum { MEMBERS = 300000 };
+    size_t size = hashed_size(COLLECTION_SET, 8 * MEMBERS, MEMBERS);
+    uint8_t *image = malloc(size);
+    uint64_t cursor = 0;
+    uint32_t seen = 0;
+
+    (void)state;
+    hashed_make(image, size, COLLECTION_SET, 0, 1);
+    for (uint32_t i = 0; i < MEMBERS; i++)
+        assert_int_equal(hashed_set(image, (struct slice){(uint8_t *)&i, sizeof i}, (struct slice){0}),
+                         HASHED_NEW);
+    while ((cursor = hashed_scan(image, cursor, count_member, &seen)) != 0)
+        assert_true(cursor <= INT32_MAX);
+    assert_int_equal(seen, MEMBERS);
+    free(image);
+}
+
 static void random_picks_are_evenly_distributed(void **state)
 {
     enum { MEMBERS = 100, DRAWS = 200000 };
@@ -303,10 +382,14 @@ static void damaged_images_are_refused(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(collections_agree_with_a_simple_list),
-                                       cmocka_unit_test(a_scan_returns_all_members_that_stay),
-                                       cmocka_unit_test(random_picks_are_evenly_distributed),
-                                       cmocka_unit_test(damaged_images_are_refused)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(collections_agree_with_a_simple_list),
+        cmocka_unit_test(a_scan_returns_all_members_that_stay),
+        cmocka_unit_test(a_scan_goes_on_after_a_move),
+        cmocka_unit_test(a_scan_begins_again_if_the_seed_has_changed),
+        cmocka_unit_test(a_scan_of_more_buckets_than_its_cursor_can_name_returns_all_members),
+        cmocka_unit_test(random_picks_are_evenly_distributed),
+        cmocka_unit_test(damaged_images_are_refused)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
