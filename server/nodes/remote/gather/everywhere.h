@@ -10,7 +10,7 @@
  *
  * SCAN visits one node after the other, in the order of their ids. The cursor contains the current node:
  *
- *   0: the beginning    bits 42 and up: the node's number    below: the node's own cursor
+ *   0: the beginning    bits 30 and up: the node's number    below: the node's own cursor
  *
  * SCAN 0 asks all nodes at once. If the first nodes have listed all their keys, the reply contains the keys
  * of several nodes. So a small database needs only one call, as in redis.
