@@ -21,7 +21,7 @@ weather()
 
 @test "the judge finds planted bugs, and reports nothing else" {
     REPLAY_JUDGE=$programs/tests/chaos/replay_judge python3 "$chaos/test_history.py"
-    for subject in job counter tracking; do
+    for subject in job counter tracking scan; do
         python3 -B "$chaos/test_${subject}_history.py"
     done
 }
@@ -72,7 +72,7 @@ EOF
 }
 
 # bats test_tags=long
-@test "strict: pipelines, counters and tracking stay right while the cluster shrinks to one node and grows again" {
+@test "strict: pipelines, counters, tracking and scans stay right while the cluster shrinks to one node and grows again" {
     weather 1 --nodes 3 --seed 2 --clients 4 --eager 0 --busy 0 --readers 0 -- --cluster-lease-ms $((2000 * SLOW)) <<'END'
 0.5  0.2  shrink 1 1,1
 0.5  4.5  calm
@@ -80,4 +80,5 @@ END
     [ "$status" = 0 ]
     grep -q '^counters: [1-9][0-9]* COUNT ok' <<<"$output"
     grep -q '^tracking: .* [1-9][0-9]* READ ok' <<<"$output"
+    grep -q '^scans: [1-9][0-9]* were complete' <<<"$output"
 }
