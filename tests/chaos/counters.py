@@ -5,7 +5,7 @@ import itertools
 
 from counter_history import COUNT, DROP, check
 from history import OK
-from nodes import now
+from machine import now
 from workload import Workload, tally
 
 CLIENTS = 12

@@ -1,7 +1,7 @@
 """jobs.py - producers and workers of job queues, which use lists as job libraries do. job_history.py checks what they see."""
 from history import MISS, OK, Operation
 from job_history import ADD, DONE, KEPT, MOVE, POP, WAITS, check
-from nodes import now
+from machine import now
 from workload import Workload, tally
 
 PLAIN = ["plain:%d" % n for n in range(3)]  # workers only take the jobs of these queues, sometimes from all at once

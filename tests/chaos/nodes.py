@@ -7,9 +7,9 @@ import contextlib
 import os
 import signal
 import subprocess
-import time
 
-ADDRESS = "10.9.0.%d"
+from machine import ADDRESS
+
 SEATS = 3
 
 
@@ -111,8 +111,3 @@ class Nodes:
                 process.kill()
         for process in self.processes.values():
             process.wait()
-
-
-def now():
-    """Returns the time in seconds by the clock of all histories."""
-    return time.monotonic()

@@ -3,7 +3,7 @@ import re
 import socket
 import threading
 
-from nodes import ADDRESS, now
+from machine import ADDRESS, now
 
 PORT = 6379
 

@@ -5,7 +5,7 @@ real client, it does not read a key while it has a copy. Such a read would hide 
 import itertools
 
 from history import OK, Operation
-from nodes import now
+from machine import now
 from tracking_history import DROP, PING, READ, WRITE, check
 from workload import Client, Gone, Workload, tally
 

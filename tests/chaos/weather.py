@@ -8,7 +8,8 @@ import time
 
 import probe
 import schedule
-from nodes import SEATS, now
+from machine import now
+from nodes import SEATS
 
 SETTLE = 10  # seconds after a fault in which the cluster may still find out that keys are lost
 PATIENCE = 120  # seconds for each step of an interlude

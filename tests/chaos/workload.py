@@ -4,18 +4,23 @@ A workload only sends requests and notes what happens. The module that judges it
 import collections
 import os
 import sys
-import threading
 
+import machine
 from history import OK, REFUSED, UNKNOWN, Operation
-from nodes import ADDRESS, now
+from machine import ADDRESS, now
 from probe import PORT
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../system/joint"))
-from jobs_client import Client, Gone, Refused  # noqa: E402
+import jobs_client  # noqa: E402
+from jobs_client import Gone, Refused  # noqa: E402
 
 PATIENCE = 5  # seconds until a client connects to another node
 ENDING = 60   # seconds until all clients have ended. If no node runs, they try to connect for ever
 SHOWN = 3     # violations of each kind
+
+
+class Client(jobs_client.Client):
+    dial, sleep = staticmethod(machine.connect), staticmethod(machine.sleep)
 
 
 class Workload:
@@ -24,7 +29,7 @@ class Workload:
 
     def __init__(self, weather, seed):
         self.weather, self.seed, self.hosts = weather, seed, [ADDRESS % k for k in weather.nodes.places]
-        self.errors, self.over, self.threads, self.clients = collections.Counter(), threading.Event(), [], 0
+        self.errors, self.over, self.threads, self.clients = collections.Counter(), machine.Event(), [], 0
         self.failures = []  # exceptions that have ended a thread
 
     def client(self, kind=Client):
@@ -38,7 +43,7 @@ class Workload:
             except Exception as error:
                 self.failures.append(error)
                 raise
-        self.threads.append(threading.Thread(target=guarded, daemon=True))
+        self.threads.append(machine.Thread(target=guarded, daemon=True))
         self.threads[-1].start()
 
     def attempt(self, client, kind, key, request, begin=None):

@@ -20,6 +20,7 @@ class Refused(Gone):
 
 class Client:
     """Connects to any node that answers, and to another one after an error."""
+    dial, sleep = staticmethod(socket.create_connection), staticmethod(time.sleep)
 
     def __init__(self, seed, ports, hosts=("127.0.0.1",), patience=60):
         self.random = random.Random(seed)
@@ -50,11 +51,11 @@ class Client:
         while True:
             try:
                 self.place = self.random.choice(self.hosts), self.random.choice(self.ports)
-                self.socket = socket.create_connection(self.place, self.patience)
+                self.socket = self.dial(self.place, self.patience)
                 self.file = self.socket.makefile("rb")
                 return
             except OSError:
-                time.sleep(0.02) # the node is not there, so there is nothing to await
+                self.sleep(0.02) # the node is not there, so there is nothing to await
 
     def read(self):
         line = self.file.readline()
