@@ -11,7 +11,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: all deps run test test-long test-size sim sim-long chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-cluster bench-eviction placement \
+.PHONY: all deps run test test-long test-size sim sim-long sim-nodes chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-cluster bench-eviction placement \
         lab docs install \
         deb clean help
 
@@ -271,6 +271,17 @@ $(OBJ)/tests/chaos/test_dialect: $(OBJ)/tests/chaos/dialect.o
 $(CHAOS):
 	$(call SAY,link)$(CC) $(LDFLAGS) -o $@ $^ $(JEMALLOC_LIBS)
 
+# A simulated node is made of the same objects as corrald. Only its calls of the system go to tests/sim_nodes/layer.
+LAYER_WRAPS := $(wildcard tests/sim_nodes/layer/wrap_*.c)
+LAYER       := $(filter-out %/driver.c $(LAYER_WRAPS),$(wildcard tests/sim_nodes/layer/*.c))
+SIM_NODES   := $(OBJ)/sim_nodes/node $(OBJ)/sim_nodes/driver.so
+$(OBJ)/sim_nodes/node: $(NODE_OBJECTS) $(patsubst %.c,$(OBJ)/%.o,$(LAYER) $(LAYER_WRAPS)) $(LIB)
+	$(call SAY,link)$(CC) $(LDFLAGS) -o $@ $^ $(HIREDIS_LIBS) $(LIBS) \
+	    $$(sed -n 's/^WRAP([a-z_]*, \([a-z_0-9]*\),.*/-Wl,--wrap=\1/p' $(LAYER_WRAPS))
+# Python loads this library, so it has no sanitizer.
+$(OBJ)/sim_nodes/driver.so: tests/sim_nodes/layer/driver.c $(LAYER) $(wildcard tests/sim_nodes/layer/*.h) config.mk
+	$(call SAY,link)$(CC) $(CPPFLAGS) -std=gnu11 -O2 -g1 $(WARNINGS) -shared -fPIC -o $@ $(filter %.c,$^) $(XXHASH_LIBS)
+
 $(SIM): $(STORY_OBJECTS) $(SIM_SUPPORT) $(LIB)
 	$(call SAY,link)$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
 
@@ -344,6 +355,10 @@ sim: $(SIM) ## simulate a cluster: the short stories, with their results
 
 sim-long: $(SIM) ## simulate all stories: thousands of nodes, hours of simulated time
 	@$(SIM) --long $(SIM_ARGS)
+
+sim-nodes: $(SIM_NODES) ## play real nodes, clients and faults in a simulated world: SEED=N for one seed, SEEDS=200 for many
+	@tests/sim_nodes/play --programs $(OBJ)/sim_nodes $(if $(SEED),--seed $(SEED)) $(if $(SEEDS),--seeds $(SEEDS)) \
+	    $(if $(STEPS),--steps $(STEPS)) $(if $(CLIENTS),--clients $(CLIENTS)) $(SIM_ARGS)
 
 CHAOS_SECONDS ?= 120
 

@@ -1,0 +1,122 @@
+"""cluster.py - starts, stops and asks the simulated nodes. Node K runs on host K, and keeps its files in a folder."""
+import concurrent.futures
+import contextlib
+import ctypes
+import os
+import signal
+import subprocess
+
+import world
+from machine import ADDRESS, connect
+from workload import Client, Gone, PORT
+
+MEMCACHE_PORT = 11211
+SEEDS_MOST = 3
+NO_RANDOM_ADDRESSES = 0x40000  # for personality(2)
+# jemalloc would give memory back by the real clock.
+ENVIRONMENT = {"MALLOC_CONF": "narenas:1,dirty_decay_ms:-1,muzzy_decay_ms:-1", "TZ": "UTC0"}
+
+
+class Cluster:
+    def __init__(self, plan, folder, shared):
+        """`shared` is the descriptor of the world."""
+        self.plan, self.folder, self.shared = plan, folder, shared
+        self.places = range(1, plan.nodes + plan.spares + 1)
+        self.seeds = range(1, min(plan.nodes, SEEDS_MOST) + 1)
+        self.processes = {}    # of each node that runs: its number in the world, and the real process
+        self.stopping = set()  # the nodes that have got SIGTERM
+        self.exits = []        # the node and the exit code of each process that has ended, and whether it was told to
+        ctypes.CDLL(None).personality(NO_RANDOM_ADDRESSES)
+        # A node dies with the thread that has started it, so that none is left if the driver is killed.
+        self.parent = concurrent.futures.ThreadPoolExecutor(1)
+
+    def options(self, k):
+        options = {"bind": ADDRESS % k, "port": PORT, "memcache-port": MEMCACHE_PORT, "io-uring": "no", "self-check": "yes",
+                   "cluster-enabled": "yes", "cluster-seeds": " ".join(ADDRESS % seed for seed in self.seeds),
+                   **self.plan.options_of(k)}
+        if self.plan.state_files:
+            options["cluster-config-file"] = "state.%d" % k
+        if self.plan.save_files:
+            options["save-file"] = "items.%d" % k
+        return [word for name, value in options.items() for word in ("--" + name, str(value))]
+
+    def log(self, k):
+        return os.path.join(self.folder, "log.%d" % k)
+
+    def start(self, k):
+        number = world.new_process(k)
+        sanitizers = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
+        with open(self.log(k), "ab") as log:
+            process = self.parent.submit(
+                subprocess.Popen, ["corrald", *self.options(k)], executable=os.path.join(os.environ["CORRAL_SIM_FOLDER"], "node"),
+                env={**ENVIRONMENT, **sanitizers, "CORRAL_WORLD": "%d:%d" % (self.shared, number)},
+                cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log, pass_fds=[self.shared]).result()
+        world.started(number, process.pid)
+        self.processes[k] = number, process
+
+    def running(self):
+        """Returns the nodes that have a process, including those that are frozen or stopping."""
+        for k, (number, process) in list(self.processes.items()):
+            if world.has_ended(number):
+                self.exits.append((k, process.wait(), k in self.stopping))
+                self.stopping.discard(k)
+                del self.processes[k]
+        return sorted(self.processes)
+
+    def serving(self):
+        return [k for k in self.running() if k not in self.stopping]
+
+    def still_stop(self, some):
+        return any(k in some and k in self.stopping for k in self.running())
+
+    def signal(self, k, number):
+        if k in self.running():
+            world.signal(self.processes[k][0], number)
+
+    def stop(self, k):
+        if k in self.serving():
+            self.stopping.add(k)
+            self.signal(k, signal.SIGTERM)
+
+    def kill(self, k):
+        if k in self.running():
+            number, process = self.processes.pop(k)
+            self.stopping.discard(k)
+            process.kill()
+            process.wait()
+            world.killed(number)
+
+    def replace_machine(self, k):
+        for name in os.listdir(self.folder):
+            if name.startswith(("state.%d" % k, "items.%d" % k)):
+                os.remove(os.path.join(self.folder, name))
+
+    def ask(self, k, *words, patience=1):
+        """Returns the reply of node K, or None after an error."""
+        client = Client(0, [PORT], [ADDRESS % k], patience)
+        with contextlib.suppress(OSError, Gone), connect((ADDRESS % k, PORT), patience) as client.socket:
+            client.file = client.socket.makefile("rb")
+            return client(*words)
+        return None
+
+    def figures(self, k):
+        """Returns the fields of INFO cluster without their prefix, or nothing if the node does not answer."""
+        lines = (self.ask(k, "INFO", "cluster") or "").split("\r\n")
+        return dict(line[len("cluster_"):].split(":", 1) for line in lines if line.startswith("cluster_"))
+
+    def have_met(self):
+        """Returns true if all nodes are members of one cluster that serves. Keys may still be moving."""
+        nodes = self.serving()
+        return all(figures.get("state") == "ok" and figures["members_alive"] == str(len(nodes))
+                   for figures in map(self.figures, nodes))
+
+    def is_settled(self):
+        """Returns true if all nodes know each other, serve their shares, and move nothing."""
+        nodes, held = self.running(), 0
+        wanted = {"state": "ok", "members_alive": str(len(nodes)), "granules_moving": "0", "granules_pulling": "0"}
+        for k in nodes:
+            figures = self.figures(k)
+            if any(figures.get(name) != value for name, value in wanted.items()):
+                return False
+            held += int(figures["granules_held"])
+        return held == 1024 and not self.stopping

@@ -1,0 +1,84 @@
+"""plan.py - what a seed chooses: nodes, options, clients and steps.
+
+Each seed switches on only some of the features and kinds of steps. A run with few of them reaches states that a run with
+all of them never does."""
+import collections
+import random
+
+import steps
+from clients import WORKLOADS
+
+# `pause` is the time before the step. `dice` seeds the choices that depend on which nodes run at that moment.
+Step = collections.namedtuple("Step", "number kind pause length dice")
+
+# Each option is set in this share of the seeds, to one of these values.
+OPTIONS = {
+    "standby": (0.3, ["yes"]),
+    "pack": (0.2, ["yes", "no"]),
+    "near-copies": (0.1, [0, 2]),
+    "herd-protect": (0.15, ["no"]),
+    "cluster-transactions": (0.2, ["together"]),
+    "cluster-handover-rate": (0.3, ["64kb", "1mb"]),
+    "cluster-link-buffer": (0.1, ["64kb"]),
+    "cluster-calls-max": (0.05, [16]),
+    "notify-keyspace-events": (0.1, ["KEA"]),
+}
+KEPT = "plain:* {near}* far* pair:* value:*"
+
+
+class Plan:
+    def __init__(self, seed):
+        self.seed, self.random = seed, random.Random(seed)
+        choose = self.random.choice
+        self.nodes, self.spares = choose([1, 2, 2, 3, 3, 3, 4, 5]), choose([0, 1, 2])
+        self.state_files = self.happens(0.8)
+        self.save_files = self.state_files and self.happens(0.4)
+        self.zones = choose([0, 0, 2, 3])
+        self.options = {name: choose(values) for name, (share, values) in OPTIONS.items() if self.happens(share)}
+        self.choose_memory()
+        self.threads = {k: choose([1, 2]) for k in range(1, self.nodes + self.spares + 1)}
+        self.choose_machine()
+        self.clients = self.some_of(WORKLOADS, 0.4)
+        self.has_faults = self.happens(0.6)
+        kinds = self.some_of(steps.PLANNED, 0.5) + (self.some_of(steps.FAULTS, 0.3) * 2 if self.has_faults else [])
+        self.steps = [self.step(number, choose(kinds)) for number in range(1, self.random.randint(3, 8) + 1)]
+
+    def happens(self, share):
+        return self.random.random() < share
+
+    def some_of(self, names, share):
+        return [name for name in names if self.happens(share)] or [self.random.choice(list(names))]
+
+    def choose_memory(self):
+        self.is_full = self.happens(0.5)
+        self.options["maxmemory"] = "4mb" if self.is_full else "64mb"
+        how = self.random.choice(["evict", "keep", "keep", "noeviction"])
+        if how == "keep":
+            self.options["keep"] = KEPT
+        elif how == "noeviction":
+            self.options["maxmemory-policy"] = "noeviction"
+        self.evicts = self.is_full and how == "evict"
+
+    def choose_machine(self):
+        choose = self.random.choice
+        self.latency = choose([0, 0, 0.0004, 0.002])  # in addition to 0.1 ms
+        self.preempt_one_in, self.preempt_most = choose([(0, 0), (64, 0.0002), (64, 0.005), (1024, 0.03)])
+        self.socket_buffer = choose([16, 256, 4096]) * 1024
+
+    def step(self, number, kind):
+        pause = self.random.choice([0.05, 1, 3]) * self.random.random()
+        length = self.random.choice([0.1, 1, 4, 4, 15]) * self.random.uniform(0.5, 1)
+        return Step(number, kind, round(pause, 3), round(length, 3), self.random.getrandbits(32))
+
+    def options_of(self, k):
+        zone = {"zone": "zone%d" % (k % self.zones)} if self.zones else {}
+        return {**self.options, **zone, "threads": self.threads[k]}
+
+    def describe(self):
+        files = ["state files"] * self.state_files + ["save-files"] * self.save_files + ["full"] * self.is_full
+        return "\n".join([
+            "nodes:   %s" % ", ".join(["%d and %d more" % (self.nodes, self.spares), "%d zones" % self.zones, *files]),
+            "workers: %s" % " ".join(map(str, self.threads.values())),
+            "options: %s" % " ".join("--%s '%s'" % option for option in self.options.items()),
+            "clients: %s" % ",".join(self.clients),
+            *("step %2d: after %.3f s, %s (%.3f s)" % (s.number, s.pause, s.kind, s.length) for s in self.steps)])

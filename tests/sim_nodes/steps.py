@@ -1,0 +1,288 @@
+"""steps.py - what an operator does to the cluster, and what goes wrong.
+
+The steps of an operator follow each other. A fault lasts for the length of its step, and the next steps overlap with it.
+A step that is impossible at its moment does nothing, so any step can be left out of a plan."""
+import contextlib
+import itertools
+import math
+import random
+import signal
+
+import machine
+import world
+from machine import now, sleep
+
+AFTERMATH = 10  # seconds after a fault in which the cluster may still find out that keys are lost
+PATIENCE = 150  # seconds for a node to stop, or for the nodes to agree
+LOOK = 0.25     # seconds between two looks at the cluster
+HARMLESS = 0.1  # seconds for which a node may freeze without any effect on clients
+BUSY = """local function now() local t = redis.call('TIME') return t[1] + t[2] / 1e6 end
+local done = now() + ARGV[1] while now() < done do end return 1"""
+PLANNED, FAULTS = {}, {}
+
+
+class Stuck(Exception):
+    """The run cannot continue."""
+
+
+class Weather:
+    """Plays the steps, and tells the judges what they have to allow."""
+    is_quiet, hurry_until = False, 0  # see tests/chaos/weather.py
+
+    def __init__(self, nodes, say):
+        self.nodes, self.plan, self.say, self.began = nodes, nodes.plan, say, 0
+        # Each of these lists has the begin and the end of some times:
+        self.faulty = []  # keys may be lost, and requests may fail
+        self.delays = []  # requests may take long, because a node is frozen or busy, or because packets are slow
+        self.losses = []  # keys may be lost, although requests succeed
+        self.threads, self.frozen = [], {}
+        self.random, self.length = None, 0  # of the current step
+
+    @property
+    def upsets(self):
+        """The times in which keys may be lost."""
+        return self.faulty + self.losses
+
+    def play(self, step):
+        sleep(step.pause)
+        self.random, self.length = random.Random(step.dice), step.length
+        self.say("step %d: %s" % (step.number, step.kind))
+        if self.nodes.serving() or step.kind == "join":
+            {**PLANNED, **FAULTS}[step.kind](self)
+
+    def calm_down(self):
+        """Waits for the end of all faults, and starts the nodes of the beginning."""
+        for fault in self.threads:
+            fault.join()
+        self.wait("a node did not stop", lambda: not self.nodes.still_stop(self.nodes.places))
+        for k in self.nodes.places:
+            if k not in self.nodes.running() and (k <= self.plan.nodes or self.faulty):
+                self.start(k)
+        self.settle()
+
+    # ---- for the steps ----
+
+    @contextlib.contextmanager
+    def during(self, *lists, aftermath=AFTERMATH):
+        time = [now(), math.inf]
+        for times in lists:
+            times.append(time)
+        yield
+        time[1] = now() + aftermath
+
+    def fault(self, what, begin, end, *lists):
+        """Calls `begin` now, and `end` after the length of the step."""
+        length = self.length
+
+        def lasts():
+            with self.during(*lists):
+                self.say("  %s, for %.3f s" % (what, length) if length else "  " + what)
+                begin()
+                sleep(length)
+                self.say("  over: %s" % what)
+                end()
+        self.threads.append(machine.Thread(lasts))
+        self.threads[-1].start()
+
+    def one(self):
+        return self.random.choice(self.nodes.serving())
+
+    def some(self, most):
+        serving = self.nodes.serving()
+        return sorted(self.random.sample(serving, self.random.randint(1, max(1, min(most, len(serving))))))
+
+    def other_than(self, k):
+        return self.random.choice([other for other in self.nodes.running() if other != k] or [k])
+
+    def start(self, k):
+        if k not in self.nodes.running():
+            self.say("  node %d starts" % k)
+            with self.keys_move():
+                self.nodes.start(k)
+
+    def stop(self, some):
+        """An operator first waits for the nodes that have just started, but not for the end of a fault."""
+        limit = now() + AFTERMATH
+        while not (have_met := self.nodes.have_met()) and now() < limit:
+            sleep(LOOK)
+        self.say("  nodes %s stop" % some)
+        last = set(some) >= set(self.nodes.serving())
+        self.hurry_until = now() + 1
+        with self.keys_move(), self.during(*[self.faulty] * (last or not have_met or self.needs_votes_of(some))):
+            for k in some:
+                self.nodes.stop(k)
+            self.wait("nodes %s did not stop" % some, lambda: not self.nodes.still_stop(some))
+
+    def needs_votes_of(self, some):
+        """Without state files, the first nodes vote for ever."""
+        voters = set(self.nodes.seeds if len(self.nodes.seeds) == 3 else [1])
+        return not self.plan.state_files and 2 * len(voters & set(self.nodes.serving()) - set(some)) < len(voters)
+
+    def keys_move(self):
+        """KNOWN: a full node loses keys that move to it."""
+        return self.during(*[self.losses] * self.plan.is_full, aftermath=math.inf)
+
+    def wait(self, complaint, condition):
+        limit = now() + PATIENCE
+        while not condition():
+            if now() > limit:
+                raise Stuck("%s within %d s" % (complaint, PATIENCE))
+            sleep(LOOK)
+
+    def settle(self):
+        self.wait("the nodes did not agree", self.nodes.is_settled)
+
+
+def step(table):
+    def add(function):
+        table[function.__name__] = function
+        return function
+    return add
+
+
+# ---- the operator ----
+
+@step(PLANNED)
+def join(w):
+    absent = [k for k in w.nodes.places if k not in w.nodes.running()]
+    for k in absent[:w.random.choice([1, 1, 2])]:
+        w.start(k)
+
+
+@step(PLANNED)
+def drain(w):
+    """One node or several at once."""
+    some = w.some(w.random.choice([1, len(w.nodes.serving()) - 1]))
+    if len(some) < len(w.nodes.serving()) and not w.needs_votes_of(some):
+        w.stop(some)
+
+
+@step(PLANNED)
+def shrink(w):
+    """The nodes stop one after the other until one is left, and start again."""
+    before = w.nodes.serving()
+    for k in w.random.sample(before, len(before) - 1):
+        if not w.needs_votes_of([k]):
+            w.stop([k])
+    sleep(min(w.length, 1))
+    for k in before:
+        w.start(k)
+
+
+@step(PLANNED)
+def restart(w):
+    k = w.one()
+    w.stop([k])
+    sleep(min(w.length, 1))
+    w.start(k)
+
+
+@step(PLANNED)
+def restart_all(w):
+    before = w.nodes.serving()
+    with w.during(w.faulty):
+        w.stop(before)
+        for k in w.random.sample(before, len(before)):
+            sleep(w.random.uniform(0, 0.3))
+            w.start(k)
+
+
+@step(PLANNED)
+def rest(w):
+    """Gives the cluster time to choose its voters and to make second copies."""
+    sleep(w.length)
+
+
+# ---- faults ----
+
+@step(FAULTS)
+def kill(w):
+    some = w.some(w.random.choice([1, 1, 1, 3]))
+    w.fault("nodes %s are dead" % some, lambda: [w.nodes.kill(k) for k in some], lambda: [w.start(k) for k in some], w.faulty)
+
+
+def set_frozen(w, k, change):
+    w.frozen[k] = w.frozen.get(k, 0) + change
+    w.nodes.signal(k, signal.SIGSTOP if w.frozen[k] else signal.SIGCONT)
+
+
+@step(FAULTS)
+def freeze(w):
+    k = w.random.choice(w.nodes.running())
+    w.fault("node %d is frozen" % k, lambda: set_frozen(w, k, 1), lambda: set_frozen(w, k, -1),
+            *[w.faulty, w.delays] * (w.length > HARMLESS))
+
+
+@step(FAULTS)
+def long_script(w):
+    k, seconds = w.one(), min(w.length, 4)
+    w.length = 0
+    w.fault("node %d runs a script of %.3f s" % (k, seconds),
+            lambda: w.nodes.ask(k, "EVAL", BUSY, 0, seconds, patience=seconds + 1), lambda: None, w.faulty, w.delays)
+
+
+def change_routes(w, what, routes, *lists, cuts=0, latency=0, loss=0):
+    def change(sign):
+        for source, target in routes:
+            world.change_route(source, target, sign * cuts, sign * world.ns(latency), sign * loss)
+    w.fault(what, lambda: change(1), lambda: change(-1), *lists)
+
+
+def between(some, others):
+    return [route for one, other in itertools.product(some, others) if one != other for route in [(one, other), (other, one)]]
+
+
+@step(FAULTS)
+def partition(w):
+    some = w.some(len(w.nodes.serving()) // 2)
+    change_routes(w, "nodes %s are cut off" % some, between(some, set(w.nodes.places) - set(some)), w.faulty, cuts=1)
+
+
+@step(FAULTS)
+def cut(w):
+    k = w.one()
+    other = w.other_than(k)
+    change_routes(w, "nodes %d and %d do not hear each other" % (k, other), between([k], [other]), w.faulty, cuts=1)
+
+
+@step(FAULTS)
+def deaf(w):
+    k = w.one()
+    others = w.random.choice([[w.other_than(k)], list(w.nodes.places)])
+    change_routes(w, "node %d does not hear nodes %s" % (k, others), [(other, k) for other in others if other != k],
+                  w.faulty, cuts=1)
+
+
+@step(FAULTS)
+def slow_link(w):
+    k, latency, loss = w.one(), w.random.choice([0.02, 0.2]), w.random.choice([0, 10])
+    change_routes(w, "packets of node %d take %g s, and %d %% are lost" % (k, latency, loss), between([k], w.nodes.places),
+                  w.faulty, w.delays, latency=latency, loss=loss)
+
+
+@step(FAULTS)
+def broken_links(w):
+    """A firewall forgets the connections of a node again and again."""
+    k, dice, seconds = w.one(), w.random, min(w.length, 2)
+
+    def forgets():
+        for _ in range(1 + int(seconds * 10)):
+            for other in w.nodes.places:
+                world.reset(k, other)
+            sleep(dice.uniform(0, 0.2))
+    w.length = 0
+    w.fault("the connections of node %d break" % k, forgets, lambda: None, w.faulty)
+
+
+@step(FAULTS)
+def bad_disk(w):
+    k, is_full, seconds = w.one(), *w.random.choice([(1, 0), (0, 1.5)])
+    w.fault("the disk of node %d is %s" % (k, "full" if is_full else "slow"),
+            lambda: world.set_disk(k, is_full, world.ns(seconds)), lambda: world.set_disk(k, 0, 0), w.faulty)
+
+
+@step(FAULTS)
+def set_clock(w):
+    k, seconds = w.one(), w.random.choice([-86400, -5, 5, 86400])
+    w.fault("the clock of node %d is wrong by %d s" % (k, seconds),
+            lambda: world.move_clock(k, world.ns(seconds)), lambda: world.move_clock(k, -world.ns(seconds)))

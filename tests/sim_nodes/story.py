@@ -1,0 +1,80 @@
+"""story.py - plays one plan in a new world, and judges it."""
+import gc
+import math
+import os
+import traceback
+
+import world
+from ballast import Ballast
+from clients import WORKLOADS
+from cluster import Cluster
+from machine import now, sleep
+from steps import Stuck, Weather
+
+PROBES = 32  # keys that each node must be able to store at the end
+ENDING = 2   # seconds for which the clients go on after the last step
+
+
+def say(text):
+    print("%10.6f  %s" % (now(), text))
+
+
+def stay_on_one_core():
+    """Only one thread runs at a time, and waking one on another core takes much longer."""
+    with open("/proc/self/stat") as stat:
+        os.sched_setaffinity(0, [int(stat.read().rpartition(")")[2].split()[36])])
+
+
+def play(plan, folder):
+    """Returns the complaints, the hash of the run, and its length in simulated seconds."""
+    stay_on_one_core()
+    gc.disable()  # it would close sockets at times that the seed has not chosen
+    shared = world.begin(plan.seed, plan.preempt_one_in, world.ns(plan.preempt_most), plan.socket_buffer)
+    nodes = Cluster(plan, folder, shared)
+    weather = Weather(nodes, say)
+    for source in nodes.places:
+        for target in nodes.places:
+            world.change_route(source, target, 0, world.ns(plan.latency), 0)
+    try:
+        complaints = tell(plan, nodes, weather)
+    except Stuck as stuck:
+        complaints = [str(stuck)]
+    except Exception:
+        complaints = ["the driver has failed: " + traceback.format_exc()]
+    complaints = bad_exits(nodes, weather) + complaints
+    result = complaints, world.hash_of_run(), now()
+    for k in nodes.running():
+        nodes.kill(k)
+    return result
+
+
+def tell(plan, nodes, weather):
+    for k in range(1, plan.nodes + 1):
+        nodes.start(k)
+    weather.settle()
+    if plan.evicts:
+        weather.losses.append((0, math.inf))
+    workloads = [Ballast(weather, plan.seed)] if plan.is_full else []
+    say("the clients begin")
+    workloads += [WORKLOADS[name](weather, plan.seed) for name in plan.clients]
+    sleep(0.5)
+    for step in plan.steps:
+        weather.play(step)
+    weather.calm_down()
+    say("the nodes agree")
+    weather.wait("the nodes did not serve all keys", lambda: all(serves(nodes, k) for k in nodes.running()))
+    sleep(ENDING)
+    for workload in workloads:
+        workload.over.set()
+    return [complaint for workload in workloads for complaint in workload.end()]
+
+
+def serves(nodes, k):
+    return nodes.ask(k, "DEL", *("probe:%d" % n for n in range(PROBES))) is not None
+
+
+def bad_exits(nodes, weather):
+    """A node ends with 1 if it knows that its stop costs the cluster its majority."""
+    nodes.running()
+    return ["node %d ended with %d%s" % (k, code, "" if was_told else " by itself") for k, code, was_told in nodes.exits
+            if not was_told or code != 0 and not (code == 1 and weather.faulty)]
