@@ -2,6 +2,7 @@
 
 The counters of most pairs belong to different nodes, so they are at the joint node."""
 import itertools
+import math
 
 from counter_history import COUNT, DROP, check
 from history import OK
@@ -25,6 +26,9 @@ class Counters(Workload):
     def __init__(self, *scene):
         super().__init__(*scene)
         self.histories = {"pair:%d:" % n: [] for n in range(CLIENTS * PAIRS)}
+        # Only these pairs are dropped by their prefix. They may be lost at any time, because a node deletes the items of a
+        # dropped group that it gets until it knows that all nodes have noted the drop (server/groups/groups.h).
+        self.groups = set(list(self.histories)[:CLIENTS])
         for n in range(CLIENTS):
             self.run(self.count, self.client(), list(self.histories)[n::CLIENTS])
 
@@ -35,14 +39,15 @@ class Counters(Workload):
     def step(self, client, pair):
         history, keys = self.histories[pair], [pair + "a", pair + "b"]
         if client.random.random() < DROPS:
-            words = keys if self.weather.is_quiet else client.random.choice([keys, ["PREFIX", pair]])
+            words = ["PREFIX", pair] if pair in self.groups and not self.weather.is_quiet else keys
             history.append(self.attempt(client, DROP, pair, lambda: client("INVALIDATE", *words)))
             return
         o = self.attempt(client, COUNT, pair, lambda: client("EVAL", SCRIPT, 2, *keys, len(history) * LIFE))
         history.append(o._replace(value=tuple(divmod(n, LIFE) for n in o.value)) if o.outcome == OK else o)
 
     def violations(self, upsets):
-        return [violation for history in self.histories.values() for violation in check(history, upsets)]
+        return [violation for pair, history in self.histories.items()
+                for violation in check(history, [(-math.inf, math.inf)] if pair in self.groups else upsets)]
 
     def summary(self):
         return tally(itertools.chain(*self.histories.values()))
