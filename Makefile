@@ -331,8 +331,10 @@ TEST_PROGRAMS = $(SIM) $(SLOW_TESTS) $(filter-out $(SIM) $(SLOW_TESTS) %/test_tr
                 $(filter %/test_transcripts,$(TESTS))
 CHOSEN_PROGRAMS := $(if $(ONLY),$(call with_only,$(TEST_PROGRAMS)),$(TEST_PROGRAMS))
 CHOSEN_FILES    := $(if $(ONLY),$(call with_only,$(SYSTEM_TESTS)),$(SYSTEM_TESTS))
+# The thread sanitizer does not see that only one thread of a simulated node runs at a time.
+CHOSEN_SIM_NODES := $(if $(filter tsan,$(VARIANT)),,$(if $(filter %/sim_nodes.bats,$(CHOSEN_FILES)),$(SIM_NODES)))
 
-test: all $(CHOSEN_PROGRAMS) $(if $(CHOSEN_FILES),$(CHAOS) $(OBJ)/fast_clock.so) ## build, and run all tests
+test: all $(CHOSEN_PROGRAMS) $(if $(CHOSEN_FILES),$(CHAOS) $(OBJ)/fast_clock.so) $(CHOSEN_SIM_NODES) ## build, and run all tests
 	@if [ -z "$(strip $(CMOCKA_LIBS))" ]; then \
 	    echo "The tests need libcmocka-dev: run make deps, then ./configure." >&2; \
 	    exit 1; \
@@ -356,9 +358,9 @@ sim: $(SIM) ## simulate a cluster: the short stories, with their results
 sim-long: $(SIM) ## simulate all stories: thousands of nodes, hours of simulated time
 	@$(SIM) --long $(SIM_ARGS)
 
-sim-nodes: $(SIM_NODES) ## play real nodes, clients and faults in a simulated world: SEED=N for one seed, SEEDS=200 for many
+sim-nodes: $(SIM_NODES) ## play real nodes, clients and faults in a simulated world: SEED=N for one seed, SEEDS=200 for many, SCENARIO=name
 	@tests/sim_nodes/play --programs $(OBJ)/sim_nodes $(if $(SEED),--seed $(SEED)) $(if $(SEEDS),--seeds $(SEEDS)) \
-	    $(if $(STEPS),--steps $(STEPS)) $(if $(CLIENTS),--clients $(CLIENTS)) $(SIM_ARGS)
+	    $(if $(STEPS),--steps $(STEPS)) $(if $(CLIENTS),--clients $(CLIENTS)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(SIM_ARGS)
 
 CHAOS_SECONDS ?= 120
 

@@ -221,11 +221,13 @@ def long_script(w):
             lambda: w.nodes.ask(k, "EVAL", BUSY, 0, seconds, patience=seconds + 1), lambda: None, w.faulty, w.delays)
 
 
-def change_routes(w, what, routes, *lists, cuts=0, latency=0, loss=0):
-    def change(sign):
-        for source, target in routes:
-            world.change_route(source, target, sign * cuts, sign * world.ns(latency), sign * loss)
-    w.fault(what, lambda: change(1), lambda: change(-1), *lists)
+def change_routes_by(sign, routes, cuts=0, latency=0, loss=0):
+    for source, target in routes:
+        world.change_route(source, target, sign * cuts, sign * world.ns(latency), sign * loss)
+
+
+def change_routes(w, what, routes, *lists, **how):
+    w.fault(what, lambda: change_routes_by(1, routes, **how), lambda: change_routes_by(-1, routes, **how), *lists)
 
 
 def between(some, others):

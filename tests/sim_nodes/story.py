@@ -25,8 +25,8 @@ def stay_on_one_core():
         os.sched_setaffinity(0, [int(stat.read().rpartition(")")[2].split()[36])])
 
 
-def play(plan, folder):
-    """Returns the complaints, the hash of the run, and its length in simulated seconds."""
+def play(plan, folder, tell):
+    """Calls `tell` in a new world. Returns the complaints, the hash of the run, and its length in simulated seconds."""
     stay_on_one_core()
     gc.disable()  # it would close sockets at times that the seed has not chosen
     shared = world.begin(plan.seed, plan.preempt_one_in, world.ns(plan.preempt_most), plan.socket_buffer)
@@ -48,7 +48,8 @@ def play(plan, folder):
     return result
 
 
-def tell(plan, nodes, weather):
+def begin(plan, nodes, weather):
+    """Starts the nodes and the clients of the plan, and returns the clients."""
     for k in range(1, plan.nodes + 1):
         nodes.start(k)
     weather.settle()
@@ -56,7 +57,11 @@ def tell(plan, nodes, weather):
         weather.losses.append((0, math.inf))
     workloads = [Ballast(weather, plan.seed)] if plan.is_full else []
     say("the clients begin")
-    workloads += [WORKLOADS[name](weather, plan.seed) for name in plan.clients]
+    return workloads + [WORKLOADS[name](weather, plan.seed) for name in plan.clients]
+
+
+def tell_steps(plan, nodes, weather):
+    workloads = begin(plan, nodes, weather)
     sleep(0.5)
     for step in plan.steps:
         weather.play(step)
@@ -64,6 +69,10 @@ def tell(plan, nodes, weather):
     say("the nodes agree")
     weather.wait("the nodes did not serve all keys", lambda: all(serves(nodes, k) for k in nodes.running()))
     sleep(ENDING)
+    return judge(workloads)
+
+
+def judge(workloads):
     for workload in workloads:
         workload.over.set()
     return [complaint for workload in workloads for complaint in workload.end()]
