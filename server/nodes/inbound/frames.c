@@ -227,7 +227,7 @@ static enum took take_frame(struct worker *w, struct inbound *h, const struct pe
         if (session_yields(&request->session) || waits_elsewhere(&request->session))
             conn_wake_later(request, PARK_TIMED_OUT);
         else if (!inbound_is_served(w, &request->session))
-            conn_close(request); /* the asking node learns that the request was not executed */
+            inbound_withdraw(request);
         return TOOK_OTHER;
     default: break;
     }
@@ -421,8 +421,7 @@ static bool take_in(struct worker *w, struct inbound *h, const struct entry *e, 
         !inbound_is_passed_on(c)) {
         counter_add(w->exec.counters, forward_guests_refused, 1);
         c->session.parked = PARK_NOT;
-        /* this also removes what the request has registered; inbound_request_leave() tells the asking node */
-        conn_close(c);
+        inbound_withdraw(c);
         return true;
     }
     c->session.position = 0;

@@ -212,8 +212,15 @@ void inbound_request_leave(struct conn *c)
     }
     strike_out(h, c);
     if (!request_of(c)->answered)
-        inbound_put_status(inbound_answers(h->link), c->worker, &request_of(c)->asked.header,
-                           PEER_OVERLOADED);
+        inbound_put_status(inbound_answers(h->link), c->worker, &request_of(c)->asked.header, PEER_LOST);
+}
+
+void inbound_withdraw(struct conn *c)
+{
+    inbound_put_status(inbound_answers(c->inbound->link), c->worker, &request_of(c)->asked.header,
+                       inbound_is_passed_on(c) ? PEER_LOST : PEER_OVERLOADED);
+    request_of(c)->answered = true;
+    conn_close(c);
 }
 
 /* ---- links ---- */
@@ -369,10 +376,8 @@ static void end(struct worker *w, struct inbound *h)
                   ? "it is not sealed, and cluster-links is 'sealed' now"
                   : "the key that proved it was taken away");
     answer_served(w, h);
-    for (struct conn *c; (c = h->waiting) != NULL; conn_close(c)) {
-        if ((request_of(c)->answered = inbound_is_passed_on(c)))
-            inbound_put_status(inbound_answers(h->link), w, &request_of(c)->asked.header, PEER_LOST);
-    }
+    while (h->waiting != NULL)
+        inbound_withdraw(h->waiting);
     if (!timers_set(&w->timers, &h->link->timer, after(w->steady, (span){GOODBYE_MS})))
         conn_close(h->link);
 }

@@ -53,8 +53,8 @@ void inbound_each(struct conn *link, void (*visit)(struct conn *request));
 
 /* Continues a remote request that was woken. Returns false if it has been answered and should be closed. */
 bool inbound_request_resume(struct conn *request);
-/* Called when a remote request closes, for any reason. If it has no answer yet, the asking node now gets
- * one. */
+/* Called when a remote request closes, for any reason. If it has no answer yet, for example because
+ * maxmemory-clients has closed it, the asking node learns that its outcome is unknown. */
 void inbound_request_leave(struct conn *request);
 /* Tells the asking node that the request has to wait for `ms`. */
 void inbound_request_waits(struct conn *request, uint32_t ms);

@@ -59,6 +59,9 @@ bool inbound_has_line(const struct exec *x, const struct inbound *h, const struc
 /* Returns true if a third node may execute this request, so that it must not be reported as not executed.
  * What a BLPOP has taken there is put back instead. */
 bool inbound_is_passed_on(const struct conn *request);
+/* Closes a waiting request for which no element was taken (inbound_is_served()). The asking node learns that
+ * it was not executed, unless it was passed on. */
+void inbound_withdraw(struct conn *request);
 /* Returns the waiting request with this id, or NULL. */
 struct conn *inbound_find(const struct inbound *h, uint32_t id);
 /* Lets a request wait, behind the other ones of its line. It must have been the spare request of the link. */
