@@ -494,3 +494,24 @@ add_to_both()
         }
     done
 }
+
+@test "a write that its home passes on is executed once, also if maxmemory-clients ends it there" {
+    local joint home other client element
+
+    start_cluster 3
+    keys_apart
+    joint=$(holder_of '{06S}') home=$(((joint + 1) % 3)) other=$(((joint + 2) % 3)) # this key has slot 0
+    # A list stays at the joint node while a client waits for a list that it may be moved to.
+    at "$joint" BLMOVE "${K[joint]}" "${K[home]}" LEFT LEFT 0 >/dev/null 3>&- &
+    STARTED+=($!)
+    eventually is 1 info_at "$home" cluster_joined_away
+    is OK at "$joint" CLIENT PAUSE 60000 WRITE
+    exec {client}<>"/dev/tcp/127.0.0.1/${PORTS[other]}"
+    printf -v element %3000000s ''
+    resp RPUSH "${K[home]}" "$element" >&"$client"
+    eventually is 1 info_at "$home" cluster_forward_passed_on
+    is OK at "$home" CONFIG SET maxmemory-clients 2mb
+    eventually not is 0 info_at "$home" evicted_clients
+    is OK at "$joint" CLIENT UNPAUSE
+    is '-CLUSTERDOWN the node that has the data has not answered, so the outcome is unknown' lines "$client" 1
+}
