@@ -17,6 +17,7 @@
 #include "server/push/slow_job.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/queue.h"
+#include "server/nodes/remote/ask/rule_news.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/expected.h"
@@ -245,6 +246,7 @@ const struct hooks hooks = {
     .copied_percent = standby_percent,
     .trace = trace_run,
     .tell_others = everywhere_tell,
+    .tell_rules = rule_news_tell,
     .answers_elsewhere = several_nodes_replied,
     .put_answers_before = several_nodes_put_before,
     .put_answers_left = several_nodes_put_rest,

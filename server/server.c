@@ -32,6 +32,7 @@
 #include "server/command/databases.h"
 #include "server/command/operator/max_age.h"
 #include "server/command/operator/history.h"
+#include "server/command/operator/key_rules.h"
 #include "server/command/operator/why.h"
 #include "server/command/users/user_files.h"
 #include "server/nodes/control/control.h"
@@ -48,6 +49,7 @@
 #include "server/net/file_limit.h"
 #include "server/net/listener.h"
 #include "server/net/memory.h"
+#include "server/nodes/remote/ask/rule_news.h"
 #include "server/origin/origins.h"
 #include "server/pack/pack.h"
 #include "server/push/event_wishes.h"
@@ -306,7 +308,9 @@ static bool build(struct server *server, char *err, size_t err_len)
            (server->loans = loans_new()) != NULL && (server->borrowed = borrowed_new()) != NULL &&
            (server->joined = joined_new()) != NULL && open_herd(server, err, err_len) &&
            (server->tracking = tracking_new(server)) != NULL && open_pubsub(server) &&
-           (server->monitors = monitors_new()) != NULL && (server->registry = clients_new()) != NULL &&
+           (server->key_rules = key_rules_new(&server->options)) != NULL &&
+           (server->rule_news = rule_news_new()) != NULL && (server->monitors = monitors_new()) != NULL &&
+           (server->registry = clients_new()) != NULL &&
            (server->address_limit = address_limit_new()) != NULL &&
            (server->history = history_new()) != NULL && open_slow_requests(server, err, err_len) &&
            open_hot_keys(server, workers) && origins_init(server, err, err_len) &&
@@ -372,6 +376,8 @@ void server_free(struct server **server)
     tracking_free(&s->tracking);
     pubsub_free(&s->pubsub);
     event_wishes_free(&s->event_wishes);
+    rule_news_free(&s->rule_news);
+    key_rules_free(&s->key_rules);
     monitors_free(&s->monitors);
     changes_free(s);
     watches_free(s);

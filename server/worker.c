@@ -30,6 +30,7 @@
 #include "server/push/moving.h"
 #include "server/push/push.h"
 #include "server/nodes/remote/ask/event_news.h"
+#include "server/nodes/remote/ask/rule_news.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/request/parse.h"
 #include "server/script/script.h"
@@ -308,6 +309,7 @@ static void worker_tick(struct worker *w)
         listeners_stand_in(w);
     } else {
         watch_clock();
+        rule_news_tick(w);
         handover_tick(w);
         last_report_tick(w);
         joint_tick(w);

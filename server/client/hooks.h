@@ -119,6 +119,8 @@ struct hooks {
     void (*after_drop)(struct server *server, const struct group_drop *drop);
     /* Sends a PUBLISH to the other nodes. */
     void (*tell_others)(struct exec *x, const struct request *rq);
+    /* Tells the other nodes that this CONFIG SET has changed rules about keys. */
+    void (*tell_rules)(struct exec *x, const struct request *rq);
     /* These three are for requests with several keys, some of which other nodes serve (x->gathered is set).
      * The handler merges their replies with its own. The first one returns the number of keys at other nodes.
      * The second one writes their replies up to the next key that this node serves. The third one writes all

@@ -152,6 +152,8 @@ struct server {
     _Atomic uint8_t databases[STORE_DATABASES_MAX];
     struct pubsub *pubsub;
     struct event_wishes *event_wishes;
+    struct key_rules *key_rules;
+    struct rule_news *rule_news;
     _Atomic uint64_t event_news; /* the version that the other nodes have; remote/ask/event_news.c */
     struct tracking *tracking;
     struct monitors *monitors;

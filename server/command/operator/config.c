@@ -11,6 +11,7 @@
 #include "server/client/state.h"
 #include "server/command/handlers.h"
 #include "server/command/operator/effects.h"
+#include "server/command/operator/key_rules.h"
 #include "server/command/operator/protected_config.h"
 #include "server/command/users/user_files.h"
 #include "server/net/certificates.h"
@@ -276,15 +277,19 @@ static void log_changes(struct worker *w, const struct change *changes, size_t n
 
 /* ---- rules about keys ---- */
 
-/* Tells the other nodes about the options that count for them, too. */
-static void tell_others(struct exec *x, const struct request *rq)
+/* Notes which rules the client has set. The caller holds options_lock. Returns true if some of them count for
+ * all nodes. */
+static bool note_rules(struct exec *x, const struct change *changes, size_t n)
 {
-    for (uint32_t i = 2; i < rq->argc; i += 2) {
-        struct slice words[] = {rq->argv[0], rq->argv[1], rq->argv[i], rq->argv[i + 1]};
+    bool some = false;
 
-        if (config_counts_everywhere(rq->argv[i]))
-            hooks.tell_others(x, &(struct request){.argv = words, .argc = 4});
+    for (size_t i = 0; i < n; i++) {
+        bool everywhere = !x->session->redirects && config_counts_everywhere(slice_of(changes[i].name));
+
+        key_rules_were_set(x->server, changes[i].name, everywhere);
+        some |= everywhere;
     }
+    return some;
 }
 
 static void config_set(struct exec *x, struct request *rq)
@@ -294,6 +299,7 @@ static void config_set(struct exec *x, struct request *rq)
     struct tls_identity *identity = NULL;
     struct option_error err;
     const char *why;
+    bool spreads = false;
 
     if (rq->argc % 2 != 0) {
         reply_syntax_error(x);
@@ -316,6 +322,7 @@ static void config_set(struct exec *x, struct request *rq)
             LOCKED(&x->server->options_lock);
 
             why = change_all_or_none(x->server, changes, n, &at, &err);
+            spreads = why == NULL && note_rules(x, changes, n);
             if (why == NULL && identity != NULL)
                 certificates_exchange(x->server, &identity);
         }
@@ -329,9 +336,8 @@ static void config_set(struct exec *x, struct request *rq)
             refuse_change(x, rq->argv[2 + 2 * at], why);
         } else {
             log_changes(x->worker, changes, n);
-            if (!x->session->redirects &&
-                (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_CLUSTER))
-                tell_others(x, rq);
+            if (spreads && (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_CLUSTER))
+                hooks.tell_rules(x, rq);
             worker_set_limits(
                 /* the new limits apply to the next request of this client; other workers get them at their
                  * next tick */

@@ -19,6 +19,7 @@
 #include "server/command/operator/corral_commands.h"
 #include "server/command/operator/key_specs.h"
 #include "server/command/operator/history.h"
+#include "server/command/operator/key_rules.h"
 #include "server/command/operator/max_age.h"
 #include "server/command/operator/why.h"
 #include "server/nodes/control/cluster_report.h"
@@ -128,10 +129,14 @@ static void info_program(struct info *info)
 
 static void info_doubts(struct info *info)
 {
-    char text[OPTION_DOUBT_MAX];
+    char text[OPTION_DOUBT_MAX], difference[KEY_RULES_ADVICE_MAX];
     unsigned said = 0;
-    LOCKED(&info->server->options_lock);
 
+    for (unsigned i = 0; i < KEY_RULES; i++) {
+        if (key_rules_advice(info->server, i, difference))
+            line(info, "config_advice%u:%s", said++, difference);
+    }
+    LOCKED(&info->server->options_lock);
     for (size_t i = 0; i < options_count(); i++) {
         if (options_doubt(&info->server->options, i, text))
             line(info, "config_advice%u:%s", said++, text);

@@ -16,6 +16,7 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/parcel.h"
+#include "server/nodes/remote/ask/rule_news.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/link/link_now.h"
 
@@ -622,7 +623,8 @@ void handover_tick(struct worker *w)
         r->worker = w;
         if (r->closing)
             round_close(w, r, source);
-        else if (!r->running && !r->asking)
+        else if (!r->running && !r->asking &&
+                 rule_news_has_compared(w->server, &routes->view->members[source]))
             round_begin(h, r, routes, source);
     }
     routes_leave(&w->routes);

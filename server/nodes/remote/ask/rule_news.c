@@ -1,0 +1,300 @@
+#include "server/nodes/remote/ask/rule_news.h"
+
+#include <stdlib.h>
+
+#include "server/client/node_question.h"
+#include "server/command/operator/effects.h"
+#include "server/command/operator/key_rules.h"
+#include "server/nodes/control/routes.h"
+#include "server/nodes/remote/link/link.h"
+
+enum {
+    PATIENCE_MS = 2000,
+    /* A change needs a moment to reach all nodes. A difference is reported when it has lasted for this time.
+     */
+    DIFFERENCE_MS = 1000,
+};
+
+enum peer_version { VERSION_UNKNOWN, VERSION_OLD, VERSION_NEW };
+
+/* What this node knows about one process. */
+struct peer {
+    struct node_id id;
+    uint64_t boots;
+    UT_hash_handle hh;
+    enum peer_version version;
+    bool asking;
+    uint64_t told;               /* the generation of this node's rules that it has confirmed; 0: none */
+    struct rules_summary theirs; /* generation 0: not known */
+};
+
+struct rule_news {
+    pthread_mutex_t lock; /* for the peers. No other lock is taken while it is held */
+    struct peer *peers;
+    instant differs_since[KEY_RULES]; /* only for worker 0; ms 0: all nodes agree */
+};
+
+/* A call that is under way. Its peer may be removed meanwhile. */
+struct asking {
+    struct server *server;
+    struct node_id id;
+    uint64_t boots;
+    uint64_t generation; /* 0: the call only finds out the version */
+};
+
+struct rule_news *rule_news_new(void)
+{
+    struct rule_news *n = calloc(1, sizeof *n);
+
+    if (n != NULL)
+        pthread_mutex_init(&n->lock, NULL);
+    return n;
+}
+
+/* ---- peers ---- */
+
+static uint64_t boots_of(const struct view_member *m)
+{
+    return m->incarnation >> 16;
+}
+
+static struct peer *find(const struct rule_news *n, const struct node_id *id)
+{
+    struct peer *p;
+
+    HASH_FIND(hh, n->peers, id, sizeof *id, p);
+    return p;
+}
+
+/* Returns NULL if the node is unknown, or has another process. */
+static struct peer *find_process(const struct rule_news *n, const struct node_id *id, uint64_t boots)
+{
+    struct peer *p = find(n, id);
+
+    return p != NULL && p->boots == boots ? p : NULL;
+}
+
+/* Removes the processes that do not live by this view, or all if it is NULL. */
+static void forget_gone(struct rule_news *n, const struct view *view)
+{
+    struct peer *p, *next;
+
+    HASH_ITER(hh, n->peers, p, next)
+    {
+        uint16_t member = view != NULL ? view_find(view, &p->id) : NOBODY;
+
+        if (member != NOBODY && view_lives(view, member) && boots_of(&view->members[member]) == p->boots)
+            continue;
+        HASH_DEL(n->peers, p);
+        free(p);
+    }
+}
+
+void rule_news_free(struct rule_news **news)
+{
+    struct rule_news *n = *news;
+
+    *news = NULL;
+    if (n == NULL)
+        return;
+    forget_gone(n, NULL);
+    pthread_mutex_destroy(&n->lock);
+    free(n);
+}
+
+/* Returns NULL if memory is short. */
+static struct peer *find_or_add(struct rule_news *n, const struct view_member *m)
+{
+    struct peer *p = find(n, &m->id);
+
+    if (p != NULL || (p = malloc(sizeof *p)) == NULL)
+        return p;
+    *p = (struct peer){.id = m->id, .boots = boots_of(m)};
+    HASH_ADD(hh, n->peers, id, sizeof p->id, p);
+    if (p->hh.tbl != NULL)
+        return p;
+    free(p);
+    return NULL;
+}
+
+/* Messages over different links can overtake each other. */
+static void note_rules(struct peer *p, const struct rules_summary *theirs)
+{
+    if (theirs->generation > p->theirs.generation)
+        p->theirs = *theirs;
+}
+
+bool rule_news_has_compared(struct server *server, const struct view_member *m)
+{
+    LOCKED(&server->rule_news->lock);
+    const struct peer *p = find_process(server->rule_news, &m->id, boots_of(m));
+
+    return p != NULL && (p->version == VERSION_OLD || p->told != 0);
+}
+
+/* ---- exchanging ---- */
+
+enum peer_status rule_news_serve(struct worker *w, const struct node_question *q, struct out *out)
+{
+    struct rule_news *n = w->server->rule_news;
+    struct rules_summary theirs;
+    struct peer *p;
+
+    if (!key_rules_take(w->server, q->body, &theirs))
+        return PEER_OVERLOADED;
+    (void)key_rules_put(w->server, out);
+    LOCKED(&n->lock);
+    if ((p = find(n, q->from)) != NULL)
+        note_rules(p, &theirs);
+    return PEER_OK;
+}
+
+static void note_answer(const struct asking *a, const struct call *call, const struct call_answer *answer)
+{
+    struct rule_news *n = a->server->rule_news;
+    struct rules_summary theirs;
+    bool has_rules = a->generation != 0 && answer->end == CALL_ANSWERED &&
+                     key_rules_take(a->server, answer->bytes, &theirs);
+    LOCKED(&n->lock);
+    struct peer *p = find_process(n, &a->id, a->boots);
+
+    if (p == NULL)
+        return;
+    p->asking = false;
+    if (answer->end == CALL_ANSWERED || answer->end == CALL_NOT_MINE)
+        p->version = link_takes(call->link, PEER_RULES) ? VERSION_NEW : VERSION_OLD;
+    if (has_rules) {
+        p->told = a->generation;
+        note_rules(p, &theirs);
+    }
+}
+
+static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
+{
+    note_answer(arg, call, answer);
+    free(arg);
+}
+
+/* Only an answer tells which messages a node understands. So an unknown node first gets an empty BATCH, which
+ * all versions refuse without harm. A PING would wait during CLIENT PAUSE. */
+static void ask(struct worker *w, uint16_t member, struct peer *p, struct slice rules, uint64_t generation)
+{
+    bool probes = p->version == VERSION_UNKNOWN;
+    struct asking *a = malloc(sizeof *a);
+    struct call_options o = {
+        .kind = probes ? PEER_BATCH : PEER_RULES, .patience_ms = PATIENCE_MS, .done = on_answer, .arg = a};
+
+    if (a == NULL)
+        return;
+    *a = (struct asking){w->server, p->id, p->boots, probes ? 0 : generation};
+    p->asking = call_message(w, member, probes ? (struct slice){0} : rules, &o) != NULL;
+    if (!p->asking)
+        free(a);
+}
+
+static void ask_all(struct worker *w, const struct routes *r, struct slice rules, uint64_t generation)
+{
+    struct rule_news *n = w->server->rule_news;
+    LOCKED(&n->lock);
+
+    forget_gone(n, r->view);
+    for (uint16_t i = 0; i < r->view->member_count; i++) {
+        struct peer *p = i != r->self && view_lives(r->view, i) ? find_or_add(n, &r->view->members[i]) : NULL;
+
+        if (p != NULL && !p->asking && p->version != VERSION_OLD && p->told != generation)
+            ask(w, i, p, rules, generation);
+    }
+}
+
+/* Returns how many nodes have another value for this rule. Writes the address of one of them. */
+static unsigned count_differing(struct rule_news *n, const struct view *view, unsigned rule, uint64_t digest,
+                                char address[ADDRESS_TEXT_MAX])
+{
+    unsigned nodes = 0;
+    LOCKED(&n->lock);
+
+    for (const struct peer *p = n->peers; p != NULL; p = p->hh.next) {
+        if (p->theirs.generation != 0 && p->theirs.digests[rule] != digest && nodes++ == 0)
+            routes_address(&view->members[view_find(view, &p->id)], address); /* see forget_gone() */
+    }
+    return nodes;
+}
+
+static void report_differences(struct worker *w, const struct view *view)
+{
+    struct rule_news *n = w->server->rule_news;
+    struct rules_summary own = key_rules_summary(w->server);
+
+    for (unsigned rule = 0; rule < KEY_RULES; rule++) {
+        char address[ADDRESS_TEXT_MAX] = "";
+        unsigned nodes = count_differing(n, view, rule, own.digests[rule], address);
+        instant *began = &n->differs_since[rule];
+
+        if (began->ms != 0 && (nodes == 0 || since(w->steady, *began).ms >= DIFFERENCE_MS))
+            key_rules_differ(w->server, rule, nodes, address);
+        if (nodes == 0 || began->ms == 0)
+            *began = nodes > 0 ? w->steady : (instant){0};
+    }
+}
+
+void rule_news_tick(struct worker *w)
+{
+    struct out rules = {0};
+    const struct routes *r;
+    uint64_t generation;
+
+    if (w->links == NULL || w->server->control == NULL)
+        return;
+    generation = key_rules_put(w->server, &rules);
+    routes_enter(w->server, &w->routes);
+    if ((r = w->routes.routes) != NULL && r->self != NOBODY && !rules.failed) {
+        ask_all(w, r, (struct slice){rules.data, rules.len}, generation);
+        report_differences(w, r->view);
+    }
+    routes_leave(&w->routes);
+    out_free(&rules);
+}
+
+/* ---- CONFIG SET ---- */
+
+static bool is_new(struct rule_news *n, const struct view_member *m)
+{
+    LOCKED(&n->lock);
+    const struct peer *p = find_process(n, &m->id, boots_of(m));
+
+    return p != NULL && p->version == VERSION_NEW;
+}
+
+static void tell_old_node(struct worker *w, uint16_t member, const struct request *rq)
+{
+    struct call_options o = {.kind = PEER_REQUEST, .flags = PEER_LOCAL, .patience_ms = PATIENCE_MS};
+
+    for (uint32_t i = 2; i < rq->argc; i += 2) {
+        struct slice words[] = {rq->argv[0], rq->argv[1], rq->argv[i], rq->argv[i + 1]};
+
+        if (config_counts_everywhere(rq->argv[i]))
+            (void)call_begin(w, member, &(struct request){.argv = words, .argc = 4}, &o);
+    }
+}
+
+/* The client's worker does this at once, so that the client's next request finds the new rules at any node.
+ */
+void rule_news_tell(struct exec *x, const struct request *rq)
+{
+    const struct routes *r = x->worker->routes.routes;
+    struct call_options o = {.kind = PEER_RULES, .patience_ms = PATIENCE_MS};
+    struct out rules = {0};
+
+    if (r == NULL || x->asked != NULL) /* an older node tells the others itself */
+        return;
+    (void)key_rules_put(x->server, &rules);
+    for (uint16_t i = 0; i < r->view->member_count; i++) {
+        if (i == r->self || !view_lives(r->view, i))
+            continue;
+        if (!is_new(x->server->rule_news, &r->view->members[i]))
+            tell_old_node(x->worker, i, rq);
+        else if (!rules.failed)
+            (void)call_message(x->worker, i, (struct slice){rules.data, rules.len}, &o);
+    }
+    out_free(&rules);
+}
