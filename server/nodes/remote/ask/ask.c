@@ -4,6 +4,7 @@
 
 #include "server/client/hooks.h"
 #include "server/net/conn.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/link/link.h"
 
@@ -87,6 +88,11 @@ void ask_later(struct ask *a, instant steady)
     if (a->tries < UINT16_MAX)
         a->tries++;
     a->look = after(steady, (span){ms < PAUSE_MOST_MS ? ms : PAUSE_MOST_MS});
+}
+
+bool ask_all_nodes_stop(const struct exec *x)
+{
+    return control_drains(x->server->control) && x->worker->routes.routes->view->owner[0] == NOBODY;
 }
 
 static void on_done(void *arg, struct call *call, const struct call_answer *answer)

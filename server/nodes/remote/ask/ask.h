@@ -59,6 +59,8 @@ struct call_options ask_options(const struct exec *x, struct ask *ask, enum peer
 void ask_sent(const struct exec *x, struct ask *ask, uint16_t node, struct call *call);
 /* Notes that the question could not be sent, so that the next attempt comes after a pause. */
 void ask_later(struct ask *ask, instant steady);
+/* Returns true if all nodes of the cluster are stopping, so no node will take over the keys of another. */
+bool ask_all_nodes_stop(const struct exec *x);
 
 /* Answers the ask with a copy of these bytes. Returns false if memory is short. */
 bool ask_answer(struct ask *ask, struct slice reply);

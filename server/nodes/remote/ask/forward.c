@@ -264,12 +264,6 @@ enum elsewhere forward_progress(struct exec *x, const struct entry *e)
     return f->ask->waits_there ? ELSEWHERE_WAITS : ELSEWHERE_BEGUN;
 }
 
-/* Returns true if all nodes of the cluster are stopping, so no node will take over the keys of another. */
-static bool all_stop(const struct exec *x)
-{
-    return control_drains(x->server->control) && x->worker->routes.routes->view->owner[0] == NOBODY;
-}
-
 /* Returns true if the other node is only busy, or its keys are moving. A node without a serving lease answers
  * as if they were, and this may go on for any time. */
 static bool is_worth_waiting(const struct exec *x, const struct ask *a, uint16_t node)
@@ -285,7 +279,7 @@ static bool is_over(struct exec *x, struct ask *a, uint16_t node)
 {
     struct links *links = x->worker->links;
 
-    if (node == ROUTE_NOBODY && all_stop(x))
+    if (node == ROUTE_NOBODY && ask_all_nodes_stop(x))
         return true;
     if ((node == ROUTE_NOBODY || a->end == CALL_NOT_MINE) && serving_is_cut_off(&x->server->serving))
         return true;

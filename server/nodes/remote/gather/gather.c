@@ -245,7 +245,7 @@ static void wait_in_a_hurry(struct exec *x, const struct gather *g, instant look
 static bool is_hopeless(const struct exec *x, const struct gather *g)
 {
     return g->over || g->abandoned || !is_before(x->steady, g->deadline) ||
-           serving_is_cut_off(&x->server->serving);
+           serving_is_cut_off(&x->server->serving) || ask_all_nodes_stop(x);
 }
 
 /* Returns true if a part may only wait at its node until the client sends another request. */
