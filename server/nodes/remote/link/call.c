@@ -204,11 +204,71 @@ bool calls_parked(struct link *l, const struct peer_header *h)
     return true;
 }
 
+/* ---- after the end of the link ---- */
+
+static void end_stray(struct links *links, struct call *c)
+{
+    DL_DELETE(links->strays, c);
+    if (c->done != NULL)
+        c->done(c->arg, c, &(struct call_answer){.end = CALL_LOST, .written = c->began_now});
+    free_slot(links, c);
+}
+
+/* Returns false if memory is short. */
+static bool ring_for_stray(struct links *links, const struct call *c)
+{
+    struct timer *timer = &links->strays_timer;
+
+    return (timer->place != 0 && !is_before(c->doubt, timer->due)) ||
+           timers_set(&links->worker->timers, timer, c->doubt);
+}
+
+static void on_strays_timer(struct timer *timer)
+{
+    struct links *links = (struct links *)((uintptr_t)timer - offsetof(struct links, strays_timer));
+    struct call *next;
+
+    for (struct call *c = links->strays; c != NULL; c = next) {
+        next = c->next;
+        if (!is_before(links->worker->steady, c->doubt) || !ring_for_stray(links, c))
+            end_stray(links, c);
+    }
+}
+
+void calls_end_strays(struct links *links)
+{
+    timers_cancel(&links->worker->timers, &links->strays_timer);
+    while (links->strays != NULL)
+        end_stray(links, links->strays);
+}
+
+/* Lets a write that was sent wait until the other node would refuse it as late (rule 6 of link.h). Returns
+ * false if the call can end now. */
+static bool let_stray(struct link *l, struct call *c)
+{
+    struct links *links = l->links;
+
+    links->strays_timer.fire = on_strays_timer;
+    if (l->has_hung_up || !c->stays || c->parked || c->done == NULL ||
+        !is_before(links->worker->steady, c->doubt) || !ring_for_stray(links, c))
+        return false;
+    DL_DELETE(l->calls, c);
+    c->link = NULL;
+    DL_APPEND(links->strays, c);
+    return true;
+}
+
 void calls_lost(struct link *l, uint64_t sent)
 {
-    while (l->calls != NULL)
-        call_end(l->calls, l->calls->at < sent ? CALL_LOST : CALL_UNSENT, (struct slice){0}, NULL);
+    for (struct call *c; (c = l->calls) != NULL;) {
+        if (c->at >= sent)
+            call_end(c, CALL_UNSENT, (struct slice){0}, NULL);
+        else if (!let_stray(l, c))
+            call_end(c, CALL_LOST, (struct slice){0}, NULL);
+    }
 }
+
+/* ---- when the time is over ---- */
 
 static uint64_t sent_so_far(const struct link *l)
 {

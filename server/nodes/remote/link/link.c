@@ -76,6 +76,7 @@ void link_take_down(struct link *l)
     l->rest_len = 0;
     blob_unpin(&l->big);
     calls_lost(l, sent);
+    l->has_hung_up = l->had_error = false;
     l->out_base += l->out.len;
     out_clear(&l->out, 0);
 }
@@ -548,6 +549,7 @@ static void read_frames(struct link *l)
         if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR))
             return;
         if (n <= 0) {
+            l->has_hung_up = n == 0 && !l->had_error;
             fail(l, n == 0 ? "it hung up" : strerror(errno));
             return;
         }

@@ -14,7 +14,10 @@
  * 4. If a node has failed or is not in the routes any more, its link ends at once.
  * 5. If the key that authenticated a link was removed, on either side, the link ends without a loss: it
  *    still receives the answers to all frames that it has sent, and a new link sends the others. The same
- *    happens to an unencrypted link when cluster-links begins to require encryption. */
+ *    happens to an unencrypted link when cluster-links begins to require encryption.
+ * 6. When a link breaks, its frames may still wait unread in the socket of a frozen or busy node. A write
+ *    among them becomes a *stray*: its call ends only when that node would refuse it as late. Otherwise, it
+ *    could be executed after its error, and replace the value of a later write. */
 #ifndef CORRAL_LINK_H
 #define CORRAL_LINK_H
 
@@ -37,7 +40,7 @@ enum link_state {
 };
 
 struct call {
-    struct link *link; /* NULL: this slot is free */
+    struct link *link; /* NULL: the call is on no link, or this slot is free */
     /* on the link, in the order in which their frames are sent; or in the list of free slots */
     struct call *next, *prev;
     uint64_t at;      /* position of its frame in all bytes that were ever queued for this link */
@@ -104,6 +107,8 @@ struct link {
     /* A call was refused in this turn. So the later ones are refused, too. Otherwise a short GET could
      * overtake a long SET for the same key. */
     bool refuses;
+    bool has_hung_up;   /* the other node has closed this connection, so it reads no more frames */
+    bool had_error;     /* a script has got an error from this connection; link_now.c */
     struct timer timer; /* for the calls; during the handshake, for the handshake */
     instant greeted;    /* when HELLO was sent */
     instant give_up_at; /* when the handshake has failed */
@@ -157,6 +162,9 @@ struct links {
     uint32_t ending;    /* number of links with `ends` */
     uint32_t gone;      /* number of links with `gone` */
     uint64_t keys;      /* value of link_demands() at the last check */
+    /* The writes of broken links (rule 6), and the timer for the next one that ends. */
+    struct call *strays;
+    struct timer strays_timer;
     /* For inbound/inbound.c, which handles links from other nodes: the same value, and the links whose
      * nodes have not proven their identity yet. */
     uint64_t inbound_keys;
@@ -252,9 +260,11 @@ void calls_answered(struct link *link, const struct peer_header *header, struct 
  * the clock of the other node. */
 void calls_stamp(struct link *link);
 bool calls_parked(struct link *link, const struct peer_header *header);
-/* The link has ended: ends all its calls. `sent` is the number of queued bytes that were given to the
- * kernel. */
+/* The link has ended: ends all its calls but the strays. `sent` is the number of queued bytes that were
+ * given to the kernel. */
 void calls_lost(struct link *link, uint64_t sent);
+/* Ends the strays before their time, because the worker ends. */
+void calls_end_strays(struct links *links);
 /* The node was declared dead, or has left as planned: ends the calls that need not wait for its answer. A
  * node that has left answers its waiting requests before it stops. Returns true if some calls are left. */
 bool calls_part(struct link *link, uint64_t sent, bool has_left);

@@ -77,6 +77,15 @@ static bool answered(struct link *l, uint32_t id)
     return false;
 }
 
+/* The system reports an error only once, so the event loop will take it for an orderly end. */
+static bool survives_error(struct link *l)
+{
+    if (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)
+        return true;
+    l->had_error = true;
+    return false;
+}
+
 static bool send_some(struct link *l)
 {
     struct out *out = &l->out;
@@ -85,7 +94,7 @@ static bool send_some(struct link *l)
         ssize_t n = link_send(l, out->data + out->sent, out->len - out->sent);
 
         if (n < 0)
-            return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
+            return survives_error(l);
         out->sent += (size_t)n;
     }
     return true;
@@ -99,7 +108,7 @@ static bool receive_some(struct link *l)
         ssize_t n = to != NULL ? link_receive(l, to, ROOM) : 0;
 
         if (n < 0)
-            return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
+            return survives_error(l);
         if (n == 0)
             return false;
         l->kept.len += (size_t)n;

@@ -139,6 +139,7 @@ void links_free(struct links **links)
         l->tracks = false; /* no client is left that needs invalidations */
         forget(l);
     }
+    calls_end_strays(all);
     calls_end_unsent(all);
     put_back_free(all);
     CHECK(all->calls == 0);
@@ -309,6 +310,10 @@ void links_check(const struct links *links)
     }
     for (const struct call *c = links->ended; c != NULL; c = c->next) {
         CHECK(c->link == NULL);
+        calls++;
+    }
+    for (const struct call *c = links->strays; c != NULL; c = c->next) {
+        CHECK(c->link == NULL && links->strays_timer.place != 0);
         calls++;
     }
     CHECK(dirty == 0 && ending == links->ending && gone == links->gone && calls == links->calls);
