@@ -370,7 +370,8 @@ takes_and_gives() # I J VALUE: stores the value at node I, and reads it from nod
     eventually is 0 info_at 2 cluster_granules_held
     is "" at 2 GET k
     at 2 SET k w | grep -q CLUSTERDOWN
-    # Requests with several keys do not wait for a holder either.
+    # Requests with several keys do not wait for a holder either. But an MSET that was sent waits for its reply.
+    eventually is 2 info_at 2 cluster_members_dead
     is OK at 2 CONFIG SET cluster-forward-timeout 600000
     at 2 MSET k w a 1 b 2 c 3 | grep -q CLUSTERDOWN
     kill -CONT "${PIDS[0]}" "${PIDS[1]}"
