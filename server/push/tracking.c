@@ -335,7 +335,8 @@ struct out *tracking_script_reads(struct push *push)
     return list;
 }
 
-/* Remembers that a script has read a key. Most scripts use one key again and again. */
+/* Remembers that a script has read a key. Most scripts use one key again and again. Only for a cluster,
+ * because remote/ask/tracked.c needs the list and clears it. */
 static void add_script_read(struct push *push, struct slice name)
 {
     struct tracked_request *r = &push->tracking.request;
@@ -391,7 +392,7 @@ void tracking_before(struct exec *x, const struct command *command, const struct
     keys = command_keys(command, rq);
     for (uint32_t n = 0; n < keys_count(keys); n++) {
         tracking_note(x, rq->argv[keys_word(keys, n)]);
-        if (x->scripted && x->session->push != NULL)
+        if (x->scripted && x->session->push != NULL && x->worker->links != NULL)
             add_script_read(x->session->push, rq->argv[keys_word(keys, n)]);
     }
 }
