@@ -135,6 +135,21 @@ flooded()
     exec 5>&-
 }
 
+@test "a client that tracks keys holds no memory for the reads of its earlier scripts" {
+    local script="for i = 1, 2000 do redis.call('GET', KEYS[1]) redis.call('GET', KEYS[2]) end return 1" before fd i
+
+    not sanitized || skip "a sanitizer keeps freed memory"
+    start_node
+    before=$(rss_kb)
+    for i in {1..40}; do
+        exec {fd}<>"/dev/tcp/127.0.0.1/$PORT"
+        { resp CLIENT TRACKING on && resp EVAL "$script" 2 "$(printf 'a%0200d' "$i")" "$(printf 'b%0200d' "$i")"; } >&"$fd"
+        is +OK lines "$fd" 1
+        is :1 lines "$fd" 1
+    done
+    [ $(($(rss_kb) - before)) -lt 16000 ] # the names of all reads have 32 MB
+}
+
 # Prints the event and the key of each message. redis-cli writes four lines for a message, and three at the beginning.
 events_heard()
 {
