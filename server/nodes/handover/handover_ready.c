@@ -11,9 +11,8 @@
 static span patience(const struct exec *x, const struct command *c, const struct request *rq)
 {
     span usual = {option_live(x->options, cluster_forward_timeout)};
-    bool blocks = c->timeout_word != 0 || (c->timeout_ms_with != NULL && c->timeout_ms_with(rq) != 0);
 
-    return blocks ? wait_for_keys(c, rq, usual) : usual;
+    return wait_is_wanted(c, rq) ? wait_for_keys(c, rq, usual) : usual;
 }
 
 /* Asks for all missing keys at once, so that the request has to wait only once. */

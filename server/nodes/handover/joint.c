@@ -86,8 +86,8 @@ bool joint_node(struct worker *w, uint16_t *node)
  * long, it is refused. */
 static void joint_wait(struct exec *x, const struct command *c, const struct request *rq)
 {
-    span most = c->flags & CMD_BLOCKING ? wait_for_keys(c, rq, (span){JOINT_CONNECT_MS})
-                                        : (span){option_live(x->options, cluster_forward_timeout)};
+    span most = wait_is_wanted(c, rq) ? wait_for_keys(c, rq, (span){JOINT_CONNECT_MS})
+                                      : (span){option_live(x->options, cluster_forward_timeout)};
 
     if (exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node"))
         counter_add(x->counters, joint_waits, exec_outcome(x) == PARK_FRESH);
@@ -245,7 +245,7 @@ bool joint_look_for_all(struct exec *x, const struct command *c, const struct re
 
 bool joint_ready(struct exec *x, const struct command *c, const struct request *rq)
 {
-    if ((c->flags & CMD_BLOCKING) && session_waits_no_more(x->session))
+    if (session_waits_no_more(x->session) && wait_is_wanted(c, rq))
         return true; /* the handler answers it, for example with a timeout */
     if (joint_look_for_all(x, c, rq)) {
         counter_add(x->counters, joint_requests, 1);

@@ -32,6 +32,12 @@ static span timeout_of(const struct command *c, const struct request *rq)
     return (span){ms > 0 && ms < INT32_MAX ? ms : 0};
 }
 
+/* For the commands of redis, a timeout of 0 means that there is no limit. GETLEASE then does not wait. */
+bool wait_is_wanted(const struct command *c, const struct request *rq)
+{
+    return word_of(c, rq) != 0 && (c->writes != WRITES_TIME || timeout_of(c, rq).ms != 0);
+}
+
 span wait_for_keys(const struct command *c, const struct request *rq, span least)
 {
     span timeout = timeout_of(c, rq);

@@ -7,7 +7,9 @@
 
 #include "server/nodes/remote/ask/queue.h"
 
-/* Returns how long a blocking command waits for keys that are on their way to this node, counted from its
+/* Returns true if the request has asked to wait. XREAD without BLOCK and GETLEASE with WAIT 0 have not. */
+bool wait_is_wanted(const struct command *command, const struct request *rq);
+/* Returns how long such a request waits for keys that are on their way to this node, counted from its
  * start: its timeout, but at least `least`, because the keys may have elements. 0 ms: there is no limit. */
 span wait_for_keys(const struct command *command, const struct request *rq, span least);
 
