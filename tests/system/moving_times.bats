@@ -156,6 +156,23 @@ wait_in_all_ways() # I KEY
     is '*2' lines "$forever" 1
 }
 
+@test "GETLEASE with WAIT 0 waits for a moving key only for cluster-forward-timeout" {
+    local tag=1
+
+    start_cluster 1 --cluster-drain-timeout 0
+    printf "SET %s $(printf '%04000d' 0)\n" \{{1..20}\}{1..40} | redis-cli -p "$PORT" >"$OUT"
+    start_member 1 --cluster-handover-rate 64kb --cluster-drain-timeout 0
+    eventually has_grown 1 cluster_handover_taken 0
+    while [ "$(holder_of "$tag")" != 1 ]; do tag=$((tag % 20 + 1)); done
+    is OK at 1 CONFIG SET cluster-forward-timeout 10
+    freeze "${PIDS[0]}"
+    wait_at 1 GETLEASE "{$tag}new" WAIT 0
+    resp INFO cluster >&"${WAITING[0]}"
+    is '*8' lines "${WAITING[0]}" 1
+    # Without a limit, the request would end only when the frozen node counts as dead, which ends the handover.
+    [[ $(timeout 60 grep -m 1 ^cluster_granules_pulling: <&"${WAITING[0]}") == *:[1-9]* ]]
+}
+
 @test "XREAD gets the entry of the script that has moved its stream" {
     start_pair
     wait_at "$AWAY" XREAD BLOCK 0 STREAMS "$KEY" '$'
