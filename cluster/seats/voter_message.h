@@ -34,11 +34,11 @@ enum {
     NODE_ASKS = 1,     /* please answer */
     NODE_IS_READY = 2, /* the node can be a voter: its silence after the start is over */
     NODE_STOPS = 4,
-    NODE_FORGETS =
-        8, /* the node has no state file or cannot write it, so it cannot be a voter of later records */
+    /* the node has no state file or cannot write it, so it cannot be a voter of later records */
+    NODE_FORGETS = 8,
     NODE_MOVES = 16, /* granules are on the way to or from the node */
-    NODE_DISK_IS_BAD =
-        32 /* its disk is full or fails. Without NODE_FORGETS, it still writes its state file */
+    /* its disk is full or fails. Without NODE_FORGETS, it still writes its state file */
+    NODE_DISK_IS_BAD = 32
 };
 
 struct voter_message {

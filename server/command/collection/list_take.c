@@ -113,8 +113,8 @@ bool move_element(struct exec *x, const struct request *rq, enum list_end from, 
         return true;
     }
     call_it(x, pop_of[from]);
-    overdraft =
-        store_overdraw(x->local, OVERDRAFT_WHOLE); /* a packed list may grow when it is stored again */
+    /* a packed list may grow when it is stored again */
+    overdraft = store_overdraw(x->local, OVERDRAFT_WHOLE);
     if (writing_open(x, &source, COLLECTION_LIST, &w) ==
         ACCESS_FOUND) /* the source may have been evicted to make room for the destination */
         elements_drop(&w, from, 1);

@@ -11,7 +11,7 @@
  *    has to wait there (PEER_PARKED), or the other node lives but is busy.
  * 4. If a request did not reach the other node, or may be executed twice, it gets a new plan and is sent
  *    again, until its time is over. But a request whose reply was lost is not sent again if a later one of
- * the client may have changed its key.
+ *    the client may have changed its key.
  * 5. When the time is over, a read of one key returns a miss in the client's protocol, and all other requests
  *    return an error. A write also returns an error if it is unknown whether it was executed.
  * 6. When a client disconnects, the replies to its unfinished calls are dropped.
