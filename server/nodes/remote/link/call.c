@@ -468,7 +468,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
     c->done = o->done;
     c->told = o->told;
     c->arg = o->arg;
-    c->dated = c->parked = c->hurried = c->forgotten = false;
+    c->dated = c->parked = c->yields = c->hurried = c->forgotten = false;
     c->through = o->through;
     c->stays = o->stays;
     if (l->state == LINK_DOWN)
