@@ -426,6 +426,26 @@ def own_places(port, _):
     return {reply and reply.split()[0] for reply in heard} == {None, "-TRYAGAIN", "+PONG"}
 
 
+def mget_after_single_reads(port, _):
+    """With a rule, MGET waits for other clients' values even if a request is behind it. A single GET gives way in more
+    cases, and its calls to other nodes must not pass this on to later ones."""
+    loader, readers = Redis(port), [Redis(port) for _ in SPREAD]
+    for i in SPREAD:
+        singles, keys = ([f"{name}:{i}-{n}" for n in SPREAD] for name in ("earlier", "later"))
+        assert [loader.ask(f"GET {key}") for key in singles + keys] == [None] * 2 * len(SPREAD)
+        for reader, key in zip(readers, singles):
+            reader.send(f"GET {key}")
+        time.sleep(0.05)  # if the readers are late, they do not wait, and the scene only proves less
+        loader.ask("MSET " + " ".join(f"{key} value" for key in singles))
+        assert [reader.hear() for reader in readers] == ["value"] * len(SPREAD)
+        readers[0].send("MGET " + " ".join(keys), "PING")
+        time.sleep(0.05)
+        loader.ask("MSET " + " ".join(f"{key} value" for key in keys))
+        assert hear_all(readers[0], len(SPREAD)) == ["value"] * len(SPREAD), i
+        assert readers[0].hear() == "+PONG"
+    return True
+
+
 def burst(shared, key, value):
     """Many threads read a key at the same time over one connection. Each that misses it stores it. Returns how many
     values and how many misses there were."""
