@@ -1,12 +1,14 @@
 """ballast.py - a client that keeps the memory of all nodes full."""
+import contextlib
 import itertools
 
 from workload import Gone, Workload
 
 VALUE_BYTES = 8000
-FIRST = 700  # values for each node at the beginning
+FIRST = 175  # values for each MB at the beginning
 MORE = 20    # values in each later step
 PAUSE = 1    # seconds at most between two steps
+FREES = 0.2  # of the steps also delete old values, so that a node that evicts nothing has room for a moment
 
 
 class Ballast(Workload):
@@ -15,7 +17,9 @@ class Ballast(Workload):
     def __init__(self, *scene):
         super().__init__(*scene)
         self.numbers, client = itertools.count(), self.client()
-        for _ in range(FIRST * self.weather.plan.nodes // MORE):
+        self.freed = itertools.count()
+        plan = self.weather.plan
+        for _ in range(FIRST * sum(plan.megabytes(k) for k in range(1, plan.nodes + 1)) // MORE):
             self.store(client)
         self.run(self.play, client)
 
@@ -36,6 +40,9 @@ class Ballast(Workload):
     def play(self, client):
         while not self.over.wait(client.random.uniform(0, PAUSE)):
             self.store(client)
+            if client.random.random() < FREES:
+                with contextlib.suppress(Gone):
+                    client("DEL", *("ballast:%d" % next(self.freed) for _ in range(MORE)))
 
     def violations(self, upsets):
         return []

@@ -5,6 +5,7 @@ all of them never does."""
 import collections
 import random
 
+import herds
 import steps
 from clients import WORKLOADS
 
@@ -23,7 +24,7 @@ OPTIONS = {
     "cluster-calls-max": (0.05, [16]),
     "notify-keyspace-events": (0.1, ["KEA"]),
 }
-KEPT = "plain:* {near}* far* pair:* value:*"
+KEPT = "plain:* {near}* far* pair:* value:* whole:* fate:kept:* resting:* watched:* listed:*"
 
 
 class Plan:
@@ -38,9 +39,11 @@ class Plan:
         self.choose_memory()
         self.threads = {k: choose([1, 2]) for k in range(1, self.nodes + self.spares + 1)}
         self.choose_machine()
-        self.clients = self.some_of(WORKLOADS, 0.4)
+        self.choose_sizes()
+        self.clients = self.some_of(WORKLOADS, 0.2)
         self.has_faults = self.happens(0.6)
         kinds = self.some_of(steps.PLANNED, 0.5) + (self.some_of(steps.FAULTS, 0.3) * 2 if self.has_faults else [])
+        kinds += self.suit_clients()
         self.steps = [self.step(number, choose(kinds)) for number in range(1, self.random.randint(3, 8) + 1)]
 
     def happens(self, share):
@@ -52,12 +55,43 @@ class Plan:
     def choose_memory(self):
         self.is_full = self.happens(0.5)
         self.options["maxmemory"] = "4mb" if self.is_full else "64mb"
-        how = self.random.choice(["evict", "keep", "keep", "noeviction"])
-        if how == "keep":
-            self.options["keep"] = KEPT
+        how = self.random.choice(["evict", "keep", "keep", "keep ballast", "noeviction"])
+        if how.startswith("keep"):
+            self.options["keep"] = KEPT + " ballast:*" * (how == "keep ballast")
+            if "standby" in self.options and self.happens(0.5):
+                self.options["standby"] = "kept"
         elif how == "noeviction":
             self.options["maxmemory-policy"] = "noeviction"
         self.evicts = self.is_full and how == "evict"
+
+    def may_evict(self, key):
+        is_kept = any(key.startswith(word[:-1]) for word in self.options.get("keep", "").split())
+        return self.is_full and not is_kept and "maxmemory-policy" not in self.options
+
+    def choose_sizes(self):
+        """`sizes` has the options of the nodes that differ from the others."""
+        self.sizes = {}
+        if self.happens(0.25):
+            for k in self.threads:
+                self.sizes[k] = {"weight": self.random.choice([30, 100, 300])}
+                if self.is_full:
+                    self.sizes[k]["maxmemory"] = "%dmb" % self.random.choice([3, 4, 6])
+
+    def megabytes(self, k):
+        return int(self.options_of(k)["maxmemory"].removesuffix("mb"))
+
+    def suit_clients(self):
+        """Sets the options without which some clients would seldom check anything. Returns more kinds of steps."""
+        if "herds" in self.clients and self.happens(0.6):
+            self.options["herd-protect"] = herds.RULE
+        if "resting" not in self.clients:
+            return []
+        if self.nodes >= 3 and self.happens(0.7):
+            # The keys of most other clients change all the time, so the nodes would never report 100 %.
+            self.options["standby"] = "yes" if self.clients == ["resting"] and not self.is_full else "resting:*"
+            return ["covered_crash"] * 3
+        self.save_files = self.state_files
+        return ["restart_all"]
 
     def choose_machine(self):
         choose = self.random.choice
@@ -72,13 +106,14 @@ class Plan:
 
     def options_of(self, k):
         zone = {"zone": "zone%d" % (k % self.zones)} if self.zones else {}
-        return {**self.options, **zone, "threads": self.threads[k]}
+        return {**self.options, **zone, **self.sizes.get(k, {}), "threads": self.threads[k]}
 
     def describe(self):
         files = ["state files"] * self.state_files + ["save-files"] * self.save_files + ["full"] * self.is_full
         return "\n".join([
             "nodes:   %s" % ", ".join(["%d and %d more" % (self.nodes, self.spares), "%d zones" % self.zones, *files]),
             "workers: %s" % " ".join(map(str, self.threads.values())),
+            *("node %d:  %s" % size for size in self.sizes.items()),
             "options: %s" % " ".join("--%s '%s'" % option for option in self.options.items()),
             "clients: %s" % ",".join(self.clients),
             *("step %2d: after %.3f s, %s (%.3f s)" % (s.number, s.pause, s.kind, s.length) for s in self.steps)])

@@ -6,6 +6,7 @@ import contextlib
 import itertools
 import math
 import random
+import re
 import signal
 
 import machine
@@ -14,11 +15,12 @@ from machine import now, sleep
 
 AFTERMATH = 10  # seconds after a fault in which the cluster may still find out that keys are lost
 PATIENCE = 150  # seconds for a node to stop, or for the nodes to agree
+READY = 15      # seconds for which an operator waits before giving up a step
 LOOK = 0.25     # seconds between two looks at the cluster
 HARMLESS = 0.1  # seconds for which a node may freeze without any effect on clients
 BUSY = """local function now() local t = redis.call('TIME') return t[1] + t[2] / 1e6 end
 local done = now() + ARGV[1] while now() < done do end return 1"""
-PLANNED, FAULTS = {}, {}
+PLANNED, FAULTS, DRILLS = {}, {}, {}  # a plan has drills only if its options and clients suit them
 
 
 class Stuck(Exception):
@@ -35,20 +37,23 @@ class Weather:
         self.faulty = []  # keys may be lost, and requests may fail
         self.delays = []  # requests may take long, because a node is frozen or busy, or because packets are slow
         self.losses = []  # keys may be lost, although requests succeed
+        self.moves = []   # keys may be changing their node
+        # Parts of `faulty` that must not lose keys which seldom change (resting_history.py):
+        self.outages, self.covered_crashes = [], []
         self.threads, self.frozen = [], {}
         self.random, self.length = None, 0  # of the current step
 
     @property
     def upsets(self):
         """The times in which keys may be lost."""
-        return self.faulty + self.losses
+        return self.faulty + self.losses + [(0, math.inf)] * self.plan.evicts
 
     def play(self, step):
         sleep(step.pause)
         self.random, self.length = random.Random(step.dice), step.length
         self.say("step %d: %s" % (step.number, step.kind))
         if self.nodes.serving() or step.kind == "join":
-            {**PLANNED, **FAULTS}[step.kind](self)
+            {**PLANNED, **FAULTS, **DRILLS}[step.kind](self)
 
     def calm_down(self):
         """Waits for the end of all faults, and starts the nodes of the beginning."""
@@ -97,8 +102,7 @@ class Weather:
     def start(self, k):
         if k not in self.nodes.running():
             self.say("  node %d starts" % k)
-            with self.keys_move():
-                self.nodes.start(k)
+            self.nodes.start(k)
 
     def stop(self, some):
         """An operator first waits for the nodes that have just started, but not for the end of a fault."""
@@ -108,7 +112,8 @@ class Weather:
         self.say("  nodes %s stop" % some)
         last = set(some) >= set(self.nodes.serving())
         self.hurry_until = now() + 1
-        with self.keys_move(), self.during(*[self.faulty] * (last or not have_met or self.needs_votes_of(some))):
+        is_saved = last and have_met and self.plan.save_files
+        with self.during(*[self.faulty] * (last or not have_met or self.needs_votes_of(some)), *[self.outages] * is_saved):
             for k in some:
                 self.nodes.stop(k)
             self.wait("nodes %s did not stop" % some, lambda: not self.nodes.still_stop(some))
@@ -117,10 +122,6 @@ class Weather:
         """Without state files, the first nodes vote for ever."""
         voters = set(self.nodes.seeds if len(self.nodes.seeds) == 3 else [1])
         return not self.plan.state_files and 2 * len(voters & set(self.nodes.serving()) - set(some)) < len(voters)
-
-    def keys_move(self):
-        """KNOWN: a full node loses keys that move to it."""
-        return self.during(*[self.losses] * self.plan.is_full, aftermath=math.inf)
 
     def wait(self, complaint, condition):
         limit = now() + PATIENCE
@@ -180,7 +181,7 @@ def restart(w):
 @step(PLANNED)
 def restart_all(w):
     before = w.nodes.serving()
-    with w.during(w.faulty):
+    with w.during(w.faulty, *[w.outages] * w.plan.save_files):
         w.stop(before)
         for k in w.random.sample(before, len(before)):
             sleep(w.random.uniform(0, 0.3))
@@ -199,6 +200,77 @@ def rest(w):
 def kill(w):
     some = w.some(w.random.choice([1, 1, 1, 3]))
     w.fault("nodes %s are dead" % some, lambda: [w.nodes.kill(k) for k in some], lambda: [w.start(k) for k in some], w.faulty)
+
+
+@step(FAULTS)
+def no_majority(w):
+    """One node is alone for a long time."""
+    k, w.length = w.one(), 15 + w.length
+    others = [other for other in w.nodes.running() if other != k]
+    if w.random.random() < 0.5:
+        change_routes(w, "node %d is cut off" % k, between([k], w.nodes.places), w.faulty, cuts=1)
+    else:
+        w.fault("nodes %s are dead" % others, lambda: [w.nodes.kill(other) for other in others],
+                lambda: [w.start(other) for other in others], w.faulty)
+
+
+def may_vanish(w, every):
+    """Returns the nodes without which a majority of the voters remains. `every` has the figures of each node."""
+    if all(int(figures["seats"]) >= 3 and figures["seats_vouching"] == figures["seats"] for figures in every.values()):
+        return list(every)
+    seats = " ".join(value for figures in every.values() for name, value in figures.items() if re.fullmatch(r"seat\d+", name))
+    return [k for k in every if machine.ADDRESS % k not in seats]
+
+
+def wait_for_victim(w, is_ready):
+    """Returns a node that may vanish, at the first moment at which all nodes are ready. Gives up after a while."""
+    limit = now() + READY
+    while now() < limit:
+        every = {k: w.nodes.figures(k) for k in w.nodes.running()}
+        if len(every) > 1 and all(figures.get("members_alive") == str(len(every)) and is_ready(figures)
+                                  for figures in every.values()) and (victims := may_vanish(w, every)):
+            return w.random.choice(victims)
+        sleep(w.random.uniform(0, 0.1))
+    return None
+
+
+def forget(w, k, node_id):
+    w.say("  node %d is forgotten, and gets a new machine" % k)
+    for other in w.nodes.running():
+        w.nodes.ask(other, "CLUSTER", "FORGET", node_id)
+    w.nodes.replace_machine(k)
+
+
+@step(FAULTS)
+def replace(w):
+    """A machine is lost for good. The operator waits for the end of other faults, because they may cost the majority."""
+    for fault in w.threads:
+        fault.join()
+    if k := wait_for_victim(w, lambda figures: figures["state"] == "ok"):
+        with w.during(w.faulty):
+            node_id = w.nodes.ask(k, "CLUSTER", "MYID")
+            w.nodes.kill(k)
+            sleep(w.length)
+            forget(w, k, node_id)
+            w.start(k)
+
+
+@step(DRILLS)
+def covered_crash(w):
+    """Kills one node, or two in a row. Before each, it waits for what docs/CLUSTER.md tells an operator to wait for."""
+    dead = []
+    with contextlib.ExitStack() as crashes:
+        for _ in range(w.random.choice([1, 2, 2])):
+            k = wait_for_victim(w, lambda figures: figures["granules_moving"] == "0" and figures["standby_percent"] == "100")
+            if k is None:
+                break
+            w.say("  all keys have a copy, and node %d crashes" % k)
+            crashes.enter_context(w.during(w.faulty, w.covered_crashes))
+            w.nodes.kill(k)
+            dead.append(k)
+        sleep(min(w.length, 4))
+        for k in dead:
+            w.start(k)
 
 
 def set_frozen(w, k, change):

@@ -1,9 +1,9 @@
 """story.py - plays one plan in a new world, and judges it."""
 import gc
-import math
 import os
 import traceback
 
+import lookout
 import world
 from ballast import Ballast
 from clients import WORKLOADS
@@ -53,8 +53,7 @@ def begin(plan, nodes, weather):
     for k in range(1, plan.nodes + 1):
         nodes.start(k)
     weather.settle()
-    if plan.evicts:
-        weather.losses.append((0, math.inf))
+    lookout.watch(weather)
     workloads = [Ballast(weather, plan.seed)] if plan.is_full else []
     say("the clients begin")
     return workloads + [WORKLOADS[name](weather, plan.seed) for name in plan.clients]

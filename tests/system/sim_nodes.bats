@@ -21,6 +21,10 @@ seeds_from()
     play --seed "$1" --seeds $((6 / SLOW))
 }
 
+@test "the judges find planted mistakes, and report nothing else" {
+    python3 -B "$CORRAL_ROOT/tests/sim_nodes/test_judges.py"
+}
+
 # bats test_tags=long
 @test "all scenarios hold" {
     play --scenario all --seeds $((3 / SLOW))

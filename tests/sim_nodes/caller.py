@@ -1,0 +1,84 @@
+"""caller.py - a redis client that returns an Operation for each request, and a base for the workloads that use it."""
+import random
+
+import machine
+import value_history
+from dialects import Error, failure, read_resp, resp
+from history import OK, UNKNOWN, Operation
+from machine import now
+from workload import PORT, Workload, tally
+
+PATIENCE = 12  # seconds until a client gives up
+RETRY = 0.05   # seconds until it tries another node
+
+
+def error_in(reply):
+    """Returns the outcome and the text of an error, or None. EXEC has done something if its array has an error."""
+    if isinstance(reply, Error):
+        return failure(reply)
+    inner = [error for error in map(error_in, reply) if error] if isinstance(reply, list) else []
+    return (UNKNOWN, inner[0][1]) if inner else None
+
+
+class Caller:
+    def __init__(self, workload, dice):
+        self.workload, self.dice, self.socket = workload, dice, None
+
+    def connect(self):
+        while self.socket is None:
+            self.host = self.dice.choice(self.workload.hosts)
+            try:
+                self.socket = machine.connect((self.host, PORT), PATIENCE)
+                self.file = self.socket.makefile("rb")
+            except OSError:
+                machine.sleep(RETRY)
+
+    def close(self):
+        if self.socket is not None:
+            self.socket.close()
+            self.socket = None
+
+    def __call__(self, kind, key, *requests):
+        """Sends the requests at once. The Operation has the outcome of the last one, and its reply as the value."""
+        return self.pipeline([(kind, key, requests)])[0]
+
+    def pipeline(self, calls):
+        """Each call has the arguments of __call__."""
+        self.connect()
+        operations = [Operation(kind, key, None, now(), None, UNKNOWN, self.host) for kind, key, _ in calls]
+        try:
+            self.socket.sendall(b"".join(resp(*words) for _, _, requests in calls for words in requests))
+            for at, (_, _, requests) in enumerate(calls):
+                operations[at] = self.answered(operations[at], [read_resp(self.file) for _ in requests][-1])
+        except OSError:
+            self.close()
+        operations = [o._replace(end=o.end or now()) for o in operations]
+        self.workload.calls += operations
+        return operations
+
+    def answered(self, o, reply):
+        if not (error := error_in(reply)):
+            return o._replace(value=reply, end=now(), outcome=OK)
+        o = o._replace(value=error[1], end=now(), outcome=error[0])
+        self.workload.errors[error[1]] += 1
+        self.workload.failed.append((o, error[1]))
+        return o
+
+
+class Callers(Workload):
+    """A subclass defines `wrong(upsets)`. Errors and slow replies are judged here."""
+
+    def __init__(self, *scene):
+        super().__init__(*scene)
+        self.plan, self.dice = self.weather.plan, random.Random("%s %d" % (self.NAME, self.seed))
+        self.calls, self.failed = [], []
+
+    def caller(self):
+        return Caller(self, random.Random(self.dice.random()))
+
+    def violations(self, upsets):
+        return (self.wrong(upsets) + value_history.needless_errors(self.failed, self.weather.faulty, self.plan.is_full) +
+                value_history.slow(self.calls, self.weather.delays))
+
+    def summary(self):
+        return tally(self.calls)

@@ -1,0 +1,40 @@
+"""herd_history.py - checks one herd: many clients that read the same missing key, query a database, and store the value.
+
+The row in the database has a version. The value of each operation is a version:
+* GET: the version that the cache has returned.
+* QUERY: the read that has sent its client to the database, with the version that the client has found there.
+* FILL: the store that follows. Its outcome is MISS if the cache has said that it did not keep the value.
+* DEL: the delete after the row has got this version.
+
+(1) If nothing disturbs the herd, it causes at most `most` queries.
+(2) With a rule or with leases, no read returns a version that is older than that of an acknowledged DEL.
+(3) A key has one lease at a time. So when a lease was granted, the fills of all earlier ones are refused."""
+from history import DEL, GET, OK, Violation
+from job_history import is_upset
+
+QUERY, FILL = "QUERY", "FILL"
+
+
+def too_many_queries(herd, most, disturbances=()):
+    queries = [o for o in herd if o.kind == QUERY]
+    if len(queries) <= most or any(o.kind == DEL or o.kind != FILL and o.outcome != OK for o in herd):
+        return []
+    if not any(o.kind == FILL and o.outcome == OK for o in herd):
+        return []
+    if is_upset(disturbances, min(o.begin for o in herd), max(o.end for o in herd)):
+        return []
+    return [Violation(herd[0].key, "a herd caused more than %d queries" % most, [o for o in herd if o.kind != GET])]
+
+
+def old_versions(herd):
+    return [Violation(read.key, "a late fill was kept", [*(o for o in herd if o.kind != GET), read])
+            for delete in herd if delete.kind == DEL and delete.outcome == OK
+            for read in herd if read.kind == GET and read.outcome == OK and read.begin > delete.end and read.value < delete.value]
+
+
+def two_leases(herd):
+    """A QUERY and its FILL have the same `connection`."""
+    grants = {o.connection: o for o in herd if o.kind == QUERY}
+    return [Violation(fill.key, "a fill was kept although another client had the lease", [grants[fill.connection], later, fill])
+            for fill in herd if fill.kind == FILL and fill.outcome == OK
+            for later in grants.values() if grants[fill.connection].end < later.begin and later.end < fill.begin]

@@ -1,0 +1,83 @@
+"""herds.py - clients that miss the same key at once: without a rule, with one, and with leases. See herd_history.py."""
+import itertools
+
+from caller import Callers
+from herd_history import FILL, QUERY, old_versions, too_many_queries, two_leases
+from history import DEL, GET, MISS, OK
+from machine import sleep
+
+RULE = "ruled:* park 2000 lease 1000"
+READERS = 20
+HANDFUL = 14    # queries without a rule: 8 for a new kind of key, and 2 and 4 more if the value is late
+PAUSE = 1.5     # seconds at most between two herds
+QUERIES = 0.03  # seconds that a query takes
+SLOW = 1.3      # the same for a query that outlasts its lease
+
+
+class Herd:
+    def __init__(self, key, is_slow):
+        self.key, self.is_slow, self.version, self.operations = key, is_slow, 1, []
+
+    def read(self, call, number):
+        sleep(call.dice.uniform(0, 0.005))
+        o, token = self.ask(call)
+        if o.outcome != OK or o.value is not None:
+            self.operations.append(o)
+            return
+        version = self.version
+        self.operations.append(o._replace(kind=QUERY, value=version, connection=number))
+        sleep(call.dice.choice([QUERIES, SLOW]) if self.is_slow else QUERIES)
+        o = call(FILL, self.key, ["SETLEASE", self.key, int(token), version] if token else ["SET", self.key, version])
+        self.operations.append(o._replace(value=version, connection=number,
+                                          outcome=MISS if o.outcome == OK and o.value != b"OK" else o.outcome))
+
+    def ask(self, call):
+        """Returns the read, and the token of a lease."""
+        if not self.key.startswith("leased:"):
+            o = call(GET, self.key, ["GET", self.key])
+            return o._replace(value=int(o.value)) if o.outcome == OK and o.value else o, None
+        o = call(GET, self.key, ["GETLEASE", self.key, "WAIT", 2000])
+        if o.outcome != OK:
+            return o, None
+        lease = dict(zip(o.value[::2], o.value[1::2]))
+        if lease[b"state"] == b"live":
+            return o._replace(value=int(lease[b"value"])), None
+        return o._replace(value=None, outcome=OK if lease[b"state"] == b"granted" else MISS), lease.get(b"token")
+
+    def change(self, call):
+        sleep(call.dice.uniform(0, 2 * QUERIES))
+        self.version += 1
+        self.operations.append(call(DEL, self.key, ["DEL", self.key])._replace(value=self.version))
+
+
+class Herds(Callers):
+    NAME = "herds"
+
+    def __init__(self, *scene):
+        super().__init__(*scene)
+        self.herds, self.protection = [], self.plan.options.get("herd-protect")
+        self.run(self.play, self.caller(), [self.caller() for _ in range(READERS)])
+
+    def play(self, writer, readers):
+        for number in itertools.count():
+            if self.over.wait(self.dice.uniform(0, PAUSE)):
+                return
+            kind = self.dice.choice(["leased", "ruled" if self.protection == RULE else "herd"])
+            herd = Herd("%s:%d" % (kind, number), self.dice.random() < 0.15)
+            tasks = [(herd.read, call, n) for n, call in enumerate(readers, 1)] + [(herd.change, writer)] * (number % 2)
+            for task in tasks:
+                self.run(*task)
+            for thread in self.threads[-len(tasks):]:
+                thread.join()
+            herd.read(readers[0], READERS + 1)
+            self.herds.append(herd)
+
+    def wrong(self, upsets):
+        found = []
+        for herd in self.herds:
+            kind = herd.key.partition(":")[0]
+            if not herd.is_slow and (kind != "herd" or self.protection != "no"):
+                found += too_many_queries(herd.operations, HANDFUL if kind == "herd" else 1, upsets + self.weather.moves)
+            found += old_versions(herd.operations) if kind != "herd" else []
+            found += two_leases(herd.operations) if kind == "leased" else []
+        return found

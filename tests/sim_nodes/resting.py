@@ -1,0 +1,55 @@
+"""resting.py - a client whose keys seldom change, like sessions. resting_history.py checks what it sees."""
+import itertools
+
+import history
+import resting_history
+from caller import Callers
+from history import GET, MISS, OK, SET
+from machine import now
+
+KEYS = ["resting:%d" % n for n in range(200)]
+PAUSE = 2      # seconds at most between two reads of all keys
+CHANGES = 0.2  # of these reads are followed by changes
+HURRIED = 0.1  # seconds at most between two changes while nodes stop
+
+
+class Resting(Callers):
+    NAME = "resting"
+
+    def __init__(self, *scene):
+        super().__init__(*scene)
+        self.history, self.numbers, self.call = [], itertools.count(1), self.caller()
+        self.write(KEYS)
+        self.run(self.play)
+
+    def write(self, keys):
+        numbers = [next(self.numbers) for _ in keys]
+        writes = self.call.pipeline([(SET, key, [["SET", key, number]]) for key, number in zip(keys, numbers)])
+        self.history += [o._replace(value=number) for o, number in zip(writes, numbers)]
+
+    def read(self):
+        """Returns the keys that are missing."""
+        o = self.call(GET, "resting:*", ["MGET", *KEYS])
+        reads = [o._replace(key=key, value=value and int(value), outcome=OK if value else MISS)
+                 for key, value in zip(KEYS, o.value if o.outcome == OK else [])]
+        self.history += reads
+        return [read.key for read in reads if read.outcome == MISS]
+
+    def play(self):
+        while not self.over.wait(self.dice.uniform(0, PAUSE)):
+            begin, missing = now(), self.read()
+            if not resting_history.is_upset(self.weather.faulty, begin, now()):  # otherwise they may still be there
+                self.write(missing)
+            if self.dice.random() < CHANGES:
+                self.write(self.dice.sample(KEYS, 10))
+            while now() < self.weather.hurry_until and not self.over.wait(self.dice.uniform(0, HURRIED)):
+                self.write(self.dice.sample(KEYS, 2))
+
+    def wrong(self, upsets):
+        w, end = self.weather, now()
+        self.read()
+
+        def over(times):  # the nodes serve all keys again, so the last read counts
+            return [(first, min(last, end)) for first, last in times]
+        upsets = [time for time in upsets if time not in w.outages + w.covered_crashes]
+        return history.check(self.history) + resting_history.check(self.history, upsets, over(w.outages), over(w.covered_crashes))

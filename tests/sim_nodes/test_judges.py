@@ -1,0 +1,193 @@
+#!/usr/bin/env python3
+"""test_judges.py - each module *_history.py of this folder must find planted mistakes, and nothing else."""
+import os
+import sys
+import unittest
+
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../chaos"))
+import fate_history  # noqa: E402
+import herd_history  # noqa: E402
+import resting_history  # noqa: E402
+import rule_history  # noqa: E402
+import value_history  # noqa: E402
+import watch_history  # noqa: E402
+import whole_history  # noqa: E402
+from fate_history import DROP, TTL, WHY, Times  # noqa: E402
+from herd_history import FILL, QUERY  # noqa: E402
+from history import DEL, GET, MISS, OK, REFUSED, SET, UNKNOWN, Operation  # noqa: E402
+
+
+def op(kind, begin, value=None, outcome=OK, length=0.5, connection=0):
+    return Operation(kind, "key", value, begin, begin + length, outcome, "", connection)
+
+
+def miss(begin):
+    return op(GET, begin, outcome=MISS)
+
+
+class Judge(unittest.TestCase):
+    def finds(self, why, violations):
+        self.assertEqual({why} if why else set(), {violation.why for violation in violations})
+
+
+class Values(Judge):
+    def test_a_miss_needs_a_reason(self):
+        write = op(SET, 1, 1)
+        self.finds("a key was lost", value_history.lost([write, miss(5)], []))
+        self.finds("a key was lost", value_history.lost([write, miss(5)], [(0, 0.9), (6, 7)]))
+        self.finds("a key was lost", value_history.lost([op(DEL, 0), write, op(DEL, 3, outcome=REFUSED), miss(5)], []))
+        self.finds(None, value_history.lost([write, miss(5)], [(2, 3)]))
+        self.finds(None, value_history.lost([write, miss(1.2)], []))
+        self.finds(None, value_history.lost([write, op(DEL, 3), miss(5)], []))
+        self.finds(None, value_history.lost([op(DEL, 0, outcome=UNKNOWN), write, miss(5)], []))
+
+    def test_a_drop_excuses_later_writes_only_for_a_while(self):
+        drop = op(DEL, 0, value_history.GROUP)
+        self.finds(None, value_history.lost([drop, op(SET, 1, 1), miss(30)], []))
+        self.finds("a key was lost", value_history.lost([drop, op(SET, 20, 1), miss(30)], []))
+
+    def test_an_error_needs_a_reason(self):
+        write = op(SET, 1, 1, REFUSED)
+        self.finds("an error without a fault", value_history.needless_errors([(write, "CLUSTERDOWN")], [(2, 3)], True))
+        self.finds("an error without a fault", value_history.needless_errors([(write, "out of memory")], [], False))
+        self.finds(None, value_history.needless_errors([(write, "out of memory")], [], True))
+        self.finds(None, value_history.needless_errors([(write, "CLUSTERDOWN")], [(0, 2)], False))
+
+    def test_a_slow_reply_needs_a_reason(self):
+        self.finds("a request took too long", value_history.slow([op(GET, 1, length=11)], []))
+        self.finds(None, value_history.slow([op(GET, 1, length=11)], [(5, 6)]))
+        self.finds(None, value_history.slow([op(GET, 1, length=3)], []))
+
+
+class Wholes(Judge):
+    PART = "a request was applied only in part"
+
+    def check(self, numbers, outcome=OK, **more):
+        return whole_history.check([op(SET, 1, 1), op(SET, 3, 2, outcome), op(GET, 5, numbers)], **more)
+
+    def test_all_or_nothing(self):
+        self.finds(None, self.check((2, 2, 2)))
+        self.finds(None, self.check((2, 2, 2), UNKNOWN))
+        self.finds(None, self.check((1, 1, 1), UNKNOWN))
+
+    def test_a_script_that_stops_half_way(self):
+        self.finds(self.PART, self.check((2, 1, 1), UNKNOWN))
+        self.finds(self.PART, self.check((None, 1, 1), UNKNOWN))
+        self.finds(None, self.check((2, 1, 1), UNKNOWN, broken_off={2}))
+
+    def test_an_upset_may_lose_a_part_but_not_undo_it(self):
+        self.finds(None, self.check((None, 2, 2), upsets=[(4, 5)]))
+        self.finds(self.PART, self.check((2, 1, 1), UNKNOWN, upsets=[(4, 5)]))
+
+    def test_each_key_by_itself(self):
+        self.finds("a value whose write was refused", self.check((2, 2, 2), REFUSED))
+        self.finds("an older value than the last", self.check((1, 1, 1)))
+        self.finds("a key was lost", self.check((None, None, None)))
+
+
+class Fates(Judge):
+    def check(self, *operations, is_evictable=False, **times):
+        return fate_history.check([op(SET, 0), *operations], Times(**times), is_evictable)
+
+    def test_a_value_after_its_end(self):
+        self.finds(None, self.check(op(TTL, 0, 2), op(GET, 2.4)))
+        self.finds("a value was read after its TTL", self.check(op(TTL, 0, 2), op(GET, 2.6), upsets=[(0, 9)]))
+        self.finds("a value was read after its DROP", self.check(op(DROP, 1), op(GET, 2)))
+        self.finds(None, self.check(op(DROP, 1, outcome=UNKNOWN), op(GET, 2)))
+
+    def test_a_miss_before_the_end(self):
+        self.finds("a key was gone before its end", self.check(op(TTL, 0, 2), miss(1)))
+        self.finds("a key was gone before its end", self.check(op(DEL, 1, outcome=REFUSED), miss(2), moves=[(0, 9)]))
+        self.finds(None, self.check(op(TTL, 0, 2), miss(2)))
+        self.finds(None, self.check(miss(2), upsets=[(1, 2)]))
+        self.finds(None, self.check(miss(2), is_evictable=True))
+
+    def test_reasons(self):
+        def why(text, **more):
+            return self.check(op(DEL, 1), miss(2), op(WHY, 3, text), **more)
+        self.finds(None, why("deleted 2 s ago"))
+        for text in ("expired 1 s ago", "evicted 1 s ago", "dropped with tag", "never stored", "lost when", "the key exists"):
+            self.finds("CORRAL WHY gave a wrong reason: " + text.split()[0], why(text))
+        self.finds("CORRAL WHY gave a wrong reason: evicted", why("evicted 1 s ago", faults=[(1, 2)], upsets=[(1, 2)]))
+        self.finds("CORRAL WHY gave a wrong reason: lost", why("lost when", moves=[(1, 2)]))
+        self.finds(None, why("evicted 1 s ago", is_evictable=True))
+        self.finds(None, why("never stored", moves=[(1, 2)]))
+        self.finds(None, why("lost when", faults=[(1, 2)]))
+
+
+class Resting(Judge):
+    def check(self, *reads, **times):
+        return resting_history.check([op(SET, 0, 1), *reads], **times)
+
+    def test_a_loss_needs_an_upset_since_the_last_read(self):
+        self.finds("a resting key was lost", self.check(op(GET, 5, 1), miss(9), upsets=[(1, 2)]))
+        self.finds(None, self.check(op(GET, 5, 1), miss(9), upsets=[(6, 7)]))
+
+    def test_a_covered_crash(self):
+        self.finds("a crash lost a key that was reported to have a copy", self.check(miss(6), miss(9), crashes=[(5, 7)]))
+        self.finds(None, self.check(miss(6), op(GET, 9, 1), crashes=[(5, 7)]))
+        self.finds(None, self.check(op(SET, 4, 2), miss(9), crashes=[(5, 7)]))
+
+    def test_an_outage(self):
+        self.finds("a key was lost although all nodes had save-files", self.check(op(SET, 4, 2), miss(9), outages=[(5, 7)]))
+        self.finds(None, self.check(miss(6), op(GET, 9, 1), outages=[(5, 7)]))
+
+
+class Herds(Judge):
+    TWO = [op(QUERY, 0, 1, connection=1), op(QUERY, 1, 1, connection=2)]
+
+    def test_too_many_queries(self):
+        herd = [*self.TWO, op(FILL, 2, 1)]
+        self.finds("a herd caused more than 1 queries", herd_history.too_many_queries(herd, 1))
+        self.finds(None, herd_history.too_many_queries(herd, 2))
+        self.finds(None, herd_history.too_many_queries(herd, 1, [(1, 2)]))
+        self.finds(None, herd_history.too_many_queries([*herd, op(DEL, 0.5, 2)], 1))
+        self.finds(None, herd_history.too_many_queries([*self.TWO, op(FILL, 2, 1, REFUSED)], 1))
+
+    def test_a_late_fill(self):
+        self.finds("a late fill was kept", herd_history.old_versions([op(DEL, 1, 2), op(GET, 3, 1)]))
+        self.finds(None, herd_history.old_versions([op(DEL, 1, 2), op(GET, 1.2, 1), op(GET, 3, 2)]))
+
+    def test_two_leases(self):
+        self.finds("a fill was kept although another client had the lease",
+                   herd_history.two_leases([*self.TWO, op(FILL, 2, 1, connection=1)]))
+        self.finds(None, herd_history.two_leases([*self.TWO, op(FILL, 2, 1, MISS, connection=1), op(FILL, 3, 1, connection=2)]))
+
+
+class Watches(Judge):
+    def attempt(self, begin, read, end, number, outcome=OK):
+        return watch_history.Attempt(op("WATCH", begin), op(GET, begin + 1, read) if read else miss(begin + 1),
+                                     op(SET, end, number, outcome))
+
+    def check(self, *attempts):
+        return watch_history.check([self.attempt(0, None, 2, 1), *attempts])
+
+    def test_a_write_in_between(self):
+        self.finds("EXEC did not notice a write", self.check(self.attempt(0, None, 5, 2)))
+        self.finds(None, self.check(self.attempt(0, None, 5, 2, MISS), self.attempt(6, 1, 8, 3)))
+
+    def test_two_transactions_at_once(self):
+        self.finds("two transactions replaced the same value", self.check(self.attempt(3, 1, 6, 2), self.attempt(3, 1, 6.1, 3)))
+
+    def test_a_failed_transaction_that_has_written(self):
+        self.finds("a value whose write was refused", self.check(self.attempt(3, 1, 5, 2, MISS), self.attempt(6, 2, 8, 3, MISS)))
+
+
+class Rules(Judge):
+    def check(self, *values, second=OK, **more):
+        return rule_history.check([op(SET, 1, "a"), op(SET, 3, "b", second)], [op(GET, 9, value) for value in values], **more)
+
+    def test_the_last_value_wins(self):
+        self.finds(None, self.check("b", "b"))
+        self.finds(None, self.check("a", "a", second=UNKNOWN))
+        self.finds("CONFIG SET was undone", self.check("a", "a"))
+        self.finds("CONFIG SET was undone", self.check("", ""))
+        self.finds(None, self.check("", "", upsets=[(4, 5)]))
+
+    def test_all_nodes_agree(self):
+        self.finds("the nodes have different rules", self.check("a", "b", second=UNKNOWN))
+        self.finds("the nodes have different rules", self.check("b", "", upsets=[(4, 5)]))
+
+
+if __name__ == "__main__":
+    unittest.main()

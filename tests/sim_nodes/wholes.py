@@ -1,0 +1,76 @@
+"""wholes.py - clients that change three keys in one request. whole_history.py checks what they see.
+
+As in a job library, the scripts first pop a job, which a full node allows, and then need memory to note it elsewhere."""
+import itertools
+
+from caller import Callers
+from history import GET, OK, SET, UNKNOWN
+from whole_history import check
+
+GROUPS = 4
+CLIENTS = 2   # of each group
+PAUSE = 0.25  # seconds at most between two requests of a client
+SIZES = [1, 1, 3000, 20000]
+
+READ = """local numbers = {}
+for i, key in ipairs(KEYS) do
+    local kind = redis.call('TYPE', key).ok
+    local value = kind == 'list' and redis.call('LINDEX', key, 0) or kind == 'hash' and redis.call('HGET', key, 'job')
+                  or kind == 'string' and redis.call('GET', key)
+    numbers[i] = value and string.match(value, '^%d+')
+end
+return numbers"""
+WRITE = """redis.call('RPOP', KEYS[1])
+redis.call('LPUSH', KEYS[1], ARGV[1])
+redis.call('HSET', KEYS[2] or ARGV[2], 'job', ARGV[1])
+redis.call('SET', KEYS[3] or ARGV[3], ARGV[1])
+return 1"""
+
+
+def script(keys, value):
+    return [["EVAL", WRITE, 3, *keys, value]]
+
+
+def undeclared(keys, value):
+    """Bull builds the names of its keys in the script."""
+    return [["EVAL", WRITE, 1, keys[0], value, *keys[1:]]]
+
+
+def transaction(keys, value):
+    return [["MULTI"], ["RPOP", keys[0]], ["LPUSH", keys[0], value], ["HSET", keys[1], "job", value], ["SET", keys[2], value],
+            ["EXEC"]]
+
+
+def mset(keys, value):
+    """Other clients may see the keys of a plain MSET one by one."""
+    return [["MULTI"], ["MSET", *(word for key in keys for word in (key, value))], ["EXEC"]]
+
+
+class Wholes(Callers):
+    NAME = "wholes"
+
+    def __init__(self, *scene):
+        super().__init__(*scene)
+        self.history, self.broken_off, self.numbers = [], set(), itertools.count(1)
+        for group in range(GROUPS):
+            write = self.dice.choice([script, undeclared, transaction, mset])
+            name = "whole:{%d}:" % group if write is mset or self.dice.random() < 0.4 else "whole:%d:" % group
+            for _ in range(CLIENTS):
+                self.run(self.play, self.caller(), write, name, [name + part for part in "abc"])
+
+    def play(self, call, write, name, keys):
+        while not self.over.wait(call.dice.uniform(0, PAUSE)):
+            if call.dice.random() < 0.5:
+                o = call(GET, name, ["EVAL", READ, 3, *keys])
+                self.history.append(o._replace(value=tuple(n and int(n) for n in o.value)) if o.outcome == OK else o)
+                continue
+            number = next(self.numbers)
+            o = call(SET, name, *write(keys, ("%d:" % number).ljust(call.dice.choice(SIZES), "x")))
+            if write is undeclared and o.outcome != OK and (o.value is None or "CLUSTERDOWN" in o.value):
+                self.broken_off.add(number)
+                self.failed = [(other, text) for other, text in self.failed if other != o]
+                o = o._replace(outcome=UNKNOWN)
+            self.history.append(o._replace(value=number))
+
+    def wrong(self, upsets):
+        return check(self.history, upsets, self.broken_off)
