@@ -11,7 +11,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: all deps run test test-long test-size sim sim-long sim-nodes chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-cluster bench-eviction placement \
+.PHONY: all deps run test test-long test-size sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-cluster bench-eviction placement \
         lab docs install \
         deb clean help
 
@@ -118,6 +118,7 @@ OBJ_debug   = obj-debug
 OBJ_asan    = obj-asan
 OBJ_tsan    = obj-tsan
 OBJ_fuzz    = obj-fuzz
+OBJ_coverage = obj-coverage
 OBJ := $(OBJ_$(or $(VARIANT),release))
 BIN := $(if $(filter obj,$(OBJ)),bin,$(OBJ)/bin)
 
@@ -128,9 +129,10 @@ FLAGS_asan    = -O1 -g -fno-omit-frame-pointer -fsanitize=address,undefined -fno
 FLAGS_tsan    = -O2 -g1 -fno-omit-frame-pointer -fsanitize=thread
 FLAGS_fuzz    = -O1 -g -fno-omit-frame-pointer -fsanitize=fuzzer-no-link,address,undefined \
                 -fno-sanitize-recover=all
+FLAGS_coverage = $(FLAGS_release)
 FLAGS := $(FLAGS_$(VARIANT))
 
-ifneq ($(filter $(VARIANT),release debug asan tsan fuzz),$(VARIANT))
+ifneq ($(filter $(VARIANT),release debug asan tsan fuzz coverage),$(VARIANT))
 $(error There is no variant '$(VARIANT)': take release, debug, asan or tsan)
 endif
 
@@ -219,6 +221,10 @@ $(OBJ)/%.o: %.c config.mk
 # other dead.
 $(OBJ_tsan)/cluster/seats/%.o $(OBJ_tsan)/cluster/holders/%.o $(OBJ_tsan)/cluster/placement.o: \
     CFLAGS += -fno-sanitize=thread
+
+# Only server/nodes counts its lines, so that seeds stay fast.
+$(OBJ_coverage)/server/nodes/%.o: CFLAGS += -O0 --coverage
+$(OBJ_coverage)/%: LDFLAGS += --coverage -Wl,-u,__gcov_dump
 
 $(OBJ)/server/web/web.o: server/web/page.html
 
@@ -361,6 +367,13 @@ sim-long: $(SIM) ## simulate all stories: thousands of nodes, hours of simulated
 sim-nodes: $(SIM_NODES) ## play real nodes, clients and faults in a simulated world: SEED=N for one seed, SEEDS=200 for many, SCENARIO=name
 	@tests/sim_nodes/play --programs $(OBJ)/sim_nodes $(if $(SEED),--seed $(SEED)) $(if $(SEEDS),--seeds $(SEEDS)) \
 	    $(if $(STEPS),--steps $(STEPS)) $(if $(CLIENTS),--clients $(CLIENTS)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(SIM_ARGS)
+
+coverage: ## show which lines of server/nodes the simulated nodes reach: SEEDS=100, SEED=1 for the first one
+	@[ ! -d $(OBJ_coverage) ] || find $(OBJ_coverage) -name '*.gcda' -delete
+	@$(MAKE) --no-print-directory VARIANT=coverage $(OBJ_coverage)/sim_nodes/node $(OBJ_coverage)/sim_nodes/driver.so
+	@CORRAL_SIM_COVERAGE=yes tests/sim_nodes/play --programs $(OBJ_coverage)/sim_nodes --no-shorten \
+	    --seed $(or $(SEED),1) --seeds $(or $(SEEDS),100) $(SIM_ARGS); \
+	status=$$?; tests/sim_nodes/coverage $(OBJ_coverage) && exit $$status
 
 CHAOS_SECONDS ?= 120
 
@@ -509,4 +522,4 @@ deb: all ## make a Debian package in obj/deb
 	@ls $(DEB)/*.deb
 
 clean: ## remove everything that was built
-	rm -rf obj obj-debug obj-asan obj-tsan obj-fuzz bin config.mk config.h
+	rm -rf obj obj-debug obj-asan obj-tsan obj-fuzz obj-coverage bin config.mk config.h

@@ -13,6 +13,7 @@ from workload import Client, Gone, PORT
 MEMCACHE_PORT = 11211
 SEEDS_MOST = 3
 NO_RANDOM_ADDRESSES = 0x40000  # for personality(2)
+KILL = signal.SIGPROF if "CORRAL_SIM_COVERAGE" in os.environ else signal.SIGKILL  # see layer/wrap_threads.c
 # jemalloc would give memory back by the real clock.
 ENVIRONMENT = {"MALLOC_CONF": "narenas:1,dirty_decay_ms:-1,muzzy_decay_ms:-1", "TZ": "UTC0"}
 
@@ -82,7 +83,7 @@ class Cluster:
         if k in self.running():
             number, process = self.processes.pop(k)
             self.stopping.discard(k)
-            process.kill()
+            process.send_signal(KILL)
             process.wait()
             world.killed(number)
 

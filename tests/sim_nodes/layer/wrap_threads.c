@@ -23,8 +23,26 @@ static __thread bool is_in_once;
 
 /* ---- the process ---- */
 
+/* Exists only in the build of `make coverage`. */
+void __gcov_dump(void) __attribute__((weak));
+
+static void write_counts(void)
+{
+    is_in_once = true; /* it takes a lock, and no other thread may run meanwhile */
+    if (__gcov_dump != NULL)
+        __gcov_dump();
+}
+
+/* For `make coverage`, the driver kills nodes with SIGPROF. All their threads are waiting then. */
+static void die_with_counts(int number)
+{
+    write_counts();
+    _exit(128 + number);
+}
+
 static void leave_world(void)
 {
+    write_counts();
     fflush(NULL);
     process_end(self->process);
     thread_end();
@@ -39,6 +57,7 @@ __attribute__((constructor)) static void enter_world(void)
     if (where == NULL || sscanf(where, "%d:%u", &fd, &process) != 2)
         world_fail("only the driver can start this program");
     prctl(PR_SET_PDEATHSIG, SIGKILL);
+    signal(SIGPROF, die_with_counts);
     world_enter(fd, process);
     atexit(leave_world);
 }
