@@ -167,22 +167,22 @@ static void test_places(void **state)
     for (unsigned i = 0; i < SLOTS; i++)
         routes->holders[routes_granule(routes, i)] = i < SLOTS / 2 ? ROUTE_HERE : 1;
     rq = words(argv, "mget foo bar", room); /* slots 12182 and 5061 */
-    keys_place(&x, &rq, command_keys(command_find(argv[0]), &rq), &place);
+    keys_place(&x, command_find(argv[0]), &rq, &place);
     assert_true(place.some && place.many_slots && place.many_holders);
     assert_int_equal(place.slot, 12182);
     assert_int_equal(place.holder, 1);
     place = (struct key_place){0};
     rq = words(argv, "mget {foo}1 foo {foo}2", room);
-    keys_place(&x, &rq, command_keys(command_find(argv[0]), &rq), &place);
+    keys_place(&x, command_find(argv[0]), &rq, &place);
     assert_true(place.some && !place.many_slots && !place.many_holders);
     place = (struct key_place){0};
     rq = words(argv, "mget bar hello", room); /* 5061 and 866 */
-    keys_place(&x, &rq, command_keys(command_find(argv[0]), &rq), &place);
+    keys_place(&x, command_find(argv[0]), &rq, &place);
     assert_true(place.many_slots && !place.many_holders);
     assert_int_equal(place.holder, ROUTE_HERE);
     place = (struct key_place){0};
     rq = words(argv, "ping", room);
-    keys_place(&x, &rq, command_keys(command_find(argv[0]), &rq), &place);
+    keys_place(&x, command_find(argv[0]), &rq, &place);
     assert_false(place.some);
     joined_free(&server->joined);
     free(server);
