@@ -8,6 +8,7 @@
 #include "server/client/state.h"
 #include "server/client/transaction.h"
 #include "server/command/refuse.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint_inside.h"
 #include "server/nodes/near/joined.h"
@@ -82,12 +83,45 @@ bool joint_node(struct worker *w, uint16_t *node)
 
 /* ---- the keys of a request ---- */
 
+struct moves {
+    const struct routes *routes;
+    bool some;
+};
+
+static void note_move(void *arg, struct slice name)
+{
+    struct moves *m = arg;
+    const struct view *view = m->routes->view;
+    unsigned g = routes_granule(m->routes, slot_of_key(name));
+
+    m->some |= view->holder[g] != NOBODY && view->owner[g] != NOBODY && view->holder[g] != view->owner[g];
+}
+
+/* Returns how long the request may wait in all. A home keeps the keys of a granule that is about to move,
+ * and several such moves may follow each other. So the time begins again while a key waits for a move. */
+static span patience_of(struct exec *x, const struct command *c, const struct request *rq)
+{
+    const struct session *s = x->session;
+    struct moves moves = {.routes = x->worker->routes.routes};
+    int64_t usual = option_live(x->options, cluster_forward_timeout), ms;
+
+    if (s->outcome != PARK_WOKEN)
+        return (span){usual};
+    if (moves.routes->view->moving > 0 && control_has_majority(x->server->control))
+        keys_each(x, c, rq, note_move, &moves);
+    ms = since(x->steady, s->parked_first).ms;
+    if (moves.some && ms < option_live(x->options, cluster_busy_timeout))
+        return (span){ms + usual};
+    ms = since(s->park_until, s->parked_first).ms;
+    return (span){ms > usual ? ms : usual};
+}
+
 /* Lets the request wait, also an EXEC, because nothing of it has been executed. If it has waited for too
  * long, it is refused. */
 static void joint_wait(struct exec *x, const struct command *c, const struct request *rq)
 {
-    span most = wait_is_wanted(c, rq) ? wait_for_keys(c, rq, (span){JOINT_CONNECT_MS})
-                                      : (span){option_live(x->options, cluster_forward_timeout)};
+    span most =
+        wait_is_wanted(c, rq) ? wait_for_keys(c, rq, (span){JOINT_CONNECT_MS}) : patience_of(x, c, rq);
 
     if (exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node"))
         counter_add(x->counters, joint_waits, exec_outcome(x) == PARK_FRESH);
