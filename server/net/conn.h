@@ -51,6 +51,7 @@ struct conn {
     struct timer timer; /* for the waiting request, or for the next check while `paused` */
     bool finishing;     /* the node is stopping, but still answers requests that it has read */
     bool asked_all;     /* `finishing`, and all bytes that the client had sent by then are read */
+    bool has_sent_all;  /* `asked_all`, and the client has closed its sending side */
     /* All replies are sent. Whatever the client still sends is discarded until it closes the connection. */
     bool lingering;
     struct client_memory client_memory;

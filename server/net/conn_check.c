@@ -52,7 +52,7 @@ static void check_socket(const struct conn *c)
 {
     CHECK(c->session.fd >= 0 && !c->answered);
     CHECK(!c->lingering || (c->finishing && out_pending(&c->pending) == 0));
-    CHECK(!(c->paused && (c->listens_to & LOOP_READ)) || c->lingering);
+    CHECK(!(c->paused && (c->listens_to & LOOP_READ)) || c->lingering || c->asked_all);
     CHECK(c->inbound == NULL || c->peer == NULL);
 }
 

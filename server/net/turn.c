@@ -46,6 +46,14 @@ static bool may_read(const struct conn *c)
     return !c->paused && !c->draining && !c->finishing && c->session.parked == PARK_NOT;
 }
 
+/* Many clients read their replies only when they have sent their whole pipeline. So a stopping node that
+ * executes no more requests of a client must still take its bytes, or both would wait for each other. */
+static bool discards_input(const struct conn *c)
+{
+    return c->worker->finishing && c->asked_all && !c->has_sent_all && !conn_is_link(c) &&
+           out_pending(&c->pending) > 0;
+}
+
 /* Returns true if the request waits only for another node that will answer soon. */
 static bool is_soon_back(const struct conn *c)
 {
@@ -63,7 +71,7 @@ static unsigned events_needed(const struct conn *c)
 {
     unsigned events = out_pending(&c->pending) > 0 || c->session.producer != NULL ? LOOP_WRITE : 0;
 
-    if (c->lingering || may_read(c) || (!c->paused && session_yields(&c->session)))
+    if (c->lingering || may_read(c) || discards_input(c) || (!c->paused && session_yields(&c->session)))
         events |= LOOP_READ;
     if (may_read(c) && wire_has_more(c))
         /* LOOP_WRITE is reported at once. LOOP_READ is not, because these bytes have already left the
@@ -305,7 +313,9 @@ static bool linger_turn(struct conn *c)
 {
     ssize_t n = recv(c->session.fd, c->worker->input, WORKER_INPUT_BYTES, 0);
 
-    return n > 0 || (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR));
+    c->has_sent_all = n == 0;
+    return n > 0 || (n == 0 && !c->lingering) ||
+           (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR));
 }
 
 /* Returns true if the end of the reply has already been sent without the end of the connection. The kernel
@@ -424,7 +434,7 @@ void conn_retry(struct conn *c)
     if (!overload_is_on(c->worker->server) &&
         (conn_has_caught_up(c) ||
          (c->session.producer == NULL && (conn_may_leave_more(c) || conn_is_stuck(c)))))
-        alive = resume(c);
+        alive = resume(c) && (!c->finishing || out_pending(&c->pending) == 0 || read_last(c));
     turn_go_on(c, alive);
 }
 
@@ -504,7 +514,7 @@ void turn_ready(struct loop_source *source, unsigned events)
     if (alive && (events & LOOP_HANGUP) && c->session.parked != PARK_NOT)
         alive = hang_up(c);
     if (alive && (events & (LOOP_READ | LOOP_BROKEN) || wire_has_more(c))) {
-        if (c->lingering)
+        if (c->lingering || discards_input(c))
             alive = linger_turn(c);
         else if (may_read(c))
             alive = read_turn(c);
