@@ -75,6 +75,14 @@ void heirs_ask(struct cluster *c, int64_t now)
     }
 }
 
+/* For a granule that is not in an answer: returns true if this node is not its heir any more. An answer
+ * without items and with a sum means that nothing has changed. Without a sum, the list is empty. But so is
+ * that of a holder which has lost its leases, and the copies of this holder may soon be needed. */
+static bool is_left_out(const struct cluster *c, unsigned g, const struct seat_message *m)
+{
+    return m->count > 0 || (m->marks == 0 && view_heir(c->state.view, g) != c->state.self);
+}
+
 /* Handles the answer of a holder: stores the lineages of its granules, and forgets those that the new list
  * does not contain any more. */
 static void hear(struct cluster *c, const struct record *r, const struct seat_message *m)
@@ -95,9 +103,9 @@ static void hear(struct cluster *c, const struct record *r, const struct seat_me
             .holder = holder, .session = m->list, .asked_us = m->asked_us, .lineage = item.lineage};
     }
     /* The list can be longer than one message, and all its parts have the same time. */
-    for (unsigned g = 0; m->count > 0 && g < granules_of(c); g++) {
+    for (unsigned g = 0; g < granules_of(c); g++) {
         struct told *told = &c->leases->told[g];
-        if (holder_equals(&told->holder, &holder) && told->asked_us < m->asked_us)
+        if (holder_equals(&told->holder, &holder) && told->asked_us < m->asked_us && is_left_out(c, g, m))
             told->lineage = (struct lineage){0};
     }
 }
