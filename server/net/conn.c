@@ -112,7 +112,7 @@ static void leave_worker(struct conn *c)
     request_ends(w, &c->session, ENDS_CLOSED);
     client_memory_set(&w->memories, &c->client_memory, 0);
     if (c->owned > 0)
-        overload_add(w, -(int64_t)c->owned, -(int64_t)c->owned_blob);
+        overload_add(c, -(int64_t)c->owned, -(int64_t)c->owned_blob);
     if (c->is_request) {
         hooks.request_leave(c);
         return;

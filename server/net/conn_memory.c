@@ -121,7 +121,7 @@ void conn_account(struct conn *c)
     if (owned == c->owned)
         return;
     tell_memory(w, (int64_t)owned - (int64_t)c->owned);
-    overload_add(w, (int64_t)owned - (int64_t)c->owned, (int64_t)blob - (int64_t)c->owned_blob);
+    overload_add(c, (int64_t)owned - (int64_t)c->owned, (int64_t)blob - (int64_t)c->owned_blob);
     lets_go = c->owned_blob >= blob + LARGE;
     c->owned = owned;
     c->owned_blob = blob;

@@ -63,10 +63,13 @@ static void tell_the_heaviest(struct server *server)
         worker_notice_overload(w);
 }
 
-void overload_add(struct worker *w, int64_t bytes, int64_t blobs)
+void overload_add(const struct conn *c, int64_t bytes, int64_t blobs)
 {
+    struct worker *w = c->worker;
     struct overload *o = &w->server->overload;
 
+    if (conn_is_link(c))
+        atomic_fetch_add_explicit(&o->links, bytes, memory_order_relaxed);
     atomic_fetch_add_explicit(&o->buffers, bytes, memory_order_relaxed);
     if (blobs != 0)
         atomic_fetch_add_explicit(&o->blobs, blobs, memory_order_relaxed);
@@ -118,9 +121,19 @@ static void let_go(struct worker *w, struct conn *c)
     }
 }
 
+/* Links are never closed for their memory, and they may need more than the whole limit while keys move to
+ * many nodes. Closing all clients would not help then, so links count for half of the limit at most. */
+static bool must_shed(struct server *server)
+{
+    uint64_t max = server_client_bytes_max(server);
+    int64_t spared = atomic_load_explicit(&server->overload.links, memory_order_relaxed) - (int64_t)(max / 2);
+
+    return max != 0 && server_client_bytes(server) > max + (spared > 0 ? (uint64_t)spared : 0);
+}
+
 void overload_shed(struct worker *w)
 {
-    while (overload_is_on(w->server)) {
+    while (must_shed(w->server)) {
         struct worker *heaviest = with_the_heaviest(w->server);
 
         if (heaviest == NULL)
