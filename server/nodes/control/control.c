@@ -20,11 +20,12 @@
 #include "server/nodes/near/loans.h"
 
 enum {
-    STATUS_MS = 100,   /* maximum age of the statistics while something happens */
-    IDLE_MS = 1000,    /* maximum age of the statistics while nothing happens */
-    STRAGGLER_MS = 5,  /* how often to check while a worker still uses older routes */
-    JOINED_MS = 5000,  /* time for keys of other nodes to go home */
-    GOODBYE_MS = 1000, /* time for the news that this node leaves to reach the other nodes */
+    STATUS_MS = 100,    /* maximum age of the statistics while something happens */
+    IDLE_MS = 1000,     /* maximum age of the statistics while nothing happens */
+    STRAGGLER_MS = 5,   /* how often to check while a worker still uses older routes */
+    JOINED_MS = 5000,   /* time for keys of other nodes to go home */
+    NEWCOMER_MS = 3000, /* time for a node that has joined to announce its weight */
+    GOODBYE_MS = 1000,  /* time for the news that this node leaves to reach the other nodes */
 };
 
 static int64_t now_ms(void)
@@ -55,11 +56,25 @@ struct secrets *control_secrets(const struct control *c)
 
 /* ---- the control thread ---- */
 
+/* A node that joins has weight 0 at first, like one that stops. But it will take keys in a moment. */
+static void note_newcomer(struct control *c, enum member_event event, const struct record *record)
+{
+    bool may_come = record->weight == 0 && record->state <= MEMBER_SUSPECT;
+
+    if (may_come && (event == MEMBER_JOINED || event == MEMBER_RESTARTED)) {
+        c->newcomer = record->id;
+        c->newcomer_until_ms = now_ms() + NEWCOMER_MS;
+    } else if (!may_come && node_id_equals(&record->id, &c->newcomer)) {
+        c->newcomer_until_ms = 0;
+    }
+}
+
 static void on_member(void *owner, enum member_event event, const struct record *record)
 {
     struct control *c = owner;
 
     publish_log_member(event, record);
+    note_newcomer(c, event, record);
     if (event == MEMBER_FAILED)
         atomic_store_explicit(&c->failed_ms, now_ms(), memory_order_relaxed);
     if (event == MEMBER_REMOVED)
@@ -213,8 +228,8 @@ static void follow_drain(struct control *c, int64_t now)
     /* If a whole cluster is stopped, all nodes want to give their granules away, and none accepts any. But
      * some may still be on their way. */
     if (!gone && now < c->drain_until_ms &&
-        (!may_leave(c) || somebody_is_there(c, 1) || control_may_find_others(c) ||
-         cluster_is_moving(c->cluster))) {
+        (!may_leave(c) || somebody_is_there(c, 1) || now < c->newcomer_until_ms ||
+         control_may_find_others(c) || cluster_is_moving(c->cluster))) {
         tell_delay(c, now);
         supervisor_ask_for_time();
         return;

@@ -71,9 +71,12 @@ struct control {
     bool seats_unclear;      /* this was already logged */
     int64_t drain_until_ms;  /* 0: the node does not drain */
     int64_t joined_until_ms; /* until then, a draining node waits for joined keys (near/joined.h) */
-    bool waited;             /* the drain is over, and no operator has ended it early */
-    bool told_delay;         /* the log has said why the stop takes so long */
-    bool striking;           /* waits until the voters know the new lineages, see standby/standby.h */
+    /* The last node that has joined with weight 0, and until when a draining node waits for its weight. */
+    struct node_id newcomer;
+    int64_t newcomer_until_ms;
+    bool waited;     /* the drain is over, and no operator has ended it early */
+    bool told_delay; /* the log has said why the stop takes so long */
+    bool striking;   /* waits until the voters know the new lineages, see standby/standby.h */
     bool stop, left, members_changed, seeds_changed;
     /* for consistency strict: until when each serving lease lasts, as reported by cluster.h */
     int64_t until_us[GRANULES_MAX];
