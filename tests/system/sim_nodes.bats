@@ -27,7 +27,7 @@ seeds_from()
 
 # bats test_tags=long
 @test "all scenarios hold" {
-    play --scenario all --seeds $((3 / SLOW))
+    play --scenario all --seeds $((3 / SLOW)) --lanes 2
 }
 
 @test "a seed gives the same run each time, and another seed gives another one" {
