@@ -126,6 +126,7 @@ enum peer_marks {
      * If the latest such request was not executed at once, this one must not be executed: see PEER_ALONE. */
     PEER_FOLLOWS = 1,
     PEER_WANTS_READS = 2, /* the asking node understands PEER_OK_READS; also in a TRANSACTION */
+    PEER_PART = 4,        /* the client's request has more keys, at other nodes */
 };
 
 enum peer_status {

@@ -44,8 +44,11 @@ static bool holds_up_nothing(const struct exec *x)
  * if the client has sent it together with others, or if it has several keys. */
 static bool ends_early(const struct exec *x, bool insists)
 {
-    return client_yields(x) && !x->session->hung_up &&
-           (!insists || (x->several_keys == NULL && (x->asked == NULL || !sends_together(x))));
+    bool is_one_of_several =
+        x->several_keys != NULL ||
+        (x->asked != NULL && ((x->asked->header.marks & PEER_PART) || sends_together(x)));
+
+    return client_yields(x) && !x->session->hung_up && !(insists && is_one_of_several);
 }
 
 static bool fills_pool(const struct exec *x)

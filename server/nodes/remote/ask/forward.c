@@ -102,7 +102,7 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
 
     o = ask_options(x, a, is_transaction(e) ? PEER_TRANSACTION : PEER_REQUEST);
     o.doubt_ms = doubt_ms;
-    o.marks = marks;
+    o.marks |= marks;
     if (a->through && !f->of_one_key)
         o.hops = HOPS_BY_ANOTHER;
     if (f->notes != NULL && f->notes->has_miss)

@@ -210,6 +210,7 @@ void gather_ask(struct exec *x, struct ask *p, const struct request *rq, uint8_t
     p->through = by != to;
     options = options_of(x, p, PEER_REQUEST);
     options.flags |= flags;
+    options.marks |= PEER_PART;
     if (p->through)
         options.hops = HOPS_BY_ANOTHER;
     is_asked(x, p, by, call_begin(x->worker, by, rq, &options));
