@@ -360,6 +360,15 @@ bool joint_serves(struct exec *x, const struct command *c, const struct request 
     return check.all;
 }
 
+/* Returns true for an EXEC that will only report a failure. Its plan has not brought the keys here. */
+static bool executes_nothing(struct exec *x, const struct command *c)
+{
+    struct transaction *t = x->session->transaction;
+
+    return c->asks == ASK_BY_QUEUE && t != NULL &&
+           (!(x->session->modes & SESSION_MULTI) || t->spoilt || watch_is_broken(x, &t->watched));
+}
+
 bool joint_still_here(struct exec *x)
 {
     const struct links *links = x->worker->links;
@@ -371,7 +380,7 @@ bool joint_still_here(struct exec *x)
         return true;
     if (x->session->gather != NULL && links->placed.command->asks == ASK_BY_QUEUE)
         check.all = split_is_here(x, x->session->transaction);
-    else
+    else if (!executes_nothing(x, links->placed.command))
         keys_each(x, links->placed.command, links->placed.request, check_key, &check);
     if (check.all)
         return true;
