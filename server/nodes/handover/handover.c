@@ -330,6 +330,13 @@ bool handover_has(struct exec *x, struct slice name, bool reads)
     return true;
 }
 
+bool handover_source_works(struct worker *w, struct slice name)
+{
+    uint16_t source = source_of(w->server->handover, w->routes.routes, name);
+
+    return source == NOBODY || source == w->routes.routes->self || links_work(w->links, source);
+}
+
 bool handover_is_settled(struct worker *w, const struct key *key)
 {
     struct handover *h = w->server->handover;

@@ -46,6 +46,8 @@ bool handover_ready(struct exec *x, const struct command *command, const struct 
  * that other nodes serve, it returns true. */
 bool handover_has(struct exec *x, struct slice name, bool reads);
 void handover_park(struct exec *x, span most);
+/* Returns false if the key may have to come from a node that is suspected, or that cannot be reached. */
+bool handover_source_works(struct worker *worker, struct slice name);
 /* Call it before the store, or one of its databases, is flushed. No more items are then accepted from
  * previous nodes, because they would appear again after the flush. (This also loses the items of other
  * databases that have not arrived yet.) */

@@ -6,13 +6,31 @@
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/wait_left.h"
 
+struct sources {
+    struct worker *worker;
+    bool work;
+};
+
+static void check_source(void *arg, struct slice name)
+{
+    struct sources *s = arg;
+
+    s->work = s->work && handover_source_works(s->worker, name);
+}
+
 /* Returns how long the request may wait for its keys. The time counts from its first wait, which is long ago
- * if a BLPOP has followed its key to this node. That must not end before its own timeout. */
-static span patience(const struct exec *x, const struct command *c, const struct request *rq)
+ * if a BLPOP has followed its key to this node. That must not end before its own timeout.
+ *
+ * After this time, a write gives up the old value. So it waits longer if the previous node is only busy. */
+static span patience(struct exec *x, const struct command *c, const struct request *rq)
 {
     span usual = {option_live(x->options, cluster_forward_timeout)};
+    struct sources sources = {x->worker, true};
 
-    return wait_is_wanted(c, rq) ? wait_for_keys(c, rq, usual) : usual;
+    if (wait_is_wanted(c, rq))
+        return wait_for_keys(c, rq, usual);
+    keys_each(x, c, rq, check_source, &sources);
+    return (span){usual.ms + (sources.work ? option_live(x->options, cluster_busy_timeout) : 0)};
 }
 
 /* Asks for all missing keys at once, so that the request has to wait only once. */
@@ -40,7 +58,7 @@ static bool have_keys(struct exec *x, const struct command *c, const struct requ
 }
 
 /* EXEC may wait, because none of its commands has been executed yet. */
-static bool have_queued(struct exec *x, span most)
+static bool have_queued(struct exec *x, const struct command *exec, const struct request *rq)
 {
     struct session *s = x->session;
     unsigned modes = s->modes;
@@ -54,7 +72,7 @@ static bool have_queued(struct exec *x, span most)
     for (const struct expected *e = s->transaction->expected; e != NULL; e = e->next)
         all &= handover_has(x, (struct slice){e->name, e->len}, true);
     if (!all)
-        handover_park(x, most);
+        handover_park(x, patience(x, exec, rq));
     s->modes = modes;
     return all;
 }
@@ -68,7 +86,7 @@ bool handover_ready(struct exec *x, const struct command *command, const struct 
     if ((command->flags & CMD_BLOCKING) && session_waits_no_more(x->session))
         return true;
     if (command->asks == ASK_BY_QUEUE)
-        return have_queued(x, patience(x, command, rq));
+        return have_queued(x, command, rq);
     if (have_keys(x, command, rq))
         return true;
     handover_park(x, patience(x, command, rq));
