@@ -95,6 +95,25 @@ bool ask_all_nodes_stop(const struct exec *x)
     return control_drains(x->server->control) && x->worker->routes.routes->view->owner[0] == NOBODY;
 }
 
+/* A node that has had no keys cannot tell a lost majority from a cluster that is just starting. So a request
+ * waits until its deadline. But those behind it in the pipeline have waited, too, and are answered at once.
+ */
+bool ask_is_cut_off(const struct exec *x, instant deadline)
+{
+    enum { PIPELINE_MS = 10 };
+    struct links *links = x->worker->links;
+
+    if (serving_is_cut_off(&x->server->serving))
+        return true;
+    if (is_before(x->steady, deadline))
+        return links->vain_client == x->session->id && is_before(x->steady, links->vain_until);
+    if (control_has_majority(x->server->control))
+        return false;
+    links->vain_client = x->session->id;
+    links->vain_until = after(x->steady, (span){PIPELINE_MS});
+    return true;
+}
+
 static void on_done(void *arg, struct call *call, const struct call_answer *answer)
 {
     struct ask *a = arg;

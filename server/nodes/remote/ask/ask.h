@@ -61,6 +61,9 @@ void ask_sent(const struct exec *x, struct ask *ask, uint16_t node, struct call 
 void ask_later(struct ask *ask, instant steady);
 /* Returns true if all nodes of the cluster are stopping, so no node will take over the keys of another. */
 bool ask_all_nodes_stop(const struct exec *x);
+/* Returns true if a request should not wait until some node serves its key, because this node gets no
+ * majority of the voters. `deadline` is that of the request. */
+bool ask_is_cut_off(const struct exec *x, instant deadline);
 
 /* Answers the ask with a copy of these bytes. Returns false if memory is short. */
 bool ask_answer(struct ask *ask, struct slice reply);

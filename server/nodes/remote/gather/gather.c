@@ -245,8 +245,8 @@ static void wait_in_a_hurry(struct exec *x, const struct gather *g, instant look
 /* Returns true if a missing reply will not come any more, or not in time. */
 static bool is_hopeless(const struct exec *x, const struct gather *g)
 {
-    return g->over || g->abandoned || !is_before(x->steady, g->deadline) ||
-           serving_is_cut_off(&x->server->serving) || ask_all_nodes_stop(x);
+    return g->over || g->abandoned || ask_is_cut_off(x, g->deadline) || !is_before(x->steady, g->deadline) ||
+           ask_all_nodes_stop(x);
 }
 
 /* Returns true if a part may only wait at its node until the client sends another request. */
