@@ -77,12 +77,18 @@ struct out *withheld_end(struct conn *c)
     return withheld_bytes(c) <= conn_output_limit(c) ? &last_of(c)->out : NULL;
 }
 
+struct out *withheld_instead(struct conn *c)
+{
+    return &last_of(c)->instead;
+}
+
 static void drop_first(struct conn *c)
 {
     struct withheld *h = c->withheld;
 
     c->withheld = h->next;
     out_free(&h->out);
+    out_free(&h->instead);
     free(h);
     if (c->withheld == NULL)
         DL_DELETE2(c->worker->holding, c, holding_prev, holding_next);
@@ -95,8 +101,7 @@ void withheld_drop(struct conn *c)
 }
 
 /* This node has lost its right to serve keys. So another node may have answered with the old value, and the
- * client must not learn that the change was made. If the connection belongs to another node, that node does
- * not wait for longer than cluster-forward-timeout. */
+ * client must not learn that the change was made. */
 static bool is_void(const struct conn *c)
 {
     return serving_is_over(&c->worker->server->serving, c->withheld->term);
@@ -119,7 +124,9 @@ static void send_all(struct conn *c)
     turn_go_on(c, group_io_answer(c) || conn_send_turn(c));
 }
 
-/* Sends the replies whose changes are settled. If a reply has become invalid, the connection is closed. */
+/* Sends the replies whose changes are settled. If a reply has become invalid, a client's connection is
+ * closed. Another node gets an answer for each of its requests, because it would otherwise take this node for
+ * busy. */
 static void release(struct conn *c)
 {
     const struct voids *voids = c->worker->server->voids;
@@ -127,10 +134,12 @@ static void release(struct conn *c)
 
     while (c->withheld != NULL) {
         if (is_void(c)) {
-            if (!conn_is_link(c)) {
+            if (!conn_is_link(c) || c->withheld->instead.failed) {
                 conn_close(c);
                 return;
             }
+            out_move(&c->pending, &c->withheld->instead);
+            some = true;
         } else if (voids_are_settled(voids, c->withheld->until)) {
             if (are_all(c)) {
                 send_all(c);

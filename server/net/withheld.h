@@ -15,6 +15,7 @@ struct withheld {
     uint64_t until; /* the number of the change */
     uint64_t term;  /* see serving.h */
     struct out out;
+    struct out instead; /* for another node: the answers to send if these become invalid */
 };
 
 /* Returns true if the replies in the worker's `out` must not be sent yet. */
@@ -29,6 +30,8 @@ bool withheld_keep(struct conn *conn, size_t mark, size_t pins);
 /* Returns the buffer for messages that must come after these replies, or NULL if the client has so many
  * unread bytes that it will be closed. Some replies must be withheld. */
 struct out *withheld_end(struct conn *conn);
+/* Returns the buffer `instead` of the replies that were withheld last. */
+struct out *withheld_instead(struct conn *conn);
 /* Returns how many bytes are withheld. */
 size_t withheld_bytes(const struct conn *conn);
 /* Sends the replies whose changes are settled. Call it in each turn. */

@@ -502,7 +502,7 @@ static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_inp
         else
             *alive = answer_in_order(w, h, e, asked);
         if (*alive && s->parked == PARK_NOT)
-            *alive = inbound_hold(w, h, mark, pins);
+            *alive = inbound_hold(w, h, &asked->header, mark, pins);
         else if (*alive)
             *alive = take_in(w, h, e, asked, (struct slice){in->data + e->begin, e->end - e->begin});
         if (x->out->len + x->out->pinned_bytes >= x->turn_bytes)
@@ -661,7 +661,7 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
         return DISPATCH_PARKED;
     }
     g->answered = alive;
-    return inbound_hold(w, h, mark, pins) ? DISPATCH_MORE : DISPATCH_CLOSE;
+    return inbound_hold(w, h, &g->asked.header, mark, pins) ? DISPATCH_MORE : DISPATCH_CLOSE;
 }
 
 enum dispatch_status inbound_dispatch(struct worker *w, struct dispatch_input *in)

@@ -86,7 +86,8 @@ void inbound_end_answer(struct worker *w, struct out *out, size_t mark, size_t p
 /* If this answer depends on a change that other nodes must be told first, keeps it until then
  * (net/withheld.h). The answer begins at the mark in the worker's `out`. Returns false if the link should be
  * closed. */
-bool inbound_hold(struct worker *w, const struct inbound *h, size_t mark, size_t pins);
+bool inbound_hold(struct worker *w, const struct inbound *h, const struct peer_header *asked, size_t mark,
+                  size_t pins);
 /* Returns true if the time of a request has passed. Its client has already been told that it failed, or
  * another node has executed it. */
 bool inbound_is_late(struct worker *w, const struct peer_header *asked);

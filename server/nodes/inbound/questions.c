@@ -35,10 +35,15 @@ void inbound_end_answer(struct worker *w, struct out *out, size_t mark, size_t p
     put_head(out, mark, pinned, &h, asked->status);
 }
 
-bool inbound_hold(struct worker *w, const struct inbound *h, size_t mark, size_t pins)
+bool inbound_hold(struct worker *w, const struct inbound *h, const struct peer_header *asked, size_t mark,
+                  size_t pins)
 {
-    return w->server->voids == NULL || !store_local_is_unsettled(w->exec.local) ||
-           withheld_keep(h->link, mark, pins);
+    if (w->server->voids == NULL || !store_local_is_unsettled(w->exec.local))
+        return true;
+    if (!withheld_keep(h->link, mark, pins))
+        return false;
+    inbound_put_status(withheld_instead(h->link), w, asked, PEER_LOST);
+    return true;
 }
 
 bool inbound_is_late(struct worker *w, const struct peer_header *asked)
@@ -134,7 +139,7 @@ bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct
     put_head(out, mark, pinned, &head, status);
     out->limit = limit;
     if (kind->waits_for_changes)
-        alive = inbound_hold(w, h, mark, pins);
+        alive = inbound_hold(w, h, header, mark, pins);
     else if (w->server->voids != NULL)
         store_local_forget_unsettled(w->exec.local);
     return alive;
