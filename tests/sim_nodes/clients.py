@@ -1,5 +1,6 @@
 """clients.py - the kinds of clients that a seed can choose."""
 from counters import Counters
+from errands import Errands
 from fates import Fates
 from herds import Herds
 from jobs import Jobs
@@ -13,4 +14,4 @@ from watches import Watches
 from wholes import Wholes
 
 WORKLOADS = {workload.NAME: workload for workload in (
-    Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules)}
+    Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands)}

@@ -40,7 +40,9 @@ class Plan:
         self.threads = {k: choose([1, 2]) for k in range(1, self.nodes + self.spares + 1)}
         self.choose_machine()
         self.choose_sizes()
-        self.clients = self.some_of(WORKLOADS, 0.2)
+        self.clients = self.some_of(WORKLOADS, 0.17)
+        if "values" not in self.clients and self.happens(0.25):  # they have the most variants
+            self.clients.append("values")
         self.has_faults = self.happens(0.6)
         kinds = self.some_of(steps.PLANNED, 0.5) + (self.some_of(steps.FAULTS, 0.3) * 2 if self.has_faults else [])
         kinds += self.suit_clients()
@@ -62,6 +64,8 @@ class Plan:
                 self.options["standby"] = "kept"
         elif how == "noeviction":
             self.options["maxmemory-policy"] = "noeviction"
+        if self.is_full and self.options.get("cluster-handover-rate") == "64kb":
+            self.options["cluster-handover-rate"] = "512kb"  # otherwise each planned stop takes a minute
         self.evicts = self.is_full and how == "evict"
 
     def may_evict(self, key):

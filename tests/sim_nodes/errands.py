@@ -1,0 +1,70 @@
+"""errands.py - clients that send the less common kinds of requests, so that these meet moves and faults, too.
+
+Their replies are not judged. But they must come in time, without a needless error, and no node may crash."""
+import contextlib
+import hashlib
+
+import machine
+from caller import Callers
+from dialects import read_resp, resp
+from workload import PORT
+
+KEYS = ["errand:%d" % n for n in range(8)]
+CLUSTER_CLIENT_PORT = PORT + 10000
+PAUSE = 0.2  # seconds at most between two requests
+SCRIPT = "return {redis.call('EXISTS', KEYS[1], KEYS[2]), #redis.call('KEYS', 'errand:*'), redis.call('DBSIZE')}"
+SHA = hashlib.sha1(SCRIPT.encode()).hexdigest()
+LIBRARY = "#!lua name=errands\nredis.register_function('count', function(keys) return redis.call('EXISTS', keys[1]) end)"
+
+# Requests with a semicolon between them are sent together. A and B are two keys with strings.
+ERRANDS = [
+    "KEYS errand:*", "DBSIZE", "RANDOMKEY", "INFO everything", "CLUSTER NODES", "CLUSTER SHARDS", "CLIENT LIST",
+    "PUBLISH errands news", "PUBSUB NUMSUB errands", "PUBSUB CHANNELS", "PUBSUB NUMPAT",
+    "MSETNX A 1 B 1", "COPY A B REPLACE", "UNLINK A B", "TOUCH A B", "SET A 1 PX 100", "BITOP OR A A B",
+    "MULTI; SET A 1; SET B 2; GET A; DEL B; EXEC", "MULTI; MGET A B; EXISTS A B; MSET A 1 B 2; PING; EXEC",
+    "MULTI; APPEND A 1; DBSIZE; KEYS errand:*; RANDOMKEY; SCAN 0 MATCH errand:*; PUBLISH errands news; EXEC",
+    "SCRIPT LOAD SCRIPT-TEXT; EVAL SCRIPT-TEXT 2 A B", "SCRIPT EXISTS " + SHA, "FUNCTION LOAD REPLACE LIBRARY-TEXT",
+    "LPUSH errand:queue job; LTRIM errand:queue 0 9", "XADD errand:stream MAXLEN 9 * a 1",
+    "XREAD BLOCK 100 STREAMS errand:stream errand:other $ $",
+]
+# The client does not wait for the replies to these.
+ABANDONED = ["BLPOP errand:queue 0", "BLPOP errand:queue errand:none 0", "BLMPOP 0 1 errand:queue RIGHT COUNT 2",
+             "EVALSHA %s 2 A B" % SHA, "FCALL count 1 A", "MGET A B"]
+REDIRECTED = ["GET A", "SET A 1", "MGET A B", "MULTI; INCR A; EXEC", "CLUSTER SLOTS", "DBSIZE", "SPUBLISH A news"]
+
+
+def requests_of(errand, dice):
+    meant = {**dict(zip("AB", dice.sample(KEYS, 2))), "SCRIPT-TEXT": SCRIPT, "LIBRARY-TEXT": LIBRARY}
+    return [[meant.get(word, word) for word in request.split()] for request in errand.split(";")]
+
+
+class Errands(Callers):
+    NAME = "errands"
+
+    def __init__(self, *scene):
+        super().__init__(*scene)
+        self.run(self.play, self.caller())
+        self.run(self.visit, self.caller().dice, PORT, ABANDONED, PAUSE)
+        self.run(self.visit, self.caller().dice, CLUSTER_CLIENT_PORT, REDIRECTED, PAUSE)
+        self.run(self.visit, self.caller().dice, PORT, ["PSUBSCRIBE errands __key*__:errand:*"], 5)
+
+    def play(self, call):
+        while not self.over.wait(call.dice.uniform(0, PAUSE)):
+            errand = call.dice.choice(ERRANDS)
+            call(errand, "errand:*", *requests_of(errand, call.dice))
+
+    def visit(self, dice, port, errands, seconds):
+        """Connects, sends something, reads for a while, and disconnects."""
+        while not self.over.wait(dice.uniform(0, PAUSE)):
+            limit = machine.now() + seconds
+            with contextlib.suppress(OSError), machine.connect((dice.choice(self.hosts), port), seconds) as socket:
+                socket.sendall(b"".join(resp(*words) for words in requests_of(dice.choice(errands), dice)))
+                file = socket.makefile("rb")
+                while machine.now() < limit:
+                    read_resp(file)
+
+    def wrong(self, _):
+        return []
+
+    def summary(self):
+        return "%d requests" % len(self.calls)
