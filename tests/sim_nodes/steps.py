@@ -263,13 +263,20 @@ def replace(w):
             w.start(k)
 
 
+def is_covered(w, figures):
+    """KNOWN: the percentage can be 100 while a voter that has just started does not vouch yet, and copies may not count."""
+    seats = " ".join(value for name, value in figures.items() if re.fullmatch(r"seat\d+", name))
+    return (figures["granules_moving"] == "0" and figures["standby_percent"] == "100" and
+            int(figures["seats_vouching"]) >= sum(machine.ADDRESS % k in seats for k in w.nodes.running()))
+
+
 @step(DRILLS)
 def covered_crash(w):
     """Kills one node, or two in a row. Before each, it waits for what docs/CLUSTER.md tells an operator to wait for."""
     dead = []
     with contextlib.ExitStack() as crashes:
         for _ in range(w.random.choice([1, 2, 2])):
-            k = wait_for_victim(w, lambda figures: figures["granules_moving"] == "0" and figures["standby_percent"] == "100")
+            k = wait_for_victim(w, lambda figures: is_covered(w, figures))
             if k is None:
                 break
             w.say("  all keys have a copy, and node %d crashes" % k)
