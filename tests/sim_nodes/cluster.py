@@ -111,6 +111,11 @@ class Cluster:
         return all(figures.get("state") == "ok" and figures["members_alive"] == str(len(nodes))
                    for figures in map(self.figures, nodes))
 
+    def lack_majority(self):
+        """Returns true if some node reaches no majority of the voters."""
+        return any(0 < int(figures.get("seats", 0)) >= 2 * int(figures["seats_answering"])
+                   for figures in map(self.figures, self.serving()))
+
     def is_settled(self):
         """Returns true if all nodes know each other, serve their shares, and move nothing."""
         nodes, held = self.running(), 0

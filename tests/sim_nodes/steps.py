@@ -125,6 +125,19 @@ class Weather:
             time = [begin, now() + HOLD + AFTERMATH]
             self.faulty.append(time)
             self.delays.append(time)
+        if not last and any(end > begin for _, end in self.faulty):
+            machine.Thread(self.await_majority).start()
+
+    def await_majority(self):
+        """A voter that stops during a fault may be unable to hand over its vote. If the other nodes then have no
+        majority, they serve nothing until it is back."""
+        begin = now()
+        sleep(AFTERMATH / 2)  # until the nodes have noticed it
+        if self.nodes.lack_majority():
+            with self.during(self.faulty):
+                self.faulty[-1][0] = begin
+                while self.nodes.lack_majority():
+                    sleep(1)
 
     def needs_votes_of(self, some):
         """Without state files, the first nodes vote for ever."""
