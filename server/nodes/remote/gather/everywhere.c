@@ -207,6 +207,21 @@ static void put_scanned(struct exec *x, struct slice left, uint16_t member)
     reply_raw(x, left.data, left.len);
 }
 
+/* The first node has joined while SCAN 0 was under way, so it was not asked. The next call begins there. */
+static void put_first_cursor(struct exec *x)
+{
+    const struct view *view = routes_of(x)->view;
+    uint16_t first = member_from(view, 0);
+
+    if (first == NOBODY) {
+        reply_lost(x);
+        return;
+    }
+    reply_array(x, 2);
+    reply_text_number(x, (uint64_t)scan_number(view, first) << CURSOR_BITS);
+    reply_array(x, 0);
+}
+
 static bool scan_there(struct exec *x, struct request **rq, uint16_t member)
 {
     struct gather *g = gather_of(x);
@@ -438,7 +453,7 @@ void everywhere_end(struct exec *x, const struct command *command)
         return;
     if (command->asks == ASK_ALL_SCAN && g->words.argc == 0) {
         if (!everywhere_merge_scans(x, g) && !failed(x, g))
-            reply_lost(x);
+            put_first_cursor(x);
     } else if (command->asks == ASK_ALL_SCAN) {
         end_scan(x, g);
     } else if (command->asks == ASK_ALL_THERE) {
