@@ -208,6 +208,7 @@ void joint_take_in(struct question *q, const struct call_answer *answer)
     struct joined *j = w->server->joined;
     struct slice keys = {q->body + JOINT_PROCESS_BYTES, q->len - JOINT_PROCESS_BYTES}, name;
     struct slice bytes = answer != NULL && answer->end == CALL_ANSWERED ? answer->bytes : (struct slice){0};
+    instant written = answer != NULL ? answer->written : w->now;
     struct joined_grant grant;
     bool sound = cut_grant(&bytes, &grant);
     uint16_t home = view_find(r->view, &q->to);
@@ -219,7 +220,7 @@ void joint_take_in(struct question *q, const struct call_answer *answer)
         struct key key = store_key_in(w->server->store, db, name);
         struct parcel parcel;
         enum taken_what what;
-        bool here = (sound = sound && joint_cut_item(w, &bytes, answer->written, &key, &what, &parcel)) &&
+        bool here = (sound = sound && joint_cut_item(w, &bytes, written, &key, &what, &parcel)) &&
                     what != TAKEN_LATER && routes_holder(r, slot_of_key(name)) != ROUTE_HERE &&
                     joined_guest(j, db, name, &q->to, &q->sent) == GUEST_COMES;
 

@@ -82,6 +82,7 @@ static void take_back(struct question *q, const struct call_answer *answer)
     struct joined *j = w->server->joined;
     struct slice keys = {q->body + JOINT_PROCESS_BYTES, q->len - JOINT_PROCESS_BYTES}, name;
     struct slice bytes = answer != NULL && answer->end == CALL_ANSWERED ? answer->bytes : (struct slice){0};
+    instant written = answer != NULL ? answer->written : w->now;
     uint64_t number, process = number_get(q->body, JOINT_PROCESS_BYTES), is;
     bool sound = joint_cut_number(&bytes, JOINT_PROCESS_BYTES, &is), gone = sound && is != process;
     uint8_t db;
@@ -94,7 +95,7 @@ static void take_back(struct question *q, const struct call_answer *answer)
         struct parcel parcel;
         enum taken_what what;
 
-        sound = sound && joint_cut_item(w, &bytes, answer->written, &key, &what, &parcel);
+        sound = sound && joint_cut_item(w, &bytes, written, &key, &what, &parcel);
         if (!sound || what == TAKEN_LATER) {
             joined_is_not_back(j, db, name, gone, w->steady);
             continue;

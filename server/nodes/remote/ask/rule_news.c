@@ -187,7 +187,9 @@ static void ask(struct worker *w, uint16_t member, struct peer *p, struct slice 
     if (a == NULL)
         return;
     *a = (struct asking){w->server, p->id, p->boots, probes ? 0 : generation};
-    p->asking = call_message(w, member, probes ? (struct slice){0} : rules, &o) != NULL;
+    if (probes)
+        rules = (struct slice){0};
+    p->asking = call_message(w, member, rules, &o) != NULL;
     if (!p->asking)
         free(a);
 }
