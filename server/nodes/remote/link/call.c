@@ -15,7 +15,9 @@
 enum { CALLS_CHUNK = 64, SLOT_BITS = 20, SLOTS_MOST = 1 << SLOT_BITS };
 
 enum {
-    LOOK_MS = 100, /* between two checks whether a busy node still lives */
+    LOOK_MS = 100,      /* between two checks whether a busy node still lives */
+    STRAY_LOOK_MS = 20, /* between two checks of the strays */
+    BOOTS_SHIFT = 16,   /* the higher bits of an incarnation change only with a restart */
     /* The first check comes after this fraction of a call's time, before the system gives up on data that
      * it could not send. */
     FIRST_LOOK = 4
@@ -215,12 +217,25 @@ static void end_stray(struct links *links, struct call *c)
 }
 
 /* Returns false if memory is short. */
-static bool ring_for_stray(struct links *links, const struct call *c)
+static bool ring_for_strays(struct links *links)
 {
-    struct timer *timer = &links->strays_timer;
+    struct worker *w = links->worker;
 
-    return (timer->place != 0 && !is_before(c->doubt, timer->due)) ||
-           timers_set(&links->worker->timers, timer, c->doubt);
+    return links->strays_timer.place != 0 ||
+           timers_set(&w->timers, &links->strays_timer, after(w->steady, (span){STRAY_LOOK_MS}));
+}
+
+/* Returns true if the process that has got the frame may still execute it. Connects to its node again,
+ * because a refused connection shows that the process has ended. */
+static bool may_be_executed(struct links *links, const struct call *c)
+{
+    const struct view *view = links->worker->routes.routes->view;
+    uint16_t member = view_find(view, &c->node);
+
+    if (member == NOBODY || view->members[member].incarnation >> BOOTS_SHIFT != c->boots)
+        return false;
+    (void)links_to(links, member);
+    return is_before(links->worker->steady, c->doubt);
 }
 
 static void on_strays_timer(struct timer *timer)
@@ -230,8 +245,16 @@ static void on_strays_timer(struct timer *timer)
 
     for (struct call *c = links->strays; c != NULL; c = next) {
         next = c->next;
-        if (!is_before(links->worker->steady, c->doubt) || !ring_for_stray(links, c))
+        if (!may_be_executed(links, c) || !ring_for_strays(links))
             end_stray(links, c);
+    }
+}
+
+void calls_process_ended(struct link *l)
+{
+    for (struct call *c = l->links->strays; c != NULL; c = c->next) {
+        if (node_id_equals(&c->node, &l->node))
+            c->doubt = l->links->worker->steady;
     }
 }
 
@@ -250,10 +273,12 @@ static bool let_stray(struct link *l, struct call *c)
 
     links->strays_timer.fire = on_strays_timer;
     if (l->has_hung_up || !c->stays || c->parked || c->done == NULL ||
-        !is_before(links->worker->steady, c->doubt) || !ring_for_stray(links, c))
+        !is_before(links->worker->steady, c->doubt) || !ring_for_strays(links))
         return false;
     DL_DELETE(l->calls, c);
     c->link = NULL;
+    c->node = l->node;
+    c->boots = l->incarnation >> BOOTS_SHIFT;
     DL_APPEND(links->strays, c);
     return true;
 }

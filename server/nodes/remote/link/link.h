@@ -16,8 +16,9 @@
  *    still receives the answers to all frames that it has sent, and a new link sends the others. The same
  *    happens to an unencrypted link when cluster-links begins to require encryption.
  * 6. When a link breaks, its frames may still wait unread in the socket of a frozen or busy node. A write
- *    among them becomes a *stray*: its call ends only when that node would refuse it as late. Otherwise, it
- *    could be executed after its error, and replace the value of a later write. */
+ *    among them becomes a *stray*: its call ends only when that node would refuse it as late, or when the
+ *    process has ended. Otherwise, it could be executed after its error, and replace the value of a later
+ * write. */
 #ifndef CORRAL_LINK_H
 #define CORRAL_LINK_H
 
@@ -63,6 +64,9 @@ struct call {
     void (*done)(void *arg, struct call *call, const struct call_answer *answer);
     void (*told)(void *arg, uint32_t ms);
     void *arg;
+    /* Only for strays: the process that has got the frame. */
+    struct node_id node;
+    uint64_t boots;
 };
 
 /* Bytes that have arrived while a script waited for one answer; link_now.h */
@@ -162,7 +166,7 @@ struct links {
     uint32_t ending;    /* number of links with `ends` */
     uint32_t gone;      /* number of links with `gone` */
     uint64_t keys;      /* value of link_demands() at the last check */
-    /* The writes of broken links (rule 6), and the timer for the next one that ends. */
+    /* The writes of broken links (rule 6), and the timer that checks them. */
     struct call *strays;
     struct timer strays_timer;
     /* For inbound/inbound.c, which handles links from other nodes: the same value, and the links whose
@@ -266,6 +270,8 @@ bool calls_parked(struct link *link, const struct peer_header *header);
 /* The link has ended: ends all its calls but the strays. `sent` is the number of queued bytes that were
  * given to the kernel. */
 void calls_lost(struct link *link, uint64_t sent);
+/* The node has refused a connection, so its strays need not wait any longer. */
+void calls_process_ended(struct link *link);
 /* Ends the strays before their time, because the worker ends. */
 void calls_end_strays(struct links *links);
 /* The node was declared dead, or has left as planned: ends the calls that need not wait for its answer. A
