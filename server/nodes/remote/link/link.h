@@ -18,7 +18,7 @@
  * 6. When a link breaks, its frames may still wait unread in the socket of a frozen or busy node. A write
  *    among them becomes a *stray*: its call ends only when that node would refuse it as late, or when the
  *    process has ended. Otherwise, it could be executed after its error, and replace the value of a later
- * write. */
+ *    write. */
 #ifndef CORRAL_LINK_H
 #define CORRAL_LINK_H
 
