@@ -211,7 +211,7 @@ ssize_t net_receive(struct file *socket, void *to, size_t room);
 void net_send_datagram(struct file *socket, struct place to, const void *data, size_t len);
 void net_shut_down(struct file *socket);
 void net_close(struct file *socket);
-/* Breaks the connection at both ends, as a firewall does that has forgotten it. */
+/* Breaks the connection at both ends, like a firewall that has forgotten it. */
 void net_reset(struct file *socket);
 uint32_t net_events(const struct file *socket);
 void net_handle(const struct event *event);
