@@ -77,12 +77,12 @@ static struct peer *find_process(const struct rule_news *n, const struct node_id
 /* Removes the processes that do not live by this view, or all if it is NULL. */
 static void forget_gone(struct rule_news *n, const struct view *view)
 {
-    struct peer *p, *next;
+    struct peer *next;
 
-    HASH_ITER(hh, n->peers, p, next)
-    {
+    for (struct peer *p = n->peers; p != NULL; p = next) {
         uint16_t member = view != NULL ? view_find(view, &p->id) : NOBODY;
 
+        next = p->hh.next;
         if (member != NOBODY && view_lives(view, member) && boots_of(&view->members[member]) == p->boots)
             continue;
         HASH_DEL(n->peers, p);
