@@ -210,9 +210,13 @@ bool joined_arrives(struct joined *j, uint8_t db, struct slice name, const struc
     if (awaited && here) {
         g->state = GUEST_HERE;
         j->coming--;
+        g->has_item = true;
         g->number = number;
         g->arrived = g->needed = now;
         atomic_fetch_add(&j->version, 1);
+    } else if (awaited && g->has_item) { /* without the record, nobody would delete the old item */
+        g->state = GUEST_NOT;
+        j->coming--;
     } else if (awaited) {
         joined_drop_guest(j, g);
     }

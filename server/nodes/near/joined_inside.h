@@ -53,6 +53,7 @@ struct guest {
     struct home *home;
     uint64_t number;
     enum guest_state state; /* GUEST_NOT: the home has given the key up, and the item must be deleted */
+    bool has_item;          /* the key has arrived before, so the store may have an item of it */
     instant arrived, needed;
     size_t len;
     uint8_t id[];
