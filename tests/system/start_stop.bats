@@ -352,7 +352,9 @@ refuses_connections()
         start_node --shutdown-timeout "$([ $how = timeout ] && echo 1 || echo 60)"
         head -c 1000000 /dev/zero | tr '\0' x | cli -x SET big >/dev/null
         exec 5<>"/dev/tcp/127.0.0.1/$PORT"
-        printf 'GET big\r\n%.0s' $(seq 20) >&5
+        # bash would send each line by itself, and the later ones might arrive after the stop
+        printf 'GET big\r\n%.0s' $(seq 20) >"$BATS_TEST_TMPDIR/requests"
+        cat "$BATS_TEST_TMPDIR/requests" >&5
         eventually replies_wait
         case $how in
         timeout) kill -TERM "$PID" ;;
