@@ -87,19 +87,20 @@ pipeline() # PORT LINE...
 }
 
 @test "requests of a pipeline for one key do not wait for each other's replies" {
-    local before replies
+    local before replies append
 
     start_pair
+    # Scripts are not bundled. Large values are not either, but the node might not read all of them at once.
+    append="EVAL return(redis.call('APPEND',KEYS[1],'x')) 1 ${K[1]}"
     before=$(info_at 0 cluster_call_sent)
     freeze "$RELAY"
-    pipeline "$PORT" "SET ${K[1]} 1$LARGE" "APPEND ${K[1]} $LARGE" "APPEND ${K[1]} $LARGE" "STRLEN ${K[1]}" \
-        >"$BATS_TEST_TMPDIR/replies" 3>&- &
+    pipeline "$PORT" "$append" "$append" "$append" "STRLEN ${K[1]}" >"$BATS_TEST_TMPDIR/replies" 3>&- &
     replies=$!
     all_are_sent() { [ "$(info_at 0 cluster_call_sent)" -ge $((before + 4)) ]; }
     eventually all_are_sent
     kill -CONT "$RELAY"
     wait "$replies"
-    is "+OK :10001 :15001 :15001 +OK" cat "$BATS_TEST_TMPDIR/replies"
+    is ":7 :8 :9 :9 +OK" cat "$BATS_TEST_TMPDIR/replies"
 }
 
 @test "a read whose reply is lost does not see the write behind it" {
