@@ -1,8 +1,6 @@
 /* saved_read.c - reads the items that the previous process has left in the save-file. */
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +11,7 @@
 #include "cluster/slot.h"
 #include "server/base/lock.h"
 #include "server/base/log.h"
+#include "server/base/process/file_beside.h"
 #include "server/base/process/supervisor.h"
 #include "server/command/databases.h"
 #include "server/nodes/control/control.h"
@@ -251,18 +250,7 @@ static const char *judge(struct reading *r, const struct stat *file)
 /* Removes the file, and makes sure that it does not appear again after a power failure. */
 static bool remove_file(const char *path)
 {
-    char copy[PATH_MAX];
-    int folder;
-    bool ok;
-
-    if (unlink(path) != 0 && errno != ENOENT)
-        return false;
-    snprintf(copy, sizeof copy, "%s", path);
-    if ((folder = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
-        return false;
-    ok = fsync(folder) == 0 || errno == EINVAL; /* some file systems do not need this, and return EINVAL */
-    close(folder);
-    return ok;
+    return (unlink(path) == 0 || errno == ENOENT) && file_sync_folder(path);
 }
 
 bool saved_discard(const char *path)

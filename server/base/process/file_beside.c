@@ -7,8 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Writes the folder to the disk, so that the new name still exists after a power failure. */
-static bool sync_folder(const char *path)
+bool file_sync_folder(const char *path)
 {
     char copy[PATH_MAX];
     int fd;
@@ -17,7 +16,7 @@ static bool sync_folder(const char *path)
     snprintf(copy, sizeof copy, "%s", path);
     if ((fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
         return false;
-    good = fsync(fd) == 0;
+    good = fsync(fd) == 0 || errno == EINVAL; /* some file systems do not need this, and return EINVAL */
     close(fd);
     return good;
 }
@@ -48,5 +47,5 @@ FILE *file_beside_open(const char *path, int like, char beside[PATH_MAX])
 
 bool file_beside_take(const char *path, const char *beside)
 {
-    return rename(beside, path) == 0 && sync_folder(path);
+    return rename(beside, path) == 0 && file_sync_folder(path);
 }

@@ -13,5 +13,8 @@ FILE *file_beside_open(const char *path, int like, char beside[PATH_MAX]);
 /* Replaces the old file by the new one, which must be written and closed. Returns false on failure, with the
  * reason in errno. */
 bool file_beside_take(const char *path, const char *beside);
+/* Writes the folder of this file to the disk, so that a new or removed name survives a power failure. Returns
+ * false on failure, with the reason in errno. */
+bool file_sync_folder(const char *path);
 
 #endif

@@ -1,0 +1,283 @@
+#include "server/base/disk/frame_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "server/base/check.h"
+#include "server/base/process/file_beside.h"
+
+/* It differs from that of a save-file in its first bytes, because a node removes such files. */
+static const char magic[8] = "CORRALJ\x1a";
+
+enum { HEAD_VERSION = 8, HEAD_USE = 12, HEAD_ID = 16, HEAD_PUBLISHED = 24, HEAD_CHECK = 32 };
+enum { FRAME_KIND = 7, FRAME_LEN = 8, FRAME_SYNCED = 16, FRAME_HASH = 24 };
+enum { PARTS_AT_ONCE = 64, READ_AT_ONCE = 256 * 1024 };
+
+/* The first seven bytes of a frame check the rest of its head. So a search for frames need not hash more. */
+static uint64_t check_of(const uint8_t head[FRAME_FILE_FRAME_HEAD], uint64_t id, uint64_t at)
+{
+    return XXH3_64bits_withSeed(head + FRAME_KIND, FRAME_FILE_FRAME_HEAD - FRAME_KIND, id + at) >> 8;
+}
+
+/* ---- writing ---- */
+
+/* Changes `parts`. */
+static bool write_at(int fd, struct iovec *parts, size_t n, uint64_t *at)
+{
+    while (n > 0) {
+        ssize_t wrote = pwritev(fd, parts, (int)n, (off_t)*at);
+        size_t left = wrote > 0 ? (size_t)wrote : 0;
+
+        if (wrote < 0 && errno != EINTR)
+            return false;
+        *at += left;
+        for (; n > 0 && left >= parts->iov_len; n--, parts++)
+            left -= parts->iov_len;
+        if (n > 0)
+            *parts = (struct iovec){(uint8_t *)parts->iov_base + left, parts->iov_len - left};
+    }
+    return true;
+}
+
+static bool write_head(const struct frame_writer *w)
+{
+    uint8_t head[FRAME_FILE_HEAD];
+    uint64_t at = 0;
+
+    memcpy(head, magic, sizeof magic);
+    number_put(head + HEAD_VERSION, FRAME_FILE_VERSION, 4);
+    number_put(head + HEAD_USE, w->use, 4);
+    number_put(head + HEAD_ID, w->id, 8);
+    number_put(head + HEAD_PUBLISHED, w->size, 8);
+    number_put(head + HEAD_CHECK, XXH3_64bits(head, HEAD_CHECK), 8);
+    return write_at(w->fd, &(struct iovec){head, sizeof head}, 1, &at);
+}
+
+bool frame_writer_create(struct frame_writer *w, const char *path, enum frame_file_use use)
+{
+    *w = (struct frame_writer){.fd = -1, .use = use, .size = FRAME_FILE_HEAD};
+    if (getrandom(&w->id, sizeof w->id, 0) != sizeof w->id || asprintf(&w->beside, "%s.new", path) < 0) {
+        w->beside = NULL;
+        return false;
+    }
+    unlink(w->beside);
+    if ((w->fd = open(w->beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)) >= 0)
+        return true;
+    frame_writer_close(w);
+    return false;
+}
+
+static uint64_t hash_of(const struct iovec *parts, size_t n)
+{
+    XXH3_state_t state;
+
+    if (n == 1)
+        return XXH3_64bits(parts->iov_base, parts->iov_len);
+    XXH3_64bits_reset(&state);
+    for (size_t i = 0; i < n; i++)
+        XXH3_64bits_update(&state, parts[i].iov_base, parts[i].iov_len);
+    return XXH3_64bits_digest(&state);
+}
+
+bool frame_writer_append(struct frame_writer *w, enum file_frame_kind kind, const struct iovec *parts,
+                         size_t parts_len)
+{
+    uint8_t head[FRAME_FILE_FRAME_HEAD];
+    struct iovec some[PARTS_AT_ONCE];
+    uint64_t len = 0, at = w->size;
+    size_t n = 1, next = 0;
+
+    for (size_t i = 0; i < parts_len; i++)
+        len += parts[i].iov_len;
+    head[FRAME_KIND] = (uint8_t)kind;
+    number_put(head + FRAME_LEN, len, 8);
+    number_put(head + FRAME_SYNCED, w->synced, 8);
+    number_put(head + FRAME_HASH, hash_of(parts, parts_len), 8);
+    number_put(head, check_of(head, w->id, at), FRAME_KIND);
+    some[0] = (struct iovec){head, sizeof head};
+    do {
+        while (n < PARTS_AT_ONCE && next < parts_len)
+            some[n++] = parts[next++];
+        if (!write_at(w->fd, some, n, &at))
+            return false;
+        n = 0;
+    } while (next < parts_len);
+    w->size = at;
+    return true;
+}
+
+bool frame_writer_sync(struct frame_writer *w)
+{
+    if (fdatasync(w->fd) != 0)
+        return false;
+    w->synced = w->size;
+    return true;
+}
+
+bool frame_writer_publish(struct frame_writer *w, const char *path)
+{
+    CHECK(w->beside != NULL);
+    if (!write_head(w) || !frame_writer_sync(w) || rename(w->beside, path) != 0)
+        return false;
+    free(w->beside);
+    w->beside = NULL;
+    return file_sync_folder(path);
+}
+
+bool frame_writer_resume(struct frame_writer *w, const struct frame_reader *r)
+{
+    CHECK(r->at >= FRAME_FILE_HEAD);
+    *w = (struct frame_writer){.fd = r->fd, .use = r->use, .id = r->id, .size = r->at};
+    if (r->at < r->size && ftruncate(w->fd, (off_t)r->at) != 0)
+        return false;
+    return (r->at >= r->published || write_head(w)) && frame_writer_sync(w);
+}
+
+void frame_writer_close(struct frame_writer *w)
+{
+    int reason = errno;
+
+    if (w->fd >= 0 && w->beside != NULL)
+        unlink(w->beside);
+    if (w->fd >= 0)
+        close(w->fd);
+    free(w->beside);
+    *w = (struct frame_writer){.fd = -1};
+    errno = reason;
+}
+
+/* ---- reading ---- */
+
+const char *frame_file_status_text(enum frame_file_status status)
+{
+    switch (status) {
+    case FRAME_FILE_OK:
+    case FRAME_FILE_END: return "it is complete";
+    case FRAME_FILE_TORN: return "its last frame is incomplete";
+    case FRAME_FILE_DAMAGED: return "it is damaged";
+    case FRAME_FILE_NEWER: return "a later version of Corral has written it";
+    case FRAME_FILE_FOREIGN: return "it is neither a journal nor a backup of Corral";
+    case FRAME_FILE_FAILED: return strerror(errno);
+    }
+    CHECK_UNREACHABLE();
+}
+
+/* Returns these bytes of the file, which must have them. Returns NULL on failure, with the reason in errno.
+ */
+static const uint8_t *fetch(struct frame_reader *r, uint64_t at, size_t len)
+{
+    size_t wanted = len > READ_AT_ONCE ? len : READ_AT_ONCE;
+
+    if (at >= r->buffer_at && at + len <= r->buffer_at + r->buffer_len)
+        return r->buffer + (at - r->buffer_at);
+    if (wanted > r->size - at)
+        wanted = r->size - at;
+    r->buffer_at = at;
+    r->buffer_len = 0;
+    if (wanted > r->buffer_cap) {
+        free(r->buffer);
+        r->buffer_cap = (r->buffer = malloc(wanted)) != NULL ? wanted : 0;
+        if (r->buffer == NULL)
+            return NULL;
+    }
+    while (r->buffer_len < len) {
+        ssize_t got =
+            pread(r->fd, r->buffer + r->buffer_len, wanted - r->buffer_len, (off_t)(at + r->buffer_len));
+
+        if (got == 0)
+            errno = ENODATA; /* another process has shortened the file */
+        if (got <= 0 && errno != EINTR)
+            return NULL;
+        r->buffer_len += got > 0 ? (size_t)got : 0;
+    }
+    return r->buffer;
+}
+
+enum frame_file_status frame_reader_open(struct frame_reader *r, int fd)
+{
+    const uint8_t *head;
+    struct stat file;
+    uint64_t use;
+
+    *r = (struct frame_reader){.fd = fd};
+    if (fstat(fd, &file) != 0)
+        return FRAME_FILE_FAILED;
+    if (!S_ISREG(file.st_mode) || file.st_size < FRAME_FILE_HEAD)
+        return FRAME_FILE_FOREIGN;
+    r->size = (uint64_t)file.st_size;
+    if ((head = fetch(r, 0, FRAME_FILE_HEAD)) == NULL)
+        return FRAME_FILE_FAILED;
+    if (memcmp(head, magic, sizeof magic) != 0)
+        return FRAME_FILE_FOREIGN;
+    if (number_get(head + HEAD_CHECK, 8) != XXH3_64bits(head, HEAD_CHECK))
+        return FRAME_FILE_DAMAGED;
+    use = number_get(head + HEAD_USE, 4);
+    if (number_get(head + HEAD_VERSION, 4) > FRAME_FILE_VERSION ||
+        (use != FRAME_FILE_JOURNAL && use != FRAME_FILE_BACKUP))
+        return FRAME_FILE_NEWER;
+    r->use = (enum frame_file_use)use;
+    r->id = number_get(head + HEAD_ID, 8);
+    r->published = number_get(head + HEAD_PUBLISHED, 8);
+    r->at = FRAME_FILE_HEAD;
+    return FRAME_FILE_OK;
+}
+
+static bool is_frame_head(const struct frame_reader *r, const uint8_t *head, uint64_t at)
+{
+    return head[FRAME_KIND] != 0 && number_get(head + FRAME_SYNCED, 8) <= at &&
+           number_get(head, FRAME_KIND) == check_of(head, r->id, at);
+}
+
+/* There is no valid frame at r->at. The length of that frame may be wrong, so a later one can begin at any
+ * byte. */
+static enum frame_file_status torn_or_damaged(struct frame_reader *r)
+{
+    if (r->at < r->published)
+        return FRAME_FILE_DAMAGED;
+    for (uint64_t at = r->at + 1; at + FRAME_FILE_FRAME_HEAD <= r->size; at++) {
+        const uint8_t *head = fetch(r, at, FRAME_FILE_FRAME_HEAD);
+
+        if (head == NULL)
+            return FRAME_FILE_FAILED;
+        if (number_get(head + FRAME_SYNCED, 8) > r->at && is_frame_head(r, head, at))
+            return FRAME_FILE_DAMAGED;
+    }
+    return r->at == r->size ? FRAME_FILE_END : FRAME_FILE_TORN;
+}
+
+enum frame_file_status frame_reader_next(struct frame_reader *r, struct file_frame *frame)
+{
+    const uint8_t *head;
+    uint64_t len;
+
+    if (r->size - r->at < FRAME_FILE_FRAME_HEAD)
+        return torn_or_damaged(r);
+    if ((head = fetch(r, r->at, FRAME_FILE_FRAME_HEAD)) == NULL)
+        return FRAME_FILE_FAILED;
+    len = number_get(head + FRAME_LEN, 8);
+    if (!is_frame_head(r, head, r->at) || len > r->size - r->at - FRAME_FILE_FRAME_HEAD)
+        return torn_or_damaged(r);
+    if ((head = fetch(r, r->at, FRAME_FILE_FRAME_HEAD + len)) == NULL)
+        return FRAME_FILE_FAILED;
+    if (number_get(head + FRAME_HASH, 8) != XXH3_64bits(head + FRAME_FILE_FRAME_HEAD, len))
+        return torn_or_damaged(r);
+    if (head[FRAME_KIND] > FILE_FRAME_CLOSED)
+        return FRAME_FILE_NEWER;
+    *frame = (struct file_frame){(enum file_frame_kind)head[FRAME_KIND], {head + FRAME_FILE_FRAME_HEAD, len}};
+    r->at += FRAME_FILE_FRAME_HEAD + len;
+    return FRAME_FILE_OK;
+}
+
+void frame_reader_free(struct frame_reader *r)
+{
+    free(r->buffer);
+    r->buffer = NULL;
+    r->buffer_len = r->buffer_cap = 0;
+}

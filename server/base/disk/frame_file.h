@@ -1,0 +1,95 @@
+/* frame_file.h - the format of the journal's file and of backups: a head, and frames with checksums.
+ *
+ * Rules:
+ * 1. A frame is read completely or not at all. This module does not know what is in it.
+ * 2. A new file gets its name only when it is on the disk. Later frames are appended.
+ * 3. A crash can leave anything behind the bytes that were synced. This *torn tail* is no damage. But the
+ * head and each frame say how many bytes were synced. If one of those is wrong or missing, the file is
+ * *damaged*.
+ * 4. The checksums depend on the file's random id and on the frame's position. So blocks of an older file are
+ *    not taken for frames, and neither is a value that contains a copy of this file.
+ *
+ * docs/JOURNAL.md shows the bytes. */
+#ifndef CORRAL_FRAME_FILE_H
+#define CORRAL_FRAME_FILE_H
+
+#include <sys/uio.h>
+
+#include "protocol/bytes.h"
+
+/* Raise the version when older programs would misread a frame or a record. Then add a file to
+ * tests/system/journal/files, which all later versions must open. */
+enum { FRAME_FILE_VERSION = 1, FRAME_FILE_HEAD = 40, FRAME_FILE_FRAME_HEAD = 32 };
+
+enum frame_file_use { FRAME_FILE_JOURNAL = 1, FRAME_FILE_BACKUP };
+enum file_frame_kind {
+    FILE_FRAME_RECORDS = 1, /* whole groups of the journal's records */
+    FILE_FRAME_OPENED,      /* a process begins to append; contains the id of this start of the machine */
+    FILE_FRAME_CLOSED,      /* the process has stopped, and all earlier frames are on the disk */
+};
+
+/* ---- writing. Each function returns false on failure, with the reason in errno. ---- */
+
+struct frame_writer {
+    int fd; /* -1: closed */
+    enum frame_file_use use;
+    uint64_t id;
+    uint64_t size;   /* the end of the last frame */
+    uint64_t synced; /* this many bytes are on the disk */
+    char *beside;    /* the name of the file until it is published, then NULL */
+};
+
+/* Creates PATH.new, which only this user can read. It replaces what a crash has left under that name. */
+bool frame_writer_create(struct frame_writer *writer, const char *path, enum frame_file_use use);
+/* Appends one frame that consists of these parts. After a failure, only close the writer. */
+bool frame_writer_append(struct frame_writer *writer, enum file_frame_kind kind, const struct iovec *parts,
+                         size_t parts_len);
+/* After a failure, only close the writer: the kernel has forgotten the bytes that it could not write, so a
+ * second sync would succeed without them. */
+bool frame_writer_sync(struct frame_writer *writer);
+/* Syncs the file, gives it its name, and syncs the folder. More frames may follow. If this fails and `beside`
+ * is NULL, the file has its name, but may lose it in a power cut. */
+bool frame_writer_publish(struct frame_writer *writer, const char *path);
+/* Also removes a file that was not published. It may be called twice. */
+void frame_writer_close(struct frame_writer *writer);
+
+/* ---- reading ---- */
+
+enum frame_file_status {
+    FRAME_FILE_OK,
+    FRAME_FILE_END,     /* the last frame was read */
+    FRAME_FILE_TORN,    /* the bytes from `at` on are a torn tail */
+    FRAME_FILE_DAMAGED, /* the bytes at `at` were synced, but are wrong or missing now */
+    FRAME_FILE_NEWER,   /* a later version has written the file */
+    FRAME_FILE_FOREIGN, /* it is not a file of this format */
+    FRAME_FILE_FAILED,  /* see errno */
+};
+/* Returns a few words for a message. Call it before errno changes. */
+const char *frame_file_status_text(enum frame_file_status status);
+
+struct frame_reader {
+    int fd;
+    enum frame_file_use use;
+    uint64_t id;
+    uint64_t size;      /* of the file */
+    uint64_t published; /* its size when it got its name */
+    uint64_t at;        /* the end of the last frame that was read; 0: the head is not valid */
+    uint8_t *buffer;    /* has the bytes of the file from `buffer_at` on */
+    uint64_t buffer_at;
+    size_t buffer_len, buffer_cap;
+};
+struct file_frame {
+    enum file_frame_kind kind;
+    struct slice bytes; /* valid until the next call */
+};
+
+/* Reads the head. The caller keeps `fd`, and calls frame_reader_free() whatever the result is. */
+enum frame_file_status frame_reader_open(struct frame_reader *reader, int fd);
+enum frame_file_status frame_reader_next(struct frame_reader *reader, struct file_frame *frame);
+void frame_reader_free(struct frame_reader *reader);
+
+/* Removes all bytes behind the frames that were read, and syncs the file. The writer appends from there on,
+ * and takes over the reader's `fd`, also on failure. */
+bool frame_writer_resume(struct frame_writer *writer, const struct frame_reader *reader);
+
+#endif
