@@ -99,7 +99,7 @@ deps: ## install what you need to build and test Corral (Debian and Ubuntu)
 	    $$root systemctl unmask --runtime $$held; \
 	    $$root systemctl disable $$held; \
 	fi; \
-	[ $$status != 0 ] || [ ! -e config.mk ] || ./configure $(CONFIGURE_ARGUMENTS); \
+	[ $$status != 0 ] || [ ! -e config.mk ] || $(CONFIGURE); \
 	exit $$status
 
 # ---- configuration ----------------------------------------------------
@@ -107,11 +107,13 @@ deps: ## install what you need to build and test Corral (Debian and Ubuntu)
 ifneq ($(filter-out help clean lint-scripts,$(or $(MAKECMDGOALS),all)),)
 include config.mk
 endif
+# When ./configure has to run again, it keeps the compiler and the flags of its last run.
+CONFIGURE := $(if $(VERSION),CC='$(CC)' CPPFLAGS= CFLAGS='$(USER_CFLAGS)' LDFLAGS='$(USER_LDFLAGS)' WERROR='$(WERROR)' )./configure $(CONFIGURE_ARGUMENTS)
 
 # `make` updates included files before it builds any target. Because of this rule, `make deps run` installs the packages
 # before ./configure looks for them, even with -j.
 config.mk: configure | $(if $(findstring n,$(filter-out -%,$(firstword $(MAKEFLAGS)))),,$(filter deps,$(MAKECMDGOALS)))
-	./configure $(CONFIGURE_ARGUMENTS)
+	$(CONFIGURE)
 
 OBJ_release = obj
 OBJ_debug   = obj-debug
@@ -140,9 +142,16 @@ WARNINGS = -Wall -Wextra -Wshadow -Wconversion -Wmissing-prototypes -Wstrict-pro
            -Wold-style-definition -Wpointer-arith -Wundef -Wvla \
            -Wformat-security -Wno-format-zero-length $(WERROR)
 CPPFLAGS = -D_GNU_SOURCE -I. $(XXHASH_CFLAGS) $(HIREDIS_CFLAGS) $(CURL_CFLAGS) $(SODIUM_CFLAGS) $(LUA_CFLAGS) $(OPENSSL_CFLAGS) $(MICROHTTPD_CFLAGS)
-CFLAGS   = -std=gnu11 $(ARCH_FLAGS) -pthread $(WARNINGS) $(FLAGS) $(USER_CFLAGS)
-LDFLAGS  = -pthread $(FLAGS) $(USER_LDFLAGS)
+CFLAGS   = -std=gnu11 $(ARCH_FLAGS) -pthread $(WARNINGS) $(FLAGS) $(HARDENING_CFLAGS) $(USER_CFLAGS)
+LDFLAGS  = -pthread $(FLAGS) $(HARDENING_LDFLAGS) $(USER_LDFLAGS)
 LIBS     = $(XXHASH_LIBS) $(SODIUM_LIBS) $(LUA_LIBS) $(JEMALLOC_LIBS) -lm
+
+# Only what users run is hardened. Fortified functions would hide accesses from the sanitizers.
+ifneq ($(VARIANT),release)
+HARDENING_CFLAGS =
+HARDENING_LDFLAGS =
+endif
+$(OBJ)/tests/%.o: HARDENING_CFLAGS =
 
 # The sanitizers need their own malloc, so these variants do not use jemalloc.
 ifneq ($(filter asan tsan fuzz,$(VARIANT)),)
