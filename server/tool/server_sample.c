@@ -258,7 +258,8 @@ static void take_value(FILE *server, const char *name, struct server_sample *res
         if ((n = fread(value, 1, left < sizeof value ? left : sizeof value, server)) == 0)
             return;
     note(result, strlen(name), (struct slice){(const uint8_t *)value, len}, (double)len);
-    (void)fgets(line, sizeof line, server); /* END */
+    if (fgets(line, sizeof line, server) == NULL) /* END */
+        return;
 }
 
 void server_sample_memcached(const struct side *side, struct server_sample *result)

@@ -185,7 +185,7 @@ static bool make_dir(struct up *up)
 {
     const char *asked = up->asked_dir;
     const char *temporary = getenv("TMPDIR");
-    char path[UP_DIR_MAX];
+    char path[PATH_MAX];
 
     if (asked == NULL) {
         snprintf(up->dir, sizeof up->dir, "%s/corral-up.XXXXXX", temporary != NULL ? temporary : "/tmp");
@@ -196,7 +196,11 @@ static bool make_dir(struct up *up)
         return up_fail("cannot make", asked);
     if (realpath(asked, path) == NULL) /* nodes may be started again from another folder */
         return up_fail("cannot use", asked);
-    memcpy(up->dir, path, sizeof up->dir);
+    if (strlen(path) >= sizeof up->dir) {
+        errno = ENAMETOOLONG;
+        return up_fail("cannot use", asked);
+    }
+    strcpy(up->dir, path);
     return true;
 }
 
