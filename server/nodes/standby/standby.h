@@ -20,6 +20,8 @@
  * Until then, the copy ends too early. It never ends too late, so no expired item comes back.
  * (7) The copies are in databases that no client can select. If the heir gets the granule, it moves them to
  * the databases of the clients: at once if a request needs the key, and all others in the background.
+ * (8) The heir may have no room for a copy, although its item has a mark now. It reports how many it lacks,
+ * and asks for all items again from time to time.
  *
  * These are the bodies of the calls (protocol/peer.h). Numbers are little-endian, and the number in front of
  * each field is its length in bytes:
@@ -27,6 +29,7 @@
  *   COPY   8 session   8 cursor   1 what: bits of enum copy_what
  *          with COPY_NAMED, for each item: 1 database   2 length   name
  *          with COPY_CLOCK: 8 the time by the heir's clock of items
+ *                           8 copies for which the heir had no room; older versions leave this out
  *          answer: 8 next cursor, 0 at the end   for each item: a parcel (handover/parcel.h)
  *   VOID   8 session   changes in the form of near/voids.h
  *          answer: nothing; the copies do not exist any more */

@@ -27,6 +27,8 @@ enum {
     BRING = 64,          /* items that are moved in one turn */
     FULL_PART = 2,       /* while memory is short, at most one item in FULL_PART is a copy */
     LOOK_MS = 1000,
+    LACKING_MS = 4000, /* until lacking copies are asked for again. It doubles with each vain attempt */
+    LACKING_DOUBLINGS = 7,
     AHEAD = 16, /* number of keys whose memory is prefetched together */
 };
 
@@ -109,6 +111,33 @@ static bool ask_later(const struct worker *w, struct kept *k, uint8_t db, struct
     return true;
 }
 
+/* ---- copies for which there is no room ---- */
+
+static void note_lacking(struct lacking *l, instant now)
+{
+    if (l->count++ == 0)
+        l->retry_at = after(now, (span){LACKING_MS});
+    l->in_pass++;
+}
+
+/* Returns true if the next pass has to ask for all items. */
+static bool begin_retry(struct lacking *l, instant now)
+{
+    if (l->count == 0 || l->retries || is_before(now, l->retry_at))
+        return false;
+    l->retries = true;
+    l->in_pass = 0;
+    return true;
+}
+
+static void end_retry(struct lacking *l, instant now)
+{
+    l->retries = false;
+    l->count = l->in_pass;
+    l->tries = l->count == 0 ? 0 : l->tries + (l->tries < LACKING_DOUBLINGS);
+    l->retry_at = after(now, (span){(int64_t)LACKING_MS << l->tries});
+}
+
 /* ---- the copies of one holder ---- */
 
 /* Deletes all copies of this holder, and begins again. */
@@ -123,6 +152,7 @@ static void begin_again(struct server *server, struct kept *k)
     k->cursor = 0;
     skip_none(k);
     k->changed_len = 0;
+    k->lacking = (struct lacking){0};
 }
 
 static void forget(struct server *server, struct kept *k)
@@ -217,14 +247,20 @@ static void keep(struct asking *a, struct kept *k, struct parcel *p)
 
     if (skipped & SKIPPED_UNNAMED)
         k->misses |= !ask_later(w, k, p->db, p->key);
-    if (k->hidden[p->db] == 0 || skipped)
+    if (skipped)
         return;
+    if (k->hidden[p->db] == 0) {
+        note_lacking(&k->lacking, w->steady);
+        return;
+    }
     p->db = k->hidden[p->db];
     drop_hidden(w, p->db, p->key); /* an older copy would stay */
     parcel_age(p, since(w->now, a->written));
     if (parcel_store(w->server->store, w->exec.local, p, w->now, a->settled, NULL) == STORE_OK) {
         counter_add(&w->counters, standby_kept, 1);
         w->server->standby->received++;
+    } else {
+        note_lacking(&k->lacking, w->steady);
     }
 }
 
@@ -309,6 +345,8 @@ static void turn_page(struct asking *a, const struct call_answer *answer, uint64
             k->pages++;
             k->next = cursor == 0 ? next_pass(w, k) : w->steady;
             k->all = k->all && cursor != 0;
+            if (k->lacking.retries && cursor == 0)
+                end_retry(&k->lacking, w->steady);
         }
     }
 }
@@ -345,11 +383,13 @@ static void ask(struct worker *w, struct kept *k, uint16_t member, bool named)
                              .patience_ms = (uint32_t)option_live(w->exec.options, cluster_forward_timeout),
                              .done = on_page,
                              .arg = a};
-    uint8_t body[COPY_HEAD + CHANGED_BYTES]; /* has room for a clock, too */
+    uint8_t body[COPY_HEAD + CHANGED_BYTES]; /* has room for the other fields, too */
     size_t len = COPY_HEAD;
 
     if (a == NULL)
         return;
+    if (!named && k->cursor == 0 && begin_retry(&k->lacking, w->steady))
+        k->all = true;
     *a = (struct asking){w, k->holder, k->session, store_settled_drops(w->server->store), named, {0}};
     number_put(body, k->session, 8);
     number_put(body + 8, k->cursor, 8);
@@ -362,6 +402,9 @@ static void ask(struct worker *w, struct kept *k, uint16_t member, bool named)
     } else {
         number_put(body + len, (uint64_t)w->now.ms, COPY_CLOCK_BYTES);
         len += COPY_CLOCK_BYTES;
+        number_put(body + len, k->lacking.count, COPY_LACKS_BYTES);
+        len += COPY_LACKS_BYTES;
+        k->lacking.is_told = k->lacking.count > 0;
         k->pages = k->cursor == 0 ? 0 : k->pages;
     }
     k->asking = call_message(w, member, (struct slice){body, len}, &o) != NULL;
@@ -452,7 +495,11 @@ static void look_at(struct worker *w, struct kept *k)
          * the copies are all that is left, and this node will soon hear of it. */
         if (k->refused.ms != 0 && since(w->steady, k->refused).ms >= REFUSED_MS && !has_inherited(s, k))
             begin_again(w->server, k);
-        if (k->known && !k->asking && k->refused.ms == 0 && !s->is_full && s->ahead < burst(w)) {
+        if (!k->known || k->asking || k->refused.ms != 0)
+            return;
+        if (k->lacking.count > 0 && !k->lacking.is_told) {
+            ask(w, k, member, false); /* at once, because the holder may report that all keys have a copy */
+        } else if (!s->is_full && s->ahead < burst(w)) {
             if (wants_changed(w, k, member))
                 ask(w, k, member, true);
             else if (!is_before(w->steady, k->next))

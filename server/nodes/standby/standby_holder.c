@@ -107,7 +107,7 @@ unsigned standby_percent(struct server *server, const struct routes *routes)
         if (h->state != HEIR_COPIES)
             continue;
         all += h->all;
-        copies += h->copies;
+        copies += h->copies > h->lacks ? h->copies - h->lacks : 0;
         waiting += stored > h->stored ? stored - h->stored : 0;
         heirs++;
     }
@@ -670,6 +670,14 @@ static void note_clock(const struct worker *w, struct heir *h, struct slice ques
     h->ahead = since(w->now, (instant){(int64_t)number_get(question.data + COPY_HEAD, COPY_CLOCK_BYTES)});
 }
 
+static void note_lacks(struct heir *h, struct slice question)
+{
+    size_t at = COPY_HEAD + COPY_CLOCK_BYTES;
+
+    if ((question.data[16] & COPY_CLOCK) && question.len >= at + COPY_LACKS_BYTES)
+        h->lacks = number_get(question.data + at, COPY_LACKS_BYTES);
+}
+
 /* Only one question of each heir is answered at a time, so this one can have the places for itself. */
 static struct store_place *take_places(struct worker *w, struct heir *h)
 {
@@ -722,6 +730,7 @@ enum peer_status standby_serve_copy(struct worker *w, const struct node_question
     if (h != NULL && h->state == HEIR_COPIES && h->session == session) {
         bit = (uint64_t)1 << (h - s->heirs);
         note_clock(w, h, body);
+        note_lacks(h, body);
         searches = cursor != 0 || (body.data[16] & COPY_ALL) || !is_before(w->steady, h->search_at);
         /* The first search copies all items anyway. */
         places = named || (body.data[16] & COPY_ALL) ? NULL : take_places(w, h);

@@ -17,7 +17,7 @@ enum copy_what {
 };
 /* A cursor in an answer: the holder has more new items. It means the same as 0 if a search is due. */
 #define CURSOR_NEWEST UINT64_MAX
-enum { COPY_HEAD = 17, COPY_CLOCK_BYTES = 8, COPY_ANSWER_HEAD = 8, VOID_HEAD = 8 };
+enum { COPY_HEAD = 17, COPY_CLOCK_BYTES = 8, COPY_LACKS_BYTES = 8, COPY_ANSWER_HEAD = 8, VOID_HEAD = 8 };
 
 enum {
     HEIRS_MAX = 64,   /* nodes that can have copies of this node's keys */
@@ -39,11 +39,23 @@ struct heir {
     /* How many items of this node belong to the heir, and how many of them it has: in the current search, and
      * in the last one. */
     uint64_t looked, had, all, copies;
+    uint64_t lacks;    /* of these copies, the heir had no room for so many */
     uint64_t pages;    /* answers in the current search */
     instant search_at; /* when the next search begins */
     /* The number of items that were ever stored here when the heir last got all new ones. */
     uint64_t stored;
     struct store_place *newest; /* where new items are; NULL: a question is being answered, or none was yet */
+};
+
+/* Copies for which this node had no room. Their items have a mark, so only a pass with COPY_ALL brings them
+ * again. */
+struct lacking {
+    uint64_t count;   /* may be too high, because some of the items may be gone */
+    uint64_t in_pass; /* since the last such pass began */
+    bool is_told;     /* the holder knows that some are lacking */
+    bool retries;     /* such a pass is under way */
+    unsigned tries;   /* passes in a row that have not brought all copies */
+    instant retry_at;
 };
 
 /* Another node of which this one has copies. */
@@ -68,6 +80,7 @@ struct kept {
     unsigned skipped_len;
     bool skips_all;
     bool misses; /* some items have a mark, but this node has neither a copy nor their names */
+    struct lacking lacking;
     /* Keys whose copies were deleted because of a change: for each, 1 database, 2 length, name. This node
      * asks for their new values. If there is no room for a name, the next search finds the item. */
     uint8_t changed[CHANGED_BYTES];
