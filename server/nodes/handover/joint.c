@@ -94,8 +94,34 @@ static void note_move(void *arg, struct slice name)
     m->some |= view->holder[g] != NOBODY && view->owner[g] != NOBODY && view->holder[g] != view->owner[g];
 }
 
+struct homes {
+    struct exec *x;
+    bool some_cut_off;
+};
+
+static void note_home(void *arg, struct slice name)
+{
+    struct homes *h = arg;
+    struct worker *w = h->x->worker;
+    uint16_t holder = routes_holder(w->routes.routes, slot_of_key(name));
+
+    h->some_cut_off |= holder < ROUTE_HERE && links_unreachable_ms(w->links, holder) >
+                                                  option_live(h->x->options, cluster_forward_timeout);
+}
+
+/* Returns true if the home of some key lives, but has been out of reach for longer than a request waits. */
+static bool has_lost_home(struct exec *x, const struct command *c, const struct request *rq)
+{
+    struct homes homes = {.x = x};
+
+    keys_each(x, c, rq, note_home, &homes);
+    return homes.some_cut_off;
+}
+
 /* Returns how long the request may wait in all. A home keeps the keys of a granule that is about to move,
- * and several such moves may follow each other. So the time begins again while a key waits for a move. */
+ * and several such moves may follow each other. So the time begins again while a key waits for a move.
+ * For a home that is out of reach, the request waits only for one attempt to connect. Otherwise, each request
+ * of a pipeline would wait for the whole time. */
 static span patience_of(struct exec *x, const struct command *c, const struct request *rq)
 {
     const struct session *s = x->session;
@@ -104,6 +130,8 @@ static span patience_of(struct exec *x, const struct command *c, const struct re
 
     if (s->outcome != PARK_WOKEN)
         return (span){usual};
+    if (has_lost_home(x, c, rq))
+        return (span){JOINT_CONNECT_MS};
     if (moves.routes->view->moving > 0 && control_has_majority(x->server->control))
         keys_each(x, c, rq, note_move, &moves);
     ms = since(x->steady, s->parked_first).ms;
