@@ -78,6 +78,24 @@ bool joint_node(struct worker *w, uint16_t *node)
     return true;
 }
 
+/* Returns true if this node has had no contact with the holder for longer than a request waits. A link that
+ * nobody needs stays down, so an attempt to connect must have failed lately. */
+static bool is_out_of_reach(struct worker *w, uint16_t holder)
+{
+    int64_t timeout = option_live(w->exec.options, cluster_forward_timeout);
+    const struct link *l;
+
+    if (holder >= ROUTE_HERE || w->links == NULL || links_unreachable_ms(w->links, holder) <= timeout)
+        return false;
+    l = links_to(w->links, holder); /* tries again */
+    return l != NULL && l->retry_at.ms != 0 && since(w->steady, l->retry_at).ms <= timeout;
+}
+
+bool joint_is_out_of_reach(struct worker *w)
+{
+    return w->routes.routes != NULL && is_out_of_reach(w, w->routes.routes->holders[0]);
+}
+
 /* ---- the keys of a request ---- */
 
 struct moves {
@@ -103,13 +121,10 @@ static void note_home(void *arg, struct slice name)
 {
     struct homes *h = arg;
     struct worker *w = h->x->worker;
-    uint16_t holder = routes_holder(w->routes.routes, slot_of_key(name));
 
-    h->some_cut_off |= holder < ROUTE_HERE && links_unreachable_ms(w->links, holder) >
-                                                  option_live(h->x->options, cluster_forward_timeout);
+    h->some_cut_off |= is_out_of_reach(w, routes_holder(w->routes.routes, slot_of_key(name)));
 }
 
-/* Returns true if the home of some key lives, but has been out of reach for longer than a request waits. */
 static bool has_lost_home(struct exec *x, const struct command *c, const struct request *rq)
 {
     struct homes homes = {.x = x};

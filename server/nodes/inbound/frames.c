@@ -16,6 +16,8 @@
 #include "server/command/run.h"
 #include "server/nodes/control/routes.h"
 #include "server/herd/protect.h"
+#include "server/nodes/handover/joint.h"
+#include "server/nodes/near/joined.h"
 #include "server/nodes/inbound/errands.h"
 #include "server/nodes/inbound/forwarded_transaction.h"
 #include "server/net/group_io.h"
@@ -333,6 +335,15 @@ static void produce(const struct inbound *h, struct exec *x, size_t mark, size_t
     }
 }
 
+/* Without this, the other node would think that the key is moving, and go on asking. */
+static void put_cut_off(struct worker *w, struct out *out)
+{
+    if (serving_is_cut_off(&w->server->serving))
+        out_append(out, &(uint8_t){CUT_OFF_FROM_VOTERS}, 1);
+    else if (joined_sizes(w->server->joined).away > 0 && joint_is_out_of_reach(w))
+        out_append(out, &(uint8_t){CUT_OFF_FROM_JOINT}, 1);
+}
+
 /* Executes one frame for x->session and writes the answer, or nothing if the request has to wait. Returns
  * false if the session is in a state that no request may leave behind. */
 static bool answer(struct worker *w, const struct inbound *h, struct entry *e, struct asked *asked)
@@ -381,8 +392,8 @@ static bool answer(struct worker *w, const struct inbound *h, struct entry *e, s
     }
     if (asked->status != PEER_OK && !out->failed)
         out_cut(out, mark + INBOUND_ANSWER_HEAD, pins);
-    if (asked->status == PEER_NOT_MINE && serving_is_cut_off(&w->server->serving))
-        out_append(out, "\1", 1);
+    if (asked->status == PEER_NOT_MINE)
+        put_cut_off(w, out);
     if (s->modes & SESSION_TRACKING)
         tracked_put_reads(s, asked, out);
     inbound_end_answer(w, out, mark, pinned, asked);

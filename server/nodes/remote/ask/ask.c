@@ -136,7 +136,7 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
     const struct worker *w = c->worker;
 
     CHECK(a->state == ASK_SENT && a->call == call);
-    if (a->waits_there && !call_was_doubted(call, answer))
+    if (a->waits_there && !a->cut_off && !call_was_doubted(call, answer))
         a->deadline = after(w->steady, (span){option_live(w->exec.options, cluster_forward_timeout)});
     a->waits_there = false;
     a->hurried = call->hurried;
@@ -146,7 +146,10 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
     a->lost |= ask_is_lost(a);
     if (answer->reads.data != NULL)
         tracked_take_reads(a->session, answer->reads);
-    a->cut_off = a->end == CALL_NOT_MINE && answer->bytes.len > 0;
+    if (a->end == CALL_NOT_MINE) /* the last attempt may time out, which says nothing new */
+        a->cut_off = answer->bytes.len > 0;
+    if (a->end == CALL_NOT_MINE && a->cut_off && answer->bytes.data[0] == CUT_OFF_FROM_JOINT)
+        a->deadline = w->steady; /* this has lasted for longer than a request waits */
     if (a->state == ASK_OPEN && a->end != CALL_ALONE)
         ask_later(a, w->steady);
     if (a->reply.len >= ASK_LARGE_BYTES)
@@ -194,6 +197,7 @@ struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_k
 void ask_sent(const struct exec *x, struct ask *a, uint16_t node, struct call *call)
 {
     CHECK(a->state == ASK_OPEN && a->call == NULL); /* otherwise a write would be executed twice */
+    a->cut_off &= node == a->node;
     a->node = node;
     a->version = x->worker->routes.routes->version;
     a->call = call;

@@ -18,6 +18,12 @@ enum ask_state {
 
 enum { ASK_LARGE_BYTES = 16 * 1024 /* from this size on, a reply is not copied */ };
 
+/* The byte behind PEER_NOT_MINE. Older nodes take each value for the first one. */
+enum cut_off {
+    CUT_OFF_FROM_VOTERS = 1, /* the node gets no serving leases */
+    CUT_OFF_FROM_JOINT       /* it cannot reach the joint node, which has some of its keys */
+};
+
 struct ask {
     struct session *session;
     /* Called when the call has ended, and when the other node reports that the request has to wait there. */
@@ -35,7 +41,7 @@ struct ask {
     uint16_t tries;   /* how often it has failed */
     bool repeats;     /* it may be executed twice */
     bool lost;        /* a node may have executed it, although no reply has arrived */
-    bool cut_off;     /* the other node has not executed it, and gets no serving leases */
+    bool cut_off;     /* the other node has not executed it, and has named an enum cut_off */
     bool waits_there; /* it has to wait at the other node, perhaps for a long time */
     bool hurried;     /* this node has asked the other one not to wait any longer */
     bool through;     /* it was sent by a detour (link/detour.h) */

@@ -285,11 +285,11 @@ static bool is_worth_waiting(const struct exec *x, const struct ask *a, uint16_t
 static bool is_over(struct exec *x, struct ask *a, uint16_t node)
 {
     struct links *links = x->worker->links;
+    bool is_unserved = node == ROUTE_NOBODY || (a->cut_off && node == a->node);
 
     if (node == ROUTE_NOBODY && ask_all_nodes_stop(x))
         return true;
-    if ((node == ROUTE_NOBODY || a->end == CALL_NOT_MINE) &&
-        ask_is_in_vain(x, a->deadline, node == ROUTE_NOBODY))
+    if ((is_unserved || a->end == CALL_NOT_MINE) && ask_is_in_vain(x, a->deadline, is_unserved))
         return true;
     if (!is_before(x->steady, a->deadline)) {
         if (!is_worth_waiting(x, a, node))
