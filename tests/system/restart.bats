@@ -290,6 +290,12 @@ refuses_connections()
     is PONG at 1 PING
 }
 
+@test "SHUTDOWN SAVE does not stop the last node of a cluster with consistency available, which saves nothing" {
+    start_cluster 1 --consistency available --save-file "$SAVED"
+    cli SHUTDOWN SAVE | grep -q 'cannot be saved: .* only with consistency strict'
+    is PONG cli PING
+}
+
 @test "SHUTDOWN SAVE does not stop a node that cannot save, and a stop that loses the file ends with 1" {
     start_node
     cli SHUTDOWN SAVE | grep -q 'cannot be saved: the option save-file is not set'

@@ -141,6 +141,8 @@ static bool can_stop(struct exec *x, bool must_save, bool restarts)
                               "other nodes take its slots, and it would not wait until they have its keys");
     if (must_save && x->options->save_file[0] == '\0')
         return refuse_to_stop(x, "the option save-file is not set");
+    if (must_save && x->server->control != NULL && !control_is_strict(x->server->control))
+        return refuse_to_stop(x, "a node of a cluster saves its keys only with consistency strict");
     if (!must_save && !restarts)
         return true;
     if ((restarts && !may_restart(x)) ||

@@ -112,6 +112,8 @@ void control_strike(struct control *control);
 /* Returns true if no other node can have served the keys of this one, or can do so while this one is
  * stopped. This is the case if it has no seeds, knows no other node, and is the only voter. */
 bool control_is_lone(struct control *control);
+/* Returns true with consistency strict, also while the node is alone and needs no serving leases. */
+bool control_is_strict(const struct control *control);
 
 /* Returns what the save-file must contain about the cluster, see cluster_keep(). Call it after
  * control_stop(). */

@@ -144,6 +144,11 @@ void identity_keep(struct control *c, int64_t now)
     state_writer_give(c->writer, &c->state);
 }
 
+bool control_is_strict(const struct control *c)
+{
+    return c->server->options.consistency == CONSISTENCY_STRICT;
+}
+
 bool control_is_lone(struct control *c)
 {
     uint32_t known = 0;
@@ -152,6 +157,6 @@ bool control_is_lone(struct control *c)
     for (size_t i = 0; i < sizeof c->status.members / sizeof *c->status.members; i++)
         known += c->status.members[i];
     pthread_mutex_unlock(&c->lock);
-    return c->server->options.consistency == CONSISTENCY_STRICT && c->seed_count == 0 && c->met_count == 0 &&
-           c->state.peer_count == 0 && known <= 1;
+    return control_is_strict(c) && c->seed_count == 0 && c->met_count == 0 && c->state.peer_count == 0 &&
+           known <= 1;
 }
