@@ -25,6 +25,10 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
 
 enum {
     SLOTS = 16,
@@ -83,15 +87,42 @@ static uint32_t age_of(const struct prints *p, const struct table *t, uint32_t e
     return ((uint32_t)p->newest - t->born - entry) % STAMPS;
 }
 
+#ifdef __SSE2__
+static inline __m128i four_near(const uint32_t *entries, uint32_t from, uint32_t bits, uint32_t limit)
+{
+    __m128i four = _mm_loadu_si128((const __m128i *)(const void *)entries);
+    __m128i distance =
+        _mm_and_si128(_mm_sub_epi32(_mm_set1_epi32((int)from), four), _mm_set1_epi32((int)bits));
+
+    return limit == 1 ? _mm_cmpeq_epi32(distance, _mm_setzero_si128())
+                      : _mm_cmplt_epi32(distance, _mm_set1_epi32((int)limit));
+}
+#endif
+
+/* Returns a mask of the slots for which these `bits` of `from - entry` are below `limit`. Unless `limit` is
+ * 1, `bits` must not contain the highest bit. */
+static inline unsigned slots_near(const struct bucket *b, uint32_t from, uint32_t bits, uint32_t limit)
+{
+#ifdef __SSE2__
+    __m128i low =
+        _mm_packs_epi32(four_near(b->entry, from, bits, limit), four_near(b->entry + 4, from, bits, limit));
+    __m128i high = _mm_packs_epi32(four_near(b->entry + 8, from, bits, limit),
+                                   four_near(b->entry + 12, from, bits, limit));
+
+    return (unsigned)_mm_movemask_epi8(_mm_packs_epi16(low, high));
+#else
+    unsigned slots = 0;
+
+    for (unsigned i = 0; i < SLOTS; i++)
+        slots |= (unsigned)(((from - b->entry[i]) & bits) < limit) << i;
+    return slots;
+#endif
+}
+
 /* Returns a mask of the slots that contain valid entries. */
 static unsigned live_slots(const struct prints *p, const struct table *t, const struct bucket *b)
 {
-    uint32_t span = (uint32_t)(p->newest - p->oldest);
-    unsigned live = 0;
-
-    for (unsigned i = 0; i < SLOTS; i++)
-        live |= (unsigned)(age_of(p, t, b->entry[i]) <= span) << i;
-    return live;
+    return slots_near(b, (uint32_t)p->newest - t->born, STAMPS - 1, (uint32_t)(p->newest - p->oldest) + 1);
 }
 
 static unsigned free_slots(const struct prints *p, const struct table *t, const struct bucket *b)
@@ -167,10 +198,8 @@ static void place(const struct prints *p, uint64_t hash)
 /* Returns a mask with the slot of the print, or 0 if it is not in this bucket. */
 static unsigned find_in(const struct prints *p, const struct table *t, const struct bucket *b, uint32_t print)
 {
-    unsigned found = 0;
+    unsigned found = slots_near(b, print | (STAMPS - 1), ~(uint32_t)(STAMPS - 1), 1);
 
-    for (unsigned i = 0; i < SLOTS; i++)
-        found |= (unsigned)((b->entry[i] ^ print) < STAMPS) << i;
     return found != 0 ? found & live_slots(p, t, b) : 0;
 }
 
@@ -189,8 +218,21 @@ static uint32_t *find(const struct prints *p, const struct table *t, uint64_t ha
 
 /* ---- epochs ---- */
 
+/* Each new key reads two random places of the table, so a large one gets huge pages. `advice` concerns only
+ * those that are completely inside of it. */
+static void advise(const struct table *t, int advice)
+{
+    const uintptr_t huge = 2 << 20;
+    uintptr_t from = ((uintptr_t)t->buckets + huge - 1) & ~(huge - 1);
+    uintptr_t to = ((uintptr_t)t->buckets + t->count * sizeof(struct bucket)) & ~(huge - 1);
+
+    if (from < to)
+        madvise((void *)from, to - from, advice);
+}
+
 static void table_free(struct table *t)
 {
+    advise(t, MADV_NOHUGEPAGE); /* the allocator may use these addresses for small blocks next */
     free(t->buckets);
     *t = (struct table){0};
 }
@@ -253,6 +295,7 @@ static void renew(struct prints *p, uint64_t count)
     memmove(&p->tables[1], &p->tables[0], (TABLES - 1) * sizeof(struct table));
     /* the zeros are old stamps */
     p->tables[0] = (struct table){buckets, (uint32_t)count, (uint32_t)p->newest - AGE_FREE, 0, 0};
+    advise(&p->tables[0], MADV_HUGEPAGE);
     p->sweep_next = 0;
 }
 
