@@ -82,7 +82,7 @@ uint32_t index_trim(struct index *ix, uint32_t *first)
     *first = ix->backed - n > AT_ONCE ? (ix->backed - AT_ONCE) / GRAIN * GRAIN : n;
     uint32_t count = ix->backed - *first;
     new_generation(ix, buckets_now(ix));
-    madvise(ix->buckets + *first, (size_t)count * sizeof(struct bucket), MADV_DONTNEED);
+    pages_shrunk(ix->buckets, ix->backed * sizeof(struct bucket), *first * sizeof(struct bucket));
     ix->backed = *first;
     return count;
 }
@@ -90,9 +90,9 @@ uint32_t index_trim(struct index *ix, uint32_t *first)
 void index_clear(struct index *ix)
 {
     new_generation(ix, BUCKETS_AT_START);
-    madvise(ix->buckets, (size_t)ix->backed * sizeof(struct bucket), MADV_DONTNEED);
+    pages_shrunk(ix->buckets, ix->backed * sizeof(struct bucket), 0);
     ix->backed = BUCKETS_AT_START;
-    madvise(ix->overflow, (size_t)ix->overflow_backed * sizeof(struct bucket), MADV_DONTNEED);
+    pages_shrunk(ix->overflow, ix->overflow_backed * sizeof(struct bucket), 0);
     ix->overflow_used = ix->overflow_backed = 1;
     ix->overflow_free = 0;
     ix->overflow_live = 0;
@@ -235,8 +235,11 @@ static struct bucket *overflow_new(struct index *ix)
         number = ix->overflow_used++;
     else
         return NULL;
-    if (ix->overflow_used > ix->overflow_backed)
+    if (ix->overflow_used > ix->overflow_backed) {
+        pages_grown(ix->overflow, ix->overflow_backed * sizeof(struct bucket),
+                    ix->overflow_used * sizeof(struct bucket));
         ix->overflow_backed = ix->overflow_used;
+    }
     struct bucket *b = &ix->overflow[number];
     for (unsigned i = 0; i < BUCKET_SLOTS; i++)
         slot_clear(b, i);
@@ -296,8 +299,7 @@ bool index_trim_overflow(struct index *ix)
     uint32_t keep = (ix->overflow_used + GRAIN - 1) / GRAIN * GRAIN;
     if (keep + GRAIN <= ix->overflow_backed) {
         new_generation(ix, buckets_now(ix));
-        madvise(ix->overflow + keep, (size_t)(ix->overflow_backed - keep) * sizeof(struct bucket),
-                MADV_DONTNEED);
+        pages_shrunk(ix->overflow, ix->overflow_backed * sizeof(struct bucket), keep * sizeof(struct bucket));
         ix->overflow_backed = keep;
     }
     return ix->overflow_used > wanted;

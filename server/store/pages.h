@@ -6,15 +6,41 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "server/base/machine.h"
+
+#ifndef MADV_COLLAPSE
+#define MADV_COLLAPSE 25 /* Linux has it since 6.1, but glibc only since 2.37 */
+#endif
+
+enum { PAGE_HUGE = 2 << 20 };
+
+/* A large region begins at the beginning of a huge page. But it gets small pages, even if the system uses
+ * huge ones for everything. Otherwise, each table that is nearly empty would need 2 MB. */
+static inline void *pages_map(size_t bytes, int protection)
+{
+    size_t more = bytes >= PAGE_HUGE ? PAGE_HUGE : 0;
+    uint8_t *p = mmap(NULL, bytes + more, protection, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+
+    if (p == MAP_FAILED)
+        return NULL;
+    if (more > 0) {
+        size_t page = (size_t)sysconf(_SC_PAGESIZE), before = (0 - (uintptr_t)p) % PAGE_HUGE;
+
+        if (before > 0)
+            munmap(p, before);
+        p += before;
+        munmap(p + (bytes + page - 1) / page * page, more - before);
+    }
+    madvise(p, bytes, MADV_NOHUGEPAGE);
+    return p;
+}
 
 /* Reserves pages that read as zeros. Returns NULL if there is not enough address space. */
 static inline void *pages_reserve(size_t bytes)
 {
-    void *p = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-
-    return p == MAP_FAILED ? NULL : p;
+    return pages_map(bytes, PROT_READ | PROT_WRITE);
 }
 
 /* Makes a part of a region writable. Returns false if the system does not allow the process so much
@@ -37,8 +63,7 @@ static inline void *pages_reserve_part(size_t bytes, size_t usable)
 
     if (usable >= bytes)
         return pages_reserve(bytes);
-    p = mmap(NULL, bytes, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (p == MAP_FAILED)
+    if ((p = pages_map(bytes, PROT_READ)) == NULL)
         return NULL;
     if (pages_open(p, 0, usable))
         return p;
@@ -51,7 +76,7 @@ static inline void *pages_reserve_part(size_t bytes, size_t usable)
  * would use much more memory than it needs, which would matter for a table of a million items. */
 static inline void pages_grown(void *region, size_t before, size_t now)
 {
-    const size_t huge = (size_t)2 << 20;
+    const size_t huge = PAGE_HUGE;
     size_t from = ((uintptr_t)region + before) & ~(huge - 1);
     size_t to = ((uintptr_t)region + now) & ~(huge - 1);
 
@@ -60,10 +85,16 @@ static inline void pages_grown(void *region, size_t before, size_t now)
     if (from >= to || !machine_has_huge_pages(""))
         return;
     madvise((void *)from, to - from, MADV_HUGEPAGE);
-#ifdef MADV_COLLAPSE
     /* This makes the huge pages at once. Kernels before 6.1 cannot do that and make them later. */
     madvise((void *)from, to - from, MADV_COLLAPSE);
-#endif
+}
+
+/* Returns the memory of a region between `now` and `before` to the system. This part then reads as zeros, and
+ * gets small pages again. */
+static inline void pages_shrunk(void *region, size_t before, size_t now)
+{
+    madvise((uint8_t *)region + now, before - now, MADV_NOHUGEPAGE);
+    madvise((uint8_t *)region + now, before - now, MADV_DONTNEED);
 }
 
 /* Releases the addresses. `pages` may be NULL. */
