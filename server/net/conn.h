@@ -35,6 +35,7 @@ struct conn {
     uint8_t *staged; /* bytes read ahead of the connection's turn, in the worker's `stage`; NULL: none */
     size_t staged_len;
     uint64_t staged_hash;      /* hash of the first key, for prefetching; 0: no key was found */
+    bool sends_much;           /* its last turn has brought more bytes than can be read ahead */
     bool answered;             /* its replies are sent together with those of its group (group_io.h) */
     struct out pending;        /* replies that the kernel did not accept yet */
     struct withheld *withheld; /* replies that must not be sent yet, see withheld.h */

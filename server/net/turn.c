@@ -232,7 +232,7 @@ static bool end_of_input(struct conn *c)
 
 /* Before the turns of a group begin, the worker reads from all its connections that have no unfinished
  * request, and prefetches the memory of their first keys. So if many connections send one request each, their
- * cache misses overlap. */
+ * cache misses overlap. A client that sends much is left out, because one large read is faster than two. */
 void turn_prepare(struct loop_source *source, enum loop_round round, unsigned nth)
 {
     struct conn *c = (struct conn *)source;
@@ -245,7 +245,8 @@ void turn_prepare(struct loop_source *source, enum loop_round round, unsigned nt
         return;
     }
     CHECK(c->staged == NULL);
-    if (!may_read(c) || c->rest != NULL || c->big != NULL || (c->tls != NULL && !tls_is_open(c->tls)))
+    if (c->sends_much || !may_read(c) || c->rest != NULL || c->big != NULL ||
+        (c->tls != NULL && !tls_is_open(c->tls)))
         return;
     if (w->group_io != NULL && c->tls == NULL)
         group_io_read(w->group_io, c, stage);
@@ -295,6 +296,7 @@ static bool read_turn(struct conn *c)
         session_count(&c->session.bytes_in, (uint64_t)n);
         in.len += (size_t)n;
         turn += (size_t)n;
+        c->sends_much = turn >= WORKER_STAGE_BYTES;
         if (!work(c, &in))
             return false;
         if (c->owned_blob > 0 && c->big == NULL) /* the memory of a large request is free for the next one */
