@@ -8,10 +8,32 @@
 #include "server/base/check.h"
 #include "server/base/lock.h"
 
-/* This counter has its own cache line, because all workers change it when they create and free large
- * values. */
-static _Alignas(64) _Atomic uint64_t bytes_alive;
-static _Atomic uint64_t bytes_rounding;
+/* Each thread counts in a cache line of its own, as long as there are enough. Another thread may free a blob,
+ * so only the sums mean something. */
+enum tally { TALLY_ALIVE, TALLY_ROUNDING, TALLIES };
+enum { TALLY_LINES = 64 };
+static struct {
+    _Alignas(64) _Atomic uint64_t bytes[TALLIES];
+} tallies[TALLY_LINES];
+static _Atomic unsigned tally_threads;
+
+static void tally_add(enum tally tally, uint64_t bytes)
+{
+    static _Thread_local unsigned number;
+
+    if (number == 0)
+        number = atomic_fetch_add_explicit(&tally_threads, 1, memory_order_relaxed) + 1;
+    atomic_fetch_add_explicit(&tallies[number % TALLY_LINES].bytes[tally], bytes, memory_order_relaxed);
+}
+
+static uint64_t tally_sum(enum tally tally)
+{
+    uint64_t sum = 0;
+
+    for (unsigned i = 0; i < TALLY_LINES; i++)
+        sum += atomic_load_explicit(&tallies[i].bytes[tally], memory_order_relaxed);
+    return (int64_t)sum > 0 ? sum : 0; /* it may have seen the end of a blob, but not its beginning */
+}
 
 enum {
     FADING_LEAST = 8 << 20, /* the kernel needs about a millisecond to take back so much */
@@ -31,14 +53,14 @@ static size_t rounding(struct blob *blob)
 
 static void account_new(struct blob *blob)
 {
-    atomic_fetch_add_explicit(&bytes_alive, sizeof *blob + blob->capacity, memory_order_relaxed);
-    atomic_fetch_add_explicit(&bytes_rounding, rounding(blob), memory_order_relaxed);
+    tally_add(TALLY_ALIVE, sizeof *blob + blob->capacity);
+    tally_add(TALLY_ROUNDING, rounding(blob));
 }
 
 static void account_gone(struct blob *blob)
 {
-    atomic_fetch_sub_explicit(&bytes_alive, sizeof *blob + blob->capacity, memory_order_relaxed);
-    atomic_fetch_sub_explicit(&bytes_rounding, rounding(blob), memory_order_relaxed);
+    tally_add(TALLY_ALIVE, 0 - (uint64_t)(sizeof *blob + blob->capacity));
+    tally_add(TALLY_ROUNDING, 0 - (uint64_t)rounding(blob));
 }
 
 /* ---- fading ---- */
@@ -50,7 +72,7 @@ static bool is_fading(void)
 
 static void end_fading(struct blob *blob)
 {
-    atomic_fetch_sub_explicit(&bytes_rounding, malloc_usable_size(blob), memory_order_relaxed);
+    tally_add(TALLY_ROUNDING, 0 - (uint64_t)malloc_usable_size(blob));
     free(blob);
 }
 
@@ -58,7 +80,7 @@ static void let_fade(struct blob *blob)
 {
     struct blob *none = NULL;
 
-    atomic_fetch_add_explicit(&bytes_rounding, malloc_usable_size(blob), memory_order_relaxed);
+    tally_add(TALLY_ROUNDING, malloc_usable_size(blob));
     if (!atomic_compare_exchange_strong(&fading, &none, blob))
         end_fading(blob);
 }
@@ -184,10 +206,10 @@ struct blob *blob_shorten(struct blob *blob, size_t capacity)
 
 uint64_t blob_bytes_total(void)
 {
-    return atomic_load_explicit(&bytes_alive, memory_order_relaxed);
+    return tally_sum(TALLY_ALIVE);
 }
 
 uint64_t blob_bytes_rounding(void)
 {
-    return atomic_load_explicit(&bytes_rounding, memory_order_relaxed);
+    return tally_sum(TALLY_ROUNDING);
 }
