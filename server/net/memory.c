@@ -267,16 +267,38 @@ static void give_back(struct server *server, const struct memory_heap *heap, uin
         give_back_old();
 }
 
+/* The allocator rounds the sizes of blobs up, by a quarter at most. If all blobs have the same size, the
+ * additional pages are never touched. If the sizes are mixed, earlier blobs have used them. Only the kernel
+ * knows which is the case. So they count as far as the process has more resident memory than the store and
+ * `other` explain. */
+static uint64_t resident_rounding(const struct store_stats *stats, uint64_t other)
+{
+    enum { INERTIA = 2 }; /* free pages come and go, so a single measurement counts only half */
+    static _Atomic uint64_t counted;
+    uint64_t most = blob_bytes_rounding(), resident, of_files, unknown;
+
+    if (most > stats->blob_bytes / 4)
+        most = stats->blob_bytes / 4;
+    if (most < MEMORY_TELL_BYTES || !look_at_process(&resident, &of_files))
+        return 0;
+    unknown = minus(resident, of_files + stats->memory_bytes + other);
+    unknown = (atomic_load_explicit(&counted, memory_order_relaxed) * (INERTIA - 1) + unknown) / INERTIA;
+    unknown = unknown < most ? unknown : most;
+    atomic_store_explicit(&counted, unknown, memory_order_relaxed);
+    return unknown;
+}
+
 void memory_measure(struct server *server)
 {
     struct store_stats stats;
     struct memory_heap heap;
-    uint64_t used;
+    uint64_t used, other;
 
     memory_heap(&heap);
     store_stats(server->store, &stats);
-    tell_store(server, minus(minus(heap.active, heap_of_store(&stats) + at_start.untouched),
-                             atomic_load_explicit(&server->becoming_values, memory_order_relaxed)));
+    other = minus(heap.active, heap_of_store(&stats) + at_start.untouched);
+    other += resident_rounding(&stats, other);
+    tell_store(server, minus(other, atomic_load_explicit(&server->becoming_values, memory_order_relaxed)));
     overload_measure(server, &stats);
     atomic_store_explicit(&server->heap_bytes,
                           minus(heap.resident, heap_of_store(&stats) + at_start.resident),

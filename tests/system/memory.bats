@@ -168,6 +168,25 @@ peak_within()
     [ "$(info store_blobs)" -gt 50000000 ]
 }
 
+# The allocator rounds each of these values up, and other values have touched the additional pages before.
+@test "with large values of mixed sizes, the process stays within 3 % of maxmemory" {
+    ! sanitized || skip "a sanitizer has its own allocator"
+    start_node --threads 2 --maxmemory 256mb --pack no
+    [[ $(info mem_allocator) == jemalloc* ]] || skip "built without jemalloc"
+    python3 - "$PORT" <<'END'
+import random, socket, sys
+dice, value = random.Random(1), bytes(200000)
+with socket.create_connection(("127.0.0.1", int(sys.argv[1])), 30) as node:
+    for key in range(10000):
+        size = dice.randrange(66000, 200000)
+        node.sendall(b"*3\r\n$3\r\nSET\r\n$5\r\n%05d\r\n$%d\r\n%s\r\n" % (key, size, value[:size]))
+        assert node.recv(100) == b"+OK\r\n"
+END
+    echo "$(rss_kb) kB resident, $(cli DBSIZE) keys"
+    rss_below $((256 * 1024 * 103 / 100))
+    [ "$(cli DBSIZE)" -gt 1600 ]
+}
+
 @test "if many requests are unfinished, the node evicts items to make room for them" {
     ! sanitized || skip "sanitizers have a malloc of their own, which says nothing of the heap"
     start_node --maxmemory 128mb
