@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""bench/workers.py --distance PROGRAM [--keys N] [--rounds N] [--full] SERVER... - how many more requests do two threads serve?
+"""bench/workers.py --distance PROGRAM [OPTIONS] SERVER... - how many more requests do two threads serve?
 
-`bench/run workers` starts the servers, fills them with corral-load, and calls this program, which prints a table.
+`bench/run workers` and `bench/run writers` start the servers, fill them with corral-load, and call this program, which
+prints a table.
 
 SERVER is NAME,PROTOCOL,PORT,PID,PORT,PID,PORT,PID: two processes with one thread each, and one with two threads.
 
@@ -45,7 +46,9 @@ PROTOCOLS = {
 }
 
 # A pipeline has at most 250 requests. So it fits into the buffers of a socket, and so do its replies.
-Case = collections.namedtuple("Case", "title connections pipeline sets exponent")
+# If a case has a `step`, a pipeline repeats these requests with keys that no other step uses.
+Case = collections.namedtuple("Case", "title connections pipeline sets exponent step", defaults=[1, 0, None])
+Step = collections.namedtuple("Step", "requests replies has_new_keys")
 CASES = [
     Case("GET", 1000, 250, 0, 0.99),
     Case("10 % SET", 1000, 250, 0.1, 0.99),
@@ -54,6 +57,14 @@ CASES = [
 ]
 NEW_KEYS = Case("SET of new keys, memory is full", 250, 200, 1, 0)
 FULL_CASES = [Case("SET of the same keys, memory is full", 500, 200, 1, 0.99), NEW_KEYS]
+RESP = PROTOCOLS["resp"]
+WRITER_CASES = [
+    Case("SET of a new key", 250, 200, step=Step(RESP.set % b"{a}", RESP.stored, True)),
+    Case("a miss and its SET", 250, 120, step=Step(RESP.get % b"{a}" + RESP.set % b"{a}", b"$-1\r\n" + RESP.stored, True)),
+    Case("EXEC with two SET of its own keys", 250, 80, step=Step(
+        b"*1\r\n$5\r\nMULTI\r\n" + RESP.set % b"{a}" + RESP.set % b"{b}" + b"*1\r\n$4\r\nEXEC\r\n",
+        b"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n", False)),
+]
 PREFIXES = (b"%04d" % n for n in itertools.count())
 
 
@@ -102,8 +113,18 @@ def wait_until_idle(servers):
         last, total = total, sum(run for run, _ in times(servers).values())
 
 
+def steps(case: Case) -> list[tuple[bytes, int]]:
+    """All keys have the prefix user:, also after with_new_keys()."""
+    names = (b"user:key:%023d" % number for number in itertools.count())
+    return [(b"".join(case.step.requests.replace(b"{a}", next(names)).replace(b"{b}", next(names))
+                      for _ in range(case.pipeline)), case.pipeline * len(case.step.replies))
+            for _ in range(case.connections)]
+
+
 def pipelines(case, protocol, keys):
     """Returns the requests of each connection, and the length of the replies."""
+    if case.step:
+        return steps(case)
     dice = random.Random(1)
     popularity = list(itertools.accumulate(rank ** -case.exponent for rank in range(1, keys + 1)))
     result = []
@@ -159,9 +180,9 @@ def with_new_keys(requests):
 
 def measure(servers, requests, case):
     """Measures until no other program has disturbed the servers, and returns the time in ns."""
-    tries = []
+    tries, has_new_keys = [], case.step.has_new_keys if case.step else case is NEW_KEYS
     while len(tries) < TRIES and (not tries or tries[-1][1] > WAITED_MAX):
-        tries.append(measure_once(servers, with_new_keys(requests) if case is NEW_KEYS else requests))
+        tries.append(measure_once(servers, with_new_keys(requests) if has_new_keys else requests))
     return min(tries, key=lambda one: one[1])[0]
 
 
@@ -192,6 +213,8 @@ def main():
     parser.add_argument("--keys", default="1m", type=lambda text: int(text.replace("k", "000").replace("m", "000000")))
     parser.add_argument("--rounds", default=20, type=int)
     parser.add_argument("--full", action="store_true", help="the keys do not fit into the servers: only send SET")
+    parser.add_argument("--writers", nargs="?", const="", metavar="WORD",
+                        help="new keys, misses and transactions; only the rows with this word. Each step counts as one op")
     parser.add_argument("--distance", required=True, help="the compiled program core_distance.c")
     parser.add_argument("servers", nargs="+", metavar="SERVER")
     args = parser.parse_args()
@@ -199,7 +222,10 @@ def main():
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     print("| requests | server | 1 thread, kops/s | 2 threads, kops/s | 2 threads / 1 thread | 2 processes / 1 process |"
           " core to core and back, ns |\n|---|---|---|---|---|---|---|")
-    for case in FULL_CASES if args.full else CASES:
+    cases = FULL_CASES if args.full else CASES
+    if args.writers is not None:
+        cases = [case for case in WRITER_CASES if args.writers in case.title]
+    for case in cases:
         for words in args.servers:
             name, protocol, *numbers = words.split(",")
             servers = [Server(*numbers[at:at + 2]) for at in (0, 2, 4)]
