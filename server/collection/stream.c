@@ -608,6 +608,41 @@ uint64_t stream_trim(uint8_t *image, const struct stream_trim *trim)
     return removed;
 }
 
+uint64_t stream_trim_some(uint8_t *image, const struct stream_trim *trim, struct stream_id last,
+                          bool (*may_go)(void *context, struct stream_id id), void *context)
+{
+    struct stream *s = stream_head(image);
+    uint32_t before = s->count;
+    bool goes_on = true;
+
+    for (uint32_t number = 0; goes_on && number < s->chunks.len;) {
+        const struct stream_chunk *c = stream_chunk(image, shelf_at(image, &s->chunks, number));
+        const uint8_t *at = chunk_bytes(c) + c->names;
+        struct stream_id first = stream_id_kept(c->first);
+        uint32_t chunks = s->chunks.len;
+
+        if (trim->limit > 0 && before - s->count + c->count > trim->limit)
+            break;
+        /* Like redis, stop after the chunk that reaches the wanted length, even if some entries had to stay.
+         */
+        goes_on = trim->by_id || s->count - c->count >= trim->keep;
+        for (uint32_t left = c->count; left > 0; left--) {
+            struct entry e;
+            const uint8_t *next = entry_skip(at, c, first, &e);
+
+            if (stream_id_compare(e.id, last) > 0 ||
+                (trim->by_id ? stream_id_compare(e.id, trim->id) >= 0 : s->count <= trim->keep))
+                return before - s->count;
+            if (may_go(context, e.id))
+                cut_out(image, number, at, next, 1);
+            else
+                at = next;
+        }
+        number += s->chunks.len == chunks;
+    }
+    return before - s->count;
+}
+
 /* ---- what must hold ---- */
 
 bool stream_chunk_checked(const uint8_t *from, size_t len, uint32_t at, struct stream_id *last,

@@ -83,6 +83,10 @@ struct stream_trim {
     uint64_t keep, limit; /* `limit` is the most entries to remove, or 0 for any number */
 };
 uint64_t stream_trim(uint8_t *image, const struct stream_trim *trim);
+/* Like stream_trim(), but removes only the entries for which `may_go` returns true, and none after `last`.
+ * `may_go` may remove pending entries. `chunks` has no effect. */
+uint64_t stream_trim_some(uint8_t *image, const struct stream_trim *trim, struct stream_id last,
+                          bool (*may_go)(void *context, struct stream_id id), void *context);
 
 /* Reads the entries from an ID on, forwards or backwards. All positions are offsets. So if the image was
  * moved to make it longer, only `image` must be set again. */

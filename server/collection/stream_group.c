@@ -386,18 +386,73 @@ void stream_consumer_remove(uint8_t *image, struct stream_group *g, struct strea
         uint32_t left = 0;
 
         for (uint32_t row = 0; row < r->count; row++)
-            if (row_at(r, row)->consumer != c->number)
+            if (row_at(r, row)->consumer != c->number || stream_pending_is_released(image, g, row_at(r, row)))
                 *row_at(r, left++) = *row_at(r, row);
         c->pending -= r->count - left;
         g->pending -= r->count - left;
         r->count = left;
         drop_piece_if_empty(image, g, number);
     }
+    if (c->pending > 0) {
+        c->seen = c->active = halves_of(0);
+        return;
+    }
     table[c->number] = 0;
     link = consumer_link(image, g, stream_consumer_name(c), &order);
     *link = c->next;
     g->consumers_len--;
     heap_give(image, &stream_head(image)->heap, piece_of(image, c));
+}
+
+/* ---- released entries ---- */
+
+#define SERIAL_MAX (UINT64_C(1) << 39) /* as a time, this is in 1987 */
+
+/* Returns the consumer with the empty name, or NULL. It is the first one in the order of names. */
+static const struct stream_consumer *nameless(const uint8_t *image, const struct stream_group *g)
+{
+    const struct stream_consumer *c = stream_consumer_next(image, g, NULL);
+
+    return c != NULL && c->name_len == 0 ? c : NULL;
+}
+
+bool stream_pending_is_released(const uint8_t *image, const struct stream_group *g,
+                                const struct stream_pending *row)
+{
+    const struct stream_consumer *c = halves_join(row->delivered) < SERIAL_MAX ? nameless(image, g) : NULL;
+
+    return c != NULL && c->number == row->consumer;
+}
+
+struct stream_released stream_group_released(const uint8_t *image, const struct stream_group *g)
+{
+    const struct stream_consumer *c = nameless(image, g);
+    struct stream_released released = {0, 0};
+    const struct stream_pending *row;
+    struct stream_rows at = {0, 0};
+
+    while (c != NULL && released.count < c->pending &&
+           (row = stream_rows_next((uint8_t *)(uintptr_t)image, g, &at)) != NULL) {
+        if (!stream_pending_is_released(image, g, row))
+            continue;
+        released.count++;
+        if (halves_join(row->delivered) >= released.next)
+            released.next = halves_join(row->delivered) + 1;
+    }
+    return released;
+}
+
+uint32_t stream_group_consumers(const uint8_t *image, const struct stream_group *g)
+{
+    const struct stream_consumer *c = nameless(image, g);
+
+    return g->consumers_len - (c != NULL && stream_consumer_is_hidden(c));
+}
+
+uint32_t stream_consumer_pending(const uint8_t *image, const struct stream_group *g,
+                                 const struct stream_consumer *c)
+{
+    return c->pending - (c->name_len == 0 ? stream_group_released(image, g).count : 0);
 }
 
 /* ---- what must hold ---- */

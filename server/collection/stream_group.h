@@ -4,6 +4,11 @@
  * not acknowledged it yet. For each pending entry there is a row that says which consumer has it, since when,
  * and how often it was delivered.
  *
+ * An entry that XNACK has *released* is pending, but no consumer has it. Its row names the consumer with the
+ * empty name, and has a serial number in place of the time of its delivery. So code that knows nothing about
+ * this, for example in older nodes, sees an entry that has been idle for decades. Clients see that consumer
+ * only if they use it themselves.
+ *
  * All structs in this file are pieces of the image. Pointers to them are valid until the image grows. Groups
  * and consumers are linked in the order of their names. */
 #ifndef CORRAL_STREAM_GROUP_H
@@ -34,9 +39,25 @@ struct stream_consumer {
 
 struct stream_pending {
     uint8_t id[STREAM_ID_BYTES];
-    struct halves delivered; /* a Unix time in ms */
-    uint32_t times, consumer;
+    struct halves delivered;  /* a Unix time in ms */
+    uint32_t times, consumer; /* `times` stops at STREAM_TIMES_MOST */
 };
+#define STREAM_TIMES_MOST UINT32_MAX
+
+/* Returns the number of deliveries for clients. They compare it with INT64_MAX to find XNACK's FATAL. */
+static inline int64_t stream_pending_times(const struct stream_pending *row)
+{
+    return row->times == STREAM_TIMES_MOST ? INT64_MAX : row->times;
+}
+static inline uint32_t stream_times_kept(uint64_t times)
+{
+    return times < STREAM_TIMES_MOST ? (uint32_t)times : STREAM_TIMES_MOST;
+}
+/* Returns true if the consumer exists only for released entries. */
+static inline bool stream_consumer_is_hidden(const struct stream_consumer *c)
+{
+    return c->name_len == 0 && halves_join(c->seen) == 0;
+}
 
 static inline struct slice stream_group_name(const struct stream_group *g)
 {
@@ -70,7 +91,7 @@ struct stream_consumer *stream_consumer_at(uint8_t *image, const struct stream_g
 /* Returns NULL if the image has to grow by stream_consumer_wants() first. */
 struct stream_consumer *stream_consumer_add(uint8_t *image, struct stream_group *group, struct slice name);
 size_t stream_consumer_wants(const uint8_t *image, const struct stream_group *group, struct slice name);
-/* Also removes the pending entries of the consumer. */
+/* Also removes the pending entries of the consumer. If released entries name it, it is only hidden. */
 void stream_consumer_remove(uint8_t *image, struct stream_group *group, struct stream_consumer *consumer);
 
 /* ---- pending entries ---- */
@@ -96,5 +117,20 @@ struct stream_pending *stream_pending_give(uint8_t *image, struct stream_group *
 size_t stream_pending_wants(const uint8_t *image, const struct stream_group *group);
 /* Returns false if the entry was not pending. */
 bool stream_pending_remove(uint8_t *image, struct stream_group *group, struct stream_id id);
+
+/* ---- released entries ---- */
+
+bool stream_pending_is_released(const uint8_t *image, const struct stream_group *group,
+                                const struct stream_pending *row);
+struct stream_released {
+    uint32_t count;
+    uint64_t next; /* the serial number for the next one */
+};
+/* Reads all pending entries, unless the consumer with the empty name has none. */
+struct stream_released stream_group_released(const uint8_t *image, const struct stream_group *group);
+/* Return the numbers that clients see: without a hidden consumer, and without released entries. */
+uint32_t stream_group_consumers(const uint8_t *image, const struct stream_group *group);
+uint32_t stream_consumer_pending(const uint8_t *image, const struct stream_group *group,
+                                 const struct stream_consumer *consumer);
 
 #endif

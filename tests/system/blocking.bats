@@ -205,3 +205,30 @@ wait_at_third_node()
     eventually grep -q NOGROUP "$BATS_TEST_TMPDIR/refused"
     [[ $(cli INFO commandstats) =~ cmdstat_xreadgroup:calls=1,[^:]*,failed_calls=1 ]]
 }
+
+# claims PORT: a consumer waits at this port while the only entry becomes idle, and again while it is released.
+claims()
+{
+    local waiter
+
+    redis-cli -p "$1" XGROUP CREATE "jobs$1" g 0 MKSTREAM
+    redis-cli -p "$1" XADD "jobs$1" 1-1 n 1
+    redis-cli -p "$1" XREADGROUP GROUP g one STREAMS "jobs$1" '>'
+    run timeout 20 redis-cli -p "$1" XREADGROUP GROUP g two BLOCK 0 CLAIM 200 STREAMS "jobs$1" '>'
+    [ "${lines[1]} ${lines[5]}" = "1-1 1" ]
+    [ "${lines[4]}" -ge 200 ]
+
+    timeout 20 redis-cli -p "$1" XREADGROUP GROUP g three BLOCK 0 CLAIM 3600000 STREAMS "jobs$1" '>' \
+        >"$BATS_TEST_TMPDIR/claimed" 3>&- &
+    waiter=$!
+    eventually sh -c "redis-cli -p $1 XINFO CONSUMERS jobs$1 g | grep -qx three"
+    redis-cli -p "$1" XNACK "jobs$1" g FAIL IDS 1 1-1
+    wait "$waiter"
+    grep -qx 1-1 "$BATS_TEST_TMPDIR/claimed"
+}
+
+@test "a waiting XREADGROUP with CLAIM gets an entry when it becomes idle or is released" {
+    start_cluster 2
+    claims "${PORTS[0]}"
+    claims "${PORTS[1]}"
+}

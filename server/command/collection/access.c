@@ -36,11 +36,11 @@ static enum access_found refuse(struct exec *x)
     return ACCESS_REFUSED;
 }
 
-enum opening { OPEN_FIRST, OPEN_AGAIN, OPEN_QUIETLY };
+enum opening { OPEN_FIRST, OPEN_AGAIN = 1, OPEN_QUIETLY = 2 };
 
 static enum access_found found_other(struct exec *x, enum opening how)
 {
-    return how == OPEN_QUIETLY ? ACCESS_ABSENT : refuse(x);
+    return how & OPEN_QUIETLY ? ACCESS_ABSENT : refuse(x);
 }
 
 /* Lets the following requests load members ahead if the collection is large. */
@@ -55,7 +55,7 @@ static enum access_found open_locked(struct exec *x, const struct key *key, enum
                                      enum opening how, struct reading *r)
 {
     store_edit_begin(x->store, x->local, key, x->now, &r->edit);
-    if (how != OPEN_AGAIN)
+    if (!(how & OPEN_AGAIN))
         count_lookup(x, edit_exists(&r->edit), r->edit.expired);
     if (edit_exists(&r->edit) && state_is_collection(r->edit.state) &&
         is_kind(store_edit_value(&r->edit).data, kind)) {
@@ -98,7 +98,7 @@ static enum access_found open_reading(struct exec *x, const struct key *key, enu
     r->now = (double)x->now.ms;
     for (;;) {
         if (store_look(x->store, x->local, key, x->now, !x->no_touch, &peek) == PEEK_MISS) {
-            if (how != OPEN_AGAIN)
+            if (!(how & OPEN_AGAIN))
                 count_lookup(x, false, peek.expired);
             return ACCESS_ABSENT;
         }
@@ -112,7 +112,7 @@ static enum access_found open_reading(struct exec *x, const struct key *key, enu
         if (store_peek_ok(&peek))
             break;
     }
-    if (how != OPEN_AGAIN)
+    if (!(how & OPEN_AGAIN))
         count_lookup(x, state_exists(peek.state), false);
     if (!state_exists(peek.state))
         return ACCESS_ABSENT;
@@ -142,6 +142,12 @@ enum access_found reading_try(struct exec *x, const struct key *key, enum collec
                               struct reading *r)
 {
     return open_reading(x, key, kind, OPEN_QUIETLY, r);
+}
+
+enum access_found reading_retry(struct exec *x, const struct key *key, enum collection_kind kind,
+                                struct reading *r)
+{
+    return open_reading(x, key, kind, OPEN_AGAIN | OPEN_QUIETLY, r);
 }
 
 enum access_found reading_fetch(struct exec *x, const struct key *key, enum collection_kind kind,

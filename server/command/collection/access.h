@@ -74,6 +74,10 @@ void reading_close(struct reading *r);
 enum access_found reading_reopen(struct exec *x, const struct key *key, enum collection_kind kind,
                                  struct reading *r);
 
+/* Like reading_try(), but does not count a hit or a miss again. */
+enum access_found reading_retry(struct exec *x, const struct key *key, enum collection_kind kind,
+                                struct reading *r);
+
 /* Returns true, and replies with an error, if the key holds another type. */
 bool holds_other(struct exec *x, const struct key *key, enum collection_kind kind);
 

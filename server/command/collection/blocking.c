@@ -93,6 +93,8 @@ static void look_once_more(struct exec *x, const struct request *rq, const struc
 static void wait(struct exec *x, const struct command *command, const struct request *rq,
                  const struct waiting *w)
 {
+    span idle = {0};
+
     if (x->session->parked != PARK_NOT) /* the keys have left this node, and the request will follow them */
         return;
     if (x->session->pop != NULL && x->session->pop->store_db != x->db) /* SWAPDB has exchanged the database */
@@ -103,9 +105,15 @@ static void wait(struct exec *x, const struct command *command, const struct req
         reply_error(x, "ERR too many clients wait for keys (blocked-keys-limit)");
         return;
     }
-    exec_park(x, w->timeout);
+    if (w->time_to_look == NULL) {
+        exec_park(x, w->timeout);
+    } else {
+        idle = w->time_to_look(x, rq, w->wish);
+        exec_park_look(x, w->timeout, after(x->steady, (span){idle.ms > 0 ? idle.ms : 1}));
+    }
     x->session->waits_by_wish = true;
-    look_once_more(x, rq, w);
+    if (idle.ms == 0)
+        look_once_more(x, rq, w);
 }
 
 void take_or_wait(struct exec *x, const struct request *rq, const struct waiting *w)

@@ -21,6 +21,9 @@ struct waiting {
     const struct request *served_as;
     /* Serves the request. Returns false if the keys have no element for it. Then no reply was written. */
     bool (*take)(struct exec *x, const struct request *rq, const void *wish);
+    /* For a request that time alone can make ready, otherwise NULL. Returns how long it has nothing to take
+     * if its keys do not change. */
+    span (*time_to_look)(struct exec *x, const struct request *rq, const void *wish);
     const void *wish;
 };
 /* Replies to the request at once if a key has something for it. Otherwise, lets it wait. */

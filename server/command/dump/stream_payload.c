@@ -114,7 +114,7 @@ static void put_group(struct out *to, uint8_t *image, const struct stream_group 
     while ((row = stream_rows_next(image, g, &at)) != NULL) {
         out_append(to, row->id, sizeof row->id);
         put_time(to, row->delivered);
-        rdb_write_length(to, row->times);
+        rdb_write_length(to, (uint64_t)stream_pending_times(row));
     }
     rdb_write_length(to, g->consumers_len);
     while ((c = stream_consumer_next(image, g, c)) != NULL) {
@@ -295,21 +295,22 @@ static bool note_times(struct rdb_in *in, uint64_t count, struct writing *w, con
         if (!read_raw_id(in, &id) || !rdb_u64(in, &delivered) || !rdb_length(in, &times) ||
             (row = stream_pending_find(w->image, g, id)) == NULL)
             return false;
-        row->delivered = halves_of(delivered);
-        row->times = times < UINT32_MAX ? (uint32_t)times : UINT32_MAX;
+        if (!stream_pending_is_released(w->image, g, row))
+            row->delivered = halves_of(delivered);
+        row->times = stream_times_kept(times);
     }
     return true;
 }
 
-/* Reads the IDs of some pending entries, and gives these entries to a consumer. */
-static bool read_pending(struct rdb_in *in, uint64_t count, struct member *m)
+/* Reads the IDs of some pending entries, and gives these entries to a consumer, or releases them. */
+static bool read_pending(struct rdb_in *in, uint64_t count, struct member *m, bool released)
 {
     struct stream_id id;
     bool sound = true;
 
     for (; sound && count > 0; count--)
         sound = read_raw_id(in, &id) && stream_pending_find(m->w->image, m->group, id) == NULL &&
-                member_give(m, id);
+                (released ? member_release(m, id, 0) : member_give(m, id));
     return sound;
 }
 
@@ -326,7 +327,7 @@ static bool read_consumer(struct rdb_in *in, uint8_t type, struct writing *w, st
         if (type < PAYLOAD_STREAM_7_2)
             active = seen;
         m.consumer->active = halves_of(active != UINT64_MAX ? active : 0); /* -1: never */
-        sound = read_pending(in, count, &m);
+        sound = read_pending(in, count, &m, false);
     }
     rdb_text_free(&name);
     return sound;
@@ -339,7 +340,7 @@ static bool read_released(struct rdb_in *in, struct writing *w, struct slice gro
 
     if (!rdb_length(in, &count))
         return false;
-    return count == 0 || (member_join(&m, w, group, slice_of("")) && read_pending(in, count, &m));
+    return count == 0 || (member_join_nobody(&m, w, group) && read_pending(in, count, &m, true));
 }
 
 static bool read_group(struct rdb_in *in, uint8_t type, struct writing *w)

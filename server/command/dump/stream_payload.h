@@ -5,7 +5,7 @@
  *
  * Since redis 8.6, the settings and ids of XADD IDMP follow. They are skipped, because Corral does not have
  * this option. Since redis 8.8, each group also has a list of the pending entries that XNACK has released.
- * They get a consumer without a name, from which XCLAIM and XAUTOCLAIM can take them. */
+ * Corral writes the format of redis 7.0, in which they belong to a consumer without a name. */
 #ifndef CORRAL_COMMAND_STREAM_PAYLOAD_H
 #define CORRAL_COMMAND_STREAM_PAYLOAD_H
 

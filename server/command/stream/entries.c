@@ -1,12 +1,13 @@
 /* entries.c - XADD, XRANGE, XDEL, XTRIM and similar commands: add, read and remove entries of a stream. */
 #include "server/command/collection/long_reply.h"
 #include "server/command/handlers.h"
-#include "server/command/stream/streams.h"
+#include "server/command/stream/stream_refs.h"
 
 /* ---- trimming ---- */
 
 struct trim_words {
     struct stream_trim trim;
+    enum stream_refs refs;
     bool trims, limited; /* `trims`: there is a MAXLEN or MINID; `limited`: there is a LIMIT */
 };
 
@@ -29,8 +30,10 @@ static bool read_trim_word(struct exec *x, const struct request *rq, uint32_t *i
     uint32_t left = rq->argc - 1 - *i;
 
     *known = left > 0 && (by_length || by_id || slice_is(rq->argv[*i], "limit"));
-    if (!*known)
+    if (!*known) {
+        *known = stream_refs_read(rq->argv[*i], &t->refs);
         return true;
+    }
     ++*i;
     if (!by_length && !by_id) {
         t->limited = true;
@@ -61,7 +64,7 @@ static bool settle_trim(struct exec *x, struct trim_words *t)
 
 static uint64_t trim(struct writing *w, const struct trim_words *t)
 {
-    uint64_t removed = t->trims ? stream_trim(w->image, &t->trim) : 0;
+    uint64_t removed = t->trims ? stream_refs_trim(w, t->refs, &t->trim) : 0;
 
     w->changed = w->changed || removed > 0;
     return removed;

@@ -36,12 +36,13 @@ bool member_open(struct exec *x, const struct key *key, struct slice group, stru
         stream_close(w, NULL);
         return false;
     }
+    m->is_new |= stream_consumer_is_hidden(m->consumer);
     m->consumer->seen = halves_of(stream_now(x));
     w->changed = true;
     return true;
 }
 
-bool member_give(struct member *m, struct stream_id id)
+bool member_take_over(struct member *m, struct stream_id id, uint64_t delivered, uint64_t times)
 {
     struct stream_pending *row;
 
@@ -50,9 +51,28 @@ bool member_give(struct member *m, struct stream_id id)
             return false;
         find_again(m);
     }
-    row->delivered = halves_of(stream_now(m->w->x));
-    row->times = 1;
+    row->delivered = halves_of(delivered);
+    row->times = stream_times_kept(times);
     return true;
+}
+
+bool member_give(struct member *m, struct stream_id id)
+{
+    return member_take_over(m, id, stream_now(m->w->x), 1);
+}
+
+bool member_join_nobody(struct member *m, struct writing *w, struct slice group)
+{
+    if (!member_join(m, w, group, slice_of("")))
+        return false;
+    m->is_new = false;
+    m->serial = stream_group_released(w->image, m->group).next;
+    return true;
+}
+
+bool member_release(struct member *m, struct stream_id id, uint64_t times)
+{
+    return member_take_over(m, id, m->serial++, times);
 }
 
 void member_has_read(struct member *m, struct stream_id id)

@@ -16,6 +16,7 @@ struct member {
     /* After member_close(): the changes are stored. If the store has refused an entry, this is only true for
      * a large stream, which keeps the entries before that one. */
     bool is_stored;
+    uint64_t serial; /* for the next entry of member_release() */
 };
 
 /* Finds the consumer or creates it, and updates the time of its last request. Returns false if the group does
@@ -27,6 +28,13 @@ bool member_join(struct member *m, struct writing *w, struct slice group, struct
 /* Notes that the entry is pending for the consumer, and was delivered for the first time now. Returns false
  * if there is no memory. */
 bool member_give(struct member *m, struct stream_id id);
+/* Like member_give(), for an entry that is delivered again. */
+bool member_take_over(struct member *m, struct stream_id id, uint64_t delivered, uint64_t times);
+/* Like member_join(), for member_release(). Clients do not get to see a new consumer. */
+bool member_join_nobody(struct member *m, struct writing *w, struct slice group);
+/* Notes that the entry is pending, but that no consumer has it. It is claimed after those that were released
+ * earlier. Returns false if there is no memory. */
+bool member_release(struct member *m, struct stream_id id, uint64_t times);
 /* Notes that the group has read up to this entry. The entry must be the next one after the last entry of the
  * group. */
 void member_has_read(struct member *m, struct stream_id id);

@@ -158,13 +158,14 @@ static void xgroup_destroy(struct exec *x, struct request *rq)
 static void xgroup_createconsumer(struct exec *x, struct request *rq)
 {
     struct key key = exec_key(x, rq, 2);
+    const struct stream_consumer *c;
     struct stream_group *g;
     struct writing w;
     struct member m;
 
     if ((g = open_group(x, rq, &w)) == NULL)
         return;
-    if (stream_consumer_find(w.image, g, rq->argv[4]) != NULL) {
+    if ((c = stream_consumer_find(w.image, g, rq->argv[4])) != NULL && !stream_consumer_is_hidden(c)) {
         stream_close(&w, NULL);
         reply_integer(x, 0);
         return;
@@ -185,8 +186,8 @@ static void xgroup_delconsumer(struct exec *x, struct request *rq)
 
     if ((g = open_group(x, rq, &w)) == NULL)
         return;
-    if ((c = stream_consumer_find(w.image, g, rq->argv[4])) != NULL) {
-        pending = c->pending;
+    if ((c = stream_consumer_find(w.image, g, rq->argv[4])) != NULL && !stream_consumer_is_hidden(c)) {
+        pending = stream_consumer_pending(w.image, g, c);
         stream_consumer_remove(w.image, g, c);
         w.changed = true;
     }
@@ -270,13 +271,14 @@ static void reply_summary(struct exec *x, uint8_t *image, const struct stream_gr
     reply_stream_id(x, stream_id_kept(stream_rows_next(image, g, &last)->id));
     mark = reply_array_open(x);
     while ((c = stream_consumer_next(image, g, c)) != NULL) {
+        uint32_t pending = stream_consumer_pending(image, g, c);
         uint8_t digits[ELEMENT_DIGITS];
 
-        if (c->pending == 0)
+        if (pending == 0)
             continue;
         reply_array(x, 2);
         reply_bulk(x, stream_consumer_name(c));
-        reply_bulk(x, (struct slice){digits, i64_to_text(digits, c->pending)});
+        reply_bulk(x, (struct slice){digits, i64_to_text(digits, pending)});
         some++;
     }
     reply_array_close(x, mark, some);
@@ -320,17 +322,18 @@ static void reply_pending(struct exec *x, uint8_t *image, const struct stream_gr
 
     while (count < p->count && (row = stream_rows_next(image, g, &at)) != NULL) {
         const struct stream_consumer *c = stream_consumer_at(image, g, row->consumer);
+        bool released = stream_pending_is_released(image, g, row);
 
         if (stream_id_compare(stream_id_kept(row->id), p->range[1]) > 0)
             break;
-        if (idle_of(x, row) < p->idle_ms ||
-            (p->consumer != NULL && !slice_equals(stream_consumer_name(c), *p->consumer)))
+        if ((!released && idle_of(x, row) < p->idle_ms) ||
+            (p->consumer != NULL && (released || !slice_equals(stream_consumer_name(c), *p->consumer))))
             continue;
         reply_array(x, 4);
         reply_stream_id(x, stream_id_kept(row->id));
         reply_bulk(x, stream_consumer_name(c));
-        reply_integer(x, (int64_t)idle_of(x, row));
-        reply_integer(x, row->times);
+        reply_integer(x, released ? -1 : (int64_t)idle_of(x, row));
+        reply_integer(x, stream_pending_times(row));
         count++;
     }
     reply_array_close(x, mark, (size_t)count);
@@ -395,15 +398,13 @@ static bool open_claimer(struct exec *x, const struct request *rq, struct writin
 static bool claim(struct exec *x, struct member *m, struct stream_id id, const struct claim *c)
 {
     struct stream_pending *row = stream_pending_find(m->w->image, m->group, id);
-    uint32_t times = row != NULL ? row->times : 0;
+    uint64_t times = row != NULL ? row->times : 0;
 
-    if (row == NULL ? !c->force : idle_of(x, row) < c->idle_ms)
+    if (row == NULL ? !c->force
+                    : idle_of(x, row) < c->idle_ms && !stream_pending_is_released(m->w->image, m->group, row))
         return false;
-    if (!member_give(m, id))
+    if (!member_take_over(m, id, c->delivered, c->times >= 0 ? (uint64_t)c->times : times + !c->just_id))
         return false;
-    row = stream_pending_find(m->w->image, m->group, id);
-    row->delivered = halves_of(c->delivered);
-    row->times = c->times >= 0 ? (uint32_t)c->times : times + !c->just_id;
     m->consumer->active = halves_of(stream_now(x));
     if (c->just_id)
         reply_stream_id(x, id);

@@ -65,14 +65,16 @@ static void reply_full_pending(struct exec *x, uint8_t *image, const struct stre
     reply_text(x, "pending");
     mark = reply_array_open(x);
     while (count < most && (row = stream_rows_next(image, g, &at)) != NULL) {
-        if (only != NULL && row->consumer != only->number)
+        bool released = stream_pending_is_released(image, g, row);
+
+        if (only != NULL && (released || row->consumer != only->number))
             continue;
         reply_array(x, only != NULL ? 3 : 4);
         reply_stream_id(x, stream_id_kept(row->id));
         if (only == NULL)
             reply_bulk(x, stream_consumer_name(stream_consumer_at(image, g, row->consumer)));
-        reply_integer(x, (int64_t)halves_join(row->delivered));
-        reply_integer(x, row->times);
+        reply_integer(x, released ? 0 : (int64_t)halves_join(row->delivered));
+        reply_integer(x, stream_pending_times(row));
         count++;
     }
     reply_array_close(x, mark, count);
@@ -87,26 +89,31 @@ static int64_t active_of(const struct stream_consumer *c)
 
 static void reply_full_group(struct exec *x, uint8_t *image, const struct stream_group *g, uint64_t most)
 {
+    uint32_t released = stream_group_released(image, g).count;
     const struct stream_consumer *c = NULL;
 
-    reply_map(x, 7);
+    reply_map(x, 7 + (released > 0));
     reply_text(x, "name");
     reply_bulk(x, stream_group_name(g));
     reply_id(x, "last-delivered-id", stream_id_kept(g->last));
     reply_number(x, "entries-read", halves_join(g->read));
     reply_number(x, "lag", stream_group_lag(image, g));
     reply_number(x, "pel-count", g->pending);
+    if (released > 0) /* clients from before XNACK refuse a reply with this field */
+        reply_number(x, "nacked-count", released);
     reply_full_pending(x, image, g, NULL, most);
     reply_text(x, "consumers");
-    reply_array(x, g->consumers_len);
+    reply_array(x, stream_group_consumers(image, g));
     while ((c = stream_consumer_next(image, g, c)) != NULL) {
+        if (stream_consumer_is_hidden(c))
+            continue;
         reply_map(x, 5);
         reply_text(x, "name");
         reply_bulk(x, stream_consumer_name(c));
         reply_number(x, "seen-time", halves_join(c->seen));
         reply_text(x, "active-time");
         reply_integer(x, active_of(c));
-        reply_number(x, "pel-count", c->pending);
+        reply_number(x, "pel-count", stream_consumer_pending(image, g, c));
         reply_full_pending(x, image, g, c, most);
     }
 }
@@ -175,7 +182,7 @@ static void xinfo_groups(struct exec *x, struct request *rq)
         reply_map(x, 6);
         reply_text(x, "name");
         reply_bulk(x, stream_group_name(g));
-        reply_number(x, "consumers", g->consumers_len);
+        reply_number(x, "consumers", stream_group_consumers(w.image, g));
         reply_number(x, "pending", g->pending);
         reply_id(x, "last-delivered-id", stream_id_kept(g->last));
         reply_number(x, "entries-read", halves_join(g->read));
@@ -203,12 +210,14 @@ static void xinfo_consumers(struct exec *x, struct request *rq)
         reply_error(x, "NOGROUP No such consumer group '%.*s' for key name '%.*s'", EXEC_QUOTED(rq->argv[3]),
                     EXEC_QUOTED(rq->argv[2]));
     else
-        reply_array(x, g->consumers_len);
+        reply_array(x, stream_group_consumers(w.image, g));
     while (g != NULL && (c = stream_consumer_next(w.image, g, c)) != NULL) {
+        if (stream_consumer_is_hidden(c))
+            continue;
         reply_map(x, 4);
         reply_text(x, "name");
         reply_bulk(x, stream_consumer_name(c));
-        reply_number(x, "pending", c->pending);
+        reply_number(x, "pending", stream_consumer_pending(w.image, g, c));
         reply_text(x, "idle");
         reply_integer(x, since_unix(x, halves_join(c->seen)));
         reply_text(x, "inactive");

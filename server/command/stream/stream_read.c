@@ -3,12 +3,14 @@
 
 #include "server/command/collection/blocking.h"
 #include "server/command/handlers.h"
-#include "server/command/stream/stream_consumer.h"
+#include "server/command/stream/stream_idle.h"
 
 struct wish {
     uint64_t count; /* maximum number of entries from each stream */
     bool has_group, no_ack;
     struct slice group, consumer;
+    bool claims; /* pending entries that have been idle for `idle_ms` come before the new ones */
+    uint64_t idle_ms;
     bool blocks;
     span timeout;
     /* the argument of the first key, and the number of keys; the same number of IDs follows */
@@ -36,6 +38,19 @@ static bool read_count(struct exec *x, struct slice word, uint64_t *most)
     return true;
 }
 
+static bool read_claim(struct exec *x, struct slice word, bool of_group, struct wish *w)
+{
+    int64_t ms;
+
+    if (!of_group)
+        return reply_err(x, "The CLAIM option is only supported by XREADGROUP. You called XREAD instead.");
+    if (!slice_to_i64(word, &ms))
+        return reply_err(x, "min-idle-time is not an integer or out of range");
+    w->claims = true;
+    w->idle_ms = (uint64_t)ms;
+    return ms >= 0 || reply_err(x, "min-idle-time must be a positive integer");
+}
+
 /* Reads the options before STREAMS. */
 static bool read_options(struct exec *x, const struct request *rq, bool of_group, struct wish *w)
 {
@@ -48,6 +63,9 @@ static bool read_options(struct exec *x, const struct request *rq, bool of_group
                 return false;
         } else if (slice_is(rq->argv[i], "count") && left > 0) {
             if (!read_count(x, rq->argv[++i], &w->count))
+                return false;
+        } else if (slice_is(rq->argv[i], "claim") && left > 0) {
+            if (!read_claim(x, rq->argv[++i], of_group, w))
                 return false;
         } else if (slice_is(rq->argv[i], "streams") && left > 0) {
             w->first = i + 1;
@@ -221,12 +239,13 @@ static void reply_history(struct exec *x, struct member *m, struct stream_id id,
     if (stream_id_up(&id)) {
         at = stream_rows_from(m->w->image, m->group, id);
         while (count < most && (row = stream_rows_next(m->w->image, m->group, &at)) != NULL) {
-            if (row->consumer != m->consumer->number)
+            if (row->consumer != m->consumer->number ||
+                stream_pending_is_released(m->w->image, m->group, row))
                 continue;
             count++;
             if (reply_stream_one(x, m->w->image, stream_id_kept(row->id))) {
                 row->delivered = halves_of(stream_now(x));
-                row->times++;
+                row->times = stream_times_kept((uint64_t)row->times + 1);
                 m->w->changed = true;
                 continue;
             }
@@ -238,25 +257,27 @@ static void reply_history(struct exec *x, struct member *m, struct stream_id id,
     reply_array_close(x, mark, count);
 }
 
-/* Replies with entries that no consumer of the group has got yet. An entry is written only after it was noted
- * as pending. Returns how many entries there were. */
+/* Replies with entries that no consumer of the group has got yet, after those that it claims. An entry is
+ * written only after it was noted as pending. Returns how many entries there were. */
 static uint64_t give_new(struct exec *x, struct member *m, const struct wish *w)
 {
     size_t mark = reply_array_open(x);
     struct stream_id from = stream_id_kept(m->group->last);
     struct stream_walk walk;
-    uint64_t count = 0;
+    uint64_t count = w->claims ? stream_idle_claim(x, m, w->idle_ms, w->count) : 0;
+    bool has_next = stream_id_up(&from);
 
-    if (!stream_id_up(&from))
-        return 0;
     stream_walk_begin(&walk, m->w->image, from, false);
-    while (count < w->count && stream_walk_next(&walk)) {
+    while (has_next && count < w->count && stream_walk_next(&walk)) {
         if (!w->no_ack && !member_give(m, walk.id))
             break;
         walk.image = m->w->image; /* the image may have moved */
         m->consumer->active = halves_of(stream_now(x));
         member_has_read(m, walk.id);
-        reply_stream_entry(x, &walk);
+        if (w->claims)
+            reply_claimed_entry(x, &walk, 0, 0);
+        else
+            reply_stream_entry(x, &walk);
         count++;
     }
     if (count > 0)
@@ -264,20 +285,28 @@ static uint64_t give_new(struct exec *x, struct member *m, const struct wish *w)
     return count;
 }
 
+/* Returns after how many ms the request can be answered from this stream if nobody changes it: 0 if it can be
+ * answered now, and UINT64_MAX for never. */
+static uint64_t wait_ms(struct exec *x, const struct key *key, const struct wish *w)
+{
+    const struct stream_group *g;
+    struct reading r;
+    uint64_t ms = 0;
+
+    if (reading_retry(x, key, COLLECTION_STREAM, &r) != ACCESS_FOUND)
+        return 0;
+    g = stream_group_look(r.image, w->group);
+    if (g != NULL && stream_id_compare(stream_end_id(r.image, true), stream_id_kept(g->last)) <= 0)
+        ms = w->claims ? stream_idle_wait_ms(x, r.image, g, w->idle_ms) : UINT64_MAX;
+    reading_close(&r);
+    return ms;
+}
+
 /* Returns true if the client is waiting and there is still nothing new. The request of a waiting client is
  * executed after each change of the stream, and must change nothing in this case. */
 static bool waits_in_vain(struct exec *x, const struct key *key, const struct wish *w)
 {
-    const struct stream_group *g;
-    struct reading r;
-    bool some;
-
-    if (!x->for_waiting_client || reading_reopen(x, key, COLLECTION_STREAM, &r) != ACCESS_FOUND)
-        return false;
-    g = stream_group_look(r.image, w->group);
-    some = g == NULL || stream_id_compare(stream_end_id(r.image, true), stream_id_kept(g->last)) > 0;
-    reading_close(&r);
-    return !some;
+    return x->for_waiting_client && wait_ms(x, key, w) > 0;
 }
 
 /* Replies with one of the streams. Returns how many streams were written: 0 if there is nothing new. If an
@@ -360,6 +389,25 @@ static bool settle_ids(struct exec *x, const struct request *rq, const struct wi
     return true;
 }
 
+/* A request with CLAIM also looks again if no entry is about to become idle, because other clients can get
+ * entries meanwhile, or change their times with XCLAIM. */
+static span time_to_claim(struct exec *x, const struct request *rq, const void *arg)
+{
+    enum { LOOK_LEAST_MS = 10, LOOK_MOST_MS = 1000 };
+    const struct wish *w = arg;
+    uint64_t least = w->idle_ms == 0 || w->idle_ms > LOOK_MOST_MS ? LOOK_MOST_MS
+                     : w->idle_ms < LOOK_LEAST_MS                 ? LOOK_LEAST_MS
+                                                                  : w->idle_ms;
+
+    for (uint32_t i = 0; i < w->streams; i++) {
+        struct key key = exec_key(x, rq, w->first + i);
+        uint64_t ms = wait_ms(x, &key, w);
+
+        least = ms < least ? ms : least;
+    }
+    return (span){(int64_t)least};
+}
+
 static void read_or_wait(struct exec *x, const struct request *rq, bool of_group)
 {
     struct request settled = {0};
@@ -371,6 +419,7 @@ static void read_or_wait(struct exec *x, const struct request *rq, bool of_group
         return;
     waiting.keys = (struct key_words){w.first, w.first + w.streams - 1, 1, 0};
     waiting.timeout = w.timeout;
+    waiting.time_to_look = w.claims ? time_to_claim : NULL;
     if (!w.blocks) {
         if (!waiting.take(x, rq, &w))
             reply_null_array(x);

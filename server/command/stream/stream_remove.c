@@ -1,13 +1,10 @@
 /* stream_remove.c - XDELEX and XACKDEL: remove entries, and say what happens to groups that still need them.
  */
 #include "server/command/handlers.h"
-#include "server/command/stream/streams.h"
+#include "server/command/stream/stream_refs.h"
 
 struct removal {
-    /* KEEP_PENDING leaves the entries in the groups' lists of pending entries, as XDEL does. ONLY_IF_DONE
-     * removes an entry only if all groups have read and acknowledged it. */
-    enum { KEEP_PENDING, DROP_PENDING, ONLY_IF_DONE } groups;
-    bool has_groups; /* the option was given */
+    enum stream_refs refs;
     uint32_t first, count;
 };
 
@@ -35,42 +32,18 @@ static bool read_entry_ids(struct exec *x, const struct request *rq, uint32_t *i
 
 static bool read_removal(struct exec *x, const struct request *rq, uint32_t i, struct removal *r)
 {
-    static const char *const words[] = {"keepref", "delref", "acked"};
-
     *r = (struct removal){0};
     while (i < rq->argc) {
-        unsigned w = 0;
-
         if (r->count == 0 && slice_is(rq->argv[i], "ids")) {
             if (!read_entry_ids(x, rq, &i, r))
                 return false;
             continue;
         }
-        while (w < sizeof words / sizeof *words && !slice_is(rq->argv[i], words[w]))
-            w++;
-        if (w == sizeof words / sizeof *words || r->has_groups)
+        if (!stream_refs_read(rq->argv[i], &r->refs))
             return reply_syntax_error(x);
-        r->groups = w;
-        r->has_groups = true;
         i++;
     }
     return r->count > 0 || reply_syntax_error(x);
-}
-
-/* Returns true if a group has not read the entry yet, or if a consumer has not acknowledged it. */
-static bool is_needed(uint8_t *image, struct stream_id id)
-{
-    for (const struct stream_group *g = NULL; (g = stream_group_next(image, g)) != NULL;) {
-        if (stream_id_compare(id, stream_id_kept(g->last)) > 0 || stream_pending_find(image, g, id) != NULL)
-            return true;
-    }
-    return false;
-}
-
-static void drop_pending(uint8_t *image, struct stream_id id)
-{
-    for (const struct stream_group *g = NULL; (g = stream_group_next(image, g)) != NULL;)
-        stream_pending_remove(image, stream_group_find(image, stream_group_name(g)), id);
 }
 
 /* `group` is NULL for XDELEX. XACKDEL removes only entries that are pending in its group. */
@@ -96,9 +69,7 @@ static void remove_entries(struct exec *x, const struct request *rq, const struc
             reply_integer(x, NO_ENTRY);
             continue;
         }
-        if (r->groups == DROP_PENDING)
-            drop_pending(w.image, id);
-        if (r->groups == ONLY_IF_DONE && is_needed(w.image, id))
+        if (!stream_refs_let_go(&w, r->refs, id))
             result = STILL_NEEDED;
         else
             removed |= stream_remove(w.image, id);

@@ -182,9 +182,14 @@ void reply_stream_id(struct exec *x, struct stream_id id)
 
 void reply_stream_entry(struct exec *x, struct stream_walk *walk)
 {
+    reply_stream_entry_of(x, walk, 2);
+}
+
+void reply_stream_entry_of(struct exec *x, struct stream_walk *walk, size_t parts)
+{
     struct slice field, value;
 
-    reply_array(x, 2);
+    reply_array(x, parts);
     reply_stream_id(x, walk->id);
     reply_array(x, 2 * (size_t)walk->pairs);
     while (walk->pairs > 0) {

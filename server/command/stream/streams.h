@@ -48,6 +48,8 @@ enum { STREAM_ID_TEXT = 41 };
 size_t stream_id_print(uint8_t text[STREAM_ID_TEXT], struct stream_id id);
 /* Replies with the current entry of a walk: its ID, and an array of fields and values. */
 void reply_stream_entry(struct exec *x, struct stream_walk *walk);
+/* The same, as the first two of `parts` elements. The caller writes the others. */
+void reply_stream_entry_of(struct exec *x, struct stream_walk *walk, size_t parts);
 /* Replies with an array of up to `most` entries. range[0] is the lower ID, also if `back` is true. */
 void reply_stream_range(struct exec *x, const uint8_t *image, const struct stream_id range[2], uint64_t most,
                         bool back);
