@@ -81,12 +81,16 @@ void member_has_read(struct member *m, struct stream_id id)
     struct stream_id deleted = stream_id_kept(s->deleted), last = stream_id_kept(m->group->last);
     uint64_t read = halves_join(m->group->read);
 
-    if (read != STREAM_READ_UNKNOWN && (stream_id_is_zero(deleted) || stream_id_compare(last, deleted) > 0))
+    /* If this is the first entry of the stream, trimming may have removed some that the group has not read.
+     */
+    if (read != STREAM_READ_UNKNOWN && (stream_id_is_zero(deleted) || stream_id_compare(last, deleted) > 0) &&
+        (m->has_read || stream_id_compare(id, stream_end_id(m->w->image, false)) != 0))
         read++;
     else if (s->added > 0)
         read = stream_added_up_to(m->w->image, id);
     m->group->read = halves_of(read);
     stream_id_keep(m->group->last, id);
+    m->has_read = true;
 }
 
 enum store_status member_close(struct member *m)

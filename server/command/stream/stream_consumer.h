@@ -16,6 +16,7 @@ struct member {
     /* After member_close(): the changes are stored. If the store has refused an entry, this is only true for
      * a large stream, which keeps the entries before that one. */
     bool is_stored;
+    bool has_read;   /* member_has_read() was called */
     uint64_t serial; /* for the next entry of member_release() */
 };
 
