@@ -36,6 +36,8 @@
 #include "server/request/parse.h"
 #include "server/script/script.h"
 #include "server/server.h"
+#include "server/store/eviction/moved.h"
+#include "server/store/packing/repack.h"
 #include "server/nodes/remote/waits_check.h"
 #include "server/nodes/standby/standby.h"
 
@@ -48,10 +50,7 @@ enum {
     /* Maintenance may use one part in TICK_PART of the time since the last step. So it keeps up with any
      * load, and clients wait only briefly. */
     TICK_PART = 4,
-    /* The same for packing existing values, which takes minutes if there are many. */
-    PACK_PART = 20,
-    PACK_STEP_US = 20, /* then the worker looks for requests */
-    PACK_MOST_US = 200,
+    PACK_STEP_US = 10,   /* then the worker looks for requests */
     DRAIN_WAIT_MS = 50,  /* maximum time between two checks whether the time is over */
     CLOCK_STEP_MS = 500, /* if the wall clock was set by less, this is not logged */
     LAST_CALL_MS = 200,
@@ -269,21 +268,20 @@ static unsigned tick_budget_us(const struct worker *w)
     return (unsigned)us * (unsigned)option_live(w->exec.options, active_expire_effort);
 }
 
-/* Packs some of the existing values, after the store has got a new dictionary. */
+static int64_t ticks_ns(void)
+{
+    return (int64_t)ticks_to_ns(ticks_now());
+}
+
+/* Packs values if the worker has time left, and makes some plain again if it is saturated. */
 static void pack_values(struct worker *w)
 {
-    uint64_t now = ticks_now();
+    enum store_pack_need need = store_pack_need(w->exec.local);
 
-    w->packs_ns += (int64_t)ticks_to_ns(ticks_between(w->packs_since, now)) / PACK_PART;
-    if (w->packs_ns > PACK_MOST_US * 1000)
-        w->packs_ns = PACK_MOST_US * 1000;
-    w->packs_since = now;
-    if (w->packs_ns <= 0)
-        return;
-    w->store_packs = store_pack(w->exec.store, w->index, w->now, PACK_STEP_US);
-    w->packs_ns -= (int64_t)ticks_to_ns(ticks_between(now, ticks_now()));
-    if (w->packs_ns < -PACK_MOST_US * 1000) /* the thread did not have the processor all the time */
-        w->packs_ns = -PACK_MOST_US * 1000;
+    store_thaw(w->exec.local, w->now, w->leisure.thaws);
+    w->store_packs |= need != PACK_NEED_NONE;
+    if (need == PACK_NEED_NOW || (w->store_packs && leisure_has_time(&w->leisure, ticks_ns())))
+        w->store_packs = store_pack(w->exec.local, w->now, PACK_STEP_US);
 }
 
 /* Does the regular work that is due. */
@@ -291,8 +289,6 @@ static void worker_tick(struct worker *w)
 {
     int64_t period = 1000 / option_live(w->exec.options, hz);
 
-    if (w->store_packs || w->ticks_ms >= w->next_tick_ms)
-        pack_values(w);
     if (w->store_busy || w->ticks_ms >= w->next_tick_ms) {
         tick_store(w, tick_budget_us(w));
         w->store_ticked = ticks_now();
@@ -300,6 +296,7 @@ static void worker_tick(struct worker *w)
     if (w->ticks_ms < w->next_tick_ms)
         return;
     w->next_tick_ms = w->ticks_ms + (period > 0 ? period : 1);
+    w->store_packs = w->has_dictionary = store_packs(w->exec.store);
     worker_set_limits(w);
     if (w->ticks_ms >= w->next_sweep_ms) {
         w->next_sweep_ms = w->ticks_ms + SWEEP_MS;
@@ -335,7 +332,7 @@ static int sleep_ms(const struct worker *w)
         left = timers_next(&w->timers).ms - w->steady.ms;
     if (w->store_busy || w->blob_fades || w->copies_wait || w->touched != NULL || w->shaking != NULL ||
         w->left != NULL || left <= 0 || push_waits(w) || (w->links != NULL && links_wait(w->links)) ||
-        (w->store_packs && w->packs_ns > 0))
+        (w->store_packs && leisure_has_time(&w->leisure, ticks_ns())))
         return 0;
     if (w->store_packs)
         return 1;
@@ -360,13 +357,11 @@ static int send_or_go_on(struct worker *w)
 
 /* `found` is the number of events in the last turn. If busy-poll-us is set, the worker looks for more work
  * for that long before it sleeps. Otherwise, worker-pauses may let some requests gather first. */
-static int wait_for_work(struct worker *w, int found)
+static int wait_for_events(struct worker *w, int found)
 {
     int64_t spin_ns = (int64_t)option_live(w->exec.options, busy_poll_us) * 1000;
     int n, timeout_ms;
 
-    if (w->links != NULL && w->links->dirty != NULL && (n = send_or_go_on(w)) > 0)
-        return n;
     if (spin_ns > 0 && found > 0) {
         int64_t start = clock_ticks_ns();
 
@@ -380,6 +375,23 @@ static int wait_for_work(struct worker *w, int found)
         loop_pause(w->loop, found, w->ticks_ms))
         counter_add(&w->counters, worker_pauses, 1);
     return loop_wait(w->loop, timeout_ms);
+}
+
+static int wait_for_work(struct worker *w, int found)
+{
+    int64_t from, to;
+    int n;
+
+    if (w->links != NULL && w->links->dirty != NULL && (n = send_or_go_on(w)) > 0)
+        return n;
+    if (!w->has_dictionary)
+        return wait_for_events(w, found);
+    from = ticks_ns();
+    n = wait_for_events(w, found);
+    to = ticks_ns();
+    if (leisure_waited(&w->leisure, from, to))
+        leisure_review(&w->leisure, to, machine_run_delay_ns(), store_unpack_ns(w->exec.local));
+    return n;
 }
 
 static bool stopping(const struct worker *w)
@@ -612,7 +624,9 @@ void worker_run(struct worker *w)
         n = wait_for_work(w, n);
         worker_look_at_clock(w);
         turn(w, n);
-        if (w->store_busy || w->store_packs || w->ticks_ms >= w->next_tick_ms)
+        if (w->has_dictionary)
+            pack_values(w);
+        if (w->store_busy || w->ticks_ms >= w->next_tick_ms)
             worker_tick(w);
         if (w->left != NULL)
             push_forget_some(w);

@@ -1,9 +1,11 @@
 #include "server/base/machine.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <sched.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -166,4 +168,16 @@ unsigned machine_cores(const char *root)
 
     cores = least(cores, limit_of_groups(&cpu, root) / 1000);
     return cores > 0 ? (unsigned)cores : 1;
+}
+
+int64_t machine_run_delay_ns(void)
+{
+    char text[64] = "", *second;
+    int fd = open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0)
+        return 0;
+    second = read(fd, text, sizeof text - 1) > 0 ? strchr(text, ' ') : NULL;
+    close(fd);
+    return second != NULL ? strtoll(second, NULL, 10) : 0;
 }

@@ -27,4 +27,8 @@ bool machine_has_huge_pages(const char *root);
  * each period. */
 unsigned machine_cores(const char *root);
 
+/* Returns all time in which this thread could have run, but had to wait for a CPU. Returns 0 if the kernel
+ * does not tell. */
+int64_t machine_run_delay_ns(void);
+
 #endif

@@ -22,6 +22,7 @@
 #include "server/metrics/counters.h"
 #include "server/metrics/prefixes.h"
 #include "server/options/options.h"
+#include "server/pack/leisure.h"
 #include "server/store/store.h"
 
 /* The version of redis that clients see, because they compare versions to find out which commands exist. For
@@ -297,8 +298,7 @@ struct worker {
     int64_t next_tick_ms;  /* when worker_tick() is due again */
     uint64_t store_ticked; /* when the last maintenance of the store ended, in ticks */
     int64_t held_ns;       /* since when frames to other nodes wait for those of the next turns; 0: none do */
-    uint64_t packs_since;  /* when the worker last looked whether it may pack values, in ticks */
-    int64_t packs_ns;      /* how long it may pack values now */
+    struct leisure leisure; /* how much time the worker has left for packing */
     int64_t next_sweep_ms;
     int64_t next_attack_log_ms;
     struct log_limit log;               /* limits how many lines clients can cause in the log */
@@ -313,11 +313,12 @@ struct worker {
     unsigned heirs_asked;
     /* The node stops: each client's connection closes with the reply to its next request. */
     bool last_call;
-    bool finishing;   /* the last part of the shutdown: new connections are closed as soon as possible */
-    bool copies_wait; /* standby_turn() has more to do */
-    bool blob_fades;  /* blob_fade() has more to do */
-    bool store_busy;  /* store_tick() has more to do, and wants to be called again soon */
-    bool store_packs; /* store_pack() has more to do */
+    bool finishing;      /* the last part of the shutdown: new connections are closed as soon as possible */
+    bool copies_wait;    /* standby_turn() has more to do */
+    bool blob_fades;     /* blob_fade() has more to do */
+    bool store_busy;     /* store_tick() has more to do, and wants to be called again soon */
+    bool store_packs;    /* store_pack() has more to do */
+    bool has_dictionary; /* the store had one at the last tick */
     struct worker_inbox inbox;
     /* The version of the users' rights that all sessions of this worker already use. */
     _Atomic uint64_t users_seen;

@@ -12,6 +12,7 @@ enum {
     LEVEL = 1,     /* level 3 saves up to 10 % more, but its tables are four times as large */
     COUNTED = 300, /* samples that say how often each byte occurs. With more, values hardly get smaller */
     MAGIC = 4,     /* bytes of the number with which each frame of zstd begins */
+    FRAME_MAX = PACK_VALUE_MAX - PACK_VALUE_MAX / 4,
 };
 
 /* clang-format off */
@@ -103,7 +104,7 @@ struct packer {
     size_t taken; /* bytes of the frame that packer_take() has copied */
     /* Room for a frame. The header of a packed value replaces the last bytes of the magic number, which is
      * the same for all frames. */
-    uint8_t frame[MAGIC + PACK_VALUE_MAX];
+    uint8_t frame[MAGIC + FRAME_MAX];
     uint8_t plain[PACK_VALUE_MAX];
 };
 
@@ -158,7 +159,7 @@ struct slice packer_pack(struct packer *p, const struct dictionary *d, struct sl
 
 unsigned packer_take(struct packer *p, const uint8_t *packed, size_t len)
 {
-    if (len < PACK_HEADER || len > PACK_VALUE_MAX)
+    if (len < PACK_HEADER || len > FRAME_MAX)
         return 0;
     p->taken = MAGIC - PACK_HEADER + len;
     racy_read(p->frame + MAGIC - PACK_HEADER, packed, len);
@@ -170,15 +171,19 @@ struct slice packer_taken(const struct packer *p)
     return (struct slice){p->frame + MAGIC, p->taken - MAGIC};
 }
 
-struct slice packer_unpack(struct packer *p, const struct dictionary *d)
+struct slice packer_unpack_to(struct packer *p, const struct dictionary *d, uint8_t *to)
 {
     static const uint8_t magic[MAGIC] = {0x28, 0xb5, 0x2f, 0xfd};
     uint32_t expected = packed_length(p->frame + MAGIC - PACK_HEADER);
     size_t len;
 
     memcpy(p->frame, magic, sizeof magic);
-    len =
-        zstd.ZSTD_decompress_usingDDict(p->unpack, p->plain, sizeof p->plain, p->frame, p->taken, d->unpack);
+    len = zstd.ZSTD_decompress_usingDDict(p->unpack, to, PACK_VALUE_MAX, p->frame, p->taken, d->unpack);
     CHECK(len == expected);
-    return (struct slice){p->plain, len};
+    return (struct slice){to, len};
+}
+
+struct slice packer_unpack(struct packer *p, const struct dictionary *d)
+{
+    return packer_unpack_to(p, d, p->plain);
 }

@@ -16,8 +16,8 @@
 #include "server/base/racy.h"
 
 enum {
-    PACK_VALUE_MIN = 64, /* shorter values save too little */
-    PACK_VALUE_MAX = 16 * 1024,
+    PACK_VALUE_MIN = 64,            /* shorter values save too little */
+    PACK_VALUE_MAX = 64 * 1024 - 1, /* the header has two bytes for the length */
     PACK_HEADER = 3,
     PACK_NUMBERS = 256, /* dictionaries have numbers from 1 to 255 */
     PACK_DICTIONARY_MAX = 64 * 1024,
@@ -55,6 +55,8 @@ unsigned packer_take(struct packer *packer, const uint8_t *packed, size_t len);
 struct slice packer_taken(const struct packer *packer);
 /* Returns the plain value, which stays valid until the next packer_unpack() with this packer. */
 struct slice packer_unpack(struct packer *packer, const struct dictionary *dictionary);
+/* The same, but the plain value is written to `to`, which has room for PACK_VALUE_MAX bytes. */
+struct slice packer_unpack_to(struct packer *packer, const struct dictionary *dictionary, uint8_t *to);
 
 /* These may also read a value that a writer is changing. Then the result may be wrong. */
 static inline uint8_t packed_number(const uint8_t *packed)

@@ -5,7 +5,8 @@
 
 enum {
     BYTES = 6 << 20,
-    TRIED_PART = 6, /* one of this number of values is not for the dictionary, but to try it */
+    PIECE_MAX = 16 * 1024, /* of one value. So SAMPLE_ENOUGH of the longest ones have room */
+    TRIED_PART = 6,        /* one of this number of values is not for the dictionary, but to try it */
 };
 
 struct sample {
@@ -41,6 +42,8 @@ void sample_add(struct sample *s, struct slice value, const struct dictionary *n
 {
     if (sample_is_full(s) || value.len < PACK_VALUE_MIN || value.len > PACK_VALUE_MAX)
         return;
+    if (value.len > PIECE_MAX)
+        value.len = PIECE_MAX;
     memcpy(s->bytes + s->len, value.data, value.len);
     s->len += value.len;
     s->now[s->count] = now;
@@ -54,7 +57,7 @@ unsigned sample_count(const struct sample *s)
 
 bool sample_is_full(const struct sample *s)
 {
-    return s->count == SAMPLE_VALUES || s->len + PACK_VALUE_MAX > BYTES;
+    return s->count == SAMPLE_VALUES || s->len + PIECE_MAX > BYTES;
 }
 
 struct dictionary *sample_train(const struct sample *s, uint8_t number)

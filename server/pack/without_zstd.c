@@ -59,3 +59,9 @@ struct slice packer_unpack(struct packer *packer, const struct dictionary *dicti
     (void)packer, (void)dictionary;
     CHECK_UNREACHABLE();
 }
+
+struct slice packer_unpack_to(struct packer *packer, const struct dictionary *dictionary, uint8_t *to)
+{
+    (void)packer, (void)dictionary, (void)to;
+    CHECK_UNREACHABLE();
+}

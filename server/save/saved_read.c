@@ -20,6 +20,7 @@
 #include "server/nodes/handover/parcel.h"
 #include "server/save/saved.h"
 #include "server/store/eviction/moved.h"
+#include "server/store/packing/repack.h"
 
 enum { TOGETHER = 16, TEND_US = 5000 };
 
@@ -172,7 +173,7 @@ static void *read_chunks(void *arg)
         /* Otherwise, the last items would push out the first ones before these are packed. */
         (void)store_train(r->server->store, false);
         (void)store_tick(r->server->store, me->worker->index, me->worker->now, TEND_US);
-        (void)store_pack(r->server->store, me->worker->index, me->worker->now, TEND_US);
+        (void)store_pack(me->worker->exec.local, me->worker->now, TEND_US);
         if (me->worker->index == 0)
             supervisor_ask_for_time();
     }

@@ -12,7 +12,6 @@
 #include "server/store/shard.h"
 
 #include "server/base/check.h"
-#include "server/store/packing.h"
 
 enum {
     LOW_WATER = 3,     /* a run begins if fewer segments are free */
@@ -63,43 +62,16 @@ static bool begin(struct shard *s, uint32_t longest)
         return false;
     if (best > RUN_DEAR)
         shard_give_slack(s);
+    /* The last target of a run is usually not full, and the next run often begins behind it. */
+    uint32_t older = s->log.segments[start].older;
     *c = (struct compaction){.source = start,
+                             .target = older,
+                             .target_generation = s->log.segments[older].generation,
                              .source_generation = s->log.segments[start].generation,
                              .left = best,
                              .run = best,
                              .looked_at = c->looked_at};
     return true;
-}
-
-/* Begins a run over the next segments whose values were not packed with the current dictionary. The run is
- * not for writers to continue, because packing would delay them. */
-static bool begin_packing(struct shard *s)
-{
-    enum { MOST = 64 };
-    const struct segment *g = s->log.segments;
-
-    for (unsigned queue = 0; queue < LOG_QUEUES; queue++) {
-        uint32_t newest = s->log.queues[queue].newest, start = 0, left = 0;
-        if (newest != 0 && g[newest].pack_round != s->log.pack_round)
-            segment_seal(&s->log, queue); /* a run contains only closed segments */
-        for (uint32_t n = s->log.queues[queue].oldest; n != 0 && left < MOST; n = g[n].newer) {
-            bool old = g[n].pack_round != s->log.pack_round;
-            if (left != 0 && !old)
-                break;
-            if (old && left++ == 0)
-                start = n;
-        }
-        if (left == 0)
-            continue;
-        s->compaction = (struct compaction){.source = start,
-                                            .source_generation = g[start].generation,
-                                            .left = left,
-                                            .looked_at = s->compaction.looked_at,
-                                            .packs = true};
-        return true;
-    }
-    s->packing.behind = false;
-    return false;
 }
 
 static bool is_same(const struct shard *s, uint32_t segment, uint32_t generation)
@@ -120,14 +92,14 @@ void compact_forget(struct shard *s, uint32_t segment)
     c->target = 0;
 }
 
-/* Reserves room for `size` bytes of the item in the current target of the run, or in a new target. */
-static item_ref target_append(struct shard *s, const struct found *f, uint32_t size)
+/* Reserves room for the item in the current target of the run, or in a new target. */
+static item_ref target_append(struct shard *s, const struct found *f)
 {
     struct compaction *c = &s->compaction;
     item_ref ref = 0;
 
     if (is_same(s, c->target, c->target_generation) && shard_expiry_fits(s, f, c->target))
-        ref = segment_append_to(&s->log, c->target, size);
+        ref = segment_append_to(&s->log, c->target, f->shape.size);
     if (ref != 0)
         return ref;
     uint32_t target = segment_insert_before(&s->log, c->source, s->now);
@@ -135,7 +107,7 @@ static item_ref target_append(struct shard *s, const struct found *f, uint32_t s
         return 0;
     c->target = target;
     c->target_generation = s->log.segments[target].generation;
-    return segment_append_to(&s->log, target, size);
+    return segment_append_to(&s->log, target, f->shape.size);
 }
 
 /* Continues with the next segment of the run. */
@@ -154,32 +126,8 @@ static void next_source(struct shard *s, uint32_t next)
     c->source_generation = s->log.segments[next].generation;
 }
 
-/* Copies an item to the target. If the run packs values, it packs this one. Returns false if there is no
- * room. */
-static bool copy(struct shard *s, const struct found *f)
-{
-    uint32_t flag = word0_flags(f->shape.word0) & ITEM_PACKED;
-    struct slice value = item_value(f->item, &f->shape);
-    item_ref to;
-
-    if (s->compaction.packs)
-        value = packing_renew(s, f, &flag);
-    to = target_append(s, f, item_round(f->shape.key_at + f->shape.key_len + (uint32_t)value.len));
-    if (to == 0)
-        return false;
-    if (value.data != item_value(f->item, &f->shape).data) {
-        shard_relocate_as(s, f, to, value, flag);
-        return true;
-    }
-    if (!s->compaction.packs)
-        segment_inherits(&s->log, s->compaction.target, segment_of(&s->log, f->ref));
-    shard_relocate(s, f, to);
-    return true;
-}
-
-/* Copies one batch of items. Returns the number of bytes that it has processed. A batch that is packed ends
- * after at least `bytes`, because packing an item takes as long as copying ten. */
-static uint32_t work(struct shard *s, uint64_t bytes)
+/* Copies one batch of items. Returns the number of bytes that it has processed. */
+static uint32_t work(struct shard *s)
 {
     struct compaction *c = &s->compaction;
     struct {
@@ -194,7 +142,7 @@ static uint32_t work(struct shard *s, uint64_t bytes)
     }
     const struct segment *g = &s->log.segments[c->source];
     uint32_t next = g->newer;
-    while (n < BATCH && c->source_at < g->used && (!c->packs || c->source_at - from < bytes)) {
+    while (n < BATCH && c->source_at < g->used) {
         item_ref ref = segment_ref(&s->log, c->source, c->source_at);
         struct item_shape shape;
         item_read(segment_item(&s->log, ref), &shape);
@@ -216,10 +164,12 @@ static uint32_t work(struct shard *s, uint64_t bytes)
             shard_tell_of(s, &f, CHANGE_EXPIRED);
             continue;
         }
-        if (!copy(s, &f)) {
+        item_ref to = target_append(s, &f);
+        if (to == 0) {
             compact_forget(s, 0);
             return passed;
         }
+        shard_relocate(s, &f, to);
     }
     if (!is_same(s, c->source, c->source_generation)) { /* its last item was moved, so the segment is free */
         s->stats.compacted++;
@@ -234,47 +184,31 @@ void compact_step(struct shard *s, uint32_t appended)
 {
     struct compaction *c = &s->compaction;
 
-    if (__builtin_expect(c->left == 0 || c->packs, 1)) {
+    if (__builtin_expect(c->left == 0, 1)) {
         if (s->log.in_use + LOW_WATER < s->log.limit || s->log.in_use == c->looked_at)
             return;
         c->looked_at = s->log.in_use;
-        compact_forget(s, 0);
         if (!begin(s, RUN_MAX_EARLY))
             return;
     }
     for (uint64_t bytes = (uint64_t)appended * (c->run + 1); c->left != 0;) {
-        uint32_t done = work(s, bytes);
+        uint32_t done = work(s);
         if (done >= bytes)
             return;
-        bytes -= done;
-    }
-}
-
-static void proceed(struct shard *s, uint32_t bytes)
-{
-    while (s->compaction.left != 0) {
-        uint32_t done = work(s, bytes);
-        if (done >= bytes)
-            break;
         bytes -= done;
     }
 }
 
 bool compact_slice(struct shard *s, uint32_t longest, uint32_t bytes)
 {
-    if (s->compaction.packs)
-        compact_forget(s, 0);
     if (s->compaction.left == 0 && !begin(s, longest))
         return false;
-    proceed(s, bytes);
-    return true;
-}
-
-bool compact_pack(struct shard *s, uint32_t bytes)
-{
-    if (!s->packing.behind || (s->compaction.left == 0 && !begin_packing(s)))
-        return false;
-    proceed(s, bytes);
+    while (s->compaction.left != 0) {
+        uint32_t done = work(s);
+        if (done >= bytes)
+            break;
+        bytes -= done;
+    }
     return true;
 }
 
@@ -283,13 +217,11 @@ bool compact_one(struct shard *s, uint32_t longest)
     enum { TRIES = 3 };
     uint32_t before = s->log.in_use;
 
-    if (s->compaction.packs)
-        compact_forget(s, 0);
     for (unsigned i = 0; i < TRIES; i++) {
         if (s->compaction.left == 0 && !begin(s, longest))
             return false;
         while (s->compaction.left != 0)
-            work(s, UINT64_MAX);
+            work(s);
         if (s->log.in_use < before)
             return true;
     }

@@ -6,7 +6,7 @@
 #include "server/store/edit_inside.h"
 #include "server/store/eviction/policy_change.h"
 #include "server/store/eviction/sampling.h"
-#include "server/store/packing.h"
+#include "server/store/packing/packing.h"
 
 struct found __attribute__((noinline)) edit_find_again(struct store_edit *e)
 {

@@ -9,7 +9,7 @@
 #include "server/store/eviction/policy_change.h"
 #include "server/store/eviction/sampling.h"
 #include "server/store/eviction/moved.h"
-#include "server/store/packing.h"
+#include "server/store/packing/packing.h"
 #include "server/store/removals.h"
 
 static bool lies_in_item(const struct store_edit *e, struct slice part)
@@ -99,7 +99,7 @@ static bool walk_stops_at(const struct shard *s, uint32_t segment, uint32_t at)
 {
     const struct segment_queue *q = &s->log.queues[s->log.segments[segment].queue];
 
-    return (s->walk.segment == segment && s->walk.at == at) ||
+    return (s->walk.segment == segment && s->walk.at == at) || s->log.segments[segment].pack_at == at ||
            (s->compaction.source == segment && s->compaction.source_at == at) ||
            (q->oldest == segment && q->oldest_at == at) || s->policy_change.places != NULL;
 }
@@ -551,19 +551,23 @@ static enum store_status put_quietly(struct store_edit *e, const struct store_va
         plan_groups(e, v, &f, &plan);
     bool is_blob =
         value_len + e->key.len + ITEM_OVERHEAD_MAX > s->log_item_max || is_changed_in_place(v, value_len);
-    if (__builtin_expect(packing_is_on(s) || v->packed, 0) && !is_blob)
-        packing_pack(e, v, &plan);
+    bool packs = packing_is_on(s) && packing_suits(e, v);
+    if (__builtin_expect(v->packed, 0))
+        plan.flags |= ITEM_PACKED;
     bool is_new = f.ref == 0;
     if (is_blob) {
         status = put_blob(e, v, &plan);
         f = find_for(e);
-    } else if (f.ref != 0 && put_in_place(e, &f, &plan)) {
+    } else if (f.ref != 0 && (!packs || packing_allows_place(e, &f)) && put_in_place(e, &f, &plan)) {
         item_read(f.item, &f.shape);
         edit_touch_written(s, &f);
+        packs = false;
     } else {
         status = put_elsewhere(e, &plan, 0, v);
         f = find_for(e);
     }
+    if (packs && status == STORE_OK && f.ref != 0)
+        packing_note_stored(e, v, &f);
     if (status == STORE_NO_SPACE)
         keep_count_refusal(e, kept_bytes);
     if (is_new && f.ref != 0)

@@ -4,7 +4,7 @@
 #include "server/store/eviction/keep_full.h"
 #include "server/store/eviction/policy_change.h"
 #include "server/store/eviction/sampling.h"
-#include "server/store/packing.h"
+#include "server/store/packing/packing.h"
 
 /* Writes a copy of `old` to `to` and the new bytes over it. If there is a gap between them, it is filled
  * with zeros. */

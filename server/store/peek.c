@@ -3,7 +3,7 @@
 #include "server/base/spin.h"
 #include "server/store/dropped.h"
 #include "server/store/eviction/sampling.h"
-#include "server/store/packing.h"
+#include "server/store/packing/packing.h"
 
 /* ---- keys ---- */
 
@@ -388,7 +388,8 @@ peek_at(struct store *store, struct store_local *local, const struct key *key, i
         if (__builtin_expect((word0_flags(shape_of_item->word0) & (ITEM_BLOB | ITEM_PACKED)) == 0, 1))
             return PEEK_HIT;
         if (word0_flags(shape_of_item->word0) & ITEM_PACKED) {
-            if (wants_value && !packing_unpack_seen(store, local, peek))
+            bool is_hot = count_hit && bucket_hits(sight.bucket, sight.slot) == EVICT_HITS_MAX;
+            if (wants_value && !packing_unpack_seen(local, key, is_hot ? sight.ref : 0, peek))
                 continue;
             if (!wants_value) {
                 peek->len = packed_length(peek->value);

@@ -69,7 +69,7 @@ static void start_afresh(struct segment_log *log, uint32_t number, instant now)
     g->generation++;
     g->visit_ms = g->due_ms = INT64_MAX;
     g->visit_gap_ms = 0;
-    g->pack_round = log->pack_round;
+    g->pack_at = PACK_AT_NONE;
     log->last_base = base_for(log, now);
     __atomic_store_n(&log->bases[number], log->last_base, __ATOMIC_RELAXED);
 }
@@ -95,6 +95,18 @@ static uint32_t take(struct segment_log *log, instant now)
     return number;
 }
 
+static void forget_packing(struct segment_log *log, uint32_t number)
+{
+    struct segment *g = &log->segments[number];
+
+    if (g->pack_at == PACK_AT_NONE)
+        return;
+    g->pack_at = PACK_AT_NONE;
+    log->queues[g->queue].unpacked--;
+    if (log->packs == number)
+        log->packs = 0;
+}
+
 static void unlink_segment(struct segment_log *log, uint32_t number)
 {
     struct segment *g = &log->segments[number];
@@ -117,6 +129,7 @@ void segment_release(struct segment_log *log, uint32_t number)
     struct segment *g = &log->segments[number];
 
     CHECK(g->live == 0 && g->state != SEGMENT_FREE);
+    forget_packing(log, number);
     unlink_segment(log, number);
     g->state = SEGMENT_FREE;
     g->generation++;
@@ -174,6 +187,7 @@ void segment_join_queues(struct segment_log *log)
         a->oldest_at = b->oldest_at;
     }
     a->newest = b->newest;
+    a->unpacked += b->unpacked;
     *b = (struct segment_queue){0};
 }
 
@@ -278,6 +292,7 @@ void segment_died(struct segment_log *log, item_ref ref, uint32_t size)
     if (g->state == SEGMENT_SEALED) {
         segment_release(log, number);
     } else {
+        forget_packing(log, number);
         g->used = 0;
         g->generation++;
         g->visit_ms = g->due_ms = INT64_MAX;
@@ -307,6 +322,45 @@ void segment_expires(struct segment_log *log, uint32_t number, instant when)
         log->due_ms = when.ms;
 }
 
+/* ---- items that wait for packing ---- */
+
+void segment_pack_from(struct segment_log *log, item_ref ref)
+{
+    struct segment *g = &log->segments[segment_of(log, ref)];
+
+    if (segment_packs_later(log, ref))
+        return;
+    log->queues[g->queue].unpacked += g->pack_at == PACK_AT_NONE;
+    g->pack_at = segment_offset(log, ref);
+}
+
+item_ref segment_next_to_pack(struct segment_log *log)
+{
+    /* Packing saves most for the items that stay longest: kept ones, then those of the main queue, and in
+     * each queue the newest ones. */
+    for (unsigned queue = LOG_QUEUES; log->packs == 0 && queue-- > 0;) {
+        if (log->queues[queue].unpacked == 0)
+            continue;
+        log->packs = log->queues[queue].newest;
+        while (log->segments[log->packs].pack_at == PACK_AT_NONE)
+            log->packs = log->segments[log->packs].older;
+        CHECK(log->packs != 0);
+    }
+    return log->packs != 0 ? segment_ref(log, log->packs, log->segments[log->packs].pack_at) : 0;
+}
+
+void segment_pack_passed(struct segment_log *log, item_ref ref, uint32_t size)
+{
+    uint32_t number = segment_of(log, ref);
+    struct segment *g = &log->segments[number];
+
+    g->pack_at += size;
+    if (g->pack_at == g->used)
+        forget_packing(log, number);
+}
+
+/* ---- checking ---- */
+
 void segment_log_check(const struct segment_log *log)
 {
     uint64_t live = 0;
@@ -314,26 +368,29 @@ void segment_log_check(const struct segment_log *log)
 
     for (unsigned queue = 0; queue < LOG_QUEUES; queue++) {
         const struct segment_queue *q = &log->queues[queue];
-        uint32_t older = 0;
+        uint32_t older = 0, unpacked = 0;
         for (uint32_t number = q->oldest; number != 0; number = log->segments[number].newer) {
             const struct segment *g = &log->segments[number];
             CHECK(g->queue == queue && g->older == older);
             CHECK(g->state == SEGMENT_SEALED || (g->state == SEGMENT_OPEN && number == q->newest));
             CHECK(g->live <= g->used && g->used <= log->segment_bytes);
             uint32_t counted = 0;
+            bool packs_at_item = false;
             for (uint32_t at = 0; at < g->used;) {
                 struct item_shape s;
                 item_read(segment_item(log, segment_ref(log, number, at)), &s);
                 CHECK(s.size >= ITEM_HEADER && at + s.size <= g->used);
                 counted += word0_flags(s.word0) & ITEM_DEAD ? 0 : s.size;
+                packs_at_item |= at == g->pack_at;
                 at += s.size;
             }
-            CHECK(counted == g->live);
+            CHECK(counted == g->live && packs_at_item == (g->pack_at != PACK_AT_NONE));
+            unpacked += packs_at_item;
             live += g->live;
             in_use++;
             older = number;
         }
-        CHECK(q->newest == older);
+        CHECK(q->newest == older && q->unpacked == unpacked);
     }
     for (uint32_t number = log->warm; number != 0; number = log->segments[number].older)
         warm++;

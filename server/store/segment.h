@@ -15,6 +15,8 @@
 /* The eviction policy uses the first queues. It does not see the last two, see keep.h and own_writes.h. */
 enum { QUEUE_KEPT = EVICT_QUEUES_MAX, QUEUE_SPARED, LOG_QUEUES };
 
+enum { PACK_AT_NONE = INT32_MAX }; /* no item of the segment waits for packing */
+
 enum segment_state { SEGMENT_FREE = 0, SEGMENT_OPEN, SEGMENT_SEALED };
 
 struct segment {
@@ -24,7 +26,7 @@ struct segment {
     uint32_t generation;   /* increases each time the segment is used again from its start */
     uint8_t queue, state;
     uint16_t visit_gap_ms; /* how long expiry waits between two walks through the segment, see expiry.c */
-    uint32_t pack_round;   /* see segment_log.pack_round */
+    uint32_t pack_at;      /* the items from this offset on wait for packing, see packing.h */
     int64_t visit_ms;      /* no item of the segment expires before this time. INT64_MAX: no item expires */
     int64_t due_ms;        /* the same, but without the pause between two walks */
 };
@@ -32,6 +34,7 @@ struct segment {
 struct segment_queue {
     uint32_t oldest, newest; /* 0: empty */
     uint32_t oldest_at;      /* the policy has looked at the oldest segment up to this offset */
+    uint32_t unpacked;       /* number of segments with items that wait for packing */
 };
 
 struct segment_log {
@@ -42,9 +45,6 @@ struct segment_log {
     int64_t *bases;
     uint32_t segment_bytes, shift;
     uint32_t segments_max; /* number of segments that the arena can address */
-    /* increases when the shard gets another dictionary. The values of a segment with the same number were
-     * packed with it, as far as possible */
-    uint32_t pack_round;
 
     /* Readers use only the fields above, so the others have a cache line of their own. */
     _Alignas(64) uint32_t limit; /* number of segments that may be in use at the same time */
@@ -56,6 +56,7 @@ struct segment_log {
     int64_t due_ms; /* no segment has an earlier due_ms */
     uint64_t live;  /* bytes of all live items */
     struct segment_queue queues[LOG_QUEUES];
+    uint32_t packs; /* the segment that is being packed. 0: none */
 };
 
 /* The segments use at most `memory` bytes. Returns false if there is not enough memory or address space. */
@@ -112,13 +113,17 @@ static inline uint32_t segment_dead_at(const struct segment_log *log, uint32_t n
 void segment_resize(struct segment_log *log, item_ref ref, uint32_t before, uint32_t size, uint32_t left);
 /* Notes that an item of this segment expires at `when`. */
 void segment_expires(struct segment_log *log, uint32_t number, instant when);
-/* Call this when an item moves from one segment to another as it is. If its value was packed with an older
- * dictionary, the new segment needs another look, too. */
-static inline void segment_inherits(struct segment_log *log, uint32_t to, uint32_t from)
+/* Returns true if the item at `ref` waits for packing. */
+static inline bool segment_packs_later(const struct segment_log *log, item_ref ref)
 {
-    if (log->segments[from].pack_round != log->pack_round)
-        log->segments[to].pack_round = log->segments[from].pack_round;
+    return segment_offset(log, ref) >= log->segments[segment_of(log, ref)].pack_at;
 }
+/* From now on, the item at `ref` and those behind it in its segment wait for packing. */
+void segment_pack_from(struct segment_log *log, item_ref ref);
+/* Returns an item that waits for packing, or 0 if there is none. The item may be dead. */
+item_ref segment_next_to_pack(struct segment_log *log);
+/* Call this for the result of segment_next_to_pack(), when this item does not wait any more. */
+void segment_pack_passed(struct segment_log *log, item_ref ref, uint32_t size);
 /* Removes a segment without live items from its queue. */
 void segment_release(struct segment_log *log, uint32_t number);
 /* Returns the memory of up to n free segments to the system, but keeps `keep` of them. Returns how many

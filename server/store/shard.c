@@ -9,7 +9,7 @@
 #include "server/store/copied.h"
 #include "server/store/dropped.h"
 #include "server/store/eviction/policy_change.h"
-#include "server/store/packing.h"
+#include "server/store/packing/packing.h"
 #include "server/store/pages.h"
 
 enum { LOG_SPARE = 16 << 20 }; /* additional addresses for the log, for segments that are being moved */
@@ -109,7 +109,7 @@ void shard_destroy(struct shard *s)
     flushed_forget(s);
     while (s->overdue.count > 0)
         free(s->overdue.names[--s->overdue.count]);
-    packer_free(&s->packing.packer);
+    free(s->packing.plain);
     pages_release(s->host.nodes, s->nodes_bytes);
     removals_free(s);
     index_destroy(&s->index);
@@ -260,6 +260,8 @@ static void has_moved(struct shard *s, const struct found *f, item_ref to)
         item_read(copy, &moved.shape); /* the copy may be packed, unlike the old item */
         shard_note_due(s, &moved);
     }
+    if (__builtin_expect(segment_packs_later(&s->log, f->ref), 0))
+        segment_pack_from(&s->log, to);
     index_replace(&s->index, f->place, to);
     bury(s, f);
     s->changes++;
@@ -275,11 +277,12 @@ void shard_relocate(struct shard *s, const struct found *f, item_ref to)
 }
 
 /* Call this after the item of `f` has moved to `to`, if it weighs more or less there. */
-static void has_new_weight(struct shard *s, const struct found *f, item_ref to, uint32_t weight)
+static void has_new_weight(struct shard *s, const struct found *f, item_ref to, uint32_t before,
+                           uint32_t weight)
 {
-    shard_weighs(s, to, weight, f->shape.size);
+    shard_weighs(s, to, weight, before);
     if (shard_tracks(s, &(struct found){.ref = to, .shape = f->shape}) && s->type->resized != NULL)
-        s->type->resized(s->policy, s->type->linked ? f->place.id : to, f->shape.size, weight,
+        s->type->resized(s->policy, s->type->linked ? f->place.id : to, before, weight,
                          shard_queue_of(s, to));
 }
 
@@ -288,30 +291,32 @@ void shard_relocate_wider(struct shard *s, const struct found *f, item_ref to)
     uint8_t *copy = segment_item(&s->log, to);
 
     policy_change_claim(s, f->place.id);
-    segment_inherits(&s->log, segment_of(&s->log, to), segment_of(&s->log, f->ref));
     racy_store32(copy, f->shape.word0 | WORD0_FLAG(ITEM_HAS_EXPIRY));
     racy_store32(copy + ITEM_HEADER, 0);
     racy_write(copy + ITEM_HEADER + 4, f->item + ITEM_HEADER, f->shape.size - ITEM_HEADER);
     has_moved(s, f, to);
-    has_new_weight(s, f, to, f->shape.size + 4);
+    has_new_weight(s, f, to, f->shape.size, f->shape.size + 4);
 }
 
 void shard_relocate_as(struct shard *s, const struct found *f, item_ref to, struct slice value, uint32_t flag)
 {
-    uint8_t *copy = segment_item(&s->log, to);
-    uint32_t value_at = f->shape.key_at + f->shape.key_len,
-             weight = item_round(value_at + (uint32_t)value.len);
-    uint32_t flags = (word0_flags(f->shape.word0) & ~(uint32_t)ITEM_PACKED) | flag;
+    struct found now = {.item = segment_item(&s->log, to)};
+    uint32_t value_at = f->shape.key_at + f->shape.key_len, before = (uint32_t)shard_weight_of(f);
+    uint32_t flags = (word0_flags(f->shape.word0) & ~(uint32_t)(ITEM_PACKED | ITEM_BLOB)) | flag;
+    struct blob *old = word0_flags(f->shape.word0) & ITEM_BLOB ? item_blob_of(f).blob : NULL;
 
     policy_change_claim(s, f->place.id);
-    racy_write(copy, f->item, value_at);
-    racy_store32(copy, word0_make(f->shape.key_len, (uint32_t)value.len, flags));
-    racy_write(copy + value_at, value.data, value.len);
+    racy_write(now.item, f->item, value_at);
+    racy_store32(now.item, word0_make(f->shape.key_len, (uint32_t)value.len, flags));
+    racy_write(now.item + value_at, value.data, value.len);
+    item_read(now.item, &now.shape);
     packing_count(s, f->item, &f->shape, -1);
-    if (flag != 0)
-        packing_count_item(s, value, 1);
+    packing_count(s, now.item, &now.shape, 1);
+    s->stats.blob_items += (uint64_t)(flag == ITEM_BLOB) - (old != NULL);
+    s->blob_bytes += shard_weight_of(&now) - now.shape.size - (before - f->shape.size);
     has_moved(s, f, to);
-    has_new_weight(s, f, to, weight);
+    has_new_weight(s, f, to, before, (uint32_t)shard_weight_of(&now));
+    blob_unpin(&old);
 }
 
 bool shard_move_to_queue(struct shard *s, const struct found *f, unsigned to)
@@ -332,7 +337,6 @@ bool shard_move_to_queue(struct shard *s, const struct found *f, unsigned to)
             s->host.nodes[f->place.id] = 0;
     }
     shard_weighs(s, f->ref, 0, weight);
-    segment_inherits(&s->log, segment_of(&s->log, now.ref), segment_of(&s->log, f->ref));
     shard_relocate(s, f, now.ref);
     shard_weighs(s, now.ref, weight, 0);
     s->keep.items += (uint64_t)(to == QUEUE_KEPT) - (from == QUEUE_KEPT);

@@ -62,7 +62,6 @@ struct compaction {
     /* number of segments at the beginning of the run. This is the price for one free segment */
     uint32_t run;
     uint32_t looked_at; /* number of used segments when the shard last searched for a run */
-    bool packs;         /* the run does not look for dead bytes, but packs the values that it copies */
 };
 
 struct expiry_walk {
@@ -105,14 +104,24 @@ struct drop_walk {
     int64_t stale_until_ms;
 };
 
+/* A packer needs too much memory for a small shard, so several shards share one. */
+struct shared_packer {
+    _Alignas(64) pthread_mutex_t lock; /* taken after the lock of a shard */
+    struct packer *packer;
+};
+
 /* How the shard packs its values, see packing.h. */
 struct shard_packing {
-    struct dictionaries with;                   /* pack new values */
-    struct packer *packer;                      /* exists if a value may be packed */
+    struct dictionaries with; /* pack the values that wait */
+    /* These two unpack for edits and scans. They exist if a value may be packed. */
+    struct shared_packer *shared;
+    uint8_t *plain;
     _Atomic(struct dictionary *) *dictionaries; /* those of the store, by their numbers */
     /* the plain value of the item that is being edited. NULL: it was not unpacked yet */
     struct slice value;
-    bool behind; /* some segments may contain values that should be packed with another dictionary */
+    _Atomic bool behind; /* store_pack() may have work here. Workers read this without the lock */
+    uint64_t holes;      /* dead bytes that packing has left since it last compacted the log */
+    uint64_t thawed;     /* number of values that store_thaw() has made plain */
     uint64_t plain_bytes, packed_bytes; /* of the packed values */
     uint32_t items[PACK_NUMBERS];       /* packed with each dictionary */
     uint8_t failures[256];
@@ -398,7 +407,8 @@ void shard_drop(struct shard *s, const struct found *f, enum evict_reason why);
 void shard_relocate(struct shard *s, const struct found *f, item_ref to);
 /* The same, but the item gets room for an expiry, which it must not have yet. So it needs 4 bytes more. */
 void shard_relocate_wider(struct shard *s, const struct found *f, item_ref to);
-/* Like shard_relocate(), but stores the value in another form. `flag` is ITEM_PACKED if it is packed. */
+/* Like shard_relocate(), but stores the value in another form: `flag` is ITEM_PACKED, ITEM_BLOB or 0. With
+ * ITEM_BLOB, `value` is an item_blob, whose pin then belongs to the item. */
 void shard_relocate_as(struct shard *s, const struct found *f, item_ref to, struct slice value,
                        uint32_t flag);
 /* Moves an item to the newest end of another queue. The policy forgets it, or gets it as a new item. This
@@ -465,9 +475,6 @@ bool compact_one(struct shard *s, uint32_t longest);
 /* Does a part of a compaction that processes about `bytes`. If none is running, it starts one. Returns
  * false if there is nothing to compact. */
 bool compact_slice(struct shard *s, uint32_t longest, uint32_t bytes);
-/* Packs values with the current dictionary, and processes about `bytes`. Returns false if there is nothing to
- * do. */
-bool compact_pack(struct shard *s, uint32_t bytes);
 /* Ends the running compaction if it uses this segment. If segment is 0, this always ends it. */
 void compact_forget(struct shard *s, uint32_t segment);
 

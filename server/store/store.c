@@ -9,8 +9,8 @@
 #include "server/store/dropped.h"
 #include "server/store/eviction/policy_change.h"
 #include "server/store/eviction/sampling.h"
-#include "server/store/packing.h"
-#include "server/store/training.h"
+#include "server/store/packing/packing.h"
+#include "server/store/packing/training.h"
 
 enum {
     MIB = 1 << 20,
@@ -490,7 +490,7 @@ static bool is_half_empty(const struct shard *s)
 static bool tend(struct shard *s, instant now)
 {
     enum { ITEMS = 64, EVICTIONS = 8, SEGMENTS_BACK = 1, WARM_MIN = 4, HAND_OVER = 64 };
-    enum { COPIED = 8 * 1024, RUN_MAX = 64, RUN_HALF_EMPTY = 3, PACKS_WITH = 4 };
+    enum { COPIED = 8 * 1024, RUN_MAX = 64, RUN_HALF_EMPTY = 3 };
     bool more;
 
     s->now = now;
@@ -502,11 +502,9 @@ static bool tend(struct shard *s, instant now)
         return true; /* the index and the log are faster to tidy when all expired items are gone */
     bool surplus = shard_evict_surplus(s, EVICTIONS);
     more |= surplus;
-    /* While store_pack() copies the items, it needs some segments, and removes the dead bytes. */
-    uint32_t packs = s->packing.behind ? PACKS_WITH : 0;
-    if (s->weight <= s->capacity && s->log.in_use > s->log_target + packs)
+    if (s->weight <= s->capacity && s->log.in_use > s->log_target)
         more |= compact_slice(s, RUN_MAX, COPIED) || shard_evict_one(s);
-    else if (packs == 0 && is_half_empty(s))
+    else if (is_half_empty(s))
         more |= compact_slice(s, RUN_HALF_EMPTY, COPIED);
     uint32_t keep = s->log.in_use / 32 + WARM_MIN;
     if (s->log.in_use + keep > s->log_target)
@@ -719,6 +717,9 @@ void store_stats(struct store *store, struct store_stats *out)
             out->packed += s->packing.items[n];
         out->packed_bytes += s->packing.packed_bytes;
         out->packed_plain_bytes += s->packing.plain_bytes;
+        out->thawed += s->packing.thawed;
+        for (unsigned queue = 0; queue < LOG_QUEUES && packing_is_on(s); queue++)
+            out->pack_backlog_bytes += (uint64_t)s->log.queues[queue].unpacked * s->log.segment_bytes;
     }
     out->memory_bytes = out->segment_bytes + out->index_bytes + out->policy_bytes + out->blob_bytes;
     out->dictionary_bytes = atomic_load_explicit(&store->training.bytes, memory_order_relaxed);

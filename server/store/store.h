@@ -581,9 +581,6 @@ void store_shape(struct store *store, const struct store_shaper *shaper);
  * compaction, returning memory to the system. Returns true if more work is waiting. Call it about every
  * 1/hz seconds, and again while it returns true. */
 bool store_tick(struct store *store, unsigned worker, instant now, unsigned budget_us);
-/* Packs existing values with the current dictionaries, for about `budget_us`. Returns true if there are more.
- * This is not a part of store_tick(), because it takes minutes for a large store. */
-bool store_pack(struct store *store, unsigned worker, instant now, unsigned budget_us);
 
 /* Returns the key of a hash that has expired fields, or NULL if there is none. store_tick() finds these
  * keys. The caller removes the expired fields, a few at a time, and frees the result. */
@@ -722,6 +719,8 @@ struct store_stats {
     uint64_t packed;      /* items whose values are packed */
     /* the bytes that the packed values use, and those that they would use if they were plain */
     uint64_t packed_bytes, packed_plain_bytes;
+    uint64_t pack_backlog_bytes; /* of the segments with items that wait for packing */
+    uint64_t thawed;             /* values that were made plain again, see repack.h */
     uint64_t dictionary_bytes;
     uint64_t relocated; /* items that were copied by compaction or by the policy */
     uint64_t segments_compacted;

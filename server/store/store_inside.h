@@ -49,9 +49,10 @@ struct training {
     /* protects the following fields. A thread that needs a shard, too, takes this lock first */
     pthread_mutex_t lock;
     enum store_packing mode;
-    bool has_packers;           /* all workers and shards have what they need to pack and unpack */
-    struct store_local *locals; /* of all workers */
-    struct trainer *trainer;    /* exists as soon as packing was on */
+    bool has_packers;             /* all workers and shards have what they need to pack and unpack */
+    struct shared_packer *shared; /* for the shards: as many as there are workers, or shards */
+    struct store_local *locals;   /* of all workers */
+    struct trainer *trainer;      /* exists as soon as packing was on */
 };
 
 struct store {
@@ -96,6 +97,23 @@ struct store {
     _Atomic int64_t keep_drops_ms;             /* until this time of the steady clock, no drop is forgotten */
 };
 
+enum { THAWS_MOST = 64 };
+
+/* What a worker needs for repack.h. */
+struct repacking {
+    uint32_t turn;         /* the shard in which the worker packs next */
+    uint64_t left_plain;   /* bytes that it has stored since it last found nothing to pack */
+    int64_t debt;          /* bytes that it has to pack even if it has no time left */
+    uint64_t unpack_ticks; /* all time that its reads have needed for unpacking */
+    bool thaws;            /* its reads choose values to be made plain */
+    uint32_t passed;       /* reads that could have chosen one */
+    uint32_t chosen_len;
+    struct {
+        uint64_t hash;
+        item_ref ref;
+    } chosen[THAWS_MOST];
+};
+
 struct store_local {
     struct store *store;
     void *owner;      /* passed to observers as `by` */
@@ -125,7 +143,9 @@ struct store_local {
     } actors[16];
     bool unsettled; /* see store_local_is_unsettled() */
     _Atomic uint8_t
-        unpacks_with;         /* number of the dictionary that this worker is using without a lock. 0: none */
+        unpacks_with; /* number of the dictionary that this worker is using without a lock. 0: none */
+    _Atomic uint8_t packs_with; /* the same, for packing */
+    struct repacking repacking;
     struct store_local *next; /* see training.locals */
     uint64_t probes;
     struct removals_hot hot_misses[REMOVALS_HOT];

@@ -85,7 +85,7 @@ int do_pack_try(struct node *node, int argc, char **argv)
     }
     if (sample_count(found.sample) < SAMPLE_ENOUGH) {
         printf("Only %u of %u random keys have strings of %d bytes to %d KB. This is too little to try.\n",
-               sample_count(found.sample), found.keys, PACK_VALUE_MIN, PACK_VALUE_MAX / 1024);
+               sample_count(found.sample), found.keys, PACK_VALUE_MIN, (PACK_VALUE_MAX + 1) / 1024);
         return 1;
     }
     if ((share = try_packing(found.sample)) == 0)

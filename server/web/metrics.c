@@ -144,6 +144,11 @@ static void memory(struct server *server, struct out *to)
     gauge(to, "items_packed", "Number of keys whose values are packed.", (double)s.packed);
     gauge(to, "packed_saved_bytes", "Memory that packing saves.",
           (double)(s.packed_plain_bytes - s.packed_bytes));
+    gauge(to, "packed_backlog_bytes", "Memory with values that wait until a worker has time to pack them.",
+          (double)s.pack_backlog_bytes);
+    head(to, "packed_thawed_items_total", "counter",
+         "Packed values that were made plain again, because a worker was saturated.");
+    say(to, "corral_packed_thawed_items_total %llu\n", (unsigned long long)s.thawed);
     head(to, "sampled_misses_total", "counter",
          "Misses of one key in 64, by the reason why the key is gone.");
     for (unsigned i = 0; i < REMOVAL_CAUSES; i++)

@@ -30,6 +30,17 @@ with socket.create_connection(("127.0.0.1", port)) as s:
 PYTHON
 }
 
+has_no_backlog() { [ "$(info packed_items)" -gt 0 ] && [ "$(info packed_backlog_bytes)" -eq 0 ]; }
+
+# Like fill, but leaves the node the time to pack.
+fill_slowly()
+{
+    for from in $(seq "$1" 20000 $(($2 - 1))); do
+        fill "$from" $((from + 20000))
+        eventually has_no_backlog
+    done
+}
+
 has_packed() { [ "$(info packed_items)" -ge "$1" ]; }
 
 @test "existing and new values are packed, and all commands see the plain values" {
@@ -68,7 +79,7 @@ has_packed() { [ "$(info packed_items)" -ge "$1" ]; }
 
 @test "a full node with packed values keeps its items when it restarts" {
     start_node --maxmemory 24mb --pack yes --save-file "$BATS_TEST_TMPDIR/items"
-    fill 0 140000
+    fill_slowly 0 140000
     before=$(cli DBSIZE)
     [ "$before" -gt 100000 ]
     stop_node
@@ -185,7 +196,7 @@ has_packed() { [ "$(info packed_items)" -ge "$1" ]; }
     fill 20000 60000
     eventually has_packed 30000
     evicted=$(info evicted_keys)
-    fill 0 100000
+    fill_slowly 0 100000
     [ "$(cli DBSIZE)" -gt 95000 ]
     echo "$evicted evicted before, $(info evicted_keys) in all"
 }

@@ -137,7 +137,6 @@ static void requeue(void *ctx, evict_id id, unsigned queue, unsigned hits)
         CHECK(to != 0);
     }
     index_set_hits(&s->index, f.place.id, hits);
-    segment_inherits(&s->log, segment_of(&s->log, to), segment_of(&s->log, f.ref));
     shard_relocate(s, &f, to);
 }
 

@@ -16,8 +16,9 @@
 
 #include "server/pack/pack.h"
 #include "server/store/item.h"
+#include "server/store/packing/repack.h"
 
-enum { KEYS = 4000, VALUE_MAX = 20000, MIB = 1 << 20 };
+enum { KEYS = 4000, VALUE_MAX = 70000, MIB = 1 << 20 };
 
 struct model_item {
     bool present;
@@ -32,6 +33,7 @@ struct rig {
     instant now;
     uint64_t dice;
     unsigned hits;
+    bool thaws;
 };
 
 static uint32_t roll(struct rig *r, uint32_t n)
@@ -84,7 +86,7 @@ static void do_put(struct rig *r, uint32_t k)
     static uint8_t bytes[VALUE_MAX];
     char text[32];
     struct key key = key_of(r, k, text);
-    uint32_t len = make_value(r, k, roll(r, 20) == 0 ? roll(r, VALUE_MAX) : 50 + roll(r, 600), bytes);
+    uint32_t len = make_value(r, k, roll(r, 60) == 0 ? roll(r, VALUE_MAX) : 50 + roll(r, 600), bytes);
     uint32_t cut = roll(r, 4) == 0 ? roll(r, len + 1) : len;
     struct store_value v = {
         .head = {bytes, cut}, .tail = {bytes + cut, len - cut}, .wants_cas = roll(r, 9) == 0};
@@ -180,7 +182,7 @@ static void check_scanned(void *arg, const struct scan_item *item)
 
 static void tend(struct rig *r)
 {
-    while (store_pack(r->store, 0, r->now, 1000) || store_tick(r->store, 0, r->now, 1000))
+    while (store_pack(r->local, r->now, 1000) || store_tick(r->store, 0, r->now, 1000))
         ;
 }
 
@@ -194,10 +196,13 @@ static void churn(struct rig *r, unsigned steps)
         case 2: do_change(r, k); break;
         default: do_peek(r, k); break;
         }
+        if (roll(r, 10) == 0)
+            store_thaw(r->local, r->now, r->thaws);
         if (roll(r, 20) == 0)
             r->now.ms += roll(r, 30);
         if (roll(r, 300) == 0) {
-            store_pack(r->store, 0, r->now, 200);
+            store_pack(r->local, r->now, 200);
+            r->thaws = roll(r, 3) == 0;
             store_tick(r->store, 0, r->now, 200);
         }
     }
@@ -274,6 +279,7 @@ static void readers_get_plain_values(void **state)
                     break;
         }
         assert_true(r->hits > 10000);
+        assert_true(stats_of(r).thawed > 0);
         rig_free(r);
     }
 }
@@ -348,6 +354,145 @@ static void packing_begins_when_it_saves_more_than_it_needs(void **state)
         tend(r);
     }
     assert_int_equal(stats_of(r).packed, 10000);
+    rig_free(r);
+}
+
+/* Returns a store in which 10,000 similar values are packed. */
+static struct rig *packed_rig(uint64_t memory, const char *policy)
+{
+    struct rig *r = rig_new(memory, policy, 13);
+
+    store_similar(r, 0, 10000);
+    learn(r);
+    tend(r);
+    assert_int_equal(stats_of(r).packed, 10000);
+    return r;
+}
+
+static void assert_value(struct rig *r, const char *name, struct slice value)
+{
+    struct key key = store_key(r->store, slice_of(name));
+    struct store_peek peek;
+    enum peek_status status = store_peek(r->store, r->local, &key, r->now, true, &peek);
+
+    assert_int_not_equal(status, PEEK_MISS);
+    assert_true(slice_equals((struct slice){peek.value, peek.len}, value));
+    if (status == PEEK_BLOB)
+        blob_unpin(&peek.blob);
+}
+
+static void writers_pack_nothing(void **state)
+{
+    struct rig *r = packed_rig(64 * MIB, "s3fifo");
+
+    (void)state;
+    assert_int_equal(store_pack_need(r->local), PACK_NEED_NONE);
+    store_similar(r, 9000, 11000);
+    assert_int_equal(stats_of(r).packed, 9000);
+    assert_true(stats_of(r).pack_backlog_bytes >= 2000 * 600);
+    assert_int_equal(store_pack_need(r->local), PACK_NEED_SOON);
+    tend(r);
+    assert_int_equal(stats_of(r).packed, 11000);
+    assert_int_equal(stats_of(r).pack_backlog_bytes, 0);
+    assert_int_equal(store_pack_need(r->local), PACK_NEED_NONE);
+    rig_free(r);
+}
+
+static void a_value_in_the_place_of_an_incompressible_one_is_packed(void **state)
+{
+    struct rig *r = packed_rig(64 * MIB, "s3fifo");
+    uint8_t value[600];
+
+    (void)state;
+    put(r->store, r->local, "more:x", (struct slice){value, make_value(r, 10, sizeof value, value)});
+    tend(r);
+    assert_int_equal(stats_of(r).packed, 10000);
+    put(r->store, r->local, "more:x", (struct slice){value, make_value(r, 11, sizeof value, value)});
+    tend(r);
+    assert_int_equal(stats_of(r).packed, 10001);
+    rig_free(r);
+}
+
+static void values_that_are_never_evicted_do_not_wait_when_memory_is_short(void **state)
+{
+    struct rig *r = packed_rig(16 * MIB, "lru");
+
+    (void)state;
+    assert_true(store_set_policy(r->store, EVICT_NOTHING, NULL));
+    for (uint32_t k = 10000; k < 50000; k += 100) { /* plain, they would need 25 MB */
+        store_similar(r, k, k + 100);
+        if (store_pack_need(r->local) == PACK_NEED_NOW)
+            (void)store_pack(r->local, r->now, 0);
+    }
+    assert_int_equal(stats_of(r).items, 50000);
+    store_check(r->store);
+    rig_free(r);
+}
+
+/* The log takes values of up to 32 KB here, so a page is a blob while it is plain. */
+static void pages_are_packed_and_thawed(void **state)
+{
+    static uint8_t page[PACK_VALUE_MAX + 1];
+    struct rig *r = packed_rig(64 * MIB, "s3fifo");
+    struct slice longest = {page, make_value(r, 1, sizeof page, page) - 1}, too_long = {page, sizeof page};
+
+    (void)state;
+    put(r->store, r->local, "page:longest", longest);
+    put(r->store, r->local, "page:too long", too_long);
+    tend(r);
+    assert_int_equal(stats_of(r).packed, 10001);
+    assert_in_range(stats_of(r).blob_bytes, sizeof page, sizeof page * 3 / 2);
+    store_check(r->store);
+    for (unsigned i = 0; i < 10; i++) {
+        store_thaw(r->local, r->now, true);
+        assert_value(r, "page:longest", longest);
+        assert_value(r, "page:too long", too_long);
+    }
+    assert_int_equal(stats_of(r).packed, 10000);
+    assert_true(stats_of(r).blob_bytes >= 2 * longest.len);
+    store_check(r->store);
+    tend(r);
+    assert_int_equal(stats_of(r).packed, 10001);
+    rig_free(r);
+}
+
+static void read_similar(struct rig *r, uint32_t k)
+{
+    char name[32];
+    struct store_peek peek;
+
+    snprintf(name, sizeof name, "more:%u", k);
+    struct key key = store_key(r->store, slice_of(name));
+    assert_int_equal(store_peek(r->store, r->local, &key, r->now, true, &peek), PEEK_HIT);
+}
+
+/* Reads each of the first 100 keys 50 times, and 2,500 others twice. */
+static void read_few_often(struct rig *r, bool thaws)
+{
+    for (uint32_t i = 0; i < 5000; i++) {
+        read_similar(r, roll(r, 100));
+        read_similar(r, (thaws ? 1000 : 5000) + i / 2);
+        store_thaw(r->local, r->now, thaws);
+    }
+}
+
+static void only_values_with_many_reads_are_thawed(void **state)
+{
+    struct rig *r = packed_rig(64 * MIB, "s3fifo");
+
+    (void)state;
+    read_few_often(r, true);
+    assert_in_range(stats_of(r).thawed, 95, 100);
+    assert_int_equal(stats_of(r).packed, 10000 - stats_of(r).thawed);
+    tend(r);
+    read_few_often(r, false);
+    assert_int_equal(stats_of(r).packed, 10000);
+    rig_free(r);
+
+    r = packed_rig(64 * MIB, "s3fifo");
+    assert_true(store_set_policy(r->store, EVICT_NOTHING, NULL));
+    read_few_often(r, true);
+    assert_int_equal(stats_of(r).thawed, 0);
     rig_free(r);
 }
 
@@ -516,6 +661,11 @@ int main(void)
         cmocka_unit_test(readers_get_plain_values),
         cmocka_unit_test(existing_values_are_packed_too),
         cmocka_unit_test(packing_begins_when_it_saves_more_than_it_needs),
+        cmocka_unit_test(writers_pack_nothing),
+        cmocka_unit_test(a_value_in_the_place_of_an_incompressible_one_is_packed),
+        cmocka_unit_test(values_that_are_never_evicted_do_not_wait_when_memory_is_short),
+        cmocka_unit_test(pages_are_packed_and_thawed),
+        cmocka_unit_test(only_values_with_many_reads_are_thawed),
         cmocka_unit_test(old_dictionaries_are_freed),
         cmocka_unit_test(large_prefixes_have_dictionaries_of_their_own),
         cmocka_unit_test(readers_notice_a_reused_place),

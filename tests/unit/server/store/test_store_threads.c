@@ -18,6 +18,7 @@
 
 #include "server/base/racy.h"
 #include "server/pack/pack.h"
+#include "server/store/packing/repack.h"
 #include "server/store/store.h"
 
 enum { KEYS = 2000, READERS = 2, WRITERS = 2, VALUE_MAX = 3000, MIB = 1 << 20 };
@@ -126,6 +127,7 @@ static void *reader(void *arg)
         uint32_t k = roll(&a->seed, KEYS);
         struct key key = key_of(w, k, text);
         struct store_peek peek;
+        store_thaw(a->local, w->now, k % 4 == 1);
         for (;;) {
             uint32_t acked = atomic_load(&w->acked[k]);
             enum peek_status status = store_peek(w->store, a->local, &key, w->now, true, &peek);
@@ -209,7 +211,7 @@ static void *writer(void *arg)
         if (i % 100 == 0) {
             store_local_tick(a->local, a->w->now);
             store_tick(a->w->store, a->worker, a->w->now, 100);
-            store_pack(a->w->store, a->worker, a->w->now, 100);
+            store_pack(a->local, a->w->now, 100);
         }
         if (i + 1 == writes)
             atomic_fetch_sub(&a->w->writing, 1);

@@ -1,4 +1,4 @@
-#include "server/store/training.h"
+#include "server/store/packing/training.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 #include "server/pack/sample.h"
 #include "server/store/prefix_sizes.h"
 #include "server/store/eviction/moved.h"
-#include "server/store/packing.h"
+#include "server/store/packing/packing.h"
 
 enum {
     GROWN = 4,           /* how many times more items make it worth training again */
@@ -63,7 +63,29 @@ void training_remove(struct store_local *local)
     popular_free(&local->popular);
 }
 
-/* Makes a packer for each worker and each shard, so that none of them can lack memory for it later. The
+static uint32_t shared_len(const struct store *store)
+{
+    return store->workers < store->shards_len ? store->workers : store->shards_len;
+}
+
+static bool make_shared_packers(struct store *store)
+{
+    struct training *t = &store->training;
+
+    if (t->shared == NULL) {
+        t->shared = aligned_alloc(_Alignof(struct shared_packer), shared_len(store) * sizeof *t->shared);
+        if (t->shared == NULL)
+            return false;
+        for (uint32_t i = 0; i < shared_len(store); i++)
+            t->shared[i] = (struct shared_packer){.lock = PTHREAD_MUTEX_INITIALIZER};
+    }
+    for (uint32_t i = 0; i < shared_len(store); i++)
+        if (t->shared[i].packer == NULL && (t->shared[i].packer = packer_new()) == NULL)
+            return false;
+    return true;
+}
+
+/* Makes all that the workers and the shards need, so that none of them can lack memory for it later. The
  * caller holds the lock. */
 static bool make_packers(struct store *store)
 {
@@ -72,10 +94,15 @@ static bool make_packers(struct store *store)
     for (struct store_local *l = store->training.locals; l != NULL; l = l->next)
         if (l->packer == NULL && (l->packer = packer_new()) == NULL)
             return false;
-    for (uint32_t i = 0; i < store->shards_len; i++)
-        if (store->shards[i].packing.packer == NULL &&
-            (store->shards[i].packing.packer = packer_new()) == NULL)
+    if (!make_shared_packers(store))
+        return false;
+    for (uint32_t i = 0; i < store->shards_len; i++) {
+        struct shard_packing *p = &store->shards[i].packing;
+
+        p->shared = &store->training.shared[i % shared_len(store)];
+        if (p->plain == NULL && (p->plain = malloc(PACK_VALUE_MAX)) == NULL)
             return false;
+    }
     return store->training.has_packers = true;
 }
 
@@ -114,10 +141,11 @@ static bool is_used(struct store *store, unsigned number)
         used = s->packing.items[number] != 0 || dictionaries_have(&s->packing.with, number);
     }
     /* A reader that found an item before it was removed may still be unpacking it. Pairs with the fence in
-     * packing_unpack_seen(). */
+     * packing_unpack_seen(). A worker that packs has named its dictionaries while it had a shard's lock. */
     fence_all();
     for (const struct store_local *l = store->training.locals; l != NULL && !used; l = l->next)
-        used = atomic_load_explicit(&l->unpacks_with, memory_order_acquire) == number;
+        used = atomic_load_explicit(&l->unpacks_with, memory_order_acquire) == number ||
+               atomic_load_explicit(&l->packs_with, memory_order_acquire) == number;
     return used;
 }
 
@@ -334,14 +362,15 @@ struct load {
     bool is_enough; /* packing them would save more memory than it needs */
 };
 
-/* Packing needs memory for the dictionary, and for a packer for each worker and each shard. If it makes
+/* Packing needs memory for the dictionary, for the packers, and for a buffer in each shard. If it makes
  * values a third smaller, it saves as much when the items weigh three times this. */
 static bool is_enough(const struct store *store, uint64_t weight)
 {
-    enum { PACKER_BYTES = 180 * 1024, DICTIONARY_BYTES = 200 * 1024, LEAST_PART = 3 };
-    uint64_t packers = (uint64_t)store->workers + store->shards_len;
+    enum { PACKER_BYTES = 200 * 1024, DICTIONARY_BYTES = 200 * 1024, LEAST_PART = 3 };
+    uint64_t packers = (uint64_t)store->workers + shared_len(store);
 
-    return weight > LEAST_PART * (packers * PACKER_BYTES + DICTIONARY_BYTES);
+    return weight > LEAST_PART * (packers * PACKER_BYTES + (uint64_t)store->shards_len * PACK_VALUE_MAX +
+                                  DICTIONARY_BYTES);
 }
 
 static struct load load_of(struct store *store)
@@ -485,6 +514,9 @@ void training_destroy(struct store *store)
         struct dictionary *d = atomic_load(&store->training.dictionaries[n]);
         dictionary_free(&d);
     }
+    for (uint32_t i = 0; store->training.shared != NULL && i < shared_len(store); i++)
+        packer_free(&store->training.shared[i].packer);
+    free(store->training.shared);
     pthread_mutex_destroy(&store->training.lock);
 }
 

@@ -1,0 +1,289 @@
+#include "server/store/packing/repack.h"
+
+#include "server/base/check.h"
+#include "server/base/ticks.h"
+#include "server/store/edit_inside.h"
+#include "server/store/eviction/policy_change.h"
+#include "server/store/packing/packing.h"
+
+/* ---- copy, convert, swap ---- */
+
+/* The copy of an item's key and value. Its bytes are in the worker's scratch buffer. */
+struct job {
+    struct key key;
+    struct slice stored;
+    uint8_t state;
+    bool was_packed;
+    const struct dictionary *with; /* NULL: the value becomes plain */
+    struct slice result;
+    bool is_packed;
+};
+
+/* An expired item is removed soon, and a compaction could do this in the middle of a swap. */
+static bool has_expired(const struct shard *s, const struct found *f)
+{
+    return item_has_expiry(&f->shape) && !is_before(s->now, shard_expires(s, f));
+}
+
+/* Copies the item, and keeps its dictionaries from being freed. Returns false if there is not enough memory.
+ */
+static bool job_begin(struct store_local *local, const struct found *f, const struct dictionary *with,
+                      struct job *job)
+{
+    struct slice stored = packing_stored(f);
+    uint32_t key_len = f->shape.key_len;
+
+    if (!edit_scratch_fits(local, key_len + stored.len))
+        return false;
+    memcpy(local->scratch, f->item + f->shape.key_at, key_len);
+    memcpy(local->scratch + key_len, stored.data, stored.len);
+    *job = (struct job){
+        .key = {.data = local->scratch, .len = key_len, .db = item_db(&f->shape), .hash = f->hash},
+        .stored = {local->scratch + key_len, stored.len},
+        .state = f->shape.meta & ITEM_META_STATE,
+        .was_packed = item_is_packed(&f->shape),
+        .with = with};
+    if (job->was_packed)
+        atomic_store_explicit(&local->unpacks_with, packed_number(stored.data), memory_order_relaxed);
+    if (with != NULL)
+        atomic_store_explicit(&local->packs_with, dictionary_number(with), memory_order_relaxed);
+    return true;
+}
+
+/* Computes the result without the lock, which the caller has before and afterwards. */
+static void job_convert(struct store_local *local, struct shard *s, instant now, struct job *job)
+{
+    struct slice packed = {NULL, 0};
+
+    pthread_mutex_unlock(&s->lock);
+    job->result = job->stored;
+    if (job->was_packed) {
+        unsigned number = packer_take(local->packer, job->stored.data, job->stored.len);
+
+        job->result = packer_unpack(
+            local->packer, atomic_load_explicit(&s->packing.dictionaries[number], memory_order_acquire));
+    }
+    if (job->with != NULL)
+        packed = packer_pack(local->packer, job->with, job->result);
+    /* A packed value is never a blob. */
+    job->is_packed = packed.len != 0 && packed.len + job->key.len + ITEM_OVERHEAD_MAX <= s->log_item_max;
+    if (job->is_packed)
+        job->result = packed;
+    pthread_mutex_lock(&s->lock);
+    s->now = now;
+    /* Pairs with the acquire loads in is_used(), which cannot look at this shard before the swap is done. */
+    atomic_store_explicit(&local->unpacks_with, 0, memory_order_release);
+    atomic_store_explicit(&local->packs_with, 0, memory_order_release);
+}
+
+/* Returns the item, if its value is still the one that was copied. Otherwise, the result has no ref. */
+static struct found job_find(struct shard *s, const struct job *job)
+{
+    struct found f = shard_find(s, &job->key);
+
+    if (f.ref == 0 || item_is_packed(&f.shape) != job->was_packed || has_expired(s, &f) ||
+        (!job->was_packed && (f.shape.meta & ITEM_META_STATE) != job->state) ||
+        !slice_equals(packing_stored(&f), job->stored))
+        f.ref = 0;
+    return f;
+}
+
+static uint32_t size_with(const struct found *f, struct slice value)
+{
+    return item_round(f->shape.key_at + f->shape.key_len + (uint32_t)value.len);
+}
+
+/* The item keeps its place in the order of eviction. Compaction frees the bytes behind it. */
+static void shrink_in_place(struct shard *s, const struct found *f, struct slice packed)
+{
+    uint32_t size = size_with(f, packed);
+
+    policy_change_claim(s, f->place.id);
+    packing_count(s, f->item, &f->shape, -1);
+    packing_count_item(s, packed, 1);
+    bucket_write_begin(f->place.home);
+    edit_resize(s, f, size, f->shape.size);
+    racy_store32(f->item, word0_make(f->shape.key_len, (uint32_t)packed.len,
+                                     word0_flags(f->shape.word0) | ITEM_PACKED));
+    racy_write(f->item + f->shape.key_at + f->shape.key_len, packed.data, packed.len);
+    bucket_write_end(f->place.home);
+    s->packing.holes += f->shape.size - size;
+}
+
+/* Moves the item to the newest end of its queue, with the result as its value. Returns its new place, or 0 if
+ * there is not enough memory. */
+static item_ref move_with_result(struct shard *s, struct found f, const struct job *job)
+{
+    unsigned queue = shard_queue_of(s, f.ref);
+    uint32_t newest = s->log.queues[queue].newest, flag = job->is_packed ? ITEM_PACKED : 0;
+    struct slice value = job->result;
+    struct item_blob b = {.len = value.len};
+    item_ref to;
+
+    if (value.len + job->key.len + ITEM_OVERHEAD_MAX > s->log_item_max) {
+        if ((b.blob = blob_new(value.len)) == NULL)
+            return 0;
+        b.data = memcpy(b.blob->data, value.data, value.len);
+        value = (struct slice){(const uint8_t *)&b, sizeof b};
+        flag = ITEM_BLOB;
+    }
+    if (s->log.segments[newest].state == SEGMENT_OPEN && !shard_expiry_fits(s, &f, newest))
+        segment_seal(&s->log, queue);
+    if ((to = shard_append_without_evicting(s, queue, size_with(&f, value))) == 0) {
+        blob_unpin(&b.blob);
+        return 0;
+    }
+    f = shard_find(s, &job->key); /* a compaction may have moved it */
+    CHECK(f.ref != 0);
+    shard_relocate_as(s, &f, to, value, flag);
+    return to;
+}
+
+/* ---- packing ---- */
+
+/* Returns false if there is not enough memory. Then the item waits again. */
+static bool swap_packed(struct shard *s, const struct job *job)
+{
+    struct found f;
+
+    if (!job->was_packed)
+        packing_note_tried(s, key_slice(&job->key), job->is_packed);
+    /* If the dictionary has changed, all items wait again. */
+    if (!packing_is_on(s) ||
+        (job->is_packed ? !packing_is_current(s, key_slice(&job->key), job->result) : !job->was_packed))
+        return true;
+    if ((f = job_find(s, job)).ref == 0)
+        return true;
+    if (job->is_packed && size_with(&f, job->result) <= f.shape.size &&
+        !(word0_flags(f.shape.word0) & ITEM_BLOB)) {
+        shrink_in_place(s, &f, job->result);
+    } else if (move_with_result(s, f, job) == 0) {
+        packing_later(s, shard_find(s, &job->key).ref);
+        return false;
+    }
+    return true;
+}
+
+/* Frees the bytes that packing has left behind the items, so that writers need not do it. Returns false if
+ * there are too few. */
+static bool close_holes(struct shard *s)
+{
+    enum { RUN_MAX = 4, BYTES = 16 * 1024 }; /* a packed value has saved at least a quarter */
+
+    if (s->packing.holes < s->log.segment_bytes)
+        return false;
+    if (!compact_slice(s, RUN_MAX, BYTES))
+        s->packing.holes = 0;
+    return true;
+}
+
+/* Packs the next value that waits, or passes some that stay as they are. Returns false if there is nothing to
+ * do, or not enough memory. */
+static bool pack_step(struct store_local *local, struct shard *s, instant now)
+{
+    enum { PASSES_MOST = 64 };
+    LOCKED(&s->lock);
+
+    s->now = now;
+    if (close_holes(s))
+        return true;
+    for (unsigned i = 0; i < PASSES_MOST; i++) {
+        struct found f = {.ref = packing_is_on(s) ? segment_next_to_pack(&s->log) : 0};
+        const struct dictionary *with = NULL;
+        struct job job;
+
+        if (f.ref == 0) {
+            atomic_store_explicit(&s->packing.behind, false, memory_order_relaxed);
+            return false;
+        }
+        f.item = segment_item(&s->log, f.ref);
+        item_read(f.item, &f.shape);
+        if (!(word0_flags(f.shape.word0) & ITEM_DEAD) && !has_expired(s, &f))
+            with = packing_wanted(s, &f);
+        if (with != NULL) {
+            f.hash = shard_hash_of(s, f.ref);
+            shard_prefetch_bucket(s, f.hash);
+            if (!job_begin(local, &f, with, &job))
+                return false;
+        }
+        segment_pack_passed(&s->log, f.ref, f.shape.size);
+        local->repacking.debt -= with != NULL ? (int64_t)shard_weight_of(&f) : ITEM_HEADER;
+        if (with != NULL) {
+            job_convert(local, s, now, &job);
+            return swap_packed(s, &job);
+        }
+    }
+    return true;
+}
+
+enum store_pack_need store_pack_need(const struct store_local *local)
+{
+    enum { ENOUGH = 32 * 1024 }; /* for less, it is not worth looking at all shards */
+
+    if (local->repacking.debt > ENOUGH)
+        return PACK_NEED_NOW;
+    return local->repacking.left_plain > ENOUGH ? PACK_NEED_SOON : PACK_NEED_NONE;
+}
+
+bool store_pack(struct store_local *local, instant now, unsigned budget_us)
+{
+    struct store *store = local->store;
+    struct repacking *r = &local->repacking;
+    int64_t stop = clock_ticks_ns() + (int64_t)budget_us * 1000;
+
+    for (uint32_t i = 0; i < store->shards_len; i++) {
+        struct shard *s = &store->shards[r->turn++ % store->shards_len];
+
+        while (atomic_load_explicit(&s->packing.behind, memory_order_relaxed) && pack_step(local, s, now)) {
+            if (r->debt > 0)
+                continue;
+            r->debt = 0;
+            if (clock_ticks_ns() >= stop)
+                return true;
+        }
+    }
+    r->left_plain = 0;
+    r->debt = 0;
+    return false;
+}
+
+/* ---- thawing ---- */
+
+static void thaw(struct store_local *local, uint64_t hash, item_ref ref, instant now)
+{
+    struct shard *s = shard_of(local->store, hash);
+    LOCKED(&s->lock);
+    struct found f = shard_at(s, index_find_ref(&s->index, hash, ref), hash);
+    struct job job;
+    item_ref to;
+
+    if (f.ref == 0 || !item_is_packed(&f.shape) || !shard_tracks(s, &f))
+        return;
+    f.hash = shard_hash_of(s, ref); /* another key of the same bucket may have this place now */
+    if (!job_begin(local, &f, NULL, &job))
+        return;
+    job_convert(local, s, now, &job);
+    if (job_find(s, &job).ref == 0 || !shard_make_room(s, job.result.len - job.stored.len) ||
+        (f = job_find(s, &job)).ref == 0 || (to = move_with_result(s, f, &job)) == 0)
+        return;
+    s->packing.thawed++;
+    if (packing_is_on(s))
+        packing_later(s, to);
+    if (job.result.len > s->log_item_max / 2) /* it may be a blob now, which needs memory beside the log */
+        shard_give_way(s, 2 * job.result.len);
+}
+
+void store_thaw(struct store_local *local, instant now, bool goes_on)
+{
+    struct repacking *r = &local->repacking;
+
+    for (uint32_t i = 0; i < r->chosen_len; i++)
+        thaw(local, r->chosen[i].hash, r->chosen[i].ref, now);
+    r->chosen_len = 0;
+    r->thaws = goes_on;
+}
+
+int64_t store_unpack_ns(const struct store_local *local)
+{
+    return (int64_t)ticks_to_ns(local->repacking.unpack_ticks);
+}
