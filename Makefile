@@ -143,7 +143,8 @@ WARNINGS = -Wall -Wextra -Wshadow -Wconversion -Wmissing-prototypes -Wstrict-pro
            -Wformat-security -Wno-format-zero-length $(WERROR)
 CPPFLAGS = -D_GNU_SOURCE -I. $(XXHASH_CFLAGS) $(HIREDIS_CFLAGS) $(CURL_CFLAGS) $(SODIUM_CFLAGS) $(LUA_CFLAGS) $(OPENSSL_CFLAGS) $(MICROHTTPD_CFLAGS)
 CFLAGS   = -std=gnu11 $(ARCH_FLAGS) -pthread $(WARNINGS) $(FLAGS) $(HARDENING_CFLAGS) $(USER_CFLAGS)
-LDFLAGS  = -pthread $(FLAGS) $(HARDENING_LDFLAGS) $(USER_LDFLAGS)
+# With musl, threads get stacks of 128 KB unless the program asks for more. glibc ignores this size.
+LDFLAGS  = -pthread -Wl,-z,stack-size=8388608 $(FLAGS) $(HARDENING_LDFLAGS) $(USER_LDFLAGS)
 LIBS     = $(XXHASH_LIBS) $(SODIUM_LIBS) $(LUA_LIBS) $(JEMALLOC_LIBS) -lm
 
 # Only what users run is hardened. Fortified functions would hide accesses from the sanitizers.

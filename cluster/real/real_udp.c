@@ -2,12 +2,14 @@
 #include "cluster/real/real_inside.h"
 
 #include <errno.h>
-#include <linux/errqueue.h>
-#include <linux/icmp.h>
-#include <linux/icmpv6.h>
 #include <sys/epoll.h>
 #include <time.h>
 #include <unistd.h>
+
+/* These need <time.h>. */
+#include <linux/errqueue.h>
+#include <linux/icmp.h>
+#include <linux/icmpv6.h>
 
 enum {
     BATCH = 32,

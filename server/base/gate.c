@@ -230,8 +230,8 @@ void gate_visit(struct gate *g)
     pthread_mutex_lock(&g->turn);
 }
 
-/* The ThreadSanitizer of gcc 12 does not recognise pthread_mutex_clocklock() as a lock. */
-#ifdef CORRAL_SANITIZED
+/* The ThreadSanitizer of gcc 12 does not recognise pthread_mutex_clocklock() as a lock. musl lacks it. */
+#if defined(CORRAL_SANITIZED) || !defined(__GLIBC__)
 enum { VISIT_CLOCK = CLOCK_REALTIME };
 #define LOCK_UNTIL(lock, until) pthread_mutex_timedlock(lock, until)
 #else

@@ -52,9 +52,11 @@ struct pubsub *pubsub_new(void)
 
     if (p == NULL)
         return NULL;
-    /* Without this, clients that publish all the time would prevent others from subscribing. */
     pthread_rwlockattr_init(&attr);
+#ifdef __GLIBC__
+    /* Without this, clients that publish all the time can prevent others from subscribing. */
     pthread_rwlockattr_setkind_np(&attr, PTHREAD_RWLOCK_PREFER_WRITER_NONRECURSIVE_NP);
+#endif
     pthread_rwlock_init(&p->lock, &attr);
     pthread_rwlockattr_destroy(&attr);
     /* Other nodes ignore lower versions than that of this node before it was restarted. */

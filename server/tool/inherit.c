@@ -30,20 +30,25 @@ static rlim_t read_limit(const char *text)
     return strcmp(text, "unlimited") == 0 ? RLIM_INFINITY : strtoull(text, NULL, 10);
 }
 
+#ifdef __GLIBC__
+typedef __rlimit_resource_t resource;
+#else
+typedef int resource;
+#endif
+
 /* Only root may raise a hard limit. But a node can run with a lower one if its limits in force stay the
  * same. */
 static const char *take_limit(int which, struct rlimit theirs)
 {
     struct rlimit ours;
 
-    if (getrlimit((__rlimit_resource_t)which, &ours) != 0 ||
-        setrlimit((__rlimit_resource_t)which, &theirs) == 0)
+    if (getrlimit((resource)which, &ours) != 0 || setrlimit((resource)which, &theirs) == 0)
         return NULL;
     if (theirs.rlim_cur > ours.rlim_max)
         return which == RLIMIT_NOFILE ? "it may open more files than this shell (ulimit -n)"
                                       : "it has a higher limit than this shell (ulimit -a)";
     theirs.rlim_max = ours.rlim_max;
-    setrlimit((__rlimit_resource_t)which, &theirs);
+    setrlimit((resource)which, &theirs);
     return NULL;
 }
 

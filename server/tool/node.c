@@ -97,7 +97,7 @@ static const struct timeval patience = {.tv_sec = 5};
 static const struct timeval script_patience = {.tv_sec = 10};
 
 /* Adds TLS between hiredis and the server. */
-static void encrypt(struct node *node)
+static void begin_tls(struct node *node)
 {
     redisContext *link = node->link;
     int fd = dup(link->fd);
@@ -131,7 +131,7 @@ static void connect_to(struct node *node)
         return;
     node->own_port = own_port(node->link->fd);
     if (is_encrypted(node))
-        encrypt(node);
+        begin_tls(node);
 }
 
 bool try_link(struct node *node)

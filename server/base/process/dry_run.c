@@ -33,7 +33,9 @@ static int spawn(const struct program *p, char *const *argv, int out, pid_t *pid
     posix_spawn_file_actions_adddup2(&files, out, STDERR_FILENO);
     if (p->folder >= 0)
         posix_spawn_file_actions_addfchdir_np(&files, p->folder);
+#ifdef __GLIBC__ /* without it, the check only holds the files that this process has inherited */
     posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+#endif
     error = posix_spawn(pid, p->path, &files, &how, argv, p->env);
     posix_spawn_file_actions_destroy(&files);
     posix_spawnattr_destroy(&how);

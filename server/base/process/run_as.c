@@ -15,6 +15,7 @@
 #include "server/base/check.h"
 #include "server/base/escape.h"
 #include "server/base/log.h"
+#include "server/base/process/libc_gaps.h"
 
 enum { GROUPS_MAX = 64, LINKS_MAX = 8 };
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "server/base/process/dry_run.h"
+#include "server/base/process/libc_gaps.h"
 
 static struct {
     char **argv;

@@ -318,10 +318,10 @@ static size_t largest(const struct exec *x)
  * that they can ever need, because moving them would stop their shard for too long. */
 static size_t room_ahead(const struct writing *w, size_t size)
 {
-    enum { SMALL = 128 * 1024, HUGE = 64 << 20 };
+    enum { SMALL = 128 * 1024, VERY_LARGE = 64 << 20 };
     size_t most = largest(w->x), room = size * (size < SMALL ? 2 : 8);
 
-    return room < most && room < HUGE ? room : most;
+    return room < most && room < VERY_LARGE ? room : most;
 }
 
 static bool refused(struct writing *w, enum store_status why)

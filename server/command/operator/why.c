@@ -313,8 +313,9 @@ const char *why_advice(struct server *server, instant now)
         "most missed keys had expired: a longer time to live would help more than memory",
         "most missed keys were deleted by clients: CORRAL WHY says by which ones",
         "most missed keys were dropped with their prefix or tag: smaller groups would help",
-        "most missed keys were refused, because they had changed while clients loaded them: load them from a "
-        "database without delay",
+        ("most missed keys were refused, because they had changed while clients loaded them: load them from "
+         "a "
+         "database without delay"),
         "most missed keys were removed by FLUSHALL or FLUSHDB: look which program empties the cache",
         "most missed keys were lost when a node failed: `standby yes` keeps a second copy"};
     enum { ENOUGH = 50 };

@@ -13,6 +13,7 @@
 
 #include "server/base/lock.h"
 #include "server/base/log.h"
+#include "server/base/process/libc_gaps.h"
 #include "server/nodes/control/state_voters.h"
 
 enum {

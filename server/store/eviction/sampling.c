@@ -300,7 +300,7 @@ static void remember(struct store_local *local, enum sample_event event, const s
                                  .weight = weight < UINT32_MAX ? (uint32_t)weight : UINT32_MAX,
                                  .db = key->db,
                                  .expires = expires.ms},
-                        .event = event};
+                        .event = (uint8_t)event};
 }
 
 void sampling_hit(struct store_local *local, const struct key *key, uint64_t weight, instant expires,

@@ -137,8 +137,8 @@ static void tell_failure(struct exec *x, const struct request *rq, enum failure 
     static const char *const texts[] = {
         [NOT_REACHED] = "the node that has the data cannot be reached, so nothing was done; try again later",
         [OUTCOME_UNKNOWN] = "the node that has the data has not answered, so the outcome is unknown",
-        [TOO_BUSY] = "the node that has the data has been busy for longer than cluster-busy-timeout, so the "
-                     "outcome is unknown"};
+        [TOO_BUSY] = ("the node that has the data has been busy for longer than cluster-busy-timeout, so the "
+                      "outcome is unknown")};
     const struct session *s = x->session;
 
     if (s->dialect == DIALECT_MEMCACHE && !s->binary && memcache_noreply(rq))
