@@ -7,12 +7,14 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include "server/options/bind.h"
 
-enum { CLIENT_PORT_ABOVE = 10000, PORT_MAX = 65535 };
+enum { CLIENT_PORT_ABOVE = 10000, PORT_MAX = 65535, ZONE_NAME_MAX = 63 };
 
 int announce_link_port(const struct options *o)
 {
@@ -253,13 +255,29 @@ static bool fill_services(const struct options *o, struct services *s, char *err
     return true;
 }
 
+/* Gossip has room for ZONE_MAX characters. Nodes only compare zones, so a longer name is announced as its
+ * beginning and its hash. All versions must compute the same text. */
+static bool fill_zone(const char *name, char zone[ZONE_MAX + 1])
+{
+    size_t len = strlen(name);
+
+    for (size_t at = 0; at < len; at += ZONE_MAX) {
+        snprintf(zone, ZONE_MAX + 1, "%.*s", ZONE_MAX, name + at);
+        if (!zone_valid(zone))
+            return false;
+    }
+    if (len > ZONE_MAX)
+        snprintf(zone, ZONE_MAX + 1, "%.6s:%08x", name, (unsigned)XXH32(name, len, 0));
+    return len <= ZONE_NAME_MAX;
+}
+
 bool announce_find(const struct options *o, struct announce *out, char *err, size_t err_len)
 {
     struct bound bound;
 
     *out = (struct announce){.loopback = false};
-    if (!zone_valid(o->zone)) {
-        snprintf(err, err_len, "zone: at most %d letters, digits and ._:/-", ZONE_MAX);
+    if (!fill_zone(o->zone, out->zone)) {
+        snprintf(err, err_len, "zone: at most %d letters, digits and ._:/-", ZONE_NAME_MAX);
         return false;
     }
     if (!check_ports(o, err, err_len) || !fill_services(o, &out->services, err, err_len) ||

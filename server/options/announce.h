@@ -9,6 +9,7 @@ struct announce {
     struct address listen; /* address for cluster-port; can be the wildcard address */
     struct address told;   /* the address that other nodes should use; never the wildcard address */
     struct services services;
+    char zone[ZONE_MAX + 1];
     bool loopback; /* the node can only be reached from its own machine */
 };
 

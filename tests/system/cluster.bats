@@ -308,7 +308,7 @@ hurry()
     refused --cluster-enabled yes --port 60000 --cluster-client-port 0
     [[ "$output" == *"cluster-client-port: port + 10000"* ]]
     refused --cluster-enabled yes --zone "a b"
-    [[ "$output" == *"zone: at most 15"* ]]
+    [[ "$output" == *"zone: at most 63"* ]]
     refused --cluster-enabled yes --cluster-name ""
     [[ "$output" == *"a cluster needs a name"* ]]
     SEEDS=

@@ -544,7 +544,7 @@ static bool open_cluster(struct control *c, char *err, size_t err_len)
                                    .weight = (uint16_t)c->server->options.weight,
                                    .services = c->place.services};
 
-    snprintf(self.zone, sizeof self.zone, "%s", c->server->options.zone);
+    snprintf(self.zone, sizeof self.zone, "%s", c->place.zone);
     memcpy(options.identity, c->identity.id, sizeof options.identity);
     options.epoch = (uint64_t)time(NULL);
     seeds_choose_seats(c, &options);

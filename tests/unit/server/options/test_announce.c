@@ -110,13 +110,29 @@ static void announced_addresses_replace_the_real_ones(void **state)
             fail_msg("'%s' is not in '%s'", why, err_);                                                      \
     } while (0)
 
+static void long_zones_are_shortened_and_stay_different(void **state)
+{
+    struct announce a, b;
+    char err[256];
+
+    (void)state;
+    assert_true(find(&a, err, sizeof err, "zone", "fifteen-letters", NULL));
+    assert_string_equal(a.zone, "fifteen-letters");
+    assert_true(find(&a, err, sizeof err, "zone", "asia-northeast1-a", NULL));
+    assert_true(find(&b, err, sizeof err, "zone", "asia-northeast1-b", NULL));
+    assert_string_equal(a.zone, "asia-n:ed58e41b");
+    assert_string_not_equal(a.zone, b.zone);
+    assert_true(zone_valid(a.zone));
+}
+
 static void impossible_addresses_are_refused(void **state)
 {
     (void)state;
     REFUSED("cluster-client-port: port + 10000 = 70000 is no port", "port", "60000");
     REFUSED("cluster-link-port: cluster-port + 1 = 65536", "cluster-port", "65535");
     REFUSED("zone", "zone", "zone with blanks");
-    REFUSED("zone", "zone", "sixteen-letters.");
+    REFUSED("zone", "zone", "a-long-name-with-a-blank at-its-end");
+    REFUSED("zone", "zone", "sixteen-letters.sixteen-letters.sixteen-letters.sixteen-letters.");
     REFUSED("announce-host", "announce-host", "a_name_with_a:colon");
     REFUSED("cluster-announce-ip", "cluster-announce-ip", "0.0.0.0");
     REFUSED("bind", "bind", "");
@@ -162,6 +178,7 @@ int main(void)
         cmocka_unit_test(the_default_address_is_loopback),
         cmocka_unit_test(addresses_that_others_can_reach_come_first),
         cmocka_unit_test(announced_addresses_replace_the_real_ones),
+        cmocka_unit_test(long_zones_are_shortened_and_stay_different),
         cmocka_unit_test(impossible_addresses_are_refused),
         cmocka_unit_test(seeds_have_a_port),
     };
