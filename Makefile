@@ -519,7 +519,7 @@ install: all ## install the programs, the manual page, a configuration and a sys
 	target=$(DESTDIR)$(SYSCONFDIR)/corral/corral.conf; \
 	    [ ! -e $$target ] || target=$$target.new; \
 	    install -m 640 $(OBJ)/corral.conf $$target
-	sed -e 's|@PREFIX@|$(PREFIX)|' -e 's|@SYSCONFDIR@|$(SYSCONFDIR)|' server/corrald.service.in \
+	sed -e 's|@PREFIX@|$(PREFIX)|' -e 's|@SYSCONFDIR@|$(SYSCONFDIR)|' server/deploy/corrald.service.in \
 	    >$(OBJ)/corrald.service
 	install -m 644 $(OBJ)/corrald.service $(DESTDIR)$(PREFIX)/lib/systemd/system/corrald.service
 
@@ -527,9 +527,9 @@ install: all ## install the programs, the manual page, a configuration and a sys
 DEB = $(OBJ)/deb
 deb: all ## make a Debian package in obj/deb
 	@command -v dh >/dev/null || { echo "make deb needs debhelper: apt-get install debhelper" >&2; exit 1; }
-	@rm -rf $(DEB) && mkdir -p $(DEB)/corral && cp -r docs/packages/debian $(DEB)/corral/
+	@rm -rf $(DEB) && mkdir -p $(DEB)/corral && cp -r server/deploy/debian $(DEB)/corral/
 	@printf 'corral (%s) stable; urgency=medium\n\n  * Version %s.\n\n -- %s  %s\n' $(VERSION) $(VERSION) \
-	    "$$(sed -n 's/^Maintainer: //p' docs/packages/debian/control)" "$$(date -R)" >$(DEB)/corral/debian/changelog
+	    "$$(sed -n 's/^Maintainer: //p' server/deploy/debian/control)" "$$(date -R)" >$(DEB)/corral/debian/changelog
 	@cd $(DEB)/corral && CORRAL_TREE="$(CURDIR)" debian/rules binary >../log 2>&1 || { tail -n 20 ../log >&2; exit 1; }
 	@rm -rf $(DEB)/corral
 	@ls $(DEB)/*.deb

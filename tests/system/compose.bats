@@ -91,7 +91,7 @@ build_image()
     printf '%s\n' root:x:0: corrald:x:101: >"$root/etc/group"
     {
         printf '%s\n' 'FROM scratch' 'COPY root /'
-        sed -n '/^RUN printf/,$p' "$CORRAL_ROOT/docs/packages/Containerfile"
+        sed -n '/^RUN printf/,$p' "$CORRAL_ROOT/server/deploy/Containerfile"
     } >"$BATS_TEST_TMPDIR/image/Containerfile"
     inside podman build --layers=false --network none -t corral "$BATS_TEST_TMPDIR/image" >"$BATS_TEST_TMPDIR/build.log" 2>&1 || {
         cat "$BATS_TEST_TMPDIR/build.log" >&2
@@ -133,7 +133,7 @@ is_cached() # KEY VALUE
 
 # bats test_tags=long
 @test "a cluster of compose.yaml has all its keys after down and up, and after an upgrade" {
-    cp "$CORRAL_ROOT/docs/packages/compose.yaml" "$PROJECT"
+    cp "$CORRAL_ROOT/server/deploy/compose.yaml" "$PROJECT"
     # The first lines of the file say how to start it.
     sed -n 's/^#   //p' "$PROJECT/compose.yaml" | sed '/up -d$/q' >"$BATS_TEST_TMPDIR/begin"
     grep -q '^docker compose up -d' "$BATS_TEST_TMPDIR/begin"

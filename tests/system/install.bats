@@ -36,7 +36,7 @@ setup() { load helper; }
 # systemd-analyze rates from 0 to 10 how much a unit may do. memcached's unit gets 4.8.
 @test "the systemd unit limits what the node may do" {
     needs systemd-analyze
-    sed -e 's|@PREFIX@|/usr|' -e 's|@SYSCONFDIR@|/etc|' "$CORRAL_ROOT/server/corrald.service.in" \
+    sed -e 's|@PREFIX@|/usr|' -e 's|@SYSCONFDIR@|/etc|' "$CORRAL_ROOT/server/deploy/corrald.service.in" \
         >"$BATS_TEST_TMPDIR/corrald.service"
     level=$(systemd-analyze security --offline=yes --no-pager "$BATS_TEST_TMPDIR/corrald.service" |
         sed -n 's/.*exposure level[^:]*: \([0-9.]*\).*/\1/p')
@@ -46,7 +46,7 @@ setup() { load helper; }
 
 # unixsocketgroup needs the system call chown, and the real groups of the machine.
 @test "the systemd unit allows the option unixsocketgroup" {
-    local unit=$CORRAL_ROOT/server/corrald.service.in
+    local unit=$CORRAL_ROOT/server/deploy/corrald.service.in
 
     is SystemCallFilter=@chown eval 'grep ^SystemCallFilter "$unit" | tail -n 1' # the last line counts
     ! grep -q ^PrivateUsers=yes "$unit"

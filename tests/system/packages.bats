@@ -99,11 +99,11 @@ make_package()
 # Three addresses of this machine take the place of the pods.
 @test "the configuration for Kubernetes starts a cluster of three nodes" {
     in_a_copy true || skip "no overlay of the machine can be mounted here"
-    sed -n '/^  corral.conf: |/,/^---/s/^    //p' "$CORRAL_ROOT/docs/packages/kubernetes.yaml" >"$BATS_TEST_TMPDIR/corral.conf"
+    sed -n '/^  corral.conf: |/,/^---/s/^    //p' "$CORRAL_ROOT/server/deploy/kubernetes.yaml" >"$BATS_TEST_TMPDIR/corral.conf"
     # The configuration uses these names and paths, so the other parts of the file must define them.
     for part in 'mountPath: /etc/corral/secret}' 'name: corral-nodes' 'path: /readyz, port: http' \
         'containerPort: 8080' 'args: \["--cluster-announce-ip", "$(POD_IP)"\]'; do
-        grep -q -- "$part" "$CORRAL_ROOT/docs/packages/kubernetes.yaml"
+        grep -q -- "$part" "$CORRAL_ROOT/server/deploy/kubernetes.yaml"
     done
 
     run in_a_copy bash -c '

@@ -406,7 +406,7 @@ PY
     stop_node
     wait "$listener"
     is EXTEND_TIMEOUT_USEC=30000000 cat "$BATS_TEST_TMPDIR/told"
-    grep -qx NotifyAccess=main "$CORRAL_ROOT/server/corrald.service.in"
+    grep -qx NotifyAccess=main "$CORRAL_ROOT/server/deploy/corrald.service.in"
 }
 
 # Some start scripts close them.

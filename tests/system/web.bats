@@ -132,7 +132,7 @@ END
 
 @test "the dashboard and the alerts use only metrics that exist" {
     scrape_everything
-    lost=$(grep -oh 'corral_[a-z_]*' "$CORRAL_ROOT"/docs/monitoring/* | sort -u | while read -r name; do
+    lost=$(grep -oh 'corral_[a-z_]*' "$CORRAL_ROOT"/server/deploy/chart/monitoring/* | sort -u | while read -r name; do
         [[ $name == corral_tls_certificate_* && ! -e $BATS_TEST_TMPDIR/node.pem ]] && continue
         grep -q "^$name[ {]" "$BATS_TEST_TMPDIR/metrics" || echo "$name"
     done)
@@ -150,7 +150,7 @@ corral_follow_limit_ms metric names should not contain abbreviated units
 corral_origin_latency_p50_ms metric names should not contain abbreviated units
 corral_origin_latency_p99_ms metric names should not contain abbreviated units
 END
-    promtool check rules "$CORRAL_ROOT/docs/monitoring/alerts.yml"
+    promtool check rules "$CORRAL_ROOT/server/deploy/chart/monitoring/alerts.yml"
 }
 
 @test "/healthz is 200 while the node runs, and /readyz while clients may connect" {

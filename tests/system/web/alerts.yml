@@ -1,5 +1,5 @@
 # A test of the alert rules, for `promtool test rules`. The node "well" is just short of each alert.
-rule_files: [../../../docs/monitoring/alerts.yml]
+rule_files: [../../../server/deploy/chart/monitoring/alerts.yml]
 tests:
   - interval: 1m
     input_series:

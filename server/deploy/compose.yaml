@@ -1,5 +1,5 @@
 # Three nodes that share the keys, for the other services of a compose file. First build the image
-# (docs/packages/Containerfile). Then copy this file into a folder that only you can read, and type there:
+# (server/deploy/Containerfile). Then copy this file into a folder that only you can read, and type there:
 #
 #   echo "PASSWORD=$(openssl rand -hex 24)" >.env
 #   docker run --rm --entrypoint corral corral keygen >cluster.key && chmod 644 cluster.key

@@ -1,9 +1,9 @@
-# Three nodes that share the keys. Build the image (docs/packages/Containerfile), push it to your registry,
+# Three nodes that share the keys. Build the image (server/deploy/Containerfile), push it to your registry,
 # and write its name below. Then create a password and a key for the cluster, and start the nodes:
 #
 #   corral keygen cluster.key
 #   kubectl create secret generic corral --from-file=cluster.key --from-literal=password.conf="requirepass $(openssl rand -hex 24)"
-#   kubectl apply -f docs/packages/kubernetes.yaml
+#   kubectl apply -f server/deploy/kubernetes.yaml
 #
 # Clients connect to corral:6379 or corral:11211. Every node answers for every key.
 apiVersion: v1
