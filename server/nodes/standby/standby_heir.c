@@ -229,14 +229,18 @@ static uint64_t fetch_ahead(const struct server *server, uint8_t db, struct slic
     return hash;
 }
 
-static void drop_hidden(struct worker *w, uint8_t db, struct slice name)
+/* Returns true if there was a copy. */
+static bool drop_hidden(struct worker *w, uint8_t db, struct slice name)
 {
     struct key key = store_key_in(w->server->store, db, name);
     struct store_edit e;
+    bool found;
 
     store_edit_begin(w->server->store, w->exec.local, &key, w->now, &e);
+    found = e.found;
     store_edit_drop_moved(&e);
     store_edit_end(&e);
+    return found;
 }
 
 /* Stores a copy, unless it may be older than the last change of its key. */
@@ -254,7 +258,7 @@ static void keep(struct asking *a, struct kept *k, struct parcel *p)
         return;
     }
     p->db = k->hidden[p->db];
-    drop_hidden(w, p->db, p->key); /* an older copy would stay */
+    p->trip.has_room = drop_hidden(w, p->db, p->key); /* an older copy would stay */
     parcel_age(p, since(w->now, a->written));
     if (parcel_store(w->server->store, w->exec.local, p, w->now, a->settled, NULL) == STORE_OK) {
         counter_add(&w->counters, standby_kept, 1);
@@ -594,7 +598,7 @@ static void drop(struct worker *w, struct kept *k, const struct void_item *item)
     case VOID_KEY:
         skip(k, hash, ask_later(w, k, item->db, item->name));
         if (hidden != 0)
-            drop_hidden(w, hidden, item->name);
+            (void)drop_hidden(w, hidden, item->name);
         return;
     case VOID_TIME:
         skip(k, hash, (hidden != 0 && prolong(w, hidden, item)) || ask_later(w, k, item->db, item->name));

@@ -527,6 +527,8 @@ static bool copy(struct worker *w, const struct key *key, uint64_t bit, struct o
              store_edit_copied(&e) && parcel_of(&e, &p) && (to = out_room(out, parcel_size(&p))) != NULL;
     if (copied)
         out_commit(out, parcel_put(to, &p));
+    else
+        store_edit_end_copies(&e); /* with a mark from another heir, the next search would skip the item */
     store_edit_end(&e);
     return copied;
 }
