@@ -11,7 +11,11 @@
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
 
-enum { LOOK_AGAIN_MS = 20 /* between two attempts, if no other event wakes the request */ };
+enum {
+    LOOK_AGAIN_MS = 20, /* between two attempts, if no other event wakes the request */
+    /* The keys of a node that stops are just moving, so a part often waits a moment for one of them. */
+    STOP_PATIENCE_MS = 250
+};
 
 struct gather *gather_new(struct exec *x, uint32_t keys, uint32_t words)
 {
@@ -103,7 +107,14 @@ uint16_t gather_from(struct exec *x, struct gather *g, uint32_t round, uint16_t 
  * finish. */
 static bool is_in_a_hurry(struct session *s)
 {
-    return conn_of(s)->worker->finishing ? s->gather->keys > 0 : session_waits_no_more(s);
+    const struct worker *w = conn_of(s)->worker;
+    struct gather *g = s->gather;
+
+    if (!w->finishing)
+        return session_waits_no_more(s);
+    if (g->hurry_at.ms == 0)
+        g->hurry_at = after(w->steady, (span){STOP_PATIENCE_MS});
+    return g->keys > 0 && !is_before(w->steady, g->hurry_at);
 }
 
 /* Gives the request new time if it had to wait at the other node, or if that node was busy or had no room
@@ -238,8 +249,11 @@ void gather_ask_body(struct exec *x, struct ask *p, struct slice body)
 static void wait_at_the_end(struct exec *x, const struct gather *g, instant look)
 {
     struct session *s = x->session;
+    bool hurries = is_in_a_hurry(s);
 
-    for (uint32_t i = 0; i < g->parts_len && is_in_a_hurry(s); i++) {
+    if (!hurries && look.ms == 0 && is_before(x->steady, g->hurry_at))
+        look = g->hurry_at;
+    for (uint32_t i = 0; i < g->parts_len && hurries; i++) {
         if (g->parts[i]->state == ASK_SENT)
             call_hurry(g->parts[i]->call);
     }

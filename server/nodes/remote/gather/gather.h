@@ -30,6 +30,7 @@ struct gather {
     /* earliest time to repeat requests without a reply. With newer routes than `version`, they are repeated
      * at once */
     instant again;
+    instant hurry_at;    /* at a node that stops: until when the parts may wait. 0: the stop has not begun */
     uint64_t version;    /* the version of the routes by which the requests were sent */
     size_t limit, bytes; /* of all replies together: the allowed and the current number */
     bool over;           /* the replies were longer than `limit` */
