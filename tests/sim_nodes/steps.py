@@ -49,6 +49,7 @@ class Weather:
         self.faulty = []  # keys may be lost, and requests may fail
         self.delays = []  # requests may take long, because a node is frozen or busy, or because packets are slow
         self.moves = []   # keys may be changing their node
+        self.new_links = []  # the nodes replace their connections, because a secret was removed
         # Parts of `faulty` that must not lose keys which seldom change (resting_history.py):
         self.outages, self.covered_crashes = [], []
         self.threads, self.frozen = [], {}
@@ -288,9 +289,10 @@ def change_secret(w):
         sleep(w.random.uniform(LOOK, 1))
         w.nodes.secrets = secrets
         w.nodes.write_secrets()
-        for k in w.nodes.running():
-            w.nodes.signal(k, signal.SIGHUP)
-            sleep(w.random.uniform(0, 0.1))
+        with w.during(*[w.new_links] * (secrets == [new]), aftermath=0):
+            for k in w.nodes.running():
+                w.nodes.signal(k, signal.SIGHUP)
+                sleep(w.random.uniform(0, 0.1))
 
 
 # ---- faults ----
