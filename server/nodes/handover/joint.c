@@ -113,30 +113,40 @@ static void note_move(void *arg, struct slice name)
 }
 
 struct homes {
-    struct exec *x;
-    bool some_cut_off;
+    struct worker *worker;
+    bool some_out_of_reach, some_missing;
 };
 
 static void note_home(void *arg, struct slice name)
 {
     struct homes *h = arg;
-    struct worker *w = h->x->worker;
+    uint16_t holder = routes_holder(h->worker->routes.routes, slot_of_key(name));
 
-    h->some_cut_off |= is_out_of_reach(w, routes_holder(w->routes.routes, slot_of_key(name)));
+    h->some_out_of_reach |= is_out_of_reach(h->worker, holder);
+    h->some_missing |= holder == ROUTE_NOBODY;
 }
 
-static bool has_lost_home(struct exec *x, const struct command *c, const struct request *rq)
+static struct homes homes_of(struct exec *x, const struct command *c, const struct request *rq)
 {
-    struct homes homes = {.x = x};
+    struct homes homes = {.worker = x->worker};
 
     keys_each(x, c, rq, note_home, &homes);
-    return homes.some_cut_off;
+    return homes;
+}
+
+/* Returns true if some key has been unavailable for as long as a request waits. */
+static bool is_hopeless(struct exec *x, const struct command *c, const struct request *rq)
+{
+    struct homes homes = homes_of(x, c, rq);
+
+    return homes.some_out_of_reach ||
+           (homes.some_missing && is_before(x->session->parked_first, x->worker->links->homeless_until));
 }
 
 /* Returns how long the request may wait in all. A home keeps the keys of a granule that is about to move,
  * and several such moves may follow each other. So the time begins again while a key waits for a move.
- * For a home that is out of reach, the request waits only for one attempt to connect. Otherwise, each request
- * of a pipeline would wait for the whole time. */
+ * In a hopeless case, the request waits only for one attempt to connect. Otherwise, each request of a
+ * pipeline would wait for the whole time. */
 static span patience_of(struct exec *x, const struct command *c, const struct request *rq)
 {
     const struct session *s = x->session;
@@ -145,7 +155,7 @@ static span patience_of(struct exec *x, const struct command *c, const struct re
 
     if (s->outcome != PARK_WOKEN)
         return (span){usual};
-    if (has_lost_home(x, c, rq))
+    if (is_hopeless(x, c, rq))
         return (span){JOINT_CONNECT_MS};
     if (moves.routes->view->moving > 0 && control_has_majority(x->server->control))
         keys_each(x, c, rq, note_move, &moves);
@@ -163,12 +173,14 @@ static void joint_wait(struct exec *x, const struct command *c, const struct req
     span most =
         wait_is_wanted(c, rq) ? wait_for_keys(c, rq, (span){JOINT_CONNECT_MS}) : patience_of(x, c, rq);
 
-    if (exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node"))
+    if (exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node")) {
         counter_add(x->counters, joint_waits, exec_outcome(x) == PARK_FRESH);
-    else
-        refuse_request(
-            x, rq, "CLUSTERDOWN",
-            refuse_undone(x, "a node that has keys of the request does not answer; nothing was done"));
+        return;
+    }
+    if (x->session->outcome != PARK_FRESH && !wait_is_wanted(c, rq) && homes_of(x, c, rq).some_missing)
+        x->worker->links->homeless_until = after(x->steady, (span){JOINT_CONNECT_MS});
+    refuse_request(x, rq, "CLUSTERDOWN",
+                   refuse_undone(x, "a node that has keys of the request does not answer; nothing was done"));
 }
 
 /* ---- at the joint node ---- */

@@ -174,6 +174,9 @@ struct links {
     uint64_t inbound_keys;
     struct inbound *strangers;
     uint32_t strangers_len;
+    /* For joint.c: a request has just waited in vain for a key that no node serves. Those that begin before
+     * this time do not wait for such keys. */
+    instant homeless_until;
     uint32_t old;        /* number of links that are up, to nodes that do not understand all flags */
     struct taken *taken; /* for put_back.c */
     struct near *near;   /* for near.c; NULL until it is needed */
