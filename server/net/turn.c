@@ -28,6 +28,9 @@ enum {
     HUNG_UP_PART = 4,
     /* A turn reads less than it sends, because the kernel has to clear new pages for a large request. */
     READ_BYTES = TURN_BYTES / 2,
+    /* Such a value usually stays in the buffer into which it is received. So only its beginning should be
+     * read before its length is known, because these bytes have to be copied. */
+    LARGE_VALUE_BYTES = 32 * 1024,
 };
 
 /* ---- events ---- */
@@ -281,6 +284,7 @@ static ssize_t receive(struct conn *c, struct window *in, size_t most, size_t *a
 static bool read_turn(struct conn *c)
 {
     size_t turn = 0;
+    bool is_large = false;
 
     atomic_store_explicit(&c->session.last_active_ms, c->worker->steady.ms, memory_order_relaxed);
     while (!c->paused && !c->draining && c->session.parked == PARK_NOT) {
@@ -296,7 +300,8 @@ static bool read_turn(struct conn *c)
         session_count(&c->session.bytes_in, (uint64_t)n);
         in.len += (size_t)n;
         turn += (size_t)n;
-        c->sends_much = turn >= WORKER_STAGE_BYTES;
+        is_large |= in.blob != NULL && in.blob->capacity >= LARGE_VALUE_BYTES;
+        c->sends_much = turn >= WORKER_STAGE_BYTES && !is_large;
         if (!work(c, &in))
             return false;
         if (c->owned_blob > 0 && c->big == NULL) /* the memory of a large request is free for the next one */
