@@ -9,7 +9,7 @@ enum {
     COUNTS_MOST =
         200 * MS, /* of the time between two reviews. One slow request or a freeze is no saturation */
     SATURATED_PERCENT = 85,
-    UNPACKING_PERCENT = 3,
+    UNPACKING_PERCENT = 2,
     THAWS_AFTER_MS = 3000,
     SATURATED_MOST_MS = 4000, /* so thawing continues at once after a break of less than a second */
 };

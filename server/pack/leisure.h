@@ -6,7 +6,7 @@
  *
  * A worker is saturated if it is busy for more than 85 % of its time. Plain values need more memory, so the
  * database gets more queries just when the load is highest. That is why values are made plain ("thawed") only
- * after three seconds of saturation, and only while it lasts and unpacking takes over 3 % of the time.
+ * after three seconds of saturation, and only while it lasts and unpacking takes over 2 % of the time.
  *
  * All times are nanoseconds. Begin with a struct that is all zeros. */
 #ifndef CORRAL_PACK_LEISURE_H

@@ -84,7 +84,7 @@ static void thawing_needs_three_seconds_of_saturation(void **state)
     assert_false(w.leisure.thaws);
     run(&w, saturated, 50);
     assert_true(w.leisure.thaws);
-    run(&w, (struct load){.requests = 95, .unpacking = 2}, 50);
+    run(&w, (struct load){.requests = 95, .unpacking = 1}, 50);
     assert_false(w.leisure.thaws);
     run(&w, (struct load){.requests = 50, .unpacking = 20}, 5000);
     run(&w, saturated, 2900);
