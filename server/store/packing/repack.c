@@ -19,7 +19,7 @@ struct job {
     bool is_packed;
 };
 
-/* An expired item is removed soon, and a compaction could do this in the middle of a swap. */
+/* An expired item must not be swapped, because a compaction could remove it in the middle of this. */
 static bool has_expired(const struct shard *s, const struct found *f)
 {
     return item_has_expiry(&f->shape) && !is_before(s->now, shard_expires(s, f));
@@ -177,6 +177,14 @@ static bool close_holes(struct shard *s)
     return true;
 }
 
+/* Otherwise the item would keep its old dictionary in use. */
+static void drop_expired(struct shard *s, struct found f)
+{
+    s->stats.expired++;
+    shard_drop(s, &f, EVICT_REMOVED);
+    shard_tell_of(s, &f, CHANGE_EXPIRED);
+}
+
 /* Packs the next value that waits, or passes some that stay as they are. Returns false if there is nothing to
  * do, or not enough memory. */
 static bool pack_step(struct store_local *local, struct shard *s, instant now)
@@ -198,10 +206,14 @@ static bool pack_step(struct store_local *local, struct shard *s, instant now)
         }
         f.item = segment_item(&s->log, f.ref);
         item_read(f.item, &f.shape);
-        if (!(word0_flags(f.shape.word0) & ITEM_DEAD) && !has_expired(s, &f))
+        if (!(word0_flags(f.shape.word0) & ITEM_DEAD))
             with = packing_wanted(s, &f);
         if (with != NULL) {
             f.hash = shard_hash_of(s, f.ref);
+            if (has_expired(s, &f)) {
+                drop_expired(s, shard_at(s, index_find_ref(&s->index, f.hash, f.ref), f.hash));
+                continue;
+            }
             shard_prefetch_bucket(s, f.hash);
             if (!job_begin(local, &f, with, &job))
                 return false;

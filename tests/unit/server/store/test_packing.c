@@ -272,11 +272,12 @@ static void readers_get_plain_values(void **state)
         for (unsigned i = 0; i < 6; i++) {
             learn(r);
             churn(r, 3000);
-            assert_true(stats_of(r).packed > 100);
             for (uint64_t cursor = 0;;)
                 if ((cursor = store_scan(r->store, STORE_ALL_DATABASES, cursor, 100, r->now, check_scanned,
                                          r)) == 0)
                     break;
+            tend(r);
+            assert_true(stats_of(r).packed > 100);
         }
         assert_true(r->hits > 10000);
         assert_true(stats_of(r).thawed > 0);
@@ -655,7 +656,8 @@ static void long_keys_keep_their_values(void **state)
     rig_free(r);
 }
 
-int main(void)
+/* With an argument, only the tests run whose names match it. */
+int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(readers_get_plain_values),
@@ -672,6 +674,8 @@ int main(void)
         cmocka_unit_test(long_keys_keep_their_values),
     };
 
+    if (argc > 1)
+        cmocka_set_test_filter(argv[1]);
     if (pack_missing() != NULL) {
         print_message("skipped: %s\n", pack_missing());
         return 0;
