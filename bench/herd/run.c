@@ -239,7 +239,7 @@ static bool set_up(struct run *run)
     run->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     run->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
     run->truth = herd_truth_new(o->keys);
-    run->names = load_data_new(o->key_prefix, o->keys, o->key_size, 0);
+    run->names = load_data_new(o->key_prefix, o->keys, o->key_size, 0, TEXT_LETTERS);
     run->picks = pick_table_new(o->zipf > 0 ? PICK_ZIPF : PICK_UNIFORM, o->keys, o->zipf);
     run->party_count = o->clients + o->driver_count;
     run->parties = calloc(run->party_count, sizeof *run->parties);

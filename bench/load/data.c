@@ -4,10 +4,14 @@
 #include <stdlib.h>
 
 enum {
-    /* Number of different values: few enough that all of them stay in the L2 cache, and so many that a server
-     * which packs values finds nothing that they have in common. */
+    /* Number of different values of letters: few enough that all of them stay in the L2 cache. */
     WINDOW_BITS = 18,
-    WINDOWS = 1 << WINDOW_BITS
+    WINDOWS = 1 << WINDOW_BITS,
+    /* The other texts are so long that a server's dictionary contains hardly any of their records. */
+    TEXT_BYTES = 4 << 20,
+    START_BITS = 14,
+    STARTS = 1 << START_BITS,
+    RECORD_MAX = 1024
 };
 
 struct load_data {
@@ -16,7 +20,9 @@ struct load_data {
     uint32_t value_size;
     uint32_t digits; /* number of bytes at the end of a key that its number may need */
     uint8_t key[LOAD_KEY_SIZE_MAX];
-    uint8_t text[]; /* has WINDOWS + value_size bytes */
+    enum text_kind kind;
+    uint32_t starts[STARTS]; /* where the values begin, unless they are letters */
+    uint8_t text[];
 };
 
 static uint32_t digits_of(uint32_t number)
@@ -35,11 +41,22 @@ bool load_data_key_fits(uint32_t keys, uint32_t key_size)
     return key_size >= digits_of(keys > 0 ? keys - 1 : 0) && key_size <= LOAD_KEY_SIZE_MAX;
 }
 
-struct load_data *load_data_new(const char *prefix, uint32_t keys, uint32_t key_size, uint32_t value_size)
+/* A value of JSON or HTML begins with a record. */
+static void choose_starts(struct load_data *d)
 {
-    size_t text_len = (size_t)WINDOWS + value_size;
+    for (uint32_t i = 0; i < STARTS; i++) {
+        const uint8_t *at = d->text + (size_t)i * (TEXT_BYTES / STARTS);
+        const uint8_t *end = d->kind == TEXT_RANDOM ? NULL : memchr(at, '\n', RECORD_MAX);
+
+        d->starts[i] = (uint32_t)((end != NULL ? end + 1 : at) - d->text);
+    }
+}
+
+struct load_data *load_data_new(const char *prefix, uint32_t keys, uint32_t key_size, uint32_t value_size,
+                                enum text_kind kind)
+{
+    size_t text_len = (size_t)(kind == TEXT_LETTERS ? WINDOWS : TEXT_BYTES + RECORD_MAX) + value_size;
     struct load_data *d = malloc(sizeof *d + text_len);
-    uint64_t random = UINT64_C(0x9e3779b97f4a7c15);
     size_t prefix_len = strlen(prefix);
 
     if (d == NULL)
@@ -52,13 +69,10 @@ struct load_data *load_data_new(const char *prefix, uint32_t keys, uint32_t key_
     if (prefix_len > key_size - d->digits)
         prefix_len = key_size - d->digits;
     memcpy(d->key, prefix, prefix_len);
-    /* Only letters, so that no value contains a line end, and a dump is readable. */
-    for (size_t i = 0; i < text_len; i++) {
-        random ^= random << 13;
-        random ^= random >> 7;
-        random ^= random << 17;
-        d->text[i] = (uint8_t)('a' + (random >> 33) % 26);
-    }
+    d->kind = kind;
+    text_write(kind, d->text, text_len);
+    if (kind != TEXT_LETTERS)
+        choose_starts(d);
     return d;
 }
 
@@ -112,5 +126,8 @@ bool load_data_id_of(const struct load_data *d, struct slice key, uint32_t *id)
 const uint8_t *load_data_value(const struct load_data *d, uint32_t id)
 {
     /* The values of neighbouring numbers are at distant places, so confusing two keys is noticed. */
-    return d->text + ((id * UINT32_C(2654435769)) >> (32 - WINDOW_BITS));
+    uint32_t spread = id * UINT32_C(2654435769);
+
+    return d->text +
+           (d->kind == TEXT_LETTERS ? spread >> (32 - WINDOW_BITS) : d->starts[spread >> (32 - START_BITS)]);
 }

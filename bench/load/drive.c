@@ -28,6 +28,8 @@ struct conn {
     struct reply_asked *asked; /* ring buffer with pipeline_max entries */
     int64_t *sent_ns;          /* for each request, the time when it was sent, or should have been sent */
     uint32_t *ids;             /* for each request, `multiget` key numbers */
+    uint32_t *missed;          /* with --fill: the keys that are stored next, at most pipeline_max */
+    uint32_t missed_len;
     uint32_t front;
     uint32_t waiting;
     struct net_unsent unsent;
@@ -72,8 +74,9 @@ static bool conn_new(struct driver *d, struct conn *c, char *why, size_t why_siz
     c->asked = calloc(setup->pipeline_max, sizeof *c->asked);
     c->sent_ns = calloc(setup->pipeline_max, sizeof *c->sent_ns);
     c->ids = calloc((size_t)setup->pipeline_max * setup->options->multiget, sizeof *c->ids);
-    return c->parser != NULL && c->asked != NULL && c->sent_ns != NULL && c->ids != NULL &&
-           epoll_ctl(d->epoll_fd, EPOLL_CTL_ADD, c->fd, &event) == 0;
+    c->missed = calloc(setup->pipeline_max, sizeof *c->missed);
+    return c->missed != NULL && c->parser != NULL && c->asked != NULL && c->sent_ns != NULL &&
+           c->ids != NULL && epoll_ctl(d->epoll_fd, EPOLL_CTL_ADD, c->fd, &event) == 0;
 }
 
 static void conn_free(struct conn *c)
@@ -85,6 +88,7 @@ static void conn_free(struct conn *c)
     free(c->asked);
     free(c->sent_ns);
     free(c->ids);
+    free(c->missed);
     free(c->unsent.data);
 }
 
@@ -209,12 +213,12 @@ static uint8_t *ask(struct driver *d, struct conn *c, int64_t sent_ns, uint8_t *
     uint32_t multiget = d->setup->options->multiget;
     uint32_t slot = (c->front + c->waiting++) % d->setup->pipeline_max;
     uint32_t *ids = c->ids + (size_t)slot * multiget;
-    bool is_set = next_is_set(d);
+    bool fills = c->missed_len > 0, is_set = fills || next_is_set(d);
 
     c->asked[slot] = (struct reply_asked){is_set, is_set ? 1 : multiget, ids};
     c->sent_ns[slot] = sent_ns;
     for (uint32_t i = 0; i < c->asked[slot].keys; i++)
-        ids[i] = next_id(d);
+        ids[i] = fills ? c->missed[--c->missed_len] : next_id(d);
     d->left--;
     d->waiting++;
     return is_set ? request_put_set(d->setup->form, ids[0], to) : request_put_get(d->setup->form, ids, to);
@@ -326,12 +330,16 @@ static bool read_answers(struct driver *d, struct conn *c)
     d->progress_ns = now;
     in = (struct slice){d->in, (size_t)got};
     while (in.len > 0) {
+        uint64_t misses = d->result.tally.misses;
+
         if (c->waiting == 0)
             return give_up(d, "the server sent more than it was asked for", "");
         switch (reply_take(c->parser, &in, &c->asked[c->front], &d->result.tally)) {
         case REPLY_MORE: return true;
         case REPLY_BROKEN: return give_up(d, "not an answer to what was asked", reply_complaint(c->parser));
         case REPLY_DONE:
+            if (d->setup->options->fills && d->result.tally.misses != misses)
+                c->missed[c->missed_len++] = c->asked[c->front].ids[0];
             histogram_add(d->latency, (uint64_t)(now - c->sent_ns[c->front]));
             c->front = c->front + 1 < d->setup->pipeline_max ? c->front + 1 : 0;
             c->waiting--;

@@ -18,11 +18,14 @@
 #include "server/base/clock.h"
 #include "server/base/process/standard_streams.h"
 
+#include <poll.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 enum {
+    WAKES_UP_MS = 20,
     PRELOAD_PIPELINE = 64,
     PRELOAD_BATCH_BYTES = 256 * 1024 /* for large values, fewer are sent at once */
 };
@@ -158,7 +161,7 @@ static bool build_load(struct load *load)
     const struct load_options *o = &load->options;
     uint32_t pipeline;
 
-    load->data = load_data_new(o->key_prefix, o->keys, o->key_size, o->value_size);
+    load->data = load_data_new(o->key_prefix, o->keys, o->key_size, o->value_size, o->values);
     if (load->data == NULL)
         return fail(load, "not enough memory for the values");
     load->form = request_form_new(o->protocol, load->data, o->multiget, o->expiry);
@@ -215,7 +218,20 @@ static bool judge(struct load *load)
 
 static bool drive(struct load *load)
 {
-    if (!build_load(load) || !run_phases(load))
+    const struct load_options *o = &load->options;
+    bool ok;
+
+    if (!build_load(load))
+        return false;
+    if (o->freezes && kill(o->pid, SIGCONT) != 0)
+        return fail(load, "--freeze: cannot send a signal to the process of --pid");
+    if (o->freezes &&
+        o->rate > 0) /* the first latencies should not include that the server accepts clients */
+        poll(NULL, 0, WAKES_UP_MS);
+    ok = run_phases(load);
+    if (o->freezes)
+        kill(o->pid, SIGSTOP);
+    if (!ok)
         return false;
     load_report(&load->options, &load->preload, &load->measured);
     return judge(load);

@@ -22,7 +22,9 @@ enum option_id {
     OPT_KEY_SIZE,
     OPT_KEY_PREFIX,
     OPT_VALUE_SIZE,
+    OPT_VALUES,
     OPT_RATIO,
+    OPT_FILL,
     OPT_MULTIGET,
     OPT_DISTRIBUTION,
     OPT_TTL,
@@ -32,6 +34,7 @@ enum option_id {
     OPT_SEED,
     OPT_PIN,
     OPT_PID,
+    OPT_FREEZE,
     OPT_VERIFY,
     OPT_JSON,
     OPT_COUNT_ITEMS,
@@ -63,7 +66,11 @@ static const struct arg_row ROWS[] = {
     {OPT_KEY_PREFIX, "key-prefix", "TEXT",
      "beginning of all keys; if no such keys were stored, all gets are misses (key:)"},
     {OPT_VALUE_SIZE, "value-size", "BYTES", "(100)"},
+    {OPT_VALUES, "values", "KIND",
+     "letters, json, html, or random bytes that cannot be compressed (letters)"},
     {OPT_RATIO, "ratio", "G:S", "number of gets for a number of sets; 1:0 means only gets (10:1)"},
+    {OPT_FILL, "fill", NULL,
+     "store each key that a get has missed, like an application; use it with --ratio 1:0"},
     {OPT_MULTIGET, "multiget", "N", "how many keys a get reads, with MGET, get k1 .. kN, or mg .. mg mn (1)"},
     {OPT_DISTRIBUTION, "distribution", "D", "uniform, zipf, zipf:EXPONENT or sequential (zipf:0.99)"},
     {OPT_TTL, "ttl", "SECONDS", "time to live of the stored keys (none)"},
@@ -74,6 +81,9 @@ static const struct arg_row ROWS[] = {
     {OPT_SEED, "seed", "N", "seed of the random numbers (1)"},
     {OPT_PIN, "pin", "CPU", "run only on this core"},
     {OPT_PID, "pid", "PID", "process id of the server, to report its CPU time per request"},
+    {OPT_FREEZE, "freeze", NULL,
+     "with --pid: send SIGCONT before the requests and SIGSTOP after them, so that the server does no work "
+     "that is not measured"},
     {OPT_VERIFY, "verify", NULL, "check that every key has its own value"},
     {OPT_JSON, "json", NULL, "print one line of JSON instead of text"},
     {OPT_COUNT_ITEMS, "count-items", NULL, "only print how many items the server has"},
@@ -119,6 +129,17 @@ static enum load_protocol to_protocol(const char *text)
     if (strcmp(text, "meta") == 0)
         return LOAD_META;
     arg_error("--protocol is resp, memcache or meta, not '%s'", text);
+}
+
+static enum text_kind to_text_kind(const char *text)
+{
+    static const char *const names[] = {
+        [TEXT_LETTERS] = "letters", [TEXT_RANDOM] = "random", [TEXT_JSON] = "json", [TEXT_HTML] = "html"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(text, names[i]) == 0)
+            return (enum text_kind)i;
+    arg_error("--values is letters, json, html or random, not '%s'", text);
 }
 
 static void to_ratio(struct load_options *o, const char *text)
@@ -167,6 +188,9 @@ static void take_option(void *into, int id, const char *name, const char *value)
     case OPT_KEY_SIZE: o->key_size = (uint32_t)arg_number(name, value, 1, LOAD_KEY_SIZE_MAX); return;
     case OPT_KEY_PREFIX: o->key_prefix = value; return;
     case OPT_VALUE_SIZE: o->value_size = (uint32_t)arg_number(name, value, 0, 512000000); return;
+    case OPT_VALUES: o->values = to_text_kind(value); return;
+    case OPT_FILL: o->fills = true; return;
+    case OPT_FREEZE: o->freezes = true; return;
     case OPT_RATIO: to_ratio(o, value); return;
     case OPT_MULTIGET: o->multiget = (uint32_t)arg_number(name, value, 1, 10000); return;
     case OPT_DISTRIBUTION: to_distribution(o, value); return;
@@ -237,6 +261,10 @@ static void check_together(struct load_options *o)
     batch = (uint64_t)o->pipeline * o->multiget * (o->value_size + o->key_size + 64);
     if (batch > UINT64_C(1) << 30)
         arg_error("--pipeline times --multiget times the sizes is over 1 GiB on one connection");
+    if (o->fills && o->multiget > 1)
+        arg_error("--fill does not work with --multiget");
+    if (o->freezes && o->pid == 0)
+        arg_error("--freeze needs --pid");
     if (o->rate > 0 && o->seconds <= 0 && o->requests == 0)
         arg_error("--rate needs --seconds or --requests");
     if (o->seconds < 0)

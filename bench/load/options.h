@@ -33,9 +33,11 @@ struct load_options {
     uint32_t keys;
     uint32_t key_size;
     uint32_t value_size;
+    enum text_kind values;
     const char *key_prefix;
     uint32_t get_weight; /* ratio of gets to sets */
     uint32_t set_weight;
+    bool fills; /* a get that misses is followed by a set */
     uint32_t multiget;
     bool sequential; /* request every key once, in order. Otherwise, pick_kind applies */
     enum pick_kind pick_kind;
@@ -45,8 +47,9 @@ struct load_options {
     /* requests per second, sent without waiting for replies; 0 = send when replies have arrived */
     double rate;
     uint64_t seed;
-    int pin;   /* the CPU core, or -1 */
-    pid_t pid; /* process id of the server, or 0 */
+    int pin;      /* the CPU core, or -1 */
+    pid_t pid;    /* process id of the server, or 0 */
+    bool freezes; /* the server runs only while it gets requests */
     bool json;
     bool verify;
     double await_seconds;

@@ -8,6 +8,7 @@
 #include "bench/load/data.c"
 #include "bench/load/reply.c"
 #include "bench/load/request.c"
+#include "bench/load/texts.c"
 
 enum { KEYS = 1000, KEY_SIZE = 12, VALUE_SIZE = 5 };
 
@@ -259,7 +260,7 @@ static void requests_have_the_form_of_their_protocol(void **state)
 static int make_data(void **state)
 {
     (void)state;
-    data = load_data_new("key:", KEYS, KEY_SIZE, VALUE_SIZE);
+    data = load_data_new("key:", KEYS, KEY_SIZE, VALUE_SIZE, TEXT_LETTERS);
     return data == NULL;
 }
 
