@@ -2,7 +2,8 @@
 #
 #   awk -v columns="redis corral" -v pairs="corral/redis" -f bench/report.awk ROWS SAMPLES
 #
-# With -v latency=1, the metric is the median latency, and the tables have no CPU time.
+# With -v latency=1, the metric is the median latency, and the tables have no CPU time. With
+# -v own_tables=1, another program prints the tables, as report-full.awk does.
 #
 # ROWS:    title TAB metric
 # SAMPLES: title TAB round TAB contender TAB the JSON line of corral-load
@@ -42,9 +43,11 @@ NR == FNR {
 }
 
 END {
-    print_cpu()
-    print ""
-    print_rest()
+    if (!own_tables) {
+        print_cpu()
+        print ""
+        print_rest()
+    }
 }
 
 function member(json, name,    at) {

@@ -83,7 +83,7 @@ launch() { # NAME pinned|free COMMAND...
 }
 
 stop_servers() {
-    for pid in $PROBER $STARTED; do kill "$pid" 2>/dev/null; done
+    for pid in $PROBER $STARTED; do kill "$pid" 2>/dev/null && kill -CONT "$pid" 2>/dev/null; done
     for pid in $PROBER $STARTED; do
         tries=0
         while is_running "$pid" && [ $tries -lt 50 ]; do

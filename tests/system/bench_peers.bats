@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# bench/run --peer adds a column for any other server to the tables.
+# bench/run --peer adds a column for any other server to the tables. Also tests what bench/run needs of corral-load.
 
 setup() { load helper; }
 teardown() { stop_all; }
@@ -68,4 +68,48 @@ column() # TITLE
     done
     # bench/run does not stop a server that was running before.
     is PONG cli PING
+}
+
+@test "bench/run full compares full servers, and names their versions" {
+    BENCH_VALUES=xml-1k not_started "not 'xml-1k'" full
+    BENCH_LOADS=all not_started "not 'all'" full
+    ! sanitized || skip "the sanitizer takes most of such a small memory"
+    BENCH_VALUES=json-10k BENCH_LOADS=single BENCH_MEMORY=16 bench full
+    [ "$status" -eq 0 ]
+    [[ $output =~ "| Corral | Corral, \`pack no\` | redis "[0-9.]+" | ".*"memcached "[0-9.]+" |" ]]
+    [[ $output =~ "| JSON, 10 KB: reads |"(" "[0-9]+\.[0-9]+" |"){6} ]]
+}
+
+@test "corral-load --fill stores each key that it has missed, in each protocol" {
+    start_node
+    for way in "resp $PORT json" "memcache $MC_PORT html" "meta $MC_PORT random"; do
+        read -r protocol port values <<<"$way"
+        is OK cli FLUSHALL
+        run -0 "$CORRAL_BIN/corral-load" --protocol "$protocol" --port "$port" --values "$values" --value-size 2000 --verify \
+            --ratio 1:0 --fill --keys 100 --distribution uniform --connections 1 --requests 5000
+        [[ $output == *"4800 hit, 100 missing, 100 stored"* ]]
+    done
+}
+
+@test "corral-load --freeze lets the server run only during its requests" {
+    start_node
+    kill -STOP "$PID"
+    run -0 "$CORRAL_BIN/corral-load" --port "$PORT" --pid "$PID" --freeze --keys 100 --requests 100
+    eventually grep -q '^State:.T' "/proc/$PID/status"
+    kill -CONT "$PID"
+    run -2 "$CORRAL_BIN/corral-load" --port "$PORT" --freeze
+}
+
+@test "the JSON and HTML of corral-load shrink like real ones, and its random values not at all" {
+    start_node --pack no
+    for way in "json 25 40" "html 14 25" "random 100 100"; do
+        read -r values least most <<<"$way"
+        is OK cli FLUSHALL
+        run -0 "$CORRAL_BIN/corral-load" --port "$PORT" --values "$values" --value-size 4000 --keys 1000 --preload --seconds 0
+        run -0 corral pack-try "127.0.0.1:$PORT"
+        percent=$(grep -oE '[0-9]+ %' <<<"$output")
+        echo "$values: $percent"
+        [ "${percent% %}" -ge "$least" ]
+        [ "${percent% %}" -le "$most" ]
+    done
 }
