@@ -124,6 +124,9 @@ class Cluster:
         return any(0 < int(figures.get("seats", 0)) >= 2 * int(figures["seats_answering"])
                    for figures in map(self.figures, self.serving()))
 
+    def serve_all(self):
+        return sum(int(figures.get("granules_held", 0)) for figures in map(self.figures, self.serving())) >= 1024
+
     def is_settled(self):
         """Returns true if all nodes know each other, serve their shares, and move nothing."""
         nodes, held = self.running(), 0

@@ -20,6 +20,7 @@ from workload import PORT
 AFTERMATH = 10  # seconds after a fault in which the cluster may still find out that keys are lost
 PATIENCE = 150  # seconds for a node to stop, or for the nodes to agree
 READY = 15      # seconds for which an operator waits before giving up a step
+RESERVED = 17   # leases after a start in which the voters wait for nodes with saved items
 LOOK = 0.25     # seconds between two looks at the cluster
 HARMLESS = 0.1  # seconds for which a node may freeze without any effect on clients
 BUSY = """local function now() local t = redis.call('TIME') return t[1] + t[2] / 1e6 end
@@ -126,9 +127,20 @@ class Weather:
         if k not in self.nodes.running():
             self.say("  node %d starts" % k)
             is_stranger = not (self.plan.state_files and os.path.exists(self.nodes.log(k)))
+            if self.plan.has_faults and os.path.exists(os.path.join(self.nodes.folder, "items.%d" % k)):
+                machine.Thread(self.await_saved).start()
             self.nodes.start(k)
             if is_stranger and not self.runs_seed():
                 machine.Thread(self.await_seed).start()
+
+    def await_saved(self):
+        """KNOWN: voters that start from their save-files reserve slots for the nodes that had them. If a fault has cost such
+        a node its items, nobody asks for the slots, and they are not served until the reservation ends."""
+        begin = now()
+        while now() < begin + RESERVED * self.plan.options.get("cluster-lease-ms", 2000) / 1000:
+            sleep(1)
+            if any(time[1] > begin and time not in self.outages for time in self.faulty) and not self.nodes.serve_all():
+                self.faulty.append([now() - 1, now() + 2])
 
     def runs_seed(self):
         return any(k in self.nodes.seeds for k in self.nodes.serving())
