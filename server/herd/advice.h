@@ -1,36 +1,40 @@
 /* advice.h - notices for which kinds of keys a rule would help, and says so.
  *
  * If no rule says that a key is a copy, its value is always stored, even if the key was deleted while the
- * client was loading it. For each kind of key (prefix.h), this module counts these values. It only notices
- * and says: whether the keys are copies, only a person can decide. It remembers the first ADVICE_KINDS kinds.
- */
+ * client was loading it. And a herd reaches the database if its clients cannot wait for the value. For each
+ * kind of key (prefix.h), this module counts these events. It only notices and says: whether the keys are
+ * copies, only a person can decide. It remembers the first ADVICE_KINDS kinds. */
 #ifndef CORRAL_ADVICE_H
 #define CORRAL_ADVICE_H
 
 #include "server/client/state.h"
 
-enum { ADVICE_KINDS = 16, ADVICE_GLOB_MAX = 100 };
+enum { ADVICE_KINDS = 32, ADVICE_GLOB_MAX = 100, ADVICE_TEXT_MAX = 440 };
+
+struct advice_cause {
+    enum advice_reason { ADVICE_OLD_VALUES, ADVICE_SLOW, ADVICE_CONNECTIONS, ADVICE_IN_VAIN } reason;
+    uint32_t took_ms, patience_ms; /* of the latest load, and how long its readers might wait */
+};
 
 struct advice {
     pthread_mutex_t lock;
     unsigned len;
     struct advice_kind {
         char glob[ADVICE_GLOB_MAX]; /* matches the keys of this kind, and needs no quotes inside of '...' */
-        uint64_t values;
-        bool is_key; /* the name has no prefix, so `glob` shows the name of a single key */
+        struct advice_cause cause;
+        uint64_t values; /* or herds, depending on the reason */
+        bool is_key;     /* the name has no prefix, so `glob` shows the name of a single key */
         bool logged;
     } kinds[ADVICE_KINDS];
 };
 
-/* Call this when such a value was stored. May be called under the lock of a shard. */
-void advice_note(struct advice *advice, struct slice key);
+/* Call this after such an event. May be called under the lock of a shard. */
+void advice_note(struct advice *advice, struct slice key, struct advice_cause cause);
 /* Gets the i-th kind. Returns false if there is none. values is 0 if nothing is to be said about it, for
  * example because it has a rule now. Call this inside a batch, because it uses the rules. */
 bool advice_get(struct server *server, unsigned i, struct advice_kind *kind);
-#define ADVICE_TEXT                                                                                          \
-    "values of %s that were loaded before a delete and stored after it: %llu. If these are copies: corral "  \
-    "protect '%s'"
-#define ADVICE_WORDS(kind) (kind).glob, (unsigned long long)(kind).values, (kind).glob
+/* Writes what has happened, and what would help. Returns `text`. */
+const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MAX]);
 /* Sets all numbers to 0. */
 void advice_reset(struct advice *advice);
 /* Worker 0 calls this regularly. Says it once for each kind in the log. */

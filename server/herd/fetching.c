@@ -2,16 +2,21 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "server/base/lock.h"
 #include "server/store/pages.h"
 
 enum {
-    STRIPES = 64,
     KNOWN = 4, /* the first fetch of a key and the latest three; the others are only counted */
     ROUNDS_MAX = 7,
-    AGAIN_MOST = 3,   /* so often a client may read a key again before it loads it */
-    AT_ONCE_MS = 3,   /* hardly any database answers faster than this */
+    AGAIN_MOST = 3, /* so often a client may read a key again before it loads it */
+    CROWD = 8,      /* if so many requests get the value, the wait has paid, whatever else has happened */
+    BURST = 4,      /* so many reads in a row after a silence show that threads have queued up */
+    VALUES_MOST = 15,
+    NO_VALUE_MS = UINT16_MAX,
+    TRAITS = 1 << 10,
+    TRAIT_MS = 60 * 60 * 1000,
     SHARED = 1 << 14, /* places for shared connections. A new one may replace another */
 };
 
@@ -38,26 +43,37 @@ struct row {
     /* If no value comes in time, more clients are sent, in rounds of 2, 4, 8, ... The first round is 0. It
      * begins with the first miss after a value, or after a delete if there is no rule. */
     uint8_t round : 3;
-    bool silent : 1; /* no request came for a long time before this round */
-    bool full : 1;   /* no client waits any more, because their pool has no free connection */
-    bool misses : 1; /* clients have missed the key since the first round began */
+    bool teaches : 1; /* see fetching_by */
+    bool blocked : 1; /* a client that was sent has read the key again, and could not wait */
+    bool misses : 1;  /* clients have missed the key since the first round began */
     bool mixed : 1;
-    bool copies : 1;      /* the fetches that were overtaken load copies */
-    bool asked_again : 1; /* a client that was sent has read the key again, and had to wait */
-    bool hurried : 1;    /* a client that was sent has read the key again, and could not wait, or no longer */
-    bool in_vain : 1;    /* a request has waited until its client was sent, too */
-    uint32_t missed_ms;  /* when the first round began */
-    uint32_t round_ms;   /* when this round began */
-    uint32_t came_ms;    /* when the first value came after the last miss */
-    uint32_t deleted_ms; /* when the key was last deleted */
-    uint32_t dropped;    /* the lower half of the number of the last drop that was looked at */
-    uint32_t deleted_in; /* in which turn of a client the key was last deleted; see fetching_by */
+    bool copies : 1;               /* the fetches that were overtaken load copies */
+    bool asked_again : 1;          /* a client that was sent has read the key again, and had to wait */
+    bool in_vain : 1;              /* a request has waited in vain */
+    uint8_t burst : 3;             /* how many reads have come over `free`, each right after the last */
+    uint8_t counted : 3, owed : 3; /* misses that count for the kind, and those that no value has answered */
+    uint8_t values : 4;            /* how many have come since the first round began */
+    uint16_t slow_ms;              /* how long the last load took, if it was unusually slow; or NO_VALUE_MS */
+    uint16_t free_ms;              /* the lower part of the time of the last read over `free` */
+    uint32_t free;           /* a client whose reads do not wait, because the value may need its connection */
+    uint32_t trusted;        /* a client whose value was new, although older fetches are under way */
+    uint32_t missed_ms;      /* when the first round began */
+    uint32_t round_ms;       /* when this round began */
+    uint32_t came_ms;        /* when the first value came after the last miss */
+    uint32_t deleted_ms;     /* when the key was last deleted */
+    uint32_t dropped;        /* the lower half of the number of the last drop that was looked at */
+    uint32_t deleted_in;     /* in which turn of a client the key was last deleted; see fetching_by */
     struct sent sent[KNOWN]; /* the oldest is the first */
 };
+struct set {
+    _Alignas(64) pthread_mutex_t lock; /* zero bytes are an unlocked mutex, so unused sets need no memory */
+    unsigned remembered; /* a bit for each row without fetches that says how the key's last load ended */
+    struct row rows[FETCHING_WAYS];
+};
 struct fetching_rows {
-    struct row rows[FETCHING_SETS][FETCHING_WAYS];
-    pthread_mutex_t locks[STRIPES];
+    struct set sets[FETCHING_SETS];
     _Atomic uint32_t shared[SHARED]; /* hashes of connections that several threads use */
+    _Atomic uint64_t traits[TRAITS]; /* the hash of a connection (30 bits), its trait (2), and since when */
 };
 
 struct fetching *fetching_new(void)
@@ -69,8 +85,6 @@ struct fetching *fetching_new(void)
         free(f);
         return NULL;
     }
-    for (unsigned i = 0; i < STRIPES; i++)
-        pthread_mutex_init(&f->rows->locks[i], NULL);
     return f;
 }
 
@@ -80,8 +94,6 @@ void fetching_free(struct fetching **fetching)
 
     if (f == NULL)
         return;
-    for (unsigned i = 0; i < STRIPES; i++)
-        pthread_mutex_destroy(&f->rows->locks[i]);
     pages_release(f->rows, sizeof *f->rows);
     free(f);
     *fetching = NULL;
@@ -89,9 +101,25 @@ void fetching_free(struct fetching **fetching)
 
 /* ---- rows ---- */
 
-static pthread_mutex_t *lock_of(struct fetching *f, uint64_t key)
+static struct set *set_of(struct fetching *f, uint64_t key)
 {
-    return &f->rows->locks[key % FETCHING_SETS % STRIPES];
+    return &f->rows->sets[key % FETCHING_SETS];
+}
+
+static uint32_t tag_at(const struct fetching *f, uint64_t key, unsigned way)
+{
+    return atomic_load_explicit(&f->tags[key % FETCHING_SETS], memory_order_relaxed) >> 8 * way & 0xff;
+}
+
+/* Returns NULL if no client loads the key. The rows of a set fill many cache lines, so the tags come first.
+ */
+static struct row *row_of(struct fetching *f, uint64_t key)
+{
+    for (unsigned i = 0; i < FETCHING_WAYS; i++) {
+        if (tag_at(f, key, i) == fetching_tag(key) && set_of(f, key)->rows[i].key == key)
+            return &set_of(f, key)->rows[i];
+    }
+    return NULL;
 }
 
 static void set_tag(struct fetching *f, uint64_t key, unsigned way, uint32_t tag)
@@ -125,13 +153,19 @@ static void remove_at(struct row *r, unsigned i)
     memmove(&r->sent[i], &r->sent[i + 1], (r->len - i) * sizeof *r->sent);
 }
 
-/* Forgets the row if no fetch is left. Returns true if it did. */
+/* Frees the row if no fetch is left. Returns true if it did. */
 static bool end_if_quiet(struct fetching *f, struct row *r)
 {
+    struct set *set = set_of(f, r->key);
+    unsigned way = (unsigned)(r - set->rows);
+
     if (fetches(r) > 0)
         return false;
-    set_tag(f, r->key, (unsigned)(r - f->rows->rows[r->key % FETCHING_SETS]), 0);
-    *r = (struct row){0};
+    if (r->misses && r->in_vain)
+        r->slow_ms = NO_VALUE_MS;
+    if (r->slow_ms > 0 || (r->misses && r->counted > 0))
+        set->remembered |= 1u << way;
+    set_tag(f, r->key, way, 0);
     return true;
 }
 
@@ -140,10 +174,12 @@ static bool end_if_quiet(struct fetching *f, struct row *r)
 static void overtake(struct row *r, const struct fetching_by *by, unsigned count, bool copies)
 {
     r->misses = false;
+    r->counted = 0;
     /* An ordinary delete does not say that later values are copies, too. */
     if (!copies && r->copies && r->old > 0)
         return;
     r->copies = copies;
+    r->trusted = 0;
     r->deleted_ms = (uint32_t)by->now.ms;
     r->deleted_in = by->turn;
     r->old = (uint16_t)count;
@@ -173,78 +209,165 @@ static unsigned dropped_since(const struct row *r, const struct fetching_by *by)
 /* Returns the row of the key, or NULL if no client loads it. Forgets lost fetches. */
 static struct row *find(struct fetching *f, const struct fetching_by *by)
 {
-    struct row *set = f->rows->rows[by->key % FETCHING_SETS];
+    struct row *r = row_of(f, by->key);
     unsigned dropped;
 
-    for (unsigned i = 0; i < FETCHING_WAYS; i++) {
-        struct row *r = &set[i];
-
-        if (r->key != by->key || fetches(r) == 0)
-            continue;
-        while (r->len > 0 && age_of(&r->sent[0], by->now) >= by->most.ms)
-            remove_at(r, 0);
-        if (r->len == 0)
-            r->more = 0; /* the other fetches are older */
-        if (r->flushes != flushes_of(f))
-            overtake(r, by, fetches(r), by->copies);
-        r->flushes = flushes_of(f);
-        if (by->dropped != 0 && (int32_t)((uint32_t)by->dropped - r->dropped) > 0) {
-            if ((dropped = dropped_since(r, by)) > (r->copies ? r->old : 0)) {
-                overtake(r, by, dropped, true);
-                r->deleted_in = 0;
-            }
-            r->dropped = (uint32_t)by->dropped;
+    if (r == NULL)
+        return NULL;
+    while (r->len > 0 && age_of(&r->sent[0], by->now) >= by->most.ms)
+        remove_at(r, 0);
+    if (r->len == 0)
+        r->more = 0; /* the other fetches are older */
+    if (r->flushes != flushes_of(f))
+        overtake(r, by, fetches(r), by->copies);
+    r->flushes = flushes_of(f);
+    if (by->dropped != 0 && (int32_t)((uint32_t)by->dropped - r->dropped) > 0) {
+        if ((dropped = dropped_since(r, by)) > (r->copies ? r->old : 0)) {
+            overtake(r, by, dropped, true);
+            r->deleted_in = 0;
         }
-        /* All fetches that began before the last delete have ended by now. */
-        if (r->old > 0 && (uint32_t)by->now.ms - r->deleted_ms >= by->most.ms) {
-            r->old = 0;
-            r->equal = 0;
-            r->mixed = false;
-        }
-        return end_if_quiet(f, r) ? NULL : r;
+        r->dropped = (uint32_t)by->dropped;
     }
-    return NULL;
+    /* All fetches that began before the last delete have ended by now. */
+    if (r->old > 0 && (uint32_t)by->now.ms - r->deleted_ms >= by->most.ms) {
+        r->old = 0;
+        r->equal = 0;
+        r->mixed = false;
+    }
+    return end_if_quiet(f, r) ? NULL : r;
 }
 
-/* Returns a new row for the key. If the set is full, it takes the row of the key that clients have not loaded
- * for the longest time. */
-static struct row *make(struct fetching *f, const struct fetching_by *by)
+/* Returns the row that remembers the key, or else a free one, or else the one whose last miss is the oldest.
+ */
+static unsigned choose_way(struct fetching *f, const struct fetching_by *by)
 {
-    struct row *set = f->rows->rows[by->key % FETCHING_SETS], *best = NULL;
+    const struct set *set = set_of(f, by->key);
+    unsigned best = 0;
     uint32_t oldest = 0;
 
+    for (unsigned i = 0; set->remembered >> i != 0; i++) {
+        if ((set->remembered >> i & 1) && set->rows[i].key == by->key)
+            return i;
+    }
     for (unsigned i = 0; i < FETCHING_WAYS; i++) {
-        uint32_t age = set[i].len > 0 ? age_of(&set[i].sent[set[i].len - 1], by->now) : UINT32_MAX;
+        if (tag_at(f, by->key, i) == 0 && !(set->remembered >> i & 1))
+            return i;
+    }
+    for (unsigned i = 0; i < FETCHING_WAYS; i++) {
+        const struct row *r = &set->rows[i];
+        uint32_t age = r->len > 0 ? age_of(&r->sent[r->len - 1], by->now) : UINT32_MAX;
 
-        if (best == NULL || age > oldest) {
-            best = &set[i];
+        if (age > oldest) {
+            best = i;
             oldest = age;
         }
     }
-    *best = (struct row){.key = by->key, .flushes = flushes_of(f)};
-    set_tag(f, by->key, (unsigned)(best - set), fetching_tag(by->key));
     return best;
+}
+
+/* Returns a new row for the key. */
+static struct row *make(struct fetching *f, const struct fetching_by *by)
+{
+    struct set *set = set_of(f, by->key);
+    unsigned way = choose_way(f, by);
+    struct row *r = &set->rows[way];
+    bool known = (set->remembered >> way & 1) && r->key == by->key;
+
+    *r = (struct row){.key = by->key,
+                      .flushes = flushes_of(f),
+                      .slow_ms = known ? r->slow_ms : 0,
+                      .counted = known && r->misses ? FETCHING_COUNTED : 0};
+    set->remembered &= ~(1u << way);
+    set_tag(f, by->key, way, fetching_tag(by->key));
+    return r;
+}
+
+static uint32_t hash_client(uint64_t client)
+{
+    return (uint32_t)(client * 0x9e3779b97f4a7c15u >> 34);
 }
 
 static uint32_t client_of(const struct fetching_by *by)
 {
-    return (uint32_t)(by->client * 0x9e3779b97f4a7c15u >> 34);
+    return hash_client(by->client);
 }
 
 /* Returns the latest fetch of this client, or -1. */
-static int find_sent(const struct row *r, const struct fetching_by *by)
+static int find_sent(const struct row *r, uint64_t client)
 {
     int i = r->len;
 
-    while (--i >= 0 && r->sent[i].client != client_of(by))
+    while (--i >= 0 && r->sent[i].client != hash_client(client))
         ;
     return i;
+}
+
+/* ---- connections that must not wait ---- */
+
+static void note_trait(struct fetching *f, const struct fetching_by *by, enum fetching_trait trait)
+{
+    atomic_store_explicit(&f->rows->traits[client_of(by) % TRAITS],
+                          (uint64_t)(client_of(by) << 2 | trait) << 32 | (uint32_t)by->now.ms,
+                          memory_order_relaxed);
+}
+
+enum fetching_trait fetching_trait_of(const struct fetching *f, uint64_t client, instant now)
+{
+    uint64_t word =
+        atomic_load_explicit(&f->rows->traits[hash_client(client) % TRAITS], memory_order_relaxed);
+    int32_t age = (int32_t)((uint32_t)now.ms - (uint32_t)word);
+
+    return word >> 34 == hash_client(client) && age > -TRAIT_MS && age < TRAIT_MS ? word >> 32 & 3
+                                                                                  : FETCH_ORDINARY;
+}
+
+/* Returns true if a request comes so soon after the last reply over `free` that it was probably waiting for
+ * a connection. */
+static bool has_queued(const struct row *r, const struct fetching_by *by)
+{
+    return r->burst > 0 && (int16_t)(by->now.ms - r->free_ms) <= 3 + by->brief.ms / 8;
+}
+
+/* A request has waited, and gets a miss. If no other one has begun to wait for a long time, all connections
+ * of its pool may be waiting, so that the value cannot be sent. So this connection stays free. */
+static void note_released(struct fetching *f, struct row *r, const struct fetching_by *by, bool cut_short)
+{
+    int64_t most = by->brief.ms < by->patience.ms ? by->brief.ms : by->patience.ms;
+
+    if (cut_short && since(by->now, by->began).ms < most) {
+        note_trait(f, by, FETCH_MULTIPLEXED);
+    } else if ((int16_t)(by->now.ms - r->joined) >= most / 2) {
+        r->free = client_of(by);
+        r->free_ms = (uint16_t)by->now.ms;
+        r->burst = 1;
+    }
+}
+
+/* Returns true if the request must not wait. Once threads have queued up for the free connection, this is so
+ * for all requests, and each connection that is used again at once belongs to the same small pool. */
+static bool stays_free(struct fetching *f, struct row *r, const struct fetching_by *by)
+{
+    if (r->burst == BURST && has_queued(r, by)) {
+        if (by->waits || fetching_trait_of(f, by->client, by->now) == FETCH_RELEASED)
+            note_trait(f, by, by->waits ? FETCH_RELEASED : FETCH_SMALL_POOL);
+        return true;
+    }
+    if (r->free != client_of(by) || by->takes_old)
+        return false;
+    if (!has_queued(r, by)) {
+        r->burst = 0;
+        return by->waiting == 0; /* those that wait are probably other threads of a large pool */
+    }
+    if (++r->burst == BURST)
+        note_trait(f, by, FETCH_SMALL_POOL);
+    r->free_ms = (uint16_t)by->now.ms;
+    return true;
 }
 
 /* ---- a client misses the key ---- */
 
 /* Notes that a client was sent to load the key. Only the first client and the latest ones are kept. */
-static void add(struct row *r, const struct fetching_by *by)
+static void add(struct row *r, const struct fetching_by *by, struct fetching_miss *miss)
 {
     if (r->len == KNOWN) {
         remove_at(r, 1);
@@ -253,15 +376,18 @@ static void add(struct row *r, const struct fetching_by *by)
     }
     if (!r->misses) {
         r->missed_ms = r->round_ms = (uint32_t)by->now.ms;
-        r->sent_now = 0;
-        r->round = 0;
-        r->again = 0;
+        r->free = r->sent_now = r->again = r->values = r->round = r->burst = 0;
         r->misses = true;
-        r->asked_again = r->hurried = r->in_vain = r->full = false;
+        r->teaches = by->teaches;
+        r->asked_again = r->blocked = r->in_vain = false;
     }
     if (r->sent_now < UINT16_MAX)
         r->sent_now++;
-    r->in_vain |= by->waits;
+    miss->repeats = r->counted >= (by->one ? 1 : FETCHING_COUNTED);
+    miss->counts = r->teaches && !miss->repeats;
+    r->counted += miss->counts;
+    if (miss->counts && r->owed < FETCHING_COUNTED)
+        r->owed++;
     r->sent[r->len++] = (struct sent){.client = client_of(by) & 0x3fffffff,
                                       .fresh = true,
                                       .ms = (uint32_t)by->now.ms,
@@ -274,7 +400,7 @@ static void add(struct row *r, const struct fetching_by *by)
  * tags of the value are not known yet. */
 static bool asks_again(struct row *r, const struct fetching_by *by)
 {
-    int own = by->looks_twice ? find_sent(r, by) : -1;
+    int own = by->looks_twice ? find_sent(r, by->client) : -1;
 
     if (own < 0 || !r->misses || r->again == AGAIN_MOST || r->old > 0 ||
         r->sent[own].drops != (uint32_t)by->drops)
@@ -283,19 +409,15 @@ static bool asks_again(struct row *r, const struct fetching_by *by)
     return true;
 }
 
-/* Returns true if this connection was told to load the key a moment ago, because no value had come in time,
- * and if threads seem to have waited for it: no other request came before. */
-static bool is_used_at_once(const struct row *r, const struct fetching_by *by)
-{
-    int i = r->round > 0 && r->silent ? find_sent(r, by) : -1;
-
-    return i >= 0 && age_of(&r->sent[i], by->now) < AT_ONCE_MS;
-}
-
-/* Returns true if the value should come before the request has to be answered. */
+/* Returns true if the value should come before the request has to be answered. A value that is overdue by
+ * more than this time will probably never come. */
 static bool is_worth_waiting(const struct row *r, const struct fetching_by *by)
 {
-    return by->waits || by->took.ms <= (uint32_t)by->now.ms - r->missed_ms + by->patience.ms;
+    int64_t age = (int32_t)((uint32_t)by->now.ms - r->missed_ms);
+    int64_t took = r->slow_ms > 0 ? r->slow_ms : by->took.ms;
+
+    return by->waits || by->takes_old ||
+           (fetching_fits(took, age + by->patience.ms) && !(r->in_vain && age > took + by->patience.ms));
 }
 
 /* After a delete, the next request waits for a moment until the clients have stored their copies, which are
@@ -322,8 +444,9 @@ static bool are_enough(struct row *r, const struct fetching_by *by, instant *unt
 {
     uint32_t age = (uint32_t)by->now.ms - r->round_ms, late = (uint32_t)by->late.ms;
 
+    if (!by->one && late < r->slow_ms * 2u)
+        late = r->slow_ms * 2u;
     if (r->sent_now > 0 && age >= late) {
-        r->silent = (uint16_t)(by->now.ms - r->joined) >= late / 2;
         r->round_ms = (uint32_t)by->now.ms;
         if (r->round < ROUNDS_MAX)
             r->round++;
@@ -346,99 +469,93 @@ static bool waits_for_itself(struct row *r, const struct fetching_by *by, instan
     return !is_before(by->now, end);
 }
 
-enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_by *by, bool may_wait,
-                                     instant *until)
+/* Returns true if the request has to wait for clients that are loading the key. */
+static bool must_wait(struct row *r, const struct fetching_by *by, bool own, instant *until)
 {
-    LOCKED(lock_of(f, by->key));
-    struct row *r = find(f, by);
-    enum fetching_answer answer = FETCH_SENT;
-    bool own = r != NULL && find_sent(r, by) >= 0;
-
-    if (r != NULL && asks_again(r, by)) {
-        answer = FETCH_AGAIN;
-    } else if (r != NULL && is_used_at_once(r, by)) {
-        answer = r->full ? FETCH_SENT : FETCH_SENT_ALL;
-        r->full = true;
-    } else if (r != NULL && may_wait && !(own && by->looks_twice) && awaits_old(r, by, until)) {
-        answer = own ? FETCH_WAIT_FOR_ITSELF : FETCH_WAIT;
-    } else if (r != NULL && may_wait && r->misses && !r->full && are_enough(r, by, until) &&
-               is_worth_waiting(r, by) && !(own && waits_for_itself(r, by, until))) {
-        answer = own ? FETCH_WAIT_FOR_ITSELF : FETCH_WAIT;
-        if (!by->waits)
-            r->joined = (uint16_t)by->now.ms;
-    }
-    if (answer == FETCH_SENT || answer == FETCH_SENT_ALL) {
-        add(r != NULL ? r : (r = make(f, by)), by);
-        r->asked_again |= own && by->waits;
-        r->hurried |= own && (by->waits || !may_wait);
-    }
-    if (answer == FETCH_SENT && r->round > 0)
-        answer = FETCH_SENT_LATE;
-    return answer;
+    if (!(own && by->looks_twice) && awaits_old(r, by, until))
+        return true;
+    if (!r->misses || !is_worth_waiting(r, by) || !are_enough(r, by, until))
+        return false;
+    return !(own && waits_for_itself(r, by, until));
 }
 
-/* Returns the row of a key that this client is loading, or NULL. */
-static struct row *find_own(struct fetching *f, uint64_t key, uint64_t client, int *own)
+enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_by *by, bool may_wait,
+                                     struct fetching_miss *miss)
 {
-    struct row *set = f->rows->rows[key % FETCHING_SETS];
+    LOCKED(&set_of(f, by->key)->lock);
+    struct row *r = find(f, by);
+    int64_t waited = since(by->now, by->began).ms;
+    bool own, is_free, was_small;
 
-    for (unsigned i = 0; i < FETCHING_WAYS; i++) {
-        if (set[i].key == key && (*own = find_sent(&set[i], &(struct fetching_by){.client = client})) >= 0)
-            return &set[i];
+    miss->counts = miss->repeats = miss->in_vain = false;
+    if (r == NULL) {
+        add(make(f, by), by, miss);
+        return FETCH_SENT;
     }
-    return NULL;
+    own = find_sent(r, by->client) >= 0;
+    was_small = r->burst == BURST;
+    if (asks_again(r, by))
+        return FETCH_AGAIN;
+    is_free = stays_free(f, r, by);
+    if (may_wait && !is_free && must_wait(r, by, own, &miss->until)) {
+        if (!by->waits)
+            r->joined = (uint16_t)by->now.ms;
+        return own ? FETCH_WAIT_FOR_ITSELF : FETCH_WAIT;
+    }
+    add(r, by, miss);
+    r->blocked |= own && ((by->blocked && !by->waits) || r->burst == BURST);
+    r->asked_again |= own && by->waits;
+    if (by->waits && !is_free)
+        note_released(f, r, by, own && by->blocked);
+    if (by->waits && (waited >= by->late.ms || waited >= by->patience.ms)) {
+        miss->in_vain = !r->in_vain && r->slow_ms == 0;
+        r->in_vain = true;
+    }
+    if (r->burst == BURST && !was_small)
+        return FETCH_SENT_ALL;
+    return r->round > 0 && r->sent_now == 1 ? FETCH_SENT_LATE : FETCH_SENT;
 }
 
 bool fetching_left(struct fetching *f, uint64_t key, uint64_t client)
 {
-    LOCKED(lock_of(f, key));
-    int own;
-    struct row *r = find_own(f, key, client, &own);
+    LOCKED(&set_of(f, key)->lock);
+    struct row *r = row_of(f, key);
+    int own = r != NULL ? find_sent(r, client) : -1;
 
-    if (r != NULL) {
+    if (own >= 0) {
         remove_at(r, (unsigned)own);
         r->sent_now = (uint16_t)(r->sent_now - (r->sent_now > 0));
         r->old = (uint16_t)(r->old - (r->old > 0 && !r->mixed));
+        r->in_vain &= fetches(r) > 0; /* this says nothing about the next load */
         end_if_quiet(f, r);
     }
-    return r != NULL;
+    return own >= 0;
 }
 
 bool fetching_has(struct fetching *f, uint64_t key, uint64_t client)
 {
-    LOCKED(lock_of(f, key));
-    int own;
+    LOCKED(&set_of(f, key)->lock);
+    const struct row *r = row_of(f, key);
 
-    return find_own(f, key, client, &own) != NULL;
-}
-
-bool fetching_was_hurried(struct fetching *f, uint64_t key, uint64_t client)
-{
-    LOCKED(lock_of(f, key));
-    int own;
-    const struct row *r = find_own(f, key, client, &own);
-    bool was = r != NULL && r->misses && r->hurried;
-
-    for (unsigned i = 0; was && i < r->len; i++)
-        was = r->sent[i].client == r->sent[own].client;
-    return was;
+    return r != NULL && find_sent(r, client) >= 0;
 }
 
 bool fetching_is_loaded(struct fetching *f, const struct fetching_by *by)
 {
-    LOCKED(lock_of(f, by->key));
+    LOCKED(&set_of(f, by->key)->lock);
     const struct row *r = find(f, by);
     instant until;
     bool is = r != NULL && awaits_old(r, by, &until);
 
-    is |= r != NULL && r->misses && !r->full && r->sent_now >= allowed(r, by) &&
-          (uint32_t)by->now.ms - r->round_ms < by->late.ms && (!by->looks_twice || find_sent(r, by) < 0);
+    is |= r != NULL && r->misses && r->sent_now >= allowed(r, by) && is_worth_waiting(r, by) &&
+          (uint32_t)by->now.ms - r->round_ms < by->late.ms &&
+          (!by->looks_twice || find_sent(r, by->client) < 0);
     return is;
 }
 
 bool fetching_may_be_old(struct fetching *f, const struct fetching_by *by)
 {
-    LOCKED(lock_of(f, by->key));
+    LOCKED(&set_of(f, by->key)->lock);
     const struct row *r = find(f, by);
 
     return r != NULL && ((r->old > 0 && r->copies) || r->sent[0].drops != (uint32_t)by->drops);
@@ -447,13 +564,13 @@ bool fetching_may_be_old(struct fetching *f, const struct fetching_by *by)
 /* ---- a value comes ---- */
 
 /* Returns true if several threads are known to use the connection. `shows`: this value shows it. */
-static bool is_shared(struct fetching *f, const struct fetching_by *by, bool shows)
+static bool is_shared(struct fetching *f, uint64_t client, bool shows)
 {
-    _Atomic uint32_t *place = &f->rows->shared[client_of(by) % SHARED];
-    bool known = atomic_load_explicit(place, memory_order_relaxed) == client_of(by);
+    _Atomic uint32_t *place = &f->rows->shared[hash_client(client) % SHARED];
+    bool known = atomic_load_explicit(place, memory_order_relaxed) == hash_client(client);
 
     if (shows && !known)
-        atomic_store_explicit(place, client_of(by), memory_order_relaxed);
+        atomic_store_explicit(place, hash_client(client), memory_order_relaxed);
     return known || shows;
 }
 
@@ -463,7 +580,7 @@ static bool follows_own_miss(struct fetching *f, struct row *r, const struct fet
 {
     bool fresh =
         own >= 0 ? r->sent[own].fresh && !is_dropped(&r->sent[own], by) : by->in_time && by->dropped == 0;
-    bool shared = is_shared(f, by, own >= 0 ? r->sent[own].twin : !by->in_time);
+    bool shared = is_shared(f, by->client, own >= 0 ? r->sent[own].twin : !by->in_time);
 
     for (int i = 0; i < own; i++)
         r->sent[i].twin |= fresh && r->sent[i].fresh && r->sent[i].client == r->sent[own].client;
@@ -473,8 +590,10 @@ static bool follows_own_miss(struct fetching *f, struct row *r, const struct fet
 }
 
 /* Returns true if this value must have been loaded after the last delete. */
-static bool is_proven(struct row *r, uint32_t value)
+static bool is_proven(struct row *r, struct slice bytes)
 {
+    uint32_t value = bytes.data != NULL ? (uint32_t)XXH3_64bits(bytes.data, bytes.len) | 1 : 0;
+
     if (value == 0 || r->value != value)
         r->equal = 0;
     r->value = value;
@@ -494,7 +613,7 @@ static bool was_sent_twice(const struct row *r, int own)
 }
 
 /* If the value is no copy, this is only for the statistics, and the oldest fetch is assumed to end first. */
-static bool is_old(struct row *r, uint32_t value)
+static bool is_old(struct row *r, struct slice value)
 {
     if (r->old == 0)
         return false;
@@ -504,47 +623,90 @@ static bool is_old(struct row *r, uint32_t value)
     return true;
 }
 
-struct fetching_value fetching_stored(struct fetching *f, const struct fetching_by *by, uint32_t value)
+/* Returns true if the value belongs to no fetch, because its client has just deleted the key itself, or has
+ * stored a new value before. With a rule, this connection may serve several threads nevertheless. */
+static bool is_independent(const struct row *r, const struct fetching_by *by, int own)
 {
-    LOCKED(lock_of(f, by->key));
-    struct row *r = find(f, by);
-    struct fetching_value v = {0};
-    int own;
+    if (r->old > 0 && by->turn != 0 && r->deleted_in == by->turn)
+        return true;
+    return r->trusted == client_of(by) && !by->copies && by->trusts && (own < 0 || !r->sent[own].fresh);
+}
 
-    own = r != NULL ? find_sent(r, by) : -1;
-    if (r != NULL && by->turn != 0 && r->old > 0 && r->deleted_in == by->turn) {
-        ; /* the client has just deleted the key itself, so this is a value of its own */
-    } else if (r != NULL) {
-        uint32_t took = (uint32_t)by->now.ms - r->missed_ms;
+/* Says what the value shows about the key and its kind. `twice`: its client has probably read the key twice.
+ */
+static void measure(struct row *r, const struct fetching_by *by, bool twice, struct fetching_value *v)
+{
+    bool crowd = r->misses && by->waiting >= CROWD, is_exception = r->slow_ms > 0;
+    unsigned answers = crowd ? r->owed : twice ? 2 : 1;
 
-        if (r->misses)
-            r->came_ms = (uint32_t)by->now.ms;
-        v = (struct fetching_value){.fills = true,
-                                    .answers = (uint32_t)by->now.ms - r->came_ms <= by->late.ms,
-                                    .strayed = own < 0,
-                                    .looked_twice = own >= 0 && r->asked_again && was_sent_twice(r, own),
-                                    .first = r->misses,
-                                    .in_vain = r->in_vain,
-                                    .unsure = r->in_vain || age_of(&r->sent[r->len - 1], by->now) < took / 2,
-                                    .took = {took <= INT32_MAX ? took : 0}};
-        v.old = !follows_own_miss(f, r, by, own) && is_old(r, value);
-        v.refused = v.old && r->copies && !(r->mixed && by->limited);
-        v.answers |= v.refused;
-        r->misses = false;
-        if (r->more > 0)
-            r->more--;
-        else
-            remove_at(r, own < 0 ? 0 : (unsigned)own);
-        end_if_quiet(f, r);
+    if (r->misses) {
+        r->came_ms = (uint32_t)by->now.ms;
+        v->looked_twice = twice && (r->asked_again || fetches(r) == 2);
+        v->unsure = has_queued(r, by) || (twice && r->asked_again);
+        v->measures = !is_exception;
+        v->gains = by->waiting > 0 && (!r->in_vain || (crowd && !v->unsure));
+        is_exception = (is_exception || r->in_vain) && !v->unsure && v->took.ms > by->brief.ms;
+        r->slow_ms = !is_exception ? 0 : v->took.ms < NO_VALUE_MS ? (uint16_t)v->took.ms : NO_VALUE_MS;
     }
+    if (v->refused || (uint32_t)by->now.ms - r->came_ms <= by->late.ms)
+        v->answers = answers < r->owed ? answers : r->owed;
+    r->owed = (r->owed - v->answers) & 7;
+    v->teaches = r->teaches || v->answers > 0 || r->in_vain || r->asked_again || v->gains;
+    v->blocked = r->blocked;
+    v->herd = r->values < VALUES_MOST && ++r->values >= by->first + 2;
+    if (v->herd)
+        r->values = VALUES_MOST;
+}
+
+struct fetching_value fetching_stored(struct fetching *f, const struct fetching_by *by, struct slice value)
+{
+    LOCKED(&set_of(f, by->key)->lock);
+    struct row *r = find(f, by);
+    int own = r != NULL ? find_sent(r, by->client) : -1;
+    struct fetching_value v = {0};
+    uint32_t took;
+
+    if (r == NULL || is_independent(r, by, own))
+        return v;
+    took = (uint32_t)by->now.ms - r->missed_ms;
+    v = (struct fetching_value){.fills = true, .strayed = own < 0, .took = {took <= INT32_MAX ? took : 0}};
+    if (!follows_own_miss(f, r, by, own))
+        v.old = is_old(r, value);
+    else if (r->old > 0)
+        r->trusted = client_of(by);
+    v.refused = v.old && r->copies && !(r->mixed && by->limited);
+    measure(r, by,
+            was_sent_twice(r, own) && (r->asked_again || (r->old == 0 && !is_shared(f, by->client, false))),
+            &v);
+    r->misses = false;
+    r->counted = 0;
+    if (r->more > 0)
+        r->more--;
+    else
+        remove_at(r, own < 0 ? 0 : (unsigned)own);
+    end_if_quiet(f, r);
     return v;
+}
+
+bool fetching_stored_simply(struct fetching *f, uint64_t key, uint64_t client, uint64_t drops)
+{
+    LOCKED(&set_of(f, key)->lock);
+    struct row *r = row_of(f, key);
+
+    if (r == NULL || r->len != 1 || r->more > 0 || r->teaches || r->old > 0 || r->slow_ms > 0 ||
+        r->flushes != flushes_of(f) || r->sent[0].drops != (uint32_t)drops || r->sent[0].twin || r->in_vain ||
+        (r->sent[0].client != hash_client(client) && !is_shared(f, client, false)))
+        return false;
+    r->len = 0;
+    r->misses = false;
+    return end_if_quiet(f, r);
 }
 
 /* ---- deletes ---- */
 
 void fetching_deleted(struct fetching *f, const struct fetching_by *by)
 {
-    LOCKED(lock_of(f, by->key));
+    LOCKED(&set_of(f, by->key)->lock);
     struct row *r = find(f, by);
 
     if (r != NULL)

@@ -21,15 +21,19 @@
  * its next value counts as new, unless the connection is *shared* by several threads. It is known to be
  * shared once it has stored a value that another connection had missed, or two values for two misses at the
  * same time. The old fetches still count as under way. So if the node has believed the wrong value, the next
- * one deletes it. Any other value of a mixed key only counts as new when it has come more often than there
- * are old fetches: then at least one of them began after the delete.
+ * one deletes it; without a rule, only if it comes over another connection. Any other value of a mixed key
+ * only counts as new when it has come more often than there are old fetches: then at least one of them began
+ * after the delete.
  *
  * An old value is refused if it is a copy: a rule says so, or the key was not deleted but invalidated, alone
  * or with a group of keys. For this, each fetch remembers how many drops of groups came before it.
  *
+ * A *load* is all fetches of a key from its first miss to its first value. If a load brings no value, or
+ * takes longer than usual for its kind, the table remembers this for the next load of the same key.
+ *
  * The table has a fixed size. If too many keys are being loaded at the same time, it forgets the oldest, and
  * their values are stored like any other. Any thread may call these functions, also under the lock of a
- * shard. They take the lock of a stripe, and no other lock under it. */
+ * shard. They take the lock of a set, and no other lock under it. */
 #ifndef CORRAL_FETCHING_H
 #define CORRAL_FETCHING_H
 
@@ -44,6 +48,7 @@ enum {
     FETCHING_SETS = 4096,
     FETCHING_WAYS = 4, /* keys in a set */
     FETCHING_CHANGES = 1 << 17,
+    FETCHING_COUNTED = 4, /* misses of one load that count for its kind */
 };
 
 struct fetching_rows;
@@ -85,38 +90,59 @@ struct fetching_by {
     /* The first value usually comes this long after the miss; 0: unknown. A request that cannot wait for so
      * long does not wait at all. */
     span took;
-    span patience; /* how long this request may wait */
-    bool waits;    /* the request has been waiting for this key */
-    instant began; /* if it has: since when */
+    span patience;    /* how long this request may wait */
+    bool takes_old;   /* the request gets an old value instead of waiting, so it loses no time */
+    bool blocked;     /* the request cannot wait, because its connection is needed for other requests */
+    bool teaches;     /* if this miss begins a load, the caller wants to learn from it (habits.h) */
+    uint32_t waiting; /* how many requests wait for the key */
+    bool waits;       /* the request has been waiting for this key */
+    instant began;    /* if it has: since when */
     /* Before clients load a key, they read it again over the same connection, for example after they have
      * locked it */
     bool looks_twice;
 };
 
+/* Returns true if a load that usually takes so long will be over within `ms`, even if it is a little slower.
+ */
+static inline bool fetching_fits(int64_t took_ms, int64_t ms)
+{
+    return took_ms + took_ms / 8 <= ms;
+}
+
 enum fetching_answer {
     FETCH_SENT,  /* the client loads the key */
     FETCH_AGAIN, /* the client is loading it already, and has only asked again */
-    FETCH_WAIT,  /* other clients are loading it; *until says when to ask again */
+    FETCH_WAIT,  /* other clients are loading it; `until` says when to ask again */
     /* The same, but perhaps this client is loading it, and has only asked again, for example because it has
-     * locked the key. So it must ask again at *until even if other requests wait in front of it. */
+     * locked the key. So it must ask again at `until` even if other requests wait in front of it. */
     FETCH_WAIT_FOR_ITSELF,
-    /* The client loads the key, and all that wait for it must ask again, because its pool has too few
-     * connections: no value came in time, so this connection was told to load the key, and another thread has
-     * used it at once. So threads are waiting for connections, perhaps the one that has the value. */
-    FETCH_SENT_ALL,
+    FETCH_SENT_ALL, /* the client loads the key, and all that wait must ask again: its pool is too small */
     FETCH_SENT_LATE /* the client loads the key, because no value has come in time */
+};
+struct fetching_miss {
+    instant until;
+    /* Only the first misses of a load count for the kind of the key, so that one key cannot decide for all.
+     * The others repeat them, and so do those of later loads until there is a value. */
+    bool counts, repeats;
+    bool in_vain; /* the request has waited in vain, and this is news about the key */
 };
 /* Call this when a client has missed the key. If `may_wait` is false, the client never waits. */
 enum fetching_answer fetching_missed(struct fetching *fetching, const struct fetching_by *by, bool may_wait,
-                                     instant *until);
+                                     struct fetching_miss *miss);
+
+/* What a wait in vain has shown about a connection. The table forgets it after an hour. */
+enum fetching_trait {
+    FETCH_ORDINARY,
+    FETCH_MULTIPLEXED, /* it has sent a request behind a read that waited for the connection's own value */
+    FETCH_RELEASED,    /* its read was waiting when a small pool was noticed, so it may belong to this pool */
+    FETCH_SMALL_POOL   /* threads were waiting for it, because waiting reads had used up their pool */
+};
+enum fetching_trait fetching_trait_of(const struct fetching *fetching, uint64_t client, instant now);
 
 /* Call this if the client will not load the key after all. Returns false if it was not loading it. */
 bool fetching_left(struct fetching *fetching, uint64_t key, uint64_t client);
 /* Returns true if the client is loading the key. */
 bool fetching_has(struct fetching *fetching, uint64_t key, uint64_t client);
-/* Returns true if only this client loads the key, and if it has read the key again without getting the value.
- */
-bool fetching_was_hurried(struct fetching *fetching, uint64_t key, uint64_t client);
 
 /* Returns true if a request for this key would have to wait. Changes nothing. */
 bool fetching_is_loaded(struct fetching *fetching, const struct fetching_by *by);
@@ -127,22 +153,27 @@ bool fetching_may_be_old(struct fetching *fetching, const struct fetching_by *by
 
 struct fetching_value {
     bool fills; /* the value ends a fetch */
-    /* The value belongs to the latest misses of the key. All clients of a herd store their values at nearly
-     * the same time. If one comes later, its client has probably not asked for the key at all. */
-    bool answers;
+    /* How many of the misses that count this value answers. All clients of a herd store their values at
+     * nearly the same time. If one comes later, its client has probably not asked for the key at all. */
+    unsigned answers;
+    bool teaches;      /* the load is a sample, or it was unusual */
     bool old;          /* the value may be older than a delete */
     bool refused;      /* the value must not be stored, because it is an old copy */
-    bool looked_twice; /* the client that stored it had to wait for itself */
+    bool looked_twice; /* the client that stored it has read the key twice */
     bool strayed;      /* the client that stored it is not one that missed the key */
-    bool first;        /* no value has come since the miss */
-    bool in_vain;      /* requests that were waiting for this value had to be sent, too */
-    bool gains;        /* others still wait for it. The caller of fetching_stored() sets this field */
-    bool unsure;       /* clients were sent one after the other, so `took` may be too long */
+    bool measures;     /* it is the first value of the load, and `took` says something about the kind */
+    bool gains;        /* it has paid to wait for this value */
+    bool unsure;       /* its client has probably waited, so `took` may be too long */
+    bool herd;         /* too many clients have loaded the key; true for one value of a load */
+    bool blocked;      /* some of them could not wait because of their connections */
     span took;         /* the time since the first of them was sent */
 };
-/* Call this when a client stores a value. `value` is a hash of it; 0: unknown. */
+/* Call this when a client stores a value. `value` has no data if it is unknown. */
 struct fetching_value fetching_stored(struct fetching *fetching, const struct fetching_by *by,
-                                      uint32_t value);
+                                      struct slice value);
+/* The same for the usual case, in which there is nothing to decide or to learn. Returns false if this is not
+ * such a case. Then call fetching_stored(). */
+bool fetching_stored_simply(struct fetching *fetching, uint64_t key, uint64_t client, uint64_t drops);
 /* Call this when a client deletes the key, whether it exists or not. */
 void fetching_deleted(struct fetching *fetching, const struct fetching_by *by);
 

@@ -4,7 +4,6 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 #include "server/herd/bins.h"
 #include "server/herd/fetching.h"
@@ -20,9 +19,10 @@ enum {
                   a rule */
     /* A miss is judged after this time at the earliest, because its value may still come. */
     PATIENCE_MS = 300,
-    TOOK_SHIFT = 2,      /* a longer time changes the average by a quarter of the difference */
-    TOOK_FIRST_MS = 400, /* the first value may be slower, because the program has just started */
-    TOOK_MOST_MS = 1000, /* no request waits for so long, so it does not matter how much longer it took */
+    SAMPLES = 64,   /* in each period of this length */
+    TOOK_SHIFT = 2, /* a longer time changes the average by a quarter of the difference */
+    /* Of two times that are compared, the longer one counts as at most this, or as twice the other. */
+    TOOK_LONG_MS = 800,
     /* After two clients that had to wait for themselves, no client has to. */
     TWICE_STEP = 2,
     TWICE_SURE = 2,
@@ -44,16 +44,17 @@ enum {
     DOUBLINGS_MAX = 8, /* enough to reach the upper limit in any case */
 };
 
-enum flag { FILLED = 1, RARELY = 2, LOOKS_TWICE = 4, IN_VAIN = 8, NEVER = 16, HURRIES = 32 };
+enum flag { FILLED = 1, RARELY = 2, LOOKS_TWICE = 4, IN_VAIN = 8, NEVER = 16, HURRIES = 32, MEASURED = 64 };
 
 struct row {
     _Atomic uint32_t tag; /* from the hash of the prefix; 0: free */
     _Atomic uint32_t flags;
     _Atomic uint32_t took_ms;
+    _Atomic uint32_t busy_ms;      /* the lower half of `period`, once it has enough samples */
     _Atomic uint32_t p99_ms, seen; /* of the fills in `bins` */
     _Atomic uint32_t doublings;    /* how many leases have expired since the last fill */
     /* The rest is under the stripe's lock. */
-    uint32_t sent, filled;
+    uint32_t sent, filled, repeats, samples;
     uint32_t young[2]; /* the latest misses, which are not in `sent` yet: of this period and the one before */
     instant period;
     uint32_t twice, vain;
@@ -121,26 +122,26 @@ static int way_of(const struct habits *h, struct place p)
     return -1;
 }
 
-/* All keys without a prefix together also have a row. If clients rarely fill such keys, there is no need to
- * follow each of them. */
-static bool are_rarely_filled(const struct habits *h, struct prefix prefix)
+/* Returns a row of zeros if the kind is unknown. */
+static const struct row *row_of(const struct habits *h, struct prefix prefix)
 {
-    struct place p = place_of(prefix_none());
-    int way = prefix.none ? way_of(h, p) : -1;
+    static const struct row unknown;
+    struct place p = place_of(prefix);
+    int way = way_of(h, p);
 
-    return way >= 0 && (atomic_load_explicit(&h->rows[p.set][way].flags, memory_order_relaxed) & RARELY);
+    return way >= 0 ? &h->rows[p.set][way] : &unknown;
 }
 
 /* Another prefix may take over the row in the meantime. Then a single request is treated wrongly. */
-struct habit habits_of(const struct habits *h, struct prefix prefix)
+struct habit habits_of(const struct habits *h, struct prefix prefix, instant steady)
 {
-    struct place p = place_of(prefix);
-    int way = way_of(h, p);
-    const struct row *r = way >= 0 ? &h->rows[p.set][way] : NULL;
-    uint32_t flags = r != NULL ? atomic_load_explicit(&r->flags, memory_order_relaxed) : 0;
+    const struct row *r = row_of(h, prefix), *all = prefix.none ? row_of(h, prefix_none()) : r;
+    uint32_t flags = atomic_load_explicit(&r->flags, memory_order_relaxed);
+    uint32_t busy_ms = atomic_load_explicit(&all->busy_ms, memory_order_relaxed);
 
-    if ((flags & ~(uint32_t)HURRIES) == 0 && are_rarely_filled(h, prefix))
-        flags |= RARELY;
+    /* If clients rarely fill keys without a prefix, there is no need to follow each of them. */
+    if ((flags & ~(uint32_t)(HURRIES | MEASURED)) == 0)
+        flags |= atomic_load_explicit(&all->flags, memory_order_relaxed) & RARELY;
     if (!(flags & FILLED) && atomic_load_explicit(&h->tries, memory_order_relaxed) <= 0)
         flags |= IN_VAIN;
     return (struct habit){.filled = flags & FILLED,
@@ -149,7 +150,9 @@ struct habit habits_of(const struct habits *h, struct prefix prefix)
                           .in_vain = flags & IN_VAIN,
                           .looks_twice = flags & LOOKS_TWICE,
                           .hurries = flags & HURRIES,
-                          .took_ms = r != NULL ? atomic_load_explicit(&r->took_ms, memory_order_relaxed) : 0};
+                          .measured = flags & MEASURED,
+                          .busy = busy_ms != 0 && (uint32_t)steady.ms - busy_ms < PATIENCE_MS,
+                          .took_ms = atomic_load_explicit(&r->took_ms, memory_order_relaxed)};
 }
 
 unsigned habits_stopped(const struct habits *h)
@@ -165,18 +168,15 @@ unsigned habits_stopped(const struct habits *h)
 /* Another prefix may take over the row in the meantime. Then the length of a single lease is wrong. */
 uint32_t habits_lease_ms(const struct habits *h, struct prefix prefix, const struct habits_bounds *b)
 {
-    struct place p = place_of(prefix_together(prefix));
-    int way = way_of(h, p);
-    const struct row *r = way >= 0 ? &h->rows[p.set][way] : NULL;
-    uint32_t seen = r != NULL ? atomic_load_explicit(&r->seen, memory_order_relaxed) : 0;
+    const struct row *r = row_of(h, prefix_together(prefix));
+    uint32_t seen = atomic_load_explicit(&r->seen, memory_order_relaxed);
     uint64_t ms = 0;
 
     if (seen > 0)
         ms = (uint64_t)atomic_load_explicit(&r->p99_ms, memory_order_relaxed) * 3 / 2 + MARGIN_MS;
     if (seen < FEW_LEASES && ms < b->default_ms)
         ms = b->default_ms;
-    if (r != NULL)
-        ms <<= atomic_load_explicit(&r->doublings, memory_order_relaxed);
+    ms <<= atomic_load_explicit(&r->doublings, memory_order_relaxed);
     if (ms < b->min_ms)
         ms = b->min_ms;
     return ms > b->max_ms ? b->max_ms : (uint32_t)ms;
@@ -215,16 +215,19 @@ static struct row *begin(struct habits *h, struct prefix prefix, struct stripe *
     return r;
 }
 
-/* As long as few misses are judged, the latest ones count, too. */
+/* As long as few misses are judged, the latest ones count, too, except those of one load. Misses of the same
+ * keys only count until there is a value of any key. */
 static uint32_t judge(const struct row *r)
 {
-    uint32_t all = r->sent + r->young[0] + r->young[1], sent = r->sent < SOME ? all : r->sent;
+    uint32_t repeats = r->filled == 0 ? r->repeats : 0, judged = r->sent > 0 ? r->sent + repeats : 0;
+    uint32_t all = r->sent + r->young[0] + r->young[1] + repeats;
+    uint32_t sent = judged < SOME && all > judged + FETCHING_COUNTED ? all - FETCHING_COUNTED : judged;
     bool never =
         r->filled == 0 ? all >= MANY || r->vain >= VAIN_UNKNOWN : r->vain >= VAIN_SURE && r->filled * 8 < all;
 
     if (r->filled * 3 >= sent * 2)
         return r->filled >= FEW ? FILLED : 0;
-    return (never ? NEVER : 0) | (r->sent < SOME ? 0 : RARELY);
+    return (never ? NEVER : 0) | (judged < SOME ? 0 : RARELY);
 }
 
 /* Ends a change of the row: halves the counts if they are large, so that older events count less, and
@@ -240,6 +243,8 @@ static uint32_t end(struct row *r, struct stripe *s)
         r->young[1] /= 2;
     }
     flags |= judge(r);
+    if ((flags & FILLED) || r->vain > 0)
+        flags |= MEASURED;
     if (r->vain >= (flags & FILLED ? VAIN_SURE : VAIN_UNKNOWN))
         flags |= IN_VAIN;
     atomic_store_explicit(&r->flags, flags, memory_order_relaxed);
@@ -249,46 +254,59 @@ static uint32_t end(struct row *r, struct stripe *s)
 
 /* ---- noting ---- */
 
+/* Counts a sample, and begins a new period if it is time. */
+static void count_sample(struct row *r, instant steady)
+{
+    if (r->period.ms == 0 || since(steady, r->period).ms >= PATIENCE_MS) {
+        r->sent += r->young[1];
+        r->young[1] = r->young[0];
+        r->young[0] = r->samples = 0;
+        r->period = steady;
+    }
+    if (++r->samples == SAMPLES)
+        atomic_store_explicit(&r->busy_ms, (uint32_t)r->period.ms, memory_order_relaxed);
+}
+
 /* Counts a client that was sent to load a key. It counts only after a while, because its value may still
  * come. */
-static void note_sent(struct habits *h, struct prefix prefix, instant steady)
+static void note_sent(struct habits *h, struct prefix prefix, bool repeats, instant steady)
 {
     struct stripe *s;
     struct row *r = begin(h, prefix, &s);
 
-    if (r->period.ms == 0 || since(steady, r->period).ms >= PATIENCE_MS) {
-        r->sent += r->young[1];
-        r->young[1] = r->young[0];
-        r->young[0] = 0;
-        r->period = steady;
-    }
-    r->young[0]++;
+    count_sample(r, steady);
+    r->young[0] += !repeats;
+    r->repeats += repeats && r->repeats < MANY;
     end(r, s);
 }
 
-void habits_sent(struct habits *h, struct prefix prefix, instant steady)
+void habits_sent(struct habits *h, struct prefix prefix, bool repeats, instant steady)
 {
-    note_sent(h, prefix, steady);
+    note_sent(h, prefix, repeats, steady);
     if (prefix.none)
-        note_sent(h, prefix_none(), steady);
+        note_sent(h, prefix_none(), repeats, steady);
 }
 
-/* One slow query must not stop clients from waiting for the next ones. So a shorter time counts for more. If
- * nobody knows whose value has come, the time may include a wait. It must not make the next waits much
- * longer.
- */
+static uint32_t limited_by(uint32_t ms, uint32_t other_ms)
+{
+    uint32_t most = other_ms > TOOK_LONG_MS / 2 ? other_ms * 2 : TOOK_LONG_MS;
+
+    return ms < most ? ms : most;
+}
+
+/* One slow query must not stop clients from waiting for the next ones. So a shorter time counts for more. A
+ * time that may include a wait must not make the next waits much longer. */
 static uint32_t average(uint32_t before, const struct fetching_value *v)
 {
-    uint32_t took_ms = v->took.ms < TOOK_MOST_MS ? (uint32_t)v->took.ms : TOOK_MOST_MS;
-    uint32_t most = before + before / 4 + 1;
+    uint32_t took_ms = (uint32_t)v->took.ms, most = before + before / 4 + 1;
 
     if (before == 0)
-        return took_ms < TOOK_FIRST_MS ? took_ms + (took_ms == 0) : TOOK_FIRST_MS;
+        return took_ms + (took_ms == 0);
     if (took_ms < before)
-        return (before + took_ms + 1) / 2;
+        return (limited_by(before, took_ms) + took_ms + 1) / 2;
     if (v->unsure)
         return took_ms < most ? took_ms : most;
-    return before + ((took_ms - before) >> TOOK_SHIFT);
+    return before + ((limited_by(took_ms, before) - before) >> TOOK_SHIFT);
 }
 
 /* ---- the length of leases ---- */
@@ -305,12 +323,13 @@ static uint32_t p99_of(const struct row *r, uint32_t seen)
     return 0;
 }
 
-void habits_took(struct habits *h, struct prefix prefix, uint32_t took_ms)
+void habits_took(struct habits *h, struct prefix prefix, uint32_t took_ms, instant steady)
 {
     struct stripe *s;
     struct row *r = begin(h, prefix_together(prefix), &s);
     uint32_t seen = atomic_load_explicit(&r->seen, memory_order_relaxed);
 
+    count_sample(r, steady);
     if (seen >= FULL) {
         seen = 0;
         for (unsigned i = 0; i < BINS; i++)
@@ -343,11 +362,12 @@ static void note_filled(struct habits *h, struct prefix prefix, const struct fet
     uint32_t before = atomic_load_explicit(&r->took_ms, memory_order_relaxed);
 
     /* The later values of a crowd say little, because many queries at once make the database slow. */
-    if (v->first && (!v->looked_twice || before == 0))
+    if (v->measures)
         atomic_store_explicit(&r->took_ms, average(before, v), memory_order_relaxed);
-    if (v->answers && r->filled++ < FEW && atomic_load_explicit(&h->tries, memory_order_relaxed) < TRIES)
+    if (v->answers > 0 && r->filled < FEW && atomic_load_explicit(&h->tries, memory_order_relaxed) < TRIES)
         atomic_fetch_add_explicit(&h->tries, 1, memory_order_relaxed);
-    if ((v->gains && !v->in_vain) || r->vain >= VAIN_SURE)
+    r->filled += v->answers;
+    if (v->gains || r->vain >= VAIN_SURE)
         r->vain -= r->vain > 0;
     if (v->looked_twice && r->twice < TWICE_MOST)
         r->twice += TWICE_STEP;

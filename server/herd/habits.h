@@ -9,7 +9,8 @@
  *
  * A kind is a prefix (prefix.h). A key without a prefix is learned by itself, but the length of its leases is
  * learned from all of them together. The table has a fixed size and forgets the kind that was used longest
- * ago. Any thread may call these functions. habits_of() takes no lock. The others take the lock of a stripe,
+ * ago. If a kind has many misses, it learns from a sample, so that workers rarely write the same memory.
+ * Any thread may call these functions. habits_of() takes no lock. The others take the lock of a stripe,
  * and no other lock under it. */
 #ifndef CORRAL_HABITS_H
 #define CORRAL_HABITS_H
@@ -31,14 +32,16 @@ struct habit {
     bool rarely; /* clients rarely store what they have missed */
     bool never;  /* clients store nearly no values, even if those of the latest misses will still come */
     /* Clients have waited in vain, so no request should wait for a while. Perhaps they lock a key and read it
-     * again before they load it, or their pool is small: then they wait for themselves. */
+     * again before they load it: then they wait for themselves. */
     bool in_vain;
     bool
         looks_twice; /* the same, but over the same connection, so that the node recognises the second read */
     bool hurries;    /* some clients could not wait for such keys */
+    bool measured; /* `took_ms` comes from several loads, or from one for which clients have waited in vain */
+    bool busy;     /* there are enough samples for the moment, so do not report ordinary events */
     uint32_t took_ms; /* how long the latest values took, as an average; 0: unknown */
 };
-struct habit habits_of(const struct habits *habits, struct prefix prefix);
+struct habit habits_of(const struct habits *habits, struct prefix prefix, instant steady);
 
 /* Returns how many kinds have keys for which no request waits. */
 unsigned habits_stopped(const struct habits *habits);
@@ -51,12 +54,12 @@ struct habits_bounds {
 uint32_t habits_lease_ms(const struct habits *habits, struct prefix prefix,
                          const struct habits_bounds *bounds);
 /* Call this when a client with a lease has stored its value. */
-void habits_took(struct habits *habits, struct prefix prefix, uint32_t took_ms);
+void habits_took(struct habits *habits, struct prefix prefix, uint32_t took_ms, instant steady);
 /* Call this when a lease has expired. */
 void habits_expired(struct habits *habits, struct prefix prefix);
 
-/* Call this when a client was sent to load a key. */
-void habits_sent(struct habits *habits, struct prefix prefix, instant steady);
+/* Call this when a client was sent to load a key. For `repeats`, see fetching_miss. */
+void habits_sent(struct habits *habits, struct prefix prefix, bool repeats, instant steady);
 /* Call this when the value of such a key has come. */
 struct fetching_value;
 void habits_filled(struct habits *habits, struct prefix prefix, const struct fetching_value *value);

@@ -179,17 +179,14 @@ span herd_left(struct exec *x, const struct store_edit *edit)
     return lease_is_out(edit) ? lease_left(edit) : (span){herd_lease_ms(x, herd_name(edit))};
 }
 
-void herd_count_fill(struct exec *x, struct slice name, uint32_t took_ms)
-{
-    counter_add(x->counters, herd_fills, 1);
-    habits_took(x->server->herd->habits, herd_prefix(x, name), took_ms);
-}
-
 void herd_note_filled(struct exec *x, struct slice name, uint32_t took_ms)
 {
     struct key key = store_key_in(x->store, x->db, name);
+    struct prefix prefix = herd_prefix(x, name);
 
-    herd_count_fill(x, name, took_ms);
+    counter_add(x->counters, herd_fills, 1);
+    if (!habits_of(x->server->herd->habits, prefix, x->steady).busy)
+        habits_took(x->server->herd->habits, prefix, took_ms, x->steady);
     places_leave(x->server, 0, &key, true, x->steady, took_ms);
 }
 

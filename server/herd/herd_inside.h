@@ -48,8 +48,6 @@ uint32_t herd_lease_for(struct exec *x, struct prefix prefix);
 
 /* Returns the statistics of the rule for this key, or NULL if there is no rule. */
 struct tally *herd_tally(struct server *server, struct slice name);
-/* The part of herd_note_filled() that is also needed for clients without a token. */
-void herd_count_fill(struct exec *x, struct slice name, uint32_t took_ms);
 /* Records that a client has not stored this key in time. */
 void herd_note_expired(struct exec *x, struct slice name);
 

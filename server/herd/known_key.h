@@ -17,6 +17,8 @@ const struct herd_rule *known_rule(const struct server *server, struct slice nam
 /* Corral loads keys with an origin itself, and a client that gets a miss would not fill them. */
 bool known_has_origin(struct exec *x, const struct key *key);
 
+/* Returns how long the client of this request may wait for a value. */
+int64_t known_patience_ms(const struct exec *x, const struct herd_rule *rule);
 /* Describes the current request for the table of keys that clients are loading. `tags` are those of the
  * value, or NULL. */
 struct fetching_by known_fetch(struct exec *x, const struct key *key, const struct store_tags *tags,

@@ -1,7 +1,6 @@
 /* late.c - the second half of protect.h: values that clients store, and keys that they delete. Values of keys
  * with a rule are refused if they came too late. */
 #include <stdlib.h>
-#include <xxhash.h>
 
 #include "server/base/gate.h"
 #include "server/herd/known_key.h"
@@ -30,14 +29,22 @@ static bool take_miss(struct exec *x, const struct key *key, const struct fetchi
 
 /* Learns from a value that has ended a fetch. */
 static void learn(struct exec *x, const struct store_edit *edit, const struct known *k,
-                  struct fetching_value *v)
+                  const struct fetching_value *v)
 {
     struct herd *h = x->server->herd;
+    struct advice_cause cause = {ADVICE_OLD_VALUES, (uint32_t)v->took.ms,
+                                 (uint32_t)known_patience_ms(x, k->rule)};
 
     if (v->old && !v->refused && k->habit.filled)
-        advice_note(&h->advice, herd_name(edit));
-    v->gains = waiters_count(h->waiters, edit->key.hash, edit->key.db) > 0;
-    habits_filled(h->habits, k->prefix, v);
+        advice_note(&h->advice, herd_name(edit), cause);
+    cause.reason = v->blocked                                      ? ADVICE_CONNECTIONS
+                   : !fetching_fits(v->took.ms, cause.patience_ms) ? ADVICE_SLOW
+                                                                   : ADVICE_IN_VAIN;
+    if (v->herd && cause.patience_ms > 0 &&
+        (cause.reason != ADVICE_IN_VAIN || (k->habit.filled && k->habit.in_vain)))
+        advice_note(&h->advice, herd_name(edit), cause);
+    if (v->teaches)
+        habits_filled(h->habits, k->prefix, v);
     if (v->strayed && x->asked == NULL)
         x->session->is_pooled = true;
 }
@@ -45,13 +52,19 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
 enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, struct store_value *value,
                                     bool is_there, bool part)
 {
-    uint32_t hash = value != NULL ? (uint32_t)XXH3_64bits(value->head.data, value->head.len) | 1 : 0, took;
+    struct herd *h = x->server->herd;
     struct fetching_value v;
     struct fetching_by by;
     struct miss miss;
     struct known k;
     bool own, late = false;
+    uint32_t took;
 
+    if (!protect_has_rule(x, herd_name(edit)) &&
+        fetching_stored_simply(h->fetching, edit->key.hash, places_owner(x), store_last_drop(x->store))) {
+        counter_add(x->counters, herd_fills, 1);
+        return PROTECT_IN_TIME;
+    }
     if (!fetching_knows(protect_fetching(x), edit->key.hash) && !protect_was_missed_elsewhere(x) &&
         misses_find(misses_owner(x->session, x->asked), edit->key.hash, places_owner(x)) == NULL)
         return PROTECT_IN_TIME; /* the client has only missed other keys */
@@ -62,13 +75,15 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     by.in_time = own && !late;
     /* max-age promises more than a guess can keep, and it stores a doubtful value anyway */
     by.trusts = !by.limited && !x->session->is_pooled;
-    v = fetching_stored(x->server->herd->fetching, &by, hash);
+    by.waiting = waiters_count(h->waiters, by.key, edit->key.db);
+    v = fetching_stored(h->fetching, &by, value != NULL ? value->head : (struct slice){0});
     v.refused = v.refused && !(part && k.rule == NULL);
     if (v.fills)
         learn(x, edit, &k, &v);
     took = (uint32_t)(own ? since(x->steady, miss.at).ms : v.took.ms);
-    if (own || v.fills)
-        herd_count_fill(x, herd_name(edit), took);
+    counter_add(x->counters, herd_fills, own || v.fills);
+    if (v.teaches || (own && !k.habit.busy))
+        habits_took(h->habits, k.prefix, took, x->steady);
     if (k.rule != NULL && k.rule->fetches > 0 && (own || v.fills))
         places_leave(x->server, by.client, &edit->key, !late, x->steady, took);
     if (value != NULL && k.rule != NULL && k.rule->early && value->state == ITEM_LIVE)

@@ -77,15 +77,9 @@ static bool is_busy(const struct exec *x, const struct key *key)
     return busy;
 }
 
-/* The connection is loading this key itself. The value can only come over another connection if it belongs to
- * a pool. So the read must not block its connection, and it finds out only once for each load whether there
- * is a pool. If other requests wait for the key, they are probably the other threads of one. */
-static bool may_wait_for_itself(const struct exec *x, const struct key *key)
+static enum fetching_trait trait_of(const struct exec *x)
 {
-    struct herd *h = x->server->herd;
-
-    return holds_up_nothing(x) && (!fetching_was_hurried(h->fetching, key->hash, places_owner(x)) ||
-                                   waiters_count(h->waiters, key->hash, key->db) > 0);
+    return fetching_trait_of(x->server->herd->fetching, places_owner(x), x->steady);
 }
 
 static bool may_wait(const struct exec *x, const struct key *key, const struct known *k)
@@ -94,17 +88,19 @@ static bool may_wait(const struct exec *x, const struct key *key, const struct k
         return false;
     if (k->rule != NULL ? k->rule->park_ms == 0 || !exec_may_wait_for_fill(x) : !exec_may_park(x))
         return false;
+    /* If the connection is loading this key itself, the value can only come over another one of a pool. */
     if (fetching_has(x->server->herd->fetching, key->hash, places_owner(x)))
-        return may_wait_for_itself(x, key);
+        return holds_up_nothing(x) && trait_of(x) != FETCH_MULTIPLEXED;
     return k->rule != NULL ? !is_busy(x, key) : holds_up_nothing(x);
 }
 
-/* Returns true if another client will probably store the value. */
-static bool pays_to_wait(const struct known *k)
+/* Returns true if another client will probably store the value. With a rule, a wait that has begun goes on.
+ */
+static bool pays_to_wait(const struct exec *x, const struct known *k)
 {
     const struct habit *habit = &k->habit;
 
-    return k->rule != NULL ? !habit->never : !habit->rarely && !habit->in_vain;
+    return k->rule != NULL ? !habit->never || x->session->waiter.joined : !habit->rarely && !habit->in_vain;
 }
 
 /* ---- the limit of a rule ---- */
@@ -174,7 +170,8 @@ static void remember(struct exec *x, const struct key *key, int64_t awaited_ms)
 
 /* The client gets the miss, and will load the key. `joins`: another client is loading it, too. */
 static void note_sent(struct exec *x, const struct key *key, const struct known *k,
-                      const struct fetching_by *by, enum fetching_answer answer, bool joins)
+                      const struct fetching_by *by, enum fetching_answer answer,
+                      const struct fetching_miss *miss, bool joins)
 {
     struct herd *h = x->server->herd;
     struct slice name = {key->data, key->len};
@@ -188,10 +185,10 @@ static void note_sent(struct exec *x, const struct key *key, const struct known 
         x->session->waiter.gave_up = x->session->waiter.ticket != 0;
         return;
     }
-    if (vain && habits_vain(h->habits, k->prefix, x->worker->routes.routes != NULL, x->steady))
+    if (miss->in_vain && habits_vain(h->habits, k->prefix, x->worker->routes.routes != NULL, x->steady))
         counter_add(x->counters, herd_parking_stopped, 1);
-    if (k->rule == NULL || (!vain && !joins))
-        habits_sent(h->habits, k->prefix, x->steady);
+    if (miss->counts || (miss->repeats && k->rule == NULL && k->habit.took_ms == 0 && !k->habit.rarely))
+        habits_sent(h->habits, k->prefix, miss->repeats, x->steady);
     if (answer == FETCH_SENT_LATE)
         herd_note_expired(x, name);
     herd_note_granted(x, name);
@@ -246,27 +243,30 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
 {
     struct fetching *f = x->server->herd->fetching;
     struct fetching_by by = known_fetch(x, key, NULL, k);
-    bool opened = k->rule != NULL, pays = pays_to_wait(k), old = false, leased = false, joins = false;
-    bool waits = may && pays;
+    bool opened = k->rule != NULL, pays = pays_to_wait(x, k), old = false, leased = false, joins = false;
+    bool is_able = may && trait_of(x) != FETCH_SMALL_POOL, waits = is_able && pays;
     enum protect_verdict verdict = PROTECT_MISS;
     enum fetching_answer answer;
-    instant until = after(by.now, by.late);
+    struct fetching_miss miss = {.until = after(by.now, by.late)};
 
+    by.waiting = waiters_count(x->server->herd->waiters, key->hash, key->db);
+    /* If a wait ends in the turn in which it began, the client has only sent a pipeline. */
+    by.blocked = !is_able && (by.waits ? is_before(by.began, x->steady) : x->several_keys == NULL);
     if (opened && (verdict = look(x, key, strings, edit)) != PROTECT_PARKED)
         return verdict;
     if (opened) {
         leased = lease_is_out(edit); /* by a client that has asked for it by name */
         waits = waits && !(leased && herd_has_lease(x, key));
-        old = strings && takes_old(k->rule, edit, &by, waits);
+        old = by.takes_old = strings && takes_old(k->rule, edit, &by, waits);
     }
     if (leased)
-        until = lease_end(edit);
+        miss.until = lease_end(edit);
     if (!waits && k->rule != NULL && (leased || fetching_is_loaded(f, &by)))
         joins = note_hurry(x, k, may, pays);
     if (leased || (!sends && fetching_is_loaded(f, &by) && !fetching_has(f, by.key, by.client)))
         answer = FETCH_WAIT;
     else
-        answer = sends ? fetching_missed(f, &by, waits || old, &until) : FETCH_SENT;
+        answer = sends ? fetching_missed(f, &by, waits || old, &miss) : FETCH_SENT;
     if (answer == FETCH_WAIT || answer == FETCH_WAIT_FOR_ITSELF) {
         if (old)
             return PROTECT_STALE;
@@ -274,14 +274,14 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
             return verdict;
         opened = true;
         if (waits &&
-            herd_wait_until(x, edit, (uint32_t)by.patience.ms, until, answer == FETCH_WAIT_FOR_ITSELF)) {
+            herd_wait_until(x, edit, (uint32_t)by.patience.ms, miss.until, answer == FETCH_WAIT_FOR_ITSELF)) {
             x->session->insists = k->rule != NULL && answer == FETCH_WAIT;
             x->session->yields = ends_early(x, x->session->insists);
             store_edit_end(edit);
             return PROTECT_PARKED;
         }
         if (sends)
-            answer = fetching_missed(f, &by, false, &until);
+            answer = fetching_missed(f, &by, false, &miss);
     }
     verdict = PROTECT_MISS;
     if (sends && !takes_place(x, key, k->rule)) {
@@ -294,7 +294,7 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
     if (opened)
         store_edit_end(edit);
     if (sends)
-        note_sent(x, key, k, &by, answer, joins);
+        note_sent(x, key, k, &by, answer, &miss, joins);
     return verdict;
 }
 
@@ -305,11 +305,13 @@ static enum protect_verdict send_first(struct exec *x, const struct key *key, co
     struct fetching_by by = {.key = key->hash,
                              .client = places_owner(x),
                              .drops = store_last_drop(x->store),
-                             .now = clock_steady()};
-    instant until;
+                             .teaches = !k->habit.busy,
+                             .now = k->habit.busy ? x->steady : clock_steady()};
+    struct fetching_miss miss;
 
-    (void)fetching_missed(x->server->herd->fetching, &by, false, &until);
-    habits_sent(x->server->herd->habits, k->prefix, x->steady);
+    (void)fetching_missed(x->server->herd->fetching, &by, false, &miss);
+    if (miss.counts)
+        habits_sent(x->server->herd->habits, k->prefix, false, x->steady);
     herd_note_granted(x, key_slice(key));
     return PROTECT_MISS;
 }
@@ -432,6 +434,7 @@ bool protect_is_loaded(struct exec *x, const struct key *key)
     if (!protect_on(x) || protect_fetching(x) == NULL || !known_find(x, key, &k) || k.rule == NULL)
         return false;
     by = known_fetch(x, key, NULL, &k);
+    by.takes_old = true; /* however long the load takes */
     return fetching_is_loaded(x->server->herd->fetching, &by);
 }
 
@@ -449,20 +452,21 @@ static bool is_chosen(const struct exec *x, const struct store_peek *peek)
 bool protect_refresh_slow(struct exec *x, const struct key *key, const struct store_peek *peek)
 {
     struct fetching_by by;
+    struct fetching_miss miss;
     struct known k;
-    instant until;
 
     if (!state_shows(peek->state) || lease_runs(&peek->herd, x->steady) || !known_find(x, key, &k) ||
         k.rule == NULL || !k.rule->early || known_has_origin(x, key) || !is_chosen(x, peek))
         return false;
     by = known_fetch(x, key, NULL, &k);
-    if (fetching_missed(x->server->herd->fetching, &by, true, &until) != FETCH_SENT)
+    by.takes_old = true;
+    if (fetching_missed(x->server->herd->fetching, &by, true, &miss) != FETCH_SENT)
         return false;
     if (!takes_place(x, key, k.rule)) {
         fetching_left(x->server->herd->fetching, by.key, by.client);
         return false;
     }
-    note_sent(x, key, &k, &by, FETCH_SENT, false);
+    note_sent(x, key, &k, &by, FETCH_SENT, &miss, false);
     counter_add(x->counters, herd_early_refreshes, 1);
     tally_add(&k.rule->tally->early, 1);
     return true;

@@ -9,7 +9,7 @@
  *
  * - A request waits only while it holds up nothing else. As soon as its client sends another one, it is
  * answered.
- * - It waits for at most half of its client's time-out (patience.h).
+ * - It waits for at most half of its client's time-out (patience.h), and only if the value can come in time.
  *
  * A rule of herd-protect says that keys are copies. Then one client is sent, and a value is refused if its
  * key has changed since the client missed it. Who invalidates a key or a group of keys says the same. Keys

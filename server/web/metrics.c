@@ -367,7 +367,8 @@ static void herds(struct server *server, const struct counters *c, struct out *t
          "Values that were loaded before a delete of their key and stored after it. If the keys are copies, "
          "give their pattern to corral protect.");
     for (unsigned i = 0; advice_get(server, i, &kind); i++) {
-        if (kind.values > 0 && !kind.is_key) /* this page shows no names of keys */
+        /* This page shows no names of keys. */
+        if (kind.values > 0 && kind.cause.reason == ADVICE_OLD_VALUES && !kind.is_key)
             say(to, "corral_herd_old_values_total{keys=\"%s\"} %llu\n", label(kind.glob, text),
                 (unsigned long long)kind.values);
     }

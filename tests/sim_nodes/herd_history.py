@@ -6,7 +6,8 @@ The row in the database has a version. The value of each operation is a version:
 * FILL: the store that follows. Its outcome is MISS if the cache has said that it did not keep the value.
 * DEL: the delete after the row has got this version.
 
-(1) If nothing disturbs the herd, it causes at most `most` queries.
+(1) If nothing disturbs the herd, it causes at most `most` queries. But readers do not wait for a kind of key whose loads
+    have taken too long.
 (2) With a rule or with leases, no read returns a version that is older than that of an acknowledged DEL.
 (3) A key has one lease at a time. So when a lease was granted, the fills of all earlier ones are refused."""
 from history import DEL, GET, OK, Violation
@@ -24,6 +25,12 @@ def too_many_queries(herd, most, disturbances=()):
     if is_upset(disturbances, min(o.begin for o in herd), max(o.end for o in herd)):
         return []
     return [Violation(herd[0].key, "a herd caused more than %d queries" % most, [o for o in herd if o.kind != GET])]
+
+
+def load_time(herd):
+    """Returns the seconds from the first miss to the first fill."""
+    queries, fills = ([o for o in herd if o.kind == kind] for kind in (QUERY, FILL))
+    return min(o.end for o in fills) - min(o.begin for o in queries) if fills else 0
 
 
 def old_versions(herd):

@@ -1,8 +1,9 @@
 """herds.py - clients that miss the same key at once: without a rule, with one, and with leases. See herd_history.py."""
 import itertools
+import math
 
 from caller import Callers
-from herd_history import FILL, QUERY, old_versions, too_many_queries, two_leases
+from herd_history import FILL, QUERY, load_time, old_versions, too_many_queries, two_leases
 from history import DEL, GET, MISS, OK
 from machine import sleep
 
@@ -11,6 +12,7 @@ READERS = 20
 HANDFUL = 14    # queries without a rule: 8 for a new kind of key, and 2 and 4 more if the value is late
 PAUSE = 1.5     # seconds at most between two herds
 QUERIES = 0.03  # seconds that a query takes
+TOO_LONG = {"herd": 0.35, "ruled": 1.75}  # seconds of a load for which readers would wait in vain
 SLOW = 1.3      # the same for a query that outlasts its lease
 
 
@@ -63,7 +65,8 @@ class Herds(Callers):
             if self.over.wait(self.dice.uniform(0, PAUSE)):
                 return
             kind = self.dice.choice(["leased", "ruled" if self.protection == RULE else "herd"])
-            herd = Herd("%s:%d" % (kind, number), self.dice.random() < 0.15)
+            is_slow = self.dice.random() < 0.15
+            herd = Herd("%s:%s%d" % (kind, "slow:" * is_slow, number), is_slow)
             tasks = [(herd.read, call, n) for n, call in enumerate(readers, 1)] + [(herd.change, writer)] * (number % 2)
             for task in tasks:
                 self.run(*task)
@@ -73,11 +76,13 @@ class Herds(Callers):
             self.herds.append(herd)
 
     def wrong(self, upsets):
-        found = []
+        found, too_slow = [], set()
         for herd in self.herds:
             kind = herd.key.partition(":")[0]
-            if not herd.is_slow and (kind != "herd" or self.protection != "no"):
+            if not herd.is_slow and kind not in too_slow and (kind != "herd" or self.protection != "no"):
                 found += too_many_queries(herd.operations, HANDFUL if kind == "herd" else 1, upsets + self.weather.moves)
+            if not herd.is_slow and load_time(herd.operations) > TOO_LONG.get(kind, math.inf):  # because of a fault
+                too_slow.add(kind)
             found += old_versions(herd.operations) if kind != "herd" else []
             found += two_leases(herd.operations) if kind == "leased" else []
         return found

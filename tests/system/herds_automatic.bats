@@ -74,6 +74,7 @@ values_around_drops() # REDIS-PORT MEMCACHED-PORT
 @test "a value that was loaded after a drop stays, and an older one does not" {
     start_node
     values_around_drops "$PORT" "$MC_PORT"
+    scene stored_twice_after_drop "$PORT"
     stop_all
     start_node --herd-protect '* park 0'
     values_around_drops "$PORT" "$MC_PORT"
@@ -82,6 +83,7 @@ values_around_drops() # REDIS-PORT MEMCACHED-PORT
 @test "a value that was loaded after a drop stays, also through another node" {
     start_cluster 3
     values_around_drops "${PORTS[0]}" "${MC_PORTS[0]}"
+    scene stored_twice_after_drop "${PORTS[0]}"
     is OK at 0 CONFIG SET herd-protect '* park 0'
     is OK at 0 FLUSHALL
     values_around_drops "${PORTS[1]}" "${MC_PORTS[1]}"

@@ -531,6 +531,7 @@ static void figure_lines(struct info *info, const char *name,
 static void info_herd(struct info *info)
 {
     struct advice_kind kind;
+    char advice[ADVICE_TEXT_MAX];
     struct herd_figure figures[HERD_FIGURES_MAX];
     const char *pattern;
     size_t n = herd_figures(info->server, &info->counters, figures);
@@ -541,7 +542,7 @@ static void info_herd(struct info *info)
         herd_rule_line(info, i, pattern, figures, n);
     for (unsigned i = 0, said = 0; advice_get(info->server, i, &kind); i++) {
         if (kind.values > 0)
-            line(info, "herd_advice%u:" ADVICE_TEXT, said++, ADVICE_WORDS(kind));
+            line(info, "herd_advice%u:%s", said++, advice_text(&kind, advice));
     }
     figure_lines(info, "herd_origin", origins_figures, true);
 }

@@ -107,6 +107,7 @@ static void say_advice(struct exec *x, const struct cluster_voters *voters, stru
          about_copies[FOLLOW_ADVICE_MAX], about_rules[KEY_RULES_ADVICE_MAX], about_kept[KEEP_ADVICE_MAX];
     const char *about_misses = why_advice(x->server, x->now);
     struct advice_kind kind;
+    char about_herds[ADVICE_TEXT_MAX];
 
     if (voters != NULL)
         consistency_advice(voters, about_voters);
@@ -128,7 +129,7 @@ static void say_advice(struct exec *x, const struct cluster_voters *voters, stru
             say(text, "\n! %s", about_copies);
     for (unsigned i = 0; advice_get(x->server, i, &kind); i++)
         if (kind.values > 0 && !kind.is_key) /* the status page shows this without a password */
-            say(text, "\n! " ADVICE_TEXT, ADVICE_WORDS(kind));
+            say(text, "\n! %s", advice_text(&kind, about_herds));
 }
 
 static void say_history(struct exec *x, struct out *text)

@@ -297,6 +297,17 @@ def loaded_after_drop(port, memcached):
     return not lost
 
 
+def stored_twice_after_drop(port, _):
+    """Without a rule, the second value is not taken for the one that was missed before the drop."""
+    one = Redis(port)
+    for n, drop in enumerate(DROPS):
+        for key in (f"twice:{n}-{i}" for i in SPREAD):
+            for request in f"GET {key}", drop.format(key), f"GET {key}", f"SET {key} a TAGS {key}", f"SET {key} b TAGS {key}":
+                one.ask(request)
+            assert one.ask(f"GET {key}") == "b", drop
+    return True
+
+
 def loaded_by_script(port, _):
     """The second miss is one that the node does not normally follow."""
     one = Redis(port)

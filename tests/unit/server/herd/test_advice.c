@@ -8,13 +8,14 @@
 #include "server/herd/advice.h"
 
 static struct advice advice = {.lock = PTHREAD_MUTEX_INITIALIZER};
+static const struct advice_cause old = {.reason = ADVICE_OLD_VALUES};
 
 static void similar_keys_are_counted_together(void **state)
 {
     (void)state;
-    advice_note(&advice, slice_of("page:1"));
-    advice_note(&advice, slice_of("front page"));
-    advice_note(&advice, slice_of("page:2"));
+    advice_note(&advice, slice_of("page:1"), old);
+    advice_note(&advice, slice_of("front page"), old);
+    advice_note(&advice, slice_of("page:2"), old);
     assert_int_equal(advice.len, 2);
     assert_string_equal(advice.kinds[0].glob, "page:*");
     assert_int_equal(advice.kinds[0].values, 2);
@@ -29,10 +30,10 @@ static void a_pattern_needs_no_quotes_and_has_no_special_characters(void **state
 
     (void)state;
     advice.len = 0;
-    advice_note(&advice, slice_of("a'; reboot[*\n\xc3\xa9:1"));
+    advice_note(&advice, slice_of("a'; reboot[*\n\xc3\xa9:1"), old);
     assert_string_equal(advice.kinds[0].glob, "a???reboot?????:*");
     memset(name, 'x', sizeof name);
-    advice_note(&advice, (struct slice){(const uint8_t *)name, sizeof name});
+    advice_note(&advice, (struct slice){(const uint8_t *)name, sizeof name}, old);
     assert_int_equal(strlen(advice.kinds[1].glob), ADVICE_GLOB_MAX - 1);
     assert_int_equal(advice.kinds[1].glob[ADVICE_GLOB_MAX - 2], '*');
 }
@@ -41,9 +42,25 @@ static void more_kinds_than_there_is_room_for_are_ignored(void **state)
 {
     (void)state;
     advice.len = 0;
-    for (char c = 'a'; c <= 'z'; c++)
-        advice_note(&advice, (struct slice){(const uint8_t *)&c, 1});
+    for (char c = 'A'; c <= 'z'; c++)
+        advice_note(&advice, (struct slice){(const uint8_t *)&c, 1}, old);
     assert_int_equal(advice.len, ADVICE_KINDS);
+}
+
+static void each_text_has_room_for_the_longest_pattern(void **state)
+{
+    char name[300], text[ADVICE_TEXT_MAX];
+
+    (void)state;
+    advice.len = 0;
+    memset(name, 'x', sizeof name);
+    for (unsigned reason = 0; reason <= ADVICE_IN_VAIN; reason++) {
+        advice_note(&advice, (struct slice){(const uint8_t *)name, sizeof name},
+                    (struct advice_cause){reason, 60000, 1000});
+        assert_int_equal(advice.len, reason + 1);
+        advice.kinds[reason].values = UINT32_MAX;
+        assert_int_equal(text[strlen(advice_text(&advice.kinds[reason], text)) - 1], '\'');
+    }
 }
 
 int main(void)
@@ -52,6 +69,7 @@ int main(void)
         cmocka_unit_test(similar_keys_are_counted_together),
         cmocka_unit_test(a_pattern_needs_no_quotes_and_has_no_special_characters),
         cmocka_unit_test(more_kinds_than_there_is_room_for_are_ignored),
+        cmocka_unit_test(each_text_has_room_for_the_longest_pattern),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,6 +11,7 @@
 
 static struct fetching *fetching;
 static struct fetching_by by;
+static struct fetching_miss miss;
 
 static int setup(void **state)
 {
@@ -19,6 +20,7 @@ static int setup(void **state)
     by = (struct fetching_by){.key = 7,
                               .now = {1000000},
                               .copies = true,
+                              .teaches = true,
                               .late = {100},
                               .brief = {100},
                               .most = {1000},
@@ -37,10 +39,9 @@ static int teardown(void **state)
 static enum fetching_answer asks(uint64_t client, bool may_wait)
 {
     enum fetching_answer answer;
-    instant until;
 
     by.client = client;
-    answer = fetching_missed(fetching, &by, may_wait, &until);
+    answer = fetching_missed(fetching, &by, may_wait, &miss);
     return answer == FETCH_SENT_LATE ? FETCH_SENT : answer;
 }
 
@@ -52,7 +53,7 @@ static enum fetching_answer misses(uint64_t client)
 static struct fetching_value stores(uint64_t client, uint32_t value)
 {
     by.client = client;
-    return fetching_stored(fetching, &by, value);
+    return fetching_stored(fetching, &by, (struct slice){(const uint8_t *)&value, sizeof value});
 }
 
 static bool is_new(uint64_t client, uint32_t value)
@@ -85,7 +86,7 @@ static void one_client_loads_a_key_and_the_others_wait(void **state)
         assert_int_equal(misses(client), FETCH_WAIT);
     later(30);
     v = stores(99, 5);
-    assert_true(v.fills && v.strayed && v.first && v.answers && !v.old && !v.in_vain);
+    assert_true(v.fills && v.strayed && v.measures && v.answers && !v.old && !v.unsure);
     assert_int_equal(v.took.ms, 50);
     assert_false(fetching_knows(fetching, by.key));
 }
@@ -113,7 +114,7 @@ static void a_request_waits_only_if_the_value_should_come_in_time(void **state)
     misses(1);
     later(150);
     assert_int_equal(misses(2), FETCH_SENT);
-    by.took.ms = 500;
+    by.took.ms = 480;
     assert_int_equal(misses(3), FETCH_WAIT);
     by.took.ms = 5000; /* a request that waits already goes on */
     by.waits = true;
@@ -128,11 +129,11 @@ static void only_the_first_value_is_the_one_that_others_wait_for(void **state)
     misses(1);
     misses(2);
     later(50);
-    assert_true(stores(1, 5).first);
-    assert_false(stores(2, 5).first);
+    assert_true(stores(1, 5).measures);
+    assert_false(stores(2, 5).measures);
     misses(1);
     later(50);
-    assert_true(stores(1, 5).first);
+    assert_true(stores(1, 5).measures);
 }
 
 /* A program asks for its next order again and again, and another one stores an order now and then. Only one
@@ -223,15 +224,13 @@ static void a_delete_over_the_same_connection_overtakes_a_fetch(void **state)
 
 static void readers_wait_until_overtaken_fetches_have_ended(void **state)
 {
-    instant until = {0};
-
     (void)state;
     misses(1);
     later(60);
     deletes(2);
     by.client = 3;
-    assert_int_equal(fetching_missed(fetching, &by, true, &until), FETCH_WAIT);
-    assert_int_equal(since(until, by.now).ms, 100);
+    assert_int_equal(fetching_missed(fetching, &by, true, &miss), FETCH_WAIT);
+    assert_int_equal(since(miss.until, by.now).ms, 100);
     assert_false(is_new(4, 5));
     assert_int_equal(misses(3), FETCH_SENT);
 }
@@ -239,16 +238,14 @@ static void readers_wait_until_overtaken_fetches_have_ended(void **state)
 /* Two fetches are under way, one from before the delete. Nobody knows whose value comes first. */
 static void different_values_are_stored_once_they_are_known_to_be_new(void **state)
 {
-    instant until;
-
     (void)state;
     misses(1);
     later(20);
     deletes(2);
     by.client = 3;
-    assert_int_equal(fetching_missed(fetching, &by, false, &until), FETCH_SENT);
+    assert_int_equal(fetching_missed(fetching, &by, false, &miss), FETCH_SENT);
     by.client = 4;
-    assert_int_equal(fetching_missed(fetching, &by, false, &until), FETCH_SENT);
+    assert_int_equal(fetching_missed(fetching, &by, false, &miss), FETCH_SENT);
     later(20);
     assert_false(is_new(5, 50));
     assert_true(is_new(5, 50));
@@ -305,7 +302,6 @@ static void overdue_fetches_send_more_and_more_clients(void **state)
     assert_int_equal(sent[1], 4);
     assert_int_equal(sent[2], 8);
     assert_int_equal(sent[3], 16);
-    assert_true(stores(1, 5).unsure);
 }
 
 /* A pool of four connections, and more threads. */
@@ -321,10 +317,83 @@ static void a_pool_without_a_free_connection_is_noticed(void **state)
     by.waits = true;
     assert_int_equal(misses(1), FETCH_SENT);
     by.waits = false;
-    later(1);
-    assert_int_equal(misses(1), FETCH_SENT_ALL); /* another thread was waiting for this connection */
+    assert_int_equal(misses(1), FETCH_SENT); /* other threads were waiting for this connection */
+    assert_int_equal(misses(1), FETCH_SENT);
+    assert_int_equal(fetching_trait_of(fetching, 1, by.now), FETCH_ORDINARY);
+    assert_int_equal(misses(1), FETCH_SENT_ALL);
+    by.waits = true;
+    for (uint64_t client = 2; client <= 5; client++)
+        assert_int_equal(misses(client), FETCH_SENT);
+    by.waits = false;
     for (uint64_t client = 2; client <= 4; client++)
         assert_int_equal(misses(client), FETCH_SENT);
+    for (uint64_t client = 1; client <= 5; client++) /* the last one belongs to another program */
+        assert_int_equal(fetching_trait_of(fetching, client, by.now) == FETCH_SMALL_POOL, client <= 4);
+    assert_true(stores(1, 5).unsure);
+    later(60 * 60 * 1000);
+    assert_int_equal(fetching_trait_of(fetching, 1, by.now), FETCH_ORDINARY);
+}
+
+/* Nobody stores the key, however often and however rarely clients miss it. */
+static void only_the_first_misses_of_a_key_count(void **state)
+{
+    unsigned counted = 0;
+
+    (void)state;
+    for (uint64_t client = 1; client <= 100; client++) {
+        asks(client, false);
+        counted += miss.counts;
+        later(client < 50 ? 10 : 5000);
+    }
+    assert_int_equal(counted, FETCHING_COUNTED);
+    asks(1, false);
+    stores(1, 5);
+    asks(1, false);
+    assert_true(miss.counts);
+}
+
+/* A Ruby program is busy with the threads that have got the value, so the other values come much later. */
+static void a_value_that_a_crowd_gets_answers_all_misses(void **state)
+{
+    (void)state;
+    by.first = 3;
+    for (uint64_t client = 1; client <= 3; client++)
+        misses(client);
+    by.waiting = 500;
+    assert_int_equal(stores(1, 5).answers, 3);
+    assert_int_equal(stores(2, 5).answers, 0);
+}
+
+/* MediaWiki reads the key of a page twice before it parses the page. */
+static void a_second_look_is_noticed_without_a_wait(void **state)
+{
+    struct fetching_value v;
+
+    (void)state;
+    by.first = 3;
+    misses(1);
+    misses(1);
+    v = stores(1, 5);
+    assert_true(v.looked_twice);
+    assert_int_equal(v.answers, 2);
+}
+
+static void only_an_ordinary_value_is_stored_simply(void **state)
+{
+    (void)state;
+    by.teaches = false;
+    misses(1);
+    assert_false(fetching_stored_simply(fetching, by.key, 2, 0)); /* shows that the connection is shared */
+    assert_false(fetching_stored_simply(fetching, by.key, 1, 1)); /* a group was dropped */
+    assert_true(fetching_stored_simply(fetching, by.key, 1, 0));
+    assert_false(fetching_knows(fetching, by.key));
+    misses(1);
+    deletes(2);
+    assert_false(fetching_stored_simply(fetching, by.key, 1, 0));
+    assert_false(is_new(1, 5));
+    misses(1);
+    fetching_flushed(fetching);
+    assert_false(fetching_stored_simply(fetching, by.key, 1, 0));
 }
 
 /* The connection is used again at once, but only because new readers come all the time. */
@@ -419,11 +488,11 @@ static void new_fetches_and_deletes_do_not_prolong_an_invalidation(void **state)
     assert_false(stores(8, 7).refused); /* only one of the two values can be old */
 }
 
-/* The node cannot see whether one thread has missed the key twice, or two threads once each. */
+/* The node cannot see whether one thread has missed the key twice, or two threads once each. A rule says that
+ * the values are copies, so it is safer to refuse the second one. */
 static void a_miss_after_a_drop_vouches_for_one_value(void **state)
 {
     (void)state;
-    by.copies = false;
     by.trusts = true;
     for (unsigned earlier = 1; earlier <= 8; earlier++) {
         by.key++;
@@ -436,6 +505,20 @@ static void a_miss_after_a_drop_vouches_for_one_value(void **state)
         assert_false(stores(earlier, 5).refused);
         assert_true(stores(earlier, 6).refused);
     }
+}
+
+static void without_a_rule_the_connection_may_store_more_values(void **state)
+{
+    (void)state;
+    by.copies = false;
+    by.trusts = true;
+    asks(1, false);
+    asks(2, false);
+    by.dropped = ++by.drops;
+    asks(1, false);
+    for (uint32_t value = 5; value < 10; value++)
+        assert_false(stores(1, value).refused);
+    assert_true(stores(2, 4).refused);
 }
 
 static void a_second_look_after_a_drop_is_a_new_fetch(void **state)
@@ -604,6 +687,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(lost_fetches_are_forgotten, setup, teardown),
         cmocka_unit_test_setup_teardown(overdue_fetches_send_more_and_more_clients, setup, teardown),
         cmocka_unit_test_setup_teardown(a_pool_without_a_free_connection_is_noticed, setup, teardown),
+        cmocka_unit_test_setup_teardown(only_the_first_misses_of_a_key_count, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_value_that_a_crowd_gets_answers_all_misses, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_second_look_is_noticed_without_a_wait, setup, teardown),
+        cmocka_unit_test_setup_teardown(only_an_ordinary_value_is_stored_simply, setup, teardown),
         cmocka_unit_test_setup_teardown(a_growing_crowd_is_not_taken_for_a_small_pool, setup, teardown),
         cmocka_unit_test_setup_teardown(a_value_after_a_delete_by_the_same_client_is_new, setup, teardown),
         cmocka_unit_test_setup_teardown(values_are_stored_again_when_old_fetches_are_over, setup, teardown),
@@ -613,6 +700,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(new_fetches_and_deletes_do_not_prolong_an_invalidation, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_miss_after_a_drop_vouches_for_one_value, setup, teardown),
+        cmocka_unit_test_setup_teardown(without_a_rule_the_connection_may_store_more_values, setup, teardown),
         cmocka_unit_test_setup_teardown(a_second_look_after_a_drop_is_a_new_fetch, setup, teardown),
         cmocka_unit_test_setup_teardown(a_connection_of_a_pool_vouches_for_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(more_keys_than_the_table_has_places_do_no_harm, setup, teardown),

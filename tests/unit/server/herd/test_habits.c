@@ -35,27 +35,27 @@ static int teardown(void **state)
 
 static struct habit habit(const char *name)
 {
-    return habits_of(habits, prefix(name));
+    return habits_of(habits, prefix(name), now);
 }
 
 static void misses(const char *name, unsigned times)
 {
     while (times-- > 0) {
-        habits_sent(habits, prefix(name), now);
+        habits_sent(habits, prefix(name), false, now);
         now.ms += 50;
     }
 }
 
 static void fills_with(const char *name, struct fetching_value value)
 {
-    value.answers = true;
+    value.answers = 1;
     habits_filled(habits, prefix(name), &value);
 }
 
 static void fills(const char *name, unsigned times)
 {
     while (times-- > 0)
-        fills_with(name, (struct fetching_value){.took = {40}, .strayed = true, .first = true});
+        fills_with(name, (struct fetching_value){.took = {40}, .strayed = true, .measures = true});
 }
 
 static void kinds_are_filled_if_values_follow_their_misses(void **state)
@@ -98,10 +98,10 @@ static void only_the_first_value_counts_as_the_time_of_a_fetch(void **state)
 static void one_slow_query_is_soon_forgotten(void **state)
 {
     (void)state;
-    fills_with("page:1", (struct fetching_value){.took = {700}, .first = true});
+    fills_with("page:1", (struct fetching_value){.took = {700}, .measures = true});
     fills("page:1", 2);
     assert_in_range(habit("page:2").took_ms, 40, 250);
-    fills_with("page:1", (struct fetching_value){.took = {2000}, .first = true});
+    fills_with("page:1", (struct fetching_value){.took = {2000}, .measures = true});
     assert_true(habit("page:2").took_ms < 400);
 }
 
@@ -110,7 +110,7 @@ static void a_time_that_may_include_a_wait_counts_little(void **state)
 {
     (void)state;
     fills("page:1", 3);
-    fills_with("page:1", (struct fetching_value){.took = {900}, .first = true, .unsure = true});
+    fills_with("page:1", (struct fetching_value){.took = {900}, .measures = true, .unsure = true});
     assert_in_range(habit("page:2").took_ms, 40, 51);
 }
 
@@ -132,8 +132,36 @@ static void young_misses_do_not_count(void **state)
         fills("page:1", 1);
     }
     for (unsigned i = 0; i < 200; i++)
-        habits_sent(habits, prefix("page:1"), now);
+        habits_sent(habits, prefix("page:1"), false, now);
     assert_true(habit("page:1").filled);
+}
+
+/* A flag that nobody sets is not worth following. But a dead link must not end the protection of all pages.
+ */
+static void misses_of_the_same_key_count_only_until_there_is_a_value(void **state)
+{
+    (void)state;
+    misses("page:404", FETCHING_COUNTED);
+    for (unsigned i = 0; i < 100; i++, now.ms += 10)
+        habits_sent(habits, prefix("page:404"), true, now);
+    assert_true(habit("page:1").rarely);
+    fills("page:1", 3);
+    assert_true(habit("page:1").filled);
+}
+
+static void a_kind_with_many_misses_asks_for_a_sample(void **state)
+{
+    unsigned noted = 0;
+
+    (void)state;
+    for (unsigned i = 0; i < 300000; i++, now.ms += i % 100 == 0) {
+        if (!habit("page:1").busy) {
+            habits_sent(habits, prefix("page:1"), false, now);
+            noted++;
+        }
+    }
+    assert_in_range(noted, 100, 1000);
+    assert_false(habit("user:1").busy);
 }
 
 /* Thousands of misses are judged at once. */
@@ -141,7 +169,7 @@ static void busy_kinds_stay_filled(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < 20000; i++) {
-        habits_sent(habits, prefix("page:1"), now);
+        habits_sent(habits, prefix("page:1"), false, now);
         fills("page:1", 1);
         now.ms += i % 2;
         assert_true(i < 5 || habit("page:1").filled);
@@ -164,7 +192,7 @@ static void clients_that_wait_in_vain_stop_waiting(void **state)
     fills("page:1", 5);
     waits_in_vain("page:1", 3);
     assert_false(habit("page:1").in_vain);
-    fills_with("page:1", (struct fetching_value){.took = {40}, .first = true, .gains = true});
+    fills_with("page:1", (struct fetching_value){.took = {40}, .measures = true, .gains = true});
     waits_in_vain("page:1", 1);
     assert_false(habit("page:1").in_vain); /* a wait that was of use makes up for one */
     waits_in_vain("page:1", 1);
@@ -178,14 +206,11 @@ static void clients_that_wait_in_vain_stop_waiting(void **state)
 /* Some programs miss a key, lock it, and read it again before they load it. */
 static void clients_that_look_twice_do_not_wait_for_themselves(void **state)
 {
-    struct fetching_value value = {.took = {400}, .looked_twice = true, .first = true};
-    uint32_t usual;
+    struct fetching_value value = {.took = {400}, .looked_twice = true};
 
     (void)state;
     fills("page:1", 5);
-    usual = habit("page:1").took_ms;
     fills_with("page:1", value);
-    assert_int_equal(habit("page:1").took_ms, usual); /* the client has mostly waited for itself */
     assert_false(habit("page:1").looks_twice);
     fills_with("page:1", value);
     assert_true(habit("page:1").looks_twice);
@@ -241,7 +266,7 @@ static uint32_t lease(const char *name)
 static void note(const char *name, uint32_t ms, int times)
 {
     while (times-- > 0)
-        habits_took(habits, prefix(name), ms);
+        habits_took(habits, prefix(name), ms, now);
 }
 
 static void each_time_is_in_the_right_bin(void **state)
@@ -352,6 +377,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_time_that_may_include_a_wait_counts_little, setup, teardown),
         cmocka_unit_test_setup_teardown(keys_that_are_never_stored_are_rarely_filled, setup, teardown),
         cmocka_unit_test_setup_teardown(young_misses_do_not_count, setup, teardown),
+        cmocka_unit_test_setup_teardown(misses_of_the_same_key_count_only_until_there_is_a_value, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_kind_with_many_misses_asks_for_a_sample, setup, teardown),
         cmocka_unit_test_setup_teardown(busy_kinds_stay_filled, setup, teardown),
         cmocka_unit_test_setup_teardown(clients_that_wait_in_vain_stop_waiting, setup, teardown),
         cmocka_unit_test_setup_teardown(clients_that_look_twice_do_not_wait_for_themselves, setup, teardown),

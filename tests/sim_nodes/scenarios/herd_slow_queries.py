@@ -1,0 +1,22 @@
+"""After one herd, readers wait only if the value can come in time. The node names the rule that lets them wait longer."""
+import re
+
+from scenarios.common.herds import READERS, Pool, advice, herd, new_key
+
+SETUP = {"nodes": 1, "options": {"herd-protect": "ruled*"}}
+
+
+def play(s):
+    pool = Pool(s, READERS + 1)
+    for kind, query, expected in ("quick", 0.3, 3), ("slow", 0.6, READERS), ("ruled-quick", 0.6, 1), ("ruled-slow", 1.5, READERS):
+        herd(s, pool, new_key(s, kind), query)
+        queries, delay = herd(s, pool, new_key(s, kind), query)
+        assert queries == expected and delay < 0.02, (kind, queries, delay)
+    assert "quick" not in advice(s)
+    assert "loads of slow:* take 0.6 s, and readers may wait 0.4 s" in advice(s)
+    assert "loads of ruled-slow:* take 1.5 s, and readers may wait 1.0 s" in advice(s)
+
+    s.configure(1, "herd-protect", "; ".join(re.findall("herd-protect '(.*)'", advice(s))))
+    assert "herd_advice" not in advice(s)
+    for kind, query in ("slow", 0.6), ("ruled-slow", 1.5):
+        assert herd(s, pool, new_key(s, kind), query)[0] == 1

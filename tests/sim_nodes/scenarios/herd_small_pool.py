@@ -1,0 +1,19 @@
+"""After one herd, no read occupies a connection that the value needs. A large pool stays protected."""
+from scenarios.common.herds import READERS, Multiplexed, Pool, advice, herd, new_key
+
+SETUP = {"nodes": 2, "options": {"herd-protect": "ruled*"}}
+SCHEDULES = 1
+
+
+def play(s):
+    for kind, most in ("plain", 3), ("ruled", 1):
+        small = Pool(s, 4)
+        assert herd(s, small, new_key(s, kind), 0.05)[1] < 0.15
+        for other in kind, kind + "-other":
+            assert herd(s, small, new_key(s, other), 0.05)[1] < 0.02
+        assert herd(s, Pool(s, READERS + 1), new_key(s, kind), 0.05)[0] == most
+        assert "readers of %s:* cannot wait, because they share one connection or a small pool" % kind in advice(s)
+
+    shared = Multiplexed(s)
+    herd(s, shared, new_key(s, "ruled"), 0.05, readers=2, apart=0.005)
+    assert herd(s, shared, new_key(s, "ruled"), 0.05, readers=2, apart=0.005)[1] < 0.02
