@@ -62,6 +62,7 @@
 #include "server/tls/identity.h"
 #include "server/web/web.h"
 #include "server/worker.h"
+#include "server/store/eviction/own_writes.h"
 
 enum {
     /* stack of a worker thread; scripts can use most of it, handlers need a few KB */
@@ -232,6 +233,13 @@ static bool open_store(struct server *server, unsigned workers, char *err, size_
     return false;
 }
 
+static bool open_gate(struct server *server, unsigned workers)
+{
+    if ((server->gate = gate_new(workers)) != NULL && workers > 1)
+        own_writes_spare_claims(server->store, server->gate);
+    return server->gate != NULL;
+}
+
 static bool make_workers(struct server *server, unsigned n)
 {
     if ((server->workers = calloc(n, sizeof *server->workers)) == NULL)
@@ -306,7 +314,7 @@ static bool build(struct server *server, char *err, size_t err_len)
         atomic_init(&server->databases[i], (uint8_t)i);
     return users_open(server, err, err_len) && open_memcache(server, err, err_len) &&
            certificates_open(server, err, err_len) && open_store(server, workers, err, err_len) &&
-           (server->gate = gate_new(workers)) != NULL && changes_init(server) && watches_init(server) &&
+           open_gate(server, workers) && changes_init(server) && watches_init(server) &&
            blocked_pops_init(server) && handover_init(server) && standby_init(server) &&
            (server->loans = loans_new()) != NULL && (server->borrowed = borrowed_new()) != NULL &&
            (server->joined = joined_new()) != NULL && open_herd(server, err, err_len) &&

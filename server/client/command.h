@@ -31,7 +31,7 @@ enum command_flags {
     /* only Corral has the following flags */
     /* Executed at once even between MULTI and EXEC: EXEC, DISCARD, QUIT ... */
     CMD_NOT_QUEUED = 1 << 13,
-    CMD_EXCLUSIVE = 1 << 14,     /* runs while no other worker executes anything; see gate.h */
+    CMD_EXCLUSIVE = 1 << 14,     /* is atomic: it claims its keys, or closes the gate; see gate.h */
     CMD_IN_SUBSCRIBED = 1 << 15, /* allowed for a RESP2 client with subscriptions */
     CMD_REPEATS = 1 << 17,       /* a write that has the same result if it is executed twice */
     /* Returns a value or something about it, so missing keys are loaded from their origin. */

@@ -20,8 +20,6 @@ struct several_keys;
 struct gather;
 struct asked;
 
-struct gate_keys;
-
 struct exec {
     struct server *server;
     struct worker *worker;
@@ -38,8 +36,9 @@ struct exec {
     instant waits_since;
     uint8_t db;    /* the store's number of the session's database */
     bool checking; /* only check the words of a subcommand, and do not execute it; see transaction.h */
-    bool alone;    /* no other worker executes anything at the moment; see gate.h */
-    const struct gate_keys *alone_with; /* `alone` is only true for these keys; NULL: for all keys */
+    bool alone;    /* an atomic request runs, so no other worker uses its keys; see gate.h */
+    bool claims;   /* with `alone`: the gate is not closed, so it may only use the keys that it has claimed */
+    bool declares; /* each request of this batch has to declare its keys: GATE_DECLARE */
     bool origin_may_answer; /* origins_instead() may know a reply for missing keys; see origin/origins.h */
     /* If this read misses a key that has an origin, it waits (PARK_ASKING) and is executed again. */
     bool park_on_origin_miss;

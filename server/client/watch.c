@@ -2,7 +2,7 @@
  *
  * Rules:
  * (1) One lock protects the whole table. A thread may take it while it holds the lock of a shard, but not the
- * other way round. It is only taken once or twice per transaction, whose EXEC stops all other workers anyway.
+ * other way round. It is only taken once for each watched key, and once at the end of the transaction.
  * (2) A worker that changes a key which no client watches nearly always finds an empty bucket, and takes no
  * lock. */
 #include "server/client/watch.h"
@@ -235,9 +235,21 @@ static bool has_expired(struct exec *x, const struct watch *w)
     return w->present && !look(x, w->db, (struct slice){w->name, w->len}, &peek) && peek.expired;
 }
 
+/* Claimed keys are not evicted. But another worker may have begun to evict this one before it was claimed. */
+static void await_eviction(struct exec *x, const struct watch *w)
+{
+    struct key key = {.data = w->name, .len = w->len, .db = w->db, .hash = w->hash};
+    struct store_edit edit;
+
+    store_edit_begin(x->store, x->local, &key, x->now, &edit);
+    store_edit_end(&edit);
+}
+
 bool watch_is_broken(struct exec *x, struct watch_list *list)
 {
     for (const struct watch *w = list->first; w != NULL; w = w->next_of_list) {
+        if (x->claims && w->present)
+            await_eviction(x, w);
         if (has_expired(x, w))
             return true;
     }
@@ -248,6 +260,15 @@ void watch_each(const struct watch_list *list, void (*each)(void *arg, struct sl
 {
     for (const struct watch *w = list->first; w != NULL; w = w->next_of_list)
         each(arg, (struct slice){w->name, w->len});
+}
+
+bool watch_each_hash(const struct watch_list *list, bool (*each)(void *arg, uint64_t hash), void *arg)
+{
+    for (const struct watch *w = list->first; w != NULL; w = w->next_of_list) {
+        if (!each(arg, w->hash))
+            return false;
+    }
+    return true;
 }
 
 void watch_lost_of(struct watch_list *list, bool (*lost)(void *arg, struct slice name), void *arg)

@@ -30,6 +30,8 @@ void watches_free(struct server *server);
 bool watch_add(struct exec *x, struct watch_list *list, const struct key *key);
 /* Calls `each` for the name of every key. */
 void watch_each(const struct watch_list *list, void (*each)(void *arg, struct slice name), void *arg);
+/* The same for their hashes. Stops and returns false as soon as `each` does. */
+bool watch_each_hash(const struct watch_list *list, bool (*each)(void *arg, uint64_t hash), void *arg);
 /* Removes all keys. The list may be empty. */
 void watch_end(struct server *server, struct watch_list *list);
 /* Returns true if at least one key has changed or expired since it was added. */

@@ -3,67 +3,178 @@
 #include <string.h>
 
 #include "server/base/gate.h"
+#include "server/client/blocked_pops.h"
 #include "server/client/figures/figures.h"
 #include "server/client/figures/hot_keys.h"
 #include "server/client/figures/slow_requests.h"
 #include "server/client/hooks.h"
+#include "server/client/scripts.h"
 #include "server/client/state.h"
+#include "server/client/transaction.h"
 #include "server/command/admission/admission.h"
+#include "server/command/atomic/used_keys.h"
 #include "server/command/collection/blocking.h"
 #include "server/net/group_io.h"
 #include "server/push/events.h"
 #include "server/push/monitor.h"
+#include "server/push/park.h"
 #include "server/push/tracking.h"
 #include "server/store/eviction/own_writes.h"
 
 enum { LONG_NS = 1000000 };
 
-/* Closes the gate, for all keys if `keys` is NULL. */
-static bool begin_alone(struct exec *x, const struct gate_keys *keys)
+/* ---- atomic requests ---- */
+
+/* Takes the turn, and claims these keys. Closes the gate if `keys` is NULL. */
+static void close_for(struct exec *x, const struct gate_keys *keys)
 {
     struct worker *w = x->worker;
 
-    if (!gate_close_now(x->server->gate, w->index, keys)) {
-        group_io_send(w->group_io); /* other workers may take long to leave the gate */
+    if (gate_close_now(x->server->gate, w->index, keys))
+        return;
+    group_io_send(w->group_io); /* other workers may take long to leave the gate */
+    if (keys != NULL)
         gate_close_for(x->server->gate, w->index, keys);
-        worker_look_at_clock(w);
-    } else if (w->links != NULL) {
-        worker_look_at_clock(w); /* the right to serve the keys may have ended */
-    }
+    else
+        gate_close(x->server->gate, w->index);
+    worker_look_at_clock(w);
+}
+
+static void note_alone(struct exec *x, bool claims)
+{
+    if (x->worker->links != NULL)
+        worker_look_at_clock(x->worker); /* the right to serve the keys may have ended */
     x->alone = true;
+    x->claims = claims;
     x->db = server_db(x->server, x->session->db); /* another worker may have run SWAPDB before */
-    if (x->worker->links == NULL || hooks.keys_are_still_here(x))
-        return true;
-    x->alone = false;
-    x->alone_with = NULL;
+}
+
+static void open_gate(struct exec *x)
+{
+    x->alone = x->claims = false;
     gate_open(x->server->gate, x->worker->index);
+}
+
+void command_stop_others(struct exec *x)
+{
+    close_for(x, NULL);
+    note_alone(x, false);
+}
+
+/* Returns true if another script has paused half way while this request waited for the gate. When the worker
+ * stops, so does that script. */
+static bool has_become_busy(const struct exec *x)
+{
+    return (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_BUSY) &&
+           !scripts_is_busy_for(x->server, x->session) && !x->worker->finishing;
+}
+
+/* The request begins again, so that the stages can refuse it in the usual way. */
+static void give_way_to_script(struct exec *x)
+{
+    if (exec_park_early(x, (span){0}, x->steady, "a-script") && x->session->parked != PARK_NOT)
+        return;
+    reply_error(x, "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.");
+    if (x->session->modes & SESSION_MULTI)
+        transaction_end(x->server, x->session);
+}
+
+/* Much may have happened since the request has passed the stages. If it must not run now, opens the gate. */
+static bool may_still_run(struct exec *x)
+{
+    bool is_late = x->asked != NULL && hooks.has_become_late(x), is_busy = !is_late && has_become_busy(x);
+
+    if (!is_late && !is_busy && (x->worker->links == NULL || hooks.keys_are_still_here(x)))
+        return true;
+    open_gate(x);
+    if (is_busy)
+        give_way_to_script(x);
     return false;
 }
 
 bool command_begin_alone(struct exec *x)
 {
-    return begin_alone(x, NULL);
+    command_stop_others(x);
+    return may_still_run(x);
 }
 
-bool command_begin_alone_for(struct exec *x, const struct gate_keys *keys)
+/* Returns false if the request has to close the gate, because it will serve waiting clients, which may use
+ * any keys. Or because subscribers must get its keyspace events without others in between. */
+static bool is_unobserved(const struct exec *x, const struct gate_keys *keys)
+{
+    if (x->turn_bytes == 0 || (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_EVENTS))
+        return false;
+    for (unsigned i = 0; i < keys->len; i++) {
+        if (blocked_pops_has(x->server, &(struct key){.db = x->db, .hash = keys->hashes[i]}))
+            return false;
+    }
+    return true;
+}
+
+/* The overdraft is treated like a key, with this hash. A script claims it, because it may need all of it.
+ * Small transactions only declare it, because together they need little. */
+static const uint64_t overdraft_key = 0;
+
+/* Returns true if the request may run beside other atomic ones, and will need nothing but these keys. */
+static bool needs_no_turn(const struct exec *x, const struct command *command, const struct gate_keys *keys)
+{
+    return is_unobserved(x, keys) && (!store_may_be_full(x->store) || admission_is_small(x, command));
+}
+
+/* Other requests can change the conditions until the keys are claimed, so they are checked twice. */
+static bool claim_own_keys(struct exec *x, const struct command *command, const struct gate_keys *keys)
+{
+    struct gate *gate = x->server->gate;
+
+    if (!gate_claim_now(gate, x->worker->index, keys))
+        close_for(x, keys);
+    return needs_no_turn(x, command, keys) &&
+           (!store_may_be_full(x->store) || gate_declare_too(gate, x->worker->index, overdraft_key));
+}
+
+static bool claim_with_turn(struct exec *x, struct gate_keys *keys)
+{
+    bool has_overdraft = store_may_be_full(x->store) && gate_keys_add(keys, overdraft_key);
+
+    close_for(x, keys);
+    return has_overdraft || !store_may_be_full(x->store);
+}
+
+/* Returns true if the worker has claimed the keys, and this is enough for the request. */
+static bool claim(struct exec *x, const struct command *command, const struct request *rq, enum reach reach)
 {
     uint8_t db = x->db;
+    struct gate_keys keys;
+    bool is_enough;
 
-    x->alone_with = keys;
-    if (!begin_alone(x, keys))
+    if (x->server->workers_len == 1 || !used_keys_to_claim(x, command, rq, &keys))
         return false;
-    if (x->db != db) /* SWAPDB was executed in the meantime, so the keys belong to another database */
-        command_alone_with_all(x);
-    return true;
+    if (reach == REACH_OWN_KEYS && needs_no_turn(x, command, &keys))
+        is_enough = claim_own_keys(x, command, &keys);
+    else if (command_is_script(command) && keys.len > 0)
+        is_enough = claim_with_turn(x, &keys);
+    else
+        return false;
+    note_alone(x, true);
+    if (is_enough && x->db == db && used_keys_are_known(x))
+        return true;
+    open_gate(x);
+    return false;
+}
+
+bool command_begin_alone_for(struct exec *x, const struct command *command, const struct request *rq,
+                             enum reach reach)
+{
+    return claim(x, command, rq, reach) ? may_still_run(x) : command_begin_alone(x);
 }
 
 void command_alone_with_all(struct exec *x)
 {
-    if (x->alone_with == NULL)
+    if (!x->claims)
         return;
     group_io_send(x->worker->group_io);
-    gate_close_rest(x->server->gate);
-    x->alone_with = NULL;
+    gate_close_rest(x->server->gate, x->worker->index);
+    x->claims = false;
 }
 
 void command_end_alone(struct exec *x)
@@ -72,17 +183,17 @@ void command_end_alone(struct exec *x)
         command_alone_with_all(x); /* the waiting clients may use other keys, too */
         blocking_serve(x);
     }
-    x->alone = false;
-    x->alone_with = NULL;
-    gate_open(x->server->gate, x->worker->index);
+    open_gate(x);
 }
+
+/* ---- all requests ---- */
 
 static void __attribute__((noinline))
 run_specially(struct exec *x, const struct command *command, struct request *rq)
 {
     if (!(command->flags & CMD_EXCLUSIVE) || x->alone) {
         admission_call(x, command, rq);
-    } else if (command_begin_alone(x)) {
+    } else if (command_begin_alone_for(x, command, rq, REACH_OWN_KEYS)) {
         own_writes_begin(x->local); /* such commands may write several keys */
         admission_call(x, command, rq);
         own_writes_end(x->local);

@@ -4,18 +4,32 @@
 
 #include "server/client/command.h"
 
+/* ---- atomic requests; base/gate.h ---- */
+
 /* Closes the gate: from now on, no other worker executes requests. If this takes long, the function updates
  * the caller's time. It also updates its database. Call it only between two requests, and do not nest the
- * calls. Returns false if a key of the request has moved to another node meanwhile. The gate is then open
- * again, and the request waits, so the caller must write no reply. */
+ * calls. */
+void command_stop_others(struct exec *x);
+/* The same for a request that uses keys. Returns false if it must not run any more, for example because a key
+ * has moved to another node meanwhile. The gate is then open again, and the request waits or has its error,
+ * so the caller must write no reply. */
 bool command_begin_alone(struct exec *x);
-/* Opens the gate again. Before that, it serves the clients that wait for keys which were written to. */
-void command_end_alone(struct exec *x);
-/* Closes the gate only for requests that use these keys, so other workers still execute all other requests.
- * The caller must use no other data until it calls command_alone_with_all(), which closes the gate
- * completely. `keys` must stay valid until command_end_alone(). */
-bool command_begin_alone_for(struct exec *x, const struct gate_keys *keys);
+
+enum reach {
+    REACH_OWN_KEYS, /* the request will only use the keys that it names, and never pauses */
+    REACH_ANY_KEYS, /* it may call command_alone_with_all() */
+};
+/* Like command_begin_alone(), but only claims the keys of the request if that is enough. x->claims is then
+ * set, and other workers still execute requests for all other keys. */
+bool command_begin_alone_for(struct exec *x, const struct command *command, const struct request *rq,
+                             enum reach reach);
+/* Closes the gate completely, if it is not closed yet. */
 void command_alone_with_all(struct exec *x);
+/* Ends every atomic request. Before other workers may use its keys again, it serves the clients that wait for
+ * keys which were written to. */
+void command_end_alone(struct exec *x);
+
+/* ---- all requests ---- */
 
 /* Runs the command, alone if its row demands it, and updates the statistics (see figures.h). The request may
  * also start to wait. */
@@ -36,7 +50,7 @@ bool command_go_on(struct exec *x);
 static inline void command_serve_others(struct exec *x)
 {
     if (__builtin_expect(x->turn_bytes == 0, 0)) {
-        (void)command_begin_alone(x);
+        command_stop_others(x);
         command_end_alone(x);
     }
 }

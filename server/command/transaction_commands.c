@@ -1,8 +1,8 @@
 /* transaction_commands.c - MULTI, EXEC, DISCARD, WATCH and UNWATCH: execute several requests as one.
  *
- * EXEC runs while no other worker executes requests (CMD_EXCLUSIVE), so no client sees a part of the changes.
- * If one request fails, the others are still executed, like in redis. But a lack of memory refuses all writes
- * or none (admission.h). */
+ * No other worker uses the keys of EXEC while it runs (CMD_EXCLUSIVE), so no client sees a part of its
+ * changes. If one request fails, the others are still executed, like in redis. But a lack of memory refuses
+ * all writes or none (admission.h). */
 #include "server/client/transaction.h"
 
 #include "server/client/hooks.h"

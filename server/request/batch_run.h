@@ -4,6 +4,7 @@
 #define CORRAL_BATCH_RUN_H
 
 #include "server/base/gate.h"
+#include "server/client/batch.h"
 #include "server/client/figures/figures.h"
 #include "server/client/state.h"
 #include "server/command/run.h"
@@ -12,21 +13,26 @@
 #include "server/nodes/control/routes.h"
 #include "server/push/push.h"
 
-/* Call it before the requests are executed. `routed` is true in a cluster. `is_concerned` gets the worker
- * (base/gate.h). Returns true if the worker had to wait for another one. */
-static inline bool batch_enter(struct worker *w, bool routed,
-                               bool (*is_concerned)(void *worker, const struct gate_keys *keys))
+/* The rare part of batch_enter(). */
+bool batch_enter_slowly(struct worker *w, enum gate_way way);
+
+/* Call it before the requests are executed. `routed` is true in a cluster. Returns true if the worker had to
+ * wait for another one. */
+static inline bool batch_enter(struct worker *w, bool routed)
 {
+    enum gate_way way;
+
     w->exec.errors = 0;
     if (__builtin_expect(routed, 0))
         routes_enter(w->server, &w->routes);
-    if (gate_pass(w->server->gate, w->index, is_concerned, w))
-        return false;
-    group_io_send(w->group_io);
-    gate_wait(w->server->gate, w->index, is_concerned, w);
-    worker_look_at_clock(w);
-    return true;
+    way = gate_pass(w->server->gate, w->index);
+    return way != GATE_FREE && batch_enter_slowly(w, way);
 }
+
+/* If x->declares is set, call it before each request of x->session. It waits while other workers have claimed
+ * keys of the request. Then it updates the time and returns true, and the modes of the server may have
+ * changed. Sets x->db and x->first_key. */
+bool batch_declare(struct exec *x, const struct entry *e);
 
 /* Call it after the requests were executed. Returns true if this node has lost its right to serve keys
  * meanwhile, for example because it was frozen. Other nodes may serve them by now, so the caller has to
@@ -47,6 +53,10 @@ static inline uint64_t batch_leave(struct worker *w, bool routed, bool is_void)
 
     if (!is_void)
         command_serve_others(&w->exec);
+    if (__builtin_expect(w->exec.declares, 0)) {
+        w->exec.declares = false;
+        store_local_check_keys(w->exec.local, NULL);
+    }
     memory_end_batch(w);
     ns = figures_batch_end(w->figures);
     gate_leave(w->server->gate, w->index);

@@ -343,33 +343,10 @@ static void answer_anew(struct worker *w, unsigned done, size_t mark, size_t pin
     x->session->parked = parked;
 }
 
-bool exec_is_concerned(const struct exec *x)
+/* Returns the modes that may have been set while the worker waited at the gate. */
+static unsigned new_modes(const struct server *server)
 {
-    enum { HARMLESS = SERVER_CLUSTER | SERVER_EVENTS | SERVER_HOT_KEYS };
-    const struct session *s = x->session;
-    unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed) | s->modes;
-
-    return (modes & ~(unsigned)HARMLESS) != 0 || protect_on(x);
-}
-
-bool entry_is_concerned(const struct worker *w, const struct entry *e, int db, const struct gate_keys *keys)
-{
-    if (e->status == PARSE_DONE && e->command != NULL && (e->command->flags & CMD_PASSABLE))
-        return false;
-    return e->status != PARSE_DONE || !command_is_of_one_key(e->command, &e->request) ||
-           e->key.db != server_db(w->server, db) || gate_keys_have(keys, e->key.hash);
-}
-
-static bool batch_is_concerned(void *arg, const struct gate_keys *keys)
-{
-    const struct worker *w = arg;
-    unsigned i = 0;
-
-    if (exec_is_concerned(&w->exec))
-        return true;
-    while (i < w->batch->len && !entry_is_concerned(w, &w->batch->entries[i], w->exec.session->db, keys))
-        i++;
-    return i < w->batch->len;
+    return atomic_load_explicit(&server->modes, memory_order_relaxed) & (SERVER_BUSY | SERVER_USERS);
 }
 
 /* The first request of the batch has waited before, and has its reply now. */
@@ -391,13 +368,14 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
     struct exec *x = &w->exec;
     unsigned i = 0;
     unsigned modes = atomic_load_explicit(&w->server->modes, memory_order_relaxed);
-    bool routed = (modes & SERVER_CLUSTER) != 0, is_void;
+    bool routed = (modes & SERVER_CLUSTER) != 0, is_void, is_special;
     bool was_parked = s->outcome != PARK_FRESH;
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
 
     x->session = s;
-    if (batch_enter(w, routed, batch_is_concerned))
-        modes |= atomic_load_explicit(&w->server->modes, memory_order_relaxed) & (SERVER_BUSY | SERVER_USERS);
+    if (batch_enter(w, routed))
+        modes |= new_modes(w->server);
+    is_special = in->blob != NULL || x->declares;
     if (__builtin_expect(routed, 0))
         near_begin(w);
     if (s->dialect == DIALECT_RESP)
@@ -409,7 +387,12 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
 
         x->db = server_db(w->server, s->db);
         x->first_key = e->key;
-        x->backing = in->blob != NULL ? entry_backing(w, in, &e->request) : NULL;
+        x->backing = NULL;
+        if (__builtin_expect(is_special, 0)) {
+            if (x->declares && batch_declare(x, e))
+                modes |= new_modes(w->server);
+            x->backing = entry_backing(w, in, &e->request);
+        }
         run_entry(x, e, modes);
         if (__builtin_expect(s->parked != PARK_NOT, 0)) {
             i--;

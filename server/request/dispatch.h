@@ -2,7 +2,6 @@
 #ifndef CORRAL_DISPATCH_H
 #define CORRAL_DISPATCH_H
 
-#include "server/base/gate.h"
 #include "server/client/batch.h"
 
 /* Appends the replies to the worker's buffer `out`. */
@@ -11,11 +10,6 @@ enum dispatch_status dispatch(struct worker *worker, struct dispatch_input *in);
 /* Executes one request for x->session. Afterwards, the session may be waiting. Before the call, x->db,
  * x->first_key and x->backing must be set. */
 void entry_run(struct exec *x, struct entry *e);
-/* For gate_enter_if(): these functions return true if a request might use one of these keys, or any key
- * besides its own. exec_is_concerned() only checks the modes of the server and the session, and
- * entry_is_concerned() checks the request. */
-bool exec_is_concerned(const struct exec *x);
-bool entry_is_concerned(const struct worker *w, const struct entry *e, int db, const struct gate_keys *keys);
 /* Returns the blob for x->backing, or NULL if the request must not keep it. */
 struct blob *entry_backing(struct worker *w, const struct dispatch_input *in, const struct request *rq);
 

@@ -2,6 +2,7 @@
 
 #include "cluster/slot.h"
 #include "server/base/check.h"
+#include "server/base/gate.h"
 #include "server/client/blocked_pops.h"
 #include "server/client/figures/hot_keys.h"
 #include "server/client/hooks.h"
@@ -432,6 +433,7 @@ bool stages_run_at_once(struct exec *x, struct entry *e, unsigned modes)
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
 
     if ((s->dialect == DIALECT_RESP && !command_arity_ok(e->command->arity, e->request.argc)) ||
+        (x->declares && !gate_declare_too(x->server->gate, x->worker->index, e->key.hash)) ||
         !stages_run_here(x, e, modes))
         return false;
     if (s->parked == PARK_NOT && !(s->holding & HOLDS_FILL) && s->producer == NULL)

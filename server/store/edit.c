@@ -149,6 +149,8 @@ void store_edit_begin(struct store *store, struct store_local *local, const stru
     e->expired = false;
     e->lapsed = false;
     e->beyond = 0;
+    if (__builtin_expect(local->check_key != NULL, 0))
+        local->check_key(local->owner, key);
     if (__builtin_expect(pthread_mutex_trylock(&s->lock) != 0, 0))
         wait_for_lock(local, s);
     s->now = now;

@@ -312,6 +312,8 @@ peek_at(struct store *store, struct store_local *local, const struct key *key, i
     struct shard *s = shard_of(store, key->hash);
     const struct index *ix = &s->index;
 
+    if (__builtin_expect(local->check_key != NULL, 0))
+        local->check_key(local->owner, key);
     for (;;) {
         uint64_t shape = atomic_load_explicit(&ix->shape, memory_order_acquire);
         struct bucket *home = home_bucket(s, shape, key->hash);

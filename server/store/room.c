@@ -139,10 +139,12 @@ void shard_set_share(struct shard *s, uint64_t share)
 
 /* ---- making room ---- */
 
-/* Finds the item that the policy evicts next, except for those that running requests have written. Returns
+/* Finds the item that the policy evicts next, except for those that running requests use. Returns
  * false if there is none. */
 static bool find_victim(struct shard *s, struct found *f)
 {
+    bool spares_claimed = s->gate != NULL;
+
     if (shard_has_spared(s))
         (void)own_writes_return(s);
     for (;;) {
@@ -150,10 +152,12 @@ static bool find_victim(struct shard *s, struct found *f)
 
         if (id != EVICT_NOBODY) {
             CHECK(shard_slot_of_id(s, id, f) != 0);
-            if (s->own_keys == NULL || !own_writes_spare(s, f))
+            if ((s->own_keys == NULL || !own_writes_spare(s, f)) &&
+                (!spares_claimed || !own_writes_spare_claimed(s, f)))
                 return true;
         } else if (shard_has_spared(s)) {
             own_writes_give_up(s);
+            spares_claimed = false;
             if (!own_writes_return(s))
                 return false;
         } else {

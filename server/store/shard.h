@@ -184,6 +184,7 @@ struct shard {
     _Alignas(64) enum evict_scope scope;
     const struct evict_type *type; /* NULL: the shard evicts nothing */
     struct evict_policy *policy;
+    const struct gate *gate;   /* knows the keys that are claimed, see own_writes.h; may be NULL */
     struct own_keys *own_keys; /* what running requests have written, see own_writes.h */
     struct evict_host host;
     struct coming ahead[EVICT_QUEUES_MAX][2]; /* the oldest item of each queue, and the next one */

@@ -472,6 +472,11 @@ void store_shape(struct store *store, const struct store_shaper *shaper)
         s->shaper = shaper;
 }
 
+void store_local_check_keys(struct store_local *local, void (*check)(void *owner, const struct key *key))
+{
+    local->check_key = check;
+}
+
 void store_local_set_owner(struct store_local *local, void *owner)
 {
     local->owner = owner;

@@ -518,6 +518,9 @@ void store_observe(struct store *store, const struct store_observer *observer);
  * each shard while that shard is locked. Returns false if there was such a shard. */
 bool store_unobserve(struct store *store, bool (*wanted)(void *arg), void *arg);
 void store_local_set_owner(struct store_local *local, void *owner);
+/* For self-check: `check` gets the owner and the key of each edit, and of each peek except for those that
+ * find a plain string in database 0. NULL ends this. */
+void store_local_check_keys(struct store_local *local, void (*check)(void *owner, const struct key *key));
 
 /* ---- copies at other nodes ---- */
 

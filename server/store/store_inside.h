@@ -121,7 +121,8 @@ struct store_local {
     uint8_t *scratch; /* buffer for values that an edit reads from the item that it replaces */
     size_t scratch_cap;
     enum overdraft overdraft;
-    uint64_t changes; /* see store_changes_by() */
+    uint64_t changes;                                      /* see store_changes_by() */
+    void (*check_key)(void *owner, const struct key *key); /* see store_local_check_keys() */
     struct own_writes own;
     bool keep_was_full; /* see store_keep_was_full() */
     /* misses of this worker that no new key has followed yet, see evict_type.unasked */

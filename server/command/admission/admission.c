@@ -226,6 +226,21 @@ static enum store_room room_for_queue(struct exec *x, const struct transaction *
     return some ? store_room_for(&e.need, x->local, x->now) : ROOM_FREE;
 }
 
+bool admission_is_small(const struct exec *x, const struct command *command)
+{
+    enum { ALL_WORKERS_BYTES = 128 * 1024 };
+    const struct transaction *t = x->session->transaction;
+
+    if (command->asks != ASK_BY_QUEUE || t == NULL || t->bytes * x->server->workers_len > ALL_WORKERS_BYTES)
+        return false;
+    /* These commands may copy any number of bytes from other keys. */
+    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+        if ((q->command->flags & CMD_EXCLUSIVE) || q->command->consumes)
+            return false;
+    }
+    return true;
+}
+
 bool admit_transaction(struct exec *x, const struct transaction *t)
 {
     if (!store_may_be_full(x->store) ||

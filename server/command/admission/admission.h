@@ -28,6 +28,9 @@ bool admit_values(struct exec *x, const struct request *rq, struct key_words key
  * room after admit_values(). The request must then run alone. */
 bool admission_needs_to_be_alone(const struct exec *x, const struct request *rq);
 
+/* Returns true if an atomic request needs so little that all workers may execute such requests at once, and
+ * still find enough overdraft. This is only known for transactions. */
+bool admission_is_small(const struct exec *x, const struct command *command);
 /* Returns true if the transaction may begin. If it is split between nodes, only this node's share counts. */
 bool admit_transaction(struct exec *x, const struct transaction *t);
 

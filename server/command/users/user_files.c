@@ -23,7 +23,8 @@ bool users_begin(struct exec *x)
 {
     if (x->alone)
         return false;
-    return command_begin_alone(x);
+    command_stop_others(x);
+    return true;
 }
 
 void users_end(struct exec *x, bool began)

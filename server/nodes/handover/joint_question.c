@@ -133,7 +133,7 @@ bool joint_cut_item(struct worker *w, struct slice *bytes, instant written, cons
 /* Closes the gate for these keys, so that no other worker executes a request about them. */
 void joint_begin_alone(struct worker *w, const struct key *key)
 {
-    struct gate_keys keys = {1, {key->hash}};
+    struct gate_keys keys = {.len = 1, .hashes = {key->hash}};
 
     gate_close_for(w->server->gate, w->index, &keys);
     worker_look_at_clock(w);

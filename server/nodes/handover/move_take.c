@@ -525,7 +525,7 @@ void move_end_all(struct worker *w)
 uint64_t move_that_brings(struct worker *w, enum peer_kind kind, const struct key *key)
 {
     struct moves *ms = moves_of(w->server);
-    struct gate_keys keys = {1, {key->hash}};
+    struct gate_keys keys = {.len = 1, .hashes = {key->hash}};
     LOCKED(&ms->lock);
 
     for (const struct giver *g = ms->givers; g != NULL; g = g->next) {

@@ -7,6 +7,7 @@
 #include "server/nodes/inbound/errands.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/expected.h"
+#include "server/request/batch_run.h"
 #include "server/request/dispatch.h"
 #include "server/request/origin_writes.h"
 
@@ -90,8 +91,11 @@ void inbound_transaction(struct exec *x, const struct entry *frame)
     }
     transaction_begin(s);
     x->backing = NULL;
-    if (queue_all(x, frame->request.data))
+    if (queue_all(x, frame->request.data)) {
+        if (x->declares)
+            (void)batch_declare(x, &exec);
         entry_run(x, &exec);
+    }
     if (s->parked == PARK_NOT)
         transaction_end(x->server, s);
 }

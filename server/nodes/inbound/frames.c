@@ -424,6 +424,7 @@ static bool take_in(struct worker *w, struct inbound *h, const struct entry *e, 
     w->exec.db = server_db(w->server, c->session.db);
     inbound_enlist(h, c, inbound_line(&w->exec, asked, e));
     request_of(c)->asked = *asked;
+    request_of(c)->asked.has_waited = true;
     if (!inbound_needs_spare(h)) {
         c->session.parked = PARK_NOT; /* the waiting request was not counted yet */
         return false;
@@ -498,6 +499,8 @@ static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_inp
         s = x->session = &h->spare->session;
         assume(s, &asked->header);
         x->db = server_db(w->server, s->db);
+        if (x->declares)
+            (void)batch_declare(x, e);
         i += asked->parts;
         if (inbound_is_late(w, &asked->header)) {
             inbound_put_status(x->out, w, &asked->header, PEER_LATE);
@@ -541,25 +544,6 @@ static void answer_anew(struct worker *w, struct inbound *h, unsigned done, size
     }
 }
 
-/* Returns true if a request of the batch may concern these keys. This is like in dispatch.c, but here each
- * frame contains the properties that a client's session has there. */
-static bool batch_is_concerned(void *arg, const struct gate_keys *keys)
-{
-    struct worker *w = arg;
-    const struct batch *b = w->batch;
-
-    if (exec_is_concerned(&w->exec))
-        return true;
-    for (unsigned i = 0; i < b->len; i++) {
-        const struct peer_header *asked = &b->asked[i].header;
-
-        if (asked->kind == PEER_TRANSACTION || (asked->flags & (PEER_NO_TOUCH | PEER_TRACKS | PEER_NOLOOP)) ||
-            entry_is_concerned(w, &b->entries[i], asked->db, keys))
-            return true;
-    }
-    return false;
-}
-
 /* Begins a batch for this session. The limit for replies counts for each request, not for the link. */
 static void enter(struct worker *w, struct inbound *h, struct session *s)
 {
@@ -567,7 +551,7 @@ static void enter(struct worker *w, struct inbound *h, struct session *s)
     w->exec.out->limit = 0;
     w->exec.session = s;
     /* this process may have been frozen since its turn began, and other nodes may have noticed this */
-    if (!batch_enter(w, true, batch_is_concerned))
+    if (!batch_enter(w, true))
         worker_look_at_clock(w);
     figures_batch_whole(w->figures);
 }
@@ -661,6 +645,8 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
     x->backing = NULL;
     g->asked.status = PEER_OK;
     enter(w, h, &c->session);
+    if (x->declares)
+        (void)batch_declare(x, &b->entries[0]);
     alive = answer(w, h, &b->entries[0], &g->asked);
     if ((is_void = c->session.parked == PARK_NOT && batch_is_void(w, true))) {
         out_cut(x->out, mark, pins);

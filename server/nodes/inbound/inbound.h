@@ -58,5 +58,8 @@ bool inbound_request_resume(struct conn *request);
 void inbound_request_leave(struct conn *request);
 /* Tells the asking node that the request has to wait for `ms`. */
 void inbound_request_waits(struct conn *request, uint32_t ms);
+/* Call this when the request x->asked has waited at the gate. Returns true if the other node has given up
+ * meanwhile. The request must then not be executed, and needs no reply. */
+bool inbound_has_become_late(struct exec *x);
 
 #endif

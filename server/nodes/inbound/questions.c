@@ -54,6 +54,14 @@ bool inbound_is_late(struct worker *w, const struct peer_header *asked)
     return true;
 }
 
+bool inbound_has_become_late(struct exec *x)
+{
+    if (x->asked->has_waited || !inbound_is_late(x->worker, &x->asked->header))
+        return false;
+    x->asked->status = PEER_LATE;
+    return true;
+}
+
 /* ---- questions ---- */
 
 /* Half of the changes of a script must not be copied. */

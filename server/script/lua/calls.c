@@ -9,6 +9,7 @@
 #include "server/base/log.h"
 #include "server/client/hooks.h"
 #include "server/client/login/session_user.h"
+#include "server/command/atomic/used_keys.h"
 #include "server/command/run.h"
 #include "server/command/users/permit.h"
 #include "server/nodes/control/routes.h"
@@ -196,19 +197,30 @@ static void run_command(struct exec *x, const struct command *c, struct request 
     counter_add(x->counters, commands_processed, 1);
 }
 
-/* While a script uses only the keys that it has declared, other workers may continue with other keys. If this
- * command needs more, the script excludes all other requests from now on. Returns the hashed key. */
-static struct key keep_to_keys(struct exec *x, const struct command *c, const struct request *rq)
+static bool has_claimed(const struct exec *x, const struct command *c, const struct request *rq)
 {
-    struct key key = {0};
+    struct gate_keys keys;
+    unsigned n = 0;
 
-    if (x->alone_with == NULL || (c->flags & CMD_PASSABLE))
-        return key;
-    if (command_is_of_one_key(c, rq))
-        key = store_key_in(x->store, x->db, rq->argv[c->first_key]);
-    if (key.data == NULL || !gate_keys_have(x->alone_with, key.hash))
+    gate_keys_begin(&keys);
+    if (!used_keys_add(x, c, rq, &keys))
+        return false;
+    while (n < keys.len && gate_has_claim(x->server->gate, x->worker->index, keys.hashes[n]))
+        n++;
+    return n == keys.len;
+}
+
+/* While a script uses only the keys that it has declared, other workers may continue with other keys. If this
+ * command needs more, the script excludes all other requests from now on. Sets x->first_key. */
+static void keep_to_keys(struct exec *x, const struct command *c, const struct request *rq)
+{
+    x->first_key = (struct key){0};
+    if (!x->claims)
+        return;
+    if (c->first_key > 0 && (uint32_t)c->first_key < rq->argc && rq->argv[c->first_key].len <= STORE_KEY_MAX)
+        x->first_key = store_key_in(x->store, x->db, rq->argv[c->first_key]);
+    if (!has_claimed(x, c, rq))
         command_alone_with_all(x);
-    return key;
 }
 
 /* Executes the command. Its reply is then in i->reply. */
@@ -226,7 +238,7 @@ static void perform(struct interpreter *i, const struct command *c, struct reque
     i->reply.limit = i->limit;
     i->run.has_written |= (command_flags(c, rq) & CMD_WRITE) != 0;
     x->out = &i->reply;
-    x->first_key = keep_to_keys(x, c, rq);
+    keep_to_keys(x, c, rq);
     x->backing = NULL;
     x->scripted = true;
     x->restarts = i->run.restarts = i->run.restarts && (c->flags & CMD_READONLY);

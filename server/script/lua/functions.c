@@ -8,6 +8,7 @@
 
 #include "server/client/state.h"
 #include "server/net/group_io.h"
+#include "server/script/lua/key_proof.h"
 
 enum { LOAD_MS = 500, LOOK_EVERY = 1000 };
 
@@ -175,6 +176,7 @@ int functions_register(lua_State *lua)
     f->flags = flags;
     HASH_ADD_KEYPTR(hh, i->functions, f->name, name.len, f);
     lua_settop(lua, 3);
+    f->keeps_to_keys = i->worker->server->workers_len > 1 && key_proof_holds(lua);
     f->callback = luaL_ref(lua, LUA_REGISTRYINDEX);
     return 0;
 }
@@ -349,5 +351,6 @@ void interpreter_call_function(struct exec *x, const struct script_call *call)
                                     .args = 2,
                                     .read_only = f->flags & FUNCTION_NO_WRITES,
                                     .declares = true,
+                                    .keeps_to_keys = f->keeps_to_keys,
                                     .admission.allows_oom = f->flags & FUNCTION_ALLOW_OOM});
 }

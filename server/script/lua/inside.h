@@ -19,6 +19,7 @@ struct compiled {
     int function;          /* its index in the Lua registry */
     bool declares;         /* the text begins with "#!lua", so its flags are known */
     bool no_writes, allows_oom;
+    bool keeps_to_keys; /* see key_proof.h */
     UT_hash_handle by_sha, by_text;
 };
 
@@ -28,6 +29,7 @@ struct registered {
     char *name, *shown, *description;
     int callback; /* its index in the Lua registry */
     unsigned flags;
+    bool keeps_to_keys; /* see key_proof.h */
     UT_hash_handle hh;
 };
 
@@ -53,8 +55,7 @@ struct run {
     int64_t turn_ns;     /* the same by the clock, which is slow; 0: its running time was not checked yet */
     int64_t looked_ns;   /* when its running time was last checked */
     int look_every;      /* after how many instructions the time is checked again */
-    /* the script only excludes requests that use these keys. If there are none, it excludes all requests */
-    struct gate_keys keys;
+    bool keeps_to_keys;  /* see key_proof.h */
 };
 
 /* A growing text buffer. A function that builds a text remembers `len` at its start, and sets it back at the

@@ -18,6 +18,7 @@
 #include "server/net/group_io.h"
 #include "server/push/monitor.h"
 #include "server/push/park.h"
+#include "server/script/lua/key_proof.h"
 #include "server/store/eviction/own_writes.h"
 
 enum {
@@ -287,8 +288,10 @@ static bool compile(struct interpreter *i, struct exec *x, struct slice text, st
     i->limit = option_live(x->options, lua_memory_limit);
     status = luaL_loadbuffer(i->lua, (const char *)text.data, text.len, NAME_OF_SCRIPTS);
     i->limit = 0;
-    if (status == 0)
+    if (status == 0) {
+        c->keeps_to_keys = x->server->workers_len > 1 && key_proof_holds(i->lua);
         return true;
+    }
     reply_error(x, "ERR Error compiling script (new function): %s", lua_tostring(i->lua, -1));
     lua_pop(i->lua, 1);
     return false;
@@ -482,6 +485,8 @@ static void look(lua_State *lua, lua_Debug *frame)
     if (most_ms == 0 || ran_ms < most_ms)
         return;
     if (may_let_go(lua, i)) {
+        if (!gate_has_turn(x->server->gate, x->worker->index))
+            return; /* it cannot close the gate, but it has no loop, so it ends like a transaction */
         run->lets_go = true;
         lua_yield(lua, 0);
     } else if (threshold > 0 && ran_ms >= threshold) {
@@ -621,14 +626,24 @@ static void end_run(struct interpreter *i, struct exec *x)
     look_at_memory(i, x);
 }
 
+/* A script that continues after a pause has no `call`. In a cluster, any script may have to wait for another
+ * node, even for its declared keys. */
+static bool begin_alone(const struct interpreter *i, struct exec *x, const struct script_call *call)
+{
+    if (call == NULL)
+        return command_begin_alone(x);
+    return command_begin_alone_for(x, command_find(call->rq->argv[0]), call->rq,
+                                   i->run.keeps_to_keys && x->worker->links == NULL ? REACH_OWN_KEYS
+                                                                                    : REACH_ANY_KEYS);
+}
+
 /* Runs the script until it ends or pauses. */
-static void run_on(struct interpreter *i, struct exec *x)
+static void run_on(struct interpreter *i, struct exec *x, const struct script_call *call)
 {
     bool was_alone = x->alone;
     int status;
 
-    if (!was_alone &&
-        !(i->run.keys.len > 0 ? command_begin_alone_for(x, &i->run.keys) : command_begin_alone(x))) {
+    if (!was_alone && !begin_alone(i, x, call)) {
         renew_thread(i);
         end_run(i, x);
         return;
@@ -650,7 +665,6 @@ static void run_on(struct interpreter *i, struct exec *x)
         i->run.restarts = false;
         /* from now on, no other request may see the partial changes of the script */
         command_alone_with_all(x);
-        i->run.keys.len = 0;
         i->run.session = x->session;
         scripts_set_busy(x->server, x->session, i->run.has_written);
     } else {
@@ -669,9 +683,9 @@ static void give_up(struct interpreter *i, struct server *server)
     renew_thread(i);
 }
 
-static void go_on(struct interpreter *i, struct exec *x)
+static void go_on(struct interpreter *i, struct exec *x, const struct script_call *call)
 {
-    run_on(i, x);
+    run_on(i, x, call);
     if (x->session->parked != PARK_NOT || x->worker->interpreter == NULL || i->run.session == NULL)
         return;
     worker_look_at_clock(x->worker); /* the batch has taken long */
@@ -681,16 +695,6 @@ static void go_on(struct interpreter *i, struct exec *x)
         return;
     give_up(i, x->server);
     reply_error(x, "ERR out of memory");
-}
-
-/* Finds the keys that the request declares, unless there are too many. */
-static void find_keys(const struct exec *x, const struct script_call *call, struct gate_keys *keys)
-{
-    if (x->alone || call->keys > GATE_KEYS_MAX)
-        return;
-    for (uint32_t k = 0; k < call->keys; k++)
-        keys->hashes[k] = store_key_in(x->store, x->db, call->rq->argv[3 + k]).hash;
-    keys->len = call->keys;
 }
 
 void interpreter_start(struct interpreter *i, struct exec *x, const struct script_call *call,
@@ -709,12 +713,11 @@ void interpreter_start(struct interpreter *i, struct exec *x, const struct scrip
     i->run.within_exec = x->alone;
     i->run.resp = 2;
     i->run.db = x->session->db;
-    find_keys(x, call, &i->run.keys);
     if (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_MONITORED)
         monitor_feed(x, NULL, call->rq); /* before the commands that the script calls: see CMD_SKIP_MONITOR */
     i->run.look_every = LOOK_LEAST;
     lua_sethook(i->thread, look, LUA_MASKCOUNT, LOOK_LEAST);
-    go_on(i, x);
+    go_on(i, x, call);
 }
 
 void interpreter_call(struct exec *x, const struct script_call *call)
@@ -738,6 +741,7 @@ void interpreter_call(struct exec *x, const struct script_call *call)
                       &(struct run){.name = c->script->sha,
                                     .read_only = c->no_writes,
                                     .declares = c->declares,
+                                    .keeps_to_keys = c->keeps_to_keys,
                                     .admission.allows_oom = c->allows_oom,
                                     .restarts = !x->alone});
 }
@@ -756,7 +760,7 @@ const char *interpreter_runs(const struct worker *w)
 
 void interpreter_go_on(struct exec *x)
 {
-    go_on(x->worker->interpreter, x);
+    go_on(x->worker->interpreter, x, NULL);
 }
 
 void interpreter_leave(struct worker *w, struct session *session)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
+#include "server/base/gate.h"
 #include "server/store/store_inside.h"
 
 enum {
@@ -180,6 +181,17 @@ static bool is_own(struct shard *s, uint64_t hash)
 bool own_writes_spare(struct shard *s, const struct found *victim)
 {
     return is_own(s, victim->hash) && shard_move_to_queue(s, victim, QUEUE_SPARED);
+}
+
+void own_writes_spare_claims(struct store *store, const struct gate *gate)
+{
+    for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;)
+        s->gate = gate;
+}
+
+bool own_writes_spare_claimed(struct shard *s, const struct found *victim)
+{
+    return gate_is_claimed(s->gate, victim->hash) && shard_move_to_queue(s, victim, QUEUE_SPARED);
 }
 
 bool own_writes_return(struct shard *s)

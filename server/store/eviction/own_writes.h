@@ -9,6 +9,8 @@
  * (3) After the request, spared items return to the policy as new items, a few at a time.
  * (4) If nothing else is left to evict, the request has written more than fits. Its oldest items are then
  *     evicted after all, because a request that stopped half way would be worse.
+ * (5) Keys that an atomic request has claimed (base/gate.h) are spared, too, although it may only read them.
+ *     Otherwise the writes of other workers could make them disappear in the middle of a transaction.
  *
  * The end of a request takes no lock. It only changes the number of the worker's request, and each shard
  * notices this later. */
@@ -20,6 +22,10 @@
 /* Call these around a request that may write several keys. The calls may be nested. */
 void own_writes_begin(struct store_local *local);
 void own_writes_end(struct store_local *local);
+
+/* For rule 5. Call it before the workers start. */
+struct gate;
+void own_writes_spare_claims(struct store *store, const struct gate *gate);
 
 /* ---- for the store itself ---- */
 
@@ -49,6 +55,8 @@ void own_writes_begin_with(const struct store_edit *e);
 
 /* Returns true if a running request has written this victim of the policy, which was therefore spared. */
 bool own_writes_spare(struct shard *s, const struct found *victim);
+/* The same for a victim whose key is claimed. */
+bool own_writes_spare_claimed(struct shard *s, const struct found *victim);
 /* Returns a few spared items to the policy, if their requests have ended. Returns true if there were any. */
 bool own_writes_return(struct shard *s);
 /* Stops sparing the items of the running requests. */

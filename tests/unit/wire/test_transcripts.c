@@ -745,6 +745,20 @@ static void peer_init(struct peer *p, const char *name, bool present)
 static char corrald_path[SPAWN_PATH_MAX];
 static char redis_path[SPAWN_PATH_MAX];
 
+/* After a transaction, requests have to declare their keys for a while. self-check then stops the node if a
+ * command uses any others. */
+static void begin_declarations(int port)
+{
+    static const char request[] = "MULTI\r\nEXEC\r\nCONFIG RESETSTAT\r\nQUIT\r\n";
+    int fd = spawn_connect(port);
+    char reply[64];
+
+    assert_true(fd >= 0 && spawn_send(fd, request, strlen(request)));
+    while (spawn_receive(fd, reply, sizeof reply) > 0)
+        ;
+    close(fd);
+}
+
 static void start_both(struct play *play, const char *dir)
 {
     char log[SPAWN_PATH_MAX];
@@ -752,9 +766,11 @@ static void start_both(struct play *play, const char *dir)
     peer_init(&play->corral, "corral", corrald_path[0] != '\0');
     peer_init(&play->redis, "redis", redis_path[0] != '\0');
     if (play->corral.present) {
-        char *argv[] = {corrald_path, "--port", NULL, "--memcache-port", "0", "--threads", "2", NULL};
+        char *argv[] = {corrald_path,   "--port", NULL, "--memcache-port", "0", "--threads", "2",
+                        "--self-check", "yes",    NULL};
 
         spawn_server(&play->corral.process, argv, 2, path_in(log, dir, "corral.log"));
+        begin_declarations(play->corral.process.port);
     }
     if (play->redis.present) {
         char *argv[] = {redis_path, "--port",       NULL, "--bind", "127.0.0.1", "--save",

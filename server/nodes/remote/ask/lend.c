@@ -103,7 +103,7 @@ static enum loans_answer lend(struct worker *w, const struct key *key, struct sl
 static enum loans_answer lend_alone(struct worker *w, const struct key *key, struct slice name,
                                     struct loan *loan, uint8_t db, int64_t *ms)
 {
-    struct gate_keys keys = {1, {key->hash}};
+    struct gate_keys keys = {.len = 1, .hashes = {key->hash}};
     enum loans_answer answer = LOANS_REFUSED;
 
     gate_close_for(w->server->gate, w->index, &keys);

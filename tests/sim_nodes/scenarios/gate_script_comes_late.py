@@ -1,0 +1,20 @@
+"""A forwarded script waits for a long one until its client has got an error. It is not executed afterwards."""
+from machine import sleep
+from steps import BUSY
+
+SETUP = {"nodes": 2, "workers": 2, "options": {"cluster-forward-timeout": 100, "cluster-busy-timeout": 100}}
+SCHEDULES = 1
+
+
+def play(s):
+    long_key, key = s.some_keys_of(2, 2)
+    writer = s.client(1)
+    assert writer("SET", key, "first") == "OK"
+    for script in [s.client(2), s.client(2)]:  # one of them does not have the worker of the writer's link
+        script.send(["EVAL", BUSY, 1, long_key, 0.6])
+        sleep(0.05)
+        print(writer.error("EVAL", "redis.call('SET', KEYS[1], 'late')", 1, key))
+        script.receive()
+        sleep(0.05)
+        assert script("GET", key) == "first"
+        s.until(lambda: writer("GET", key) == "first")
