@@ -29,14 +29,21 @@ struct rest {
     int64_t ms;
 };
 
+enum { HOLDERS = 64 };
+
 struct loans {
-    _Atomic uint32_t count, holds;
+    _Atomic uint32_t count;
     pthread_mutex_t lock;
     instant closed_until;
     uint16_t lines[LINES], free;
     uint16_t touched; /* number of records that were ever used. The others need no memory */
     struct record records[LOANS_MAX];
     struct rest rests[RESTS], all; /* `all` is for changes that may concern any key */
+    /* Each transaction changes one of these counters, so workers do not share their cache lines. */
+    struct {
+        uint8_t gap[60];
+        _Atomic uint32_t count;
+    } holds[HOLDERS];
 };
 
 struct loans *loans_new(void)
@@ -146,6 +153,15 @@ static struct record *take_record(struct loans *l, uint16_t number)
     return r;
 }
 
+static bool is_held(const struct loans *l)
+{
+    for (unsigned i = 0; i < HOLDERS; i++) {
+        if (atomic_load(&l->holds[i].count) > 0)
+            return true;
+    }
+    return false;
+}
+
 static bool add(struct loans *l, const struct loan *loan)
 {
     uint16_t number = unused_record(l), *line = line_of(l, loan->key);
@@ -155,7 +171,7 @@ static bool add(struct loans *l, const struct loan *loan)
     atomic_fetch_add(&l->count, 1);
     /* This pairs with loans_hold(). Either this thread sees that another one has called loans_hold(), or
      * that thread sees that there are loans. */
-    if (atomic_load(&l->holds) > 0) {
+    if (is_held(l)) {
         atomic_fetch_sub(&l->count, 1);
         return false;
     }
@@ -181,7 +197,7 @@ enum loans_answer loans_lend(struct loans *l, const struct loan *loan, instant n
     }
     /* the thread that called loans_hold() may be a script, which runs alone for a long time */
     if (!s.lent && !alone)
-        return atomic_load(&l->holds) > 0 ? LOANS_REFUSED : LOANS_BE_ALONE;
+        return is_held(l) ? LOANS_REFUSED : LOANS_BE_ALONE;
     return add(l, loan) ? LOANS_LENT : LOANS_REFUSED;
 }
 
@@ -275,14 +291,14 @@ void loans_returned(struct loans *l, const struct loan *loan)
     }
 }
 
-void loans_hold(struct loans *l)
+void loans_hold(struct loans *l, unsigned worker)
 {
-    atomic_fetch_add(&l->holds, 1);
+    atomic_fetch_add(&l->holds[worker % HOLDERS].count, 1);
 }
 
-void loans_go_on(struct loans *l)
+void loans_go_on(struct loans *l, unsigned worker)
 {
-    CHECK(atomic_fetch_sub(&l->holds, 1) > 0);
+    CHECK(atomic_fetch_sub(&l->holds[worker % HOLDERS].count, 1) > 0);
 }
 
 /* ---- all of them ---- */

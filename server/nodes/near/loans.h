@@ -69,8 +69,8 @@ void loans_returned(struct loans *loans, const struct loan *loan);
 
 /* Call these before and after a change as described in rule 3. The check for loans must be between them,
  * too. */
-void loans_hold(struct loans *loans);
-void loans_go_on(struct loans *loans);
+void loans_hold(struct loans *loans, unsigned worker);
+void loans_go_on(struct loans *loans, unsigned worker);
 
 /* Lends no keys until `until`. Returns when the last loan ends, or ms 0 if there are none. */
 instant loans_close(struct loans *loans, instant now, instant until);

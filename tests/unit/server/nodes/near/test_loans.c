@@ -108,10 +108,10 @@ static void no_key_is_lent_after_a_writer_has_checked(void **state)
     struct loans *l = loans_new();
 
     (void)state;
-    loans_hold(l);
+    loans_hold(l, 3);
     assert_int_equal(lend(l, 7, 1, 0, true), LOANS_REFUSED);
     assert_false(loans_some(l));
-    loans_go_on(l);
+    loans_go_on(l, 3);
     assert_int_equal(lend(l, 7, 1, 0, true), LOANS_LENT);
     assert_int_equal(loans_close(l, at(10), at(1000)).ms, at(250).ms);
     assert_int_equal(lend(l, 9, 1, 20, true), LOANS_REFUSED);
