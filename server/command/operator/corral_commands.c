@@ -132,6 +132,8 @@ static const char *const corral_help[] = {
     "FOLLOWED <name> [<ticket> FROM <lsn> TO <lsn> BY <id> [SYSTEM <id>]]",
     "    For corral follow: all changes of the database until this ticket have arrived. Returns a new "
     "ticket.",
+    "FOLLOWED <name> OPTIONS",
+    "    Returns the options max-age and keep, which say which keys the reports are for.",
     "MRC",
     "    Returns sizes of memory in bytes, each with the estimated hit ratio. It needs mrc-enabled.",
     "TRACE <command> [<arg> ...]",
