@@ -157,16 +157,33 @@ static enum rule_error note_rule(struct selector *s, const char *name, bool allo
     return RULE_GOOD;
 }
 
+/* Returns true for a category or command of a type of redis 8 that Corral does not have. A rule that names it
+ * allows nothing and forbids nothing. */
+static bool is_of_foreign_type(const char *name)
+{
+    static const char *const names[] = {"@array",  "@cms",     "@cuckoo",     "@json",
+                                        "@search", "@tdigest", "@timeseries", "@topk"};
+    static const char *const beginnings[] = {"cf.", "cms.", "ft.", "json.", "tdigest.", "topk.", "ts."};
+    bool is = false;
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        is = is || strcmp(name, names[i]) == 0;
+    for (size_t i = 0; i < sizeof beginnings / sizeof *beginnings; i++)
+        is = is || strncmp(name, beginnings[i], strlen(beginnings[i])) == 0;
+    return is && !has_blanks(name);
+}
+
 /* `name` begins with "@". */
 static enum rule_error apply_category(struct selector *s, const struct catalogue *catalogue, const char *name,
                                       bool allow)
 {
     uint32_t bit = category_bit(slice_of(name + 1));
+    bool is_bloom = strcmp(name, "@bloom") == 0; /* of redis 8; ACL CAT lists only those of 7.0 */
 
-    if (bit == 0)
+    if (bit == 0 && !is_bloom)
         return RULE_UNKNOWN_COMMAND;
     for (unsigned i = 0; i < catalogue->len; i++) {
-        if (catalogue->rows[i].categories & bit)
+        if (is_bloom ? strncmp(catalogue->rows[i].name, "bf.", 3) == 0 : catalogue->rows[i].categories & bit)
             set_command(s, catalogue, i, allow);
     }
     return note_rule(s, name, allow);
@@ -215,8 +232,11 @@ static enum rule_error apply_to_commands(struct selector *s, const struct catalo
         return RULE_NO_MEMORY;
     for (char *p = name; *p != '\0'; p++)
         *p = (char)tolower((unsigned char)*p);
-    error = name[0] == '@' ? apply_category(s, catalogue, name, rule[0] == '+')
-                           : apply_command(s, catalogue, name, rule[0] == '+');
+    if (is_of_foreign_type(name))
+        error = note_rule(s, name, rule[0] == '+');
+    else
+        error = name[0] == '@' ? apply_category(s, catalogue, name, rule[0] == '+')
+                               : apply_command(s, catalogue, name, rule[0] == '+');
     free(name);
     return error;
 }

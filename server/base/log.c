@@ -25,6 +25,7 @@ static const char *level_name(enum log_level level)
     case LOG_LEVEL_VERBOSE: return "verbose";
     case LOG_LEVEL_NOTICE: return "notice";
     case LOG_LEVEL_WARNING: return "warning";
+    case LOG_LEVEL_NOTHING: break; /* no event has this level */
     }
     return "unknown";
 }

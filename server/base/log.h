@@ -18,7 +18,7 @@
 enum { LOG_LINE_MAX = 2048 }; /* bytes, including the newline */
 
 /* The order is that of the option loglevel. */
-enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_VERBOSE, LOG_LEVEL_NOTICE, LOG_LEVEL_WARNING };
+enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_VERBOSE, LOG_LEVEL_NOTICE, LOG_LEVEL_WARNING, LOG_LEVEL_NOTHING };
 
 /* Writes to this file from now on. NULL or "" means standard error. You can call it again, for example with
  * the same path after the file was rotated: each line of another thread then goes to the old or to the new

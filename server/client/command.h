@@ -99,7 +99,11 @@ struct key_words {
     uint32_t first, last, step, apart;
 };
 
-enum command_port { PORT_ANY_CLIENT, PORT_CLUSTER_CLIENT };
+enum command_port {
+    PORT_ANY_CLIENT,
+    PORT_CLUSTER_CLIENT,
+    PORT_CLUSTER_CLIENT_SELECTS /* cluster-databases */
+};
 
 struct command {
     const char *name; /* lower case */

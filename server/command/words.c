@@ -245,7 +245,7 @@ const char *copy_refused(const struct request *rq, enum command_port port)
 {
     uint32_t word = copy_database(rq);
 
-    return port == PORT_CLUSTER_CLIENT && word != 0 && is_other_database(rq->argv[word])
+    return port != PORT_ANY_CLIENT && word != 0 && is_other_database(rq->argv[word])
                ? "ERR Copying to another database is not allowed in cluster mode"
                : NULL;
 }
@@ -253,13 +253,13 @@ const char *copy_refused(const struct request *rq, enum command_port port)
 const char *move_refused(const struct request *rq, enum command_port port)
 {
     (void)rq;
-    return port == PORT_CLUSTER_CLIENT ? "ERR MOVE is not allowed in cluster mode" : NULL;
+    return port != PORT_ANY_CLIENT ? "ERR MOVE is not allowed in cluster mode" : NULL;
 }
 
 const char *swapdb_refused(const struct request *rq, enum command_port port)
 {
     (void)rq;
-    return port == PORT_CLUSTER_CLIENT
+    return port != PORT_ANY_CLIENT
                ? "ERR SWAPDB is not allowed in cluster mode"
                : "ERR SWAPDB cannot exchange databases on all nodes at once; it is for a node that is alone";
 }

@@ -1,5 +1,7 @@
 #include "server/options/event_classes.h"
 
+#include <string.h>
+
 /* redis prints the letters in this order. */
 static const struct {
     char letter;
@@ -12,12 +14,22 @@ static const struct {
 };
 enum { LETTERS = sizeof letters / sizeof *letters };
 
+/* overwritten keys, changed types, arrays, and four kinds of channels for the fields of hashes */
+static const char lacking[] = "ocaSTIV";
+
+bool event_classes_lack(const char *text)
+{
+    return strpbrk(text, lacking) != NULL;
+}
+
 bool event_classes_read(const char *text, int *classes)
 {
     *classes = 0;
     for (; *text != '\0'; text++) {
         size_t i = 0;
 
+        if (strchr(lacking, *text) != NULL)
+            continue;
         while (i < LETTERS && letters[i].letter != *text)
             i++;
         if (i == LETTERS)

@@ -27,6 +27,9 @@ enum { EVENT_CLASSES_TEXT = 16 };
 
 /* Returns false if the text contains an unknown letter. */
 bool event_classes_read(const char *text, int *classes);
+/* Returns true if the text has letters of redis 8 for events that Corral never publishes. The function above
+ * skips them. */
+bool event_classes_lack(const char *text);
 /* Prints the letters in the order of redis, with "A" for all classes. */
 void event_classes_print(int classes, char text[EVENT_CLASSES_TEXT]);
 

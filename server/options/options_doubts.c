@@ -149,6 +149,12 @@ static bool doubts_share(const struct options *o, const struct option_row *row, 
     return false;
 }
 
+static bool doubts_databases(const struct options *o, struct option_error *why)
+{
+    return o->cluster_databases > o->databases &&
+           say(why, "there are only %d databases. Raise the option databases, too", o->databases);
+}
+
 static bool doubts_lines(const struct options *o, const struct option_row *row, struct option_error *why)
 {
     const char *lost = o->replaced[row - option_rows];
@@ -169,6 +175,7 @@ bool options_doubt(const struct options *o, size_t i, char text[OPTION_DOUBT_MAX
     if (!doubts_lines(o, row, &why) && !(row->kind == KIND_SHARE && doubts_share(o, row, &why)) &&
         !(strcmp(row->name, "keep") == 0 && doubts_keep(o, &why)) &&
         !(strcmp(row->name, "maxmemory-policy") == 0 && doubts_policy(o, &why)) &&
+        !(strcmp(row->name, "cluster-databases") == 0 && doubts_databases(o, &why)) &&
         !(strcmp(row->name, "standby") == 0 && doubts_standby(o, &why)))
         return false;
     snprintf(text, OPTION_DOUBT_MAX, "%.*s: %.*s", OPTION_NAME_MAX, row->name,

@@ -193,7 +193,8 @@ static enum option_status set_share(struct options *o, const struct option_row *
     return OPTION_OK;
 }
 
-static enum option_status set_events(int *field, const char *value, struct option_error *err)
+static enum option_status set_events(struct options *o, const struct option_row *row, const char *value,
+                                     struct option_error *err)
 {
     int classes;
 
@@ -201,7 +202,9 @@ static enum option_status set_events(int *field, const char *value, struct optio
         option_say(err, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
         return OPTION_BAD_VALUE;
     }
-    __atomic_store_n(field, classes, __ATOMIC_RELAXED);
+    if (event_classes_lack(value))
+        o->given[row - option_rows] = OPTION_FITTED;
+    __atomic_store_n((int *)option_field(o, row), classes, __ATOMIC_RELAXED);
     return OPTION_OK;
 }
 
@@ -350,6 +353,10 @@ static enum option_status set_policy(struct options *o, const struct option_row 
         return refuse_choice(row, err);
     for (size_t i = 0; i <= length; i++)
         name[i] = (char)tolower((unsigned char)value[i]);
+    if (strcmp(name, "allkeys-lrm") == 0 || strcmp(name, "volatile-lrm") == 0) {
+        name[length - 1] = 'u'; /* "least recently modified": the nearest policy also counts reads */
+        o->given[row - option_rows] = OPTION_FITTED;
+    }
     if (o->policy_ok != NULL ? !o->policy_ok(name) : position_in(row->choices, name) < 0)
         return refuse_choice(row, err);
     return set_string(option_field(o, row), name, err);
@@ -373,7 +380,7 @@ static enum option_status set_own(struct options *o, const struct option_row *ro
     case KIND_SWITCH: return set_flag(option_field(o, row), value, err);
     case KIND_NUMBER:
     case KIND_MODE: return set_number(o, row, value, err);
-    case KIND_EVENTS: return set_events(option_field(o, row), value, err);
+    case KIND_EVENTS: return set_events(o, row, value, err);
     case KIND_SIZE: return set_size(o, row, value, err);
     case KIND_CLASSES: return set_classes(o, row, value, err);
     case KIND_SHARE: return set_share(o, row, value, err);

@@ -123,8 +123,9 @@ struct plan redirect_plan(struct exec *x, struct entry *e, bool was_sent)
     const struct command *command = e->command;
     const struct request *rq = &e->request;
     struct key_place place = {0};
-    const char *why =
-        command->refused_in_cluster != NULL ? command->refused_in_cluster(rq, PORT_CLUSTER_CLIENT) : NULL;
+    enum command_port port =
+        x->options->cluster_databases > 1 ? PORT_CLUSTER_CLIENT_SELECTS : PORT_CLUSTER_CLIENT;
+    const char *why = command->refused_in_cluster != NULL ? command->refused_in_cluster(rq, port) : NULL;
 
     if (command->asks == ASK_BY_QUEUE)
         return plan_of_exec(x);

@@ -179,9 +179,9 @@ static void bad_values_are_refused_and_change_nothing(void **state)
     expect_refused("unixsocketperm", "1000", "argument must be between 0 and 777 inclusive");
     expect_refused("daemonize", "true", "argument must be 'yes' or 'no'");
     expect_refused("loglevel", "note",
-                   "argument(s) must be one of the following: debug, verbose, notice, warning");
+                   "argument(s) must be one of the following: debug, verbose, notice, warning, nothing");
     expect_refused("loglevel", "",
-                   "argument(s) must be one of the following: debug, verbose, notice, warning");
+                   "argument(s) must be one of the following: debug, verbose, notice, warning, nothing");
     expect_refused("save", "900 1",
                    "argument can only be '': Corral writes to disk only when it stops, to its save-file; "
                    "with accept-redis-conf, the node starts and ignores it");

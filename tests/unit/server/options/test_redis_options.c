@@ -121,7 +121,6 @@ static void a_valkey_conf_of_version_9_is_taken(void **state)
 {
     (void)state;
     assert_true(load("rdb-version-check strict\n"
-                     "cluster-databases 1\n"
                      "mptcp no\n"
                      "repl-mptcp no\n"
                      "rdma-port 0\n"
