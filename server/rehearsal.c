@@ -43,7 +43,7 @@ static bool may_write_pidfile(const struct options *o, char *err, size_t err_len
 
 /* ---- ports ---- */
 
-enum { PORTS = 8 };
+enum { PORTS = 10 };
 
 static bool is_wanted(int *const ports[PORTS], int port)
 {
@@ -86,9 +86,11 @@ static void leave_ports(struct options *o)
     int *const ports[PORTS] = {&o->cluster_port,      &o->port,
                                &o->memcache_port,     &o->tls_port,
                                &o->memcache_tls_port, &o->cluster_client_port,
-                               &o->cluster_link_port, &o->http_port};
+                               &o->cluster_link_port, &o->http_port,
+                               &o->sentinel_port,     &o->sentinel_replica_port};
     int before[PORTS];
 
+    o->sentinel_replica_port = announce_replica_port(o);
     if (o->cluster_enabled) {
         o->cluster_link_port = announce_link_port(o);
         o->cluster_client_port = announce_client_port(o);
@@ -105,6 +107,8 @@ static void leave_ports(struct options *o)
             printf("port %d is in use, which is right if a node runs with this configuration\n", before[i]);
         *ports[i] = find_other(ports, before[i]);
     }
+    if (o->sentinel_replica_port == 0) /* the node must not open it */
+        o->sentinel_replica_port = o->port != 0 ? o->port : o->tls_port;
 }
 
 /* Chooses another name in the same folder, with the same length. */

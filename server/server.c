@@ -40,6 +40,7 @@
 #include "server/nodes/handover/handover.h"
 #include "server/push/slow_job.h"
 #include "server/save/saved.h"
+#include "server/sentinel/sentinel.h"
 #include "server/herd/herd.h"
 #include "server/herd/protect.h"
 #include "server/nodes/near/borrowed.h"
@@ -326,7 +327,8 @@ static bool build(struct server *server, char *err, size_t err_len)
            (server->history = history_new()) != NULL && open_slow_requests(server, err, err_len) &&
            open_hot_keys(server, workers) && origins_init(server, err, err_len) &&
            make_workers(server, workers) && open_signals(server) && control_open(server, err, err_len) &&
-           listeners_open(server, err, err_len) && web_open(server, err, err_len);
+           sentinel_open(server, err, err_len) && listeners_open(server, err, err_len) &&
+           web_open(server, err, err_len);
 }
 
 struct server *server_new(struct options *options)
@@ -388,6 +390,7 @@ void server_free(struct server **server)
     pubsub_free(&s->pubsub);
     event_wishes_free(&s->event_wishes);
     rule_news_free(&s->rule_news);
+    sentinel_free(&s->sentinel);
     key_rules_free(&s->key_rules);
     monitors_free(&s->monitors);
     changes_free(s);

@@ -35,6 +35,7 @@
 #include "server/nodes/remote/link/link.h"
 #include "server/request/parse.h"
 #include "server/script/script.h"
+#include "server/sentinel/sentinel.h"
 #include "server/server.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/packing/repack.h"
@@ -305,6 +306,7 @@ static void worker_tick(struct worker *w)
         batch_trim(w->batch);
     }
     moving_tick(w);
+    sentinel_tick(w);
     move_tick(w);
     if (w->index != 0) {
         listeners_stand_in(w);

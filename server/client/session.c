@@ -42,6 +42,7 @@ void session_free(struct session *s)
         *owned[i] = NULL;
     }
     free(s->misses);
+    free(s->topics);
     session_end_producer(s);
     user_unpin(&s->user);
 }

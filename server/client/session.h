@@ -17,6 +17,8 @@
 #include "server/client/waiters.h"
 
 enum dialect { DIALECT_RESP, DIALECT_MEMCACHE, DIALECT_PEER };
+/* What a RESP client takes the node for. It depends on the port; see sentinel/sentinel.h. */
+enum __attribute__((packed)) role { ROLE_MASTER, ROLE_REPLICA, ROLE_SENTINEL };
 enum reply_mode { REPLY_ON, REPLY_OFF, REPLY_SKIP_NEXT, REPLY_SKIPPING };
 
 /* Modes in which a request needs more than its handler. If neither the session nor the server has a mode set,
@@ -102,6 +104,7 @@ struct exec;
 struct misses;
 struct queue;
 struct blocked_pop;
+struct sentinel_topics;
 struct slow_job;
 struct trace;
 
@@ -128,6 +131,10 @@ struct session {
     enum dialect dialect;
     /* Connected to cluster-client-port, so the client gets MOVED if another node serves a key. */
     bool redirects;
+    enum role role;
+    /* At sentinel-port, the client has sent sentinel-password. This does not set `authenticated`, so its
+     * requests must stay short. */
+    bool knows_sentinel;
     bool binary;               /* uses memcached's binary protocol; only the session's worker reads this */
     bool asked_version;        /* the same client has asked for the version; see PEER_ASKER_VERSION */
     uint8_t library;           /* which client library this is, for herd/patience.c */
@@ -195,7 +202,8 @@ struct session {
     struct blocked_pop *pop;
     struct misses *misses; /* of keys with a rule; NULL until the first one. herd/misses.h */
     size_t misses_bytes;
-    bool is_pooled; /* the connection has stored a value that another one has missed */
+    struct sentinel_topics *topics; /* its subscriptions at sentinel-port, or NULL; owned */
+    bool is_pooled;                 /* the connection has stored a value that another one has missed */
     /* Replies of other nodes that take part in the first request; remote/gather/gather.h */
     struct gather *gather;
     struct joint_scan *scan;   /* see HOLDS_SCAN */

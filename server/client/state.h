@@ -156,6 +156,7 @@ struct server {
     struct event_wishes *event_wishes;
     struct key_rules *key_rules;
     struct rule_news *rule_news;
+    struct sentinel *sentinel;   /* NULL without sentinel-port */
     _Atomic uint64_t event_news; /* the version that the other nodes have; remote/ask/event_news.c */
     struct tracking *tracking;
     struct monitors *monitors;

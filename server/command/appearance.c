@@ -1,8 +1,10 @@
 #include "server/command/appearance.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "server/client/state.h"
+#include "server/options/announce.h"
 
 /* Returns true for libraries that try CLUSTER SLOTS or CLUSTER NODES at every server, and become cluster
  * clients if there is a reply. All others do this only if the program has asked for a cluster client.
@@ -26,4 +28,23 @@ bool sees_cluster(const struct exec *x)
 bool may_find_cluster(const struct exec *x)
 {
     return sees_cluster(x) || (option_live(x->options, cluster_enabled) && !tries_every_server(x->session));
+}
+
+void own_place(struct exec *x, struct place *place)
+{
+    const char *local = x->session->local_address, *end = strrchr(local, ':');
+    int len = end != NULL && local[0] != '/' ? (int)(end - local) : 0;
+
+    place->port = announce_sentinel(x->options).master;
+    if (len > 2 && local[0] == '[') { /* for example [::1]:6379 */
+        local++;
+        len -= 2;
+    }
+    pthread_mutex_lock(&x->server->options_lock);
+    snprintf(place->host, sizeof place->host, "%s", x->options->cluster_announce_ip);
+    snprintf(place->name, sizeof place->name, "%s", x->options->announce_host);
+    pthread_mutex_unlock(&x->server->options_lock);
+    if (place->host[0] == '\0')
+        snprintf(place->host, sizeof place->host, "%.*s", len, local);
+    place->endpoint = place->name[0] != '\0' && options_prefer_names(x->options) ? place->name : place->host;
 }

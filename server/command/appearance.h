@@ -7,6 +7,7 @@
 #define CORRAL_APPEARANCE_H
 
 #include "server/client/exec.h"
+#include "server/options/options.h"
 
 /* Returns true if this client is at a port that looks like a redis cluster. HELLO and INFO call this the
  * mode. */
@@ -16,5 +17,15 @@ bool sees_cluster(const struct exec *x);
  * Cluster clients may, even at `port`, because some of them know only the address of that port. redis-py 4
  * and 5 also look for cluster_enabled:1 in INFO, like redis-cli --cluster and the exporter for Prometheus. */
 bool may_find_cluster(const struct exec *x);
+
+struct place {
+    char host[OPTION_VALUE_MAX];
+    char name[OPTION_VALUE_MAX]; /* "": there is no name */
+    int port;
+    const char *endpoint; /* points to `host` or `name` */
+};
+/* Finds the address that a node without others reports: the one that the operator has set, or the one that
+ * this client has used. The latter is "" for a Unix socket. The port is the one for Sentinel clients. */
+void own_place(struct exec *x, struct place *place);
 
 #endif

@@ -55,36 +55,14 @@ static void own_id(struct exec *x, char id[NODE_ID_TEXT + 1])
 
 /* ---- a single node ---- */
 
-struct place {
-    char host[OPTION_VALUE_MAX];
-    char name[OPTION_VALUE_MAX]; /* "": there is no name */
-    int port;
-    const char *endpoint; /* points to `host` or `name` */
-};
-
-/* Finds the address to report: the one that the operator has set, or the one that this client has used. The
- * latter is "" for a Unix socket. */
 static void find_place(struct exec *x, struct place *place)
 {
-    const char *local = x->session->local_address, *end = strrchr(local, ':');
-    int len = end != NULL && local[0] != '/' ? (int)(end - local) : 0;
-
+    own_place(x, place);
     place->port = option_live(x->options, cluster_announce_port);
     if (place->port == 0 && x->server->control != NULL)
         place->port = announce_client_port(x->options);
     if (place->port == 0)
         place->port = x->options->port;
-    if (len > 2 && local[0] == '[') { /* for example [::1]:6379 */
-        local++;
-        len -= 2;
-    }
-    pthread_mutex_lock(&x->server->options_lock);
-    snprintf(place->host, sizeof place->host, "%s", x->options->cluster_announce_ip);
-    snprintf(place->name, sizeof place->name, "%s", x->options->announce_host);
-    pthread_mutex_unlock(&x->server->options_lock);
-    if (place->host[0] == '\0')
-        snprintf(place->host, sizeof place->host, "%.*s", len, local);
-    place->endpoint = place->name[0] != '\0' && options_prefer_names(x->options) ? place->name : place->host;
 }
 
 static void slots_of_one(struct exec *x)

@@ -55,8 +55,13 @@ static void set_protocol(struct exec *x, int resp)
 
 static bool password_fits(struct exec *x, struct slice user, struct slice password)
 {
-    struct user *known = users_find(x->server->users, user);
+    bool is_sentinel = x->session->role == ROLE_SENTINEL;
+    struct user *known = is_sentinel ? NULL : users_find(x->server->users, user);
 
+    if (is_sentinel && sentinel_password_fits(x->server, password)) {
+        x->session->knows_sentinel = true;
+        return true;
+    }
     if (known != NULL && rights_open(known->rights, password)) {
         session_set_user(x->server, x->session, known);
         x->session->authenticated = true;
@@ -72,7 +77,8 @@ void cmd_auth(struct exec *x, struct request *rq)
         reply_syntax_error(x);
         return;
     }
-    if (rq->argc == 2 && x->server->default_user->rights->no_password) {
+    if (rq->argc == 2 && (x->session->role == ROLE_SENTINEL ? !sentinel_password_set(x->server)
+                                                            : x->server->default_user->rights->no_password)) {
         reply_error(x, "ERR AUTH <password> called without any password configured for the default user. "
                        "Are you sure your configuration is correct?");
         return;
@@ -122,7 +128,9 @@ static bool hello_options(struct exec *x, const struct request *rq, struct hello
 
 static void hello_reply(struct exec *x)
 {
-    reply_map(x, 7);
+    bool is_sentinel = x->session->role == ROLE_SENTINEL;
+
+    reply_map(x, is_sentinel ? 6 : 7);
     reply_text(x, "server");
     reply_text(x, "redis"); /* clients expect this word */
     reply_text(x, "version");
@@ -132,15 +140,19 @@ static void hello_reply(struct exec *x)
     reply_text(x, "id");
     reply_integer(x, (int64_t)x->session->id);
     reply_text(x, "mode");
-    reply_text(x, sees_cluster(x) ? "cluster" : "standalone");
-    reply_text(x, "role");
-    reply_text(x, "master");
+    reply_text(x, is_sentinel ? "sentinel" : sees_cluster(x) ? "cluster" : "standalone");
+    if (!is_sentinel) {
+        reply_text(x, "role");
+        reply_text(x, x->session->role == ROLE_REPLICA ? "replica" : "master");
+    }
     reply_text(x, "modules");
     reply_array(x, 0);
 }
 
 static bool is_stranger(struct exec *x)
 {
+    if (x->session->role == ROLE_SENTINEL)
+        return !sentinel_lets_in(x->server, x->session);
     if (!x->session->authenticated && !server_password_set(x->server))
         x->session->authenticated = true;
     return !x->session->authenticated;

@@ -3,13 +3,32 @@
  * The replies describe a node without replication that does not save its items while it runs. */
 #include "config.h"
 #include "server/client/state.h"
+#include "server/command/appearance.h"
 #include "server/command/handlers.h"
 
 /* ---- replication ---- */
 
+/* At sentinel-replica-port, the node is a replica of itself. */
+static void reply_replica(struct exec *x)
+{
+    struct place place;
+
+    own_place(x, &place);
+    reply_array(x, 5);
+    reply_text(x, "slave");
+    reply_text(x, place.endpoint);
+    reply_integer(x, place.port);
+    reply_text(x, "connected");
+    reply_integer(x, 0);
+}
+
 void cmd_role(struct exec *x, struct request *rq)
 {
     (void)rq;
+    if (x->session->role == ROLE_REPLICA) {
+        reply_replica(x);
+        return;
+    }
     reply_array(x, 3);
     reply_text(x, "master");
     reply_integer(x, 0);

@@ -43,6 +43,7 @@ bool conn_open(struct conn *c, struct worker *w)
     c->session.authenticated = c->session.standing == STANDING_ITSELF ||
                                (c->session.dialect == DIALECT_MEMCACHE ? !memcache_auth_needed(w->server)
                                                                        : !server_password_set(w->server));
+    c->session.authenticated &= c->session.role != ROLE_SENTINEL;
     if (!conn_is_link(c) && c->session.standing != STANDING_ITSELF)
         session_greet(w->server, &c->session);
     c->listens_to = LOOP_READ;

@@ -228,6 +228,7 @@ static void welcome(struct listener *l, int fd, const struct sockaddr_storage *f
     }
     c->peer = peer;
     c->session.redirects = l->redirects;
+    c->session.role = l->role;
     c->session.standing = standing;
     counter_add(&l->taker->counters, connections_received, 1);
     atomic_fetch_add_explicit(&server->clients, 1, memory_order_relaxed);
@@ -356,8 +357,9 @@ void listeners_look(struct server *server)
         socklen_t len = sizeof own;
         char address[ADDRESS_MAX];
 
-        if (l->dialect == DIALECT_PEER || getsockname(l->fd, (struct sockaddr *)&own, &len) != 0 ||
-            address_is_local(&own) || (l->dialect == DIALECT_MEMCACHE && server->memcache_auth != NULL))
+        if (l->dialect == DIALECT_PEER || l->role == ROLE_SENTINEL ||
+            getsockname(l->fd, (struct sockaddr *)&own, &len) != 0 || address_is_local(&own) ||
+            (l->dialect == DIALECT_MEMCACHE && server->memcache_auth != NULL))
             continue;
         describe(&own, address, sizeof address);
         log_event(LOG_LEVEL_WARNING, "open_to_all",

@@ -11,6 +11,7 @@ struct listener {
     enum dialect dialect;
     bool redirects; /* true for cluster-client-port: the node answers MOVED instead of forwarding requests */
     bool only_tls;
+    enum role role;
     int family;
     bool paused;
     int64_t resume_ms, next_log_ms;

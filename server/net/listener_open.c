@@ -48,6 +48,7 @@ struct door {
     enum dialect dialect;
     bool redirects;
     bool only_tls;
+    enum role role;
 };
 
 /* Takes over `fd` and `path`, also if it fails. */
@@ -70,6 +71,7 @@ static bool add_listener(struct server *server, int fd, int family, const struct
                            .dialect = door->dialect,
                            .redirects = door->redirects,
                            .only_tls = door->only_tls,
+                           .role = door->role,
                            .family = family,
                            .path = path};
     server->listeners[server->listeners_len++] = l;
@@ -115,6 +117,7 @@ enum opened { OPENED, OPENED_NOT_HERE /* the machine does not have this address 
 static enum opened open_tcp(struct server *server, const struct bind_address *a, const struct door *door,
                             char *err, size_t err_len)
 {
+    static const char *const roles[] = {"", " role=replica", " role=sentinel"};
     const struct options *o = &server->options;
     int fd, why;
 
@@ -130,8 +133,8 @@ static enum opened open_tcp(struct server *server, const struct bind_address *a,
         snprintf(err, err_len, "out of memory");
         return OPENED_FAILED;
     }
-    log_event(LOG_LEVEL_NOTICE, "listening", "addr=%s port=%d protocol=%s%s", a->text, door->port,
-              listener_dialect(door->dialect), door->only_tls ? " tls=1" : "");
+    log_event(LOG_LEVEL_NOTICE, "listening", "addr=%s port=%d protocol=%s%s%s", a->text, door->port,
+              listener_dialect(door->dialect), door->only_tls ? " tls=1" : "", roles[door->role]);
     return OPENED;
 }
 
@@ -168,15 +171,17 @@ static bool open_unix_sockets(struct server *server, char *err, size_t err_len)
 static enum opened open_ports(struct server *server, const struct bind_address *a, char *err, size_t err_len)
 {
     const struct options *o = &server->options;
-    bool cluster = server->control != NULL;
+    bool cluster = server->control != NULL, only_tls = o->port == 0 && o->tls_port != 0;
     const struct door doors[] = {
-        {"port", o->port, DIALECT_RESP, false, false},
-        {"memcache-port", o->memcache_port, DIALECT_MEMCACHE, false, false},
-        {"tls-port", o->tls_port, DIALECT_RESP, false, true},
-        {"memcache-tls-port", o->memcache_tls_port, DIALECT_MEMCACHE, false, true},
-        {"cluster-client-port", cluster ? announce_client_port(o) : 0, DIALECT_RESP, true,
-         o->port == 0 && o->tls_port != 0},
-        {"cluster-link-port", cluster ? announce_link_port(o) : 0, DIALECT_PEER, false, false},
+        {"port", o->port, DIALECT_RESP, false, false, ROLE_MASTER},
+        {"memcache-port", o->memcache_port, DIALECT_MEMCACHE, false, false, ROLE_MASTER},
+        {"tls-port", o->tls_port, DIALECT_RESP, false, true, ROLE_MASTER},
+        {"memcache-tls-port", o->memcache_tls_port, DIALECT_MEMCACHE, false, true, ROLE_MASTER},
+        {"cluster-client-port", cluster ? announce_client_port(o) : 0, DIALECT_RESP, true, only_tls,
+         ROLE_MASTER},
+        {"sentinel-port", o->sentinel_port, DIALECT_RESP, false, only_tls, ROLE_SENTINEL},
+        {"sentinel-replica-port", announce_replica_port(o), DIALECT_RESP, false, only_tls, ROLE_REPLICA},
+        {"cluster-link-port", cluster ? announce_link_port(o) : 0, DIALECT_PEER, false, false, ROLE_MASTER},
     };
     enum opened opened = OPENED;
 

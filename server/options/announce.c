@@ -13,8 +13,9 @@
 #include <xxhash.h>
 
 #include "server/options/bind.h"
+#include "server/options/keep_words.h"
 
-enum { CLIENT_PORT_ABOVE = 10000, PORT_MAX = 65535, ZONE_NAME_MAX = 63 };
+enum { CLIENT_PORT_ABOVE = 10000, REPLICA_PORT_ABOVE = 100, PORT_MAX = 65535, ZONE_NAME_MAX = 63 };
 
 int announce_link_port(const struct options *o)
 {
@@ -289,6 +290,86 @@ bool announce_find(const struct options *o, struct announce *out, char *err, siz
     out->told.port =
         (uint16_t)(o->cluster_announce_bus_port != 0 ? o->cluster_announce_bus_port : o->cluster_port);
     out->loopback = bound.loopback && is_loopback(&out->told);
+    return true;
+}
+
+/* ---- for Sentinel clients ---- */
+
+static int master_port(const struct options *o)
+{
+    return o->port != 0 ? o->port : o->tls_port;
+}
+
+int announce_replica_port(const struct options *o)
+{
+    int port =
+        o->sentinel_replica_port != 0 ? o->sentinel_replica_port : o->sentinel_port + REPLICA_PORT_ABOVE;
+
+    return o->sentinel_port != 0 && port != master_port(o) ? port : 0;
+}
+
+/* Applies a word of sentinel-announce-ports. Returns false if it is wrong. */
+static bool tell_instead(struct slice word, const struct sentinel_ports *real, struct sentinel_ports *told)
+{
+    const uint8_t *colon = memchr(word.data, ':', word.len);
+    size_t len = colon != NULL ? (size_t)(colon - word.data) : 0;
+    int64_t from, to;
+
+    if (colon == NULL || !slice_to_i64((struct slice){word.data, len}, &from) ||
+        !slice_to_i64((struct slice){colon + 1, word.len - len - 1}, &to) || from < 1 || from > PORT_MAX ||
+        to < 1 || to > PORT_MAX)
+        return false;
+    if (from == real->master)
+        told->master = (int)to;
+    if (from == real->sentinel)
+        told->sentinel = (int)to;
+    if (from == real->replica)
+        told->replica = (int)to;
+    return true;
+}
+
+static struct sentinel_ports real_ports(const struct options *o)
+{
+    int replica = announce_replica_port(o);
+
+    return (struct sentinel_ports){master_port(o), o->sentinel_port, replica != 0 ? replica : master_port(o)};
+}
+
+struct sentinel_ports announce_sentinel(const struct options *o)
+{
+    struct sentinel_ports real = real_ports(o), told = real;
+    struct slice words = slice_of(o->sentinel_announce_ports), word;
+
+    while (keep_word_next(&words, &word))
+        (void)tell_instead(word, &real, &told);
+    return told;
+}
+
+bool announce_check_sentinel(const struct options *o, char *err, size_t err_len)
+{
+    struct sentinel_ports real = real_ports(o), told;
+    struct slice words = slice_of(o->sentinel_announce_ports), word;
+
+    if (o->sentinel_name[0] == '\0') {
+        snprintf(err, err_len, "sentinel-name: clients need a name, for example mymaster");
+        return false;
+    }
+    if (real.master == 0) {
+        snprintf(err, err_len, "sentinel-port: clients also need port or tls-port");
+        return false;
+    }
+    if (real.replica > PORT_MAX) {
+        snprintf(err, err_len, "sentinel-replica-port: sentinel-port + %d = %d is no port: choose one",
+                 REPLICA_PORT_ABOVE, real.replica);
+        return false;
+    }
+    while (keep_word_next(&words, &word)) {
+        if (tell_instead(word, &real, &told))
+            continue;
+        snprintf(err, err_len, "sentinel-announce-ports: write <real port>:<told port>, and not %.*s",
+                 (int)(word.len < 32 ? word.len : 32), (const char *)word.data);
+        return false;
+    }
     return true;
 }
 

@@ -21,6 +21,20 @@ bool announce_find(const struct options *o, struct announce *out, char *err, siz
 int announce_link_port(const struct options *o);
 int announce_client_port(const struct options *o);
 
+/* ---- for Sentinel clients ---- */
+
+struct sentinel_ports {
+    int master, sentinel, replica; /* 0: there is none */
+};
+/* Returns the port that the node opens for clients that ask for a replica, or 0 if it opens none. */
+int announce_replica_port(const struct options *o);
+/* Returns false if the options for Sentinel clients are wrong; `err` then says why. */
+bool announce_check_sentinel(const struct options *o, char *err, size_t err_len);
+/* Returns the ports that Sentinel clients get. */
+struct sentinel_ports announce_sentinel(const struct options *o);
+
+/* ---- seeds ---- */
+
 /* Normalises a word of cluster-seeds or CLUSTER MEET. "host", "host:port", "[v6]" and "[v6]:port" become
  * "host:port" or "[v6]:port"; `port` is used if the word contains none. Returns NULL, or the reason why the
  * word is invalid. */

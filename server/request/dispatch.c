@@ -38,6 +38,7 @@
 #include "server/request/memcached.h"
 #include "server/request/parse.h"
 #include "server/request/stages.h"
+#include "server/sentinel/sentinel.h"
 #include "server/store/eviction/keep_full.h"
 #include "server/store/removals.h"
 
@@ -416,6 +417,29 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
     return i;
 }
 
+/* Like batch_execute(), for a client of sentinel-port. It never passes the gate, because it uses no keys. */
+static unsigned __attribute__((noinline)) batch_of_sentinel(struct worker *w, struct session *s)
+{
+    struct exec *x = &w->exec;
+    unsigned i = 0;
+
+    x->session = s;
+    while (i < w->batch->len && !s->close_after_reply) {
+        struct entry *e = &w->batch->entries[i++];
+
+        if (e->status == PARSE_REFUSED)
+            refuse_long(x, e->refused);
+        else if (is_http(&e->request))
+            hang_up_on_http(x);
+        else if (!sentinel_answer(x, &e->request))
+            refuse_unknown(x, &e->request);
+    }
+    x->errors = 0;
+    session_count(&s->commands, i);
+    counter_add(x->counters, commands_processed, i);
+    return i;
+}
+
 static void answer_broken(struct worker *w, struct dispatch_input *in)
 {
     struct exec *x = &w->exec;
@@ -546,7 +570,9 @@ static enum dispatch_status dispatch_requests(struct worker *w, struct dispatch_
             return DISPATCH_CLOSE;
         if (__builtin_expect(option_live(w->exec.options, self_check), 0))
             batch_check(b, in->len);
-        unsigned done = batch_execute(w, in);
+        unsigned done = __builtin_expect(in->session->role == ROLE_SENTINEL, 0)
+                            ? batch_of_sentinel(w, in->session)
+                            : batch_execute(w, in);
         if (in->session->close_after_reply)
             return DISPATCH_CLOSE;
         if (in->session->parked != PARK_NOT) {

@@ -55,12 +55,14 @@ static void write_word(FILE *file, const char *word)
 /* Returns true for options that contain a port, because each node needs its own. */
 static bool is_port(const char *option, size_t len)
 {
-    static const char *const ports[] = {"--http-port", "--tls-port", "--memcache-tls-port"};
+    static const char *const ports[] = {"--http-port", "--tls-port", "--memcache-tls-port", "--sentinel-port",
+                                        "--sentinel-replica-port"};
+    enum { PORTS = sizeof ports / sizeof *ports };
     size_t i = 0;
 
-    while (i < 3 && (strlen(ports[i]) != len || memcmp(option, ports[i], len) != 0))
+    while (i < PORTS && (strlen(ports[i]) != len || memcmp(option, ports[i], len) != 0))
         i++;
-    return i < 3;
+    return i < PORTS;
 }
 
 static void write_value(FILE *file, const char *word, unsigned more)

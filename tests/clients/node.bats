@@ -1,45 +1,13 @@
 #!/usr/bin/env bats
 # Client libraries for Node, and caches and sessions that use them.
-#
-# The libraries come from the npm registry into obj/clients/node, in the versions of node/package.json. The scripts
-# are copied to the same folder, because node looks for libraries beside the script.
 
-MODULES=${CORRAL_ROOT:-$BATS_TEST_DIRNAME/../..}/obj/clients/node
-
-# setup_file cannot skip tests. So it writes the reason into a file, and setup() reads it.
-setup_file()
-{
-    local why=$BATS_FILE_TMPDIR/why
-
-    mkdir -p "$MODULES"
-    exec {busy}>"$MODULES/busy" # parts of this file run at the same time
-    flock "$busy"
-    if ! command -v node >/dev/null || [ "$(node -p 'parseInt(process.versions.node)')" -lt 20 ]; then
-        echo "node 20 or newer is missing: install nodejs" >"$why"
-    elif cmp -s "$BATS_TEST_DIRNAME/node/package.json" "$MODULES/installed.json"; then
-        :
-    elif ! command -v npm >/dev/null; then
-        echo "npm is missing: install npm" >"$why"
-    else
-        cp "$BATS_TEST_DIRNAME/node/package.json" "$MODULES"
-        (
-            # Peer dependencies are left out, because Next.js and Express are larger than all the others together.
-            cd "$MODULES" && timeout 120 npm install --ignore-scripts --no-package-lock --no-audit --no-fund \
-                --fetch-retries 1 --legacy-peer-deps && cp package.json installed.json
-        ) >"$BATS_FILE_TMPDIR/npm" 2>&1 3>&- </dev/null ||
-            echo "npm could not install node/package.json: $(grep -m 1 'npm error' "$BATS_FILE_TMPDIR/npm" |
-                cut -c 1-100)" >"$why"
-    fi
-    for script in "$BATS_TEST_DIRNAME"/node/*.mjs "$BATS_TEST_DIRNAME"/../../docs/adapters/n*/*.mjs; do
-        cmp -s "$script" "$MODULES/${script##*/}" || cp "$script" "$MODULES"
-    done
-    exec {busy}>&-
-}
+setup_file() { load node_modules; install_node_modules; }
 
 setup()
 {
     load ../system/helper
     load clients
+    load node_modules
     [ ! -e "$BATS_FILE_TMPDIR/why" ] || skip "$(cat "$BATS_FILE_TMPDIR/why")"
 }
 

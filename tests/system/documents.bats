@@ -160,6 +160,7 @@ plays()
 @test "the commands of docs/ORIGINS.md do what it says" { plays docs/ORIGINS.md; }
 @test "the commands of docs/PUSH.md do what it says" { plays docs/PUSH.md; }
 @test "the commands of docs/SCRIPTS.md do what it says" { plays docs/SCRIPTS.md; }
+@test "the commands of docs/SENTINEL.md do what it says" { plays docs/SENTINEL.md; }
 @test "the commands of docs/TLS.md do what it says" { plays docs/TLS.md; }
 @test "the commands of docs/TRACES.md do what it says" { plays docs/TRACES.md; }
 @test "the commands of docs/USERS.md do what it says" { plays docs/USERS.md; }

@@ -1,5 +1,7 @@
 #include "server/client/login/password.h"
 
+#include <sodium.h>
+
 #include "server/base/escape.h"
 #include "server/base/log.h"
 #include "server/client/login/denied.h"
@@ -7,6 +9,35 @@
 bool server_password_set(struct server *server)
 {
     return !atomic_load_explicit(&server->default_open, memory_order_relaxed);
+}
+
+/* ---- sentinel-port ---- */
+
+bool sentinel_password_set(struct server *server)
+{
+    LOCKED(&server->options_lock);
+
+    return server->options.sentinel_password[0] != '\0';
+}
+
+/* Compares hashes, so that the time tells nothing about the password. */
+bool sentinel_password_fits(struct server *server, struct slice password)
+{
+    unsigned char sent[crypto_hash_sha256_BYTES], right[crypto_hash_sha256_BYTES];
+    struct slice option;
+
+    crypto_hash_sha256(sent, password.data, password.len);
+    LOCKED(&server->options_lock);
+    option = slice_of(server->options.sentinel_password);
+    crypto_hash_sha256(right, option.data, option.len);
+    return option.len == 0 || sodium_memcmp(sent, right, sizeof sent) == 0;
+}
+
+bool sentinel_lets_in(struct server *server, struct session *s)
+{
+    /* `authenticated` is set if the client's certificate names a user */
+    s->knows_sentinel = s->knows_sentinel || s->authenticated || !sentinel_password_set(server);
+    return s->knows_sentinel;
 }
 
 /* ---- wrong passwords ---- */

@@ -8,6 +8,13 @@
  * Any thread may call this. */
 bool server_password_set(struct server *server);
 
+/* Returns true if sentinel-port has a password. */
+bool sentinel_password_set(struct server *server);
+/* Returns true if this is the password of sentinel-port, or if there is none. */
+bool sentinel_password_fits(struct server *server, struct slice password);
+/* Returns true if a client of sentinel-port has logged in, or does not have to. */
+bool sentinel_lets_in(struct server *server, struct session *s);
+
 /* Records a wrong password. Writes a line to the log at the 1st, 10th, 100th ... attempt of a connection. The
  * caller sends the reply. */
 void password_refused(struct exec *x, struct slice user);

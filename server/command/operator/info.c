@@ -168,6 +168,8 @@ static void info_server(struct info *info)
         line(info, "tls_port:%d", o->tls_port);
     if (o->memcache_tls_port != 0)
         line(info, "memcache_tls_port:%d", o->memcache_tls_port);
+    if (o->sentinel_port != 0)
+        line(info, "sentinel_port:%d", o->sentinel_port);
     line(info, "server_time_usec:%lld", (long long)clock_now_us());
     line(info, "uptime_in_seconds:%lld", (long long)uptime);
     line(info, "uptime_in_days:%lld", (long long)uptime / 86400);
@@ -381,9 +383,25 @@ static void info_stats(struct info *info)
               "reply_buffer_expands:0");
 }
 
+/* At sentinel-replica-port, the node is a replica of itself. */
+static void info_replica(struct info *info)
+{
+    struct place place;
+
+    own_place(info->x, &place);
+    line(info, "role:slave");
+    line(info, "master_host:%s", place.endpoint);
+    line(info, "master_port:%d", place.port);
+    constants(info, "master_link_status:up master_last_io_seconds_ago:0 master_sync_in_progress:0 "
+                    "slave_repl_offset:0 slave_priority:100 slave_read_only:0");
+}
+
 static void info_replication(struct info *info)
 {
-    line(info, "role:master");
+    if (info->x->session->role == ROLE_REPLICA)
+        info_replica(info);
+    else
+        line(info, "role:master");
     line(info, "master_replid:%s", info->server->run_id);
     constants(info, "master_replid2:0000000000000000000000000000000000000000 connected_slaves:0 "
                     "master_failover_state:no-failover master_repl_offset:0 second_repl_offset:-1 "

@@ -24,6 +24,7 @@
 #include "server/nodes/control/consistency.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
+#include "server/options/announce.h"
 #include "server/herd/advice.h"
 #include "server/net/memory.h"
 
@@ -97,6 +98,12 @@ static void say_figures(struct exec *x, struct out *text)
         say(text, " missed_%s=%u", why_reason((enum removal_cause)i), misses[i]);
     if (store.kept > 0)
         say(text, " kept=%" PRIu64 " kept_bytes=%" PRIu64, store.kept, store.kept_bytes);
+    if (x->options->sentinel_port != 0) { /* for other nodes: sentinel/sentinel_nodes.c */
+        struct sentinel_ports told = announce_sentinel(x->options);
+
+        say(text, " master_port=%d sentinel_port=%d replica_port=%d", told.master, told.sentinel,
+            told.replica);
+    }
 }
 
 /* The same advice as in `corral status`. `voters` is NULL if another node

@@ -189,8 +189,8 @@ static void what_guards_is_never_taken_unkept(void **state)
     (void)state;
     expect_load_error(
         "port 26379\nSentinel monitor mymaster 127.0.0.1 6379 2\n",
-        "2: 'Sentinel': this file is for redis-sentinel, which Corral does not need: its nodes find "
-        "each other by cluster-seeds");
+        "2: 'Sentinel': this file is for redis-sentinel, which Corral does not need: set sentinel-port "
+        "and sentinel-name in the files of the nodes");
     expect_load_error("accept-redis-conf yes\nrename-command FLUSHALL \"\"\n",
                       "2: 'rename-command': commands keep their names; rules for users say who may use which "
                       "(ACL SETUSER)");

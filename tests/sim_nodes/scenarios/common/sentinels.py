@@ -1,0 +1,43 @@
+"""What the scenarios of sentinel-port share."""
+from machine import ADDRESS
+from workload import PORT
+
+SENTINEL_PORT = 26379
+
+
+def place(k, port=PORT):
+    return [ADDRESS % k, str(port)]
+
+
+def sentinel(s, k, *words, port=SENTINEL_PORT):
+    client = s.client(k, port)
+    with client.socket:
+        client.send(["SENTINEL", *words, "mymaster"])
+        return client.reply()
+
+
+def master(s, k):
+    return sentinel(s, k, "get-master-addr-by-name")
+
+
+def listed(s, k, what):
+    """Returns the sorted places of the sentinels or replicas that node K knows."""
+    return sorted([node[node.index(name) + 1] for name in ("ip", "port")] for node in sentinel(s, k, what))
+
+
+def until_known(s, sentinels):
+    s.until(lambda: all(len(listed(s, k, "replicas")) == len(sentinels) for k in sentinels))
+
+
+def listener(s, k):
+    client = s.client(k, SENTINEL_PORT)
+    assert client("SUBSCRIBE", "+switch-master") == ["subscribe", "+switch-master", 1]
+    return client
+
+
+def switch(listener):
+    """Returns the places of the old master and of the new one in the next message."""
+    kind, channel, text = listener.receive()
+    name, *words = text.split()
+    assert (kind, channel, name) == ("message", "+switch-master", "mymaster")
+    return words[:2], words[2:]
