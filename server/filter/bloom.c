@@ -455,6 +455,27 @@ size_t bloom_sized(const uint8_t *from, size_t len)
     return bytes == head.bytes && items == head.items ? bytes : 0;
 }
 
+bool bloom_is_sound(const void *image, size_t len)
+{
+    const struct bloom *b = image;
+    uint8_t head[BLOOM_HEAD_MAX];
+    size_t at = HEAD;
+
+    if (len < HEAD || b->layers > BLOOM_LAYERS_MAX)
+        return false;
+    memcpy(head, b, HEAD);
+    for (uint32_t i = 0; i < b->layers; i++) {
+        const struct layer *l = (const void *)((const uint8_t *)image + at);
+
+        if (len - at < LAYER_HEAD || l->blocks > (len - at - LAYER_HEAD) / BLOCK_BYTES)
+            return false;
+        memcpy(head + HEAD + i * LAYER_HEAD, l, LAYER_HEAD);
+        at += layer_bytes(l->blocks);
+    }
+    return bloom_sized(head, HEAD + b->layers * LAYER_HEAD) == len && b->loaded <= parts_of(b) &&
+           b->loaded % BLOCK_BYTES == 0;
+}
+
 void bloom_load(struct bloom *to, const uint8_t *from, size_t len)
 {
     size_t bytes = bloom_sized(from, len);

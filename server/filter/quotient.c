@@ -760,44 +760,82 @@ size_t quotient_bytes(const struct quotient *f)
     return sizeof(*f) + f->blocks * (HEAD_WORDS + f->r) * sizeof(f->words[0]);
 }
 
+/* ---- what must hold ---- */
+
 struct tally {
-    const struct quotient *f;
-    uint64_t distinct, total, last;
+    uint64_t at; /* the slot after the last run */
+    uint64_t used, distinct, total;
 };
 
-static void tally(void *arg, uint64_t hash, uint64_t count)
+static bool head_is_sound(const struct quotient *f, size_t len)
 {
-    struct tally *t = arg;
+    enum { QUOTIENT_BITS_MAX = 48 };
+    struct quotient_shape shape = {.q = f->q, .r = f->r, .fold = f->fold};
 
-    CHECK(count > 0 && (t->distinct == 0 || hash > t->last));
-    CHECK(fingerprint_of(t->f, hash) == hash >> (64 - t->f->q - t->f->r));
-    t->last = hash;
+    return f->kind == IMAGE_QUOTIENT && f->q >= QUOTIENT_BITS_MIN && f->q <= QUOTIENT_BITS_MAX &&
+           f->r >= REMAINDER_BITS_MIN && f->r <= 64 - f->q && f->fold >= REMAINDER_BITS_MIN &&
+           f->fold <= f->r && f->slots == UINT64_C(1) << f->q && f->blocks == blocks_of(&shape) &&
+           quotient_size(&shape) == len && f->used <= slots_max(f);
+}
+
+/* Checks the remainder at t->at and its count, and goes on behind them. */
+static bool group_is_sound(const struct quotient *f, uint64_t end, struct tally *t)
+{
+    uint64_t first = t->at, remainder = slot_get(f, first), digits[DIGITS_MAX], count;
+
+    do
+        t->at++;
+    while (t->at < end && slot_get(f, t->at) <= remainder);
+    if ((remainder & low_bits(f->fold)) == 0 || (count = decode(f, first, t->at)) == 0 ||
+        encode(remainder, count, digits) != t->at - first)
+        return false;
+    t->used += t->at - first;
     t->distinct++;
     t->total = added(t->total, count);
+    return true;
+}
+
+static bool run_is_sound(const struct quotient *f, uint64_t quotient, struct tally *t)
+{
+    uint64_t end, limit = f->blocks * BLOCK_SLOTS;
+
+    t->at = t->at > quotient ? t->at : quotient;
+    for (end = t->at; end < limit && !end_at(f, end); end++)
+        ;
+    if (end++ >= limit)
+        return false;
+    while (t->at < end) {
+        if (!group_is_sound(f, end, t))
+            return false;
+    }
+    return true;
+}
+
+bool quotient_is_sound(const void *image, size_t len)
+{
+    const struct quotient *f = image;
+    uint64_t runs = 0, ends = 0;
+    struct tally t = {0};
+
+    if (len < sizeof *f || !head_is_sound(f, len))
+        return false;
+    for (uint64_t block = 0; block < f->blocks; block++) {
+        uint64_t left = *occupied_of(f, block);
+
+        if (*offset_of(f, block) != (t.at > block * 64 ? t.at - block * 64 : 0) ||
+            (block >= f->slots / 64 && left != 0))
+            return false;
+        ends += ones(*ends_of(f, block));
+        for (; left != 0; left &= left - 1, runs++) {
+            if (!run_is_sound(f, block * 64 + (unsigned)__builtin_ctzll(left), &t))
+                return false;
+        }
+    }
+    return runs == ends && t.used == f->used && t.distinct == f->distinct &&
+           (t.total == f->total || f->total == UINT64_MAX);
 }
 
 void quotient_check(const struct quotient *f)
 {
-    struct tally t = {.f = f};
-    uint64_t at = 0, runs = 0, all_ends = 0, used = 0;
-
-    CHECK(f->r >= REMAINDER_BITS_MIN && f->q + f->r <= 64 && f->fold <= f->r && f->used <= slots_max(f));
-    for (uint64_t block = 0; block < f->blocks; block++) {
-        CHECK(*offset_of(f, block) == (at > block * 64 ? at - block * 64 : 0));
-        all_ends += ones(*ends_of(f, block));
-        CHECK(block < f->slots / 64 || *occupied_of(f, block) == 0);
-        for (uint64_t left = *occupied_of(f, block); left != 0; left &= left - 1, runs++) {
-            uint64_t quotient = block * 64 + (unsigned)__builtin_ctzll(left), end;
-
-            at = at > quotient ? at : quotient;
-            CHECK(run_start(f, quotient) == at);
-            end = nth_end(f, at, 1) + 1;
-            CHECK(after_runs(f, quotient) == end && slot_get(f, at) > 0);
-            used += end - at;
-            at = end;
-        }
-    }
-    CHECK(runs == all_ends && used == f->used);
-    quotient_each(f, tally, &t);
-    CHECK(t.distinct == f->distinct && (t.total == f->total || f->total == UINT64_MAX));
+    CHECK(quotient_is_sound(f, quotient_bytes(f)));
 }
