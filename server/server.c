@@ -35,6 +35,9 @@
 #include "server/command/operator/key_rules.h"
 #include "server/command/operator/why.h"
 #include "server/command/users/user_files.h"
+#include "server/journal/backup.h"
+#include "server/journal/copy_check.h"
+#include "server/journal/core/journal.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/handover.h"
@@ -315,6 +318,7 @@ static bool build(struct server *server, char *err, size_t err_len)
         atomic_init(&server->databases[i], (uint8_t)i);
     return users_open(server, err, err_len) && open_memcache(server, err, err_len) &&
            certificates_open(server, err, err_len) && open_store(server, workers, err, err_len) &&
+           (server->journal = journal_new(server, saved_put_libraries)) != NULL && backup_init(server) &&
            open_gate(server, workers) && changes_init(server) && watches_init(server) &&
            blocked_pops_init(server) && handover_init(server) && standby_init(server) &&
            (server->loans = loans_new()) != NULL && (server->borrowed = borrowed_new()) != NULL &&
@@ -368,6 +372,8 @@ void server_free(struct server **server)
     if (s == NULL)
         return;
     web_close(s);
+    backup_free(s);
+    copy_check_free(s);
     routes = atomic_load_explicit(&s->routes, memory_order_relaxed);
     listeners_close(s);
     if (s->signals.fd >= 0)
@@ -386,6 +392,7 @@ void server_free(struct server **server)
     control_free(s);
     gate_free(&s->gate);
     store_free(&s->store);
+    journal_free(&s->journal);
     tracking_free(&s->tracking);
     pubsub_free(&s->pubsub);
     event_wishes_free(&s->event_wishes);
@@ -489,6 +496,7 @@ int server_run(struct server *server)
     }
     for (unsigned i = 1; i <= running; i++)
         pthread_join(server->workers[i]->thread, NULL);
+    backup_stop(server);
     ok = (control_stop(server) || start_again_wanted()) && ok; /* after a restart, the vote is back */
     origins_stop(server, (int64_t)server->options.shutdown_timeout * 1000);
     /* Write the file even if threads could not be started, because the items that were read from it exist

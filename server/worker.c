@@ -15,6 +15,8 @@
 #include "server/client/login/address_limit.h"
 #include "server/command/collection/timed.h"
 #include "server/command/users/user_files.h"
+#include "server/journal/copy_check.h"
+#include "server/journal/core/journal.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/joint.h"
 #include "server/nodes/handover/last_report.h"
@@ -332,8 +334,9 @@ static int sleep_ms(const struct worker *w)
 
     if (timers_some(&w->timers) && timers_next(&w->timers).ms - w->steady.ms < left)
         left = timers_next(&w->timers).ms - w->steady.ms;
-    if (w->store_busy || w->blob_fades || w->copies_wait || w->touched != NULL || w->shaking != NULL ||
-        w->left != NULL || left <= 0 || push_waits(w) || (w->links != NULL && links_wait(w->links)) ||
+    if (w->store_busy || w->journal_busy || w->blob_fades || w->copies_wait || w->touched != NULL ||
+        w->shaking != NULL || w->left != NULL || left <= 0 || push_waits(w) ||
+        (w->links != NULL && links_wait(w->links)) ||
         (w->store_packs && leisure_has_time(&w->leisure, ticks_ns())))
         return 0;
     if (w->store_packs)
@@ -473,6 +476,9 @@ static void turn(struct worker *w, int n)
     }
     if (__builtin_expect(option_live(w->exec.options, self_check), 0))
         check_all(w);
+    if (w->index == 0)
+        copy_check_turn(w);
+    w->journal_busy = journal_turn(w);
 }
 
 /* The same, for a worker that stops. */

@@ -122,6 +122,15 @@ struct server_pause {
     _Atomic bool all; /* true: all requests wait; false: only writes */
 };
 
+/* What INFO shows of the backups; journal/backup.c changes it. */
+struct server_backups {
+    _Atomic int64_t began_ms; /* on the steady clock; 0: no backup runs */
+    _Atomic int64_t took_ms;  /* of the last one; -1: there was none */
+    _Atomic int64_t saved_unix_ms;
+    _Atomic uint64_t count;
+    _Atomic bool has_failed;
+};
+
 struct server {
     /* CONFIG SET changes it under options_lock; other threads read it with relaxed loads. */
     struct options options;
@@ -148,8 +157,13 @@ struct server {
      * standby/standby.h; both are NULL if the option standby is off. */
     struct voids *voids;
     struct standby *standby;
-    struct origins *origins; /* servers from which missing keys are loaded; origin/origins.h */
-    _Atomic unsigned modes;  /* enum server_mode */
+    struct journal *journal;       /* the changes of kept keys; journal/core/journal.h */
+    struct backup *backup;         /* journal/backup.h */
+    struct copy_check *copy_check; /* journal/copy_check.h */
+    struct server_backups backups;
+    _Atomic uint64_t copy_checks; /* how often copy_check has found its copy equal */
+    struct origins *origins;      /* servers from which missing keys are loaded; origin/origins.h */
+    _Atomic unsigned modes;       /* enum server_mode */
     /* The store's number for each database; SWAPDB swaps two of them. */
     _Atomic uint8_t databases[STORE_DATABASES_MAX];
     struct pubsub *pubsub;
@@ -316,6 +330,7 @@ struct worker {
     bool last_call;
     bool finishing;      /* the last part of the shutdown: new connections are closed as soon as possible */
     bool copies_wait;    /* standby_turn() has more to do */
+    bool journal_busy;   /* journal_turn() has more to do */
     bool blob_fades;     /* blob_fade() has more to do */
     bool store_busy;     /* store_tick() has more to do, and wants to be called again soon */
     bool store_packs;    /* store_pack() has more to do */

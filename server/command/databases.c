@@ -12,7 +12,10 @@
 #include "server/client/watch.h"
 #include "server/command/handlers.h"
 #include "server/command/operator/max_age.h"
+#include "server/command/run.h"
 #include "server/herd/protect.h"
+#include "server/journal/core/journal.h"
+#include "server/journal/core/recording.h"
 #include "server/store/removals.h"
 
 static bool is_database(const struct exec *x, int64_t db)
@@ -77,6 +80,7 @@ void cmd_swapdb(struct exec *x, struct request *rq)
             store_note_swapped(x->store, was_a, x->now);
             store_note_swapped(x->store, was_b, x->now);
             changes_swapped(x->server, x);
+            journal_swapped(x, was_a, was_b);
             LOCKED(&x->server->options_lock);
             (void)databases_keep(x->server); /* without memory, the old rules stay */
             (void)follow_apply(x->server);
@@ -102,6 +106,7 @@ void cmd_dbsize(struct exec *x, struct request *rq)
 {
     (void)rq;
     reply_integer(x, (int64_t)store_db_count(x->store, x->db).items);
+    journal_see_all(x);
 }
 
 /* ASYNC and SYNC do the same: the items are gone at once, and their memory is freed soon. */
@@ -112,66 +117,83 @@ static bool flush_words_are_right(struct exec *x, const struct request *rq)
     return reply_syntax_error(x);
 }
 
+/* `db` may be CHANGES_ALL_DATABASES. `by` is NULL unless the flush is a request of a redis client. */
+static void flush(struct exec *x, struct exec *by, int db, instant now)
+{
+    hooks.before_flush(x->server, db);
+    protect_flushing(x->server);
+    if (db == CHANGES_ALL_DATABASES)
+        store_flush(x->store);
+    else
+        store_flush_db(x->store, (unsigned)db, now);
+    journal_flushed(x, db == CHANGES_ALL_DATABASES ? STORE_ALL_DATABASES : (unsigned)db);
+    hooks.after_flush(x->server, db);
+    changes_flushed(x->server, by, db);
+}
+
+static void flush_and_reply(struct exec *x, const struct request *rq, bool all)
+{
+    bool began;
+
+    if (!flush_words_are_right(x, rq) || !command_begin_ordered(x, &began))
+        return;
+    flush(x, x, all ? CHANGES_ALL_DATABASES : x->db, x->now);
+    command_end_ordered(x, began);
+    reply_ok(x);
+}
+
 void cmd_flushall(struct exec *x, struct request *rq)
 {
-    if (!flush_words_are_right(x, rq))
-        return;
-    hooks.before_flush(x->server, CHANGES_ALL_DATABASES);
-    protect_flushing(x->server);
-    store_flush(x->store);
-    hooks.after_flush(x->server, CHANGES_ALL_DATABASES);
-    changes_flushed(x->server, x, CHANGES_ALL_DATABASES);
-    reply_ok(x);
+    flush_and_reply(x, rq, true);
 }
 
 void cmd_flushdb(struct exec *x, struct request *rq)
 {
-    if (!flush_words_are_right(x, rq))
-        return;
-    hooks.before_flush(x->server, x->db);
-    protect_flushing(x->server);
-    store_flush_db(x->store, x->db, x->now);
-    hooks.after_flush(x->server, x->db);
-    changes_flushed(x->server, x, x->db);
-    reply_ok(x);
+    flush_and_reply(x, rq, false);
 }
 
-/* ---- memcached's flush_all ---- */
+/* ---- memcached's flush_all. It empties database 0, because memcached clients know no other one. ---- */
 
-/* Empties database 0, because memcached clients know no other one. */
-static void flush_now(struct server *server, instant now)
-{
-    uint8_t db = server_db(server, 0);
-
-    hooks.before_flush(server, db);
-    protect_flushing(server);
-    store_flush_db(server->store, db, now);
-    hooks.after_flush(server, db);
-    changes_flushed(server, NULL, db);
-}
-
-void server_flush_at(struct server *server, instant when)
+void server_flush_at(struct exec *x, instant when)
 {
     instant now = clock_items();
     span left = since(when, now);
 
-    if (left.ms <= 0) {
-        atomic_store_explicit(&server->flush_at_ms, 0, memory_order_relaxed);
-        flush_now(server, now);
-        return;
-    }
-    atomic_store_explicit(&server->flush_at_ms, after(clock_steady(), left).ms, memory_order_relaxed);
+    atomic_store(&x->server->flush_at_ms, left.ms > 0 ? after(clock_steady(), left).ms : 0);
+    if (left.ms <= 0)
+        flush(x, NULL, server_db(x->server, 0), now);
+    journal_flush_planned(x);
 }
 
-void server_flush_if_due(struct server *server, instant steady)
+bool command_flush_at(struct exec *x, instant when)
+{
+    bool began;
+
+    if (!command_begin_ordered(x, &began))
+        return false;
+    server_flush_at(x, when);
+    command_end_ordered(x, began);
+    return true;
+}
+
+static bool is_due(struct server *server, instant steady)
 {
     int64_t when = atomic_load_explicit(&server->flush_at_ms, memory_order_relaxed);
 
-    if (when == 0 || steady.ms < when)
+    return when != 0 && steady.ms >= when;
+}
+
+/* With the gate closed, no client exchanges database 0 or plans another flush in the meantime. */
+void server_flush_if_due(struct server *server, instant steady)
+{
+    struct exec *x = &server->workers[0]->exec;
+
+    if (!is_due(server, steady))
         return;
-    if (!atomic_compare_exchange_strong(&server->flush_at_ms, &when, 0))
-        return;
-    (void)gate_enter(server->gate, 0); /* the gate keeps SWAPDB from exchanging database 0 in the meantime */
-    flush_now(server, clock_items());
+    (void)gate_enter(server->gate, 0);
+    gate_close(server->gate, 0);
+    if (is_due(server, steady))
+        server_flush_at(x, (instant){0});
+    gate_open(server->gate, 0);
     gate_leave(server->gate, 0);
 }

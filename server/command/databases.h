@@ -14,8 +14,10 @@ void select_database(struct exec *x, int db);
 const char *databases_keep(struct server *server);
 
 /* Drops all items of database 0 at `when`, for memcached's flush_all with a delay. A later call replaces an
- * earlier one. */
-void server_flush_at(struct server *server, instant when);
+ * earlier one. Call the first function only while no other worker runs. The second one is for a request, and
+ * returns false if this has to wait. */
+void server_flush_at(struct exec *x, instant when);
+bool command_flush_at(struct exec *x, instant when);
 /* Executes the delayed flush if its time has come. Worker 0 calls this regularly. */
 void server_flush_if_due(struct server *server, instant steady);
 

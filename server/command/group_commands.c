@@ -14,9 +14,11 @@
 #include "server/command/memcache/memcache_edit.h"
 #include "server/command/operator/why.h"
 #include "server/command/refuse.h"
+#include "server/command/run.h"
 #include "server/command/tags.h"
 #include "server/command/value.h"
 #include "server/command/words.h"
+#include "server/journal/core/recording.h"
 #include "server/nodes/control/known_members.h"
 #include "server/herd/herd_rules.h"
 #include "server/origin/origins.h"
@@ -170,6 +172,7 @@ bool group_drop(struct exec *x, const struct group_drop *drop)
     dropped = store_drop_groups(x->store, &with_who);
     hooks.after_drop(x->server, dropped ? drop : NULL);
     if (dropped) {
+        journal_dropped(x, drop);
         counter_add(x->counters, groups_dropped, drop->len);
         changes_dropped(x->server, x, drop->db);
     }
@@ -189,6 +192,7 @@ void cmd_invalidate_group(struct exec *x, struct request *rq)
                               .now = x->now,
                               .stale_ms = stale_ms(x),
                               .begun_by = begun_by(x)};
+    bool began, dropped;
 
     if (is_settled(x, rq)) {
         store_settle_drops(x->store, drop.begun_by);
@@ -207,7 +211,12 @@ void cmd_invalidate_group(struct exec *x, struct request *rq)
         refuse_request(x, rq, "ERR", "too many different groups in one command");
         return;
     }
-    if (!group_drop(x, &drop)) {
+    if (!command_begin_ordered(x, &began))
+        return;
+    drop.db = x->db; /* SWAPDB may have run first */
+    dropped = group_drop(x, &drop);
+    command_end_ordered(x, began);
+    if (!dropped) {
         wait_for_room(x, rq, kept);
         return;
     }

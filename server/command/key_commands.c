@@ -7,6 +7,7 @@
 #include "server/client/hooks.h"
 #include "server/command/arguments.h"
 #include "server/command/handlers.h"
+#include "server/command/run.h"
 #include "server/command/scan/scan_words.h"
 #include "server/command/type.h"
 #include "server/command/walk.h"
@@ -21,7 +22,10 @@ void cmd_del(struct exec *x, struct request *rq)
     struct key keys[KEYS_AT_ONCE];
     struct store_edit edit;
     int64_t dropped = 0;
+    bool began = false;
 
+    if (rq->argc > 2 && !command_begin_group(x, rq, 1, &began))
+        return;
     for (uint32_t i = 1; i < rq->argc;) {
         uint32_t n = fetch_keys(x, rq, i, 1, keys);
 
@@ -35,6 +39,8 @@ void cmd_del(struct exec *x, struct request *rq)
         }
         i += n;
     }
+    if (began)
+        command_end_alone(x);
     reply_integer(x, dropped);
 }
 

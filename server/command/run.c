@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "server/base/check.h"
 #include "server/base/gate.h"
 #include "server/client/blocked_pops.h"
 #include "server/client/figures/figures.h"
@@ -14,6 +15,8 @@
 #include "server/command/admission/admission.h"
 #include "server/command/atomic/used_keys.h"
 #include "server/command/collection/blocking.h"
+#include "server/journal/core/journal.h"
+#include "server/journal/core/recording.h"
 #include "server/net/group_io.h"
 #include "server/push/events.h"
 #include "server/push/monitor.h"
@@ -46,11 +49,13 @@ static void note_alone(struct exec *x, bool claims)
         worker_look_at_clock(x->worker); /* the right to serve the keys may have ended */
     x->alone = true;
     x->claims = claims;
+    journal_begin_group(x);
     x->db = server_db(x->server, x->session->db); /* another worker may have run SWAPDB before */
 }
 
 static void open_gate(struct exec *x)
 {
+    journal_end_group(x);
     x->alone = x->claims = false;
     gate_open(x->server->gate, x->worker->index);
 }
@@ -184,6 +189,31 @@ void command_end_alone(struct exec *x)
         blocking_serve(x);
     }
     open_gate(x);
+}
+
+bool command_begin_ordered(struct exec *x, bool *began)
+{
+    CHECK(!x->claims); /* a request without keys cannot claim them */
+    *began = !x->alone && journal_is_on(x->server->journal);
+    return !*began || command_begin_alone(x);
+}
+
+bool command_begin_group(struct exec *x, const struct request *rq, uint32_t key_step, bool *began)
+{
+    unsigned kept = 0;
+
+    *began = false;
+    if (x->alone || !journal_is_on(x->server->journal))
+        return true;
+    for (uint32_t i = 1; i < rq->argc && kept < 2; i += key_step)
+        kept += store_keeps(x->store, x->db, rq->argv[i]);
+    return kept < 2 || command_begin_ordered(x, began);
+}
+
+void command_end_ordered(struct exec *x, bool began)
+{
+    if (began)
+        command_end_alone(x);
 }
 
 /* ---- all requests ---- */

@@ -29,6 +29,13 @@ void command_alone_with_all(struct exec *x);
  * keys which were written to. */
 void command_end_alone(struct exec *x);
 
+/* For a change that must run alone only while the journal is on (journal/core/recording.h). Returns false
+ * like command_begin_alone(). Pass *began on to the second function. */
+bool command_begin_ordered(struct exec *x, bool *began);
+/* The same for MSET and DEL, whose changes must be one group if several of these keys are kept. */
+bool command_begin_group(struct exec *x, const struct request *rq, uint32_t key_step, bool *began);
+void command_end_ordered(struct exec *x, bool began);
+
 /* ---- all requests ---- */
 
 /* Runs the command, alone if its row demands it, and updates the statistics (see figures.h). The request may

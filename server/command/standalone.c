@@ -1,6 +1,6 @@
-/* standalone.c - ROLE, REPLICAOF, SAVE, LASTSAVE, MODULE and LOLWUT: what tools expect from a single redis.
+/* standalone.c - ROLE, REPLICAOF, BGREWRITEAOF, MODULE and LOLWUT: what tools expect from a single redis.
  *
- * The replies describe a node without replication that does not save its items while it runs. */
+ * The replies describe a node without replication. */
 #include "config.h"
 #include "server/client/state.h"
 #include "server/command/appearance.h"
@@ -46,17 +46,10 @@ void cmd_replicaof(struct exec *x, struct request *rq)
 
 /* ---- saving ---- */
 
-/* The reply is an error, because a backup script would take OK for a saved file. */
-void cmd_save(struct exec *x, struct request *rq)
+void cmd_bgrewriteaof(struct exec *x, struct request *rq)
 {
     (void)rq;
     reply_error(x, "ERR nothing is saved now: Corral writes to disk only when it stops, to its save-file");
-}
-
-void cmd_lastsave(struct exec *x, struct request *rq)
-{
-    (void)rq;
-    reply_integer(x, x->server->started.ms / 1000);
 }
 
 void cmd_lolwut(struct exec *x, struct request *rq)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "protocol/resp.h"
+#include "server/journal/core/journal.h"
 #include "server/push/park.h"
 
 enum {
@@ -33,6 +34,7 @@ static bool step(struct exec *x, struct walk *walk)
     if (walk->kind->step != NULL)
         return walk->kind->step(walk);
     walk->cursor = store_scan(x->store, walk->db, walk->cursor, walk->step, x->now, visit, walk);
+    journal_see_all(x);
     if (walk->cursor == 0 && walk->again > 0) {
         walk->again--;
         return false;

@@ -125,7 +125,7 @@ static bool doubts_standby(const struct options *o, struct option_error *why)
 static bool doubts_policy(const struct options *o, struct option_error *why)
 {
     return options_given(o, "maxmemory-policy") == OPTION_DEFAULT && o->keep[0] == '\0' &&
-           redis_options_given(o) &&
+           (redis_options_given(o) || strstr(o->dbfilename, ".rdb") != NULL) &&
            say(why,
                "the configuration is one for redis, and names no policy. redis then evicts nothing, but "
                "Corral evicts any key, also queues and sessions. Name these in keep, or write "

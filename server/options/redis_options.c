@@ -1,4 +1,5 @@
 /* redis_options.c - options of redis that have no effect in Corral: checks their values, and logs them. */
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -7,6 +8,7 @@
 #include <unistd.h>
 
 #include "server/base/check.h"
+#include "server/base/disk/frame_file.h"
 #include "server/base/escape.h"
 #include "server/base/log.h"
 #include "server/options/options_table.h"
@@ -221,13 +223,28 @@ static void log_names(enum log_level level, const char *event, const struct name
     log_event(level, event, "options=%s%s: %s", names->text, more, remark);
 }
 
+/* Returns false if there is no such file, or if Corral has written it. */
+static bool is_foreign(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    struct frame_reader reader;
+    bool is_ours;
+
+    if (fd < 0)
+        return access(path, F_OK) == 0;
+    is_ours = frame_reader_open(&reader, fd) == FRAME_FILE_OK;
+    frame_reader_free(&reader);
+    close(fd);
+    return !is_ours;
+}
+
 /* An operator who has kept the redis.conf may expect that the node reads the data of redis. */
 static void log_unread(const struct options *o, const char *option)
 {
     char path[OPTION_VALUE_MAX];
 
     CHECK(options_get(o, option, path));
-    if ((o->dir[0] != '\0' || options_given(o, option) != OPTION_DEFAULT) && access(path, F_OK) == 0)
+    if ((o->dir[0] != '\0' || options_given(o, option) != OPTION_DEFAULT) && is_foreign(path))
         log_event(LOG_LEVEL_WARNING, "redis_file_ignored",
                   "path=\"%s\": Corral does not read the files of redis. Start redis with it, and copy the "
                   "keys with corral import",

@@ -19,6 +19,7 @@
 #ifndef CORRAL_SAVED_H
 #define CORRAL_SAVED_H
 
+#include "server/client/libraries.h"
 #include "server/client/state.h"
 
 /* Reads the file and logs the result. Call it before any worker runs. */
@@ -80,6 +81,8 @@ int64_t saved_away_ms(const struct saved_head *then, const struct saved_head *no
 /* Write and read a chunk of libraries. Read only chunks with a correct checksum. */
 void saved_put_libraries(struct server *server, struct out *out);
 void saved_take_libraries(struct server *server, struct slice from);
+/* Removes the next library from such bytes, and pins it. Returns NULL if there is none, or no memory. */
+struct library *saved_next_library(struct slice *from);
 /* Returns the hash of the head, without `magic` and `hash`. */
 uint64_t saved_head_hash(const struct saved_head *head);
 

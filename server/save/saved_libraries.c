@@ -89,26 +89,30 @@ static bool take_function(struct slice *from, struct library *library)
     return ok;
 }
 
-static bool take_library(struct server *server, struct slice *from)
+struct library *saved_next_library(struct slice *from)
 {
     struct slice name, code;
     struct library *library;
-    char why[256];
     uint32_t n;
-    bool ok;
 
     if (!take_text(from, &name) || !take_text(from, &code) || !take_number(from, &n) ||
         (library = library_new(name, code)) == NULL)
-        return false;
-    for (ok = true; ok && n > 0; n--)
-        ok = take_function(from, library);
-    ok = ok && libraries_add(server, &library, 1, LIBRARIES_REPLACE, why, sizeof why);
-    library_unpin(&library);
-    return ok;
+        return NULL;
+    for (; library != NULL && n > 0; n--) {
+        if (!take_function(from, library))
+            library_unpin(&library);
+    }
+    return library;
 }
 
 void saved_take_libraries(struct server *server, struct slice from)
 {
-    while (from.len > 0 && take_library(server, &from))
-        ;
+    struct library *library;
+    char why[256];
+    bool ok = true;
+
+    while (ok && (library = saved_next_library(&from)) != NULL) {
+        ok = libraries_add(server, &library, 1, LIBRARIES_REPLACE, why, sizeof why);
+        library_unpin(&library);
+    }
 }

@@ -280,7 +280,7 @@ static void ask_voters(struct reading *r)
 static void take_up_flush(const struct reading *r)
 {
     if (r->head.flush_ms != 0)
-        server_flush_at(r->server, after(r->written, (span){r->head.flush_ms}));
+        server_flush_at(&r->server->workers[0]->exec, after(r->written, (span){r->head.flush_ms}));
 }
 
 static void read_items(struct reading *r, const char *path)

@@ -1,5 +1,6 @@
 /* function.c - the commands FUNCTION and FCALL. They read the words of the requests. lua/functions.c loads
  * and runs the functions. */
+#include "server/journal/core/recording.h"
 #include "server/script/script.h"
 
 #include <stdlib.h>
@@ -48,19 +49,23 @@ static void function_load(struct exec *x, struct request *rq)
     }
     library = interpreter_library(x, rq->argv[rq->argc - 1], why, sizeof why);
     if (library != NULL && libraries_add(x->server, &library, 1,
-                                         replace ? LIBRARIES_REPLACE : LIBRARIES_APPEND, why, sizeof why))
+                                         replace ? LIBRARIES_REPLACE : LIBRARIES_APPEND, why, sizeof why)) {
+        journal_libraries_changed(x);
         reply_text(x, library->name);
-    else if (why[0] != '\0')
+    } else if (why[0] != '\0') {
         reply_error(x, "%s", why);
+    }
     library_unpin(&library);
 }
 
 static void function_delete(struct exec *x, struct request *rq)
 {
-    if (libraries_delete(x->server, rq->argv[2]))
-        reply_ok(x);
-    else
+    if (!libraries_delete(x->server, rq->argv[2])) {
         reply_error(x, "ERR Library not found");
+        return;
+    }
+    journal_libraries_changed(x);
+    reply_ok(x);
 }
 
 static void function_flush(struct exec *x, struct request *rq)
@@ -71,6 +76,7 @@ static void function_flush(struct exec *x, struct request *rq)
         return;
     }
     libraries_flush(x->server);
+    journal_libraries_changed(x);
     reply_ok(x);
 }
 

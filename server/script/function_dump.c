@@ -5,6 +5,7 @@
 #include "server/client/libraries.h"
 #include "server/command/dump/payload.h"
 #include "server/command/dump/rdb.h"
+#include "server/journal/core/recording.h"
 #include "server/script/script.h"
 
 void function_dump(struct exec *x, struct request *rq)
@@ -107,10 +108,12 @@ void function_restore(struct exec *x, struct request *rq)
     in = (struct rdb_in){payload.data, payload.data + payload.len - PAYLOAD_TAIL};
     while (sound && rdb_left(&in) > 0)
         sound = read_library(x, &in, &r);
-    if (sound && libraries_add(x->server, r.all, r.len, how, r.why, sizeof r.why))
+    if (sound && libraries_add(x->server, r.all, r.len, how, r.why, sizeof r.why)) {
+        journal_libraries_changed(x);
         reply_ok(x);
-    else if (r.why[0] != '\0')
+    } else if (r.why[0] != '\0') {
         reply_error(x, "%s", r.why);
+    }
     while (r.len > 0)
         library_unpin(&r.all[--r.len]);
     free(r.all);

@@ -16,6 +16,8 @@ bool store_watch_copies(struct store *store, const struct copy_watcher *watcher)
     store->copied = c;
     for (uint32_t i = 0; i < store->shards_len; i++)
         store->shards[i].copied = c;
+    LOCKED(&store->marks_lock);
+    keep_watch_refresh(store);
     return true;
 }
 
@@ -114,7 +116,14 @@ void store_local_note_unsettled(struct store_local *local)
     local->unsettled = true;
 }
 
+void look_at_marked(const struct store *store, struct store_local *local, const struct key *key)
+{
+    if (store->copied != NULL && copied_is_unsettled(store->copied, key->hash))
+        local->unsettled = true;
+    look_whether_gone(store, local, key);
+}
+
 void store_look_again(const struct store *store, struct store_local *local, const struct key *key)
 {
-    look_whether_settled(store, local, key->hash);
+    look_whether_settled(store, local, key);
 }

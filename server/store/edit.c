@@ -154,6 +154,9 @@ void store_edit_begin(struct store *store, struct store_local *local, const stru
     if (__builtin_expect(pthread_mutex_trylock(&s->lock) != 0, 0))
         wait_for_lock(local, s);
     s->now = now;
+    e->marks = marks_of(store, key);
+    if (__builtin_expect(e->marks & MARK_KEPT, 0))
+        keep_watch_begin(e);
     if (local->rings[number].count != 0)
         shard_drain_touches(s, &local->rings[number]);
     struct found f = shard_find(s, key);
@@ -186,10 +189,21 @@ instant store_edit_steady(const struct store_edit *e)
     return e->local->steady.ms != 0 ? e->local->steady : e->now;
 }
 
+static void __attribute__((noinline)) end_marked(struct store_edit *e)
+{
+    if ((e->marks & MARK_COPIED) && copied_is_unsettled(e->store->copied, e->key.hash))
+        e->local->unsettled = true;
+    if (e->marks & MARK_KEPT)
+        keep_watch_end(e);
+    pthread_mutex_unlock(&e->shard->lock);
+}
+
 void store_edit_end(struct store_edit *e)
 {
-    look_whether_settled(e->store, e->local, e->key.hash);
-    pthread_mutex_unlock(&e->shard->lock);
+    if (__builtin_expect(e->marks != 0, 0))
+        end_marked(e);
+    else
+        pthread_mutex_unlock(&e->shard->lock);
 }
 
 bool store_edit_observe(const struct store_edit *e, const struct store_observer *observer)
@@ -243,6 +257,7 @@ static enum store_status rewrite(struct store_edit *e, struct store_value *v)
     v->key_binary = e->key_binary;
     v->again = true;
     v->brief = e->brief;
+    e->local->notes.what |= NOTED_HEAD;
     if (word0_flags(f.shape.word0) & ITEM_BLOB) {
         blob = item_blob_of(&f).blob;
         blob_pin(blob); /* making room may evict the item, but the pin keeps its bytes */

@@ -165,7 +165,7 @@ enum store_status store_edit_write(struct store_edit *e, size_t offset, struct s
     size_t most = atomic_load(&e->store->item_max);
     enum store_status status = STORE_OK;
     size_t end = offset + bytes.len;
-    bool existed = exists(e);
+    bool existed = exists(e), showed = shows(e);
 
     if (e->key.len > STORE_KEY_MAX || bytes.len > most || offset > most - bytes.len ||
         offset + bytes.len + e->key.len > most)
@@ -173,9 +173,13 @@ enum store_status store_edit_write(struct store_edit *e, size_t offset, struct s
     if (!e->found || e->state != ITEM_LIVE || e->packed ||
         !write_in_place(e, offset, bytes, end > e->stored.len ? end : e->stored.len))
         status = write_anew(e, offset, bytes);
-    if (status == STORE_OK)
-        tell_more(e, (struct store_change){.kind = CHANGE_WRITTEN, .is_new = !existed});
-    return status;
+    if (status != STORE_OK)
+        return status;
+    if (store_edit_is_watched(e))
+        e->store->watcher.wrote(e->store->watcher.arg, e, offset, bytes);
+    tell_noting(e, (struct store_change){.kind = CHANGE_WRITTEN, .is_new = !existed},
+                showed ? NOTED_BYTES : NOTED_VALUE);
+    return STORE_OK;
 }
 
 /* Returns true if a new value can be written over the old one, without looking at the other parts of the
@@ -360,5 +364,6 @@ void store_edit_changed(struct store_edit *e)
     e->fetched = false;
     if (state_is_collection(e->state))
         shard_note_due(e->shard, &f);
-    tell(e, CHANGE_WRITTEN);
+    tell_noting(e, (struct store_change){.kind = CHANGE_WRITTEN},
+                state_is_filter(e->state) ? NOTED_BYTES : NOTED_VALUE);
 }

@@ -248,7 +248,7 @@ static enum peek_status peek_blob(struct shard *s, struct store_local *local, co
     } else if (f.ref != 0) {
         status = PEEK_HIT; /* a small value has replaced it in the meantime: search again */
     }
-    look_whether_settled(local->store, local, key->hash); /* the value may be newer now */
+    look_whether_settled(local->store, local, key); /* the value may be newer now */
     pthread_mutex_unlock(&s->lock);
     return status;
 }
@@ -355,7 +355,7 @@ peek_at(struct store *store, struct store_local *local, const struct key *key, i
                 return PEEK_MISS;
             }
         }
-        look_whether_settled(store, local, key->hash);
+        look_whether_settled(store, local, key);
         const struct item_shape *shape_of_item = &sight.shape;
         peek->value = sight.item + shape_of_item->key_at + shape_of_item->key_len;
         peek->len = shape_of_item->value_len;
@@ -418,7 +418,11 @@ static enum peek_status __attribute__((noinline))
 peek_any(struct store *store, struct store_local *local, const struct key *key, instant now, bool count_hit,
          struct store_peek *peek)
 {
-    return peek_at(store, local, key, now, count_hit, true, peek);
+    enum peek_status status = peek_at(store, local, key, now, count_hit, true, peek);
+
+    if (status == PEEK_MISS)
+        look_whether_gone(store, local, key);
+    return status;
 }
 
 enum peek_status store_peek(struct store *store, struct store_local *local, const struct key *key,
@@ -426,12 +430,16 @@ enum peek_status store_peek(struct store *store, struct store_local *local, cons
 {
     if (!peek_plain(shard_of(store, key->hash), key, now, count_hit, peek))
         return peek_any(store, local, key, now, count_hit, peek);
-    look_whether_settled(store, local, key->hash);
+    look_whether_settled(store, local, key);
     return PEEK_HIT;
 }
 
 enum peek_status store_look(struct store *store, struct store_local *local, const struct key *key,
                             instant now, bool count_hit, struct store_peek *peek)
 {
-    return peek_at(store, local, key, now, count_hit, false, peek);
+    enum peek_status status = peek_at(store, local, key, now, count_hit, false, peek);
+
+    if (status == PEEK_MISS)
+        look_whether_gone(store, local, key);
+    return status;
 }

@@ -100,6 +100,7 @@ struct store *store_new(const struct store_config *config, char *err, size_t err
         store_keep_like(store, i, i);
     pthread_mutex_init(&store->drops_lock, NULL);
     pthread_mutex_init(&store->actors_lock, NULL);
+    pthread_mutex_init(&store->marks_lock, NULL);
     training_init(store);
     if (!sampling_init(store) || (store->groups = groups_new(config->seed)) == NULL) {
         snprintf(err, err_len, "no memory for the store");
@@ -163,6 +164,7 @@ void store_free(struct store **store)
     free((*store)->copied);
     pthread_mutex_destroy(&(*store)->drops_lock);
     pthread_mutex_destroy(&(*store)->actors_lock);
+    pthread_mutex_destroy(&(*store)->marks_lock);
     free((*store)->shards);
     free(*store);
     *store = NULL;

@@ -274,6 +274,13 @@ struct store_value {
 /* An open edit. The public fields show the current item. Every put, drop and expire updates them. */
 struct store_observer;
 
+/* Why a read or an edit must look more closely at its key, as a combination of bits. Private. */
+enum store_mark {
+    MARK_COPIED = 1, /* other nodes have copies of items */
+    MARK_KEPT = 2,   /* the key may be a kept one, and these are watched (keep_watch.h) */
+    MARK_WATCHED = 4 /* only in an edit: its changes are reported */
+};
+
 struct store_edit {
     bool found;
     bool expired; /* not found, because the item has expired */
@@ -296,6 +303,7 @@ struct store_edit {
     /* private */
     struct slice stored; /* see store_edit_value() */
     bool packed;
+    uint8_t marks; /* bits of enum store_mark */
     struct store *store;
     struct store_local *local;
     struct shard *shard;

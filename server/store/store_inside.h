@@ -5,6 +5,7 @@
 #include "cluster/slot.h"
 #include "server/evict/auto.h"
 #include "server/store/copied.h"
+#include "server/store/eviction/keep_watch.h"
 #include "server/store/eviction/overdraft.h"
 
 enum sample_event { SAMPLE_HIT, SAMPLE_MISSED, SAMPLE_STORED, SAMPLE_EXPIRES, SAMPLE_DROPPED };
@@ -95,6 +96,10 @@ struct store {
     uint32_t misses_noted, misses_surplus;     /* the surplus are those of this second that found no room */
     _Atomic uint64_t drops_by[REMOVALS_DROPS]; /* see removals.drops */
     _Atomic int64_t keep_drops_ms;             /* until this time of the steady clock, no drop is forgotten */
+    struct keep_watcher watcher;
+    pthread_mutex_t marks_lock; /* for writers of `marks`. A thread that needs a shard, too, takes it first */
+    /* bits of enum store_mark, for each database and first byte of a key */
+    _Atomic uint8_t marks[STORE_DATABASES_MAX][UINT8_MAX + 1];
 };
 
 enum { THAWS_MOST = 64 };
@@ -124,6 +129,7 @@ struct store_local {
     uint64_t changes;                                      /* see store_changes_by() */
     void (*check_key)(void *owner, const struct key *key); /* see store_local_check_keys() */
     struct own_writes own;
+    struct keep_notes notes;
     bool keep_was_full; /* see store_keep_was_full() */
     /* misses of this worker that no new key has followed yet, see evict_type.unasked */
     uint32_t open_misses;
@@ -211,11 +217,27 @@ static inline struct shard *store_lock_next(const struct store *store, struct sh
     return next;
 }
 
-/* Notes that this worker has seen an unsettled key (copied.h). Call it after the item was found. */
-static inline void look_whether_settled(const struct store *store, struct store_local *local, uint64_t hash)
+static inline uint8_t marks_of(const struct store *store, const struct key *key)
 {
-    if (__builtin_expect(store->copied != NULL, 0) && copied_is_unsettled(store->copied, hash))
-        local->unsettled = true;
+    return atomic_load_explicit(&store->marks[key->db][key->len > 0 ? key->data[0] : 0],
+                                memory_order_relaxed);
+}
+
+void look_at_marked(const struct store *store, struct store_local *local, const struct key *key);
+/* Notes that this worker has seen an unsettled key (copied.h, keep_watch.h). Call it after the item was
+ * found. */
+static inline void look_whether_settled(const struct store *store, struct store_local *local,
+                                        const struct key *key)
+{
+    if (__builtin_expect(marks_of(store, key) != 0, 0))
+        look_at_marked(store, local, key);
+}
+/* The same after a miss. Only a kept key counts then, because a crash could bring it back. */
+static inline void look_whether_gone(const struct store *store, struct store_local *local,
+                                     const struct key *key)
+{
+    if (__builtin_expect(marks_of(store, key) & MARK_KEPT, 0))
+        keep_watch_read(store, local, key);
 }
 
 static inline struct bucket *home_bucket(const struct shard *s, uint64_t shape, uint64_t hash)

@@ -436,7 +436,7 @@ PY
     NODE_FILE=(/etc/redis/redis.conf)
     start_node --daemonize no --logfile "" --pidfile ""
     is PONG cli PING
-    grep -q 'event=redis_options_idle options=.*dbfilename' "$LOG"
+    grep -q 'event=redis_options_idle options=.*rdbcompression' "$LOG"
     is 1 grep -c event=redis_options "$LOG"
 }
 

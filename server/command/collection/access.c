@@ -46,7 +46,7 @@ static enum access_found found_other(struct exec *x, enum opening how)
 /* Lets the following requests load members ahead if the collection is large. */
 static void note_length(struct exec *x, size_t len)
 {
-    if (len >= ACCESS_LARGE)
+    if (len >= ACCESS_LARGE && x->worker != NULL)
         x->worker->batch->large = true;
 }
 
@@ -214,6 +214,7 @@ void writing_begin(struct exec *x, enum collection_kind kind, uint64_t seed, str
     w->status = STORE_OK;
     w->seed = seed;
     w->made = w->before = NULL;
+    w->steps = NULL;
 }
 
 void writing_begin_for(struct exec *x, enum collection_kind kind, const struct key *key, struct writing *w)
@@ -298,6 +299,8 @@ bool writing_take(struct writing *w)
         writing_drop_expired(w);
         return false;
     }
+    if (store_edit_is_watched(&w->edit))
+        w->steps = steps_begin(&w->edit);
     return true;
 }
 
@@ -370,7 +373,7 @@ static void warn_if_nearly_full(struct writing *w, size_t size, size_t most)
     if (memory != 0 && memory < most)
         most = memory;
     much = most / 8 * 7;
-    if (w->len < much && size >= much && worker_may_log(w->x->worker))
+    if (w->len < much && size >= much && w->x->worker != NULL && worker_may_log(w->x->worker))
         log_event(LOG_LEVEL_WARNING, "collection_nearly_full", "key=\"%s\" bytes=%zu limit=%zu",
                   LOG_TEXT((key_slice(&w->edit.key))), size, most);
 }
@@ -432,6 +435,7 @@ enum writing_set writing_set(struct writing *w, struct slice member, struct slic
 {
     if (__builtin_expect(w->timed, 0))
         return writing_set_until(w, member, value, HASHED_NEVER);
+    STEP(w->steps, member, member, value, HASHED_NEVER);
     if (w->image == NULL) {
         w->len = packed_make(w->run, w->kind);
         w->image = w->run;
@@ -454,6 +458,7 @@ bool writing_remove(struct writing *w, struct slice member)
 
     if (w->image == NULL)
         return false;
+    STEP(w->steps, no_member, member);
     if (__builtin_expect(w->timed, 0))
         return writing_remove_timed(w, member);
     removed = w->image == w->run ? packed_remove(w->run, &w->len, member) : hashed_remove(w->image, member);
@@ -465,6 +470,7 @@ void writing_remove_all(struct writing *w)
 {
     uint8_t flags = w->image != NULL ? w->image[1] & (uint8_t)~COLLECTION_HASHED : 0;
 
+    w->steps = NULL; /* the rest is shorter than the steps would be */
     w->len = packed_make(w->run, w->kind);
     w->run[1] = flags; /* a collection that was large is still reported as large */
     w->image = w->run;
@@ -606,7 +612,9 @@ enum store_status writing_close(struct writing *w)
     }
     if (__builtin_expect(w->expired > 0 && w->changed, 0))
         writing_tell(w, "hexpired");
-    if (w->status != STORE_OK)
+    if (__builtin_expect(w->steps != NULL, 0) && w->changed)
+        (w->status == STORE_OK ? steps_explain : steps_give_up)(&w->edit);
+    if (w->status != STORE_OK && w->x->session != NULL)
         protect_refused(w->x, &w->edit.key);
     store_edit_end(&w->edit);
     blob_unpin(&w->made);

@@ -12,6 +12,7 @@
 
 #include "server/client/exec.h"
 #include "server/collection/moments.h"
+#include "server/journal/core/steps.h"
 
 enum { ACCESS_LARGE = 64 * 1024 }; /* shorter collections are probably in a cache of the processor */
 
@@ -129,6 +130,7 @@ struct writing {
     uint64_t seed;
     struct blob *made;   /* contains the image if it has become too large for `run` and is not stored yet */
     struct blob *before; /* a copy of the image, for writing_all_or_none() */
+    struct out *steps;   /* for the journal; each change of the image needs one. NULL: they are not needed */
     struct store_edit edit;
     _Alignas(8) uint8_t run[PACKED_MAX];
     double moments[PACKED_COUNT_MAX];

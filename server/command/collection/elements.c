@@ -8,6 +8,7 @@ bool elements_insert(struct writing *w, struct list_place place, struct slice te
 {
     struct element e = element_of(text);
 
+    STEP(w->steps, insert, place.number, text);
     if (w->image == w->run) {
         size_t len = w->len;
 
@@ -42,6 +43,7 @@ bool elements_replace(struct writing *w, uint32_t number, struct slice text)
     struct element e = element_of(text);
 
     if (w->image == w->run ? list_replace(w->run, &w->len, place, &e) : chain_replace(w->image, place, &e)) {
+        STEP(w->steps, replace, number, text);
         w->changed = true;
         return true;
     }
@@ -61,6 +63,7 @@ void elements_turn(struct writing *w, size_t len)
 
 void elements_remove(struct writing *w, struct list_place *place, uint32_t n)
 {
+    STEP(w->steps, cut, place->number, n);
     if (w->image == w->run)
         list_remove(w->run, &w->len, *place, n);
     else

@@ -156,6 +156,7 @@ enum writing_set writing_set_until(struct writing *w, struct slice field, struct
 {
     if (!w->timed && moment == HASHED_NEVER)
         return writing_set(w, field, value);
+    STEP(w->steps, member, field, value, moment - now_of(w));
     if (!w->timed)
         begin_moments(w);
     if (w->image == NULL) {
@@ -182,6 +183,8 @@ bool writing_set_moment(struct writing *w, struct slice field, double moment)
     struct slice value;
     double before;
 
+    if (w->steps != NULL && writing_find_until(w, field, &value, &before))
+        step_member(w->steps, field, value, moment - now_of(w));
     if (!w->timed)
         begin_moments(w);
     w->changed = true;
@@ -259,8 +262,10 @@ static void take_out_some(struct writing *w)
     enum { AT_ONCE = 256 };
     struct slice field;
 
-    for (unsigned i = 0; i < AT_ONCE && hashed_next_due(w->image, &field) <= now_of(w); i++)
+    for (unsigned i = 0; i < AT_ONCE && hashed_next_due(w->image, &field) <= now_of(w); i++) {
+        STEP(w->steps, no_member, field);
         w->changed = hashed_remove(w->image, field);
+    }
 }
 
 void take_out_overdue(struct exec *x, const struct key *key)

@@ -11,6 +11,7 @@
 #include "server/command/filter/bloom_filter.h"
 #include "server/command/handlers.h"
 #include "server/filter/bloom.h"
+#include "server/journal/core/steps.h"
 
 /* The size of the parts that SCANDUMP returns. */
 enum { PART_BYTES = 1 << 20 };
@@ -144,13 +145,18 @@ static bool grow(struct exec *x, struct store_edit *edit, bool *changed, struct 
 enum bloom_filter_added bloom_filter_add(struct exec *x, struct store_edit *edit, uint64_t hash,
                                          bool *changed, struct bloom_refusal *refusal)
 {
+    struct out *steps;
     uint64_t next;
 
     for (;;) {
         if (bloom_is_loading(filter_bytes(edit), &next))
             return refused(refusal, BLOOM_REFUSED_LOADING);
         switch (bloom_add(filter_bytes(edit), hash)) {
-        case BLOOM_NEW: *changed = true; return BLOOM_FILTER_NEW;
+        case BLOOM_NEW:
+            steps = steps_of(edit);
+            STEP(steps, bloom_add, hash);
+            *changed = true;
+            return BLOOM_FILTER_NEW;
         case BLOOM_KNOWN: return BLOOM_FILTER_KNOWN;
         case BLOOM_FULL: return refused(refusal, BLOOM_REFUSED_FULL);
         case BLOOM_NO_MEMORY:
@@ -486,6 +492,7 @@ static void load_head(struct exec *x, const struct key *key, struct slice head)
 static const char *load_part(struct store_edit *edit, int64_t iterator, struct slice part)
 {
     struct bloom *image = filter_bytes(edit);
+    struct out *steps = steps_of(edit);
     uint64_t next;
 
     if (iterator <= 0 || (uint64_t)iterator <= part.len)
@@ -494,6 +501,7 @@ static const char *load_part(struct store_edit *edit, int64_t iterator, struct s
         return "ERR invalid offset - no link found";
     if (!bloom_load_part(image, part.data, part.len))
         return "ERR invalid chunk - Too big for current filter";
+    STEP(steps, bloom_part, part);
     store_edit_changed(edit);
     return NULL;
 }

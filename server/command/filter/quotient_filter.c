@@ -14,6 +14,7 @@
 
 #include "server/command/handlers.h"
 #include "server/filter/quotient.h"
+#include "server/journal/core/steps.h"
 
 /* How far a filter can grow without a higher error rate, if the client does not say it: GROWTH times its
  * first capacity. Each doubling costs one bit for each item. A filter that was created without QF.RESERVE
@@ -121,6 +122,14 @@ static bool outgrows(struct exec *x, const struct quotient *image)
     return true;
 }
 
+static void has_changed(struct store_edit *edit, enum step_kind kind, uint64_t hash, uint64_t count)
+{
+    struct out *steps = steps_of(edit);
+
+    STEP(steps, quotient, kind, hash, count);
+    store_edit_changed(edit);
+}
+
 /* Adds an item to a copy that can grow. The shard is unlocked during this time. quotient_changes()
  * shows if another client has changed the filter in the meantime. Then all is done again, and the last
  * attempt keeps the shard locked. After this function, the edit may be a new one. Returns false if it has
@@ -155,7 +164,7 @@ static bool add_growing(struct exec *x, struct store_edit *edit, uint64_t hash, 
             if ((status = quotient_add(filter_bytes(edit), hash, count)) == QUOTIENT_NO_MEMORY)
                 continue;
             if (status == QUOTIENT_OK)
-                store_edit_changed(edit);
+                has_changed(edit, STEP_QUOTIENT_ADD, hash, count);
             return reply_status(x, status);
         } else {
             added = reply_status(x, status) && put_grown(x, edit, f);
@@ -176,7 +185,7 @@ static void add(struct exec *x, struct store_edit *edit, uint64_t hash, uint64_t
         if (!add_growing(x, edit, hash, count))
             return;
     } else if (reply_status(x, status)) {
-        store_edit_changed(edit);
+        has_changed(edit, STEP_QUOTIENT_ADD, hash, count);
     } else {
         return;
     }
@@ -247,7 +256,7 @@ void cmd_qf_del(struct exec *x, struct request *rq)
     if (found == FILTER_FOUND) {
         count = quotient_remove(filter_bytes(&edit), filter_hash(rq->argv[2]), count);
         if (count > 0)
-            store_edit_changed(&edit);
+            has_changed(&edit, STEP_QUOTIENT_REMOVE, filter_hash(rq->argv[2]), count);
     }
     store_edit_end(&edit);
     if (found == FILTER_FOUND)

@@ -48,7 +48,8 @@ void bin_flush(struct exec *x, struct request *rq, const struct binary_header *h
         binary_reply_error(x, h, BINARY_AUTH_FAILURE);
         return;
     }
-    server_flush_at(x->server, delay > 0 ? memcache_expiry(x->now, delay) : (instant){0});
+    if (!command_flush_at(x, delay > 0 ? memcache_expiry(x->now, delay) : (instant){0}))
+        return;
     if (!(verb->marks & QUIET))
         binary_reply_done(x, h, 0);
 }

@@ -358,6 +358,7 @@ void mc_flush_all(struct exec *x, struct request *rq)
         return;
     }
     /* In both cases, this replaces a flush that was planned for later. */
-    server_flush_at(x->server, delay > 0 ? memcache_expiry(x->now, delay) : (instant){0});
+    if (!command_flush_at(x, delay > 0 ? memcache_expiry(x->now, delay) : (instant){0}))
+        return;
     reply_line(x, "OK");
 }

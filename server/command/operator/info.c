@@ -23,6 +23,7 @@
 #include "server/command/operator/key_rules.h"
 #include "server/command/operator/max_age.h"
 #include "server/command/operator/why.h"
+#include "server/journal/core/journal.h"
 #include "server/nodes/control/cluster_report.h"
 #include "server/herd/advice.h"
 #include "server/herd/herd_report.h"
@@ -297,21 +298,44 @@ static void info_memory(struct info *info)
                     "mem_cluster_links:0 mem_aof_buffer:0 active_defrag_running:0 lazyfreed_objects:0");
 }
 
+static void info_backups(struct info *info)
+{
+    const struct server_backups *b = &info->server->backups;
+    int64_t began_ms = b->began_ms, took_ms = b->took_ms;
+
+    line(info, "rdb_last_bgsave_status:%s", b->has_failed ? "err" : "ok");
+    /* Changes are not counted between backups. So no script takes an old backup for a current one. */
+    line(info, "rdb_changes_since_last_save:%llu", (unsigned long long)info->store.items);
+    line(info, "rdb_bgsave_in_progress:%d", began_ms != 0);
+    line(info, "rdb_last_save_time:%lld", (long long)b->saved_unix_ms / 1000);
+    line(info, "rdb_last_bgsave_time_sec:%lld", (long long)(took_ms < 0 ? -1 : took_ms / 1000));
+    line(info, "rdb_current_bgsave_time_sec:%lld",
+         (long long)(began_ms == 0 ? -1 : (clock_steady().ms - began_ms) / 1000));
+    line(info, "rdb_saves:%llu", (unsigned long long)b->count);
+}
+
+static void info_journal(struct info *info)
+{
+    struct journal_figures f = journal_figures(info->server->journal);
+
+    line(info, "journal_groups:%llu", (unsigned long long)f.groups);
+    line(info, "journal_bytes:%llu", (unsigned long long)f.bytes);
+    line(info, "journal_large_rewrites:%llu", (unsigned long long)f.puts_of_large);
+    line(info, "journal_self_checks:%llu", (unsigned long long)info->server->copy_checks);
+}
+
 static void info_persistence(struct info *info)
 {
-    constants(info, "loading:0 rdb_last_bgsave_status:ok aof_enabled:0 aof_rewrite_in_progress:0 "
+    constants(info, "loading:0 aof_enabled:0 aof_rewrite_in_progress:0 "
                     "aof_last_bgrewrite_status:ok aof_last_write_status:ok async_loading:0");
-    /* No key is on the disk while the node runs. */
-    line(info, "rdb_changes_since_last_save:%llu", (unsigned long long)info->store.items);
-    constants(info, "rdb_bgsave_in_progress:0");
-    line(info, "rdb_last_save_time:%lld", (long long)info->server->started.ms / 1000);
+    info_backups(info);
     constants(info, "current_cow_peak:0 current_cow_size:0 current_cow_size_age:0 current_fork_perc:0.00 "
-                    "current_save_keys_processed:0 current_save_keys_total:0 rdb_last_bgsave_time_sec:-1 "
-                    "rdb_current_bgsave_time_sec:-1 rdb_saves:0 rdb_last_cow_size:0 "
+                    "current_save_keys_processed:0 current_save_keys_total:0 rdb_last_cow_size:0 "
                     "rdb_last_load_keys_expired:0 rdb_last_load_keys_loaded:0 aof_rewrite_scheduled:0 "
                     "aof_last_rewrite_time_sec:-1 aof_current_rewrite_time_sec:-1 aof_rewrites:0 "
                     "aof_rewrites_consecutive_failures:0 aof_last_cow_size:0 module_fork_in_progress:0 "
                     "module_fork_last_cow_size:0");
+    info_journal(info);
 }
 
 static uint64_t errors_total(struct info *info)

@@ -4,6 +4,7 @@
 
 #include "server/client/batch.h"
 #include "server/command/handlers.h"
+#include "server/command/run.h"
 #include "server/command/tags.h"
 #include "server/options/keep_words.h"
 
@@ -183,7 +184,9 @@ void corral_followed(struct exec *x, struct request *rq)
                                    .drop = drop,
                                    .arg = x,
                                    .moves = moves(x)};
+    enum followed_status status;
     struct follow_answer answer;
+    bool began;
 
     if (is_asked(x, rq)) {
         if (followed != NULL && followed_tell(followed, report.name, x->now, text))
@@ -196,9 +199,11 @@ void corral_followed(struct exec *x, struct request *rq)
         reply_options(x);
         return;
     }
-    if (!read_report(x, rq, &report))
+    if (!read_report(x, rq, &report) || !command_begin_ordered(x, &began)) /* the report may drop groups */
         return;
-    switch (followed != NULL ? followed_report(followed, &report, x->now, &answer) : FOLLOWED_UNKNOWN) {
+    status = followed != NULL ? followed_report(followed, &report, x->now, &answer) : FOLLOWED_UNKNOWN;
+    command_end_ordered(x, began);
+    switch (status) {
     case FOLLOWED_OK:
         if (answer.settles)
             store_settle_drops(x->store, BEGUN_BY_FOLLOWED);

@@ -9,6 +9,7 @@
 #include "server/command/handlers.h"
 #include "server/command/arguments.h"
 #include "server/command/type.h"
+#include "server/journal/core/journal.h"
 #include "server/push/park.h"
 
 static bool wants_type(const struct scan_words *words, const char *type)
@@ -85,6 +86,7 @@ uint64_t key_scan(struct exec *x, uint64_t cursor, struct key_listing *list)
     for (size_t step; count > 0; count -= step) {
         step = count < AT_ONCE ? count : AT_ONCE;
         cursor = store_scan(x->store, x->db, cursor, step, x->now, list_scanned, &visit);
+        journal_see_all(x);
         if (cursor == 0)
             break;
     }

@@ -166,6 +166,7 @@ static bool next_id(struct exec *x, const struct add_words *a, struct stream_id 
 
 static bool add(struct writing *w, struct stream_id id, const struct slice *words, uint32_t pairs)
 {
+    STEP(w->steps, entry, id, words, pairs);
     while (!stream_add(w->image, id, words, pairs))
         if (!stream_grow(w, stream_add_wants(w->image, words, pairs)))
             return false;
@@ -305,7 +306,7 @@ void cmd_xdel(struct exec *x, struct request *rq)
     if (!stream_open(x, &key, &w))
         return;
     for (uint32_t i = 2; i < rq->argc; i++)
-        removed += parse_stream_id(rq->argv[i], 0, &id) && stream_remove(w.image, id);
+        removed += parse_stream_id(rq->argv[i], 0, &id) && stream_drop_entry(&w, id);
     w.changed = removed > 0;
     stream_close(&w, "xdel");
     reply_integer(x, removed);
@@ -377,6 +378,7 @@ void cmd_xsetid(struct exec *x, struct request *rq)
         stream->added = s.added;
     if (!stream_id_is_zero(s.deleted))
         stream_id_keep(stream->deleted, s.deleted);
+    STEP(w.steps, ids, w.image);
     w.changed = true;
     reply_stored(x, stream_close(&w, "xsetid"));
 }

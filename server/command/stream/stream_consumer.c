@@ -53,6 +53,7 @@ bool member_take_over(struct member *m, struct stream_id id, uint64_t delivered,
     }
     row->delivered = halves_of(delivered);
     row->times = stream_times_kept(times);
+    STEP(m->w->steps, pending, m->group, m->consumer, row);
     return true;
 }
 
@@ -96,8 +97,13 @@ void member_has_read(struct member *m, struct stream_id id)
 enum store_status member_close(struct member *m)
 {
     bool in_place = m->w->image != NULL && m->w->image != m->w->run && m->w->made == NULL;
-    enum store_status status = stream_close(m->w, m->is_new ? "xgroup-createconsumer" : NULL);
+    enum store_status status;
 
+    if (m->consumer != NULL && m->w->status == STORE_OK) {
+        STEP(m->w->steps, group, m->group);
+        STEP(m->w->steps, consumer, m->group, m->consumer);
+    }
+    status = stream_close(m->w, m->is_new ? "xgroup-createconsumer" : NULL);
     m->is_stored = status == STORE_OK || in_place;
     return status;
 }

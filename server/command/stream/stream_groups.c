@@ -87,10 +87,11 @@ static bool read_position(struct exec *x, const uint8_t *image, struct slice wor
     return true;
 }
 
-static void set_position(struct stream_group *g, struct stream_id id, uint64_t read)
+static void set_position(struct writing *w, struct stream_group *g, struct stream_id id, uint64_t read)
 {
     stream_id_keep(g->last, id);
     g->read = halves_of(read);
+    STEP(w->steps, group, g);
 }
 
 static void xgroup_create(struct exec *x, struct request *rq)
@@ -116,7 +117,7 @@ static void xgroup_create(struct exec *x, struct request *rq)
         if (!stream_grow(&w, stream_wants(w.image, rq->argv[3].len + STREAM_GROUP_ROOM)))
             break;
     if (g != NULL) {
-        set_position(g, id, c.read);
+        set_position(&w, g, id, c.read);
         w.changed = true;
     }
     reply_stored(x, stream_close(&w, "xgroup-create"));
@@ -135,7 +136,7 @@ static void xgroup_setid(struct exec *x, struct request *rq)
         stream_close(&w, NULL);
         return;
     }
-    set_position(g, id, c.read);
+    set_position(&w, g, id, c.read);
     w.changed = true;
     reply_stored(x, stream_close(&w, "xgroup-setid"));
 }
@@ -148,8 +149,10 @@ static void xgroup_destroy(struct exec *x, struct request *rq)
     if (!open_there(x, rq, &w))
         return;
     g = stream_group_find(w.image, rq->argv[3]);
-    if (g != NULL)
+    if (g != NULL) {
+        STEP(w.steps, no_group, g);
         stream_group_remove(w.image, g);
+    }
     w.changed = g != NULL;
     stream_close(&w, "xgroup-destroy");
     reply_integer(x, g != NULL);
@@ -188,6 +191,7 @@ static void xgroup_delconsumer(struct exec *x, struct request *rq)
         return;
     if ((c = stream_consumer_find(w.image, g, rq->argv[4])) != NULL && !stream_consumer_is_hidden(c)) {
         pending = stream_consumer_pending(w.image, g, c);
+        STEP(w.steps, no_consumer, g, c);
         stream_consumer_remove(w.image, g, c);
         w.changed = true;
     }
@@ -237,7 +241,7 @@ void cmd_xack(struct exec *x, struct request *rq)
         return;
     g = stream_group_find(w.image, rq->argv[2]);
     for (uint32_t i = 3; i < rq->argc && g != NULL; i++)
-        removed += parse_stream_id(rq->argv[i], 0, &id) && stream_pending_remove(w.image, g, id);
+        removed += parse_stream_id(rq->argv[i], 0, &id) && stream_drop_pending(&w, g, id);
     w.changed = removed > 0;
     stream_close(&w, NULL);
     reply_integer(x, removed);
@@ -496,7 +500,7 @@ void cmd_xclaim(struct exec *x, struct request *rq)
         if (stream_has(m.w->image, id))
             count += claim(x, &m, id, &c);
         else
-            stream_pending_remove(m.w->image, m.group, id);
+            stream_drop_pending(m.w, m.group, id);
     }
     reply_array_close(x, mark, count);
     close_claimer(x, &m, mark);
@@ -572,7 +576,7 @@ void cmd_xautoclaim(struct exec *x, struct request *rq)
         if (stream_has(m.w->image, next)) {
             claimed += claim(x, &m, next, &a.claim);
         } else {
-            stream_pending_remove(m.w->image, m.group, next);
+            stream_drop_pending(m.w, m.group, next);
             gone[gone_len++] = next;
         }
         stream_id_up(&next);

@@ -246,6 +246,7 @@ static void reply_history(struct exec *x, struct member *m, struct stream_id id,
             if (reply_stream_one(x, m->w->image, stream_id_kept(row->id))) {
                 row->delivered = halves_of(stream_now(x));
                 row->times = stream_times_kept((uint64_t)row->times + 1);
+                STEP(m->w->steps, pending, m->group, m->consumer, row);
                 m->w->changed = true;
                 continue;
             }

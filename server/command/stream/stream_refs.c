@@ -24,16 +24,16 @@ static bool is_needed(uint8_t *image, struct stream_id id)
     return false;
 }
 
-static void drop_pending(uint8_t *image, struct stream_id id)
+static void drop_pending(struct writing *w, struct stream_id id)
 {
-    for (const struct stream_group *g = NULL; (g = stream_group_next(image, g)) != NULL;)
-        stream_pending_remove(image, stream_group_find(image, stream_group_name(g)), id);
+    for (const struct stream_group *g = NULL; (g = stream_group_next(w->image, g)) != NULL;)
+        stream_drop_pending(w, stream_group_find(w->image, stream_group_name(g)), id);
 }
 
 bool stream_refs_let_go(struct writing *w, enum stream_refs refs, struct stream_id id)
 {
     if (refs == REFS_DROP)
-        drop_pending(w->image, id);
+        drop_pending(w, id);
     return refs != REFS_ACKED || !is_needed(w->image, id);
 }
 
@@ -60,16 +60,26 @@ static bool may_go(void *context, struct stream_id id)
 {
     const struct trimming *t = context;
 
-    return stream_refs_let_go(t->w, t->refs, id);
+    if (!stream_refs_let_go(t->w, t->refs, id))
+        return false;
+    STEP(t->w->steps, no_entry, id);
+    return true;
 }
 
 uint64_t stream_refs_trim(struct writing *w, enum stream_refs refs, const struct stream_trim *trim)
 {
     struct trimming t = {w, refs};
+    uint64_t removed;
 
-    if (refs <= REFS_KEEP)
-        return stream_trim(w->image, trim);
+    if (refs <= REFS_KEEP) {
+        if ((removed = stream_trim(w->image, trim)) > 0)
+            STEP(w->steps, trimmed, w->image);
+        return removed;
+    }
     /* If a group lags behind, each XADD would otherwise look at all entries that it has not read. */
-    return stream_trim_some(w->image, trim, refs == REFS_ACKED ? read_by_all(w->image) : STREAM_ID_MAX,
-                            may_go, &t);
+    removed = stream_trim_some(w->image, trim, refs == REFS_ACKED ? read_by_all(w->image) : STREAM_ID_MAX,
+                               may_go, &t);
+    if (removed > 0)
+        STEP(w->steps, ids, w->image); /* unlike XDEL, trimming does not raise the highest deleted ID */
+    return removed;
 }

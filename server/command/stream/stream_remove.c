@@ -65,14 +65,14 @@ static void remove_entries(struct exec *x, const struct request *rq, const struc
         int result = REMOVED;
 
         parse_stream_id(rq->argv[r->first + i], 0, &id);
-        if (group == NULL ? !stream_has(w.image, id) : g == NULL || !stream_pending_remove(w.image, g, id)) {
+        if (group == NULL ? !stream_has(w.image, id) : g == NULL || !stream_drop_pending(&w, g, id)) {
             reply_integer(x, NO_ENTRY);
             continue;
         }
         if (!stream_refs_let_go(&w, r->refs, id))
             result = STILL_NEEDED;
         else
-            removed |= stream_remove(w.image, id);
+            removed |= stream_drop_entry(&w, id);
         w.changed |= group != NULL || result == REMOVED;
         reply_integer(x, result);
     }

@@ -37,6 +37,22 @@ bool stream_grow(struct writing *w, size_t size)
     return true;
 }
 
+bool stream_drop_entry(struct writing *w, struct stream_id id)
+{
+    if (!stream_remove(w->image, id))
+        return false;
+    STEP(w->steps, no_entry, id);
+    return true;
+}
+
+bool stream_drop_pending(struct writing *w, struct stream_group *group, struct stream_id id)
+{
+    if (!stream_pending_remove(w->image, group, id))
+        return false;
+    STEP(w->steps, no_pending, group, id);
+    return true;
+}
+
 /* Copies a large stream into a smaller block after most of it was removed. If there is no memory, it stays as
  * it is. */
 static void make_anew(struct writing *w)

@@ -20,6 +20,9 @@ void stream_begin(struct writing *w);
 /* Makes the image longer. Returns false if this was refused; w->status contains the reason. Afterwards, all
  * pointers into the image are invalid. */
 bool stream_grow(struct writing *w, size_t size);
+/* Like stream_remove() and stream_pending_remove(), for an open stream. */
+bool stream_drop_entry(struct writing *w, struct stream_id id);
+bool stream_drop_pending(struct writing *w, struct stream_group *group, struct stream_id id);
 /* Stores the changes. `event` is the name of the keyspace event, or NULL if there is none. */
 enum store_status stream_close(struct writing *w, const char *event);
 /* Sends another keyspace event after stream_close(). */

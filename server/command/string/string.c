@@ -281,12 +281,17 @@ static void set_all_or_none(struct exec *x, const struct request *rq)
 
 void cmd_mset(struct exec *x, struct request *rq)
 {
+    bool began;
+
     if (rq->argc % 2 == 0) {
         reply_wrong_arity(x, "mset");
     } else if (rq->argc == 3) {
         set_values(x, rq);
     } else if (!admission_needs_to_be_alone(x, rq)) {
+        if (!command_begin_group(x, rq, 2, &began))
+            return;
         set_all_or_none(x, rq);
+        command_end_ordered(x, began);
     } else if (command_begin_alone(x)) {
         set_all_or_none(x, rq);
         command_end_alone(x);

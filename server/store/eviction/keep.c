@@ -54,6 +54,11 @@ bool keep_has(const struct keep_rules *rules, unsigned db, struct slice name)
     return name.len > 0 && has_bit(rules->first, name.data[0]) && has_prefix(rules, name);
 }
 
+bool keep_may_begin(const struct keep_rules *rules, unsigned db, unsigned byte)
+{
+    return rules->any || has_bit(rules->dbs, db) || has_bit(rules->first, byte);
+}
+
 /* ---- reading the option ---- */
 
 _Static_assert((int)KEEP_DATABASES_MAX == (int)STORE_DATABASES_MAX, "keep_word_read() checks the number");
@@ -110,7 +115,10 @@ bool store_set_keep(struct store *store, struct slice text, const _Atomic uint8_
         return is_empty && older == NULL;
     rules->older = older;
     rules->like = store->keep_like;
+    LOCKED(&store->marks_lock);
+    atomic_store(&store->kept.has_moves, true);
     atomic_store_explicit(&store->keep_rules, rules, memory_order_release);
+    keep_watch_refresh(store);
     for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;) {
         s->keep.rules = rules;
         s->keep.moves = s->index.items > 0;
@@ -197,28 +205,63 @@ static bool is_misplaced(const struct sweep *w, slot_id id, const uint8_t *item,
     return kept != keep_has(s->keep.rules, item_db(shape), name);
 }
 
-/* Moves an item into or out of QUEUE_KEPT. Without memory, it stays where it is until it is stored again. */
-static void move(struct shard *s, const struct found *f)
+bool keep_move(struct shard *s, const struct found *f)
 {
     uint32_t weight = (uint32_t)shard_weight_of(f);
     bool was_kept = shard_is_kept(s, f->ref);
     unsigned to = QUEUE_KEPT;
 
+    if (!is_misplaced(&(struct sweep){.shard = s}, f->place.id, f->item, &f->shape))
+        return false;
     if (was_kept)
         to = s->type != NULL && s->type->queues >= 2 ? s->type->arriving(s->policy, f->hash, weight) : 0;
-    if (shard_move_to_queue(s, f, to) && !was_kept) /* no request has overdrawn for it */
+    if (!shard_move_to_queue(s, f, to)) {
+        s->keep.failed = true;
+        return false;
+    }
+    if (!was_kept) /* no request has overdrawn for it */
         overdraft_keep_existing(s->keep.total, weight);
+    return true;
+}
+
+/* The sweep gives its `drop` only the shard, so this is where it finds the rest. */
+struct keep_mover {
+    keep_moved *moved;
+    void *arg;
+};
+
+static void move(struct shard *s, const struct found *f)
+{
+    const struct keep_mover *mover = s->keep.mover;
+    bool was_kept = shard_is_kept(s, f->ref);
+
+    if (keep_move(s, f) && mover->moved != NULL) {
+        struct found now = shard_at(s, f->place, f->hash);
+
+        mover->moved(mover->arg, s, &now, was_kept);
+    }
+}
+
+bool keep_move_some(struct shard *s, uint32_t items, keep_moved *moved, void *arg)
+{
+    const struct keep_mover mover = {moved, arg};
+    struct sweep sweep = {.shard = s, .goes = is_misplaced, .drop = move};
+    bool goes_on = true;
+
+    s->keep.mover = &mover;
+    while (goes_on && sweep.seen < items)
+        goes_on = sweep_bucket(&sweep, &s->keep.position) == SWEEP_AT_ONCE || s->keep.position != 0;
+    s->keep.mover = NULL;
+    if (!goes_on) {
+        s->keep.moves = s->keep.failed;
+        s->keep.failed = false;
+    }
+    return goes_on;
 }
 
 bool keep_step(struct shard *s, uint32_t items)
 {
-    struct sweep sweep = {.shard = s, .goes = is_misplaced, .drop = move};
-
-    if (__builtin_expect(!s->keep.moves, 1))
+    if (__builtin_expect(!s->keep.moves, 1) || atomic_load(&s->keep.total->is_watched))
         return false;
-    while (s->keep.moves && sweep.seen < items) {
-        sweep_bucket(&sweep, &s->keep.position);
-        s->keep.moves = s->keep.position != 0;
-    }
-    return s->keep.moves;
+    return keep_move_some(s, items, NULL, NULL);
 }

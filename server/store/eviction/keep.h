@@ -11,6 +11,7 @@
 
 #include "server/store/store.h"
 
+struct found;
 struct shard;
 
 /* What a shard knows about kept items. */
@@ -19,7 +20,10 @@ struct shard_keep {
     uint64_t items, weight;         /* those that are in QUEUE_KEPT */
     struct keep_total *total;       /* of all shards */
     bool moves;                     /* items may be in the wrong queue */
+    bool failed;                    /* there was no memory to move one, so all are looked at again */
     uint32_t position;              /* in the order of a scan: the items before it are in the right queue */
+    const struct keep_mover *mover; /* during keep_move_some() */
+    _Atomic uint64_t edited;        /* the hash of the key whose edit is watched, see keep_watch.h. 0: none */
 };
 
 struct keep_total {
@@ -27,6 +31,7 @@ struct keep_total {
     _Atomic unsigned stretch;           /* percent by which weight_max is raised, see store_stretch_keep() */
     _Atomic uint64_t debt_base;         /* weight above this level is debt, see overdraft.h */
     _Atomic int64_t full_ms, logged_ms; /* see keep_full.h. 0: never */
+    _Atomic bool is_watched, has_moves; /* see keep_watch.h */
 };
 
 /* Returns how much the kept items may weigh now. */
@@ -42,11 +47,19 @@ bool keep_may_copy(const struct store *store, unsigned db, uint64_t more);
 /* Returns true if a rule names this key. */
 bool keep_has(const struct keep_rules *rules, unsigned db, struct slice name);
 
+/* Returns true if a rule may name a key that begins with this byte. 0 also stands for the empty key. */
+bool keep_may_begin(const struct keep_rules *rules, unsigned db, unsigned byte);
+
 void keep_free(struct store *store);
 
 /* Call these with the lock of the shard. `more` may be negative. */
 void keep_weighs(struct shard *s, uint64_t more);
-/* Moves some items to the right queue. Returns true if there are more. */
+/* Moves the item to the right queue. Returns false if it stays where it is. */
+bool keep_move(struct shard *s, const struct found *f);
+/* Moves some items, and calls `moved` for each one. Returns true if there are more that can move now. */
+typedef void keep_moved(void *arg, struct shard *s, const struct found *f, bool was_kept);
+bool keep_move_some(struct shard *s, uint32_t items, keep_moved *moved, void *arg);
+/* The same as background work, which is left to the watcher if there is one. */
 bool keep_step(struct shard *s, uint32_t items);
 
 #endif

@@ -1,0 +1,291 @@
+#include "server/journal/backup.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "server/base/disk/frame_file.h"
+#include "server/base/escape.h"
+#include "server/command/handlers.h"
+#include "server/journal/core/journal.h"
+#include "server/push/park.h"
+
+enum {
+    /* If the disk is slower than the clients, so many bytes of changes may wait, or this part of maxmemory.
+     */
+    BACKLOG_MOST = 256 << 20,
+    BACKLOG_PART = 8,
+    WHY_MAX = 200,
+};
+
+struct backup {
+    struct server *server;
+    pthread_mutex_t starting; /* held while a worker looks at `thread`, or starts it */
+    pthread_t thread;
+    bool has_thread;
+    /* While a backup runs, only its thread uses these. */
+    char path[PATH_MAX];
+    struct journal_reader *reader;
+    struct frame_writer file;
+    uint64_t bytes;
+
+    /* Protects the other fields. The journal may be locked first, so do not call it with this lock. */
+    pthread_mutex_t lock;
+    pthread_cond_t woken;
+    bool has_news, must_stop;
+    post_address saver; /* the client whose SAVE waits. 0: none */
+    char why[WHY_MAX];  /* the last backup has failed; empty if it has not */
+};
+
+bool backup_init(struct server *server)
+{
+    struct backup *b = server->backup = calloc(1, sizeof *b);
+
+    if (b == NULL)
+        return false;
+    b->server = server;
+    pthread_mutex_init(&b->starting, NULL);
+    pthread_mutex_init(&b->lock, NULL);
+    pthread_cond_init(&b->woken, NULL);
+    atomic_init(&server->backups.saved_unix_ms, server->started.ms);
+    atomic_init(&server->backups.took_ms, -1);
+    return true;
+}
+
+void backup_stop(struct server *server)
+{
+    struct backup *b = server->backup;
+
+    if (!b->has_thread)
+        return;
+    pthread_mutex_lock(&b->lock);
+    b->must_stop = true;
+    pthread_cond_signal(&b->woken);
+    pthread_mutex_unlock(&b->lock);
+    pthread_join(b->thread, NULL);
+    b->has_thread = false;
+}
+
+void backup_free(struct server *server)
+{
+    struct backup *b = server->backup;
+
+    if (b == NULL)
+        return;
+    backup_stop(server);
+    pthread_cond_destroy(&b->woken);
+    pthread_mutex_destroy(&b->lock);
+    pthread_mutex_destroy(&b->starting);
+    free(b);
+    server->backup = NULL;
+}
+
+/* ---- the thread ---- */
+
+static void wake(void *arg)
+{
+    struct backup *b = arg;
+    LOCKED(&b->lock);
+
+    b->has_news = true;
+    pthread_cond_signal(&b->woken);
+}
+
+/* Returns false if the node stops. */
+static bool wait_for_news(struct backup *b)
+{
+    LOCKED(&b->lock);
+
+    while (!b->has_news && !b->must_stop)
+        pthread_cond_wait(&b->woken, &b->lock);
+    if (!b->has_news)
+        return false;
+    b->has_news = false;
+    return true;
+}
+
+/* A redis.conf names the snapshot of redis here, which may be the only copy of its keys. */
+static const char *why_not_replace(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    struct frame_reader reader;
+    enum frame_file_status status;
+    bool is_foreign;
+
+    if (fd < 0)
+        return errno == ENOENT ? NULL : strerror(errno);
+    status = frame_reader_open(&reader, fd);
+    is_foreign = status == FRAME_FILE_FOREIGN || status == FRAME_FILE_FAILED ||
+                 (status == FRAME_FILE_OK && reader.use != FRAME_FILE_BACKUP);
+    frame_reader_free(&reader);
+    close(fd);
+    return is_foreign ? "there is a file of this name that is no backup; set dbfilename to another name"
+                      : NULL;
+}
+
+/* Returns NULL when the walk has ended, or else why it has failed. */
+static const char *write_frames(struct backup *b)
+{
+    for (bool has_ended = false; !has_ended;) {
+        struct journal_frame *frame = journal_take(b->reader);
+        const char *why;
+
+        if (frame == NULL) {
+            if ((why = journal_failure(b->reader)) != NULL)
+                return why;
+            if (!wait_for_news(b))
+                return "the node stops";
+        } else if (frame_writer_append(&b->file, FILE_FRAME_RECORDS, frame->parts, frame->parts_len)) {
+            has_ended = frame->ends_walk;
+            journal_confirm(b->reader, &frame);
+        } else {
+            why = strerror(errno);
+            journal_reject(b->reader, &frame);
+            return why;
+        }
+    }
+    return NULL;
+}
+
+static const char *write_file(struct backup *b)
+{
+    const struct journal_wish wish = {.walks = true,
+                                      .backlog_max = server_at_most(b->server, BACKLOG_MOST, BACKLOG_PART),
+                                      .wake = wake,
+                                      .arg = b};
+    const char *why = why_not_replace(b->path);
+    instant moment;
+
+    if (why != NULL)
+        return why;
+    if (!frame_writer_create(&b->file, b->path, FRAME_FILE_BACKUP))
+        return strerror(errno);
+    b->reader = journal_subscribe(b->server->journal, &wish);
+    why = b->reader != NULL ? write_frames(b) : strerror(ENOMEM);
+    journal_unsubscribe(&b->reader);
+    moment = clock_now();
+    if (why == NULL && !frame_writer_publish(&b->file, b->path))
+        why = strerror(errno);
+    b->bytes = b->file.size;
+    frame_writer_close(&b->file);
+    if (why == NULL)
+        atomic_store(&b->server->backups.saved_unix_ms, moment.ms);
+    return why;
+}
+
+static void *run(void *arg)
+{
+    struct backup *b = arg;
+    struct server_backups *figures = &b->server->backups;
+    const char *why;
+    int64_t ms;
+
+    pthread_setname_np(pthread_self(), "backup");
+    why = write_file(b);
+    ms = clock_steady().ms - figures->began_ms;
+    if (why == NULL)
+        log_event(LOG_LEVEL_NOTICE, "backup_written", "path=\"%s\" bytes=%llu ms=%lld", LOG_STRING(b->path),
+                  (unsigned long long)b->bytes, (long long)ms);
+    else
+        log_event(LOG_LEVEL_WARNING, "backup_failed", "path=\"%s\" reason=\"%s\"", LOG_STRING(b->path), why);
+    LOCKED(&b->lock);
+    snprintf(b->why, sizeof b->why, "%s", why != NULL ? why : "");
+    figures->took_ms = ms;
+    figures->has_failed = why != NULL;
+    figures->count += why == NULL;
+    figures->began_ms = 0;
+    if (b->saver != 0)
+        post_to(b->server, LETTER_WAKE, NULL, 0, &b->saver, 1);
+    return NULL;
+}
+
+/* ---- commands ---- */
+
+/* Copies the path. Returns NULL, or the error. Without kept keys, a script would take an empty file for a
+ * backup of the node. */
+static const char *read_options(struct server *server, char path[PATH_MAX])
+{
+    const struct options *o = &server->options;
+    LOCKED(&server->options_lock);
+
+    if (o->keep[0] == '\0')
+        return "ERR nothing is saved now: a backup contains only the keys that the option keep names, for "
+               "example keep '*'";
+    if (o->dbfilename[0] == '\0' || strcmp(o->dbfilename, o->save_file) == 0 ||
+        (size_t)snprintf(path, PATH_MAX, "%s", o->dbfilename) >= PATH_MAX)
+        return "ERR nothing is saved now: dbfilename must be the name of a file, and differ from save-file";
+    return NULL;
+}
+
+/* Returns false if it has replied with an error. */
+static bool start(struct exec *x, post_address saver)
+{
+    struct server_backups *figures = &x->server->backups;
+    struct backup *b = x->server->backup;
+    const char *error;
+    LOCKED(&b->starting);
+
+    if (figures->began_ms != 0)
+        return reply_error(x, "ERR Background save already in progress");
+    if ((error = read_options(x->server, b->path)) != NULL)
+        return reply_error(x, "%s", error);
+    if (b->has_thread)
+        pthread_join(b->thread, NULL);
+    if (saver != 0) {
+        pthread_mutex_lock(&b->lock);
+        b->saver = saver;
+        pthread_mutex_unlock(&b->lock);
+    }
+    figures->began_ms = x->steady.ms;
+    if ((b->has_thread = pthread_create(&b->thread, NULL, run, b) == 0))
+        return true;
+    figures->began_ms = 0;
+    return reply_error(x, "ERR nothing is saved now: the system allows no more threads");
+}
+
+void cmd_bgsave(struct exec *x, struct request *rq)
+{
+    if (rq->argc > 2 || (rq->argc == 2 && !slice_is(rq->argv[1], "schedule")))
+        reply_syntax_error(x);
+    else if (start(x, 0))
+        reply_simple(x, "Background saving started");
+}
+
+static bool has_started(const struct exec *x)
+{
+    struct backup *b = x->server->backup;
+    LOCKED(&b->lock);
+
+    return exec_outcome(x) != PARK_FRESH && b->saver == address_of(x->session);
+}
+
+void cmd_save(struct exec *x, struct request *rq)
+{
+    struct backup *b = x->server->backup;
+
+    (void)rq;
+    if (!has_started(x) && !start(x, address_of(x->session)))
+        return;
+    LOCKED(&b->lock);
+    if (x->server->backups.began_ms == 0 && b->why[0] == '\0') {
+        reply_ok(x);
+    } else if (x->server->backups.began_ms == 0) {
+        reply_error(x, "ERR the backup has failed: %s", b->why);
+    } else if (exec_may_park(x) && !session_waits_no_more(x->session)) {
+        exec_park(x, (span){0});
+        x->session->waits_for = "the-disk";
+        return;
+    } else {
+        reply_error(x, "ERR the command has stopped waiting for the disk, so its outcome is unknown");
+    }
+    b->saver = 0;
+}
+
+void cmd_lastsave(struct exec *x, struct request *rq)
+{
+    (void)rq;
+    reply_integer(x, x->server->backups.saved_unix_ms / 1000);
+}

@@ -1,0 +1,425 @@
+/* journal.c - numbers the groups, and copies them into the frames of each reader; see journal.h. */
+#include "server/journal/core/journal.h"
+
+#include <limits.h>
+#include <stdlib.h>
+
+#include "server/base/check.h"
+#include "server/journal/core/journal_inside.h"
+
+static const char no_memory[] = "there is not enough memory";
+
+struct journal *journal_new(struct server *server, journal_libraries *put_libraries)
+{
+    struct journal *j = aligned_alloc(_Alignof(struct journal), sizeof *j);
+
+    if (j == NULL)
+        return NULL;
+    memset(j, 0, sizeof *j);
+    j->server = server;
+    j->put_libraries = put_libraries;
+    atomic_init(&j->settled, UINT64_MAX);
+    pthread_mutex_init(&j->walk_lock, NULL);
+    pthread_mutex_init(&j->lock, NULL);
+    recording_begin(j);
+    return j;
+}
+
+void journal_free(struct journal **journal)
+{
+    struct journal *j = *journal;
+
+    *journal = NULL;
+    if (j == NULL)
+        return;
+    CHECK(j->readers == NULL);
+    for (struct journal_writer *w = j->writers, *next; w != NULL; w = next) {
+        next = w->next;
+        out_free(&w->group.out);
+        out_free(&w->steps);
+        free(w);
+    }
+    pthread_mutex_destroy(&j->walk_lock);
+    pthread_mutex_destroy(&j->lock);
+    free(j);
+}
+
+/* ---- frames. The journal is locked. ---- */
+
+static void frame_free(struct frame *f)
+{
+    if (f->shown.parts != &f->whole)
+        free((void *)(uintptr_t)f->shown.parts);
+    out_free(&f->out);
+    free(f);
+}
+
+static void drop_frames(struct journal_reader *r)
+{
+    while (r->first != NULL) {
+        struct frame *f = r->first;
+
+        r->first = f->next;
+        frame_free(f);
+    }
+    r->last = NULL;
+}
+
+static void has_news(struct journal_reader *r)
+{
+    if (r->sleeps && !atomic_load_explicit(&r->journal->must_wake, memory_order_relaxed))
+        atomic_store_explicit(&r->journal->must_wake, true, memory_order_relaxed);
+}
+
+static void fail(struct journal_reader *r, const char *why)
+{
+    if (r->failure == NULL)
+        r->failure = why;
+    r->walk = WALK_NONE;
+    drop_frames(r);
+    has_news(r);
+}
+
+/* Returns the frame that gets so many more bytes, or NULL if memory is short. */
+static struct frame *frame_for(struct journal_reader *r, size_t bytes)
+{
+    enum { TIME_BYTES = 1 + 2 * RECORD_NUMBER_MAX };
+    struct frame *f = r->last;
+
+    if (f != NULL && !f->shown.ends_walk && out_pending(&f->out) + TIME_BYTES + bytes <= JOURNAL_FRAME_BYTES)
+        return f;
+    if ((f = calloc(1, sizeof *f)) == NULL)
+        return NULL;
+    *(r->last != NULL ? &r->last->next : &r->first) = f;
+    return r->last = f;
+}
+
+static void copy_with_pins(struct out *to, const struct out *from)
+{
+    size_t at = 0;
+
+    for (const struct out_pin *pin = from->pins; pin < from->pins + from->pins_len; at = pin++->at) {
+        out_append(to, from->data + at, pin->at - at);
+        blob_pin(pin->blob);
+        out_blob(to, pin->blob, pin->bytes);
+    }
+    out_append(to, from->data + at, from->len - at);
+}
+
+/* Returns the frame that has got the records, or NULL if the reader has failed. */
+static struct frame *give(struct journal_reader *r, const struct records *records)
+{
+    struct frame *f;
+    size_t before;
+
+    if (r->failure != NULL)
+        return NULL;
+    if (records->out.failed || (f = frame_for(r, out_pending(&records->out))) == NULL) {
+        fail(r, no_memory);
+        return NULL;
+    }
+    before = f->out.len;
+    if (records->first.ms != 0) {
+        if (records->first.ms != f->time.ms)
+            recording_time(&f->out, records->first);
+        f->time = records->last;
+    }
+    copy_with_pins(&f->out, &records->out);
+    f->shown.last = atomic_load_explicit(&r->journal->last, memory_order_relaxed);
+    r->memory_bytes += f->out.len - before;
+    if (f->out.failed)
+        fail(r, no_memory);
+    has_news(r);
+    return r->failure == NULL ? f : NULL;
+}
+
+/* ---- numbers ---- */
+
+/* Call this with the lock, when a bound reader has changed. */
+static void settle(struct journal *j)
+{
+    uint64_t settled = UINT64_MAX, backlog = 0;
+
+    for (const struct journal_reader *r = j->readers; r != NULL; r = r->next) {
+        if (r->is_bound && r->confirmed < settled)
+            settled = r->confirmed;
+        if (r->is_bound && r->group_bytes > backlog)
+            backlog = r->group_bytes;
+    }
+    atomic_store_explicit(&j->backlog, backlog, memory_order_relaxed);
+    atomic_store(&j->settled, settled);
+}
+
+bool journal_is_on(const struct journal *j)
+{
+    return atomic_load_explicit(&j->is_on, memory_order_relaxed);
+}
+
+uint64_t journal_last(const struct journal *j)
+{
+    return atomic_load(&j->last);
+}
+
+uint64_t journal_settled(const struct journal *j)
+{
+    uint64_t settled = atomic_load(&j->settled);
+
+    return settled != UINT64_MAX ? settled : journal_last(j);
+}
+
+uint64_t journal_backlog(const struct journal *j)
+{
+    return atomic_load_explicit(&j->backlog, memory_order_relaxed);
+}
+
+uint64_t journal_take_seen(struct exec *x)
+{
+    struct keep_notes *notes = store_keep_notes(x->local);
+    uint64_t seen = store_wait_for_edits(x->local) ? journal_last(x->server->journal) : notes->seen;
+
+    notes->seen = 0;
+    return seen;
+}
+
+void journal_see_all(struct exec *x)
+{
+    const struct journal *j = x->server->journal;
+    uint64_t last = journal_last(j);
+
+    if (last > atomic_load(&j->settled))
+        store_keep_notes(x->local)->seen = last;
+}
+
+struct journal_figures journal_figures(struct journal *j)
+{
+    LOCKED(&j->lock);
+
+    return j->figures;
+}
+
+/* ---- writers ---- */
+
+struct journal_writer *journal_writer_new(struct journal *j, struct keep_notes *notes)
+{
+    struct journal_writer *w = calloc(1, sizeof *w);
+    LOCKED(&j->lock);
+
+    if (w == NULL) {
+        atomic_fetch_add(&j->last, 1); /* a group that no reader will ever confirm */
+        notes->seen = journal_last(j);
+        for (struct journal_reader *r = j->readers; r != NULL; r = r->next)
+            fail(r, no_memory);
+        return NULL;
+    }
+    w->next = j->writers;
+    j->writers = w;
+    return notes->writer = w;
+}
+
+static void records_clear(struct records *records)
+{
+    out_clear(&records->out, WRITER_KEPT_BYTES);
+    records->first = records->last = (instant){0};
+}
+
+static void mark_places(struct journal *j, struct journal_writer *w, uint64_t number)
+{
+    for (; w->place_words != 0; w->place_words &= w->place_words - 1) {
+        unsigned word = (unsigned)__builtin_ctzll(w->place_words);
+
+        for (uint64_t *bits = &w->places[word]; *bits != 0; *bits &= *bits - 1)
+            atomic_store_explicit(&j->places[word * 64 + (unsigned)__builtin_ctzll(*bits)], number,
+                                  memory_order_release);
+    }
+    if (w->concerns_all)
+        atomic_store(&j->last_of_all, number);
+    w->concerns_all = false;
+}
+
+void journal_append(struct journal *j, struct keep_notes *notes)
+{
+    struct journal_writer *w = notes->writer;
+    uint64_t number, bytes = out_pending(&w->group.out);
+
+    pthread_mutex_lock(&j->lock);
+    number = atomic_load_explicit(&j->last, memory_order_relaxed) + 1;
+    atomic_store_explicit(&j->last, number, memory_order_release);
+    for (struct journal_reader *r = j->readers; r != NULL; r = r->next) {
+        struct frame *f = r->walk != WALK_WANTED ? give(r, &w->group) : NULL;
+
+        if (f == NULL)
+            continue;
+        f->group_bytes += bytes;
+        r->group_bytes += bytes;
+        if (r->wish.backlog_max != 0 && r->memory_bytes > r->wish.backlog_max + r->walk_bytes)
+            fail(r, "the keys change faster than their changes can be written");
+        if (r->is_bound && r->group_bytes > journal_backlog(j))
+            atomic_store_explicit(&j->backlog, r->group_bytes, memory_order_relaxed);
+    }
+    mark_places(j, w, number);
+    j->figures.groups++;
+    j->figures.bytes += bytes;
+    j->figures.puts_of_large += w->puts_of_large;
+    pthread_mutex_unlock(&j->lock);
+    w->puts_of_large = 0;
+    records_clear(&w->group);
+    if (number > atomic_load_explicit(&j->settled, memory_order_relaxed))
+        notes->seen = number;
+}
+
+void journal_append_for(struct journal_reader *r, struct records *records, bool ends_walk)
+{
+    uint64_t bytes = out_pending(&records->out);
+    struct frame *f;
+
+    pthread_mutex_lock(&r->journal->lock);
+    if ((f = give(r, records)) != NULL) {
+        f->walk_bytes += bytes;
+        r->walk_bytes += bytes;
+        f->shown.ends_walk = ends_walk;
+        r->walk = ends_walk ? WALK_NONE : WALK_UNDER_WAY;
+    }
+    pthread_mutex_unlock(&r->journal->lock);
+    records_clear(records);
+}
+
+/* ---- readers ---- */
+
+static void call_worker(struct journal *j)
+{
+    if (!atomic_exchange(&j->has_work, true))
+        worker_wake(j->server->workers[0]);
+}
+
+struct journal_reader *journal_subscribe(struct journal *j, const struct journal_wish *wish)
+{
+    struct journal_reader *r = calloc(1, sizeof *r);
+    LOCKED(&j->walk_lock);
+
+    if (r == NULL)
+        return NULL;
+    *r = (struct journal_reader){
+        .journal = j, .wish = *wish, .walk = wish->walks ? WALK_WANTED : WALK_NONE, .sleeps = true};
+    pthread_mutex_lock(&j->lock);
+    r->confirmed = journal_last(j);
+    r->next = j->readers;
+    j->readers = r;
+    pthread_mutex_unlock(&j->lock);
+    if (!wish->walks && !atomic_exchange(&j->is_on, true))
+        store_watch_kept(j->server->store, true);
+    call_worker(j);
+    return r;
+}
+
+void journal_unsubscribe(struct journal_reader **reader)
+{
+    struct journal_reader *r = *reader, **link;
+    struct journal *j;
+
+    *reader = NULL;
+    if (r == NULL)
+        return;
+    j = r->journal;
+    pthread_mutex_lock(&j->walk_lock);
+    pthread_mutex_lock(&j->lock);
+    for (link = &j->readers; *link != r; link = &(*link)->next)
+        ;
+    *link = r->next;
+    settle(j);
+    pthread_mutex_unlock(&j->lock);
+    pthread_mutex_unlock(&j->walk_lock);
+    drop_frames(r);
+    free(r);
+    atomic_store(&j->has_work, true); /* worker 0 turns the journal off in its next turn */
+}
+
+void journal_bind(struct journal_reader *r, bool is_bound)
+{
+    LOCKED(&r->journal->lock);
+
+    r->is_bound = is_bound;
+    settle(r->journal);
+}
+
+const char *journal_failure(struct journal_reader *r)
+{
+    LOCKED(&r->journal->lock);
+
+    return r->failure;
+}
+
+void journal_wake_readers(struct journal *j)
+{
+    LOCKED(&j->lock);
+
+    atomic_store_explicit(&j->must_wake, false, memory_order_relaxed);
+    for (struct journal_reader *r = j->readers; r != NULL; r = r->next) {
+        if (r->sleeps && (r->first != NULL || r->failure != NULL)) {
+            r->sleeps = false;
+            r->wish.wake(r->wish.arg);
+        }
+    }
+}
+
+/* Returns false if memory is short. */
+static bool show(struct frame *f)
+{
+    size_t most = 2 * f->out.pins_len + 1;
+    struct iovec *parts = most == 1 ? &f->whole : calloc(most, sizeof *parts);
+
+    if (parts == NULL)
+        return false;
+    CHECK(most <= INT_MAX);
+    f->shown.parts = parts;
+    f->shown.parts_len = (size_t)out_iovecs(&f->out, parts, (int)most);
+    f->shown.bytes = out_pending(&f->out);
+    return true;
+}
+
+struct journal_frame *journal_take(struct journal_reader *r)
+{
+    struct journal_frame *shown;
+    struct frame *f;
+
+    pthread_mutex_lock(&r->journal->lock);
+    if ((f = r->first) != NULL && (r->first = f->next) == NULL)
+        r->last = NULL;
+    r->sleeps = f == NULL && r->failure == NULL;
+    pthread_mutex_unlock(&r->journal->lock);
+    if (f == NULL)
+        return NULL;
+    shown = &f->shown;
+    if (!show(f))
+        journal_reject(r, &shown);
+    return shown;
+}
+
+void journal_confirm(struct journal_reader *r, struct journal_frame **frame)
+{
+    struct frame *f = (struct frame *)*frame;
+    struct journal *j = r->journal;
+    bool walks;
+
+    *frame = NULL;
+    pthread_mutex_lock(&j->lock);
+    CHECK(f->shown.last >= r->confirmed);
+    r->confirmed = f->shown.last;
+    r->memory_bytes -= f->out.len;
+    r->group_bytes -= f->group_bytes;
+    r->walk_bytes -= f->walk_bytes;
+    walks = r->walk != WALK_NONE;
+    if (r->is_bound)
+        settle(j);
+    pthread_mutex_unlock(&j->lock);
+    frame_free(f);
+    if (walks)
+        call_worker(j);
+}
+
+void journal_reject(struct journal_reader *r, struct journal_frame **frame)
+{
+    frame_free((struct frame *)*frame);
+    *frame = NULL;
+    LOCKED(&r->journal->lock);
+    fail(r, "a frame could not be kept");
+}

@@ -1,0 +1,107 @@
+/* journal_inside.h - the structs that the files of this folder share.
+ *
+ * A thread takes locks in this order: gate, `walk_lock`, shard, `lock`. */
+#ifndef CORRAL_JOURNAL_INSIDE_H
+#define CORRAL_JOURNAL_INSIDE_H
+
+#include "server/client/state.h"
+#include "server/journal/core/journal.h"
+#include "server/journal/core/record.h"
+#include "server/store/eviction/keep_watch.h"
+
+enum {
+    JOURNAL_PLACES = 4096,
+    WRITER_KEPT_BYTES = 64 * 1024, /* a larger buffer is freed after its use */
+    WALK_AHEAD_BYTES = 4 << 20,    /* a walk pauses while so much of it is not confirmed */
+};
+
+/* Records that are not in a frame yet. The first one lacks its RECORD_TIME, because the frame may have it. */
+struct records {
+    struct out out;
+    instant first, last; /* the times of the first and of the last record. ms 0: they need none */
+};
+
+/* Each thread that changes kept keys has one. */
+struct journal_writer {
+    struct journal_writer *next;
+    struct records group;
+    uint64_t places[JOURNAL_PLACES / 64]; /* one bit for each place of the group's keys */
+    uint64_t place_words;                 /* one bit for each of these words that is not 0 */
+    bool concerns_all;                    /* the group drops keys that it does not name */
+    struct out steps;                     /* of the open edit */
+    uint64_t puts_of_large;               /* see struct journal_figures */
+};
+
+struct frame {
+    struct journal_frame shown; /* must be first */
+    struct frame *next;
+    struct out out;
+    struct iovec whole; /* the only part, if nothing is pinned */
+    instant time;       /* of its last record */
+    uint64_t group_bytes, walk_bytes;
+};
+
+enum walk_state { WALK_NONE, WALK_WANTED, WALK_UNDER_WAY };
+
+/* `lock` protects all fields, except that `walk_lock` protects `cursor`. To change `next`, hold both. */
+struct journal_reader {
+    struct journal_reader *next;
+    struct journal *journal;
+    struct journal_wish wish;
+    struct frame *first, *last; /* those that are not taken */
+    const char *failure;
+    bool is_bound, sleeps;
+    uint64_t confirmed;
+    /* Bytes that are not confirmed: the memory of all frames, those of groups, and those of the walk. */
+    uint64_t memory_bytes, group_bytes, walk_bytes;
+    enum walk_state walk;
+    uint64_t cursor;
+};
+
+struct journal {
+    struct server *server;
+    journal_libraries *put_libraries;
+    _Atomic bool is_on;
+    _Atomic bool has_work; /* for worker 0 */
+    /* Only worker 0 uses these. All moves of items are recorded up to this group; 0: they go on. */
+    uint64_t moved_until;
+    instant moves_rest_until;
+    pthread_mutex_t walk_lock;
+
+    _Alignas(64) pthread_mutex_t lock;
+    struct journal_reader *readers;
+    struct journal_writer *writers;
+    struct journal_figures figures;
+    _Atomic uint64_t last, backlog;
+    _Alignas(64) _Atomic bool must_wake;
+    _Alignas(64) _Atomic uint64_t settled; /* UINT64_MAX: no reader is bound */
+    _Atomic uint64_t last_of_all;          /* the last group that concerns all keys */
+    /* For the keys of each place, the last group that has changed one of them. */
+    _Atomic uint64_t places[JOURNAL_PLACES];
+};
+
+/* ---- journal.c ---- */
+
+struct journal_writer *journal_writer_new(struct journal *j, struct keep_notes *notes);
+/* Returns NULL if memory is short. Then all readers have failed. */
+static inline struct journal_writer *journal_writer_of(struct journal *j, struct keep_notes *notes)
+{
+    return notes->writer != NULL ? notes->writer : journal_writer_new(j, notes);
+}
+/* Gives the writer's group a number, and appends it for all readers. */
+void journal_append(struct journal *j, struct keep_notes *notes);
+/* Appends records of a walk for one reader, and empties them. */
+void journal_append_for(struct journal_reader *reader, struct records *records, bool ends_walk);
+/* Calls `wake` of the readers that wait for frames. */
+void journal_wake_readers(struct journal *j);
+
+/* ---- recording.c ---- */
+
+void recording_begin(struct journal *j);
+/* These add a record. */
+void recording_put(const struct journal *j, struct records *to, struct store_edit *edit);
+void recording_libraries(const struct journal *j, struct records *to);
+void recording_flush_at(const struct journal *j, struct records *to);
+void recording_time(struct out *out, instant now);
+
+#endif

@@ -1,0 +1,319 @@
+/* recording.c - turns changes into records, and collects them in groups; see recording.h. */
+#include "server/journal/core/recording.h"
+
+#include "server/collection/collection.h"
+#include "server/journal/core/journal_inside.h"
+#include "server/journal/core/steps.h"
+
+enum { PINNED_LEAST = 64 * 1024 }; /* shorter values are copied, because a pin may cause a copy later */
+
+/* ---- parts of records ---- */
+
+/* Returns the number by which clients select a database of the store, or -1 if they cannot. */
+static int number_of(struct server *server, unsigned db)
+{
+    if (server_db_is_hidden(server, db))
+        return -1;
+    if (server_db(server, (int)db) == db)
+        return (int)db;
+    for (int i = 0; i < server->options.databases; i++) {
+        if (server_db(server, i) == db)
+            return i;
+    }
+    return -1;
+}
+
+void recording_time(struct out *out, instant now)
+{
+    record_put_number(out, RECORD_TIME);
+    record_put_number(out, (uint64_t)now.ms);
+    record_put_signed(out, since(clock_to_unix(now), now).ms);
+}
+
+static void put_kind_at(struct records *to, enum record_kind kind, instant now)
+{
+    if (to->first.ms == 0)
+        to->first = now;
+    else if (now.ms != to->last.ms)
+        recording_time(&to->out, now);
+    to->last = now;
+    record_put_number(&to->out, kind);
+}
+
+static void put_key(const struct journal *j, struct records *to, enum record_kind kind,
+                    const struct store_edit *e)
+{
+    put_kind_at(to, kind, e->now);
+    record_put_number(&to->out, (uint64_t)number_of(j->server, e->key.db));
+    record_put_text(&to->out, key_slice(&e->key));
+}
+
+static void put_head(struct out *out, struct store_edit *e)
+{
+    struct store_tags tags;
+
+    store_edit_tags(e, &tags);
+    record_put_number(out, (e->expires.ms != 0 ? HEAD_EXPIRES : 0u) | (e->cas != 0 ? HEAD_CAS : 0u) |
+                               (tags.len > 0 ? HEAD_TAGS : 0u) | (e->key_binary ? HEAD_KEY_BINARY : 0u) |
+                               (e->brief ? HEAD_BRIEF : 0u));
+    if (e->expires.ms != 0)
+        record_put_signed(out, since(e->expires, e->now).ms);
+    if (e->cas != 0)
+        record_put_number(out, e->cas);
+    if (tags.len > 0)
+        record_put_number(out, tags.len);
+    for (unsigned i = 0; i < tags.len; i++)
+        out_commit(out, number_put(out_room(out, RECORD_TAG_BYTES), tags.tags[i], RECORD_TAG_BYTES));
+}
+
+/* A pinned string or collection is copied before its next change. A filter is not, so it is copied now. */
+void recording_put(const struct journal *j, struct records *to, struct store_edit *e)
+{
+    struct slice value;
+
+    if (server_db_is_hidden(j->server, e->key.db))
+        return;
+    put_key(j, to, RECORD_PUT, e);
+    put_head(&to->out, e);
+    record_put_number(&to->out, e->state & (ITEM_FILTER | ITEM_COLLECTION));
+    record_put_number(&to->out, e->flags);
+    value = store_edit_value(e);
+    if (e->blob == NULL || e->packed || value.len < PINNED_LEAST || state_is_filter(e->state)) {
+        record_put_text(&to->out, value);
+        return;
+    }
+    record_put_number(&to->out, value.len);
+    blob_pin(e->blob);
+    out_blob(&to->out, e->blob, value);
+}
+
+/* A hash with fields that expire has no count, because its copies remove them at other times. */
+static void put_steps(const struct journal *j, struct journal_writer *w, const struct store_edit *e)
+{
+    const uint8_t *image = state_is_collection(e->state) ? store_edit_value(e).data : NULL;
+    struct out *out = &w->group.out;
+
+    put_key(j, &w->group, RECORD_STEPS, e);
+    record_put_number(out, image != NULL ? image[0] : 0);
+    record_put_number(out, image != NULL && !(image[1] & COLLECTION_TIMED) ? collection_count(image) + 1 : 0);
+    record_put_text(out, (struct slice){w->steps.data, w->steps.len});
+}
+
+void recording_libraries(const struct journal *j, struct records *to)
+{
+    struct out libraries = {0};
+
+    j->put_libraries(j->server, &libraries);
+    record_put_number(&to->out, RECORD_LIBRARIES);
+    record_put_text(&to->out, (struct slice){libraries.data, libraries.len});
+    to->out.failed |= libraries.failed;
+    out_free(&libraries);
+}
+
+void recording_flush_at(const struct journal *j, struct records *to)
+{
+    int64_t at = atomic_load(&j->server->flush_at_ms), left = at - clock_steady().ms;
+
+    put_kind_at(to, RECORD_FLUSH_AT, clock_items());
+    record_put_number(&to->out, at == 0 ? 0 : left > 0 ? (uint64_t)left + 1 : 1);
+}
+
+/* ---- groups ---- */
+
+/* The records of an atomic request wait for its end. */
+static void end_records(struct journal *j, struct keep_notes *notes)
+{
+    if (!notes->is_in_group)
+        journal_append(j, notes);
+}
+
+void journal_begin_group(struct exec *x)
+{
+    store_keep_notes(x->local)->is_in_group = true;
+}
+
+void journal_end_group(struct exec *x)
+{
+    struct keep_notes *notes = store_keep_notes(x->local);
+    const struct journal_writer *w = notes->writer;
+
+    notes->is_in_group = false;
+    if (w != NULL && (w->group.out.len > 0 || w->group.out.failed))
+        journal_append(x->server->journal, notes);
+}
+
+/* ---- what the store reports ---- */
+
+static struct journal_writer *begin_edit(struct journal *j, const struct store_edit *e,
+                                         struct keep_notes *notes)
+{
+    unsigned place = e->key.hash % JOURNAL_PLACES;
+    struct journal_writer *w;
+
+    if (server_db_is_hidden(j->server, e->key.db) || (w = journal_writer_of(j, notes)) == NULL)
+        return NULL;
+    w->places[place / 64] |= UINT64_C(1) << place % 64;
+    w->place_words |= UINT64_C(1) << place / 64;
+    return w;
+}
+
+/* A limit on its age (groups/followed.h) may shorten the life of a brief value at any change. */
+static bool needs_put(const struct journal_writer *w, const struct store_edit *e, unsigned what)
+{
+    bool has_steps = (what & NOTED_STEPS) && w->steps.len > 0 && !w->steps.failed;
+
+    if (e->brief || ((what & NOTED_VALUE) && !(what & NOTED_EXPLAINED)))
+        return true;
+    return (what & (NOTED_VALUE | NOTED_BYTES)) && !has_steps;
+}
+
+static void written(void *arg, struct store_edit *e, unsigned what)
+{
+    struct keep_notes *notes = store_keep_notes(e->local);
+    bool has_new_value = what & (NOTED_VALUE | NOTED_BYTES);
+    struct journal *j = arg;
+    struct journal_writer *w;
+
+    if ((!has_new_value && !(what & NOTED_HEAD)) || (w = begin_edit(j, e, notes)) == NULL)
+        return;
+    if (needs_put(w, e, what)) {
+        w->puts_of_large += notes->had && state_is_typed(e->state) && e->stored.len >= PINNED_LEAST;
+        recording_put(j, &w->group, e);
+    } else {
+        if (has_new_value)
+            put_steps(j, w, e);
+        if ((what & NOTED_HEAD) || e->cas != 0) {
+            put_key(j, &w->group, RECORD_HEAD, e);
+            put_head(&w->group.out, e);
+        }
+    }
+    end_records(j, notes);
+}
+
+static void removed(void *arg, struct store_edit *e)
+{
+    struct keep_notes *notes = store_keep_notes(e->local);
+    struct journal_writer *w = begin_edit(arg, e, notes);
+
+    if (w == NULL)
+        return;
+    put_key(arg, &w->group, RECORD_DROP, e);
+    end_records(arg, notes);
+}
+
+static void wrote(void *arg, struct store_edit *e, size_t offset, struct slice bytes)
+{
+    struct out *steps = steps_begin(e);
+
+    (void)arg;
+    STEP(steps, bytes, offset, bytes);
+}
+
+static uint64_t unsettled(void *arg, uint64_t hash)
+{
+    const struct journal *j = arg;
+    uint64_t settled = atomic_load_explicit(&j->settled, memory_order_relaxed), last, last_of_all;
+
+    if (settled == UINT64_MAX)
+        return 0;
+    last = atomic_load_explicit(&j->places[hash % JOURNAL_PLACES], memory_order_acquire);
+    last_of_all = atomic_load_explicit(&j->last_of_all, memory_order_acquire);
+    last = last > last_of_all ? last : last_of_all;
+    return last > settled ? last : 0;
+}
+
+void recording_begin(struct journal *j)
+{
+    const struct keep_watcher watcher = {
+        .written = written, .removed = removed, .wrote = wrote, .unsettled = unsettled, .arg = j};
+
+    store_set_keep_watcher(j->server->store, &watcher);
+}
+
+/* ---- what commands report ---- */
+
+/* Returns NULL if nothing is recorded. */
+static struct journal_writer *begin_change(struct exec *x, bool concerns_all)
+{
+    struct journal *j = x->server->journal;
+    struct journal_writer *w = journal_is_on(j) ? journal_writer_of(j, store_keep_notes(x->local)) : NULL;
+
+    if (w != NULL)
+        w->concerns_all |= concerns_all;
+    return w;
+}
+
+static void end_change(struct exec *x)
+{
+    end_records(x->server->journal, store_keep_notes(x->local));
+}
+
+void journal_flushed(struct exec *x, unsigned db)
+{
+    struct journal_writer *w = begin_change(x, true);
+
+    if (w == NULL)
+        return;
+    record_put_number(&w->group.out, RECORD_FLUSH);
+    record_put_number(&w->group.out, db == STORE_ALL_DATABASES ? 0 : (uint64_t)number_of(x->server, db) + 1);
+    end_change(x);
+}
+
+void journal_flush_planned(struct exec *x)
+{
+    struct journal_writer *w = begin_change(x, false);
+
+    if (w == NULL)
+        return;
+    recording_flush_at(x->server->journal, &w->group);
+    end_change(x);
+}
+
+void journal_swapped(struct exec *x, unsigned a, unsigned b)
+{
+    struct journal_writer *w = begin_change(x, true);
+
+    if (w == NULL)
+        return;
+    record_put_number(&w->group.out, RECORD_SWAP);
+    record_put_number(&w->group.out, (uint64_t)number_of(x->server, a));
+    record_put_number(&w->group.out, (uint64_t)number_of(x->server, b));
+    end_change(x);
+}
+
+static bool may_concern_kept(const struct exec *x, const struct group_drop *drop)
+{
+    bool may = false;
+
+    for (unsigned i = 0; i < drop->len && !may; i++)
+        may =
+            store_may_watch(x->store, drop->db, drop->kind == GROUP_TAG ? (struct slice){0} : drop->names[i]);
+    return may;
+}
+
+void journal_dropped(struct exec *x, const struct group_drop *drop)
+{
+    struct journal_writer *w = may_concern_kept(x, drop) ? begin_change(x, true) : NULL;
+
+    if (w == NULL)
+        return;
+    record_put_number(&w->group.out, RECORD_GROUPS);
+    record_put_number(&w->group.out, (uint64_t)number_of(x->server, drop->db));
+    record_put_number(&w->group.out, drop->kind);
+    record_put_number(&w->group.out, drop->len);
+    for (unsigned i = 0; i < drop->len; i++)
+        record_put_text(&w->group.out, drop->names[i]);
+    end_change(x);
+}
+
+/* Two workers may change libraries at once. With the lock, the last record has both changes. */
+void journal_libraries_changed(struct exec *x)
+{
+    struct journal_writer *w = begin_change(x, false);
+
+    if (w == NULL)
+        return;
+    LOCKED(&x->server->journal->walk_lock);
+    recording_libraries(x->server->journal, &w->group);
+    end_change(x);
+}

@@ -1,0 +1,299 @@
+#include "server/store/eviction/keep_watch.h"
+
+#include "server/store/dropped.h"
+#include "server/store/edit_inside.h"
+
+enum { SHARD_BITS = 64 }; /* of keep_notes.open_shards */
+
+struct keep_notes *store_keep_notes(struct store_local *local)
+{
+    return &local->notes;
+}
+
+void store_set_keep_watcher(struct store *store, const struct keep_watcher *watcher)
+{
+    store->watcher = *watcher;
+}
+
+void *store_keep_watcher(const struct store *store)
+{
+    return store->watcher.arg;
+}
+
+/* ---- the table ---- */
+
+void keep_watch_refresh(struct store *store)
+{
+    const struct keep_rules *rules = atomic_load(&store->keep_rules);
+    bool watches = rules != NULL && atomic_load(&store->kept.is_watched), moves = store_has_moves(store);
+    uint8_t always = store->copied != NULL ? MARK_COPIED : 0;
+
+    for (unsigned db = 0; db < STORE_DATABASES_MAX; db++) {
+        for (unsigned byte = 0; byte <= UINT8_MAX; byte++) {
+            _Atomic uint8_t *mark = &store->marks[db][byte];
+            uint8_t now = watches && (moves || keep_may_begin(rules, db, byte)) ? always | MARK_KEPT : always;
+
+            if (atomic_load_explicit(mark, memory_order_relaxed) != now) /* pages of zeros use no memory */
+                atomic_store_explicit(mark, now, memory_order_relaxed);
+        }
+    }
+}
+
+void store_watch_kept(struct store *store, bool on)
+{
+    LOCKED(&store->marks_lock);
+
+    atomic_store(&store->kept.is_watched, on);
+    keep_watch_refresh(store);
+}
+
+bool store_may_watch(const struct store *store, unsigned db, struct slice prefix)
+{
+    struct key key = {.data = prefix.data, .len = (uint32_t)prefix.len, .db = (uint8_t)db};
+
+    if (prefix.len == 0)
+        return atomic_load(&store->kept.is_watched) && atomic_load(&store->keep_rules) != NULL;
+    return (marks_of(store, &key) & MARK_KEPT) != 0;
+}
+
+/* ---- reading ---- */
+
+static void look_at_number(const struct store *store, struct store_local *local, uint64_t hash)
+{
+    uint64_t number = store->watcher.unsettled(store->watcher.arg, hash);
+
+    if (number > local->notes.seen)
+        local->notes.seen = number;
+}
+
+/* While items move, a key that is no longer kept counts, too. If its removal were lost in a crash, an old
+ * value would come back. */
+static bool counts(const struct store *store, const struct key *key)
+{
+    return store_keeps(store, key->db, key_slice(key)) || store_has_moves(store);
+}
+
+void keep_watch_read(const struct store *store, struct store_local *local, const struct key *key)
+{
+    uint32_t number = shard_number(store, key->hash);
+
+    if (!counts(store, key))
+        return;
+    racy_fence_acquire(); /* pairs with the fence in keep_watch_begin() */
+    if (atomic_load_explicit(&store->shards[number].keep.edited, memory_order_acquire) == key->hash)
+        local->notes.open_shards |= UINT64_C(1) << number % SHARD_BITS;
+    look_at_number(store, local, key->hash);
+}
+
+bool store_local_met_kept(const struct store_local *local)
+{
+    return (local->notes.seen | local->notes.open_shards) != 0;
+}
+
+bool store_wait_for_edits(struct store_local *local)
+{
+    struct store *store = local->store;
+    uint64_t open = local->notes.open_shards;
+
+    local->notes.open_shards = 0;
+    for (uint32_t i = 0; i < store->shards_len && open != 0; i++) {
+        if (open >> i % SHARD_BITS & 1) {
+            pthread_mutex_lock(&store->shards[i].lock);
+            pthread_mutex_unlock(&store->shards[i].lock);
+        }
+    }
+    return open != 0;
+}
+
+/* ---- edits ---- */
+
+static bool is_reported(const struct shard *s, const struct found *f)
+{
+    return f->ref != 0 && shard_is_kept(s, f->ref) &&
+           state_exists((uint8_t)(f->shape.meta & ITEM_META_STATE));
+}
+
+/* Makes an edit that only shows this item, as it was before it expired. */
+static void view(struct store_local *local, struct shard *s, const struct found *f, instant now,
+                 struct store_edit *e)
+{
+    *e = (struct store_edit){.store = local->store,
+                             .local = local,
+                             .shard = s,
+                             .key = {.data = f->item + f->shape.key_at,
+                                     .len = f->shape.key_len,
+                                     .db = item_db(&f->shape),
+                                     .hash = f->hash},
+                             .now = {INT64_MIN}};
+    remember_place(e, f->place.id, f->ref);
+    edit_show(e, f);
+    e->now = now;
+}
+
+void keep_watch_begin(struct store_edit *e)
+{
+    struct shard *s = e->shard;
+    struct keep_notes *notes = &e->local->notes;
+    bool is_named = s->keep.rules != NULL && keep_has(s->keep.rules, e->key.db, key_slice(&e->key));
+    struct found f;
+
+    if (!is_named && !s->keep.moves)
+        return;
+    f = shard_find(s, &e->key);
+    notes->what = 0;
+    notes->had = is_reported(s, &f);
+    e->marks |= MARK_WATCHED;
+    atomic_store_explicit(&s->keep.edited, e->key.hash, memory_order_relaxed);
+    racy_fence_release();
+}
+
+static void report(struct store_edit *e)
+{
+    const struct keep_watcher *w = &e->store->watcher;
+    const struct keep_notes *notes = &e->local->notes;
+    struct shard *s = e->shard;
+    struct found f = find_for(e);
+    struct store_edit shown;
+
+    if (s->keep.moves && notes->what != 0 && f.ref != 0 && keep_move(s, &f)) {
+        f = find_for(e); /* so the change of a key that has just become a kept one is not lost */
+        edit_show(e, &f);
+    }
+    if (!is_reported(s, &f)) {
+        if (notes->had)
+            w->removed(w->arg, e);
+    } else if (notes->what != 0) {
+        if (!exists(e))
+            view(e->local, s, &f, e->now, &shown);
+        w->written(w->arg, exists(e) ? e : &shown, notes->had ? notes->what : NOTED_VALUE);
+    }
+}
+
+void keep_watch_end(struct store_edit *e)
+{
+    if (store_edit_is_watched(e)) {
+        report(e);
+        atomic_store_explicit(&e->shard->keep.edited, 0, memory_order_release);
+    } else if (!store_has_moves(e->store)) {
+        return;
+    }
+    look_at_number(e->store, e->local, e->key.hash);
+}
+
+/* ---- walking ---- */
+
+struct kept_walk {
+    struct store_local *local;
+    struct shard *shard;
+    instant now;
+    void (*visit)(void *arg, struct store_edit *edit);
+    void *arg;
+    size_t bytes;
+};
+
+static void prefetch_kept(void *arg, slot_id id)
+{
+    const struct shard *s = arg;
+    item_ref ref = index_ref(&s->index, id);
+
+    if (shard_is_kept(s, ref))
+        __builtin_prefetch(segment_item(&s->log, ref));
+}
+
+static bool is_hidden(const struct shard *s, const struct found *f)
+{
+    return shard_hides(s) && dropped_has(s, f->place.id, f->item, &f->shape);
+}
+
+static void visit_slot(void *arg, slot_id id)
+{
+    struct kept_walk *walk = arg;
+    struct shard *s = walk->shard;
+    struct found f = {.ref = index_ref(&s->index, id), .place.id = id};
+    struct store_edit e;
+
+    if (!shard_is_kept(s, f.ref))
+        return;
+    f.item = segment_item(&s->log, f.ref);
+    item_read(f.item, &f.shape);
+    if (!is_reported(s, &f) || is_hidden(s, &f))
+        return;
+    view(walk->local, s, &f, walk->now, &e);
+    walk->visit(walk->arg, &e);
+    walk->bytes += e.stored.len;
+}
+
+/* A cursor is the number of a shard, and a position in the order of a scan. */
+uint64_t store_walk_kept(struct store_local *local, uint64_t cursor, instant now,
+                         void (*visit)(void *arg, struct store_edit *edit), void *arg)
+{
+    enum { BUCKETS = 16, BYTES = 64 * 1024 };
+    struct store *store = local->store;
+    uint32_t number = (uint32_t)(cursor >> 32), at = (uint32_t)cursor, buckets = 0;
+    struct shard *s = &store->shards[number];
+    struct kept_walk walk = {.local = local, .shard = s, .now = now, .visit = visit, .arg = arg};
+    LOCKED(&s->lock);
+
+    do {
+        struct stretch bucket = index_stretch_at(&s->index, at);
+
+        at = s->log.queues[QUEUE_KEPT].oldest != 0 ? bucket.last + 1 : 0;
+        index_visit(&s->index, index_stretch_at(&s->index, at).bucket, prefetch_kept, s);
+        index_visit(&s->index, bucket.bucket, visit_slot, &walk);
+    } while (at != 0 && ++buckets < BUCKETS && walk.bytes < BYTES);
+    number += at == 0;
+    return number < store->shards_len ? (uint64_t)number << 32 | at : 0;
+}
+
+/* ---- moving items after the rules have changed ---- */
+
+bool store_has_moves(const struct store *store)
+{
+    return atomic_load_explicit(&store->kept.has_moves, memory_order_relaxed);
+}
+
+static void report_move(void *arg, struct shard *s, const struct found *f, bool was_kept)
+{
+    const struct kept_walk *walk = arg;
+    const struct keep_watcher *w = &walk->local->store->watcher;
+    struct store_edit e;
+
+    if (!state_exists((uint8_t)(f->shape.meta & ITEM_META_STATE)))
+        return;
+    view(walk->local, s, f, walk->now, &e);
+    if (was_kept)
+        w->removed(w->arg, &e);
+    else if (!is_hidden(s, f))
+        w->written(w->arg, &e, NOTED_VALUE);
+}
+
+enum keep_moves store_move_kept(struct store_local *local, instant now)
+{
+    enum { ITEMS = 64 };
+    struct kept_walk walk = {.local = local, .now = now};
+    struct store *store = local->store;
+
+    for (uint32_t i = 0; i < store->shards_len; i++) {
+        struct shard *s = &store->shards[i];
+        LOCKED(&s->lock);
+
+        if (s->keep.moves) {
+            s->now = now;
+            return keep_move_some(s, ITEMS, report_move, &walk) || !s->keep.moves ? MOVES_MORE : MOVES_STUCK;
+        }
+    }
+    return MOVES_NONE;
+}
+
+void store_end_moves(struct store *store)
+{
+    bool moves = false;
+    LOCKED(&store->marks_lock);
+
+    for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;)
+        moves |= s->keep.moves;
+    if (moves)
+        return;
+    atomic_store(&store->kept.has_moves, false);
+    keep_watch_refresh(store);
+}
