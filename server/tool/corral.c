@@ -23,6 +23,7 @@
 #include "server/tool/pack_try.h"
 #include "server/tool/protect_keys.h"
 #include "server/tool/restart.h"
+#include "server/tool/restore.h"
 #include "server/tool/top.h"
 #include "server/tool/tunnel.h"
 #include "server/tool/up.h"
@@ -42,6 +43,7 @@ static const char usage[] =
     "  protect <glob>     says that these keys are copies of something, in a cluster to all nodes\n"
     "  flush              removes all keys, in a cluster from all nodes\n"
     "  import <host:port> copies all keys from another server\n"
+    "  restore <file>     stores the keys of a backup that BGSAVE has written\n"
     "  follow <database>  deletes keys when their rows change in PostgreSQL, until Ctrl-C\n"
     "  pack-try <host:port> says how much memory the option pack would save at another server\n"
     "\n"
@@ -443,6 +445,8 @@ static const struct verb {
      restart_usage},
     {"import", 2, 3, do_import, false, "the address of the other server", "import redis://old-host:6379",
      import_usage},
+    {"restore", 2, INT_MAX, do_restore, false, "a file that BGSAVE has written", "restore backup.corral",
+     restore_usage},
     {"follow", 2, INT_MAX, do_follow, false, "the address of a database",
      "follow postgres://cache@db/shop --rule 'products: product:{id}'", follow_usage},
     {"pack-try", 2, 2, do_pack_try, false, "the address of a running server", "pack-try 10.0.0.1:6379",

@@ -272,7 +272,7 @@ wrong_values()
     done <"$BATS_TEST_TMPDIR/commands"
 
     # None of these reaches a node.
-    for command in ring drain join forget voters import 'import --follow' up 'up 33' config 'config get' 'config set hz' restart pack-try protect 'protect no' 'protect a;b'; do
+    for command in ring drain join forget voters import 'import --follow' up 'up 33' config 'config get' 'config set hz' restart restore 'restore --replace' pack-try protect 'protect no' 'protect a;b'; do
         # shellcheck disable=SC2086
         run "$CORRAL_BIN/corral" -p 1 $command
         [ "$status" -eq 1 ]

@@ -143,6 +143,7 @@ plays()
 
 @test "the commands of README.md do what it says" { plays README.md; }
 @test "the commands of docs/ARCHITECTURE.md do what it says" { plays docs/ARCHITECTURE.md; }
+@test "the commands of docs/BACKUPS.md do what it says" { plays docs/BACKUPS.md; }
 @test "the commands of docs/BENCHMARKS.md do what it says" { plays docs/BENCHMARKS.md; }
 @test "the commands of docs/CLIENTS.md do what it says" { plays docs/CLIENTS.md; }
 @test "the commands of docs/CLUSTER.md do what it says" { plays docs/CLUSTER.md; }

@@ -9,6 +9,8 @@
 #include "server/command/dump/stream_payload.h"
 #include "server/command/handlers.h"
 #include "server/command/value.h"
+#include "server/filter/bloom.h"
+#include "server/filter/quotient.h"
 
 /* ---- DUMP ---- */
 
@@ -89,18 +91,66 @@ static void reply_with_extras(struct exec *x, struct slice payload, const struct
     reply_bulk(x, (struct slice){tags, (size_t)(end - tags)});
 }
 
+/* Writes the type over its placeholder, and appends the tail. */
+static void finish(struct out *payload, enum payload_type type)
+{
+    uint8_t *room = out_room(payload, PAYLOAD_TAIL);
+
+    if (payload->failed)
+        return;
+    payload->data[0] = (uint8_t)type;
+    out_commit(payload, payload_end(payload->data, room, type));
+}
+
+static enum payload_type put_collection(struct out *payload, const struct reading *r)
+{
+    if (r->image[0] == COLLECTION_LIST) {
+        rdb_write_length(payload, collection_count(r->image));
+        put_list(payload, r);
+        return PAYLOAD_LIST;
+    }
+    if (r->image[0] != COLLECTION_STREAM)
+        return put_members(payload, r);
+    stream_payload_put(payload, r->image);
+    return PAYLOAD_STREAM;
+}
+
+bool dump_put(struct exec *x, const struct key *key, struct out *payload)
+{
+    enum payload_type type = PAYLOAD_STRING;
+    struct store_edit edit;
+    struct reading r;
+    uint8_t state;
+
+    out_append(payload, "", 1);
+    store_edit_begin(x->store, x->local, key, x->now, &edit);
+    state = edit_exists(&edit) ? edit.state : ITEM_NEGATIVE;
+    if (state_shows(state)) {
+        rdb_write_text(payload, store_edit_value(&edit));
+    } else if (state_is_filter(state)) {
+        type = PAYLOAD_FILTER;
+        out_append(payload, store_edit_value(&edit).data, store_edit_value(&edit).len);
+    }
+    store_edit_end(&edit);
+    if (state_is_collection(state)) {
+        if (reading_reopen(x, key, COLLECTION_ANY, &r) != ACCESS_FOUND)
+            return false;
+        type = put_collection(payload, &r);
+        reading_close(&r);
+    }
+    finish(payload, type);
+    return state_exists(state);
+}
+
 /* `extras` is NULL for DUMP. */
 static void reply_payload(struct exec *x, struct out *payload, enum payload_type type,
                           const struct extras *extras)
 {
-    uint8_t *room = out_room(payload, PAYLOAD_TAIL);
-
+    finish(payload, type);
     if (payload->failed) {
         x->out->over |= payload->over;
         x->out->failed = true;
     } else {
-        payload->data[0] = (uint8_t)type;
-        out_commit(payload, payload_end(payload->data, room, type));
         if (extras != NULL)
             reply_with_extras(x, (struct slice){payload->data, payload->len}, extras);
         else
@@ -113,7 +163,7 @@ static void reply_payload(struct exec *x, struct out *payload, enum payload_type
 static void dump_collection(struct exec *x, const struct key *key, const struct extras *extras)
 {
     struct out payload = {.limit = x->out->limit};
-    enum payload_type type = PAYLOAD_LIST;
+    enum payload_type type;
     struct reading r;
 
     if (reading_open(x, key, COLLECTION_ANY, &r) != ACCESS_FOUND) {
@@ -121,15 +171,7 @@ static void dump_collection(struct exec *x, const struct key *key, const struct 
         return;
     }
     out_append(&payload, "", 1); /* placeholder for the type, which is not known yet */
-    if (r.image[0] == COLLECTION_LIST) {
-        rdb_write_length(&payload, collection_count(r.image));
-        put_list(&payload, &r);
-    } else if (r.image[0] == COLLECTION_STREAM) {
-        type = PAYLOAD_STREAM;
-        stream_payload_put(&payload, r.image);
-    } else {
-        type = put_members(&payload, &r);
-    }
+    type = put_collection(&payload, &r);
     reading_close(&r);
     reply_payload(x, &payload, type, extras);
 }
@@ -296,11 +338,23 @@ static bool put(void *arg, const struct payload_member *m)
     return sound;
 }
 
+static bool read_filter(struct restore *r, struct slice payload)
+{
+    size_t len = payload.len - 1 - PAYLOAD_TAIL;
+
+    r->kind = VALUE_STRING;
+    r->value.state = ITEM_FILTER;
+    return put_string(r, (struct slice){payload.data + 1, len}) &&
+           (bloom_is_sound(r->text, len) || quotient_is_sound(r->text, len));
+}
+
 static bool read_payload(struct restore *r, struct slice payload)
 {
     const struct payload_sink sink = {.arg = r, .begin = begin, .put = put};
     bool sound;
 
+    if (r->has_extras && payload_type(payload) == PAYLOAD_FILTER)
+        return read_filter(r, payload);
     if (!stream_payload_is(payload))
         return payload_read(payload, &sink);
     begin(r, VALUE_STREAM);

@@ -26,6 +26,7 @@ enum payload_type {
     PAYLOAD_HASH_TIMED_PACKED = 25,
     PAYLOAD_STREAM_8_6 = 26,
     PAYLOAD_STREAM_8_8 = 27,
+    PAYLOAD_FILTER = 200,    /* only Corral has it, for RESTORE with ITEM: the filter as it is stored */
     PAYLOAD_FUNCTIONS = 245, /* in the payload of FUNCTION DUMP, this comes before the text of each library */
 };
 enum { PAYLOAD_TAIL = 10 };
