@@ -1,0 +1,122 @@
+# docs/KUBERNETES.md explains the chart.
+
+image:
+  # Build server/deploy/Containerfile, and push the image to your registry.
+  repository: corral
+  # If empty, the version of the chart.
+  tag: ""
+  pullPolicy: ""
+  pullSecrets: []
+
+# 1 is a single node, and 3 or more are a cluster. A release cannot change from one kind to the other.
+replicas: 3
+
+# A node uses seven eighths of the memory limit as maxmemory.
+resources:
+  requests: {cpu: "1", memory: 2Gi}
+  limits: {memory: 2Gi}
+
+password:
+  # A Secret of yours. If empty, the chart makes one with a random password, which upgrades keep.
+  secret: ""
+  # A key that ends in .conf holds lines of the configuration instead, for example `requirepass ...` or `user ...`.
+  key: password
+
+# The key by which the nodes recognise each other, from `corral keygen`.
+clusterKey:
+  # A Secret of yours. If empty, the chart makes one with a random key, which upgrades keep.
+  secret: ""
+  key: cluster.key
+
+# Keys that are never evicted, for example ["session:*", "db:1"].
+keep: []
+# Keys that have a second copy at another node: no, yes, kept, or a list of patterns.
+standby: "no"
+# A single node writes each change of a kept key to its volume. This needs replicas: 1, keep and persistence.
+appendonly: false
+appendfsync: ""
+# Further lines of the configuration. docs/OPTIONS.md has all options.
+config: ""
+
+# A volume for each node. With it, the keys also survive if all nodes stop as planned. Kubernetes lets you choose
+# this only when you install the release.
+persistence:
+  enabled: false
+  # At least the memory limit, and three times that with appendonly.
+  size: 8Gi
+  storageClass: ""
+
+zones:
+  # Spreads the pods over the zones, and tells each node its zone. The second needs Kubernetes 1.35.
+  enabled: false
+  # With DoNotSchedule, a pod waits rather than join a zone that has more than its share.
+  whenUnsatisfiable: ScheduleAnyway
+
+tls:
+  enabled: false
+  # Either cert-manager issues the certificate ...
+  issuer:
+    name: ""
+    kind: Issuer
+    group: cert-manager.io
+  # ... for the Services and pods, and for these names, ...
+  dnsNames: []
+  # ... or it is in this Secret, as tls.crt and tls.key.
+  secret: ""
+  # Whether the ports also accept clients without TLS.
+  allowPlain: false
+  # Whether clients need a certificate that the Secret's ca.crt has signed.
+  authClients: false
+
+# For clients that are set up for redis Sentinel: port 26379, and 26479 for those that ask for a replica.
+sentinel:
+  enabled: false
+  name: mymaster
+  # The password that clients send to this port. If the Secret is empty, they send none.
+  password:
+    secret: ""
+    key: password
+
+monitoring:
+  # A ServiceMonitor and a PrometheusRule for the Prometheus Operator.
+  serviceMonitor: false
+  alerts: false
+  interval: 30s
+  # The labels by which your Prometheus selects these two, for example {release: kube-prometheus-stack}.
+  labels: {}
+  # A ConfigMap with the label grafana_dashboard, which Grafana's sidecar loads.
+  dashboard: false
+
+# Only the nodes reach each other's cluster ports. Both lists have the form of `from` in a NetworkPolicy.
+networkPolicy:
+  enabled: false
+  # Who may use the cache: all pods of this namespace.
+  clients:
+    - podSelector: {}
+  # Who may read the metrics: all pods of all namespaces.
+  monitors:
+    - namespaceSelector: {}
+
+# Enough for cluster-drain-timeout and shutdown-timeout. Raise it if you raise these.
+terminationGracePeriodSeconds: 150
+# These satisfy the Pod Security level `restricted`. If your platform assigns ids, set the three ids to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65534
+  runAsGroup: 65534
+  fsGroup: 65534
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+
+clusterDomain: cluster.local
+# The name of all objects. If empty, it is the release's name, with -corral behind it unless it contains that word.
+fullnameOverride: ""
+podLabels: {}
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""
+# For files that `config` names, for example an aclfile.
+extraVolumes: []
+extraVolumeMounts: []

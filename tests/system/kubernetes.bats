@@ -1,0 +1,206 @@
+#!/usr/bin/env bats
+# The Helm chart and the plain manifest. A real API server judges the objects. There is no kubelet, so
+# kubernetes/kubelet.py runs the pods.
+
+setup()
+{
+    load helper
+    CHART=$CORRAL_ROOT/server/deploy/chart
+    EVERYTHING=(-f "$BATS_TEST_DIRNAME/kubernetes/everything.yaml")
+    SINGLE=(--set 'replicas=1,appendonly=true,persistence.enabled=true,keep={job:*}')
+    # helm and kubectl must not find a real cluster of the person who runs the tests.
+    export KUBECONFIG=$BATS_TEST_TMPDIR/kubeconfig HOME=$BATS_TEST_TMPDIR
+    unset KUBERNETES_SERVICE_HOST "${!HELM_@}"
+    cd "$BATS_TEST_TMPDIR" || return
+}
+
+teardown()
+{
+    local pid
+
+    # An API server takes up to a minute to stop, and nothing of its state is needed.
+    for pid in "${CONTROL_PLANE[@]}"; do
+        kill -KILL "$pid" 2>/dev/null || true
+    done
+    [ -n "${BATS_TEST_COMPLETED:-}" ] || tail -n 5 "$BATS_TEST_TMPDIR"/*.log || true
+    stop_all
+}
+
+# Debian does not have these programs, so they may be missing even with MISSING_FAILS.
+wants()
+{
+    local program
+
+    for program; do
+        type -P "$program" >/dev/null || skip "it needs $program, which conda-forge has (see .ci/run)"
+    done
+}
+
+render()
+{
+    helm template cache "$CHART" --namespace shop "$@"
+}
+
+# run_pods STORY OBJECTS: see kubernetes/pods.py. All its processes end with it.
+run_pods()
+{
+    python3 -c 'import redis, yaml' || skip "python3-redis or python3-yaml is not installed"
+    needs ip
+    ! sanitized || skip "the pods have no place for the reports of a sanitizer"
+    unshare --mount --net ip link add pods type bridge || skip "this user cannot make network namespaces"
+    CORRAL_BIN=$CORRAL_BIN CORRAL_ROOT=$CORRAL_ROOT PYTHONDONTWRITEBYTECODE=1 \
+        unshare --mount --net --pid --fork --kill-child --mount-proc \
+        python3 "$BATS_TEST_DIRNAME/kubernetes/pods.py" "$1" "$2" "$BATS_TEST_TMPDIR" 3>&-
+}
+
+in_background()
+{
+    "$@" >"$1.log" 2>&1 3>&- &
+    CONTROL_PLANE+=("$!")
+}
+
+# The operators are not here, so their kinds are defined without a schema.
+define_kind() # GROUP KIND
+{
+    kubectl create -f - <<END
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: ${2,,}s.$1}
+spec:
+  group: $1
+  scope: Namespaced
+  names: {kind: $2, plural: ${2,,}s}
+  versions:
+    - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
+END
+}
+
+# Starts etcd, an API server and the controller of StatefulSets. The namespace shop allows only restricted pods.
+start_control_plane()
+{
+    local port token=$RANDOM$RANDOM$RANDOM$RANDOM
+
+    port=$(free_port 3)
+    openssl genrsa -out accounts.key 2048
+    echo "$token,tester,1,system:masters" >tokens.csv
+    in_background etcd --data-dir etcd --listen-client-urls "http://127.0.0.1:$port" --advertise-client-urls "http://127.0.0.1:$port" \
+        --listen-peer-urls "http://127.0.0.1:$((port + 1))" --initial-advertise-peer-urls "http://127.0.0.1:$((port + 1))" \
+        --initial-cluster "default=http://127.0.0.1:$((port + 1))"
+    in_background kube-apiserver --etcd-servers "http://127.0.0.1:$port" --bind-address 127.0.0.1 --secure-port $((port + 2)) \
+        --advertise-address 127.0.0.1 --endpoint-reconciler-type none --service-cluster-ip-range 10.96.0.0/24 \
+        --cert-dir certificates --token-auth-file tokens.csv --authorization-mode RBAC --service-account-issuer test \
+        --service-account-key-file accounts.key --service-account-signing-key-file accounts.key \
+        --feature-gates PodTopologyLabelsAdmission=true
+    (umask 077 && cat >"$KUBECONFIG") <<END
+apiVersion: v1
+kind: Config
+clusters: [{name: test, cluster: {server: "https://127.0.0.1:$((port + 2))", certificate-authority: $PWD/certificates/apiserver.crt}}]
+users: [{name: test, user: {token: "$token"}}]
+contexts: [{name: test, context: {cluster: test, user: test, namespace: shop}}]
+current-context: test
+END
+    eventually curl -sf --noproxy '*' --cacert certificates/apiserver.crt -H "Authorization: Bearer $token" \
+        "https://127.0.0.1:$((port + 2))/readyz"
+    in_background kube-controller-manager --kubeconfig "$KUBECONFIG" --secure-port 0 --leader-elect=false \
+        --controllers statefulset,serviceaccount
+    kubectl create namespace shop
+    kubectl label namespace shop pod-security.kubernetes.io/enforce=restricted
+    define_kind cert-manager.io Certificate
+    define_kind monitoring.coreos.com ServiceMonitor
+    define_kind monitoring.coreos.com PrometheusRule
+}
+
+has_pods() # APP COUNT
+{
+    [ "$(kubectl get pods -l "app=$1" -o name | wc -l)" = "$2" ]
+}
+
+was_refused() # APP
+{
+    kubectl get events --field-selector "involvedObject.name=$1" | grep 'violates PodSecurity "restricted'
+}
+
+# bats test_tags=long
+@test "an API server with Pod Security restricted accepts the chart and the manifest, and creates their pods" {
+    wants helm kubectl etcd kube-apiserver kube-controller-manager
+    start_control_plane
+    helm install lax "$CHART" --set podSecurityContext.seccompProfile=null
+    helm install plain "$CHART"
+    helm install single "$CHART" "${SINGLE[@]}"
+    helm install cache "$CHART" "${EVERYTHING[@]}"
+    kubectl apply --validate=strict --warnings-as-errors -f "$CORRAL_ROOT/server/deploy/kubernetes.yaml"
+    render "${EVERYTHING[@]}" --set fullnameOverride=strict | kubectl create --dry-run=server --validate=strict --warnings-as-errors -f -
+    eventually has_pods plain-corral 3
+    eventually has_pods single-corral 1
+    eventually has_pods cache-corral 3
+    eventually has_pods corral 3
+    eventually was_refused lax-corral
+    has_pods lax-corral 0
+
+    # A pod gets the zone of its machine.
+    kubectl create -f - <<<'{"apiVersion": "v1", "kind": "Node",
+        "metadata": {"name": "machine", "labels": {"topology.kubernetes.io/zone": "asia-northeast1-a"}}}'
+    kubectl create --raw /api/v1/namespaces/shop/pods/cache-corral-0/binding -f - <<<'{"apiVersion": "v1", "kind": "Binding",
+        "metadata": {"name": "cache-corral-0"}, "target": {"kind": "Node", "name": "machine"}}'
+    is asia-northeast1-a kubectl get pod cache-corral-0 -o 'jsonpath={.metadata.labels.topology\.kubernetes\.io/zone}'
+
+    # An upgrade keeps the random secrets, and cannot turn a cluster into a single node.
+    secrets=$(kubectl get secret plain-corral-auth -o 'jsonpath={.data}')
+    helm upgrade plain "$CHART" --set replicas=4
+    is "$secrets" kubectl get secret plain-corral-auth -o 'jsonpath={.data}'
+    eventually has_pods plain-corral 4
+    run -1 helm upgrade plain "$CHART" --set replicas=1
+    [[ $output == *"a single node and a cluster"* ]]
+}
+
+@test "the pods of the plain manifest are a cluster" {
+    run_pods manifest "$CORRAL_ROOT/server/deploy/kubernetes.yaml"
+}
+
+# bats test_tags=long
+@test "the pods of the chart serve all kinds of clients with TLS, and keep their keys when they are replaced" {
+    wants helm
+    render "${EVERYTHING[@]}" >objects.yaml
+    run_pods everything objects.yaml
+}
+
+@test "the plain manifest is what make manifest writes" {
+    wants helm
+    "$CORRAL_ROOT/server/deploy/plain-manifest" | diff "$CORRAL_ROOT/server/deploy/kubernetes.yaml" -
+}
+
+@test "the chart has the version of the programs" {
+    version=$("$CORRAL_BIN/corrald" --version | cut -d ' ' -f 2)
+    grep -x "version: $version" "$CHART/Chart.yaml"
+    grep -x "appVersion: \"$version\"" "$CHART/Chart.yaml"
+}
+
+@test "the chart refuses values that cannot work" {
+    wants helm
+    while IFS='|' read -r values reason; do
+        run -1 render --set "$values"
+        [[ $output == *"$reason"* ]] || { echo "$values: $output"; false; }
+    done <<'END'
+replicas=2|two nodes stop serving
+replica=5|replica
+appendonly=true,persistence.enabled=true,keep={a*}|appendonly needs replicas: 1
+appendonly=true,replicas=1,keep={a*}|persistence.enabled
+standby=yes,replicas=1|standby needs
+tls.enabled=true|needs either
+tls.secret=mine|tls.enabled is false
+tls.enabled=true,tls.secret=mine,fullnameOverride=a-name-of-thirty-characters-ab|is too long
+monitoring.alerts=true|needs monitoring.serviceMonitor
+END
+}
+
+@test "the alerts of the chart are valid, and see only the nodes of their release" {
+    wants helm
+    needs promtool
+    render "${EVERYTHING[@]}" --show-only templates/monitoring.yaml | sed -n '/^  groups:/,/^---/s/^  //p' >rules.yml
+    promtool check rules rules.yml
+    is "$(grep -c 'alert:' "$CHART/monitoring/alerts.yml")" grep -c 'alert:' rules.yml
+    grep -F 'up{job="cache-corral",namespace="shop"} == 0' rules.yml
+    grep -F 'rate(corral_oom_refused_total{job="cache-corral",namespace="shop"}[5m])' rules.yml
+    # A metric that has labels in alerts.yml would get two selectors, and promtool would refuse it.
+    not grep -F 'job="corral"' rules.yml
+}
