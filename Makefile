@@ -13,13 +13,13 @@ endif
 .SUFFIXES:
 .PHONY: all deps run test test-long test-size sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-cluster bench-eviction placement \
         lab docs install \
-        deb clean help
+        deb dist manifest test-bats clean help FORCE
 
 DEPS_BUILD = gcc libc6-dev make pkg-config libjemalloc-dev libxxhash-dev libhiredis-dev libcurl4-openssl-dev \
              libsodium-dev uthash-dev zlib1g-dev libzstd-dev liblua5.1-0-dev lua-bitop-dev libssl-dev \
              libmicrohttpd-dev
-DEPS_TEST  = libcmocka-dev redis-server redis-tools memcached libmemcached-tools zstd \
-             netcat-openbsd iproute2 nftables python3 curl openssl postgresql
+DEPS_TEST  = libcmocka-dev bats redis-server redis-tools memcached libmemcached-tools zstd \
+             netcat-openbsd iproute2 nftables python3 python3-yaml man-db curl openssl postgresql
 # The client libraries for tests/clients. The tests install those from npm. Packages that a release does not have are skipped.
 DEPS_CLIENTS = python3-redis python3-pymemcache python3-pylibmc python3-django python3-django-redis python3-limits python3-dogpile.cache \
                python3-celery python3-rq python3-channels-redis python3-tooz ruby-sidekiq \
@@ -28,14 +28,19 @@ DEPS_CLIENTS = python3-redis python3-pymemcache python3-pylibmc python3-django p
                libredis-perl libcache-memcached-perl prometheus-redis-exporter python3-prometheus-client
 # podman and the packages behind it are for tests/system/compose.bats.
 DEPS_TOOLS = clang clang-format clang-tidy cppcheck libclang-rt-14-dev debhelper \
-             podman runc netavark aardvark-dns iptables docker-compose
-# `make deps run` and `make deps lab` do not need the linters of tests/lint/scripts.
-ifeq ($(filter run lab,$(MAKECMDGOALS)),)
-DEPS_TOOLS += shellcheck shfmt flake8 mypy nodejs
-endif
+             podman runc netavark aardvark-dns iptables docker-compose shellcheck shfmt flake8 mypy nodejs
 # These packages take 800 MB, for a dozen tests. prometheus contains promtool.
 ifeq ($(DEPS),all)
 DEPS_TOOLS += chromium lintian prometheus
+endif
+# If the other targets only build or run Corral, `deps` leaves out the tests. `run` gets the clients that README uses.
+BUILD_GOALS = all run lab install deb
+ifneq ($(filter $(BUILD_GOALS),$(MAKECMDGOALS)),)
+ifeq ($(filter-out deps $(BUILD_GOALS),$(MAKECMDGOALS))$(DEPS),)
+DEPS_TEST = $(if $(filter run,$(MAKECMDGOALS)),redis-tools netcat-openbsd)
+DEPS_CLIENTS =
+DEPS_TOOLS = $(if $(filter deb,$(MAKECMDGOALS)),debhelper)
+endif
 endif
 
 help: ## list all targets
@@ -48,13 +53,13 @@ help: ## list all targets
 
 # Debian starts redis-server, memcached and PostgreSQL when it installs them, but the nodes need the ports. So services that were
 # not there before are masked during the installation, and disabled.
-deps: ## install what you need to build and test Corral (Debian and Ubuntu)
+deps: ## install what you need to build and test Corral (Debian and Ubuntu). `make deps run` or `make deps all` omits the tests
 	@if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then \
 	    echo "make deps works only on Debian and Ubuntu. On this system, install the equivalents of these packages:"; \
 	    echo "  to build: $(DEPS_BUILD)"; \
-	    echo "  to test:  $(DEPS_TEST)"; \
-	    echo "  to test with other people's clients: $(DEPS_CLIENTS)"; \
-	    echo "  to lint, to fuzz, and to test with containers: $(DEPS_TOOLS)"; \
+	    $(if $(DEPS_TEST),echo "  to test:  $(DEPS_TEST)";) \
+	    $(if $(DEPS_CLIENTS),echo "  to test with other people's clients: $(DEPS_CLIENTS)";) \
+	    $(if $(DEPS_TOOLS),echo "  other tools: $(DEPS_TOOLS)";) \
 	    exit 0; \
 	fi; \
 	installed=" $$(dpkg-query -W -f '$${db:Status-Status}:$${Package} ' \
@@ -104,7 +109,7 @@ deps: ## install what you need to build and test Corral (Debian and Ubuntu)
 
 # ---- configuration ----------------------------------------------------
 
-ifneq ($(filter-out help clean lint-scripts,$(or $(MAKECMDGOALS),all)),)
+ifneq ($(filter-out help clean lint-scripts dist manifest,$(or $(MAKECMDGOALS),all)),)
 include config.mk
 endif
 # When ./configure has to run again, it keeps the compiler and the flags of its last run.
@@ -247,16 +252,23 @@ $(LIB): $(LIB_OBJECTS)
 	@rm -f $@
 	$(call SAY,ar)ar rcs $@ $^
 
-$(BIN)/corrald: $(NODE_OBJECTS) $(LIB)
+# The commit that --version shows. A tarball has it in a file. Without both, `make COMMIT=...` can name it.
+COMMIT := $(shell { [ -e .git ] && git rev-parse --short=8 HEAD || grep -x '[0-9a-f]*' server/deploy/COMMIT | cut -c 1-8; } 2>/dev/null)
+VERSION_OBJECT := $(OBJ)/version_with_commit.o
+$(VERSION_OBJECT): server/base/process/version.c config.mk $(if $(filter =$(COMMIT),=$(file <$(OBJ)/commit)),,FORCE)
+	$(call SAY,cc)$(CC) $(CPPFLAGS) $(CFLAGS) $(if $(COMMIT),-DCORRAL_COMMIT='"$(COMMIT)"') -c -o $@ $<
+	@echo $(COMMIT) >$(OBJ)/commit
+
+$(BIN)/corrald: $(NODE_OBJECTS) $(VERSION_OBJECT) $(LIB)
 	$(call SAY,link)$(CC) $(LDFLAGS) -o $@ $^ $(HIREDIS_LIBS) $(LIBS)
 
-$(BIN)/corral: $(TOOL_OBJECTS) $(LIB)
+$(BIN)/corral: $(TOOL_OBJECTS) $(VERSION_OBJECT) $(LIB)
 	$(call SAY,link)$(CC) $(LDFLAGS) -o $@ $^ $(HIREDIS_LIBS) $(LIBS)
 
-$(BIN)/corral-load: $(LOAD_OBJECTS) $(LIB)
+$(BIN)/corral-load: $(LOAD_OBJECTS) $(VERSION_OBJECT) $(LIB)
 	$(call SAY,link)$(CC) $(LDFLAGS) -o $@ $^ $(ZLIB_LIBS) $(ZSTD_LIBS) $(LIBS)
 
-$(BIN)/corral-sim: $(SIM_OBJECTS) $(LIB)
+$(BIN)/corral-sim: $(SIM_OBJECTS) $(VERSION_OBJECT) $(LIB)
 	$(call SAY,link)$(CC) $(LDFLAGS) -o $@ $^ $(ZLIB_LIBS) $(ZSTD_LIBS) $(LIBS)
 
 # This library is loaded into other programs, so it must not need any other library.
@@ -357,6 +369,11 @@ test: all $(CHOSEN_PROGRAMS) $(if $(CHOSEN_FILES),$(CHAOS) $(OBJ)/fast_clock.so)
 	fi
 	@CORRAL_BIN="$(CURDIR)/$(BIN)" OBJ="$(OBJ)" VARIANT="$(VARIANT)" ONLY="$(ONLY)" \
 	    $(TEST_RUNNER) tests/run $(CHOSEN_PROGRAMS) $(CHOSEN_FILES)
+
+# tests/bats plays the files of `make test`. These show that they still work with bats itself.
+BATS_FILES ?= $(patsubst %,tests/system/%.bats,crash filters install)
+test-bats: all ## play a few quick files of the system tests with the real bats: BATS_FILES=...
+	@CORRAL_BIN="$(CURDIR)/$(BIN)" CORRAL_ROOT="$(CURDIR)" VARIANT="$(VARIANT)" bats --tap $(BATS_FILES)
 
 test-size: all ## test with a million keys, and with collections of a million members (some minutes)
 	@CORRAL_BIN="$(CURDIR)/$(BIN)" CORRAL_ROOT="$(CURDIR)" tests/bats $(if $(ONLY),-f "$(ONLY)") tests/size/size.bats
@@ -499,22 +516,30 @@ lint: config.mk lint-scripts ## check the format, the scripts, the layers, the f
 
 # ---- installing -------------------------------------------------------
 
-# Makes a manual page from the output of --help.
-manual_page = { printf '.TH %s 1\n.SH NAME\n%s \\- part of the Corral cache\n.SH DESCRIPTION\n.nf\n' $(1) $(1); \
-	$(BIN)/$(1) --help | sed -e 's/[\\]/\\e/g' -e 's/-/\\-/g' -e "s/^[.']/\\\\\&&/"; \
-	printf '.fi\n.SH SEE ALSO\n.BR corrald (8)\n'; }
+SHARE = $(DESTDIR)$(PREFIX)/share
+# The manual keeps its folders, so that its links work.
+MANUAL = README.md CONTRIBUTING.md $(shell find docs -type f ! -name '*.sh') $(shell find bench cluster server tests -name '*.md' ! -path '*/node_modules/*')
+DEPLOY = compose.yaml kubernetes.yaml Containerfile $(shell cd server/deploy && find chart -type f)
+# copy_files FROM,TO,PATHS
+copy_files = tar -C $(1) -c --mode=u=rw,go=r $(3) | (umask 022 && tar -C $(2) -x --no-same-owner)
 
 # If there is a configuration already, it stays, and the new sample gets the name corral.conf.new.
-install: all ## install the programs, the manual page, a configuration and a systemd unit (DESTDIR, PREFIX)
-	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/share/man/man1 $(DESTDIR)$(PREFIX)/share/man/man8 \
-	    $(DESTDIR)$(SYSCONFDIR)/corral $(DESTDIR)$(PREFIX)/lib/systemd/system
+install: all ## install the programs, the manual, a configuration and a systemd unit (DESTDIR, PREFIX)
+	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(SYSCONFDIR)/corral $(DESTDIR)$(PREFIX)/lib/systemd/system \
+	    $(addprefix $(SHARE)/,man/man1 man/man8 bash-completion/completions corral/monitoring doc/corral/server)
 	install -m 755 $(PROGRAMS) $(DESTDIR)$(PREFIX)/bin
 	$(BIN)/corrald --man >$(OBJ)/corrald.8
-	install -m 644 $(OBJ)/corrald.8 $(DESTDIR)$(PREFIX)/share/man/man8/corrald.8
+	install -m 644 $(OBJ)/corrald.8 $(SHARE)/man/man8/corrald.8
 	for tool in corral corral-load corral-sim; do \
-	    $(call manual_page,$$tool) >$(OBJ)/$$tool.1 || exit 1; \
-	    install -m 644 $(OBJ)/$$tool.1 $(DESTDIR)$(PREFIX)/share/man/man1/$$tool.1; \
+	    server/deploy/manual-page $(BIN)/$$tool >$(OBJ)/$$tool.1 || exit 1; \
+	    install -m 644 $(OBJ)/$$tool.1 $(SHARE)/man/man1/$$tool.1; \
 	done
+	install -m 644 server/deploy/completion.bash $(SHARE)/bash-completion/completions/corral
+	for program in corrald corral-load corral-sim; do ln -sf corral $(SHARE)/bash-completion/completions/$$program; done
+	@$(call copy_files,.,$(SHARE)/doc/corral,$(MANUAL))
+	@$(call copy_files,server/deploy,$(SHARE)/corral,$(DEPLOY))
+	install -m 644 server/deploy/chart/monitoring/* $(SHARE)/corral/monitoring
+	ln -sfn ../../../corral $(SHARE)/doc/corral/server/deploy
 	$(BIN)/corrald --sample-config >$(OBJ)/corral.conf
 	target=$(DESTDIR)$(SYSCONFDIR)/corral/corral.conf; \
 	    [ ! -e $$target ] || target=$$target.new; \
@@ -533,6 +558,17 @@ deb: all ## make a Debian package in obj/deb
 	@cd $(DEB)/corral && CORRAL_TREE="$(CURDIR)" debian/rules binary >../log 2>&1 || { tail -n 20 ../log >&2; exit 1; }
 	@rm -rf $(DEB)/corral
 	@ls $(DEB)/*.deb
+
+# git writes the commit into server/deploy/COMMIT of the tarball (.gitattributes).
+RELEASE = corral-$(shell sed -n 's/^version=//p' configure)
+dist: ## make a tarball of the last commit, which builds without git, in obj/
+	@[ -e .git ] || { echo "make dist needs a git checkout" >&2; exit 1; }
+	@git diff --quiet HEAD || echo "The tarball does not have your uncommitted changes." >&2
+	@mkdir -p $(OBJ) && git -c tar.umask=022 archive --prefix=$(RELEASE)/ -o $(OBJ)/$(RELEASE).tar.gz HEAD
+	@echo $(OBJ)/$(RELEASE).tar.gz
+
+manifest: ## write server/deploy/kubernetes.yaml from the Helm chart (needs helm)
+	@text=$$(server/deploy/plain-manifest) && printf '%s\n' "$$text" >server/deploy/kubernetes.yaml
 
 clean: ## remove everything that was built
 	rm -rf obj obj-debug obj-asan obj-tsan obj-fuzz obj-coverage bin config.mk config.h

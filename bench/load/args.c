@@ -1,12 +1,11 @@
 /* args.c - calls getopt_long() with the options of a table. */
 #include "bench/load/args.h"
 
-#include "config.h"
-
 #include "server/base/check.h"
 #include "server/base/escape.h"
 #include "server/base/nearest.h"
 #include "server/base/process/secret_file.h"
+#include "server/base/process/version.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -102,7 +101,7 @@ static _Noreturn void refuse_unknown(const struct arg_table *table, const char *
 static _Noreturn void answer_usual(const struct arg_table *table, int id, arg_taker *take, void *into)
 {
     if (id == 'V') {
-        printf("%s %s\n", table->program, CORRAL_VERSION);
+        printf("%s %s\n", table->program, version_text);
         exit(0);
     }
     for (int i = 0; i < table->count; i++) {

@@ -2,13 +2,12 @@
  * each cache size.
  *
  * The policies are the same code that a node uses (server/evict/), so the results are valid for a node. */
-#include "config.h"
-
 #include "bench/sim/belady.h"
 #include "bench/sim/options.h"
 #include "server/base/escape.h"
 #include "server/base/machine.h"
 #include "server/base/process/standard_streams.h"
+#include "server/base/process/version.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -171,7 +170,7 @@ int main(int argc, char **argv)
             return 0;
         }
         if (strcmp(argv[i], "--version") == 0) {
-            puts("corral-sim " CORRAL_VERSION);
+            printf("corral-sim %s\n", version_text);
             return 0;
         }
     }

@@ -3,6 +3,7 @@
 
 #include "config.h"
 #include "server/base/check.h"
+#include "server/base/process/version.h"
 #include "server/options/options_table.h"
 
 enum { TEXT_COLUMNS = 78 };
@@ -149,7 +150,7 @@ void options_print_help(FILE *out)
 
 void options_print_version(FILE *out)
 {
-    fprintf(out, "corrald %s\n", CORRAL_VERSION);
+    fprintf(out, "corrald %s\n", version_text);
 }
 
 /* Escapes text for roff: a hyphen is printed as a minus, and the first character never begins a command. */
@@ -231,6 +232,7 @@ void options_print_man(FILE *out)
           ".I /etc/corral/corral.conf\n"
           "is the configuration that the systemd unit uses.\n"
           ".SH SEE ALSO\n"
+          ".BR corral (1),\n"
           ".BR redis\\-cli (1),\n"
           ".BR memcached (1)\n",
           out);

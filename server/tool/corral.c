@@ -9,11 +9,11 @@
 #include <unistd.h>
 
 #include "cluster/placement.h"
-#include "config.h"
 #include "server/base/escape.h"
 #include "server/base/nearest.h"
 #include "server/base/process/secret_file.h"
 #include "server/base/process/standard_streams.h"
+#include "server/base/process/version.h"
 #include "server/options/options.h"
 #include "server/tool/follow/follow.h"
 #include "server/tool/import/import.h"
@@ -585,7 +585,7 @@ static int read_options(struct node *node, char **password, int argc, char **arg
         case OPTION_KEY: tunnel_trust.key_file = optarg; break;
         case OPTION_INSECURE: tunnel_trust.everybody = true; break;
         case 'H': return show(usage);
-        case 'V': return show("corral " CORRAL_VERSION "\n");
+        case 'V': printf("corral %s\n", version_text); return 0;
         case ':':
             if (optopt == 'h' && strcmp(argv[optind - 1], "-h") == 0)
                 return show(usage); /* like redis-cli */

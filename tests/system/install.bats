@@ -26,11 +26,58 @@ setup() { load helper; }
     [ "$status" -eq 1 ]
     grep -q maxmemory-policy "$to/etc/corral/corral.conf"
 
+    # Each link of the manual leads to an installed file, except for those to the source code.
+    cd "$to/usr/share/doc/corral/docs"
+    for link in $(grep -oh '](\([^)#:]*\)[)#]' ./*.md | sed 's/^](//; s/[)#]$//' | grep -vE '\.([ch]|def)$' | sort -u); do
+        [ -e "$link" ] || lost+=" $link"
+    done
+    is "" echo "${lost:-}"
+    [ -s "$to/usr/share/corral/monitoring/grafana.json" ]
+    [ -s "$to/usr/share/bash-completion/completions/corrald" ]
+
     # A configuration that the operator has changed must stay.
     echo "maxmemory 2gb" >"$to/etc/corral/corral.conf"
     make -C "$CORRAL_ROOT" install DESTDIR="$to" PREFIX=/usr SYSCONFDIR=/etc
     grep -qx "maxmemory 2gb" "$to/etc/corral/corral.conf"
     [ -e "$to/etc/corral/corral.conf.new" ]
+}
+
+@test "the manual pages have each command and option, and groff finds no fault in them" {
+    needs man
+    for program in corral corral-load corral-sim; do
+        "$CORRAL_ROOT/server/deploy/manual-page" "$CORRAL_BIN/$program" >"$BATS_TEST_TMPDIR/page.1"
+        MANWIDTH=200 man --warnings -l "$BATS_TEST_TMPDIR/page.1" >"$BATS_TEST_TMPDIR/$program" 2>"$BATS_TEST_TMPDIR/faults"
+        is "" cat "$BATS_TEST_TMPDIR/faults"
+        for option in $("$CORRAL_BIN/$program" --help | sed -n 's/^  \(--[a-z0-9-]*\).*/\1/p'); do
+            grep -q -e "^ *$option\b" "$BATS_TEST_TMPDIR/$program"
+        done
+    done
+    grep -x ' *drain' "$BATS_TEST_TMPDIR/corral"
+    grep 'Example: corral drain 10.0.0.2:6379' "$BATS_TEST_TMPDIR/corral"
+}
+
+# completed WORD...: prints what bash offers for the last word.
+completed()
+{
+    local COMP_WORDS=("$CORRAL_BIN/$1" "${@:2}") COMP_CWORD=$(($# - 1)) COMPREPLY=()
+
+    _corral "${COMP_WORDS[0]}" "${!#}"
+    echo "${COMPREPLY[*]}"
+}
+
+@test "bash completes commands and options" {
+    . "$CORRAL_ROOT/server/deploy/completion.bash"
+    is status completed corral sta
+    is drain completed corral -p 6380 --tls dr
+    is "" completed corral -a sta
+    is --cacert completed corral --ca
+    is --force completed corral drain 10.0.0.1:6379 --f
+    is set completed corral config s
+    is maxmemory-policy completed corral config set maxmemory-p
+    is --maxmemory-policy completed corral up 3 --maxmemory-p
+    is --check-config completed corrald --check
+    is --pipeline completed corral-load --pip
+    is --policies completed corral-sim trace --pol
 }
 
 # systemd-analyze rates from 0 to 10 how much a unit may do. memcached's unit gets 4.8.

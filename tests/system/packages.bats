@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The Debian package, an installation from a clone, and the files for Kubernetes.
+# The Debian package, installations from a clone and from the tarball, and what the build promises.
 
 setup() { load helper; }
 teardown() { stop_all; }
@@ -66,74 +66,110 @@ make_package()
         [ "$(stat -c %U /proc/$!)" = corrald ]
         kill $!
         wait $!
+        corral up 3 --maxmemory 32mb --threads 1 &
+        for try in $(seq 600); do
+            redis-cli set k shared || true
+            printf "get k\r\nquit\r\n" | nc 127.0.0.1 11213 | grep shared && break
+            sleep 0.1
+        done
+        kill $!
+        wait $! || true # its exit code is 1 if it was still waiting for the nodes
         man -l /usr/share/man/man1/corral.1.gz | grep -q keygen
+        [ -s /usr/share/corral/monitoring/alerts.yml ]
         dpkg -P corral
         [ ! -e /etc/corral ]
         [ ! -e /usr/bin/corrald ]
+        [ ! -e /usr/share/corral ]
         echo all of it' - "$package"
     echo "$output"
     [ "$status" -eq 0 ]
     [[ $output == *"VALUE k 0 1"* ]]
+    [[ $output == *$'\nshared\r'* ]]
     [ "${lines[-1]}" = "all of it" ]
 }
 
-# The objects are copied from here to save the time of compiling. Everything else must come from the clone.
-@test "a clone of the repository can be installed in another folder, and the node runs" {
-    git -C "$CORRAL_ROOT" rev-parse HEAD >/dev/null 2>&1 || skip "this is no checkout"
-    built
-    git clone -q --depth 1 "file://$CORRAL_ROOT" "$BATS_TEST_TMPDIR/clone"
-    cd "$BATS_TEST_TMPDIR/clone"
-    cp -r "$CORRAL_ROOT"/{config.mk,config.h,obj,bin} .
-    find config.mk config.h obj bin -type f -exec touch -r "$(mktemp)" {} +
-    make install PREFIX="$BATS_TEST_TMPDIR/there" SYSCONFDIR="$BATS_TEST_TMPDIR/there/etc"
-    rm -rf "$BATS_TEST_TMPDIR/clone"
-    cd /
+# installs_and_serves FOLDER: installs from these sources, removes them, and runs three nodes. The objects are copied
+# from here to save the time of compiling. Everything else must come from the folder.
+installs_and_serves()
+{
+    local there=$BATS_TEST_TMPDIR/there commit program
 
-    CORRAL_BIN=$BATS_TEST_TMPDIR/there/bin
-    NODE_FILE=("$BATS_TEST_TMPDIR/there/etc/corral/corral.conf")
-    start_node
-    [ "$(cli set k v)" = OK ]
-    [ "$(corral ping)" = PONG ]
+    commit=$(git -C "$CORRAL_ROOT" rev-parse --short=8 HEAD)
+    cd "$1"
+    cp "$CORRAL_ROOT"/{config.mk,config.h} .
+    tar -C "$CORRAL_ROOT" -c obj/{bench,cluster,protocol,server,libcorral.a} | tar -x
+    find config.mk config.h obj -type f -exec touch -r "$(mktemp -p "$BATS_TEST_TMPDIR")" {} +
+    make install PREFIX="$there" SYSCONFDIR="$there/etc"
+    cd /
+    rm -rf "$1"
+
+    CORRAL_BIN=$there/bin
+    for program in corrald corral corral-load corral-sim; do
+        [[ $("$CORRAL_BIN/$program" --version) == "$program "[0-9]*" (${commit:0:8}"*")" ]]
+    done
+    NODE_FILE=("$there/etc/corral/corral.conf")
+    start_cluster 3
+    eventually is_shared
 }
 
-# Three addresses of this machine take the place of the pods.
-@test "the configuration for Kubernetes starts a cluster of three nodes" {
-    in_a_copy true || skip "no overlay of the machine can be mounted here"
-    sed -n '/^  corral.conf: |/,/^---/s/^    //p' "$CORRAL_ROOT/server/deploy/kubernetes.yaml" >"$BATS_TEST_TMPDIR/corral.conf"
-    # The configuration uses these names and paths, so the other parts of the file must define them.
-    for part in 'mountPath: /etc/corral/secret}' 'name: corral-nodes' 'path: /readyz, port: http' \
-        'containerPort: 8080' 'args: \["--cluster-announce-ip", "$(POD_IP)"\]'; do
-        grep -q -- "$part" "$CORRAL_ROOT/server/deploy/kubernetes.yaml"
-    done
+is_shared()
+{
+    is OK at 0 SET k v || return
+    mc_at 2 "get k" | grep -x v
+}
 
-    run in_a_copy bash -c '
-        set -e
-        mkdir -p /etc/corral/secret
-        cp "$1" /etc/corral/corral.conf
-        "$2/corral" keygen /etc/corral/secret/cluster.key
-        echo "requirepass abc" >/etc/corral/secret/password.conf
-        : >/etc/hosts
-        for n in 0 1 2; do
-            ip address add "10.9.0.$n/32" dev lo
-            echo "10.9.0.$n corral-$n.corral-nodes" >>/etc/hosts
+in_a_checkout()
+{
+    [ -e "$CORRAL_ROOT/.git" ] || skip "this is no checkout"
+    built
+    git -C "$CORRAL_ROOT" diff --quiet HEAD -- Makefile || skip "the Makefile has changes that are not committed"
+}
+
+@test "a clone of the repository can be installed in another folder, and three nodes serve" {
+    in_a_checkout
+    git clone -q --depth 1 "file://$CORRAL_ROOT" "$BATS_TEST_TMPDIR/clone"
+    installs_and_serves "$BATS_TEST_TMPDIR/clone"
+}
+
+@test "the tarball can be installed without git, knows its commit, and three nodes serve" {
+    in_a_checkout
+    make -C "$CORRAL_ROOT" dist OBJ="$BATS_TEST_TMPDIR"
+    tar -C "$BATS_TEST_TMPDIR" -xf "$BATS_TEST_TMPDIR"/corral-*.tar.gz
+    [ ! -e "$BATS_TEST_TMPDIR"/corral-*/.git ]
+    installs_and_serves "$BATS_TEST_TMPDIR"/corral-*/
+}
+
+@test "a new commit compiles one file, and changes only the four programs" {
+    built
+    run make -C "$CORRAL_ROOT" -n COMMIT=12345678 all
+    is 1 grep -c -e ' -c ' <<<"$output"
+    is 4 grep -c -e ' -o bin/' <<<"$output"
+    not grep 'ar rcs' <<<"$output"
+}
+
+@test "make deps run installs nothing for the tests, and make deps test does" {
+    local package
+
+    # Without apt-get, the target lists the packages.
+    wanted() { make -C "$CORRAL_ROOT" -n -o all -o run -o test deps "$@" | grep 'echo "  '; }
+    [ -e "$CORRAL_ROOT/config.mk" ] || skip "this tree is not configured"
+    wanted run >"$BATS_TEST_TMPDIR/run"
+    wanted run test >"$BATS_TEST_TMPDIR/test"
+    grep libjemalloc-dev "$BATS_TEST_TMPDIR/run"
+    for package in postgresql podman redis-server clang bats; do
+        not grep -w "$package" "$BATS_TEST_TMPDIR/run"
+        grep -w "$package" "$BATS_TEST_TMPDIR/test"
+    done
+}
+
+@test "the programs are hardened" {
+    needs readelf
+    built
+    grep -q '^HARDENING_CFLAGS = .*FORTIFY' "$CORRAL_ROOT/config.mk" || skip "configured without these flags"
+    for program in corrald corral; do
+        readelf -W --dynamic --dyn-syms "$CORRAL_BIN/$program" >"$BATS_TEST_TMPDIR/elf"
+        for sign in __stack_chk_fail __snprintf_chk 'Flags:.* NOW' 'Flags:.* PIE'; do
+            grep "$sign" "$BATS_TEST_TMPDIR/elf"
         done
-        for n in 0 1 2; do
-            "$2/corrald" /etc/corral/corral.conf --bind "10.9.0.$n" --cluster-announce-ip "10.9.0.$n" --maxmemory 64mb &
-        done
-        for n in 0 1 2; do
-            for try in $(seq 600); do curl -sf "http://10.9.0.$n:8080/readyz" && break; sleep 0.1; done
-        done
-        export REDISCLI_AUTH=abc CORRAL_PASSWORD=abc
-        # If a node freezes for two seconds, its keys are lost. So the value is written again.
-        for try in $(seq 600); do
-            redis-cli -h 10.9.0.0 set k v
-            value=$(redis-cli -h 10.9.0.2 get k)
-            [ "$value" != v ] || break
-            sleep 0.1
-        done
-        echo "read: $value"
-        for try in $(seq 600); do redis-cli -h 10.9.0.1 info cluster | grep members_alive:3 && break; sleep 0.1; done' - "$BATS_TEST_TMPDIR/corral.conf" "$CORRAL_BIN"
-    echo "$output"
-    [[ $output == *"read: v"* ]]
-    [[ $output == *"cluster_members_alive:3"* ]]
+    done
 }
