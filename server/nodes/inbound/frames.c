@@ -21,6 +21,7 @@
 #include "server/nodes/inbound/errands.h"
 #include "server/nodes/inbound/forwarded_transaction.h"
 #include "server/net/group_io.h"
+#include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/ask/script_text.h"
 #include "server/nodes/remote/ask/tracked.h"
@@ -335,12 +336,23 @@ static void produce(const struct inbound *h, struct exec *x, size_t mark, size_t
     }
 }
 
+/* The keys of a transaction are not known any more, so any key that is away counts. */
+static bool needs_joint_node(struct exec *x, const struct entry *e)
+{
+    struct key_place place = {0};
+
+    if (e->command == NULL || e->command->asks == ASK_BY_QUEUE)
+        return joined_sizes(x->server->joined).away > 0;
+    keys_place(x, e->command, &e->request, &place);
+    return place.joined;
+}
+
 /* Without this, the other node would think that the key is moving, and go on asking. */
-static void put_cut_off(struct worker *w, struct out *out)
+static void put_cut_off(struct worker *w, const struct entry *e, struct out *out)
 {
     if (serving_is_cut_off(&w->server->serving))
         out_append(out, &(uint8_t){CUT_OFF_FROM_VOTERS}, 1);
-    else if (joined_sizes(w->server->joined).away > 0 && joint_is_out_of_reach(w))
+    else if (joint_is_out_of_reach(w) && needs_joint_node(&w->exec, e))
         out_append(out, &(uint8_t){CUT_OFF_FROM_JOINT}, 1);
 }
 
@@ -393,7 +405,7 @@ static bool answer(struct worker *w, const struct inbound *h, struct entry *e, s
     if (asked->status != PEER_OK && !out->failed)
         out_cut(out, mark + INBOUND_ANSWER_HEAD, pins);
     if (asked->status == PEER_NOT_MINE)
-        put_cut_off(w, out);
+        put_cut_off(w, e, out);
     if (s->modes & SESSION_TRACKING)
         tracked_put_reads(s, asked, out);
     inbound_end_answer(w, out, mark, pinned, asked);

@@ -276,7 +276,8 @@ enum elsewhere forward_progress(struct exec *x, const struct entry *e)
 static bool is_worth_waiting(const struct exec *x, const struct ask *a, uint16_t node)
 {
     return node != ROUTE_NOBODY && links_work(x->worker->links, node) &&
-           (a->end != CALL_NOT_MINE || (!a->cut_off && control_has_majority(x->server->control)));
+           (a->end != CALL_NOT_MINE ||
+            (!(a->cut_off && node == a->node) && control_has_majority(x->server->control)));
 }
 
 /* Returns true if the request should not wait any longer, because its node could not be reached for a long
