@@ -20,7 +20,7 @@ enum {
     PLACES = 1 << 15, /* of the table of claims */
     /* If no keys are claimed during so many declarations of a worker, the gate stops asking for them. They
      * have then cost about as much as it costs to begin again. */
-    IDLE_DECLARATIONS = 1024,
+    IDLE_DECLARATIONS = 256,
 };
 
 /* The state of the gate. Only the thread with the turn changes it. */
@@ -280,11 +280,18 @@ static inline void end_claims(struct gate *g, struct gate_slot *slot)
     tell(g, slot, &slot->claims, next_claims(slot));
 }
 
-static inline void publish(struct gate *g, struct gate_slot *slot, uint64_t filter)
+static inline void announce(struct gate_slot *slot, uint64_t filter)
 {
     slot->number += 2 * PRESENT;
+    atomic_store(&slot->declaration, slot->number | PRESENT | filter);
+}
+
+static inline void publish(struct gate *g, struct gate_slot *slot, uint64_t filter)
+{
     slot->is_marked = true;
-    tell(g, slot, &slot->declaration, slot->number | PRESENT | filter);
+    announce(slot, filter);
+    if (atomic_load(&slot->is_awaited))
+        wake(g);
 }
 
 static inline void withdraw(struct gate *g, struct gate_slot *slot)
@@ -365,6 +372,46 @@ static void __attribute__((noinline)) stop_if_idle(struct gate *g, struct gate_s
     if (!has_claims(g))
         atomic_store(&g->state, 0);
     pthread_mutex_unlock(&g->turn);
+}
+
+/* Returns true if the next declaration needs nothing but to be published. */
+static inline bool is_routine(const struct gate_slot *slot)
+{
+    return next_claims(slot) % 2 != 0 && (slot->declarations + 1) % IDLE_DECLARATIONS != 0;
+}
+
+static bool __attribute__((noinline))
+declare_list(struct gate *g, unsigned worker, unsigned len, uint64_t hash)
+{
+    struct gate_keys keys;
+
+    gate_keys_begin(&keys);
+    keys.hashes[0] = hash;
+    keys.len = len;
+    return gate_declare_now(g, worker, &keys);
+}
+
+bool gate_declare_one_now(struct gate *g, unsigned worker, uint64_t hash)
+{
+    struct gate_slot *slot = &g->slots[worker];
+
+    if (is_routine(slot)) {
+        slot->declarations++;
+        announce(slot, bits_of(hash));
+        if (owner_of(g, hash) == 0 && !atomic_load(&slot->is_awaited))
+            return true;
+    }
+    return declare_list(g, worker, 1, hash);
+}
+
+void gate_declare_none(struct gate *g, unsigned worker)
+{
+    struct gate_slot *slot = &g->slots[worker];
+
+    if (is_routine(slot) && atomic_load_explicit(&slot->declaration, memory_order_relaxed) == 0)
+        slot->declarations++;
+    else
+        (void)declare_list(g, worker, 0, 0);
 }
 
 bool gate_declare_now(struct gate *g, unsigned worker, const struct gate_keys *keys)

@@ -87,6 +87,9 @@ void gate_leave(struct gate *gate, unsigned worker);
  * claims. While gate_declare() waits, another worker may close the gate. */
 bool gate_declare_now(struct gate *gate, unsigned worker, const struct gate_keys *keys);
 void gate_declare(struct gate *gate, unsigned worker, const struct gate_keys *keys);
+/* These do the same as gate_declare_now() for one key and for none, but are faster. */
+bool gate_declare_one_now(struct gate *gate, unsigned worker, uint64_t hash);
+void gate_declare_none(struct gate *gate, unsigned worker);
 /* Adds a key to the declaration. Returns false if another worker has claimed it. The worker may then still
  * use its other keys. */
 bool gate_declare_too(struct gate *gate, unsigned worker, uint64_t hash);

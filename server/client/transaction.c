@@ -204,6 +204,11 @@ static struct queued *queued_new(const struct exec *x, const struct command *com
     } else {
         copy_words(q, rq);
     }
+    if (x->first_key.data != NULL && command->first_key > 0 && (uint32_t)command->first_key < rq->argc &&
+        x->first_key.data == rq->argv[command->first_key].data) {
+        q->first_key = x->first_key;
+        q->first_key.data = q->words[command->first_key].data;
+    }
     return q;
 }
 

@@ -109,7 +109,7 @@ static bool is_unobserved(const struct exec *x, const struct gate_keys *keys)
 {
     if (x->turn_bytes == 0 || (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_EVENTS))
         return false;
-    for (unsigned i = 0; i < keys->len; i++) {
+    for (unsigned i = blocked_pops_keys(x->server) > 0 ? 0 : keys->len; i < keys->len; i++) {
         if (blocked_pops_has(x->server, &(struct key){.db = x->db, .hash = keys->hashes[i]}))
             return false;
     }

@@ -96,7 +96,7 @@ static void run_queued(struct exec *x, struct queued *q, struct progress *p)
         x->errors = 0; /* this is not an error of EXEC itself */
         return;
     }
-    x->first_key = (struct key){0};
+    x->first_key = q->first_key;
     x->backing = q->backing;
     if (q->backing != NULL)
         memory_becomes_value(x->worker, q->backing->capacity);

@@ -17,27 +17,34 @@ bool batch_enter_slowly(struct worker *w, enum gate_way way)
     return waits;
 }
 
-/* Returns NULL if the request may use any keys. */
-static const struct gate_keys *keys_of(struct exec *x, const struct entry *e, struct gate_keys *keys)
-{
-    x->db = server_db(x->server, x->session->db);
-    x->first_key = e->key;
-    return e->status == PARSE_DONE && used_keys_to_declare(x, e->command, &e->request, keys) ? keys : NULL;
-}
-
-bool batch_declare(struct exec *x, const struct entry *e)
+static bool __attribute__((noinline)) declare_any(struct exec *x, const struct entry *e)
 {
     struct worker *w = x->worker;
     struct gate_keys list;
-    const struct gate_keys *keys = keys_of(x, e, &list);
+    bool is_listed = e->status == PARSE_DONE && e->command != NULL &&
+                     used_keys_to_declare(x, e->command, &e->request, &list);
 
-    if (gate_declare_now(x->server->gate, w->index, keys))
+    if (gate_declare_now(x->server->gate, w->index, is_listed ? &list : NULL))
         return false;
     group_io_send(w->group_io);
-    gate_declare(x->server->gate, w->index, keys);
-    if (x->db != server_db(x->server, x->session->db) || (keys != NULL && !used_keys_are_known(x)))
+    gate_declare(x->server->gate, w->index, is_listed ? &list : NULL);
+    if (is_listed && (x->db != server_db(x->server, x->session->db) || !used_keys_are_known(x)))
         gate_declare(x->server->gate, w->index, NULL);
     x->db = server_db(x->server, x->session->db);
     worker_look_at_clock(w);
     return true;
+}
+
+bool batch_declare(struct exec *x, const struct entry *e)
+{
+    if (e->status != PARSE_DONE || e->command == NULL || !used_keys_are_known(x))
+        return declare_any(x, e);
+    if (used_keys_are_queued(x, e->command)) {
+        gate_declare_none(x->server->gate, x->worker->index);
+        return false;
+    }
+    if (used_keys_are_first(x, e->command, &e->request, &e->key) &&
+        gate_declare_one_now(x->server->gate, x->worker->index, e->key.hash))
+        return false;
+    return declare_any(x, e);
 }

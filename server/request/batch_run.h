@@ -29,9 +29,9 @@ static inline bool batch_enter(struct worker *w, bool routed)
     return way != GATE_FREE && batch_enter_slowly(w, way);
 }
 
-/* If x->declares is set, call it before each request of x->session. It waits while other workers have claimed
- * keys of the request. Then it updates the time and returns true, and the modes of the server may have
- * changed. Sets x->db and x->first_key. */
+/* If x->declares is set, call it before each request of x->session, after setting x->db and x->first_key. It
+ * waits while other workers have claimed keys of the request. Then it updates the time and x->db, and returns
+ * true, because the modes of the server may have changed. */
 bool batch_declare(struct exec *x, const struct entry *e);
 
 /* Call it after the requests were executed. Returns true if this node has lost its right to serve keys

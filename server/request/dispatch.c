@@ -392,7 +392,8 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
         if (__builtin_expect(is_special, 0)) {
             if (x->declares && batch_declare(x, e))
                 modes |= new_modes(w->server);
-            x->backing = entry_backing(w, in, &e->request);
+            if (in->blob != NULL)
+                x->backing = entry_backing(w, in, &e->request);
         }
         run_entry(x, e, modes);
         if (__builtin_expect(s->parked != PARK_NOT, 0)) {

@@ -1,27 +1,8 @@
 #include "server/command/atomic/used_keys.h"
 
 #include "server/base/check.h"
-#include "server/client/state.h"
 #include "server/client/transaction.h"
 #include "server/command/handlers.h"
-#include "server/herd/protect.h"
-
-enum {
-    /* In these modes, only the handler of a request uses keys. */
-    PLAIN_MODES = SESSION_MULTI | SESSION_NO_TOUCH | SESSION_LIMITED | SERVER_USERS,
-    /* In these, other code uses them, too, but only those of the request. */
-    KNOWN_MODES = PLAIN_MODES | SESSION_TRACKING | SERVER_CLUSTER | SERVER_EVENTS | SERVER_HOT_KEYS,
-};
-
-static unsigned modes_of(const struct exec *x)
-{
-    return x->session->modes | atomic_load_explicit(&x->server->modes, memory_order_relaxed);
-}
-
-bool used_keys_are_known(const struct exec *x)
-{
-    return (modes_of(x) & ~(unsigned)KNOWN_MODES) == 0 && !protect_on(x);
-}
 
 /* ---- one command ---- */
 
@@ -77,7 +58,9 @@ static bool add_transaction(const struct exec *x, struct gate_keys *keys)
     if (t == NULL)
         return true;
     for (const struct queued *q = t->first; q != NULL; q = q->next) {
-        if (!used_keys_add(x, q->command, &q->request, keys))
+        if (used_keys_are_first(x, q->command, &q->request, &q->first_key)
+                ? !gate_keys_add(keys, q->first_key.hash)
+                : !used_keys_add(x, q->command, &q->request, keys))
             return false;
     }
     return t->expected == NULL && watch_each_hash(&t->watched, add_watched, keys);
@@ -102,16 +85,11 @@ bool used_keys_to_declare(const struct exec *x, const struct command *c, const s
                           struct gate_keys *keys)
 {
     gate_keys_begin(keys);
-    if (c == NULL || !used_keys_are_known(x) || !command_arity_ok(c->arity, rq->argc))
+    if (!used_keys_are_known(x) || !command_arity_ok(c->arity, rq->argc))
         return false;
-    if ((x->session->modes & SESSION_MULTI) && !(c->flags & CMD_NOT_QUEUED))
-        return true;
-    if (x->first_key.data != NULL && x->first_key.db == x->db && c->row_with == NULL &&
-        command_is_of_one_key(c, rq))
-        return gate_keys_add(keys, x->first_key.hash); /* most requests */
     /* An atomic request will claim its keys before it uses them. */
-    if (is_without_keys(c) ||
-        (((c->flags & CMD_EXCLUSIVE) || command_is_script(c)) && (modes_of(x) & ~(unsigned)PLAIN_MODES) == 0))
+    if (is_without_keys(c) || (((c->flags & CMD_EXCLUSIVE) || command_is_script(c)) &&
+                               (used_keys_modes(x) & ~(unsigned)USED_KEYS_PLAIN_MODES) == 0))
         return true;
     return add_request(x, c, rq, keys);
 }

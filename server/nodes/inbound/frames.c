@@ -490,6 +490,16 @@ static bool answer_in_order(struct worker *w, struct inbound *h, struct entry *e
     return alive;
 }
 
+/* Also sets x->db. */
+static inline void declare(struct exec *x, const struct entry *e)
+{
+    x->db = server_db(x->server, x->session->db);
+    if (!x->declares)
+        return;
+    x->first_key = e->key;
+    (void)batch_declare(x, e);
+}
+
 /* Returns how many requests of the batch were executed. The rest waits if there are many bytes to send.
  * Sets *alive to false if the link should be closed. */
 static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_input *in, bool *alive)
@@ -510,9 +520,7 @@ static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_inp
         }
         s = x->session = &h->spare->session;
         assume(s, &asked->header);
-        x->db = server_db(w->server, s->db);
-        if (x->declares)
-            (void)batch_declare(x, e);
+        declare(x, e);
         i += asked->parts;
         if (inbound_is_late(w, &asked->header)) {
             inbound_put_status(x->out, w, &asked->header, PEER_LATE);
@@ -657,8 +665,7 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
     x->backing = NULL;
     g->asked.status = PEER_OK;
     enter(w, h, &c->session);
-    if (x->declares)
-        (void)batch_declare(x, &b->entries[0]);
+    declare(x, &b->entries[0]);
     alive = answer(w, h, &b->entries[0], &g->asked);
     if ((is_void = c->session.parked == PARK_NOT && batch_is_void(w, true))) {
         out_cut(x->out, mark, pins);

@@ -324,7 +324,7 @@ static void test_transfers_if_memory_may_be_full(void **unused)
 /* So many ordinary requests are in between that the gate stops asking for declarations. */
 static void send_rare_exec(redisContext *c, int bank)
 {
-    enum { PINGS = 2100 };
+    enum { PINGS = 600 };
 
     for (unsigned i = 0; i < PINGS; i++)
         say(c, "PING");

@@ -11,7 +11,7 @@
 
 #include "server/base/gate.h"
 
-enum { WORKERS = 3, KEYS = 4, ROUNDS = 20000, IDLE = 3000 /* declarations after which no more are needed */ };
+enum { WORKERS = 3, KEYS = 4, ROUNDS = 20000, IDLE = 600 /* declarations after which no more are needed */ };
 
 /* Two halves, which must be equal whenever another worker may look. They are not atomic, so that the thread
  * sanitizer checks the gate, too. */
@@ -66,7 +66,12 @@ static unsigned roll(unsigned *dice, unsigned sides)
 
 static void declare(unsigned me, bool declares, const struct gate_keys *keys)
 {
-    if (declares && !gate_declare_now(gate, me, keys))
+    if (!declares)
+        return;
+    if (keys != NULL && keys->len == 0)
+        gate_declare_none(gate, me);
+    else if (keys != NULL && keys->len == 1 ? !gate_declare_one_now(gate, me, keys->hashes[0])
+                                            : !gate_declare_now(gate, me, keys))
         gate_declare(gate, me, keys);
 }
 
