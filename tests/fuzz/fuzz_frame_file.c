@@ -27,7 +27,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
 
     HOLDS(write(w.fd, in, len) == (ssize_t)len);
     status = read_all(&r, w.fd, in);
-    HOLDS(status != FRAME_FILE_FAILED && (status != FRAME_FILE_END || r.at == len));
+    HOLDS(status != FRAME_FILE_FAILED);
+    for (size_t at = r.at; at < len && status == FRAME_FILE_END; at++)
+        HOLDS(in[at] == 0);
     if (r.at != 0) {
         HOLDS(frame_writer_resume(&w, &r));
         HOLDS(read_all(&r, w.fd, in) == FRAME_FILE_END && r.at == w.size);

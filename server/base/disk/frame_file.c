@@ -18,7 +18,7 @@ static const char magic[8] = "CORRALJ\x1a";
 
 enum { HEAD_VERSION = 8, HEAD_USE = 12, HEAD_ID = 16, HEAD_PUBLISHED = 24, HEAD_CHECK = 32 };
 enum { FRAME_KIND = 7, FRAME_LEN = 8, FRAME_SYNCED = 16, FRAME_HASH = 24 };
-enum { PARTS_AT_ONCE = 64, READ_AT_ONCE = 256 * 1024 };
+enum { PARTS_AT_ONCE = 64, READ_AT_ONCE = 256 * 1024, PADDING = 128 * 1024 };
 
 /* The first seven bytes of a frame check the rest of its head. So a search for frames need not hash more. */
 static uint64_t check_of(const uint8_t head[FRAME_FILE_FRAME_HEAD], uint64_t id, uint64_t at)
@@ -119,6 +119,14 @@ bool frame_writer_sync(struct frame_writer *w)
         return false;
     w->synced = w->size;
     return true;
+}
+
+void frame_writer_pad(struct frame_writer *w)
+{
+    if (w->padded >= w->size + PADDING / 8)
+        return;
+    w->padded = w->size + PADDING;
+    (void)!fallocate(w->fd, 0, (off_t)w->size, PADDING);
 }
 
 bool frame_writer_publish(struct frame_writer *w, const char *path)
@@ -239,17 +247,21 @@ static bool is_frame_head(const struct frame_reader *r, const uint8_t *head, uin
  * byte. */
 static enum frame_file_status torn_or_damaged(struct frame_reader *r)
 {
+    bool is_torn = false;
+
     if (r->at < r->published)
         return FRAME_FILE_DAMAGED;
-    for (uint64_t at = r->at + 1; at + FRAME_FILE_FRAME_HEAD <= r->size; at++) {
-        const uint8_t *head = fetch(r, at, FRAME_FILE_FRAME_HEAD);
+    for (uint64_t at = r->at; at < r->size; at++) {
+        bool has_room = r->size - at >= FRAME_FILE_FRAME_HEAD;
+        const uint8_t *head = fetch(r, at, has_room ? FRAME_FILE_FRAME_HEAD : 1);
 
         if (head == NULL)
             return FRAME_FILE_FAILED;
-        if (number_get(head + FRAME_SYNCED, 8) > r->at && is_frame_head(r, head, at))
+        if (has_room && number_get(head + FRAME_SYNCED, 8) > r->at && is_frame_head(r, head, at))
             return FRAME_FILE_DAMAGED;
+        is_torn = is_torn || head[0] != 0;
     }
-    return r->at == r->size ? FRAME_FILE_END : FRAME_FILE_TORN;
+    return is_torn ? FRAME_FILE_TORN : FRAME_FILE_END;
 }
 
 enum frame_file_status frame_reader_next(struct frame_reader *r, struct file_frame *frame)

@@ -6,6 +6,7 @@
  * 3. A crash can leave anything behind the bytes that were synced. This *torn tail* is no damage. But the
  * head and each frame say how many bytes were synced. If one of those is wrong or missing, the file is
  * *damaged*.
+ *    Zeros up to the end of the file are not even a torn tail, see frame_writer_pad().
  * 4. The checksums depend on the file's random id and on the frame's position. So blocks of an older file are
  *    not taken for frames, and neither is a value that contains a copy of this file.
  *
@@ -36,6 +37,7 @@ struct frame_writer {
     uint64_t id;
     uint64_t size;   /* the end of the last frame */
     uint64_t synced; /* this many bytes are on the disk */
+    uint64_t padded; /* the size of the file with its zeros; 0: it has none */
     char *beside;    /* the name of the file until it is published, then NULL */
 };
 
@@ -47,6 +49,9 @@ bool frame_writer_append(struct frame_writer *writer, enum file_frame_kind kind,
 /* After a failure, only close the writer: the kernel has forgotten the bytes that it could not write, so a
  * second sync would succeed without them. */
 bool frame_writer_sync(struct frame_writer *writer);
+/* Keeps some zeros behind the last frame, if the disk allows it. A sync is a quarter faster if the size of
+ * the file has not changed. */
+void frame_writer_pad(struct frame_writer *writer);
 /* Syncs the file, gives it its name, and syncs the folder. More frames may follow. If this fails and `beside`
  * is NULL, the file has its name, but may lose it in a power cut. */
 bool frame_writer_publish(struct frame_writer *writer, const char *path);

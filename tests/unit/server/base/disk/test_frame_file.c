@@ -105,12 +105,14 @@ static void test_a_file_that_is_cut_anywhere_gives_whole_frames(void **state)
 
     (void)state;
     for (size_t len = 0; len <= s.len; len++) {
+        static const uint8_t zeros[FILE_MAX];
         unsigned n = frames_before(&s, len);
+        bool is_whole = len <= s.begins[n] || memcmp(s.bytes + s.begins[n], zeros, len - s.begins[n]) == 0;
 
         expect(&s, len,
                len < FRAME_FILE_HEAD ? FRAME_FILE_FOREIGN
                : n < PUBLISHED       ? FRAME_FILE_DAMAGED
-               : len == s.begins[n]  ? FRAME_FILE_END
+               : is_whole            ? FRAME_FILE_END
                                      : FRAME_FILE_TORN,
                n);
     }
@@ -185,6 +187,26 @@ static void test_a_file_goes_on_where_it_was_cut(void **state)
     }
 }
 
+static void test_padding_is_no_torn_tail(void **state)
+{
+    struct frame_writer w;
+    struct frame_reader r;
+    unsigned frames;
+
+    (void)state;
+    assert_true(frame_writer_create(&w, path, FRAME_FILE_JOURNAL) && frame_writer_publish(&w, path));
+    for (unsigned i = 0; i < 2; i++) {
+        frame_writer_pad(&w);
+        append_text(&w, texts[i]);
+    }
+    assert_int_equal(read_frames(&r, open(path, O_RDONLY), &frames), FRAME_FILE_END);
+    assert_true(frames == 2 && r.at == w.size && r.size > r.at);
+    assert_int_equal(pwrite(w.fd, "x", 1, (off_t)r.size - 1), 1);
+    assert_int_equal(read_frames(&r, r.fd, &frames), FRAME_FILE_TORN);
+    close(r.fd);
+    frame_writer_close(&w);
+}
+
 static void test_a_frame_may_have_many_parts(void **state)
 {
     enum { PARTS = 200, PART = 3000 };
@@ -251,6 +273,7 @@ int main(void)
         cmocka_unit_test(test_frames_of_another_file_or_place_are_not_read),
         cmocka_unit_test(test_what_a_later_version_writes_is_refused),
         cmocka_unit_test(test_a_file_goes_on_where_it_was_cut),
+        cmocka_unit_test(test_padding_is_no_torn_tail),
         cmocka_unit_test(test_a_frame_may_have_many_parts),
         cmocka_unit_test(test_a_file_that_is_not_published_changes_nothing),
     };
