@@ -56,11 +56,19 @@ static bool settle(const struct options *o, struct pidfile *pidfile, char *err, 
 
 /* Changes to the folder in which relative paths begin. A redis.conf names the folder of redis's data, which
  * Corral does not need. So the folder may be missing if no option contains a relative path. */
-static bool enter_folder(const struct options *o, char *err, size_t err_len)
+static bool enter_folder(struct options *o, char *err, size_t err_len)
 {
     const char *needed = options_relative_path(o);
 
-    if (o->dir[0] == '\0' || chdir(o->dir) == 0 || needed == NULL)
+    if (o->dir[0] == '\0' || chdir(o->dir) == 0)
+        return true;
+    if (o->appendonly && o->accept_redis_conf) {
+        o->appendonly = false;
+        o->appendonly_ignored = "the node cannot go to the folder of the option dir";
+    }
+    if (needed == NULL && o->appendonly)
+        needed = "the path of appendonly's file";
+    if (needed == NULL)
         return true;
     snprintf(err, err_len, "cannot go to dir %.200s, where %s begins: %s", o->dir, needed, strerror(errno));
     return false;
@@ -79,7 +87,7 @@ static const char *place_of_notes(const struct options *o)
 }
 
 /* Does everything that comes before the pid file. */
-static bool prepare(const struct options *o, bool serves, char *err, size_t err_len)
+static bool prepare(struct options *o, bool serves, char *err, size_t err_len)
 {
     if (!run_as_find(o->user, err, err_len) || !enter_folder(o, err, err_len))
         return false;

@@ -11,6 +11,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "server/aof/aof.h"
 #include "server/base/escape.h"
 #include "server/base/gate.h"
 #include "server/base/log.h"
@@ -42,6 +43,7 @@
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/handover.h"
 #include "server/push/slow_job.h"
+#include "server/journal/aof_load.h"
 #include "server/save/saved.h"
 #include "server/sentinel/sentinel.h"
 #include "server/herd/herd.h"
@@ -321,10 +323,10 @@ static bool build(struct server *server, char *err, size_t err_len)
            (server->journal = journal_new(server, saved_put_libraries)) != NULL && backup_init(server) &&
            open_gate(server, workers) && changes_init(server) && watches_init(server) &&
            blocked_pops_init(server) && handover_init(server) && standby_init(server) &&
-           (server->loans = loans_new()) != NULL && (server->borrowed = borrowed_new()) != NULL &&
-           (server->joined = joined_new()) != NULL && open_herd(server, err, err_len) &&
-           (server->tracking = tracking_new(server)) != NULL && open_pubsub(server) &&
-           (server->key_rules = key_rules_new(&server->options)) != NULL &&
+           (server->aof = aof_new(server)) != NULL && (server->loans = loans_new()) != NULL &&
+           (server->borrowed = borrowed_new()) != NULL && (server->joined = joined_new()) != NULL &&
+           open_herd(server, err, err_len) && (server->tracking = tracking_new(server)) != NULL &&
+           open_pubsub(server) && (server->key_rules = key_rules_new(&server->options)) != NULL &&
            (server->rule_news = rule_news_new()) != NULL && (server->monitors = monitors_new()) != NULL &&
            (server->registry = clients_new()) != NULL &&
            (server->address_limit = address_limit_new()) != NULL &&
@@ -388,6 +390,7 @@ void server_free(struct server **server)
     address_limit_free(&s->address_limit);
     if (s->spare_fd >= 0)
         close(s->spare_fd);
+    aof_free(&s->aof);
     origins_free(s);
     control_free(s);
     gate_free(&s->gate);
@@ -477,7 +480,8 @@ int server_run(struct server *server)
 
     ok = store_set_packing(server->store, (enum store_packing)server->options.pack, &why) && ok;
 
-    saved_read(server); /* the ports are already open, so clients wait there in the meantime */
+    if (!aof_load(server)) /* the ports are already open, so clients wait there in the meantime */
+        return 1;
     running = start_threads(server);
     ok = ok && running + 1 == server->workers_len && origins_start(server) &&
          loop_add(loop, server->signals.fd, LOOP_READ, &server->signals.source) && control_start(server) &&
@@ -499,6 +503,7 @@ int server_run(struct server *server)
     backup_stop(server);
     ok = (control_stop(server) || start_again_wanted()) && ok; /* after a restart, the vote is back */
     origins_stop(server, (int64_t)server->options.shutdown_timeout * 1000);
+    ok = (aof_stop(server->aof) || start_again_wanted()) && ok;
     /* Write the file even if threads could not be started, because the items that were read from it exist
      * nowhere else. */
     ok = (saved_write(server) || start_again_wanted()) && ok;

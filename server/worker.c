@@ -6,6 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "server/aof/aof.h"
 #include "server/base/check.h"
 #include "server/base/gate.h"
 #include "server/base/log.h"
@@ -460,6 +461,7 @@ static void check_all(const struct worker *w)
 
 static void turn(struct worker *w, int n)
 {
+    withheld_note_seen(&w->exec, NULL);
     loop_run(w->loop, n);
     if (w->shaking != NULL)
         handshakes_run(w);
@@ -468,6 +470,9 @@ static void turn(struct worker *w, int n)
     shed_if_told(w);
     if (__builtin_expect(w->server->standby != NULL, 0)) {
         w->copies_wait = standby_turn(w);
+        withheld_release(w);
+    } else if (atomic_load_explicit(&w->inbox.holds, memory_order_relaxed)) {
+        aof_look_at_backlog(w->server->aof);
         withheld_release(w);
     }
     if (w->links != NULL) {
@@ -494,7 +499,7 @@ static void last_turn(struct worker *w, int n)
  * together with the process. */
 static bool awaits_end(const struct conn *c)
 {
-    return c->session.awaits_end && out_pending(&c->pending) == 0;
+    return c->session.awaits_end && out_pending(&c->pending) == 0 && c->withheld == NULL;
 }
 
 static bool some_are_open(const struct worker *w)
@@ -645,6 +650,7 @@ void worker_run(struct worker *w)
     }
     if (w->index == 0) {
         saved_close(w->server);
+        aof_announce_stop(w->server->aof);
         listeners_take_rest(w->server);
         listeners_close(w->server);
     }

@@ -181,3 +181,13 @@ int64_t machine_run_delay_ns(void)
     close(fd);
     return second != NULL ? strtoll(second, NULL, 10) : 0;
 }
+
+void machine_boot_id(char id[MACHINE_BOOT_ID])
+{
+    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0 || read(fd, id, MACHINE_BOOT_ID) != MACHINE_BOOT_ID)
+        memset(id, 0, MACHINE_BOOT_ID);
+    if (fd >= 0)
+        close(fd);
+}

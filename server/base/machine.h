@@ -22,6 +22,11 @@ uint64_t machine_memory_for_cache(const struct machine_memory *memory);
 /* Returns false if the operator has turned huge pages off. MADV_COLLAPSE would make them all the same. */
 bool machine_has_huge_pages(const char *root);
 
+enum { MACHINE_BOOT_ID = 36 };
+/* Gets a text that is different after each start of the machine, without a zero byte at its end. All bytes
+ * are 0 if it is not known. */
+void machine_boot_id(char id[MACHINE_BOOT_ID]);
+
 /* Returns how many threads can be busy all the time, at least 1. For a limit of 2.5 cores, this is 2. A third
  * busy thread would use up the time of all threads, and the kernel would then stop them all for the rest of
  * each period. */

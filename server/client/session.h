@@ -43,6 +43,7 @@ enum server_mode {
     SERVER_BUSY = 1 << 22,
     SERVER_USERS = 1 << 23,    /* the rights of users have changed; session_user.h */
     SERVER_HOT_KEYS = 1 << 24, /* the cost of each request is added to its keys; figures/hot_keys.h */
+    SERVER_DISK = 1 << 25,     /* the journal's file cannot take all writes now; admission/disk_admission.h */
 };
 
 /* How far a client can be trusted because of the way it is connected. */
@@ -212,8 +213,10 @@ struct session {
     _Atomic uint64_t commands; /* number of requests that were answered */
     _Atomic uint64_t bytes_in, bytes_out; /* received from the client and sent to it, after decryption */
     uint64_t position;                    /* how many bytes from the client have been processed */
-    struct queue *queue;                  /* requests that other nodes execute; remote/ask/queue.h */
-    size_t asks_bytes; /* the memory of all its questions to other nodes, with their replies */
+    uint64_t journal_seen;    /* the last group of the journal that its replies depend on; net/withheld.h */
+    uint64_t journal_awaited; /* the group for whose sync WAITAOF waits */
+    struct queue *queue;      /* requests that other nodes execute; remote/ask/queue.h */
+    size_t asks_bytes;        /* the memory of all its questions to other nodes, with their replies */
     /* For ask_is_in_vain(): `bytes_in` when a request last waited in vain, and until when new ones do not
      * wait. */
     uint64_t vain_bytes;

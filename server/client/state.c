@@ -43,6 +43,16 @@ void server_wake_workers(struct server *server)
         worker_wake(server->workers[i]);
 }
 
+void server_wake_holders(struct server *server, const struct worker *by)
+{
+    for (unsigned i = 0; i < server->workers_len; i++) {
+        struct worker *w = server->workers[i];
+
+        if (w != by && atomic_load(&w->inbox.holds))
+            worker_wake(w);
+    }
+}
+
 void server_stop(struct server *server, bool now)
 {
     if (now)

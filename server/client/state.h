@@ -158,6 +158,7 @@ struct server {
     struct voids *voids;
     struct standby *standby;
     struct journal *journal;       /* the changes of kept keys; journal/core/journal.h */
+    struct aof *aof;               /* the option appendonly; aof/aof.h */
     struct backup *backup;         /* journal/backup.h */
     struct copy_check *copy_check; /* journal/copy_check.h */
     struct server_backups backups;
@@ -370,6 +371,8 @@ static inline bool server_stops(const struct server *server)
 
 /* Wakes all workers, so that they notice a change. Any thread may call this. */
 void server_wake_workers(struct server *server);
+/* Wakes the workers whose replies wait for changes to be settled, except `by`, which may be NULL. */
+void server_wake_holders(struct server *server, const struct worker *by);
 /* Asks all workers to stop, and returns at once. Any thread may call this. `now`: do not wait until clients
  * have read their replies. */
 void server_stop(struct server *server, bool now);

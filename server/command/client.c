@@ -1,4 +1,5 @@
 /* client.c - CLIENT TRACKING, PAUSE, UNBLOCK, NO-EVICT and NO-TOUCH, and the command WAIT. */
+#include "server/aof/aof.h"
 #include "server/command/client.h"
 
 #include <stdlib.h>
@@ -7,6 +8,7 @@
 #include "server/client/pause.h"
 #include "server/client/state.h"
 #include "server/command/handlers.h"
+#include "server/journal/core/journal.h"
 #include "server/push/moving.h"
 #include "server/push/park.h"
 #include "server/push/push.h"
@@ -379,27 +381,52 @@ void client_unblock(struct exec *x, struct request *rq)
     reply_integer(x, who != 0);
 }
 
-/* Corral has no replicas, so WAIT and WAITAOF always end with the timeout. `at` is the argument with the
- * number of replicas. */
-static void wait_for_replicas(struct exec *x, const struct request *rq, uint32_t at)
+/* Returns true if the journal's file has synced all changes from before this request. Those of a transaction
+ * are not in the journal yet. */
+static bool is_on_disk(struct exec *x)
 {
+    if (exec_outcome(x) == PARK_FRESH)
+        x->session->journal_awaited = journal_last(x->server->journal);
+    return !x->alone && aof_is_synced(x->server->aof, x->session->journal_awaited);
+}
+
+static void wait_for_disk(struct exec *x, span timeout)
+{
+    enum { LOOK_MS = 100 }; /* for a request that nothing wakes */
+
+    aof_want_sync(x->server->aof, x->session->journal_awaited);
+    exec_park_look(x, timeout, after(x->steady, (span){LOOK_MS}));
+    x->session->waits_for = "the-disk";
+    x->session->waits_by_wish = true;
+}
+
+/* Corral has no replicas, so a wait for them always ends with the timeout. `at` is the argument with their
+ * number. */
+static void wait_for_copies(struct exec *x, const struct request *rq, uint32_t at, bool wants_disk)
+{
+    bool may_wait = exec_outcome(x) != PARK_TIMED_OUT && exec_may_park(x), on_disk;
     int64_t replicas;
     span timeout;
 
+    if (wants_disk && may_wait)
+        aof_wake_later(x->server->aof, x->session);
+    on_disk = at == 2 && is_on_disk(x);
     if (!slice_to_i64(rq->argv[at], &replicas)) {
         reply_not_integer(x);
     } else if (!read_timeout(x, rq->argv[at + 1], &timeout)) {
         return;
     } else if (exec_outcome(x) == PARK_UNBLOCKED) {
         reply_error(x, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
-    } else if (replicas > 0 && exec_outcome(x) != PARK_TIMED_OUT && exec_may_park(x)) {
+    } else if (wants_disk && !on_disk && may_wait) {
+        wait_for_disk(x, timeout);
+    } else if (replicas > 0 && may_wait) {
         exec_park(x, timeout);
         x->session->waits_for = "replicas";
         x->session->waits_by_wish = true;
     } else {
         if (at == 2) { /* WAITAOF */
             reply_array(x, 2);
-            reply_integer(x, 0);
+            reply_integer(x, on_disk);
         }
         reply_integer(x, 0);
     }
@@ -407,23 +434,22 @@ static void wait_for_replicas(struct exec *x, const struct request *rq, uint32_t
 
 void cmd_wait(struct exec *x, struct request *rq)
 {
-    wait_for_replicas(x, rq, 1);
+    wait_for_copies(x, rq, 1, false);
 }
 
-/* Like WAIT, but the reply also says how many append-only files have the writes. Corral has no such file. */
+/* Like WAIT, but the reply also says whether this node's file has the writes. */
 void cmd_waitaof(struct exec *x, struct request *rq)
 {
     int64_t local;
 
-    if (!slice_to_i64(rq->argv[1], &local)) {
+    if (!slice_to_i64(rq->argv[1], &local))
         reply_not_integer(x);
-    } else if (local != 0) {
-        reply_error(x, local == 1
-                           ? "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."
-                           : "ERR value is out of range, value must between 0 and 1");
-    } else {
-        wait_for_replicas(x, rq, 2);
-    }
+    else if (local != 0 && local != 1)
+        reply_error(x, "ERR value is out of range, value must between 0 and 1");
+    else if (local == 1 && !option_live(x->options, appendonly))
+        reply_error(x, "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
+    else
+        wait_for_copies(x, rq, 2, local == 1);
 }
 
 /* ---- settings of a single client ---- */

@@ -2,6 +2,7 @@
  *
  * The replies describe a node without replication. */
 #include "config.h"
+#include "server/aof/aof.h"
 #include "server/client/state.h"
 #include "server/command/appearance.h"
 #include "server/command/handlers.h"
@@ -48,8 +49,13 @@ void cmd_replicaof(struct exec *x, struct request *rq)
 
 void cmd_bgrewriteaof(struct exec *x, struct request *rq)
 {
+    const char *why = aof_compact(x->server->aof);
+
     (void)rq;
-    reply_error(x, "ERR nothing is saved now: Corral writes to disk only when it stops, to its save-file");
+    if (why != NULL)
+        reply_error(x, "ERR %s", why);
+    else
+        reply_simple(x, "Background append only file rewriting started");
 }
 
 void cmd_lolwut(struct exec *x, struct request *rq)

@@ -21,6 +21,7 @@
 #include "server/net/waiting.h"
 #include "server/net/window.h"
 #include "server/net/wire.h"
+#include "server/net/withheld.h"
 
 enum {
     /* If clients have closed their sending side while their request waits, at most this part of maxclients
@@ -72,7 +73,8 @@ static bool needs_its_client(const struct session *s)
 
 static unsigned events_needed(const struct conn *c)
 {
-    unsigned events = out_pending(&c->pending) > 0 || c->session.producer != NULL ? LOOP_WRITE : 0;
+    bool produces = c->session.producer != NULL && c->withheld == NULL;
+    unsigned events = out_pending(&c->pending) > 0 || produces ? LOOP_WRITE : 0;
 
     if (c->lingering || may_read(c) || discards_input(c) || (!c->paused && session_yields(&c->session)))
         events |= LOOP_READ;
@@ -157,6 +159,7 @@ static enum dispatch_status answer(struct conn *c, struct dispatch_input *in)
         group_io_send(c->worker->group_io);
     status = conn_is_link(c) ? hooks.link_dispatch(c->worker, in) : hooks.dispatch(c->worker, in);
     c->worker->serving = NULL;
+    withheld_note_seen(&c->worker->exec, &c->session);
     in->data += in->consumed;
     in->len -= in->consumed;
     return status;
@@ -439,8 +442,8 @@ void conn_retry(struct conn *c)
         return;
     /* A long reply goes on only when its last piece has been sent, because unread pieces would add up. */
     if (!overload_is_on(c->worker->server) &&
-        (conn_has_caught_up(c) ||
-         (c->session.producer == NULL && (conn_may_leave_more(c) || conn_is_stuck(c)))))
+        (conn_has_caught_up(c) || (c->session.producer == NULL && c->withheld == NULL &&
+                                   (conn_may_leave_more(c) || conn_is_stuck(c)))))
         alive = resume(c) && (!c->finishing || out_pending(&c->pending) == 0 || read_last(c));
     turn_go_on(c, alive);
 }

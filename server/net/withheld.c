@@ -4,6 +4,7 @@
 
 #include <utlist.h>
 
+#include "server/aof/aof.h"
 #include "server/nodes/near/voids.h"
 #include "server/net/group_io.h"
 #include "server/net/sending.h"
@@ -26,6 +27,7 @@ static struct withheld *add(struct conn *c, struct withheld *last, uint64_t unti
     if (h == NULL)
         return NULL;
     h->until = until;
+    h->began = w->steady;
     h->term = w->routes.term;
     if (last != NULL) {
         last->next = h;
@@ -46,7 +48,8 @@ static bool waits_longer(const struct worker *w, struct withheld *h, uint64_t un
     return true;
 }
 
-bool withheld_keep(struct conn *c, size_t mark, size_t pins)
+/* These two return the replies to which the new ones are added, or NULL if memory is short. */
+static struct withheld *place_for_heirs(struct conn *c)
 {
     struct worker *w = c->worker;
     struct withheld *h = last_of(c);
@@ -56,11 +59,40 @@ bool withheld_keep(struct conn *c, size_t mark, size_t pins)
     if (h == NULL || (store_local_is_unsettled(w->exec.local) && !waits_longer(w, h, until)))
         h = add(c, h, until);
     store_local_forget_unsettled(w->exec.local);
-    if (h == NULL)
-        return false;
     counter_add(&w->counters, standby_waits, 1);
+    return h;
+}
+
+/* The first replies never wait for later changes, or a busy client would get none. All others wait together,
+ * so the list stays short. */
+static struct withheld *place_for_file(struct conn *c)
+{
+    struct withheld *h = last_of(c);
+    uint64_t until = c->session.journal_seen;
+
+    counter_add(&c->worker->counters, aof_waits, 1);
+    if (h == NULL || (h == c->withheld && h->until != until))
+        return add(c, h, until);
+    h->until = until;
+    return h;
+}
+
+bool withheld_keep(struct conn *c, size_t mark, size_t pins)
+{
+    struct worker *w = c->worker;
+    bool is_for_file = w->server->voids == NULL;
+    struct withheld *h = is_for_file ? place_for_file(c) : place_for_heirs(c);
+    size_t bytes;
+
+    if (h == NULL) {
+        out_cut(&w->out, mark, pins);
+        return false;
+    }
     out_split(&w->out, mark, pins, &h->out);
-    return !h->out.failed && !conn_is_over_limit(c, withheld_bytes(c));
+    bytes = withheld_bytes(c);
+    if (is_for_file && bytes > backlog_most(&c->backlog, conn_output_limit(c)))
+        c->paused = true; /* a disk may take seconds */
+    return !h->out.failed && !conn_is_over_limit(c, bytes);
 }
 
 size_t withheld_bytes(const struct conn *c)
@@ -104,7 +136,33 @@ void withheld_drop(struct conn *c)
  * client must not learn that the change was made. */
 static bool is_void(const struct conn *c)
 {
-    return serving_is_over(&c->worker->server->serving, c->withheld->term);
+    struct server *server = c->worker->server;
+
+    return server->voids != NULL && serving_is_over(&server->serving, c->withheld->term);
+}
+
+static bool is_settled(const struct conn *c)
+{
+    const struct server *server = c->worker->server;
+
+    return server->voids != NULL ? voids_are_settled(server->voids, c->withheld->until)
+                                 : journal_settled(server->journal) >= c->withheld->until;
+}
+
+/* Returns true if the replies have waited too long for the disk. Nobody knows whether their changes will
+ * survive, and only the end of the connection can say that. */
+static bool is_overdue(const struct conn *c)
+{
+    struct worker *w = c->worker;
+
+    if (w->server->voids != NULL || since(w->steady, c->withheld->began).ms < AOF_PATIENCE_MS)
+        return false;
+    counter_add(&w->counters, aof_timeout_closed, 1);
+    if (worker_may_log(w))
+        log_event(LOG_LEVEL_WARNING, "client_disk_timeout",
+                  "addr=%s: its replies have waited too long for the journal's file; closed",
+                  c->session.address);
+    return true;
 }
 
 /* Returns true if nothing else is pending, so that these replies can be sent like those of any other turn. */
@@ -129,7 +187,6 @@ static void send_all(struct conn *c)
  * busy. */
 static void release(struct conn *c)
 {
-    const struct voids *voids = c->worker->server->voids;
     bool some = false;
 
     while (c->withheld != NULL) {
@@ -140,13 +197,16 @@ static void release(struct conn *c)
             }
             out_move(&c->pending, &c->withheld->instead);
             some = true;
-        } else if (voids_are_settled(voids, c->withheld->until)) {
+        } else if (is_settled(c)) {
             if (are_all(c)) {
                 send_all(c);
                 return;
             }
             out_move(&c->pending, &c->withheld->out);
             some = true;
+        } else if (!some && is_overdue(c)) {
+            conn_close(c);
+            return;
         } else {
             break;
         }

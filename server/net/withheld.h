@@ -1,18 +1,22 @@
-/* withheld.h - replies that wait until a change is settled, see near/voids.h.
+/* withheld.h - replies that wait until a change is settled.
  *
- * If other nodes may still have an old copy of a key, no client may get a result that depends on the new
- * value. So the replies stay here, for about the time of one message to another node and back. The worker
- * goes on with other clients, and also executes the next requests of this one. */
+ * No client may get a result that a crash could take back. In a cluster, other nodes may still have an old
+ * copy of the key (near/voids.h). At a single node, the change may not be in the journal's file yet
+ * (aof/aof.h). So the replies stay here, for about the time of one message to another node and back, or of
+ * one sync. The worker goes on with other clients, and also executes the next requests of this one. */
 #ifndef CORRAL_WITHHELD_H
 #define CORRAL_WITHHELD_H
 
 #include "server/client/state.h"
+#include "server/journal/core/journal.h"
 #include "server/net/conn.h"
+#include "server/store/eviction/keep_watch.h"
 
 /* Some replies of one connection, in their order. */
 struct withheld {
     struct withheld *next;
-    uint64_t until; /* the number of the change */
+    uint64_t until; /* the number of the change, or of the journal's group */
+    instant began;  /* on the steady clock */
     uint64_t term;  /* see serving.h */
     struct out out;
     struct out instead; /* for another node: the answers to send if these become invalid */
@@ -21,8 +25,21 @@ struct withheld {
 /* Returns true if the replies in the worker's `out` must not be sent yet. */
 static inline bool withheld_waits(const struct conn *c)
 {
-    return __builtin_expect(c->worker->server->voids != NULL, 0) && !conn_is_link(c) &&
-           (c->withheld != NULL || store_local_is_unsettled(c->worker->exec.local));
+    const struct server *server = c->worker->server;
+
+    if (__builtin_expect(server->voids != NULL, 0))
+        return !conn_is_link(c) && (c->withheld != NULL || store_local_is_unsettled(c->worker->exec.local));
+    return c->session.journal_seen != 0 &&
+           (c->withheld != NULL || c->session.journal_seen > journal_settled(server->journal));
+}
+/* Notes which changes of kept keys the session's requests have made or seen. `s` is NULL after the worker's
+ * own maintenance, on which no reply depends. */
+static inline void withheld_note_seen(struct exec *x, struct session *s)
+{
+    uint64_t seen = store_local_met_kept(x->local) ? journal_take_seen(x) : 0;
+
+    if (s != NULL && seen > s->journal_seen)
+        s->journal_seen = seen;
 }
 /* Moves everything behind this mark from the worker's `out` to the held replies. `pins` is the value of
  * out->pins_len at the mark. Returns false if the caller has to close the connection. */

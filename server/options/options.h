@@ -52,10 +52,11 @@ enum {
     ,
 };
 
-/* The values of these options have the same order as in options.def: `supervised`, `cluster-links` and
- * `cluster-preferred-endpoint-type`. */
+/* The values of these options have the same order as in options.def: `supervised`, `cluster-links`,
+ * `appendfsync` and `cluster-preferred-endpoint-type`. */
 enum { SUPERVISED_NO, SUPERVISED_UPSTART, SUPERVISED_SYSTEMD, SUPERVISED_AUTO };
 enum tls_links { LINKS_EITHER, LINKS_SEALED, LINKS_CLEAR };
+enum { APPENDFSYNC_ALWAYS, APPENDFSYNC_EVERYSEC, APPENDFSYNC_NO };
 enum { ENDPOINT_ADDRESS, ENDPOINT_NAME, ENDPOINT_UNKNOWN };
 
 /* Whether a value was set, or is the default. */
@@ -74,6 +75,8 @@ struct options {
     char *file;   /* complete path of the configuration file; NULL: none */
     int replaces; /* --check-config: the process that has the ports until this node starts; 0: not known */
     bool file_has_secret;
+    /* Why appendonly is off, although the configuration with accept-redis-conf has asked for it; or NULL. */
+    const char *appendonly_ignored;
     /* The `user` lines of the file, with OPTION_USERS_BETWEEN between their words. NULL: none. */
     char *users;
     /* Names of options that belong to modules of redis, with commas between them. NULL: none. */
@@ -198,6 +201,8 @@ bool options_is_secret(const char *name);
 bool options_have_secret(const struct options *o);
 /* Returns the name of an option whose value is a relative path, or NULL if there is none. */
 const char *options_relative_path(const struct options *o);
+/* Returns why appendonly cannot be on with the other options, or NULL. */
+const char *options_against_appendonly(const struct options *o);
 /* Returns a text for the log that follows the value of an option. It says if the option has no effect here,
  * if Corral cannot keep what it promises, or if another value is used. Otherwise the text is empty. */
 const char *options_effect(const struct options *o, const char *name);

@@ -223,9 +223,26 @@ static bool check_promises(struct reading *r)
     return true;
 }
 
+static bool check_appendonly(struct reading *r)
+{
+    const char *why = r->o->appendonly ? options_against_appendonly(r->o) : NULL;
+
+    if (why == NULL)
+        return true;
+    if (!r->o->accept_redis_conf) {
+        option_say(r->err,
+                   "'appendonly' cannot be 'yes': %s. With accept-redis-conf, the node starts without it",
+                   why);
+        return false;
+    }
+    r->o->appendonly = false;
+    r->o->appendonly_ignored = why;
+    return true;
+}
+
 static bool finish(struct reading *r, bool good)
 {
-    good = good && check_promises(r);
+    good = good && check_promises(r) && check_appendonly(r);
     for (size_t i = 0; i < OPTIONS_REDIS; i++)
         free(r->where[i]);
     return good;

@@ -115,6 +115,19 @@ bool redis_option_kept(const struct options *o, const struct option_row *row, co
     return false;
 }
 
+const char *options_against_appendonly(const struct options *o)
+{
+    if (o->cluster_enabled)
+        return "appendonly is not for nodes of a cluster, because other nodes serve the keys of a crashed "
+               "one. "
+               "Use standby kept there";
+    if (o->keep[0] == '\0')
+        return "appendonly writes only kept keys, and the option keep names none. Add the line keep db:1 for "
+               "a "
+               "database, or keep * for all keys";
+    return NULL;
+}
+
 bool redis_options_given(const struct options *o)
 {
     for (size_t i = OPTIONS_OWN; i < OPTION_ROWS; i++) {
@@ -265,6 +278,10 @@ void options_log_redis(const struct options *o)
             add_name(&fitted, row->name);
         else if (kept != NULL && (row->kind == KIND_IDLE || promises(o, row, kept)))
             add_name(row->kind == KIND_IDLE ? &idle : &promised, row->name);
+    }
+    if (o->appendonly_ignored != NULL) {
+        add_name(&promised, "appendonly");
+        log_event(LOG_LEVEL_WARNING, "appendonly_ignored", "reason=\"%s\"", o->appendonly_ignored);
     }
     log_names(LOG_LEVEL_NOTICE, "redis_options_idle", &idle, "these options of redis have no effect here");
     log_names(LOG_LEVEL_WARNING, "redis_options_not_kept", &promised,

@@ -10,6 +10,7 @@
 #include "server/client/pause.h"
 #include "server/client/scripts.h"
 #include "server/client/transaction.h"
+#include "server/command/admission/disk_admission.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/refuse.h"
 #include "server/command/run.h"
@@ -244,6 +245,15 @@ static enum verdict hold_back(struct passage *p)
     return DONE;
 }
 
+static enum verdict check_disk(struct passage *p)
+{
+    if (disk_admits(p->x, p->e->command, &p->e->request))
+        return GO_ON;
+    if (p->x->session->parked == PARK_NOT)
+        refused(p);
+    return DONE;
+}
+
 /* Makes the plan. If several nodes execute the request, e->request is the part for this node afterwards. */
 static enum verdict find_nodes(struct passage *p)
 {
@@ -331,6 +341,7 @@ static const struct stage {
     {SERVER_BUSY, true, refuse_busy, "refuse_busy", "allowed although a script runs"},
     {SESSION_SUBSCRIBED | SESSION_MONITOR | SESSION_DEBUGS, false, check_session, "check_session", "allowed"},
     {SERVER_PAUSED, true, hold_back, "hold_back", "CLIENT PAUSE does not delay this request"},
+    {SERVER_DISK, false, check_disk, "check_disk", "the journal's file does not delay this request"},
     {SERVER_CLUSTER, false, find_nodes, "find_nodes", NULL},
     {SESSION_MULTI, false, queue, "queue", "not queued"},
     {SERVER_CLUSTER, false, pass_on, "pass_on", "not forwarded"},

@@ -11,6 +11,7 @@
  * 4. If something cannot be read, its keys are misses.
  * 5. If a node starts while the previous process still writes, it waits. If another process has saved its
  *    items while this node served, that file is removed, because its values may be older.
+ * 6. With appendonly, the kept keys and the libraries are not in this file. It is read after the journal's.
  *
  * The file begins with a head. Then follow chunks of parcels (parcel.h), each with its own checksum. The
  * file can only be read on the same kind of machine. Items that were read since they were written are in
@@ -22,8 +23,16 @@
 #include "server/client/libraries.h"
 #include "server/client/state.h"
 
-/* Reads the file and logs the result. Call it before any worker runs. */
-void saved_read(struct server *server);
+/* Reads the file and logs the result. Call it before any worker runs. Returns true if it has had kept keys or
+ * libraries, which the journal's file (aof/aof.h) may lack. */
+bool saved_read(struct server *server);
+/* What the file says about the journal's file, which was changed last at `journal_unix_ms`. */
+enum saved_journal {
+    SAVED_SAYS_NOTHING,
+    SAVED_NEEDS_JOURNAL,   /* the kept keys were left out, because they are there */
+    SAVED_REPLACES_JOURNAL /* a later process has served without it, for example an older version */
+};
+enum saved_journal saved_ask_about_journal(struct server *server, int64_t journal_unix_ms);
 /* Writes the file. Call it after all workers have ended. A signal to stop ends the writing. Returns false if
  * the items are lost because the file could not be written. */
 bool saved_write(struct server *server);
@@ -50,7 +59,7 @@ bool saved_discard(const char *path);
  * without asking the voters. */
 #define SAVED_MAGIC         "corral\x1a\x01"
 #define SAVED_MAGIC_CLUSTER "corral\x1a\x02"
-enum { SAVED_MAGIC_OURS = 7, SAVED_BOOT_ID = 36 };
+enum { SAVED_MAGIC_OURS = 7 };
 
 struct saved_head {
     char magic[8];
@@ -60,8 +69,8 @@ struct saved_head {
     /* The expiry times of the items are relative to this moment: in Unix time, and since the machine was
      * started. */
     int64_t unix_ms, up_ms;
-    char boot[SAVED_BOOT_ID + 4]; /* the id of this start of the machine */
-    int64_t flush_ms;             /* database 0 is to be flushed after this time; 0: never */
+    char boot[MACHINE_BOOT_ID + 4]; /* the id of this start of the machine */
+    int64_t flush_ms;               /* database 0 is to be flushed after this time; 0: never */
 };
 struct saved_chunk {
     uint64_t hash; /* of the bytes in this chunk */
@@ -70,8 +79,17 @@ struct saved_chunk {
     uint32_t kind; /* enum saved_kind */
 };
 /* In the order in which they are read. SAVED_CLUSTER is struct cluster_kept. It is the first chunk of the
- * file if the node was in a cluster, and is read before all others. */
-enum saved_kind { SAVED_UNUSED, SAVED_USED, SAVED_LIBRARIES, SAVED_REPORTS, SAVED_KINDS, SAVED_CLUSTER = 16 };
+ * file if the node was in a cluster, and is read before all others. In the same place, the empty chunk
+ * SAVED_JOURNAL stands for SAVED_NEEDS_JOURNAL. */
+enum saved_kind {
+    SAVED_UNUSED,
+    SAVED_USED,
+    SAVED_LIBRARIES,
+    SAVED_REPORTS,
+    SAVED_KINDS,
+    SAVED_CLUSTER = 16,
+    SAVED_JOURNAL
+};
 
 /* Writes the current time to the head, by both clocks. */
 void saved_look_at_clock(struct saved_head *head);

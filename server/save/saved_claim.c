@@ -1,7 +1,6 @@
 /* saved_claim.c - decides which process may use the save-file: the one that has locked FILE.pid. */
 #include <errno.h>
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -50,16 +49,6 @@ static enum pidfile_taken try_once(struct server *server, char text[PIDFILE_TEXT
     return PIDFILE_FAILED;
 }
 
-/* Leaves the signal pending, so that the event loop gets it. */
-static bool is_told_to_stop(void)
-{
-    sigset_t waiting, stops;
-
-    stop_signals_list(&stops);
-    return sigpending(&waiting) == 0 && sigandset(&waiting, &waiting, &stops) == 0 &&
-           !sigisemptyset(&waiting);
-}
-
 /* Waits a moment before the next attempt. Logs the first time. */
 static void wait_for(const char *path, long process, bool *told)
 {
@@ -84,7 +73,7 @@ bool saved_claim(struct server *server)
             tell(server, closed);
             return true;
         case PIDFILE_THEIRS:
-            if (strstr(text, serves) != NULL || is_told_to_stop()) {
+            if (strstr(text, serves) != NULL || stop_signals_are_pending()) {
                 log_event(LOG_LEVEL_WARNING, "save_file_unusable",
                           "path=%s reason=\"process %ld has it\": give each node its own save-file", path,
                           strtol(text, NULL, 10));

@@ -31,6 +31,7 @@ struct reading {
     struct cluster_kept *kept;  /* NULL: the node was not in a cluster */
     instant written;            /* when the times in the file were taken, by this process's clock of items */
     _Atomic uint64_t kept_lost; /* lasting items (store/eviction/moved.h) that could not be stored */
+    _Atomic bool has_kept;      /* see saved_read() */
     /* Used by all threads, while they hold the lock. */
     pthread_mutex_t lock;
     uint64_t at;
@@ -139,6 +140,8 @@ static uint32_t store_chunk(struct reader *me, const struct saved_chunk *chunk)
             p->trip = (struct parcel_trip){.handed = true, .rank = rank};
             status = parcel_store(server->store, me->worker->exec.local, p, me->worker->now, 0, NULL);
             stored += status == STORE_OK;
+            if (server->options.appendonly && store_keeps(server->store, p->db, p->key))
+                me->reading->has_kept = true;
             if (status == STORE_OK)
                 continue;
             me->reading->kept_lost += store_is_lasting(server->store, p->db, p->key, p->timed);
@@ -161,6 +164,8 @@ static void *read_chunks(void *arg)
         struct slice text = {me->data, chunk.bytes};
         uint32_t stored = 0;
 
+        if (chunk.kind == SAVED_LIBRARIES)
+            r->has_kept = true;
         if (sound && chunk.kind == SAVED_LIBRARIES)
             saved_take_libraries(r->server, text);
         else if (sound && chunk.kind == SAVED_REPORTS)
@@ -311,7 +316,7 @@ static void read_items(struct reading *r, const char *path)
               (long long)(clock_ticks_ms() - began), (unsigned long long)r->kept_lost);
 }
 
-static void read_file(struct server *server)
+static bool read_file(struct server *server)
 {
     const char *path = server->options.save_file, *why;
     struct stat file;
@@ -320,7 +325,7 @@ static void read_file(struct server *server)
     if ((r.fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)) < 0) {
         if (errno != ENOENT)
             log_event(LOG_LEVEL_WARNING, "items_not_read", "path=%s reason=\"%s\"", path, strerror(errno));
-        return;
+        return false;
     }
     if (!read_head(r.fd, &r.head, &file)) {
         why = "it is another program's: choose another name";
@@ -340,13 +345,38 @@ static void read_file(struct server *server)
         log_event(LOG_LEVEL_WARNING, "items_not_read", "path=%s reason=\"%s\"", path, why);
     free(r.kept);
     close(r.fd);
+    return r.has_kept;
 }
 
-void saved_read(struct server *server)
+enum saved_journal saved_ask_about_journal(struct server *server, int64_t journal_unix_ms)
 {
+    const char *path = server->options.save_file;
+    enum saved_journal says = SAVED_SAYS_NOTHING;
+    struct saved_chunk chunk;
+    struct saved_head head;
+    struct stat file;
+    int fd;
+
+    if (path[0] == '\0' || !saved_claim(server) || (fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)) < 0)
+        return says;
+    if (read_head(fd, &head, &file) && head.hash == saved_head_hash(&head) &&
+        head.bytes == (uint64_t)file.st_size) {
+        if (read_at(fd, &chunk, sizeof chunk, sizeof head) && chunk.kind == SAVED_JOURNAL)
+            says = SAVED_NEEDS_JOURNAL;
+        else if (head.unix_ms > journal_unix_ms)
+            says = SAVED_REPLACES_JOURNAL;
+    }
+    close(fd);
+    return says;
+}
+
+bool saved_read(struct server *server)
+{
+    bool has_kept;
+
     if (server->options.save_file[0] == '\0')
-        return;
-    if (saved_claim(server))
-        read_file(server);
+        return false;
+    has_kept = saved_claim(server) && read_file(server);
     saved_open(server);
+    return has_kept;
 }

@@ -11,6 +11,7 @@
 #include <xxhash.h>
 
 #include "cluster/slot.h"
+#include "server/aof/aof.h"
 #include "server/base/log.h"
 #include "server/base/process/supervisor.h"
 #include "server/collection/collection.h"
@@ -20,6 +21,7 @@
 #include "server/nodes/handover/last_report.h"
 #include "server/nodes/handover/parcel.h"
 #include "server/save/saved.h"
+#include "server/store/eviction/keep_watch.h"
 
 enum {
     CHUNK_BYTES = 1 << 20, /* a single large item may make a chunk longer */
@@ -29,14 +31,9 @@ enum {
 void saved_look_at_clock(struct saved_head *head)
 {
     struct timespec up;
-    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
 
     memset(head->boot, 0, sizeof head->boot);
-    if (fd >= 0) {
-        if (read(fd, head->boot, SAVED_BOOT_ID) != SAVED_BOOT_ID)
-            head->boot[0] = '\0';
-        close(fd);
-    }
+    machine_boot_id(head->boot);
     clock_gettime(CLOCK_BOOTTIME, &up);
     head->up_ms = (int64_t)up.tv_sec * 1000 + up.tv_nsec / 1000000;
     head->unix_ms = clock_now().ms;
@@ -64,6 +61,7 @@ struct writing {
     struct pile piles[2];
     struct saved_head head;
     struct cluster_kept *kept; /* NULL: there are no other nodes */
+    bool has_journal;          /* the journal's file has the kept keys and the libraries */
     instant now, steady;
     uint64_t left_out; /* number of items for which there was no memory */
     /* For each database of the store: the number by which clients know it; -1: clients do not use it. */
@@ -137,6 +135,14 @@ static bool is_ours(const struct writing *w, struct slice key)
     return w->kept == NULL || (w->kept->granule[g].items.number > 0 && !handover_has_old_items(w->server, g));
 }
 
+/* Just after the option keep has changed, some keys are not there yet. */
+static bool is_in_journal(const struct writing *w, const struct scan_item *item)
+{
+    const struct store *store = w->server->store;
+
+    return w->has_journal && !store_has_moves(store) && store_keeps(store, item->db, item->key);
+}
+
 /* Called while a shard is locked. No other thread needs the shard any more. */
 static void save_item(void *arg, const struct scan_item *item)
 {
@@ -145,7 +151,7 @@ static void save_item(void *arg, const struct scan_item *item)
     struct parcel p;
     size_t size;
 
-    if (w->why != NULL || w->database[item->db] < 0 || !is_ours(w, item->key))
+    if (w->why != NULL || w->database[item->db] < 0 || !is_ours(w, item->key) || is_in_journal(w, item))
         return;
     p = parcel_of_item(w, item);
     if (p.timed && p.left_ms + (int64_t)p.grace_ms <= 0)
@@ -276,7 +282,10 @@ static bool write_to(struct writing *w, const char *path)
     if (put_out(w, &none, sizeof none)) {
         if (w->kept != NULL)
             save_cluster(w);
-        save_text(w, SAVED_LIBRARIES, saved_put_libraries);
+        if (w->has_journal)
+            put_out(w, &(struct saved_chunk){.kind = SAVED_JOURNAL}, sizeof(struct saved_chunk));
+        else
+            save_text(w, SAVED_LIBRARIES, saved_put_libraries);
         save_text(w, SAVED_REPORTS, last_report_put);
         save_items(w);
     }
@@ -290,7 +299,7 @@ bool saved_write(struct server *server)
 {
     const char *path = server->options.save_file;
     int64_t began = clock_ticks_ms();
-    struct writing w = {.server = server};
+    struct writing w = {.server = server, .has_journal = aof_has_kept_keys(server->aof)};
     bool has_failed = false;
 
     if (path[0] == '\0')

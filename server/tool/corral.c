@@ -17,6 +17,7 @@
 #include "server/options/options.h"
 #include "server/tool/follow/follow.h"
 #include "server/tool/import/import.h"
+#include "server/tool/journal_tool.h"
 #include "server/tool/keygen.h"
 #include "server/tool/manage_cluster.h"
 #include "server/tool/node.h"
@@ -42,6 +43,7 @@ static const char usage[] =
     "  config set <option> <value>\n"
     "  protect <glob>     says that these keys are copies of something, in a cluster to all nodes\n"
     "  flush              removes all keys, in a cluster from all nodes\n"
+    "  journal check|cut <file> says whether the file of appendonly is damaged, or cuts the damage off\n"
     "  import <host:port> copies all keys from another server\n"
     "  restore <file>     stores the keys of a backup that BGSAVE has written\n"
     "  follow <database>  deletes keys when their rows change in PostgreSQL, until Ctrl-C\n"
@@ -132,6 +134,20 @@ static void show_memory(const redisReply *info)
     field(info, "kept_advice", advice);
     if (advice[0] != '\0')
         printf("warning   %s\n", advice);
+}
+
+static void show_journal(const redisReply *info)
+{
+    char size[VALUE_MAX], failure[VALUE_MAX];
+
+    if (figure(info, "aof_enabled") == 0)
+        return;
+    human(figure(info, "aof_current_size"), size);
+    printf("journal   %s%s\n", size,
+           figure(info, "aof_rewrite_in_progress") > 0 ? ", a new file is being written" : "");
+    field(info, "aof_last_write_error", failure);
+    if (failure[0] != '\0')
+        printf("warning   writes of kept keys are refused: %s. Check the disk of the option dir\n", failure);
 }
 
 /* Says for each limit of max-age how old answers can be. */
@@ -272,6 +288,7 @@ static int do_status(struct node *node, int argc, char **argv)
     show_options(info);
     show_cluster(info);
     show_memory(info);
+    show_journal(info);
     show_traffic(info);
     freeReplyObject(info);
     return 0;
@@ -440,6 +457,8 @@ static const struct verb {
     {"keygen", 1, 2, do_keygen, false, NULL, "keygen cluster.key",
      "usage: corral keygen [file]\n\n"
      "Makes a key for the option cluster-secret-file. Without a file, it prints the key.\n"},
+    {"journal", 3, 3, do_journal, false, "'check' or 'cut', and a file", "journal check journal.corral",
+     journal_usage},
     {"up", 2, INT_MAX, do_up, false, "a number of nodes from 1 to 32", "up 3", up_usage},
     {"restart", 2, INT_MAX, do_restart, false, "--all, or a node as 'corral nodes' shows it", "restart --all",
      restart_usage},

@@ -79,6 +79,7 @@ static struct holding holding_read(const struct member *member, const redisReply
     h.unpacked = h.live > 0 ? 1 + figure(info, "packed_saved_bytes") / h.live : 1;
     h.has_options = options != NULL && options->type == REDIS_REPLY_ARRAY;
     read_lasting(&h, info, h.has_options ? option(options, "keep") : "");
+    h.appends = figure(info, "aof_enabled") == 1 && figure(info, "kept_keys") >= h.lasting_keys;
     if (h.has_options) {
         h.handover_rate = strtod(option(options, "cluster-handover-rate"), NULL);
         h.drain_timeout_s = strtod(option(options, "cluster-drain-timeout"), NULL);

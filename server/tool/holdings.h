@@ -20,6 +20,7 @@ struct holding {
     bool asks_for_room;                 /* false: an older node, which drops what keep-memory refuses */
     bool has_options;                   /* the next three fields are known */
     double handover_rate, drain_timeout_s;
+    bool appends;                  /* appendonly has all its lasting keys */
     bool saves;                    /* it has a save-file, and writes it if no node takes its keys */
     double lost, emptied, expired; /* counters: keys lost on their way, granules taken without keys */
 };

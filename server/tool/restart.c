@@ -531,10 +531,10 @@ static void wait_for_others(struct node *node)
     } while (waits);
 }
 
-static bool is_in_cluster(struct node *node)
+static bool is_set(struct node *node, const char *section, const char *flag)
 {
-    redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"});
-    bool enabled = figure(info, "cluster_enabled") == 1;
+    redisReply *info = ask(node, 2, (const char *[]){"INFO", section});
+    bool enabled = figure(info, flag) == 1;
 
     freeReplyObject(info);
     return enabled;
@@ -543,7 +543,7 @@ static bool is_in_cluster(struct node *node)
 static struct members find_members(struct node *node)
 {
     redisReply *info = ask(node, 2, (const char *[]){"INFO", "server"});
-    bool cluster = is_in_cluster(node);
+    bool cluster = is_set(node, "cluster", "cluster_enabled");
     struct members members;
 
     if (cluster)
@@ -559,9 +559,9 @@ static struct members find_members(struct node *node)
             fprintf(stderr, "corral: this is the only node of its cluster, so no other node keeps its items. "
                             "It starts empty, unless it has a save-file and no cluster-seeds\n");
         else if (file->elements == 2 && file->element[1]->len == 0)
-            fprintf(
-                stderr,
-                "corral: this node has no save-file, and no other node keeps its items. It starts empty\n");
+            fprintf(stderr,
+                    "corral: this node has no save-file, and no other node keeps its items. It starts %s\n",
+                    is_set(node, "persistence", "aof_enabled") ? "with only the kept keys" : "empty");
         freeReplyObject(file);
     }
     return members;

@@ -37,7 +37,7 @@ static enum stop_cost cost_without_takers(const struct stop *s)
 {
     const struct holding *own = s->own;
 
-    if (own->lasting_keys == 0 || !own->has_options || (own->saves && s->takers == 0))
+    if (own->lasting_keys == 0 || !own->has_options || own->appends || (own->saves && s->takers == 0))
         return COST_NOTHING;
     name(own, s->to);
     fprintf(s->to, "would lose its %.0f kept keys, because %s\n", own->lasting_keys,

@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 
 #include "config.h"
+#include "server/aof/aof.h"
 #include "server/command/operator/max_age.h"
 #include "server/command/operator/why.h"
 #include "server/client/figures/slow_requests.h"
@@ -494,6 +495,27 @@ static void cluster(struct server *server, const struct counters *c, struct out 
     }
 }
 
+static void journal_file(struct server *server, struct out *to)
+{
+    struct aof_report r = aof_report(server->aof);
+
+    gauge(to, "aof_enabled", "1 if appendonly is on, otherwise 0.", r.is_on);
+    if (!r.is_on)
+        return;
+    gauge(to, "aof_failing", "1 while writes of kept keys are refused because of the disk, otherwise 0.",
+          r.failure[0] != '\0');
+    gauge(to, "aof_size_bytes", "Size of the file of appendonly.", (double)r.size);
+    gauge(to, "aof_backlog_bytes", "Changes that wait for the file of appendonly.", (double)r.backlog);
+    counter(to, "aof_syncs_total", "Syncs of the file of appendonly.", (double)r.syncs);
+    counter(to, "aof_sync_seconds_total", "Time that these syncs took.", (double)r.sync_ns / 1e9);
+    counter(to, "aof_late_syncs_total",
+            "Times that replies waited for a late sync, with appendfsync everysec.", (double)r.late_syncs);
+    counter(to, "aof_rewrites_total", "Times that a new file of appendonly was completed.",
+            (double)r.compactions);
+    gauge(to, "aof_rewrite_failures", "How often in a row a new file of appendonly could not be written.",
+          (double)r.compaction_failures);
+}
+
 void metrics_write(struct server *server, struct out *to)
 {
     struct counters c;
@@ -502,6 +524,7 @@ void metrics_write(struct server *server, struct out *to)
     process(server, to);
     certificate(server, to);
     memory(server, to);
+    journal_file(server, to);
     clients(server, to);
     commands(server, to);
     errors(server, to);

@@ -152,6 +152,7 @@ plays()
 @test "the commands of docs/FOLLOW.md do what it says" { plays docs/FOLLOW.md; }
 @test "the commands of docs/GROUPS.md do what it says" { plays docs/GROUPS.md; }
 @test "the commands of docs/HERDS.md do what it says" { plays docs/HERDS.md; }
+@test "the commands of docs/JOURNAL.md do what it says" { plays docs/JOURNAL.md; }
 @test "the commands of docs/KEEP.md do what it says" { plays docs/KEEP.md; }
 @test "the commands of docs/LEASES.md do what it says" { plays docs/LEASES.md; }
 @test "the commands of docs/MEMCACHED.md do what it says" { plays docs/MEMCACHED.md; }

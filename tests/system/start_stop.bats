@@ -444,12 +444,12 @@ PY
     printf '%s\n' "appendonly yes" "save 900 1" >"$BATS_TEST_TMPDIR/conf"
     refused "$BATS_TEST_TMPDIR/conf"
     [ "$status" -eq 1 ]
-    [[ $output == *"conf:2: 'save'"*"only when it stops"*"accept-redis-conf"*"The same for appendonly"* ]]
+    [[ $output == *"conf:2: 'save'"*"only when it stops"*"accept-redis-conf"* ]]
     NODE_FILE=("$BATS_TEST_TMPDIR/conf")
     start_node --accept-redis-conf
     grep -q 'warning event=redis_options_not_kept options=save,appendonly:' "$LOG"
     is $'appendonly\nno' cli CONFIG GET appendonly
-    cli CONFIG SET appendonly yes | grep -q "can only be 'no'"
+    cli CONFIG SET appendonly yes | grep -q "the option keep names none"
     is OK cli MSET a 1 b 2
     cli INFO persistence | grep -q '^rdb_changes_since_last_save:2'
 }

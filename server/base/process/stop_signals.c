@@ -13,6 +13,15 @@ void stop_signals_list(sigset_t *signals)
         sigaddset(signals, all[i]);
 }
 
+bool stop_signals_are_pending(void)
+{
+    sigset_t waiting, stops;
+
+    stop_signals_list(&stops);
+    return sigpending(&waiting) == 0 && sigandset(&waiting, &waiting, &stops) == 0 &&
+           !sigisemptyset(&waiting);
+}
+
 enum stop_signal stop_signals_add(struct stop_signals *s, int64_t now_ms)
 {
     if (!s->some) {

@@ -25,6 +25,8 @@ struct stop_signals {
 
 /* Sets *signals to all signals that mean "stop". */
 void stop_signals_list(sigset_t *signals);
+/* Returns true if such a signal is blocked and waits. It stays pending, so that the event loop gets it. */
+bool stop_signals_are_pending(void);
 /* Notes a signal. now_ms must come from a clock that cannot be set. */
 enum stop_signal stop_signals_add(struct stop_signals *signals, int64_t now_ms);
 

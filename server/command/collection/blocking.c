@@ -1,4 +1,5 @@
 /* blocking.c - BLPOP, BLMOVE, BZPOPMIN and similar commands: they wait if there is no element to remove. */
+#include "server/command/admission/disk_admission.h"
 #include "server/command/collection/blocking.h"
 
 #include <math.h>
@@ -11,6 +12,7 @@
 #include "server/command/handlers.h"
 #include "server/command/run.h"
 #include "server/command/string/float.h"
+#include "server/journal/core/journal.h"
 #include "server/push/park.h"
 
 struct wish {
@@ -123,6 +125,8 @@ void take_or_wait(struct exec *x, const struct request *rq, const struct waiting
     if (pop != NULL && pop->answered) {
         out_move(x->out, &x->session->pop->answer);
         x->errors += pop->errors;
+        if (request_names_kept_key(x, pop->command, &pop->request))
+            journal_see_all(x);
     } else if (exec_outcome(x) == PARK_UNBLOCKED)
         reply_error(x, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
     else if (exec_outcome(x) == PARK_TIMED_OUT)

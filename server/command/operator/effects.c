@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "server/aof/aof.h"
 #include "server/base/log.h"
 #include "server/client/figures/hot_keys.h"
 #include "server/client/figures/slow_requests.h"
@@ -70,6 +71,10 @@ const char *server_apply_option(struct server *server, const char *name)
         apply_maxmemory(server);
     if (strcmp(name, "maxmemory-policy") == 0)
         return apply_policy(server);
+    if (strcmp(name, "keep") == 0 && o->appendonly && options_against_appendonly(o) != NULL)
+        return options_against_appendonly(o);
+    if (strncmp(name, "append", 6) == 0 || strncmp(name, "auto-aof-", 9) == 0)
+        return aof_apply(server->aof);
     if (strcmp(name, "keep") == 0 || strcmp(name, "keep-memory") == 0)
         return databases_keep(server);
     if (strcmp(name, "wtinylfu-doorkeeper") == 0)

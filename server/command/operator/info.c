@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "config.h"
+#include "server/aof/aof.h"
 #include "server/base/escape.h"
 #include "server/client/blocked_pops.h"
 #include "server/client/figures/slow_requests.h"
@@ -291,11 +292,12 @@ static void info_memory(struct info *info)
     line(info, "rss_overhead_ratio:%.2f", ratio(rss, heap.resident));
     line(info, "rss_overhead_bytes:%lld", (long long)(rss - heap.resident));
     number(info, "mem_clients_normal", server_client_bytes(server));
+    number(info, "mem_aof_buffer", journal_backlog(server->journal));
     script_memory(info);
     constants(info, "used_memory_vm_functions:0 lazyfree_pending_objects:0 used_memory_functions:0 "
                     "mem_not_counted_for_evict:0 "
                     "mem_replication_backlog:0 mem_total_replication_buffers:0 mem_clients_slaves:0 "
-                    "mem_cluster_links:0 mem_aof_buffer:0 active_defrag_running:0 lazyfreed_objects:0");
+                    "mem_cluster_links:0 active_defrag_running:0 lazyfreed_objects:0");
 }
 
 static void info_backups(struct info *info)
@@ -324,17 +326,42 @@ static void info_journal(struct info *info)
     line(info, "journal_self_checks:%llu", (unsigned long long)info->server->copy_checks);
 }
 
+static void info_aof(struct info *info)
+{
+    struct aof_report r = aof_report(info->server->aof);
+
+    number(info, "aof_enabled", r.is_on);
+    number(info, "aof_rewrite_in_progress", r.is_compacting);
+    line(info, "aof_last_bgrewrite_status:%s", r.compaction_failures > 0 ? "err" : "ok");
+    line(info, "aof_last_write_status:%s", r.failure[0] != '\0' ? "err" : "ok");
+    line(info, "aof_last_rewrite_time_sec:%lld",
+         (long long)(r.last_compaction_ms < 0 ? -1 : r.last_compaction_ms / 1000));
+    line(info, "aof_current_rewrite_time_sec:%lld",
+         (long long)(r.compaction_ms < 0 ? -1 : r.compaction_ms / 1000));
+    number(info, "aof_rewrites", r.compactions);
+    number(info, "aof_rewrites_consecutive_failures", r.compaction_failures);
+    counters(info, "aof_waits aof_writes_delayed aof_writes_refused aof_timeout_closed");
+    if (!r.is_on)
+        return;
+    number(info, "aof_current_size", r.size);
+    number(info, "aof_base_size", r.base_size);
+    number(info, "aof_buffer_length", r.backlog);
+    number(info, "aof_delayed_fsync", r.late_syncs);
+    constants(info, "aof_pending_rewrite:0 aof_pending_bio_fsync:0");
+    line(info, "aof_last_write_error:%s", r.failure);
+    number(info, "aof_syncs", r.syncs);
+    number(info, "aof_sync_usec", r.sync_ns / 1000);
+}
+
 static void info_persistence(struct info *info)
 {
-    constants(info, "loading:0 aof_enabled:0 aof_rewrite_in_progress:0 "
-                    "aof_last_bgrewrite_status:ok aof_last_write_status:ok async_loading:0");
+    constants(info, "loading:0 async_loading:0");
     info_backups(info);
+    info_aof(info);
     constants(info, "current_cow_peak:0 current_cow_size:0 current_cow_size_age:0 current_fork_perc:0.00 "
                     "current_save_keys_processed:0 current_save_keys_total:0 rdb_last_cow_size:0 "
                     "rdb_last_load_keys_expired:0 rdb_last_load_keys_loaded:0 aof_rewrite_scheduled:0 "
-                    "aof_last_rewrite_time_sec:-1 aof_current_rewrite_time_sec:-1 aof_rewrites:0 "
-                    "aof_rewrites_consecutive_failures:0 aof_last_cow_size:0 module_fork_in_progress:0 "
-                    "module_fork_last_cow_size:0");
+                    "aof_last_cow_size:0 module_fork_in_progress:0 module_fork_last_cow_size:0");
     info_journal(info);
 }
 

@@ -42,12 +42,7 @@ void standby_free(struct server *server)
 
 void standby_settled(struct server *server, const struct worker *by)
 {
-    for (unsigned i = 0; i < server->workers_len; i++) {
-        struct worker *w = server->workers[i];
-
-        if (w != by && atomic_load(&w->inbox.holds))
-            worker_wake(w);
-    }
+    server_wake_holders(server, by);
 }
 
 bool standby_turn(struct worker *w)

@@ -5,7 +5,7 @@ Several clients send random requests of all kinds to a node that keeps k:* and d
 * The node's self-check compares its kept keys with what the journal says, and stops the node if they differ.
 * Backups are written while the clients go on. The command RESTORE... stores each one at the node of COPY-PORT. It must
   be of one moment: transactions and scripts only move amounts between accounts, so their sum never changes.
-* At the end, clients must see the same keys at both nodes.
+* At the end, clients must see the same keys at both nodes. With 0 requests, only this is checked.
 
 The seed fixes the requests of each client, but not how those of different clients overlap."""
 import os
@@ -254,6 +254,9 @@ def fail(failure):
 def main():
     threading.excepthook = fail
     node, copy, backups = Client(port), Client(copy_port), 0
+    if count == 0:
+        print("%d equal keys" % compare(node, copy))
+        return
     players = [threading.Thread(target=Player(i).play, daemon=True) for i in range(CLIENTS)]
     for player in players:
         player.start()

@@ -42,6 +42,14 @@ groups:
           summary: "The kept keys of {{ $labels.instance }} use over 90 % of keep-memory"
           runbook: "docs/TROUBLESHOOTING.md#corralkeepmemorynearlyfull"
           description: "When it is used up, new sessions and jobs are refused. Raise keep-memory, or look for a queue that grows."
+      - alert: CorralJournalFailing
+        expr: corral_aof_failing > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes of kept keys, because it cannot write to its disk"
+          runbook: "docs/TROUBLESHOOTING.md#corraljournalfailing"
+          description: "The disk of appendonly is full or broken. corral status has the reason."
       - alert: CorralKeysLostInMove
         expr: >
           increase(corral_handover_lost_total[15m]) > 0

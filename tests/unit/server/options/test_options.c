@@ -185,9 +185,6 @@ static void bad_values_are_refused_and_change_nothing(void **state)
     expect_refused("save", "900 1",
                    "argument can only be '': Corral writes to disk only when it stops, to its save-file; "
                    "with accept-redis-conf, the node starts and ignores it");
-    expect_refused("appendonly", "yes",
-                   "argument can only be 'no': Corral writes to disk only when it stops, to its save-file; "
-                   "with accept-redis-conf, the node starts and ignores it");
 }
 
 static void strings_have_a_longest_length(void **state)
