@@ -1,6 +1,7 @@
 """clients.py - the kinds of clients that a seed can choose."""
 from copies import Copies
 from counters import Counters
+from durables import Durables
 from errands import Errands
 from fates import Fates
 from giants import Giants
@@ -20,4 +21,4 @@ from wholes import Wholes
 
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
-    Groups, Giants, Quitters, News, Copies)}
+    Groups, Giants, Quitters, News, Copies, Durables)}

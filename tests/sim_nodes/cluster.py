@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 
+import disk
 import world
 from machine import ADDRESS, connect
 from workload import Client, Gone, PORT
@@ -34,6 +35,9 @@ class Cluster:
         self.parent = concurrent.futures.ThreadPoolExecutor(1)
         self.secrets = [0]  # the numbers of the keys in the cluster-secret-file
         self.write_secrets()
+        if plan.has_journal:
+            disk.prepare(folder)
+            world.set_disk(1, 0, world.ns(plan.sync_time))
 
     def write_secrets(self):
         with open(os.open(os.path.join(self.folder, SECRET_FILE), os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
@@ -43,6 +47,8 @@ class Cluster:
         options = {"bind": ADDRESS % k, "port": PORT, "memcache-port": MEMCACHE_PORT, "io-uring": "no", "self-check": "yes",
                    "cluster-enabled": "yes", "cluster-seeds": " ".join(ADDRESS % seed for seed in self.seeds),
                    **self.plan.options_of(k)}
+        if self.plan.has_journal:
+            options = {name: value for name, value in options.items() if not name.startswith("cluster-")}
         if self.plan.state_files:
             options["cluster-config-file"] = "state.%d" % k
         if self.plan.save_files:
@@ -95,6 +101,11 @@ class Cluster:
             process.wait()
             world.killed(number)
 
+    def cut_power(self, k, dice):
+        self.kill(k)
+        world.cut_power(k)
+        disk.cut_power(self.folder, dice)
+
     def replace_machine(self, k):
         for name in os.listdir(self.folder):
             if name.startswith(("state.%d" % k, "items.%d" % k)):
@@ -129,6 +140,9 @@ class Cluster:
 
     def is_settled(self):
         """Returns true if all nodes know each other, serve their shares, and move nothing."""
+        if self.plan.has_journal:
+            info = self.ask(1, "INFO", "persistence") or ""
+            return "aof_last_write_status:ok" in info and "aof_rewrite_in_progress:0" in info
         nodes, held = self.running(), 0
         wanted = {"state": "ok", "members_alive": str(len(nodes)), "granules_moving": "0", "granules_pulling": "0"}
         for k in nodes:

@@ -10,6 +10,8 @@ ROOM_PATIENCE = 3  # seconds for which keys wait for room before the operator he
 
 
 def watch(weather):
+    if weather.plan.has_journal:
+        return
     machine.Thread(lambda: watch_moves(weather.nodes, weather.moves)).start()
     if weather.plan.is_full and weather.plan.steps:
         machine.Thread(lambda: give_room(weather.nodes)).start()

@@ -7,6 +7,7 @@ import random
 
 import copies
 import herds
+import journal_steps
 import steps
 from clients import WORKLOADS
 from cluster import SECRET_FILE
@@ -28,6 +29,8 @@ OPTIONS = {
     "notify-keyspace-events": (0.1, ["KEA"]),
 }
 KEPT = "plain:* {near}* far* pair:* value:* whole:* fate:kept:* resting:* watched:* listed:* giant:* quit:*"
+# With appendonly: the clients whose keys are all kept
+JOURNAL_CLIENTS = ["values", "counters", "wholes", "resting", "watches", "giants"]
 # This share of the seeds with these clients gets more of these steps, because the clients check what happens during them.
 SUITED_STEPS = {
     "counters": (0.5, ["shrink"]),
@@ -64,6 +67,9 @@ class Plan:
         self.steps = [self.step(number, choose(kinds)) for number in range(1, self.random.randint(3, 8) + 1)]
         if "values" not in self.clients and any(step.kind == "no_majority" for step in self.steps):
             self.clients.append("values")  # they notice requests that hang
+        self.has_journal, self.sync_time = False, 0
+        if self.nodes == 1 and self.happens(0.7):
+            self.choose_journal()
 
     def happens(self, share):
         return self.random.random() < share
@@ -73,7 +79,7 @@ class Plan:
 
     def choose_clients(self):
         """The clients for values have the most variants, and only those with resting keys check second copies."""
-        self.clients = self.some_of(WORKLOADS, 0.12)
+        self.clients = self.some_of([name for name in WORKLOADS if name != "durables"], 0.12)
         for name, share in ("values", 0.3), ("resting", 0.4 * ("standby" in self.options)):
             if name not in self.clients and self.happens(share):
                 self.clients.append(name)
@@ -131,6 +137,25 @@ class Plan:
             return ["covered_crash"] * 4 + ["visit"] * 3
         self.save_files = self.state_files
         return ["restart_all"]
+
+    def choose_journal(self):
+        """Turns the plan into one for a single node with appendonly, which is in no cluster."""
+        choose = self.random.choice
+        self.has_journal, self.sync_time = True, choose([0.0005, 0.005, 0.03])
+        self.spares, self.threads, self.sizes = 0, {1: choose([1, 2, 2])}, {}
+        self.state_files = self.evicts = self.has_drills = False
+        self.save_files = self.happens(0.5)
+        self.options = {name: value for name, value in self.options.items() if name in ("maxmemory", "pack")}
+        self.options.update({"appendonly": "yes", "appendfsync": choose(["always", "always", "everysec", "no"]),
+                             "keep": KEPT + " durable:*" + choose(["", "", " ballast:*"]),
+                             "auto-aof-rewrite-min-size": choose(["20kb", "200kb", "64mb"])})
+        self.clients = ["durables"] + self.some_of(JOURNAL_CLIENTS, 0.2)
+        kinds = self.some_of(journal_steps.SINGLE, 0.5) + [choose(["kills", "power_cuts"])] * 3
+        if self.options["appendfsync"] != "always":
+            kinds = [kind for kind in kinds if kind != "broken_disk"]
+            if "power_cuts" in kinds:  # the other judges allow no old values
+                self.clients = ["durables"]
+        self.steps = [self.step(number, choose(kinds)) for number in range(1, self.random.randint(3, 8) + 1)]
 
     def choose_machine(self):
         """These choices have their own random numbers, so that a change of the plans does not change the scenarios."""

@@ -35,6 +35,9 @@ class Setup(Plan):
             assert hasattr(self, name), "a plan has no " + name
             setattr(self, name, value)
         self.options = {"maxmemory": "4mb" if self.is_full else "64mb", **dict(options)}
+        if self.has_journal:
+            self.nodes, self.state_files, self.sync_time = 1, False, self.sync_time or 0.002
+            self.options = {"appendonly": "yes", "keep": "kept:*", **self.options}
         self.threads = dict.fromkeys(range(1, self.nodes + self.spares + 1), workers)
         self.own_options = {}  # of single nodes
 

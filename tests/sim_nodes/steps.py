@@ -32,6 +32,7 @@ while left > 0 do
 end
 return 1"""
 PLANNED, FAULTS, DRILLS = {}, {}, {}  # a plan has drills only if its options and clients suit them
+SINGLE = {}  # for a single node with appendonly: journal_steps.py
 
 
 class Stuck(Exception):
@@ -53,6 +54,8 @@ class Weather:
         self.new_links = []  # the nodes replace their connections, because a secret was removed
         # Parts of `faulty` that must not lose keys which seldom change (resting_history.py):
         self.outages, self.covered_crashes = [], []
+        # With appendonly: the parts of `faulty` that lose no kept key, and the moments of the power cuts
+        self.survived, self.power_cuts = [], []
         self.threads, self.frozen = [], {}
         self.random, self.length = None, 0  # of the current step
 
@@ -66,14 +69,14 @@ class Weather:
     @property
     def upsets(self):
         """The times in which keys may be lost."""
-        return self.faulty + [(0, math.inf)] * self.plan.evicts
+        return [time for time in self.faulty if time not in self.survived] + [(0, math.inf)] * self.plan.evicts
 
     def play(self, step):
         sleep(step.pause)
         self.random, self.length = random.Random(step.dice), step.length
         self.say("step %d: %s" % (step.number, step.kind))
         if self.nodes.serving() or step.kind == "join":
-            {**PLANNED, **FAULTS, **DRILLS}[step.kind](self)
+            {**PLANNED, **FAULTS, **DRILLS, **SINGLE}[step.kind](self)
 
     def await_faults(self):
         """Waits for the end of all faults."""

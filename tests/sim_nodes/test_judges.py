@@ -6,6 +6,7 @@ import unittest
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../chaos"))
 import copy_history  # noqa: E402
+import durable_history  # noqa: E402
 import fate_history  # noqa: E402
 import herd_history  # noqa: E402
 import news_history  # noqa: E402
@@ -14,6 +15,7 @@ import rule_history  # noqa: E402
 import value_history  # noqa: E402
 import watch_history  # noqa: E402
 import whole_history  # noqa: E402
+from durable_history import READ, STEP, SYNCED, TOLD  # noqa: E402
 from fate_history import DROP, TTL, WHY, Times  # noqa: E402
 from herd_history import FILL, QUERY  # noqa: E402
 from history import DEL, GET, MISS, OK, REFUSED, SET, UNKNOWN, Operation  # noqa: E402
@@ -224,6 +226,29 @@ class Rules(Judge):
     def test_all_nodes_agree(self):
         self.finds("the nodes have different rules", self.check("a", "b", second=UNKNOWN))
         self.finds("the nodes have different rules", self.check("b", "", upsets=[(4, 5)]))
+
+
+class Durables(Judge):
+    def test_no_client_sees_a_number_go_back(self):
+        self.finds(None, durable_history.check([op(STEP, 1, 1), op(READ, 1.2, 0), op(READ, 2, 1), op(STEP, 3, 2)], "always"))
+        for later in op(READ, 3, 4), op(STEP, 3, 5):
+            self.finds("an acknowledged change was lost", durable_history.check([op(STEP, 1, 5), later], "always", [2]))
+            self.finds("an acknowledged change was lost", durable_history.check([op(STEP, 1, 5), later], "no"))
+            self.finds(None, durable_history.check([op(STEP, 1, 5), later], "no", [2]))
+        for kind in READ, TOLD:
+            self.finds("a change that a client had seen was lost", durable_history.check([op(kind, 1, 5), op(READ, 3, 4)], "no"))
+
+    def test_a_step_is_whole(self):
+        self.finds(None, durable_history.check([op(READ, 1, (5, 5))], "no"))
+        self.finds("a part of an atomic request was lost", durable_history.check([op(READ, 1, (5, 4))], "no", [0]))
+
+    def test_a_power_cut_loses_only_what_is_allowed(self):
+        steps = [op(STEP, n, n) for n in range(1, 6)]
+        self.finds(None, durable_history.check(steps + [op(READ, 7, 2)], "everysec", [6]))
+        self.finds("a power cut lost more than two seconds", durable_history.check(steps + [op(READ, 7, 1)], "everysec", [6]))
+        self.finds(None, durable_history.check(steps + [op(SYNCED, 1, 1), op(READ, 7, 1)], "no", [6]))
+        self.finds("a change was lost after WAITAOF",
+                   durable_history.check(steps + [op(SYNCED, 2, 2), op(READ, 7, 1)], "no", [6]))
 
 
 if __name__ == "__main__":

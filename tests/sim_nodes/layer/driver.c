@@ -113,6 +113,16 @@ void driver_set_disk(int64_t host, int64_t is_full, int64_t fsync_time)
     world->hosts[host].fsync_time = fsync_time;
 }
 
+void driver_let_syncs_fail(int64_t host, int64_t fail)
+{
+    world->hosts[host].syncs_fail = fail;
+}
+
+void driver_cut_power(int64_t host)
+{
+    world->hosts[host].power_cuts++;
+}
+
 /* ---- the sockets of clients ---- */
 
 int64_t driver_connect(int64_t host, int64_t port)

@@ -28,6 +28,9 @@ void driver_change_route(int64_t from, int64_t to, int64_t cuts, int64_t latency
 void driver_reset(int64_t from, int64_t to);
 void driver_move_clock(int64_t host, int64_t by);
 void driver_set_disk(int64_t host, int64_t is_full, int64_t fsync_time);
+void driver_let_syncs_fail(int64_t host, int64_t fail);
+/* Only gives the machine another boot id. disk.py changes its files. */
+void driver_cut_power(int64_t host);
 
 /* Begins to connect, and returns the descriptor. */
 int64_t driver_connect(int64_t host, int64_t port);

@@ -113,7 +113,8 @@ struct route {
 struct host {
     int64_t wall, uptime; /* what its clocks add to the time of the world */
     int64_t fsync_time;
-    bool disk_is_full;
+    bool disk_is_full, syncs_fail;
+    unsigned power_cuts;
     uint16_t next_port;
     unsigned starts;
 };

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
@@ -13,17 +14,18 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include "tests/sim_nodes/layer/disk.h"
 #include "tests/sim_nodes/layer/wrap.h"
 
 /* ---- the disk ---- */
 
-/* No machine is ever rebooted. */
 static int open_boot_id(void)
 {
-    static const char id[] = "00000000-0000-4000-8000-000000000001\n";
+    char id[40];
+    int len = snprintf(id, sizeof id, "00000000-0000-4000-8000-%012u\n", 1 + own_host()->power_cuts);
     int fd = memfd_create("boot_id", MFD_CLOEXEC);
 
-    if (fd < 0 || syscall(SYS_pwrite64, fd, id, sizeof id - 1, 0) < 0) /* also if the disk is full */
+    if (fd < 0 || syscall(SYS_pwrite64, fd, id, len, 0) < 0) /* also if the disk is full */
         world_fail("cannot make a boot id");
     return fd;
 }
@@ -33,35 +35,24 @@ WRAP(int, open, const char *path, int flags, ...)
 {
     va_list more;
     mode_t mode;
+    int fd;
 
     va_start(more, flags);
     mode = flags & O_CREAT ? va_arg(more, mode_t) : 0;
     va_end(more);
     if (strcmp(path, "/proc/sys/kernel/random/boot_id") == 0)
         return open_boot_id();
-    return strncmp(path, "/proc/", 6) == 0 ? (int)result_of(-ENOENT) : __real_open(path, flags, mode);
-}
-
-/* A full disk still takes bytes that replace others. The log is elsewhere. */
-static bool has_room(int fd, off_t at, size_t len)
-{
-    struct stat file;
-
-    return fd <= STDERR_FILENO || !own_host()->disk_is_full || fstat(fd, &file) != 0 ||
-           !S_ISREG(file.st_mode) ||
-           at + (off_t)len <= (file.st_size + file.st_blksize - 1) / file.st_blksize * file.st_blksize;
+    if (strncmp(path, "/proc/", 6) == 0)
+        return (int)result_of(-ENOENT);
+    fd = __real_open(path, flags, mode);
+    if (fd >= 0 && (flags & O_EXCL))
+        disk_note_synced(fd, 0);
+    return fd;
 }
 
 WRAP(ssize_t, pwrite, int fd, const void *data, size_t len, off_t at)
 {
-    return has_room(fd, at, len) ? __real_pwrite(fd, data, len, at) : result_of(-ENOSPC);
-}
-
-WRAP(int, fsync, int fd)
-{
-    (void)fd;
-    thread_wait(world->now + own_host()->fsync_time);
-    return 0;
+    return disk_has_room(fd, at, len) ? __real_pwrite(fd, data, len, at) : result_of(-ENOSPC);
 }
 
 WRAP(int, close, int fd)
@@ -134,7 +125,8 @@ WRAP(ssize_t, write, int fd, const void *data, size_t len)
     eventfd_t more;
 
     if (fd < FIRST_FD)
-        return has_room(fd, lseek(fd, 0, SEEK_CUR), len) ? __real_write(fd, data, len) : result_of(-ENOSPC);
+        return disk_has_room(fd, lseek(fd, 0, SEEK_CUR), len) ? __real_write(fd, data, len)
+                                                              : result_of(-ENOSPC);
     if (file_of(fd) != NULL && file_of(fd)->kind != FILE_EVENT)
         world_fail("write() to a socket");
     memcpy(&more, data, sizeof more);
