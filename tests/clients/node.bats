@@ -37,6 +37,11 @@ node_script()
     passes node "$MODULES/queues.mjs" "${PORTS[@]:0:2}"
 }
 
+@test "BullMQ loses no job when a node with appendonly is killed" {
+    passes python3 "$HERE/kills/kills.py" --libraries bullmq --kills 10 --rate 50 --port "$(free_port)" \
+        --corrald "$CORRAL_BIN/corrald" --modules "$MODULES"
+}
+
 @test "node-redis, RESP2" {
     node_script redis.mjs 2
 }

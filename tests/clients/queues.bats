@@ -52,3 +52,10 @@ on_three_nodes()
     eventually done_by_now
     is 0 eval 'grep -c "will evict" "$BATS_TEST_TMPDIR/worker" || true'
 }
+
+@test "Sidekiq and Celery find their jobs when a node with appendonly is killed" {
+    command -v sidekiq >/dev/null || skip "sidekiq is missing: install ruby-sidekiq"
+    python_with celery,redis "python3-celery python3-redis"
+    passes "$PYTHON" "$HERE/kills/kills.py" --libraries sidekiq,celery --kills 5 --rate 50 --port "$(free_port)" \
+        --corrald "$CORRAL_BIN/corrald"
+}

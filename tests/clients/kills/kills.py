@@ -1,0 +1,175 @@
+#!/usr/bin/env python3
+"""kills.py - kills a server again and again under Sidekiq, Celery and BullMQ, and counts the jobs that are lost.
+
+Each library adds jobs to two queues. A worker empties the queue `now` all the time. The queue `later` gets its worker
+only after the last kill. The server is killed as soon as each library has added and done a job since the last start,
+and a random moment has passed. A job is lost if its producer has got the reply, and no worker ever does it.
+
+Sidekiq and Celery take jobs with BRPOP, so no server can keep a job that is on its way to a worker. The table shows these
+two cases apart, and they do not change the exit code:
+* The server dies between a pop and its reply. This explains one job for each kill at most.
+* Celery has received the job, and drops it because it cannot note it as unacknowledged."""
+import argparse
+import collections
+import itertools
+import os
+import random
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from typing import TextIO
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+ROOT = os.path.join(HERE, "../../..")
+PATIENCE = 60  # seconds for a library to go on after a kill, or to do one more job at the end
+RETURNS = 1    # seconds after which Celery returns a job that a worker has not acknowledged
+QUIET = 6      # seconds without a job after which the others are lost. BullMQ returns such jobs sooner
+QUEUES = "now", "later"
+
+
+def arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--kills", type=int, default=1000)
+    parser.add_argument("--rate", type=int, default=20, help="jobs a second for each library")
+    parser.add_argument("--libraries", default="sidekiq,celery,bullmq")
+    parser.add_argument("--port", type=int, default=20000)
+    parser.add_argument("--appendfsync", default="always")
+    parser.add_argument("--corrald", default=os.path.join(ROOT, "bin/corrald"))
+    parser.add_argument("--redis", help="a redis-server that takes the place of corrald")
+    parser.add_argument("--modules", default=os.path.join(ROOT, "obj/clients/node"),
+                        help="where `make test ONLY=node.bats` has installed BullMQ")
+    return parser.parse_args()
+
+
+def end_of(log: TextIO) -> str:
+    log.seek(0)
+    return "".join(log.readlines()[-10:])
+
+
+class Server:
+    def __init__(self, args: argparse.Namespace, folder: str) -> None:
+        own = ["--save", ""] if args.redis else ["--keep", "*", "--memcache-port", "0", "--threads", "2", "--maxmemory", "256mb"]
+        self.command = [args.redis or os.path.abspath(args.corrald), "--bind", "127.0.0.1", "--port", str(args.port), *own,
+                        "--dir", folder, "--appendonly", "yes", "--appendfsync", args.appendfsync,
+                        "--auto-aof-rewrite-min-size", "256kb"]
+        self.port, self.log = args.port, open(os.path.join(folder, "server.log"), "a+")
+        self.start()
+
+    def start(self) -> None:
+        self.process = subprocess.Popen(self.command, stdout=self.log, stderr=self.log)
+        while not self.answers():
+            if self.process.poll() is not None:
+                sys.exit("the server does not start:\n" + end_of(self.log))
+            time.sleep(0.005)
+
+    def answers(self) -> bool:
+        try:
+            with socket.create_connection(("127.0.0.1", self.port), PATIENCE) as connection:
+                connection.sendall(b"PING\r\n")
+                return connection.recv(7) == b"+PONG\r\n"
+        except OSError:
+            return False
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+
+class Library:
+    """Its programs print lines such as "added now 7", "received now 7" and "done now 7"."""
+    news = threading.Condition()
+
+    def __init__(self, name: str, args: argparse.Namespace, folder: str) -> None:
+        self.name, self.processes, self.log = name, [], open(os.path.join(folder, name + ".log"), "a+")
+        self.jobs: dict[tuple[str, str], collections.Counter[int]] = collections.defaultdict(collections.Counter)
+        self.environment = {**os.environ, "REDIS_PORT": str(args.port), "RATE": str(args.rate), "C_FORCE_ROOT": "1",
+                            "MODULES": os.path.abspath(args.modules), "PYTHONDONTWRITEBYTECODE": "1"}
+        self.work("now")
+        self.producer = self.run({"sidekiq": ["ruby", "sidekiq_kills.rb"], "celery": [sys.executable, "celery_kills.py"],
+                                  "bullmq": ["node", "bullmq_kills.cjs"]}[name])
+
+    def work(self, queue: str) -> None:
+        self.run({"sidekiq": ["sidekiq", "-r", "./sidekiq_kills.rb", "-c", "4", "-q", queue],
+                  "celery": [sys.executable, "-m", "celery", "-q", "-A", "celery_kills", "worker", "-P", "solo", "-Q", queue,
+                             "-n", queue, "-l", "FATAL", "--without-mingle", "--without-gossip", "--without-heartbeat"],
+                  "bullmq": ["node", "bullmq_kills.cjs", queue]}[self.name])
+
+    def run(self, command: list[str]) -> subprocess.Popen[str]:
+        process = subprocess.Popen(command, cwd=HERE, env=self.environment, stdout=subprocess.PIPE, stderr=self.log, text=True)
+        self.processes.append(process)
+        threading.Thread(target=self.listen, args=[process], daemon=True).start()
+        return process
+
+    def listen(self, process: subprocess.Popen[str]) -> None:
+        for words in map(str.split, process.stdout or []):
+            if len(words) == 3 and words[0] in ("added", "received", "done"):
+                with self.news:
+                    self.jobs[words[0], words[1]][int(words[2])] += 1
+                    self.news.notify_all()
+
+    def progress(self) -> list[int]:
+        return [len(self.jobs[what, "now"]) for what in ("added", "done")]
+
+    def missing(self, queue: str) -> list[int]:
+        return sorted(self.jobs["added", queue].keys() - self.jobs["done", queue].keys())
+
+
+def kill_often(server: Server, libraries: list[Library], kills: int) -> None:
+    for _ in range(kills):
+        with Library.news:
+            for library, before in [(library, library.progress()) for library in libraries]:
+                if not Library.news.wait_for(lambda: all(map(int.__gt__, library.progress(), before)), PATIENCE):
+                    sys.exit("%s does not go on:\n%s" % (library.name, end_of(library.log)))
+        time.sleep(random.uniform(0, 0.1))
+        server.kill()
+        server.start()
+
+
+def finish(libraries: list[Library]) -> None:
+    for library in libraries:
+        library.producer.kill()
+    time.sleep(RETURNS)  # a Celery worker looks for such jobs when it starts, and then seldom
+    for library in libraries:
+        library.work("later")
+    with Library.news:
+        Library.news.wait_for(lambda: all(library.jobs["done", "later"] for library in libraries), PATIENCE)
+        while any(library.missing(queue) for library in libraries for queue in QUEUES) and Library.news.wait(QUIET):
+            pass
+
+
+def report(libraries: list[Library], kills: int) -> bool:
+    """Returns true if the server has lost no job."""
+    print("| Library | Queue | Acknowledged | Lost by the server | Popped, no reply | Dropped by the library | Done twice |")
+    print("|---" * 7 + "|")
+    all_lost = 0
+    for library, queue in itertools.product(libraries, QUEUES):
+        missing = library.missing(queue)
+        dropped = sum(job in library.jobs["received", queue] for job in missing)
+        popped = min(len(missing) - dropped, kills) if queue == "now" and library.name != "bullmq" else 0
+        lost, twice = len(missing) - dropped - popped, sum(times > 1 for times in library.jobs["done", queue].values())
+        figures = len(library.jobs["added", queue]), lost, popped, dropped, twice
+        print("| %s | %s | %d | %d | %d | %d | %d |" % (library.name, queue, *figures))
+        all_lost += lost
+    return all_lost == 0
+
+
+def main() -> int:
+    args, libraries = arguments(), []
+    with tempfile.TemporaryDirectory() as folder:
+        server = Server(args, folder)
+        try:
+            libraries += (Library(name, args, folder) for name in args.libraries.split(","))
+            kill_often(server, libraries, args.kills)
+            finish(libraries)
+        finally:
+            for process in [server.process] + [process for library in libraries for process in library.processes]:
+                process.kill()
+                process.wait()
+    return 0 if report(libraries, args.kills) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
