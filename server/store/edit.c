@@ -135,6 +135,13 @@ static void __attribute__((noinline)) wait_for_lock(struct store_local *local, s
     local->crowded_at = ticks_now();
 }
 
+static inline void look_at_marks(struct store_edit *e)
+{
+    e->marks = marks_of(e->store, &e->key);
+    if (__builtin_expect(e->marks & MARK_KEPT, 0))
+        keep_watch_begin(e);
+}
+
 void store_edit_begin(struct store *store, struct store_local *local, const struct key *key, instant now,
                       struct store_edit *e)
 {
@@ -154,9 +161,6 @@ void store_edit_begin(struct store *store, struct store_local *local, const stru
     if (__builtin_expect(pthread_mutex_trylock(&s->lock) != 0, 0))
         wait_for_lock(local, s);
     s->now = now;
-    e->marks = marks_of(store, key);
-    if (__builtin_expect(e->marks & MARK_KEPT, 0))
-        keep_watch_begin(e);
     if (local->rings[number].count != 0)
         shard_drain_touches(s, &local->rings[number]);
     struct found f = shard_find(s, key);
@@ -166,8 +170,10 @@ void store_edit_begin(struct store *store, struct store_local *local, const stru
         instant until;
         enum dropped dropped = dropped_take(s, &f, &until);
 
-        if (dropped == DROPPED_STALE && begin_stale(e, &f, until))
+        if (dropped == DROPPED_STALE && begin_stale(e, &f, until)) {
+            look_at_marks(e);
             return;
+        }
         if (dropped == DROPPED_TAKEN)
             f.ref = f.place.id = 0;
     }
@@ -182,6 +188,7 @@ void store_edit_begin(struct store *store, struct store_local *local, const stru
     remember_place(e, f.place.id, f.ref);
     edit_show(e, &f);
     e->expired = e->expired || e->graced;
+    look_at_marks(e);
 }
 
 instant store_edit_steady(const struct store_edit *e)

@@ -304,6 +304,13 @@ peek_plain(struct shard *s, const struct key *key, instant now, bool count_hit, 
     return true;
 }
 
+static inline enum peek_status missed(const struct store *store, struct store_local *local,
+                                      const struct key *key)
+{
+    look_whether_gone(store, local, key);
+    return PEEK_MISS;
+}
+
 /* This is inlined, so that store_peek() and store_look() each contain only the half that they need. */
 static inline __attribute__((always_inline)) enum peek_status
 peek_at(struct store *store, struct store_local *local, const struct key *key, instant now, bool count_hit,
@@ -330,7 +337,7 @@ peek_at(struct store *store, struct store_local *local, const struct key *key, i
                 atomic_load_explicit(&ix->shape, memory_order_relaxed) == shape) {
                 if (count_hit)
                     sample_miss(local, s, key, now, REMOVAL_UNKNOWN);
-                return PEEK_MISS;
+                return missed(store, local, key);
             }
             continue;
         case SEEN_ITEM: break;
@@ -345,14 +352,14 @@ peek_at(struct store *store, struct store_local *local, const struct key *key, i
                     continue;
                 if (count_hit)
                     sample_miss(local, s, key, now, REMOVAL_EXPIRED);
-                return PEEK_MISS;
+                return missed(store, local, key);
             }
             if (dropped == DROPPED_STALE) {
                 peek->herd = (struct store_herd){0};
                 peek->expired = peek->herded = true;
                 if (count_hit)
                     sample_miss(local, s, key, now, REMOVAL_DROPPED);
-                return PEEK_MISS;
+                return missed(store, local, key);
             }
         }
         look_whether_settled(store, local, key);
@@ -418,11 +425,7 @@ static enum peek_status __attribute__((noinline))
 peek_any(struct store *store, struct store_local *local, const struct key *key, instant now, bool count_hit,
          struct store_peek *peek)
 {
-    enum peek_status status = peek_at(store, local, key, now, count_hit, true, peek);
-
-    if (status == PEEK_MISS)
-        look_whether_gone(store, local, key);
-    return status;
+    return peek_at(store, local, key, now, count_hit, true, peek);
 }
 
 enum peek_status store_peek(struct store *store, struct store_local *local, const struct key *key,
@@ -430,16 +433,14 @@ enum peek_status store_peek(struct store *store, struct store_local *local, cons
 {
     if (!peek_plain(shard_of(store, key->hash), key, now, count_hit, peek))
         return peek_any(store, local, key, now, count_hit, peek);
-    look_whether_settled(store, local, key);
+    /* The item has the key before its value. For the empty key, any byte of the table will do. */
+    if (__builtin_expect(marks_at(store, 0, racy_load8(peek->value - key->len)) != 0, 0))
+        look_at_marked(store, local, key);
     return PEEK_HIT;
 }
 
 enum peek_status store_look(struct store *store, struct store_local *local, const struct key *key,
                             instant now, bool count_hit, struct store_peek *peek)
 {
-    enum peek_status status = peek_at(store, local, key, now, count_hit, false, peek);
-
-    if (status == PEEK_MISS)
-        look_whether_gone(store, local, key);
-    return status;
+    return peek_at(store, local, key, now, count_hit, false, peek);
 }

@@ -217,10 +217,14 @@ static inline struct shard *store_lock_next(const struct store *store, struct sh
     return next;
 }
 
+static inline uint8_t marks_at(const struct store *store, uint8_t db, uint8_t first)
+{
+    return atomic_load_explicit(&store->marks[db][first], memory_order_relaxed);
+}
+
 static inline uint8_t marks_of(const struct store *store, const struct key *key)
 {
-    return atomic_load_explicit(&store->marks[key->db][key->len > 0 ? key->data[0] : 0],
-                                memory_order_relaxed);
+    return marks_at(store, key->db, __builtin_expect(key->len > 0, 1) ? key->data[0] : 0);
 }
 
 void look_at_marked(const struct store *store, struct store_local *local, const struct key *key);

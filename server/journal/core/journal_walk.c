@@ -124,7 +124,7 @@ static bool walk_all(struct journal *j, struct worker *w, int64_t until_ns)
 /* ---- a turn ---- */
 
 /* Walks wait for the moves, so that a backup has all keys that the rules name. */
-static bool work(struct journal *j, struct worker *w)
+static bool __attribute__((noinline)) work(struct journal *j, struct worker *w)
 {
     int64_t until_ns;
     bool more;
@@ -147,7 +147,7 @@ static bool has_work(struct journal *j, const struct worker *w)
 {
     if (atomic_load_explicit(&j->has_work, memory_order_relaxed) && atomic_exchange(&j->has_work, false))
         return true;
-    return journal_is_on(j) && store_has_moves(j->server->store) &&
+    return atomic_load_explicit(&j->is_on, memory_order_relaxed) && store_has_moves(j->server->store) &&
            !is_before(w->steady, j->moves_rest_until);
 }
 

@@ -139,9 +139,10 @@ void keep_watch_begin(struct store_edit *e)
 
     if (!is_named && !s->keep.moves)
         return;
-    f = shard_find(s, &e->key);
+    f = find_for(e);
     notes->what = 0;
-    notes->had = is_reported(s, &f);
+    /* The edit may have removed an item that max-age had hidden. */
+    notes->had = is_reported(s, &f) || (f.ref == 0 && (atomic_load(&s->hides) & HIDES_AGED));
     e->marks |= MARK_WATCHED;
     atomic_store_explicit(&s->keep.edited, e->key.hash, memory_order_relaxed);
     racy_fence_release();
