@@ -105,7 +105,8 @@ static enum applied add_entry(struct writing *w, struct record_in *in)
         return APPLIED_NO_SPACE;
     for (uint32_t i = 0; i < 2 * pairs; i++)
         words[i] = record_text(in);
-    result = verdict(in, stream_id_compare(id, stream_id_kept(stream_look(w->image)->last)) > 0);
+    result = verdict(in, stream_id_compare(id, stream_id_kept(stream_look(w->image)->last)) > 0 &&
+                             stream_look(w->image)->added < UINT64_MAX);
     while (result == APPLIED && !stream_add(w->image, id, words, pairs))
         result = stored(stream_grow(w, stream_add_wants(w->image, words, pairs)));
     free(words);
@@ -117,7 +118,8 @@ static enum applied set_ids(struct writing *w, struct record_in *in)
     struct stream_id last = get_id(in), deleted = get_id(in);
     struct stream *stream = stream_head(w->image);
     uint64_t added = record_number(in);
-    enum applied result = verdict(in, stream_id_compare(last, stream_end_id(w->image, true)) >= 0);
+    enum applied result =
+        verdict(in, stream_id_compare(last, stream_end_id(w->image, true)) >= 0 && added >= stream->count);
 
     if (result == APPLIED) {
         stream_id_keep(stream->last, last);
