@@ -96,14 +96,23 @@ static uint64_t of_stream(const uint8_t *image)
     return digest;
 }
 
+/* The log does not align small collections. */
+static uint64_t of_collection(struct slice value, instant now)
+{
+    _Alignas(8) uint8_t run[PACKED_MAX];
+
+    if (value.len <= sizeof run)
+        value.data = memcpy(run, value.data, value.len);
+    if (value.data[0] == COLLECTION_STREAM)
+        return of_stream(value.data);
+    return value.data[0] == COLLECTION_LIST ? of_list(value) : of_members(value, (double)now.ms);
+}
+
 uint64_t digest_of_item(struct store_edit *e, instant now)
 {
     struct slice value = store_edit_value(e);
     uint8_t kind = state_is_collection(e->state) ? value.data[0] : 0;
-    uint64_t digest = kind == 0                   ? with_text(0, value)
-                      : kind == COLLECTION_LIST   ? of_list(value)
-                      : kind == COLLECTION_STREAM ? of_stream(value.data)
-                                                  : of_members(value, (double)now.ms);
+    uint64_t digest = kind != 0 ? of_collection(value, now) : with_text(0, value);
     const uint64_t head[] = {
         kind, state_is_filter(e->state), (uint64_t)e->expires.ms, e->flags, e->cas, e->key_binary, e->brief};
     struct store_tags tags;

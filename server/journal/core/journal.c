@@ -98,10 +98,13 @@ static void copy_with_pins(struct out *to, const struct out *from)
 {
     size_t at = 0;
 
-    for (const struct out_pin *pin = from->pins; pin < from->pins + from->pins_len; at = pin++->at) {
+    for (size_t i = 0; i < from->pins_len; i++) {
+        const struct out_pin *pin = &from->pins[i];
+
         out_append(to, from->data + at, pin->at - at);
         blob_pin(pin->blob);
         out_blob(to, pin->blob, pin->bytes);
+        at = pin->at;
     }
     out_append(to, from->data + at, from->len - at);
 }

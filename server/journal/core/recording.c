@@ -67,27 +67,50 @@ static void put_head(struct out *out, struct store_edit *e)
 }
 
 /* A pinned string or collection is copied before its next change. A filter is not, so it is copied now. */
+static void put_value(struct out *out, const struct store_edit *e)
+{
+    struct slice value = store_edit_value(e);
+    struct blob *copy;
+
+    record_put_number(out, value.len);
+    if (e->blob == NULL || e->packed || value.len < PINNED_LEAST) {
+        out_append(out, value.data, value.len);
+    } else if (!state_is_filter(e->state)) {
+        blob_pin(e->blob);
+        out_blob(out, e->blob, value);
+    } else if ((copy = blob_new(value.len)) != NULL) {
+        memcpy(copy->data, value.data, value.len);
+        out_blob(out, copy, (struct slice){copy->data, value.len});
+    } else {
+        out->failed = true;
+    }
+}
+
 void recording_put(const struct journal *j, struct records *to, struct store_edit *e)
 {
-    struct slice value;
-
     if (server_db_is_hidden(j->server, e->key.db))
         return;
     put_key(j, to, RECORD_PUT, e);
     put_head(&to->out, e);
     record_put_number(&to->out, e->state & (ITEM_FILTER | ITEM_COLLECTION));
     record_put_number(&to->out, e->flags);
-    value = store_edit_value(e);
-    if (e->blob == NULL || e->packed || value.len < PINNED_LEAST || state_is_filter(e->state)) {
-        record_put_text(&to->out, value);
-        return;
-    }
-    record_put_number(&to->out, value.len);
-    blob_pin(e->blob);
-    out_blob(&to->out, e->blob, value);
+    put_value(&to->out, e);
 }
 
-/* A hash with fields that expire has no count, because its copies remove them at other times. */
+/* Returns the count + 1. A hash with fields that expire has none, because its copies remove them at other
+ * times. */
+static uint64_t count_to_check(const uint8_t *image)
+{
+    uint32_t count;
+
+    if (image == NULL || (image[1] & COLLECTION_TIMED))
+        return 0;
+    if (image[0] != COLLECTION_STREAM)
+        return collection_count(image) + UINT64_C(1);
+    memcpy(&count, image + offsetof(struct stream, count), sizeof count); /* the log does not align it */
+    return count + UINT64_C(1);
+}
+
 static void put_steps(const struct journal *j, struct journal_writer *w, const struct store_edit *e)
 {
     const uint8_t *image = state_is_collection(e->state) ? store_edit_value(e).data : NULL;
@@ -95,7 +118,7 @@ static void put_steps(const struct journal *j, struct journal_writer *w, const s
 
     put_key(j, &w->group, RECORD_STEPS, e);
     record_put_number(out, image != NULL ? image[0] : 0);
-    record_put_number(out, image != NULL && !(image[1] & COLLECTION_TIMED) ? collection_count(image) + 1 : 0);
+    record_put_number(out, count_to_check(image));
     record_put_text(out, (struct slice){w->steps.data, w->steps.len});
 }
 
