@@ -46,6 +46,23 @@ serve_cluster()
     export REDIS_PORT=$PORT MEMCACHE_PORT=$MC_PORT CLUSTER_PORT=${CLIENT_PORTS[0]} AWAY_PORT
 }
 
+# Starts a node that keeps database 0, and returns when self-check reads its journal.
+serve_with_journal()
+{
+    serve --keep db:0
+    eventually eval '[ "$(info journal_self_checks)" -gt 0 ]'
+}
+
+# are_large KEY...: journal_large_rewrites would count these keys.
+are_large()
+{
+    local key
+
+    for key; do
+        [ "$(cli MEMORY USAGE "$key")" -gt 65536 ] || return 1
+    done
+}
+
 # passes COMMAND...: runs a script. It gets five minutes, because the machine may be busy. If it fails, this prints
 # only the beginning of its output, because some libraries never stop to complain.
 passes()

@@ -42,6 +42,15 @@ node_script()
         --corrald "$CORRAL_BIN/corrald" --modules "$MODULES"
 }
 
+@test "the journal records the long queues of BullMQ in steps" {
+    serve_with_journal
+    passes node "$MODULES/long_queue.mjs" add
+    are_large bull:mail:{wait,delayed,prioritized,events}
+    passes node "$MODULES/long_queue.mjs" work
+    are_large bull:mail:completed
+    is 0 info journal_large_rewrites
+}
+
 @test "node-redis, RESP2" {
     node_script redis.mjs 2
 }

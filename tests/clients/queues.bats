@@ -59,3 +59,20 @@ on_three_nodes()
     passes "$PYTHON" "$HERE/kills/kills.py" --libraries sidekiq,celery --kills 5 --rate 50 --port "$(free_port)" \
         --corrald "$CORRAL_BIN/corrald"
 }
+
+# A queue that the journal recorded as a whole would be written again with each job.
+@test "the journal records the long queues of Sidekiq and Celery in steps" {
+    command -v sidekiq >/dev/null || skip "sidekiq is missing: install ruby-sidekiq"
+    python_with celery,redis "python3-celery python3-redis"
+    serve_with_journal
+    passes ruby -r ./sidekiq_jobs.rb -e '1000.times { Urgent.perform_async(1); Urgent.perform_in(3600, 1) }'
+    passes "$PYTHON" -c 'import celery_jobs; [celery_jobs.add.delay(i, 1) for i in range(200)]'
+    are_large queue:critical schedule first
+    sidekiq -r ./sidekiq_jobs.rb -q critical >"$BATS_TEST_TMPDIR/sidekiq" 2>&1 3>&- &
+    STARTED+=("$!")
+    "$PYTHON" -m celery -A celery_jobs worker -c 1 -Q first -l ERROR >"$BATS_TEST_TMPDIR/celery" 2>&1 3>&- &
+    STARTED+=("$!")
+    eventually is 1000 cli GET sum
+    eventually is 0 cli EXISTS first unacked
+    is 0 info journal_large_rewrites
+}

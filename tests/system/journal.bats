@@ -26,10 +26,12 @@ crash_and_start() # [options]
 play_random_changes() # SEED
 {
     local copy
+    local ways=('--keep-memory 60kb --max-item-size 8kb' '--pack no' '--pack yes') # the first one refuses many writes
 
     start_node --keep '*' --self-check no
     copy=$PORT PORT= MC_PORT=
-    start_keeping --threads 4 --pack "$([ $(($1 % 2)) = 0 ] && echo yes || echo no)"
+    # shellcheck disable=SC2086
+    start_keeping --threads 4 ${ways[$1 % 3]}
     python3 "$BATS_TEST_DIRNAME/journal/random_changes.py" "$1" "${JOURNAL_REQUESTS:-12000}" "$PORT" "$MC_PORT" "$copy" \
         "$CORRAL_BIN/corral" -p "$copy" restore "$BACKUP"
 }
@@ -37,12 +39,48 @@ play_random_changes() # SEED
 @test "after random requests to four workers, the journal and a backup have the same keys as the node" {
     local seed
 
-    for seed in ${JOURNAL_SEEDS:-1 2}; do
+    for seed in ${JOURNAL_SEEDS:-1 2 3}; do
         PORT= MC_PORT=
         play_random_changes "$seed"
         stop_all
         STARTED=()
     done
+}
+
+# is_recorded_briefly COMMAND...: the command changes a key, and its record has less than 150 bytes.
+is_recorded_briefly()
+{
+    local before after
+
+    before=$(info journal_bytes)
+    cli "$@"
+    after=$(info journal_bytes)
+    [ "$after" -gt "$before" ] && [ "$after" -lt $((before + 150)) ]
+}
+
+# Without its steps, a change is still recorded correctly, but with the whole value. So only the size shows this.
+@test "a change of a large value is recorded without the rest of the value" {
+    local large checks change
+
+    start_keeping
+    printf -v large %070000d 7
+    printf '%s\n' "RPUSH k:l $large a b" "HSET k:h large $large" "SADD k:s $large" "ZADD k:z 1 $large" \
+        "XADD k:x 1-1 large $large" "SET k:t $large" "BF.RESERVE k:b 0.01 100000" "QF.RESERVE k:q 0.01 100000" | cli
+    eventually eval '[ "$(info journal_self_checks)" -gt 0 ]'
+    for change in 'LPUSH k:l c' 'LSET k:l 0 d' 'LMOVE k:l k:l RIGHT LEFT' 'RPOP k:l' 'EXPIRE k:l 99' 'TAG k:l red' \
+        'HSET k:h a 1' 'HEXPIRE k:h 99 FIELDS 1 a' 'HDEL k:h a' 'SADD k:s a' 'SREM k:s a' 'ZADD k:z 0 a' 'ZPOPMIN k:z' \
+        'XADD k:x 2-1 f v' 'XADD k:x 3-1 f v' 'XGROUP CREATE k:x g 1-1' 'XREADGROUP GROUP g c STREAMS k:x >' \
+        'XCLAIM k:x g d 0 2-1' 'XACK k:x g 2-1' 'XDEL k:x 2-1' 'XSETID k:x 9-9' 'XGROUP DELCONSUMER k:x g c' \
+        'XGROUP DESTROY k:x g' 'APPEND k:t a' 'SETBIT k:t 7 1' 'BF.ADD k:b a' 'QF.ADD k:q a' 'QF.DEL k:q a'; do
+        # shellcheck disable=SC2086
+        is_recorded_briefly $change
+    done
+    is 0 info journal_large_rewrites
+    cli SUNIONSTORE k:s k:s k:s
+    is 1 info journal_large_rewrites
+    checks=$(info journal_self_checks)
+    cli SET k:last 1
+    eventually eval '[ "$(info journal_self_checks)" -gt "$checks" ]'
 }
 
 @test "a backup has the kept keys with their times, flags and tags, and the functions, but not the cache" {
