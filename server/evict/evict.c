@@ -26,7 +26,8 @@ const struct evict_type *evict_type_find(const char *name)
 struct evict_policy *evict_new(const struct evict_type *type, const struct evict_host *host,
                                const struct evict_config *config)
 {
-    struct evict_policy *p = calloc(1, type->size);
+    /* With this size, jemalloc puts no other block into the same cache lines. */
+    struct evict_policy *p = calloc(1, (type->size + 63) / 64 * 64);
 
     if (p == NULL)
         return NULL;

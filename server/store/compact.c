@@ -180,16 +180,28 @@ static uint32_t work(struct shard *s)
     return passed;
 }
 
+/* Returns true if the log has no more than its part, but the other shards of its pool have filled the pool.
+ */
+static bool is_only_for_pool(const struct shard *s)
+{
+    return s->log.pool->shards > 1 && segment_bytes_held(&s->log) <= s->allowed + s->log.segment_bytes;
+}
+
 void compact_step(struct shard *s, uint32_t appended)
 {
     struct compaction *c = &s->compaction;
 
     if (__builtin_expect(c->left == 0, 1)) {
-        if (s->log.in_use + LOW_WATER < s->log.limit || s->log.in_use == c->looked_at)
+        if (s->log.in_use + LOW_WATER < s->log_target || s->log.in_use == c->looked_at)
             return;
         c->looked_at = s->log.in_use;
-        if (!begin(s, RUN_MAX_EARLY))
+        if (!begin(s, is_only_for_pool(s) ? RUN_DEAR : RUN_MAX_EARLY)) {
+            /* In a pool, this says that the unused ends of the segments need more than the reserve. */
+            if (s->log.pool->shards > 1 && s->log.in_use >= s->log_target && !is_only_for_pool(s) &&
+                s->weight <= s->capacity)
+                shard_give_slack(s);
             return;
+        }
     }
     for (uint64_t bytes = (uint64_t)appended * (c->run + 1); c->left != 0;) {
         uint32_t done = work(s);

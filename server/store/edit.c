@@ -118,19 +118,22 @@ static uint64_t ns_since(uint64_t ticks)
 /* Other workers hold the lock for less than a microsecond. A thread that sleeps and is woken needs much
  * longer, so it first tries again for a while.
  *
- * If this thread has just met another one at the same shard, both probably write to it all the
- * time. If they took turns, each write would have to fetch the shard's cache lines from the other core. So
- * this thread then waits for longer, and the other one does several writes meanwhile. */
+ * If there are few shards, and this thread has just met another one at the same shard, both probably write to
+ * it all the time. If they took turns, each write would have to fetch the shard's cache lines from the other
+ * core. So this thread then waits for longer, and the other one does several writes meanwhile. */
 static void __attribute__((noinline)) wait_for_lock(struct store_local *local, struct shard *s)
 {
-    enum { SHORT_NS = 100, LONG_NS = 4000, LATELY_NS = 50000, TRIES = 32 };
-    uint64_t ns = local->crowded == s && ns_since(local->crowded_at) < LATELY_NS ? LONG_NS : SHORT_NS;
+    enum { SHORT_NS = 100, LONG_NS = 4000, LATELY_NS = 50000, FEW_SHARDS = 4 };
+    bool is_crowded = local->store->shards_len <= FEW_SHARDS && local->crowded == s &&
+                      ns_since(local->crowded_at) < LATELY_NS;
+    uint64_t ns = is_crowded ? LONG_NS : SHORT_NS;
+    unsigned most = is_crowded ? 32 : 128; /* enough for a batch of evictions */
     unsigned tries = 0;
 
     do {
         for (uint64_t began = ticks_now(); ns_since(began) < ns;)
             spin_pause();
-    } while (++tries < TRIES ? pthread_mutex_trylock(&s->lock) : pthread_mutex_lock(&s->lock));
+    } while (++tries < most ? pthread_mutex_trylock(&s->lock) : pthread_mutex_lock(&s->lock));
     local->crowded = s;
     local->crowded_at = ticks_now();
 }
@@ -140,6 +143,25 @@ static inline void look_at_marks(struct store_edit *e)
     e->marks = marks_of(e->store, &e->key);
     if (__builtin_expect(e->marks & MARK_KEPT, 0))
         keep_watch_begin(e);
+}
+
+/* A new item changes several cache lines of the shard, which another core has probably written last. Fetching
+ * them one after the other would take longer than all the rest of the write. */
+static void prefetch_if_new(const struct shard *s, uint64_t hash)
+{
+    const struct bucket *home =
+        home_bucket(s, atomic_load_explicit(&s->index.shape, memory_order_relaxed), hash);
+    uintptr_t policy = (uintptr_t)atomic_load_explicit(&s->hinted_policy, memory_order_relaxed);
+
+    if (bucket_match(home, index_tag(hash)) != 0)
+        return;
+    prefetch_to_write(&s->lock);
+    prefetch_to_write(home);
+    prefetch_to_write(&s->weight);
+    prefetch_to_write(&s->log.live);
+    prefetch_to_write(atomic_load_explicit(&s->hinted_segment, memory_order_relaxed));
+    prefetch_to_write((const void *)policy);
+    prefetch_to_write((const void *)(policy + 64));
 }
 
 void store_edit_begin(struct store *store, struct store_local *local, const struct key *key, instant now,
@@ -158,6 +180,8 @@ void store_edit_begin(struct store *store, struct store_local *local, const stru
     e->beyond = 0;
     if (__builtin_expect(local->check_key != NULL, 0))
         local->check_key(local->owner, key);
+    if (store->shards_len > 1)
+        prefetch_if_new(s, key->hash);
     if (__builtin_expect(pthread_mutex_trylock(&s->lock) != 0, 0))
         wait_for_lock(local, s);
     s->now = now;
@@ -165,6 +189,8 @@ void store_edit_begin(struct store *store, struct store_local *local, const stru
         shard_drain_touches(s, &local->rings[number]);
     struct found f = shard_find(s, key);
     if (f.ref == 0) {
+        for (unsigned ahead = 0; ahead <= 128 && store->shards_len > 1; ahead += 64)
+            prefetch_to_write(segment_item(&s->log, s->tail) + ahead);
         shard_prefetch_ghost(s, key->hash);
     } else if (__builtin_expect(shard_hides(s), 0)) {
         instant until;
@@ -435,10 +461,10 @@ uint64_t store_edit_cas(struct store_edit *e)
                                 .state = e->state,
                                 .cas = store_new_cas(e->store, e->now),
                                 .herd = e->herd};
-        uint64_t stored = e->shard->stats.items_total;
+        uint64_t stored = e->shard->items_total;
         if (rewrite(e, &v) != STORE_OK)
             return 0;
-        if (e->shard->stats.items_total != stored) /* the item itself was evicted to make room, and is back */
+        if (e->shard->items_total != stored) /* the item itself was evicted to make room, and is back */
             tell_more(e, (struct store_change){.kind = CHANGE_WRITTEN, .is_new = true});
     }
     return e->cas;

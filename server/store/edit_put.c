@@ -224,7 +224,7 @@ static void put_over(struct shard *s, const struct found *f, item_ref ref, const
     shard_count_negative(s, item_is_negative(old.shape.meta), item_is_negative(plan->meta));
     if (is_blob) {
         s->stats.blob_items--;
-        s->blob_bytes -= blob.blob->capacity;
+        shard_count_blob(s, 0, blob.blob->capacity);
         blob_unpin(&blob.blob);
     }
 }
@@ -242,7 +242,7 @@ static slot_id put_new(struct shard *s, uint64_t hash, item_ref ref, const struc
     policy_change_admitted(s, slot);
     if (__builtin_expect(shard_hides(s), 0))
         flushed_came(s, db, slot);
-    s->stats.items_total++;
+    s->items_total++;
     if (__builtin_expect(plan->kept, 0))
         s->keep.items++;
     shard_count_db(s, db, 1, plan->expires.ms != 0);
@@ -322,8 +322,9 @@ static bool make_room_for(struct store_edit *e, struct arrival *a)
         if (a->plan->kept && !a->value->moves && !a->value->handed &&
             !may_keep(e, weight - (shard_is_kept(s, f.ref) ? a->old_weight : 0)))
             return false;
-        bool fits = a->blob_capacity > 0 ? lending_begin(e->store, s, weight) : weight <= s->capacity;
-        if (!fits && !a->value->moves && (will_track(s, a->plan) || !may_exceed(e, a)))
+        if (a->blob_capacity > 0)
+            lending_begin(s, a->blob_capacity, f.ref != 0 ? a->old_weight - f.shape.size : 0);
+        if (weight > s->capacity && !a->value->moves && (will_track(s, a->plan) || !may_exceed(e, a)))
             return false; /* so no items are evicted in vain */
         uint64_t changes = s->changes;
         if (weight > a->old_weight && !shard_make_room(s, weight - a->old_weight) && !may_exceed(e, a))
@@ -408,6 +409,8 @@ static enum store_status put_elsewhere(struct store_edit *e, struct item_plan *p
         packing_count_item(s, plan->head, 1);
     s->changes++;
     remember_place(e, slot, ref);
+    if (__builtin_expect(s->log.freed != 0, 0))
+        segment_hand_back(&s->log);
     if (__builtin_expect(v->handed, 0))
         settle_in(e, &a, slot);
     return STORE_OK;
@@ -429,9 +432,9 @@ static enum store_status put_blob(struct store_edit *e, const struct store_value
     status = put_elsewhere(e, plan, b.blob->capacity, v);
     if (status == STORE_OK) {
         s->stats.blob_items++;
-        s->blob_bytes += b.blob->capacity;
+        shard_count_blob(s, b.blob->capacity, 0);
     }
-    lending_end(s, status == STORE_OK ? plan->size + b.blob->capacity : 0);
+    lending_end(s);
     if (status != STORE_OK) {
         blob_unpin(&b.blob);
         return status;

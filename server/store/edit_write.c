@@ -28,7 +28,10 @@ static size_t room_to_grow(const struct shard *s, size_t old, size_t size)
 
     if (old == 0 || size <= old)
         return 0;
-    return s->type != NULL || s->weight + size + room <= s->capacity ? room : 0;
+    return s->type != NULL || s->weight + size + room <= s->capacity ||
+                   (s->store->shards_len > 1 && lending_has_spare(s->store, size + room))
+               ? room
+               : 0;
 }
 
 static enum store_status write_as_blob(struct store_edit *e, struct store_value *v, struct slice old,
@@ -38,7 +41,8 @@ static enum store_status write_as_blob(struct store_edit *e, struct store_value 
     struct blob *blob = NULL;
     enum store_status status = STORE_NO_SPACE;
 
-    if (size <= s->capacity) /* a larger value could not be stored anyway, so do not copy it */
+    if (size <= s->capacity ||
+        size <= lending_total(e->store)) /* a larger value could not be stored anyway, so do not copy it */
         blob = blob_new(size + room_to_grow(s, old.len, size));
     if (blob == NULL) {
         keep_count_refusal(e, 0);
@@ -244,10 +248,10 @@ static enum store_status make_room_for_more(struct store_edit *e, uint64_t more)
                             .backing = blob};
     enum store_status status = STORE_OK;
 
-    if (!lending_begin(e->store, s, shard_weight_of(&f) + more) &&
-        (shard_tracks(s, &f) || !overdraft_covers(e, more)))
-        return STORE_NO_SPACE;
     if (shard_is_kept(s, f.ref) && !store_may_keep(e->store, e->local, more))
+        return STORE_NO_SPACE;
+    lending_begin(s, blob->capacity + more, blob->capacity);
+    if (shard_weight_of(&f) + more > s->capacity && (shard_tracks(s, &f) || !overdraft_covers(e, more)))
         return STORE_NO_SPACE;
     blob_pin(blob);
     if (!shard_make_room(s, more) && !overdraft_covers(e, more))
@@ -292,7 +296,7 @@ static enum store_status resize(struct store_edit *e, size_t size, size_t room)
     if (kept_bytes > 0)
         keep_sweep(e->store, s, kept_bytes, e->now);
     if (size > before && (status = make_room_for_more(e, size - before)) != STORE_OK) {
-        lending_end(s, 0);
+        lending_end(s);
         keep_count_refusal(e, kept_bytes);
         return status;
     }
@@ -300,7 +304,7 @@ static enum store_status resize(struct store_edit *e, size_t size, size_t room)
     b = item_blob_of(&f);
     old_weight = shard_weight_of(&f);
     if ((b.blob = resized(b.blob, size, room)) == NULL) {
-        lending_end(s, 0);
+        lending_end(s);
         keep_count_refusal(e, 0);
         return STORE_NO_SPACE;
     }
@@ -310,12 +314,12 @@ static enum store_status resize(struct store_edit *e, size_t size, size_t room)
     bucket_write_begin(f.place.home);
     racy_write(f.item + f.shape.key_at + f.shape.key_len, &b, sizeof b);
     bucket_write_end(f.place.home);
-    s->blob_bytes += size - before;
     shard_weighs(s, f.ref, size, before);
-    lending_end(s, shard_weight_of(&f));
+    shard_count_blob(s, size, before);
     if (shard_tracks(s, &f) && s->type->resized != NULL)
         s->type->resized(s->policy, s->type->linked ? f.place.id : f.ref, (uint32_t)old_weight,
                          (uint32_t)shard_weight_of(&f), shard_queue_of(s, f.ref));
+    lending_end(s);
     if (size > before)
         shard_give_way(s, 2 * (size - before));
     f = find_for(e);

@@ -425,25 +425,33 @@ static uint32_t scatter(uint64_t seed, uint32_t limit)
     return (uint32_t)((seed >> 32) * limit >> 32);
 }
 
+/* Returns how many misses this tick has had, including this one. If the clocks of two workers differ, the
+ * count begins again, which only makes some misses more likely to be noted. */
+static uint32_t count_miss(struct store *store, uint32_t tick)
+{
+    uint64_t lately = atomic_fetch_add_explicit(&store->misses_lately, 1, memory_order_relaxed) + 1;
+
+    if (lately >> 32 == tick)
+        return (uint32_t)lately;
+    atomic_store_explicit(&store->misses_lately, (uint64_t)tick << 32 | 1, memory_order_relaxed);
+    return 1;
+}
+
 /* If there are very many misses, only some are noted, so that the latest ones are at least a minute old. All
  * misses of a second have the same chance (reservoir sampling). */
 static void note_miss(struct store *store, const struct key *key, const struct removal *why)
 {
     enum { EACH_TICK = REMOVALS_MISSES / 64 };
+    uint32_t all = count_miss(store, why->when), back = scatter((uint64_t)why->when << 32 | all, all);
     struct removals_miss *to;
+
+    if (back >= EACH_TICK)
+        return; /* so only a few hundred misses of a second need the lock */
     LOCKED(&store->actors_lock);
-
-    if (store->latest_misses[(store->misses_noted - EACH_TICK) % REMOVALS_MISSES].why.when != why->when) {
+    if (store->latest_misses[(store->misses_noted - EACH_TICK) % REMOVALS_MISSES].why.when != why->when)
         to = &store->latest_misses[store->misses_noted++ % REMOVALS_MISSES];
-        store->misses_surplus = 0;
-    } else {
-        uint32_t all = EACH_TICK + ++store->misses_surplus;
-        uint32_t back = scatter((uint64_t)why->when << 32 | all, all);
-
-        if (back >= EACH_TICK)
-            return;
+    else
         to = &store->latest_misses[(store->misses_noted - 1 - back) % REMOVALS_MISSES];
-    }
     to->why = *why;
     to->len = (uint8_t)(key->len < sizeof to->name ? key->len : sizeof to->name);
     memcpy(to->name, key->data, to->len);

@@ -8,6 +8,9 @@
 #include "server/store/dropped.h"
 #include "server/store/eviction/policy_change.h"
 #include "server/store/eviction/overdraft.h"
+#include "server/store/store_inside.h"
+
+enum { LEEWAY_MOST = 6 }; /* segments, see leeway() */
 
 /* ---- the account ---- */
 
@@ -30,14 +33,15 @@ static uint64_t fixed_bytes(const struct shard *s)
     return fixed + policy_change_bytes(s);
 }
 
-/* Returns the part of the budget that is left for the log, including the reserve. */
+/* Returns the part of the share that is left for the log, including the reserve. */
 static uint64_t room_beside(const struct shard *s, uint64_t fixed)
 {
-    uint64_t segment = s->log.segment_bytes, room = s->budget > fixed ? s->budget - fixed : 0;
+    uint64_t room = s->loans.share > fixed ? s->loans.share - fixed : 0;
+    uint64_t most = (uint64_t)s->log.segments_max * s->log.segment_bytes / s->log.pool->shards;
 
-    if (room < SHARD_SEGMENTS_MIN * segment)
-        return SHARD_SEGMENTS_MIN * segment;
-    return room < s->log.segments_max * segment ? room : s->log.segments_max * segment;
+    if (room < shard_room_least(s))
+        return shard_room_least(s);
+    return room < most ? room : most;
 }
 
 /* Returns the reserve for dead bytes. Policies with queues free the log from one end, so they need
@@ -57,15 +61,17 @@ static uint64_t room_for_dead(uint64_t segment, uint64_t room, const struct evic
 static uint64_t reserve_of(const struct shard *s, uint64_t room, const struct evict_type *type)
 {
     uint64_t segment = s->log.segment_bytes;
+    /* A queue wastes one segment on average, see segment_pool.h, and a policy has one or two queues. */
+    uint64_t partly_used = s->log.pool->shards > 1 ? segment + segment / 2 : 3 * segment;
 
-    return 3 * segment + room_for_dead(segment, room, type) + room / 64 * s->slack;
+    return partly_used + room_for_dead(segment, room, type) + room / 64 * s->slack;
 }
 
 uint64_t shard_capacity_with(const struct shard *s, const struct evict_type *type, double overhead)
 {
     uint64_t room = room_beside(s, index_bytes_with(s, type));
 
-    return (uint64_t)((double)(room - reserve_of(s, room, type)) / (1 + overhead));
+    return (uint64_t)((double)(room - reserve_of(s, room, type) + s->loans.borrowed) / (1 + overhead));
 }
 
 /* Returns the memory that evictions and compaction can reduce at once. */
@@ -88,28 +94,74 @@ static void set_policy_capacity(struct shard *s)
         evict_set_capacity(s->type, s->policy, theirs);
 }
 
-void shard_refresh_budget(struct shard *s)
+/* Tells the pool how much the shard may use for segments. Each blob changes this, so small changes are left
+ * out. */
+static void tell_pool(struct shard *s, uint64_t allowed)
 {
-    lending_refresh(s);
-    uint64_t segment = s->log.segment_bytes;
-    uint64_t room = room_beside(s, fixed_bytes(s));
-    uint64_t reserve = reserve_of(s, room, s->type);
+    uint64_t change = allowed > s->allowed ? allowed - s->allowed : s->allowed - allowed;
 
-    s->capacity = room - reserve;
-    set_policy_capacity(s);
-    overdraft_refresh(s);
-    uint64_t for_segments = room > s->blob_bytes ? room - s->blob_bytes : 0;
-    s->log_target = (uint32_t)(for_segments / segment);
+    if (change <= (s->log.pool->shards > 1 ? s->log.segment_bytes / 4 : 0))
+        return;
+    s->log.pool->allowed += allowed - s->allowed;
+    s->allowed = allowed;
+}
+
+/* Returns by how much the log may exceed `allowed`, because the other shards of the pool do not need this
+ * now. */
+static uint64_t leeway(const struct shard *s, uint64_t allowed, int64_t pool_room)
+{
+    int64_t most = s->log.pool->shards > 1 ? LEEWAY_MOST * (int64_t)s->log.segment_bytes : 0;
+    int64_t more = (int64_t)segment_bytes_held(&s->log) - (int64_t)allowed + pool_room;
+
+    return (uint64_t)(more < 0 ? 0 : more < most ? more : most);
+}
+
+/* The log may use `allowed` bytes, and `more` of those of the other shards. */
+static void set_log_limits(struct shard *s, uint64_t allowed, uint64_t more)
+{
+    uint32_t limit;
+
+    s->log_target = (uint32_t)((allowed + more) / s->log.segment_bytes);
     if (s->log_target < 4)
         s->log_target = 4; /* each blob also has a small item in the log, which needs room */
+    limit = s->log_target;
+    /* Other shards can fill the pool at any moment. A writer should not have to wait for a compaction then.
+     */
+    if (s->log.pool->shards > 1)
+        limit = (uint32_t)(allowed / s->log.segment_bytes) + LEEWAY_MOST + 3;
     /* A lowered limit is reached step by step. Until then, the log may reuse freed segments, but it may
      * not grow. */
-    s->log.limit = s->log_target > s->log.in_use ? s->log_target : s->log.in_use + 1;
-    uint64_t beyond = bytes_held(s) > room ? bytes_held(s) - room : 0;
-    atomic_store_explicit(&s->owed, (uint32_t)((beyond + segment - 1) / segment), memory_order_relaxed);
-    atomic_store_explicit(&s->published, s->weight, memory_order_relaxed);
-    atomic_store_explicit(&s->beside, s->budget > s->capacity ? s->budget - s->capacity : 0,
-                          memory_order_relaxed);
+    s->log.limit = limit > s->log.in_use ? limit : s->log.in_use + 1;
+}
+
+static void set_owes(struct shard *s, bool owes)
+{
+    if (owes == shard_owes(s))
+        return;
+    atomic_store_explicit(&s->owes, owes, memory_order_relaxed);
+    s->store->lending.owing += owes ? 1 : UINT32_MAX;
+}
+
+void shard_refresh_budget(struct shard *s)
+{
+    uint64_t fixed = fixed_bytes(s), room, for_segments;
+    int64_t pool_room;
+
+    s->loans.beside = fixed + reserve_of(s, room_beside(s, fixed), s->type);
+    lending_refresh(s);
+    room = room_beside(s, fixed);
+    s->capacity = room - reserve_of(s, room, s->type) + s->loans.borrowed;
+    if (s->capacity > lending_capacity_most(s))
+        s->capacity = lending_capacity_most(s);
+    room += s->loans.borrowed;
+    set_policy_capacity(s);
+    overdraft_refresh(s);
+    for_segments = room > s->blob_bytes ? room - s->blob_bytes : 0;
+    tell_pool(s, for_segments);
+    pool_room = segment_pool_room(s->log.pool);
+    s->held_max = room + leeway(s, for_segments, pool_room);
+    set_log_limits(s, for_segments, leeway(s, for_segments, pool_room + segment_pool_tolerance(s->log.pool)));
+    set_owes(s, bytes_held(s) > s->held_max || segment_pool_has_surplus(s->log.pool));
 }
 
 void shard_give_slack(struct shard *s)
@@ -129,12 +181,6 @@ static void note_calm(struct shard *s)
         return;
     s->calm = 0;
     s->slack--;
-}
-
-void shard_set_share(struct shard *s, uint64_t share)
-{
-    s->share = share;
-    shard_refresh_budget(s);
 }
 
 /* ---- making room ---- */
@@ -195,7 +241,21 @@ bool shard_evict_surplus(struct shard *s, unsigned items)
     return s->weight > s->capacity;
 }
 
-bool shard_make_room(struct shard *s, uint64_t weight)
+/* Evicts items until the shard has this weight. */
+static void evict_together(struct shard *s, uint64_t goal)
+{
+    struct eviction_batch batch;
+
+    batch.goal = goal;
+    for (unsigned queue = 0; queue < EVICT_QUEUES_MAX; queue++)
+        batch.queues[queue].at = batch.queues[queue].len = 0;
+    s->batch = &batch;
+    while (s->weight > goal && shard_evict_one(s))
+        ;
+    s->batch = NULL;
+}
+
+static bool evict_for(struct shard *s, uint64_t weight)
 {
     enum { EXTRA = 64 };
     uint64_t enough = s->weight > s->capacity ? s->weight : s->capacity;
@@ -211,11 +271,33 @@ bool shard_make_room(struct shard *s, uint64_t weight)
     return true;
 }
 
+/* If several workers write to a shard, it also makes room for the next few items, but for at most a
+ * thousandth of its capacity. Then the cache lines of the ghost, the oldest segment and the removals move to
+ * this core only once for all of them. */
+bool shard_make_room(struct shard *s, uint64_t weight)
+{
+    uint64_t more = (EVICTED_TOGETHER - 1) * weight;
+
+    if (s->weight + weight <= s->capacity)
+        return true;
+    if (s->store->shards_len == 1)
+        return evict_for(s, weight);
+    if (more > s->capacity / 1024)
+        more = s->capacity / 1024;
+    if (more >= weight && s->weight <= s->capacity && s->scope != EVICT_NOTHING)
+        evict_together(s, s->capacity - weight - more);
+    if (evict_for(s, weight))
+        return true;
+    shard_refresh_budget(s); /* other shards may have room */
+    return s->weight + weight <= s->capacity;
+}
+
 /* Finds room for a new item. If necessary, it compacts segments and evicts other items. */
 static item_ref append(struct shard *s, unsigned queue, uint32_t size, bool evicts)
 {
     /* One segment stays free for compaction and requeue, because they copy items before they free memory. */
     enum { SPARE = 1, RUN_MAX = 64 }; /* if a run is longer, evicting items is cheaper than copying them */
+    bool was_short = false;
     item_ref ref;
 
     compact_step(s, size);
@@ -224,17 +306,27 @@ static item_ref append(struct shard *s, unsigned queue, uint32_t size, bool evic
         shard_refresh_budget(s);
         if (s->log.in_use + SPARE < s->log.limit)
             continue;
-        shard_give_slack(s);
+        if (!was_short) /* one step, however many items have to go for a segment */
+            shard_give_slack(s);
+        was_short = true;
         if (!compact_one(s, RUN_MAX) && !(evicts && shard_evict_one(s)))
             return 0;
     }
     if (s->log.queues[queue].newest != newest) { /* a new segment was opened: update the budget */
         note_calm(s);
+        if (queue == 0) {
+            atomic_store_explicit(&s->hinted_segment, &s->log.segments[segment_of(&s->log, ref)],
+                                  memory_order_relaxed);
+            atomic_store_explicit(&s->hinted_policy, s->policy, memory_order_relaxed);
+        }
         (void)shard_trim_index(s);
         shard_refresh_budget(s);
     }
-    /* The next item follows this one. Its writer should not wait for this memory while it has the lock. */
-    for (unsigned ahead = 64; ahead <= 192; ahead += 64)
+    if (queue == 0)
+        s->tail = ref + size / ITEM_GRANULE;
+    /* The next item follows this one. Its writer should not wait for this memory while it has the lock. With
+     * several shards, that writer prefetches it itself, because it is probably on another core. */
+    for (unsigned ahead = 64; ahead <= 192 && s->store->shards_len == 1; ahead += 64)
         __builtin_prefetch(segment_item(&s->log, ref) + size + ahead, 1);
     return ref;
 }
@@ -276,13 +368,30 @@ static bool free_some(struct shard *s)
     return true;
 }
 
-void shard_give_way(struct shard *s, uint64_t bytes)
+/* Returns the memory that the shard could return to the system: its own, and the free segments of its pool.
+ */
+static uint64_t bytes_in_reach(struct shard *s)
 {
-    uint64_t before = bytes_held(s);
+    segment_hand_back(&s->log);
+    return bytes_held(s) + (uint64_t)s->log.pool->warm_count * s->log.segment_bytes;
+}
 
-    for (shard_refresh_budget(s); shard_owes(s) && bytes_held(s) + bytes > before; shard_refresh_budget(s))
-        if (segment_trim(&s->log, 0, 1) == 0 && !free_some(s))
-            return;
+uint64_t shard_give_way(struct shard *s, uint64_t bytes)
+{
+    struct segment_pool *pool = s->log.pool;
+    uint64_t before = bytes_in_reach(s), held = bytes_held(s);
+
+    for (;;) {
+        uint64_t now = bytes_in_reach(s), freed = before > now ? before - now : 0;
+
+        shard_refresh_budget(s);
+        if (freed >= bytes || !shard_owes(s))
+            return freed;
+        /* If the pool has room for the segments that this shard frees, they keep their memory. */
+        if (!segment_pool_trim(pool, segment_pool_room(pool)) &&
+            (bytes_held(s) <= s->held_max || bytes_held(s) + bytes <= held || !free_some(s)))
+            return freed;
+    }
 }
 
 void shard_free_blobs(struct shard *s, uint64_t bytes)

@@ -4,47 +4,23 @@
 #include "server/base/check.h"
 #include "server/store/pages.h"
 
-/* 32-bit refs in units of 4 bytes can address this much */
-static const uint64_t ARENA_BYTES = UINT64_C(1) << 34;
-/* A reader that has an outdated ref may read this far beyond the last item. */
-static const size_t ARENA_SLACK = 1 << 20;
-static const size_t ARENA_ALIGN = 2 << 20; /* a huge page */
-
-static size_t reserved_bytes(void)
+bool segment_log_init(struct segment_log *log, struct segment_pool *pool)
 {
-    return ARENA_BYTES + ARENA_SLACK + ARENA_ALIGN;
-}
-
-bool segment_log_init(struct segment_log *log, uint32_t segment_bytes, uint64_t memory)
-{
-    uint64_t arena = memory < ARENA_BYTES ? memory : ARENA_BYTES;
-
-    memset(log, 0, sizeof *log);
-    log->segment_bytes = segment_bytes;
-    log->shift = (uint32_t)__builtin_ctz(segment_bytes);
-    log->segments_max = (uint32_t)(arena >> log->shift) - 1;
-    log->fresh = 1;
-    log->reserved = pages_reserve_part(reserved_bytes(), arena + ARENA_SLACK + ARENA_ALIGN);
+    *log = (struct segment_log){.arena = pool->arena,
+                                .pool = pool,
+                                .segment_bytes = pool->segment_bytes,
+                                .shift = (uint32_t)__builtin_ctz(pool->segment_bytes),
+                                .segments_max = pool->segments_max,
+                                .fresh = 1};
     log->segments = pages_reserve((log->segments_max + 1) * sizeof *log->segments);
     log->bases = pages_reserve((log->segments_max + 1) * sizeof *log->bases);
-    if (log->reserved == NULL || log->segments == NULL || log->bases == NULL) {
-        segment_log_destroy(log);
-        return false;
-    }
-    /* Segment 0 is never used, so segment 1 starts at the beginning of a huge page. */
-    size_t first = ((uintptr_t)log->reserved + segment_bytes + ARENA_ALIGN - 1) & ~(ARENA_ALIGN - 1);
-    log->arena = (uint8_t *)(first - segment_bytes);
-    madvise((void *)first, ARENA_BYTES - segment_bytes, MADV_HUGEPAGE);
-    madvise(log->arena, ARENA_BYTES + ARENA_SLACK, MADV_DONTDUMP);
-    return true;
+    return log->segments != NULL && log->bases != NULL;
 }
 
 void segment_log_destroy(struct segment_log *log)
 {
-    pages_release(log->reserved, reserved_bytes());
     pages_release(log->segments, (log->segments_max + 1) * sizeof *log->segments);
     pages_release(log->bases, (log->segments_max + 1) * sizeof *log->bases);
-    log->reserved = NULL;
     log->arena = NULL;
     log->segments = NULL;
     log->bases = NULL;
@@ -74,22 +50,17 @@ static void start_afresh(struct segment_log *log, uint32_t number, instant now)
     __atomic_store_n(&log->bases[number], log->last_base, __ATOMIC_RELAXED);
 }
 
-/* Returns an unused segment, preferably one whose memory the system has not taken back. */
+/* Returns an unused segment, or 0 if the arena is full. */
 static uint32_t take(struct segment_log *log, instant now)
 {
-    uint32_t number = log->warm;
+    uint32_t number = log->freed;
 
-    if (number != 0) {
-        log->warm = log->segments[number].older;
-        log->warm_count--;
-    } else if (log->cold != 0) {
-        number = log->cold;
-        log->cold = log->segments[number].older;
-    } else if (log->fresh <= log->segments_max) {
-        number = log->fresh++;
-    } else {
+    if (number != 0)
+        log->freed = log->segments[number].older;
+    else if ((number = segment_pool_take(log->pool)) == 0)
         return 0;
-    }
+    if (number >= log->fresh)
+        log->fresh = number + 1;
     log->in_use++;
     start_afresh(log, number, now);
     return number;
@@ -134,26 +105,19 @@ void segment_release(struct segment_log *log, uint32_t number)
     g->state = SEGMENT_FREE;
     g->generation++;
     g->visit_ms = g->due_ms = INT64_MAX;
-    g->older = log->warm;
-    log->warm = number;
-    log->warm_count++;
+    g->older = log->freed;
+    log->freed = number;
     log->in_use--;
 }
 
-uint32_t segment_trim(struct segment_log *log, uint32_t keep, uint32_t n)
+void segment_hand_back(struct segment_log *log)
 {
-    uint32_t done = 0;
+    while (log->freed != 0) {
+        uint32_t number = log->freed;
 
-    while (done < n && log->warm_count > keep) {
-        uint32_t number = log->warm;
-        log->warm = log->segments[number].older;
-        log->warm_count--;
-        madvise(log->arena + ((size_t)number << log->shift), log->segment_bytes, MADV_DONTNEED);
-        log->segments[number].older = log->cold;
-        log->cold = number;
-        done++;
+        log->freed = log->segments[number].older;
+        segment_pool_give(log->pool, number);
     }
-    return done;
 }
 
 void segment_clear(struct segment_log *log)
@@ -364,7 +328,7 @@ void segment_pack_passed(struct segment_log *log, item_ref ref, uint32_t size)
 void segment_log_check(const struct segment_log *log)
 {
     uint64_t live = 0;
-    uint32_t in_use = 0, warm = 0;
+    uint32_t in_use = 0;
 
     for (unsigned queue = 0; queue < LOG_QUEUES; queue++) {
         const struct segment_queue *q = &log->queues[queue];
@@ -392,7 +356,5 @@ void segment_log_check(const struct segment_log *log)
         }
         CHECK(q->newest == older && q->unpacked == unpacked);
     }
-    for (uint32_t number = log->warm; number != 0; number = log->segments[number].older)
-        warm++;
-    CHECK(live == log->live && in_use == log->in_use && warm == log->warm_count);
+    CHECK(live == log->live && in_use == log->in_use);
 }

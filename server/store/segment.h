@@ -1,9 +1,10 @@
 /* segment.h - the log that contains the items of a shard. It consists of segments.
  *
- * The arena is a reserved range of addresses. It is divided into segments of 256 KiB to 2 MiB. New items
- * are appended to the newest segment of a queue, and they never move within a segment. Only whole
- * segments are freed. Each queue is a chain of segments from the oldest to the newest. Eviction policies
- * that work with queues need no other order.
+ * The arena is a reserved range of addresses, which several shards may share (segment_pool.h). It is divided
+ * into segments of 256 KiB to 2 MiB. For a shard, those of other shards look like free ones. New items are
+ * appended to the newest segment of a queue, and they never move within a segment. Only whole segments are
+ * freed. Each queue is a chain of segments from the oldest to the newest. Eviction policies that work with
+ * queues need no other order.
  *
  * A freed segment may be reused at once. This is safe for lock-free readers, because each item leaves the
  * index before its segment is freed. This changes the version of its bucket, so a reader notices it. */
@@ -11,6 +12,7 @@
 #define CORRAL_SEGMENT_H
 
 #include "server/store/item.h"
+#include "server/store/memory/segment_pool.h"
 
 /* The eviction policy uses the first queues. It does not see the last two, see keep.h and own_writes.h. */
 enum { QUEUE_KEPT = EVICT_QUEUES_MAX, QUEUE_SPARED, LOG_QUEUES };
@@ -22,7 +24,7 @@ enum segment_state { SEGMENT_FREE = 0, SEGMENT_OPEN, SEGMENT_SEALED };
 struct segment {
     uint32_t used;         /* bytes appended */
     uint32_t live;         /* bytes of items that are not dead */
-    uint32_t older, newer; /* neighbours in the queue. Lists of free segments use `older`, too. 0: none */
+    uint32_t older, newer; /* neighbours in the queue. The list `freed` uses `older`, too. 0: none */
     uint32_t generation;   /* increases each time the segment is used again from its start */
     uint8_t queue, state;
     uint16_t visit_gap_ms; /* how long expiry waits between two walks through the segment, see expiry.c */
@@ -39,7 +41,7 @@ struct segment_queue {
 
 struct segment_log {
     uint8_t *arena;
-    void *reserved;           /* the reserved addresses that contain the arena */
+    struct segment_pool *pool;
     struct segment *segments; /* number 0 is never used */
     /* the base time of each segment. The 32-bit expiries of its items count from it */
     int64_t *bases;
@@ -49,9 +51,8 @@ struct segment_log {
     /* Readers use only the fields above, so the others have a cache line of their own. */
     _Alignas(64) uint32_t limit; /* number of segments that may be in use at the same time */
     uint32_t in_use;
-    uint32_t fresh;            /* the lowest number that was never used */
-    uint32_t warm, warm_count; /* free segments that still have memory */
-    uint32_t cold;             /* free segments whose memory was returned to the system */
+    uint32_t fresh; /* this log has never used this number or a higher one */
+    uint32_t freed; /* free segments that are not in the pool yet, see segment_hand_back() */
     int64_t last_base;
     int64_t due_ms; /* no segment has an earlier due_ms */
     uint64_t live;  /* bytes of all live items */
@@ -59,8 +60,8 @@ struct segment_log {
     uint32_t packs; /* the segment that is being packed. 0: none */
 };
 
-/* The segments use at most `memory` bytes. Returns false if there is not enough memory or address space. */
-bool segment_log_init(struct segment_log *log, uint32_t segment_bytes, uint64_t memory);
+/* Returns false if there is not enough memory or address space. */
+bool segment_log_init(struct segment_log *log, struct segment_pool *pool);
 void segment_log_destroy(struct segment_log *log);
 
 static inline uint8_t *segment_item(const struct segment_log *log, item_ref ref)
@@ -126,9 +127,9 @@ item_ref segment_next_to_pack(struct segment_log *log);
 void segment_pack_passed(struct segment_log *log, item_ref ref, uint32_t size);
 /* Removes a segment without live items from its queue. */
 void segment_release(struct segment_log *log, uint32_t number);
-/* Returns the memory of up to n free segments to the system, but keeps `keep` of them. Returns how many
- * segments lost their memory. */
-uint32_t segment_trim(struct segment_log *log, uint32_t keep, uint32_t n);
+/* Gives the freed segments to the pool. Until then, the caller may still read the items that it has removed.
+ */
+void segment_hand_back(struct segment_log *log);
 /* Frees all segments. The caller must have removed the items from the index. */
 void segment_clear(struct segment_log *log);
 /* Closes the open segment of a queue. The next append opens a new one. */
@@ -138,7 +139,7 @@ void segment_join_queues(struct segment_log *log);
 
 static inline uint64_t segment_bytes_held(const struct segment_log *log)
 {
-    return (uint64_t)(log->in_use + log->warm_count) * log->segment_bytes;
+    return (uint64_t)log->in_use * log->segment_bytes;
 }
 void segment_log_check(const struct segment_log *log);
 

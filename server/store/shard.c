@@ -12,8 +12,6 @@
 #include "server/store/packing/packing.h"
 #include "server/store/pages.h"
 
-enum { LOG_SPARE = 16 << 20 }; /* additional addresses for the log, for segments that are being moved */
-
 /* The index has moved an entry to another place, so everything that knows entries by their place must
  * follow. */
 static void slot_has_moved(void *arg, slot_id from, slot_id to)
@@ -61,22 +59,22 @@ static void bucket_has_been_split(void *arg, uint32_t one, uint32_t other)
         db_maps_split(s, one, other);
 }
 
-bool shard_init(struct shard *s, uint32_t segment_bytes, uint64_t seed, uint64_t memory)
+bool shard_init(struct shard *s, struct segment_pool *pool, uint64_t seed, uint64_t memory)
 {
     /* Even with the smallest items, the buckets of the index need less than half of the memory, and so do the
-     * overflow buckets. The log needs additional room to move items. */
-    uint64_t index = memory / 2, log = memory > UINT64_MAX / 2 ? memory : memory + memory / 4 + LOG_SPARE;
+     * overflow buckets. */
+    uint64_t index = memory / 2;
 
     memset(s, 0, sizeof *s);
     pthread_mutex_init(&s->lock, NULL);
     s->seed = seed;
     s->negatives_max = UINT64_MAX;
-    s->log_item_max = segment_bytes / SEGMENT_FRACTION;
+    s->log_item_max = pool->segment_bytes / SEGMENT_FRACTION;
     if (s->log_item_max > ITEM_VALUE_MAX)
         s->log_item_max = ITEM_VALUE_MAX;
     evict_host_init(s);
     return index_init(&s->index, index, slot_has_moved, hash_of, prefetch_item, bucket_has_been_split, s) &&
-           segment_log_init(&s->log, segment_bytes, log);
+           segment_log_init(&s->log, pool);
 }
 
 static void unpin_blobs(struct shard *s)
@@ -96,6 +94,7 @@ static void unpin_blobs(struct shard *s)
             }
     s->stats.blob_items = 0;
     s->blob_bytes = 0;
+    memset(s->loans.blobs, 0, sizeof s->loans.blobs);
 }
 
 void shard_destroy(struct shard *s)
@@ -214,7 +213,7 @@ void shard_drop(struct shard *s, const struct found *f, enum evict_reason why)
     if (word0_flags(f->shape.word0) & ITEM_BLOB) {
         struct item_blob b = item_blob_of(f);
         s->stats.blob_items--;
-        s->blob_bytes -= b.blob->capacity;
+        shard_count_blob(s, 0, b.blob->capacity);
         bury(s, f);
         blob_unpin(&b.blob);
     } else {
@@ -313,9 +312,9 @@ void shard_relocate_as(struct shard *s, const struct found *f, item_ref to, stru
     packing_count(s, f->item, &f->shape, -1);
     packing_count(s, now.item, &now.shape, 1);
     s->stats.blob_items += (uint64_t)(flag == ITEM_BLOB) - (old != NULL);
-    s->blob_bytes += shard_weight_of(&now) - now.shape.size - (before - f->shape.size);
     has_moved(s, f, to);
     has_new_weight(s, f, to, before, (uint32_t)shard_weight_of(&now));
+    shard_count_blob(s, shard_weight_of(&now) - now.shape.size, before - f->shape.size);
     blob_unpin(&old);
 }
 
@@ -471,6 +470,7 @@ void shard_flush(struct shard *s)
     policy_change_abandon(&s->policy_change);
     index_clear(&s->index);
     segment_clear(&s->log);
+    segment_hand_back(&s->log);
     keep_weighs(s, 0 - s->keep.weight);
     s->keep.items = 0;
     s->keep.moves = false;
@@ -568,6 +568,9 @@ void shard_check(struct shard *s)
     db_maps_check(s);
     flushed_check(s);
     CHECK(s->log.live + s->blob_bytes == s->weight);
+    for (unsigned i = 0; i < BLOB_CLASSES; i++)
+        t.blob_bytes -= s->loans.blobs[i];
+    CHECK(t.blob_bytes == 0 && s->loans.heavy + s->loans.extra <= s->loans.borrowed && !s->loans.is_storing);
     if (s->policy != NULL)
         s->type->check(s->policy);
     policy_change_check(s);

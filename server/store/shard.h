@@ -4,17 +4,19 @@
  * Private to server/store. The caller must hold the shard's lock, unless a function says otherwise.
  *
  * The memory of a shard:
- *   budget    what the store gives to this shard
+ *   budget    what the store gives to this shard: its share and its loans (lending.h)
  *   fixed     memory for the index, the policy and its nodes
  *   capacity  what live items may weigh: budget - fixed - reserve. Evictions
  *             depend only on this number, so a simulator with the same
- *             capacity evicts the same items.
+ *             capacity evicts the same items as a store with one shard.
+ *             One of several shards evicts a few items early (shard_make_room()).
  *   reserve   room that the log needs to work: open and partly emptied
  *             segments, and dead bytes that wait for compaction. Some policies
  *             evict items from all over the log. They need more reserve than
  *             those that evict from one end. If overwrites and deletes make
  *             compaction expensive, all policies need more.
- *   limit     maximum number of segments: (budget - fixed - blobs) / segment */
+ *   limit     maximum number of segments: (budget - fixed - blobs) / segment.
+ *             If other shards of its pool leave some unused, it is a little higher. */
 #ifndef CORRAL_SHARD_H
 #define CORRAL_SHARD_H
 
@@ -26,13 +28,14 @@
 #include "server/store/db_map.h"
 #include "server/store/eviction/keep.h"
 #include "server/store/eviction/own_writes.h"
+#include "server/store/memory/lending.h"
 #include "server/store/removals.h"
 #include "server/store/segment.h"
 
 enum {
-    TOUCH_RING = 32,        /* hits that a worker collects before it reports them to a linked policy */
-    SHARD_SEGMENTS_MIN = 8, /* a shard needs at least this many segments */
-    SEGMENT_FRACTION = 8,   /* an item larger than 1/8 of a segment becomes a blob */
+    TOUCH_RING = 32,       /* hits that a worker collects before it reports them to a linked policy */
+    EVICTED_TOGETHER = 16, /* see shard_make_room() */
+    SEGMENT_FRACTION = 8,  /* an item larger than 1/8 of a segment becomes a blob */
 };
 
 enum wants { WANTS_TOUCHES = 1, WANTS_SAMPLES = 2 };
@@ -142,8 +145,17 @@ struct coming {
     uint64_t hash;
 };
 
+/* The items that the policy looks at next, while several are evicted together. */
+struct eviction_batch {
+    uint64_t goal; /* the batch ends when the shard has this weight */
+    struct scouted {
+        uint32_t at, len;
+        struct coming items[EVICTED_TOGETHER];
+    } queues[EVICT_QUEUES_MAX];
+};
+
 struct shard_stats {
-    uint64_t evicted, items_total, items_expiring, negatives, expired, dropped, relocated, compacted;
+    uint64_t evicted, items_expiring, negatives, expired, dropped, relocated, compacted;
     uint64_t refused, refused_kept, flushes, blob_items, negatives_refused;
     /* from database 1 on. Database 0 has all remaining items */
     struct store_db_count dbs[STORE_DATABASES_MAX];
@@ -158,17 +170,21 @@ static inline uint64_t key_hash(const void *name, size_t len, uint64_t seed, uns
 }
 
 struct shard {
-    /* Each new item changes the index, the log, and the next two fields. The order of all fields makes sure
+    /* Each new item changes the index, the log, and the next three fields. The order of all fields makes sure
      * that this needs few cache lines, because another processor may have them. */
     _Alignas(64) struct index index; /* readers use its shape and its memory without the lock */
     uint64_t weight;                 /* weight of the live items, including blobs */
     uint64_t changes;                /* increases whenever an item moves or is removed */
+    uint64_t items_total;            /* number of new items so far */
     struct segment_log log;
     _Atomic uint8_t wants; /* bits of enum wants: what readers must report about hits and misses */
     /* bits of enum hides: whether the index may contain items that no client may see any more */
     _Atomic uint16_t hides;
     uint64_t seed;
     uint32_t log_item_max; /* larger items become blobs */
+    /* What a new item probably changes. Writers prefetch both before they have the lock, so these hints are
+     * only set for each new segment. */
+    _Atomic(const void *) hinted_segment, hinted_policy;
 
     /* Overwriting a value at its place changes only these fields of the shard. They share a cache line, so
      * that the writer only has to get this one from another processor. */
@@ -180,6 +196,7 @@ struct shard {
     uint8_t cost;
     /* number of further items without an expiry that get room for one, see shard_expects_expiry() */
     uint8_t late_expiries;
+    item_ref tail; /* where the next new item probably begins */
 
     _Alignas(64) enum evict_scope scope;
     const struct evict_type *type; /* NULL: the shard evicts nothing */
@@ -187,32 +204,27 @@ struct shard {
     const struct gate *gate;   /* knows the keys that are claimed, see own_writes.h; may be NULL */
     struct own_keys *own_keys; /* what running requests have written, see own_writes.h */
     struct evict_host host;
-    struct coming ahead[EVICT_QUEUES_MAX][2]; /* the oldest item of each queue, and the next one */
-    uint64_t nodes_bytes;                     /* reserved addresses for host.nodes */
-    bool sampled;                             /* the shadows need samples, see sampling.h */
-    uint64_t share;                           /* this shard's part of the memory. All shards have the same */
-    /* memory that other shards lend to this one for large values, see lending.c */
-    uint64_t borrowed;
-    uint64_t budget;          /* share + borrowed */
+    /* Evictions write these two fields, so they are apart from those that each write reads. */
+    _Alignas(
+        64) struct coming ahead[EVICT_QUEUES_MAX][2]; /* the oldest item of each queue, and the next one */
+    struct eviction_batch *batch;                     /* NULL: items are evicted one by one */
+
+    _Alignas(64) struct store *store;
+    uint64_t nodes_bytes;     /* reserved addresses for host.nodes */
+    bool sampled;             /* the shadows need samples, see sampling.h */
     uint64_t capacity;        /* the part of the budget that live items may use */
     uint64_t policy_capacity; /* the part of it that the policy may use, because nothing is kept there */
-    /* weight of the large value for which this shard borrows memory. 0: there is none */
-    uint64_t large;
-    uint64_t coming; /* weight of the large item that is being stored now */
-    /* memory that several large values need beyond the share, and weight of the one that is being stored */
-    uint64_t extra, arriving;
-    _Atomic uint64_t *lent; /* total memory that is lent to shards. All shards share this counter */
-    /* the values of `weight` and of `budget - capacity` when the budget was last computed. Other shards read
-     * them */
-    _Atomic uint64_t published, beside;
     uint64_t blob_bytes;
     uint64_t debt_base;    /* memory above this level is debt, see overdraft.h */
     _Atomic uint64_t debt; /* when it was last computed. Other shards read it */
-    /* number of segments that the log should have. log.limit is higher only while the log is shrinking */
+    /* number of segments that the log should have. log.limit is higher while the log is shrinking, and in a
+     * pool */
     uint32_t log_target;
-    _Atomic uint32_t owed; /* memory above the budget, in segments */
-    unsigned slack;        /* additional reserve in 1/64 of the room, because compaction was expensive */
-    uint32_t calm;         /* segments opened since compaction was last expensive */
+    uint64_t allowed;  /* this shard's part of segment_pool.allowed */
+    uint64_t held_max; /* bytes that its segments and blobs may use now */
+    _Atomic bool owes; /* see shard_owes() */
+    unsigned slack;    /* additional reserve in 1/64 of the room, because compaction was expensive */
+    uint32_t calm;     /* segments opened since compaction was last expensive */
     const struct store_observer *observer;
     const struct store_shaper *shaper;
     struct followed *followed; /* NULL: no item has a limit on its age, see aged.c */
@@ -220,7 +232,6 @@ struct shard {
     uint64_t negatives_max;
     struct compaction compaction;
     struct shard_keep keep;
-    struct removals removals;
     struct expiry_walk walk;
     struct overdue_names overdue;
     struct policy_change policy_change;
@@ -232,7 +243,9 @@ struct shard {
     struct drop_walk drop_walk;
     struct flush flushes[STORE_DATABASES_MAX];
     struct db_maps *maps; /* NULL: all items are in database 0 */
-    _Alignas(64) struct shard_stats stats;
+    struct loans loans;
+    _Alignas(64) struct removals removals; /* evictions write it together with the first counter of `stats` */
+    struct shard_stats stats;
     /* used only in the first shard of each worker: which of the worker's shards gets background work next */
     uint32_t turn;
 };
@@ -255,14 +268,18 @@ struct found {
     struct item_shape shape;
 };
 
-/* `memory` is the highest budget that the shard can ever get. UINT64_MAX: as much as it can address.
+/* `memory` is the highest share that the shard can ever get. UINT64_MAX: as much as it can address.
  * Returns false if there is not enough memory. */
-bool shard_init(struct shard *s, uint32_t segment_bytes, uint64_t seed, uint64_t memory);
+bool shard_init(struct shard *s, struct segment_pool *pool, uint64_t seed, uint64_t memory);
 void shard_destroy(struct shard *s);
-/* Sets the shard's share of the memory and computes its capacity and limit. This function itself evicts
- * nothing. */
-void shard_set_share(struct shard *s, uint64_t share);
-void shard_refresh_budget(struct shard *s); /* call this after the index or the policy has grown */
+/* Computes the shard's capacity and limit. Call this after the index or the policy has grown, or the memory
+ * of the store has changed. This function itself evicts nothing. */
+void shard_refresh_budget(struct shard *s);
+/* Returns the room for the log that a shard has even if its share is smaller. Needs no lock. */
+static inline uint64_t shard_room_least(const struct shard *s)
+{
+    return (uint64_t)s->log.segment_bytes * (s->log.pool->shards > 1 ? 4 : 8);
+}
 /* Returns the capacity that the shard would have with this policy. `overhead` is the memory that the
  * policy needs for each byte of items. */
 uint64_t shard_capacity_with(const struct shard *s, const struct evict_type *type, double overhead);
@@ -288,6 +305,15 @@ static inline void shard_prefetch_bucket(const struct shard *s, uint64_t hash)
 {
     __builtin_prefetch(
         &s->index.buckets[index_home(atomic_load_explicit(&s->index.shape, memory_order_relaxed), hash)]);
+}
+/* Fetches a cache line, and takes it away from all other cores. */
+static inline void prefetch_to_write(const void *p)
+{
+#ifdef __x86_64__
+    __asm__ volatile("prefetchw (%0)" : : "r"(p)); /* gcc would make an ordinary prefetch */
+#else
+    __builtin_prefetch(p, 1);
+#endif
 }
 /* Call it if this key will probably be stored for the first time, or evicted. */
 static inline void shard_prefetch_ghost(const struct shard *s, uint64_t hash)
@@ -431,15 +457,16 @@ item_ref shard_append_without_evicting(struct shard *s, unsigned queue, uint32_t
 /* Use this after shard_append() has failed. It takes a segment above the limit, and the next tick removes
  * the surplus. Returns 0 if there is no memory. */
 item_ref shard_append_beyond(struct shard *s, unsigned queue, uint32_t size);
-/* Returns true if the shard uses more memory than its budget. Any thread may call this, without the lock. */
+/* Returns true if the shard or its pool uses more memory than it may. Any thread may call this, without the
+ * lock. */
 static inline bool shard_owes(const struct shard *s)
 {
-    return atomic_load_explicit(&s->owed, memory_order_relaxed) != 0;
+    return atomic_load_explicit(&s->owes, memory_order_relaxed);
 }
 /* Frees memory and returns it to the system, until the shard is within its budget or about `bytes` were
  * returned. So a thread that allocates memory elsewhere only frees what it needs itself, and not the
- * whole surplus of a lowered limit. */
-void shard_give_way(struct shard *s, uint64_t bytes);
+ * whole surplus of a lowered limit. Returns how many bytes it has freed. */
+uint64_t shard_give_way(struct shard *s, uint64_t bytes);
 /* Evicts items until large values of about `bytes` are gone, even if the budget has room. Only the memory
  * of large values can be reused by malloc(). But the policy determines the order, so small items are
  * evicted, too. */
@@ -460,11 +487,6 @@ double shard_next_due(const struct found *f);
 void shard_touch(struct shard *s, const struct found *f);
 /* Reports the hits that a worker has collected to the policy. */
 void shard_drain_touches(struct shard *s, struct touch_ring *ring);
-
-/* ---- lending.c ---- */
-/* Computes the budget again. If large values are gone, this returns the memory that was borrowed for
- * them. */
-void lending_refresh(struct shard *s);
 
 /* ---- compact.c ---- */
 /* Call this before appending `appended` bytes. If few segments are free, it starts a compaction. If one

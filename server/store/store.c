@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "server/base/check.h"
 #include "server/groups/groups.h"
 #include "server/store/dropped.h"
 #include "server/store/eviction/policy_change.h"
@@ -16,27 +17,41 @@ enum {
     MIB = 1 << 20,
     SEGMENT_MAX = 1 * MIB,
     SEGMENT_MIN = 256 * 1024,
-    SHARD_BYTES_MIN = 256 * MIB, /* smaller shards waste more memory than the additional locks are worth */
-    SEGMENTS_WANTED = 512,       /* segments of a shard. With so many, a few half-full ones hardly matter */
+    SHARD_BYTES_MIN = 32 * MIB, /* smaller shards waste more memory than the additional locks are worth */
+    POOL_BYTES_MIN = 256 * MIB,
+    SEGMENTS_WANTED = 512, /* segments of a shard. With so many, a few half-full ones hardly matter */
+    LOG_SPARE = 16 * MIB,  /* additional addresses of a pool, for segments that are being moved */
 };
 /* An arena can address twice as much, so the limit can be raised at run time. */
-#define SHARD_BYTES_MAX  (UINT64_C(8) << 30)
-#define SHARD_BUDGET_MAX (UINT64_C(15) << 30)
+#define POOL_BYTES_MAX  (UINT64_C(8) << 30)
+#define POOL_BUDGET_MAX (UINT64_C(15) << 30)
 
 /* ---- life ---- */
 
-static uint32_t choose_shards(const struct store_config *c)
+/* Returns a number of parts that have at least `least` bytes each. */
+static uint32_t divide(const struct store_config *c, uint32_t for_each_worker, uint64_t least)
 {
     uint32_t n = 1;
 
-    if (c->shards != 0)
-        return c->shards;
-    /* With four shards for each worker, two workers seldom need the same lock. */
-    while (c->workers > 1 && n < c->workers * 4 && c->memory_max / (n * 2) >= SHARD_BYTES_MIN)
+    while (n < STORE_SHARDS_MAX && c->workers > 1 && n < c->workers * for_each_worker &&
+           c->memory_max / (n * 2) >= least)
         n *= 2;
-    while (c->memory_max / n > SHARD_BYTES_MAX && n < STORE_SHARDS_MAX)
+    while (n < STORE_SHARDS_MAX && c->memory_max / n > POOL_BYTES_MAX)
         n *= 2;
     return n;
+}
+
+/* With eight shards for each worker, two workers seldom need the same lock. */
+static uint32_t choose_shards(const struct store_config *c)
+{
+    return c->shards != 0 ? c->shards : divide(c, 8, SHARD_BYTES_MIN);
+}
+
+static uint32_t choose_pools(const struct store_config *c, uint32_t shards)
+{
+    uint32_t pools = divide(c, 4, POOL_BYTES_MIN);
+
+    return pools < shards ? pools : shards;
 }
 
 static uint32_t choose_segment(const struct store_config *c, uint32_t shards)
@@ -51,47 +66,61 @@ static uint32_t choose_segment(const struct store_config *c, uint32_t shards)
     return bytes;
 }
 
-/* Gives each shard an equal part of the memory that is left for items. */
-static void spread_budget(struct store *store)
+static void destroy_shards(struct store *store)
 {
-    uint64_t total = atomic_load(&store->memory_max), other = atomic_load(&store->other_bytes);
-    uint64_t lent = atomic_load(&store->lent), each;
-
-    atomic_store(&store->lent_spread, lent);
-    other += lent;
-    each = (total > other ? total - other : 0) / store->shards_len;
-
-    bool has_spare = lending_has_spare(store, 0);
-
-    for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;) {
-        if (has_spare)
-            lending_keep(s, each);
-        shard_set_share(s, each);
-    }
+    while (store->shards_len > 0)
+        shard_destroy(&store->shards[--store->shards_len]);
+    while (store->pools_len > 0)
+        segment_pool_destroy(&store->pools[--store->pools_len]);
 }
 
-/* Creates all shards, or none if one of them fails. For `memory`, see shard_init(). */
-static bool make_shards(struct store *store, uint32_t shards, uint32_t segment, uint64_t memory)
+/* Creates all pools and shards, or none if one of them fails. They get addresses for `memory` bytes together.
+ * UINT64_MAX: for as much as they can address. */
+static bool make_shards(struct store *store, const struct store_config *c, uint64_t memory)
 {
-    while (store->shards_len < shards) {
-        if (!shard_init(&store->shards[store->shards_len++], segment, store->seed, memory)) {
-            while (store->shards_len > 0)
-                shard_destroy(&store->shards[--store->shards_len]);
-            return false;
-        }
+    uint32_t shards = choose_shards(c), pools = choose_pools(c, shards), each = shards / pools;
+    uint64_t arena =
+        memory == UINT64_MAX ? memory : (memory + memory / 4) / pools + (uint64_t)each * LOG_SPARE;
+    bool ok = true;
+
+    store->memory_most = memory < pools * POOL_BUDGET_MAX ? memory : pools * POOL_BUDGET_MAX;
+    while (ok && store->pools_len < pools)
+        ok = segment_pool_init(&store->pools[store->pools_len++], choose_segment(c, shards), arena, each);
+    for (; ok && store->shards_len < shards; store->shards_len++) {
+        struct shard *s = &store->shards[store->shards_len];
+
+        ok = shard_init(s, &store->pools[store->shards_len / each], store->seed, memory / shards);
+        s->store = store;
     }
-    return true;
+    if (!ok)
+        destroy_shards(store);
+    return ok;
+}
+
+/* The store, its shards and its pools are one block. It comes from calloc(), because most nodes never write
+ * the large tables of the store. */
+static struct store *allocate_store(uint32_t shards, uint32_t pools)
+{
+    const size_t line = _Alignof(struct store);
+    void *block = calloc(1, line + sizeof(struct store) + shards * sizeof(struct shard) +
+                                pools * sizeof(struct segment_pool));
+    struct store *store = (struct store *)(((uintptr_t)block + line - 1) & ~(line - 1));
+
+    if (block == NULL)
+        return NULL;
+    store->block = block;
+    store->shards = (struct shard *)(void *)(store + 1);
+    store->pools = (struct segment_pool *)(void *)(store->shards + shards);
+    return store;
 }
 
 struct store *store_new(const struct store_config *config, char *err, size_t err_len)
 {
-    struct store *store = calloc(1, sizeof *store);
-    uint32_t shards = choose_shards(config);
-    uint32_t segment = choose_segment(config, shards);
+    uint32_t shards = choose_shards(config), pools = choose_pools(config, shards);
+    struct store *store = allocate_store(shards, pools);
 
-    if (store == NULL || posix_memalign((void **)&store->shards, 64, shards * sizeof *store->shards) != 0) {
+    if (store == NULL) {
         snprintf(err, err_len, "no memory for %u shards; lower maxmemory", shards);
-        free(store);
         return NULL;
     }
     store->shard_shift = 64 - (uint32_t)__builtin_ctz(shards);
@@ -112,27 +141,20 @@ struct store *store_new(const struct store_config *config, char *err, size_t err
     atomic_init(&store->item_max, config->item_max);
     atomic_init(&store->memory_max, config->memory_max);
     atomic_init(&store->next_cas, 1);
-    store->shard_max = SHARD_BUDGET_MAX;
-    if (!make_shards(store, shards, segment, UINT64_MAX)) {
-        /* The system limits how much the process may write. So reserve only what maxmemory needs. Then
-         * maxmemory cannot be raised until the next start. */
-        store->shard_max = config->memory_max / shards + 1;
-        if (!make_shards(store, shards, segment, store->shard_max)) {
-            snprintf(
-                err, err_len,
-                "cannot reserve memory for %u shards (addresses of 16 GiB each, and maxmemory); raise the "
-                "limits of the process (ulimit -v, ulimit -d, LimitDATA=) or lower maxmemory",
-                shards);
-            store_free(&store);
-            return NULL;
-        }
+    /* If the system limits how much the process may write, reserve only what maxmemory needs. Then maxmemory
+     * cannot be raised until the next start. */
+    if (!make_shards(store, config, UINT64_MAX) && !make_shards(store, config, config->memory_max)) {
+        snprintf(err, err_len,
+                 "cannot reserve memory for %u shards (addresses of %u GiB, and maxmemory); raise the "
+                 "limits of the process (ulimit -v, ulimit -d, LimitDATA=) or lower maxmemory",
+                 shards, 16 * pools + 2 * shards);
+        store_free(&store);
+        return NULL;
     }
     for (uint32_t i = 0; i < shards; i++)
         store->shards[i].packing.dictionaries = store->training.dictionaries;
     for (uint32_t i = 0; i < shards; i++)
         store->shards[i].groups = store->groups;
-    for (uint32_t i = 0; i < shards; i++)
-        store->shards[i].lent = &store->lent;
     for (uint32_t i = 0; i < shards; i++)
         store->shards[i].keep.total = &store->kept;
     for (uint32_t i = 0; i < shards; i++)
@@ -154,8 +176,7 @@ void store_free(struct store **store)
     if (*store == NULL)
         return;
     training_destroy(*store);
-    for (uint32_t i = 0; i < (*store)->shards_len; i++)
-        shard_destroy(&(*store)->shards[i]);
+    destroy_shards(*store);
     sampling_destroy(*store);
     keep_free(*store);
     groups_free(&(*store)->groups);
@@ -165,8 +186,7 @@ void store_free(struct store **store)
     pthread_mutex_destroy(&(*store)->drops_lock);
     pthread_mutex_destroy(&(*store)->actors_lock);
     pthread_mutex_destroy(&(*store)->marks_lock);
-    free((*store)->shards);
-    free(*store);
+    free((*store)->block);
     *store = NULL;
 }
 
@@ -493,10 +513,20 @@ static bool is_half_empty(const struct shard *s)
            2 * s->log.live < (uint64_t)(s->log.in_use - TOO_FEW) * s->log.segment_bytes;
 }
 
+/* A few free segments keep their memory, so that the next ones need no page faults. */
+static bool trim(struct segment_pool *pool)
+{
+    enum { WARM_MIN = 4 };
+    int64_t few = (int64_t)(pool->taken / 32 + WARM_MIN) * pool->segment_bytes;
+    int64_t most = segment_pool_room(pool) + segment_pool_tolerance(pool);
+
+    return segment_pool_trim(pool, few < most ? few : most);
+}
+
 /* Does a small part of a shard's background work. Returns true if there is more. */
 static bool tend(struct shard *s, instant now)
 {
-    enum { ITEMS = 64, EVICTIONS = 8, SEGMENTS_BACK = 1, WARM_MIN = 4, HAND_OVER = 64 };
+    enum { ITEMS = 64, EVICTIONS = 8, HAND_OVER = 64 };
     enum { COPIED = 8 * 1024, RUN_MAX = 64, RUN_HALF_EMPTY = 3 };
     bool more;
 
@@ -513,11 +543,9 @@ static bool tend(struct shard *s, instant now)
         more |= compact_slice(s, RUN_MAX, COPIED) || shard_evict_one(s);
     else if (is_half_empty(s))
         more |= compact_slice(s, RUN_HALF_EMPTY, COPIED);
-    uint32_t keep = s->log.in_use / 32 + WARM_MIN;
-    if (s->log.in_use + keep > s->log_target)
-        keep = s->log_target > s->log.in_use ? s->log_target - s->log.in_use : 0;
+    segment_hand_back(&s->log);
     shard_refresh_budget(s);
-    more |= segment_trim(&s->log, keep, SEGMENTS_BACK) != 0;
+    more |= trim(s->log.pool);
     more |= shard_trim_index(s);
     more |= policy_change_step(s, HAND_OVER);
     more |= db_maps_tend(s);
@@ -532,8 +560,6 @@ bool store_tick(struct store *store, unsigned worker, instant now, unsigned budg
     if (worker == 0) {
         sampling_measure(store);
         dropped_tidy(store);
-        if (atomic_load(&store->lent) != atomic_load(&store->lent_spread))
-            spread_budget(store);
     }
     if (worker >= store->shards_len)
         return false;
@@ -574,45 +600,10 @@ struct overdue *store_next_overdue(struct store *store, unsigned worker)
     return name;
 }
 
-void store_give_way(struct store *store, uint64_t bytes)
-{
-    uint32_t owing = 0;
-
-    for (uint32_t i = 0; i < store->shards_len; i++)
-        owing += shard_owes(&store->shards[i]);
-    for (uint32_t i = 0; i < store->shards_len && owing > 0; i++) {
-        struct shard *s = &store->shards[i];
-        if (!shard_owes(s))
-            continue;
-        LOCKED(&s->lock);
-        shard_give_way(s, bytes / owing);
-    }
-}
-
 void store_free_blobs(struct store *store, uint64_t bytes)
 {
     for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;)
         shard_free_blobs(s, bytes / store->shards_len + 1);
-}
-
-uint64_t store_set_memory_max(struct store *store, uint64_t bytes)
-{
-    uint64_t most = store->shard_max * store->shards_len;
-
-    if (bytes > most)
-        bytes = most;
-    atomic_store(&store->memory_max, bytes);
-    spread_budget(store);
-    return bytes;
-}
-
-void store_set_other_bytes(struct store *store, uint64_t bytes)
-{
-    uint64_t before = atomic_exchange(&store->other_bytes, bytes);
-    uint64_t moved = before > bytes ? before - bytes : bytes - before;
-
-    if (moved != 0)
-        spread_budget(store);
 }
 
 void store_set_negatives_max(struct store *store, uint64_t items)
@@ -700,7 +691,6 @@ void store_stats(struct store *store, struct store_stats *out)
         out->kept += s->keep.items;
         out->kept_bytes += s->keep.weight;
         out->capacity_bytes += s->capacity;
-        out->segment_bytes += segment_bytes_held(&s->log);
         out->index_bytes += index_bytes(&s->index);
         if (s->policy != NULL)
             out->policy_bytes += evict_bytes(s->type, s->policy);
@@ -712,7 +702,7 @@ void store_stats(struct store *store, struct store_stats *out)
         out->evicted += s->stats.evicted;
         out->expired += s->stats.expired;
         out->dropped += s->stats.dropped;
-        out->items_total += s->stats.items_total;
+        out->items_total += s->items_total;
         out->relocated += s->stats.relocated;
         out->segments_compacted += s->stats.compacted;
         out->put_refused += s->stats.refused;
@@ -728,6 +718,8 @@ void store_stats(struct store *store, struct store_stats *out)
         for (unsigned queue = 0; queue < LOG_QUEUES && packing_is_on(s); queue++)
             out->pack_backlog_bytes += (uint64_t)s->log.queues[queue].unpacked * s->log.segment_bytes;
     }
+    for (const struct segment_pool *pool = store->pools; pool < store->pools + store->pools_len; pool++)
+        out->segment_bytes += ((uint64_t)pool->taken + pool->warm_count) * pool->segment_bytes;
     out->memory_bytes = out->segment_bytes + out->index_bytes + out->policy_bytes + out->blob_bytes;
     out->dictionary_bytes = atomic_load_explicit(&store->training.bytes, memory_order_relaxed);
 }
@@ -752,7 +744,23 @@ struct store_db_count store_db_count(struct store *store, unsigned db)
 
 void store_check(struct store *store)
 {
-    for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;)
+    uint64_t lent = 0, needed = 0, debt = 0;
+    uint32_t taken = 0, owing = 0;
+
+    for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;) {
         shard_check(s);
+        lent += s->loans.borrowed;
+        needed += s->loans.published;
+        debt += s->debt;
+        owing += shard_owes(s);
+        segment_hand_back(&s->log);
+        taken += s->log.in_use;
+        if ((s + 1 - store->shards) % s->log.pool->shards == 0) {
+            segment_pool_check(s->log.pool, taken);
+            taken = 0;
+        }
+    }
+    CHECK(lent == store->lending.lent && needed == store->lending.needed && owing == store->lending.owing);
+    CHECK(debt == store->debt);
     sampling_check(store);
 }

@@ -603,8 +603,8 @@ struct overdue {
 struct overdue *store_next_overdue(struct store *store, unsigned worker);
 
 /* These two functions keep all items that fit. store_set_memory_max() returns how many of the bytes the
- * store can use. The number of shards never changes, and none of them can use more than 15 GiB. On the
- * other hand, each shard needs 8 segments, even if `bytes` is smaller.
+ * store can use. The numbers of shards and pools never change, and no pool can use more than 15 GiB. On the
+ * other hand, each shard needs 4 or 8 segments, even if `bytes` is smaller.
  * After store_set_policy(), the new policy decides at once. It gradually learns about the existing items
  * in the next calls of store_tick(). Returns false if there is not enough memory. */
 uint64_t store_set_memory_max(struct store *store, uint64_t bytes);
@@ -768,7 +768,7 @@ struct store_shadow_report {
     } points[STORE_CURVE_POINTS];
 };
 void store_shadow_report(struct store *store, struct store_shadow_report *out);
-/* Aborts if an invariant of any shard does not hold. Slow; for tests and DEBUG. */
+/* Aborts if an invariant does not hold. Slow; for tests. No other thread may change the store meanwhile. */
 void store_check(struct store *store);
 
 #endif

@@ -59,17 +59,16 @@ struct training {
 struct store {
     struct shard *shards;
     uint32_t shards_len;
-    uint64_t shard_max;   /* the highest budget that each shard can get */
+    void *block; /* the memory that contains this struct */
+    struct segment_pool *pools;
+    uint32_t pools_len;
+    uint64_t memory_most; /* the highest memory_max that the pools can address */
     uint32_t shard_shift; /* the top bits of a hash select the shard */
     uint64_t seed;
     unsigned workers;
     uint64_t collection_max;
-    _Atomic uint64_t item_max, memory_max, other_bytes;
+    _Atomic uint64_t item_max, memory_max;
     _Atomic(enum evict_scope) scope; /* that of the shards, for threads without a lock */
-    /* memory that shards have borrowed from others, and the part of it that is already subtracted from
-     * the shares */
-    _Atomic uint64_t lent, lent_spread;
-    _Atomic uint64_t next_cas;
     struct sampling *sampling;
     struct training training;
     struct groups *groups;
@@ -78,14 +77,21 @@ struct store {
     /* a thread that needs this lock and that of a shard takes this one first */
     pthread_mutex_t drops_lock;
     _Atomic(struct keep_rules *) keep_rules; /* keep.h; NULL: the option was never set */
-    struct keep_total kept;
-    _Atomic int64_t flushed_ms[STORE_DATABASES_MAX]; /* when each database was last emptied; 0: never */
+    /* Each request reads some of the fields above, so those that change often have their own cache lines. */
+    struct lending lending;
+    _Alignas(64) _Atomic uint64_t next_cas;
+    _Alignas(64) _Atomic uint64_t debt; /* of all shards, see overdraft.h */
+    _Alignas(64) struct keep_total kept;
+    _Alignas(64) _Atomic int64_t
+        flushed_ms[STORE_DATABASES_MAX];             /* when each database was last emptied; 0: never */
     _Atomic int64_t swapped_ms[STORE_DATABASES_MAX]; /* the same for SWAPDB; 0 after a flush */
     _Atomic uint8_t keep_like[STORE_DATABASES_MAX];
-    _Atomic uint64_t misses[REMOVAL_CAUSES]; /* see removals.h */
+    _Alignas(64) _Atomic uint64_t misses[REMOVAL_CAUSES]; /* see removals.h */
+    /* the latest second with a sampled miss (upper half), and how many there were in it (lower half) */
+    _Atomic uint64_t misses_lately;
     /* For each slot, when its keys were last lost with a node (upper half), and the number of this node in
      * `actors` (lower half). */
-    _Atomic uint64_t lost[SLOTS];
+    _Alignas(64) _Atomic uint64_t lost[SLOTS];
     /* how many more missed keys may count as flushed or lost */
     _Atomic int64_t vanished[REMOVAL_CAUSES];
     bool (*name_actor)(void *by, struct store_actor *actor, bool whole);
@@ -93,7 +99,7 @@ struct store {
     _Atomic uint32_t actors_next;
     struct store_actor actors[STORE_ACTORS];
     struct removals_miss latest_misses[REMOVALS_MISSES]; /* under actors_lock, like the next line */
-    uint32_t misses_noted, misses_surplus;     /* the surplus are those of this second that found no room */
+    uint32_t misses_noted;
     _Atomic uint64_t drops_by[REMOVALS_DROPS]; /* see removals.drops */
     _Atomic int64_t keep_drops_ms;             /* until this time of the steady clock, no drop is forgotten */
     struct keep_watcher watcher;
@@ -161,17 +167,6 @@ struct store_local {
 /* Returns a new cas. It is higher than every cas that this store has created or received. It is also
  * higher than those that another node or an earlier process created for the same key; see store.c. */
 uint64_t store_new_cas(struct store *store, instant now);
-
-/* Makes sure that an item of this weight fits into the shard, whose lock the caller holds. If necessary,
- * other shards lend memory. Returns false if the store is too small, or if the existing items must not be
- * evicted. Afterwards, the caller must call lending_end() with the weight that was really stored, or with
- * 0. */
-bool lending_begin(struct store *store, struct shard *s, uint64_t weight);
-void lending_end(struct shard *s, uint64_t weight);
-/* Returns true if all items and `weight` more bytes fit into the store, if they are shared out well. */
-bool lending_has_spare(const struct store *store, uint64_t weight);
-/* Sets the share of a shard, and lets it borrow what it needs to keep its large values. */
-void lending_keep(struct shard *s, uint64_t share);
 
 /* Lets this thread's earlier writes become visible before its later reads. ThreadSanitizer does not know
  * fences. */

@@ -1,7 +1,6 @@
 /* evict_host.c - the functions that an eviction policy calls to learn about the items of a shard. */
-#include "server/store/shard.h"
-
 #include "server/base/check.h"
+#include "server/store/store_inside.h"
 
 static bool by_slot(const struct shard *s)
 {
@@ -58,6 +57,49 @@ static void look_ahead(struct shard *s, unsigned queue, item_ref ref)
     __builtin_prefetch(segment_item(&s->log, next) + 192); /* where the item after it probably begins */
 }
 
+/* Prefetches what the policy needs for the item at `ref` and the following ones of its segment, as far as the
+ * batch will probably evict them. So the waits for their buckets overlap. */
+static void scout(struct shard *s, struct scouted *next, item_ref ref)
+{
+    enum { LOOKED_AT_MOST = 4 * EVICTED_TOGETHER };
+    uint32_t number = segment_of(&s->log, ref), at = segment_offset(&s->log, ref),
+             used = s->log.segments[number].used;
+    uint64_t weight = s->weight;
+    struct item_shape shape;
+
+    item_read(segment_item(&s->log, ref), &shape);
+    for (uint32_t i = 1; i < EVICTED_TOGETHER && at + i * shape.size < used; i++)
+        __builtin_prefetch(segment_item(&s->log, ref) + i * shape.size +
+                           16); /* right if they have one size */
+    next->at = next->len = 0;
+    for (unsigned i = 0; i < LOOKED_AT_MOST && at < used; i++, at += shape.size) {
+        ref = segment_ref(&s->log, number, at);
+        item_read(segment_item(&s->log, ref), &shape);
+        if (word0_flags(shape.word0) & ITEM_DEAD)
+            continue;
+        struct coming c = next->items[next->len++] = learn(s, ref);
+        prefetch_to_write(segment_item(&s->log, ref));
+        prefetch_to_write(
+            home_bucket(s, atomic_load_explicit(&s->index.shape, memory_order_relaxed), c.hash));
+        shard_prefetch_ghost(s, c.hash);
+        weight -= shape.size;
+        if (next->len == EVICTED_TOGETHER || weight <= s->batch->goal)
+            break;
+    }
+    for (uint32_t i = 0; i < next->len; i++)
+        index_prefetch_chain(&s->index, next->items[i].hash);
+}
+
+/* Like look_ahead(), during a batch. */
+static void follow_scout(struct shard *s, unsigned queue, item_ref ref)
+{
+    struct scouted *next = &s->batch->queues[queue];
+
+    if (next->at == next->len || !is_known(s, &next->items[next->at], ref))
+        scout(s, next, ref);
+    s->ahead[queue][0] = next->items[next->at++];
+}
+
 static uint64_t hash_known(const struct shard *s, item_ref ref)
 {
     for (unsigned queue = 0; queue < EVICT_QUEUES_MAX; queue++)
@@ -111,7 +153,11 @@ static evict_id oldest(void *ctx, unsigned queue)
     struct shard *s = ctx;
     item_ref ref = shard_oldest(s, queue);
 
-    if (ref != 0 && !is_known(s, &s->ahead[queue][0], ref))
+    if (ref == 0 || is_known(s, &s->ahead[queue][0], ref))
+        return ref;
+    if (s->batch != NULL)
+        follow_scout(s, queue, ref);
+    else
         look_ahead(s, queue, ref);
     return ref;
 }

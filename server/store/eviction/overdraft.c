@@ -1,6 +1,7 @@
 #include "server/store/eviction/overdraft.h"
 
 #include "server/store/eviction/keep_full.h"
+#include "server/store/eviction/moved.h"
 #include "server/store/store_inside.h"
 
 enum {
@@ -57,15 +58,23 @@ static uint64_t shard_used(const struct shard *s)
     return s->weight + index_bytes(&s->index);
 }
 
+static void set_debt(struct shard *s, uint64_t debt)
+{
+    if (debt == s->debt)
+        return;
+    s->store->debt += debt - s->debt;
+    s->debt = debt;
+}
+
 void overdraft_refresh(struct shard *s)
 {
     s->debt_base = next_base(s->debt_base, shard_used(s), s->capacity + index_bytes(&s->index));
-    atomic_store_explicit(&s->debt, minus(shard_used(s), s->debt_base), memory_order_relaxed);
+    set_debt(s, minus(shard_used(s), s->debt_base));
 }
 
-static uint64_t shard_quarter(const struct store *store)
+static uint64_t quarter_of(const struct store *store)
 {
-    return store_overdraft_bytes(store) / store->shards_len / 4;
+    return store_overdraft_bytes(store) / 4;
 }
 
 bool overdraft_covers(const struct store_edit *e, uint64_t more)
@@ -75,7 +84,11 @@ bool overdraft_covers(const struct store_edit *e, uint64_t more)
     if (e->local->overdraft == OVERDRAFT_NONE)
         return false;
     overdraft_refresh(s);
-    return more == 0 || shard_used(s) + more <= s->debt_base + e->local->overdraft * shard_quarter(e->store);
+    uint64_t debt = minus(shard_used(s) + more, s->debt_base);
+    if (more > 0 && e->store->debt - s->debt + debt > e->local->overdraft * quarter_of(e->store))
+        return false;
+    set_debt(s, debt); /* so that the next write sees it in any shard */
+    return true;
 }
 
 static enum evict_scope scope_of(const struct store *store)
@@ -122,7 +135,7 @@ bool store_may_keep(struct store *store, const struct store_local *local, uint64
         atomic_load_explicit(&kept->weight, memory_order_relaxed) + bytes <= keep_limit(kept))
         return true;
     return local->overdraft != OVERDRAFT_NONE &&
-           kept_debt(kept, bytes) <= local->overdraft * (store_overdraft_bytes(store) / 4);
+           kept_debt(kept, bytes) <= local->overdraft * quarter_of(store);
 }
 
 /* ---- asking for room ---- */
@@ -136,7 +149,6 @@ bool store_may_be_full(const struct store *store)
 void store_need_begin(struct store_need *need, struct store *store)
 {
     need->store = store;
-    need->large = 0;
     need->kept = (struct need_part){0};
     memset(need->shards, 0, store->shards_len * sizeof need->shards[0]);
 }
@@ -158,11 +170,6 @@ void store_need_add(struct store_need *need, const struct key *key, int64_t byte
         add_to(&need->kept, bytes);
     else if (scope_of(store) == EVICT_ALLKEYS)
         bytes = 0; /* the item can be evicted for the next one */
-    if (bytes > store->shards[number].log_item_max && store->shards_len > 1 &&
-        lending_has_spare(store, need->large + (uint64_t)bytes)) {
-        need->large += (uint64_t)bytes;
-        bytes = 0;
-    }
     add_to(&need->shards[number], bytes);
 }
 
@@ -177,7 +184,7 @@ static enum store_room room_of_kept(struct store *store, const struct need_part 
 {
     if (part->used)
         keep_sweep(store, NULL, (uint64_t)part->most + MARGIN, now);
-    uint64_t debt = kept_debt(&store->kept, 0), quarter = store_overdraft_bytes(store) / 4;
+    uint64_t debt = kept_debt(&store->kept, 0), quarter = quarter_of(store);
     uint64_t most = store_keep_max(store), margin = most / 64 < MARGIN ? most / 64 : MARGIN;
 
     if (!part->used)
@@ -185,23 +192,45 @@ static enum store_room room_of_kept(struct store *store, const struct need_part 
     return room_with(debt, quarter, atomic_load(&store->kept.weight) + (uint64_t)part->most + margin < most);
 }
 
-static enum store_room room_of_shard(struct store *store, struct shard *s, const struct need_part *part,
-                                     instant now)
+/* Returns true if the shard can borrow what the request adds to it. `lent` is what other shards are going to
+ * borrow for the same request. */
+static bool can_borrow(struct store *store, uint64_t bytes, uint64_t lent, uint64_t *for_lasting)
 {
-    uint64_t bytes = (uint64_t)part->most + MARGIN, quarter = shard_quarter(store);
-    bool fits;
+    if (bytes <= store->shards[0].log_item_max || store->shards_len == 1)
+        return false;
+    if (lending_has_spare(store, lent + bytes))
+        return true;
+    if (scope_of(store) != EVICT_NOTHING && !lending_is_heavy(store, bytes))
+        return false;
+    if (*for_lasting == UINT64_MAX)
+        *for_lasting = store_room_for_lasting(store, 0);
+    return lent + bytes + MARGIN <= *for_lasting;
+}
 
-    if (!part->used && atomic_load_explicit(&s->debt, memory_order_relaxed) < 3 * quarter)
-        return ROOM_FREE;
+static enum store_room room_of_shard(struct store *store, struct shard *s, uint64_t bytes, instant now)
+{
+    bool fits;
     LOCKED(&s->lock);
+
     s->now = now;
     fits = s->scope == EVICT_ALLKEYS ? s->keep.weight + bytes <= s->capacity : shard_make_room(s, bytes);
-    if (s->weight <= s->capacity && fits && part->used)
+    if (s->weight <= s->capacity && fits)
         return ROOM_FREE;
     overdraft_refresh(s);
-    if (!part->used)
-        return s->debt >= 3 * quarter ? ROOM_SPENT : ROOM_FREE;
-    return room_with(s->debt, quarter, fits);
+    return room_with(store->debt, quarter_of(store), fits);
+}
+
+/* Items may have been deleted since the debts were computed. */
+static void refresh_debts(struct store *store)
+{
+    for (uint32_t i = 0; i < store->shards_len; i++) {
+        struct shard *s = &store->shards[i];
+
+        if (s->debt == 0)
+            continue;
+        LOCKED(&s->lock);
+        overdraft_refresh(s);
+    }
 }
 
 /* A script may write to keys that it has not declared. So the limits of other keys count, too, when their
@@ -210,13 +239,23 @@ enum store_room store_room_for(const struct store_need *need, struct store_local
 {
     struct store *store = need->store;
     enum store_room worst = limits_kept(store) ? room_of_kept(store, &need->kept, now) : ROOM_FREE;
+    uint64_t lent = 0, for_lasting = UINT64_MAX;
 
     keep_note_reason(local, worst != ROOM_FREE, now);
+    if (store->debt >= quarter_of(store))
+        refresh_debts(store);
     for (uint32_t i = 0; i < store->shards_len; i++) {
-        enum store_room room = room_of_shard(store, &store->shards[i], &need->shards[i], now);
+        uint64_t bytes = (uint64_t)need->shards[i].most;
+        enum store_room room;
 
-        if (room > worst)
-            worst = room;
+        if (!need->shards[i].used)
+            continue;
+        if (can_borrow(store, bytes, lent, &for_lasting)) {
+            lent += bytes;
+            bytes = 0;
+        }
+        room = room_of_shard(store, &store->shards[i], bytes + MARGIN, now);
+        worst = room > worst ? room : worst;
     }
-    return worst;
+    return store->debt >= 3 * quarter_of(store) ? ROOM_SPENT : worst;
 }

@@ -1,6 +1,6 @@
 /* overdraft.h - memory beyond the limit, with which a request can finish although nothing can be evicted.
  *
- * There are two kinds of limits: the capacity of each shard, and keep-memory. Normally, the store refuses a
+ * There are two kinds of limits: the capacity of the shards, and keep-memory. Normally, the store refuses a
  * write that would exceed one of them. A worker may allow its writes to exceed them by a part of the
  * overdraft. command/admission/ says which requests do this.
  *
@@ -30,7 +30,6 @@ bool store_may_be_full(const struct store *store);
 /* The memory that a request is going to use. */
 struct store_need {
     struct store *store;
-    uint64_t large; /* bytes of large values, for which other shards can lend memory */
     struct need_part {
         bool used;
         int64_t bytes, most; /* the sum so far, and the highest sum */

@@ -254,7 +254,7 @@ static void storm(const char *policy, uint64_t memory, enum disturbance disturba
     bool is_auto = strcmp(policy, "auto") == 0;
     struct store_config config = {.memory_max = memory,
                                   .item_max = 8 * MIB,
-                                  .shards = 2,
+                                  .shards = 4,
                                   .workers = WRITERS,
                                   .segment_bytes = 256 * 1024,
                                   .scope = EVICT_ALLKEYS,

@@ -1,0 +1,144 @@
+#include "server/store/memory/segment_pool.h"
+
+#include "server/base/check.h"
+#include "server/base/lock.h"
+#include "server/store/pages.h"
+
+/* 32-bit refs in units of 4 bytes can address this much */
+static const uint64_t ARENA_BYTES = UINT64_C(1) << 34;
+/* A reader that has an outdated ref may read this far beyond the last item. */
+static const size_t ARENA_SLACK = 1 << 20;
+
+static size_t reserved_bytes(void)
+{
+    return ARENA_BYTES + ARENA_SLACK + PAGE_HUGE;
+}
+
+static size_t list_bytes(const struct segment_pool *pool)
+{
+    return ((size_t)pool->segments_max + 1) * sizeof *pool->next;
+}
+
+bool segment_pool_init(struct segment_pool *pool, uint32_t segment_bytes, uint64_t memory, uint32_t shards)
+{
+    uint64_t arena = memory < ARENA_BYTES ? memory : ARENA_BYTES;
+
+    *pool = (struct segment_pool){.segment_bytes = segment_bytes,
+                                  .segments_max = (uint32_t)(arena / segment_bytes) - 1,
+                                  .shards = shards,
+                                  .fresh = 1};
+    pthread_mutex_init(&pool->lock, NULL);
+    pool->reserved = pages_reserve_part(reserved_bytes(), arena + ARENA_SLACK + PAGE_HUGE);
+    pool->next = pages_reserve(list_bytes(pool));
+    if (pool->reserved == NULL || pool->next == NULL)
+        return false;
+    /* Segment 1 starts at the beginning of a huge page. */
+    pool->arena = (uint8_t *)pool->reserved + PAGE_HUGE - segment_bytes;
+    madvise(pool->arena + segment_bytes, ARENA_BYTES - segment_bytes, MADV_HUGEPAGE);
+    madvise(pool->arena, ARENA_BYTES + ARENA_SLACK, MADV_DONTDUMP);
+    return true;
+}
+
+void segment_pool_destroy(struct segment_pool *pool)
+{
+    pages_release(pool->reserved, reserved_bytes());
+    pages_release(pool->next, list_bytes(pool));
+    pthread_mutex_destroy(&pool->lock);
+}
+
+static uint32_t pop(struct segment_pool *pool, uint32_t *list)
+{
+    uint32_t number = *list;
+
+    *list = pool->next[number];
+    return number;
+}
+
+static void push(struct segment_pool *pool, uint32_t *list, uint32_t number)
+{
+    pool->next[number] = *list;
+    *list = number;
+}
+
+uint32_t segment_pool_take(struct segment_pool *pool)
+{
+    uint32_t number;
+    LOCKED(&pool->lock);
+
+    if (pool->warm != 0) {
+        number = pop(pool, &pool->warm);
+        pool->warm_count--;
+    } else if (pool->cold != 0) {
+        number = pop(pool, &pool->cold);
+    } else if (pool->fresh <= pool->segments_max) {
+        number = pool->fresh++;
+    } else {
+        return 0;
+    }
+    pool->taken++;
+    return number;
+}
+
+void segment_pool_give(struct segment_pool *pool, uint32_t number)
+{
+    LOCKED(&pool->lock);
+
+    push(pool, &pool->warm, number);
+    pool->taken--;
+    pool->warm_count++;
+}
+
+int64_t segment_pool_room(const struct segment_pool *pool)
+{
+    return (int64_t)pool->allowed - (int64_t)pool->taken * pool->segment_bytes;
+}
+
+static bool is_warmer_than(const struct segment_pool *pool, int64_t bytes)
+{
+    int64_t warm = (int64_t)pool->warm_count * pool->segment_bytes;
+
+    return warm > 0 && warm > bytes;
+}
+
+bool segment_pool_has_surplus(const struct segment_pool *pool)
+{
+    return is_warmer_than(pool, segment_pool_room(pool));
+}
+
+/* The system call takes long, so it is made without the lock. Meanwhile, the segment is in no list. */
+bool segment_pool_trim(struct segment_pool *pool, int64_t keep)
+{
+    uint32_t number = 0;
+
+    if (!is_warmer_than(pool, keep))
+        return false;
+    pthread_mutex_lock(&pool->lock);
+    if (pool->warm != 0) {
+        number = pop(pool, &pool->warm);
+        pool->warm_count--;
+    }
+    pthread_mutex_unlock(&pool->lock);
+    if (number == 0)
+        return false;
+    madvise(pool->arena + (size_t)number * pool->segment_bytes, pool->segment_bytes, MADV_DONTNEED);
+    LOCKED(&pool->lock);
+    push(pool, &pool->cold, number);
+    return true;
+}
+
+static uint32_t length_of(const struct segment_pool *pool, uint32_t list)
+{
+    uint32_t length = 0;
+
+    for (; list != 0; list = pool->next[list])
+        CHECK(++length < pool->fresh);
+    return length;
+}
+
+void segment_pool_check(struct segment_pool *pool, uint32_t taken)
+{
+    LOCKED(&pool->lock);
+
+    CHECK(taken == pool->taken && length_of(pool, pool->warm) == pool->warm_count);
+    CHECK(taken + pool->warm_count + length_of(pool, pool->cold) == pool->fresh - 1);
+}
