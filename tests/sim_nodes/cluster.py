@@ -64,7 +64,8 @@ class Cluster:
         with open(self.log(k), "ab") as log:
             process = self.parent.submit(
                 subprocess.Popen, ["corrald", *self.options(k)], executable=os.path.join(os.environ["CORRAL_SIM_FOLDER"], "node"),
-                env={**ENVIRONMENT, **sanitizers, "CORRAL_WORLD": "%d:%d" % (self.shared, number)},
+                env={**ENVIRONMENT, **sanitizers, "CORRAL_WORLD": "%d:%d" % (self.shared, number),
+                     "CORRAL_SHARDS": str(self.plan.shards)},
                 cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log, pass_fds=[self.shared]).result()
         world.started(number, process.pid)
         self.processes[k] = number, process

@@ -56,6 +56,8 @@ class Plan:
         self.threads = {k: choose([1, 2]) for k in range(1, self.nodes + self.spares + 1)}
         self.choose_machine()
         self.choose_sizes()
+        # 0: as the node chooses. Each shard needs 1 MB.
+        self.shards = random.Random("shards: %d" % seed).choice([0, 2 if self.is_full else 8])
         self.has_faults = self.happens(0.6)
         kinds = self.some_of(steps.PLANNED, 0.5) + (self.some_of(steps.FAULTS, 0.3) * 2 if self.has_faults else [])
         kinds += self.suit_clients() + self.suit_resting()
@@ -177,7 +179,7 @@ class Plan:
         files = ["state files"] * self.state_files + ["save-files"] * self.save_files + ["full"] * self.is_full
         return "\n".join([
             "nodes:   %s" % ", ".join(["%d and %d more" % (self.nodes, self.spares), "%d zones" % self.zones, *files]),
-            "workers: %s" % " ".join(map(str, self.threads.values())),
+            "workers: %s%s" % (" ".join(map(str, self.threads.values())), ", %d shards" % self.shards * (self.shards > 0)),
             *("node %d:  %s" % size for size in self.sizes.items()),
             "options: %s" % " ".join("--%s '%s'" % option for option in self.options.items()),
             "clients: %s" % ",".join(self.clients),

@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "server/store/store.h"
 #include "tests/sim_nodes/layer/wrap.h"
 
 enum {
@@ -88,6 +89,19 @@ WRAP(int, mallctl, const char *name, void *old, size_t *old_len, void *new, size
 {
     (void)name, (void)old, (void)old_len, (void)new, (void)new_len;
     return ENOENT;
+}
+
+/* A node of a few MB has one shard. So that the seeds also play what larger nodes do, the driver can ask for
+ * more. */
+typedef struct store *store_pointer;
+WRAP(store_pointer, store_new, const struct store_config *config, char *err, size_t err_len)
+{
+    struct store_config changed = *config;
+    const char *shards = getenv("CORRAL_SHARDS");
+
+    if (shards != NULL)
+        changed.shards = (unsigned)strtoul(shards, NULL, 10);
+    return __real_store_new(&changed, err, err_len);
 }
 
 /* Each process has its own sequence, so a node gets the same id if the driver leaves out a step. */
