@@ -428,7 +428,7 @@ static bool awaits_old(const struct row *r, const struct fetching_by *by, instan
     uint32_t age = (uint32_t)by->now.ms - r->deleted_ms;
 
     *until = after(by->now, (span){by->brief.ms - age});
-    return r->old > 0 && !r->mixed && r->copies && age < by->brief.ms;
+    return r->old > 0 && !r->mixed && r->copies && age < by->brief.ms && is_worth_waiting(r, by);
 }
 
 /* Returns how many clients may be sent in this round. */

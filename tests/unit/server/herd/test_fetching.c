@@ -233,6 +233,9 @@ static void readers_wait_until_overtaken_fetches_have_ended(void **state)
     assert_int_equal(since(miss.until, by.now).ms, 100);
     assert_false(is_new(4, 5));
     assert_int_equal(misses(3), FETCH_SENT);
+    deletes(2);
+    by.took.ms = 600; /* the old value would not come in time */
+    assert_int_equal(misses(4), FETCH_SENT);
 }
 
 /* Two fetches are under way, one from before the delete. Nobody knows whose value comes first. */
