@@ -53,6 +53,7 @@ struct row {
     uint8_t burst : 3;             /* how many reads have come over `free`, each right after the last */
     uint8_t counted : 3, owed : 3; /* misses that count for the kind, and those that no value has answered */
     uint8_t values : 4;            /* how many have come since the first round began */
+    bool drains : 1;               /* reads have come over `free` since it was chosen */
     uint16_t slow_ms;              /* how long the last load took, if it was unusually slow; or NO_VALUE_MS */
     uint16_t free_ms;              /* the lower part of the time of the last read over `free` */
     uint32_t free;           /* a client whose reads do not wait, because the value may need its connection */
@@ -328,18 +329,26 @@ static bool has_queued(const struct row *r, const struct fetching_by *by)
     return r->burst > 0 && (int16_t)(by->now.ms - r->free_ms) <= 3 + by->brief.ms / 8;
 }
 
+/* Returns true if a long time has passed since `ms`, the lower part of a time. */
+static bool is_silent(const struct fetching_by *by, uint16_t ms)
+{
+    return (int16_t)(by->now.ms - ms) * 2 >=
+           (by->brief.ms < by->patience.ms ? by->brief.ms : by->patience.ms);
+}
+
 /* A request has waited, and gets a miss. If no other one has begun to wait for a long time, all connections
  * of its pool may be waiting, so that the value cannot be sent. So this connection stays free. */
 static void note_released(struct fetching *f, struct row *r, const struct fetching_by *by, bool cut_short)
 {
-    int64_t most = by->brief.ms < by->patience.ms ? by->brief.ms : by->patience.ms;
+    int64_t waited = since(by->now, by->began).ms;
 
-    if (cut_short && since(by->now, by->began).ms < most) {
+    if (cut_short && waited < by->brief.ms && waited < by->patience.ms) {
         note_trait(f, by, FETCH_MULTIPLEXED);
-    } else if ((int16_t)(by->now.ms - r->joined) >= most / 2) {
+    } else if (is_silent(by, r->joined)) {
         r->free = client_of(by);
         r->free_ms = (uint16_t)by->now.ms;
         r->burst = 1;
+        r->drains = false;
     }
 }
 
@@ -354,14 +363,16 @@ static bool stays_free(struct fetching *f, struct row *r, const struct fetching_
     }
     if (r->free != client_of(by) || by->takes_old)
         return false;
-    if (!has_queued(r, by)) {
+    /* After another silence, no thread needs the connection, so it belongs to a large pool like the others.
+     */
+    if (by->waiting > 0 && is_silent(by, r->free_ms))
+        return false;
+    if (!has_queued(r, by))
         r->burst = 0;
-        return by->waiting == 0; /* those that wait are probably other threads of a large pool */
-    }
-    if (++r->burst == BURST)
+    else if (++r->burst == BURST)
         note_trait(f, by, FETCH_SMALL_POOL);
     r->free_ms = (uint16_t)by->now.ms;
-    return true;
+    return r->drains = true;
 }
 
 /* ---- a client misses the key ---- */
@@ -379,7 +390,7 @@ static void add(struct row *r, const struct fetching_by *by, struct fetching_mis
         r->free = r->sent_now = r->again = r->values = r->round = r->burst = 0;
         r->misses = true;
         r->teaches = by->teaches;
-        r->asked_again = r->blocked = r->in_vain = false;
+        r->asked_again = r->drains = r->blocked = r->in_vain = false;
     }
     if (r->sent_now < UINT16_MAX)
         r->sent_now++;
@@ -637,12 +648,15 @@ static bool is_independent(const struct row *r, const struct fetching_by *by, in
 static void measure(struct row *r, const struct fetching_by *by, bool twice, struct fetching_value *v)
 {
     bool crowd = r->misses && by->waiting >= CROWD, is_exception = r->slow_ms > 0;
+    bool was_stuck = r->drains && !is_silent(by, r->free_ms); /* behind the reads of a small pool */
     unsigned answers = crowd ? r->owed : twice ? 2 : 1;
 
     if (r->misses) {
         r->came_ms = (uint32_t)by->now.ms;
         v->looked_twice = twice && (r->asked_again || fetches(r) == 2);
-        v->unsure = has_queued(r, by) || (twice && r->asked_again);
+        if (was_stuck)
+            v->took.ms /= 2; /* or else the next herd would block its pool for twice as long */
+        v->unsure = was_stuck || has_queued(r, by) || (twice && r->asked_again);
         v->measures = !is_exception;
         v->gains = by->waiting > 0 && (!r->in_vain || (crowd && !v->unsure));
         is_exception = (is_exception || r->in_vain) && !v->unsure && v->took.ms > by->brief.ms;

@@ -337,7 +337,29 @@ static void a_pool_without_a_free_connection_is_noticed(void **state)
     assert_int_equal(fetching_trait_of(fetching, 1, by.now), FETCH_ORDINARY);
 }
 
-/* Nobody stores the key, however often and however rarely clients miss it. */
+/* The threads of a busy program need a while to take over a connection. */
+static void a_connection_stays_free_until_it_is_silent_again(void **state)
+{
+    (void)state;
+    by.late.ms = by.most.ms = by.patience.ms = 10000;
+    by.waiting = 3;
+    misses(1);
+    by.began = by.now;
+    misses(1);
+    later(100);
+    by.waits = true;
+    assert_int_equal(misses(1), FETCH_SENT);
+    by.waits = false;
+    for (unsigned thread = 0; thread < 10; thread++) {
+        later(30);
+        assert_int_equal(misses(1), FETCH_SENT);
+    }
+    later(50);
+    assert_int_equal(misses(1), FETCH_WAIT_FOR_ITSELF);
+    assert_int_equal(fetching_trait_of(fetching, 1, by.now), FETCH_ORDINARY);
+}
+
+/* No client stores the key. At first its misses are frequent, and then rare. */
 static void only_the_first_misses_of_a_key_count(void **state)
 {
     unsigned counted = 0;
@@ -690,6 +712,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(lost_fetches_are_forgotten, setup, teardown),
         cmocka_unit_test_setup_teardown(overdue_fetches_send_more_and_more_clients, setup, teardown),
         cmocka_unit_test_setup_teardown(a_pool_without_a_free_connection_is_noticed, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_connection_stays_free_until_it_is_silent_again, setup, teardown),
         cmocka_unit_test_setup_teardown(only_the_first_misses_of_a_key_count, setup, teardown),
         cmocka_unit_test_setup_teardown(a_value_that_a_crowd_gets_answers_all_misses, setup, teardown),
         cmocka_unit_test_setup_teardown(a_second_look_is_noticed_without_a_wait, setup, teardown),
