@@ -40,10 +40,11 @@ class Connection(asyncio.Protocol):
             elif line == b"$-1" or not line.startswith(b"$"):
                 self.replies.popleft().set_result(line != b"$-1")
 
-    async def ask(self, request: str) -> bool:
+    async def ask(self, *words: str) -> bool:
         """Returns false for a miss."""
-        self.replies.append(reply := asyncio.get_running_loop().create_future())
-        self.transport.write(request.encode() + b"\r\n")
+        reply: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
+        self.replies.append(reply)
+        self.transport.write((f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)).encode())
         return await reply
 
 
@@ -60,22 +61,22 @@ class Program:
         self.queries: list[int] = []
         self.latencies: list[list[float]] = []
 
-    async def ask(self, reader: int, request: str) -> bool:
+    async def ask(self, reader: int, *words: str) -> bool:
         if len(self.connections) != POOL:
-            return await self.connections[reader % len(self.connections)].ask(request)
+            return await self.connections[reader % len(self.connections)].ask(*words)
         async with self.turns:
             connection = self.idle.pop()
-            found = await connection.ask(request)
+            found = await connection.ask(*words)
             self.idle.append(connection)
             return found
 
     async def read(self, reader: int, key: str) -> float:
         await asyncio.sleep(reader * APART_S)
         began = time.monotonic()
-        if not await self.ask(reader, f"GET {key}"):
+        if not await self.ask(reader, "GET", key):
             self.queries[-1] += 1
             await asyncio.sleep(self.query_ms / 1000)
-            await self.ask(reader, f"SET {key} value EX 600")
+            await self.ask(reader, "SET", key, "value", "EX", "600")
         return (time.monotonic() - began) * 1000
 
     async def herd(self) -> None:
@@ -122,13 +123,13 @@ async def main() -> int:
     options = parser.parse_args()
     gc.disable()
     control = await connect(options.corral)
-    await control.ask(f'CONFIG SET herd-protect "{RULES}"')
+    await control.ask("CONFIG", "SET", "herd-protect", RULES)
     print("| Connections | A query takes | Rule | Queries | with redis | p99 latency | with redis | First herd: queries, slowest |")
     print("|---|---|---|---|---|---|---|---|")
     right = [await compare(options, title, count, int(query_ms))
              for title, count in (("one for each thread", READERS), (f"a pool of {POOL}", POOL), ("one for all threads", 1))
              for query_ms in options.queries.split(",")]
-    await control.ask('CONFIG SET herd-protect ""')
+    await control.ask("CONFIG", "SET", "herd-protect", "")
     return 0 if all(right) else 1
 
 
