@@ -41,6 +41,16 @@ scene()
     not eval 'cli INFO herd | grep herd_advice'
 }
 
+@test "the node says why a herd has reached the database" {
+    HTTP=$(free_port)
+    start_node --http-port "$HTTP"
+    scene herd_behind_a_proxy "$PORT" "$MC_PORT"
+    corral status | grep -q "^herds  *readers of page:\* cannot wait, .* herd-protect 'page:\* grace 10000'$"
+    curl -s "http://127.0.0.1:$HTTP/nodes" | grep -q 'readers of page:\* cannot wait'
+    is OK cli CONFIG SET herd-protect 'page:* grace 10000'
+    not eval 'cli INFO herd | grep herd_advice'
+}
+
 @test "pages that need no password do not name a key for which a rule would help" {
     HTTP=$(free_port)
     start_node --http-port "$HTTP"

@@ -469,6 +469,15 @@ def burst(shared, key, value):
     return set(heard) - {None}, misses
 
 
+def herd_behind_a_proxy(_, memcached):
+    """A proxy sends the requests of all its clients over one connection."""
+    proxy = Memcached(memcached)
+    proxy.send(*["get page:1"] * CROWD)
+    misses = [proxy.hear() for _ in range(CROWD)].count(None)
+    proxy.send(*["set page:1 0 60 3", "row"] * misses)
+    return [proxy.hear() for _ in range(misses)] == ["STORED"] * CROWD
+
+
 def never_stored_by_many(port, _):
     """Many clients read flags that are never stored, right after the start. The node lets them wait a few times, and
     then no more."""
