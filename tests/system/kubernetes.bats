@@ -164,6 +164,18 @@ was_refused() # APP
     run_pods everything objects.yaml
 }
 
+@test "the chart can admit clients without TLS, and demand certificates from the others" {
+    wants helm
+    render --set replicas=1,tls.enabled=true,tls.issuer.name=ours,tls.allowPlain=true,tls.authClients=true >objects.yaml
+    run_pods optional_tls objects.yaml
+}
+
+@test "the single pod of the chart has its kept keys after a crash" {
+    wants helm
+    render "${SINGLE[@]}" >objects.yaml
+    run_pods single objects.yaml
+}
+
 @test "the plain manifest is what make manifest writes" {
     wants helm
     "$CORRAL_ROOT/server/deploy/plain-manifest" | diff "$CORRAL_ROOT/server/deploy/kubernetes.yaml" -

@@ -43,7 +43,7 @@ class Kubelet:
         self.pods = range(self.set["spec"]["replicas"])
         self.secrets = {one["metadata"]["name"]: {key: base64.b64decode(text).decode() for key, text in one["data"].items()}
                         for one in self.objects if one["kind"] == "Secret"}
-        self.addresses, self.processes, self.starts = {}, {}, 0
+        self.addresses, self.containers, self.processes, self.starts = {}, {}, {}, 0
         self.hosts = self.folder / "hosts"
         self.hosts.touch()
         self.hosts.chmod(0o644)
@@ -127,10 +127,13 @@ class Kubelet:
         words += [re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], word) for word in self.container["args"]]
         words += ["--maxmemory", "64mb", "--threads", "1"]  # in place of the container's limits
         # The root belongs to root, so the pod's user can write only to volumes.
-        self.processes[pod] = subprocess.Popen(
-            ["ip", "netns", "exec", net, "chroot", f"--userspec={ids['runAsUser']}:{ids['runAsGroup']}",
-             f"--groups={ids['fsGroup']}", root, "/programs/" + Path(program).name, *words],
-            env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", **variables})
+        self.containers[pod] = ["ip", "netns", "exec", net, "chroot", f"--userspec={ids['runAsUser']}:{ids['runAsGroup']}",
+                                f"--groups={ids['fsGroup']}", root]
+        self.processes[pod] = self.execute(pod, Path(program).name, *words)
+
+    def execute(self, pod, program, *words):
+        return subprocess.Popen([*self.containers[pod], "/programs/" + program, *words],
+                                env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", **self.variables(pod)})
 
     def probe(self, pod, kind):
         request = self.container[kind]["httpGet"]

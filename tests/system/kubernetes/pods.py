@@ -51,6 +51,7 @@ def issue_certificate():
     sh(f"""openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test \
            -addext 'subjectAltName={names}' -keyout {k.folder}/tls.key -out {k.folder}/tls.crt""")
     k.secrets[wanted["secretName"]] = {name: (k.folder / name).read_text() for name in ("tls.crt", "tls.key")}
+    k.secrets[wanted["secretName"]]["ca.crt"] = (k.folder / "tls.crt").read_text()
     return str(k.folder / "tls.crt")
 
 
@@ -66,6 +67,7 @@ def everything():
     assert nodes[1].config_get("standby") == {"standby": "kept"}
     assert nodes[1].config_get("maxclients") == {"maxclients": "777"}
     assert refuses(client(service).ping, redis.ConnectionError)
+    assert k.execute(0, "corral", "--tls", "--insecure", "status").wait() == 0
 
     keys = {f"session:{n}": str(n) for n in range(100)}
     eventually(lambda: client(service, **tls).mset(keys))
@@ -89,6 +91,16 @@ def everything():
     k.stop(*k.pods)
     k.start_all()
     eventually(has_all)
+
+
+def optional_tls():
+    password = k.secrets[k.name + "-auth"]["password"]
+    trusted = issue_certificate()
+    k.start_all()
+    tls = {"ssl": True, "ssl_ca_certs": trusted}
+    assert client(service, password).ping()
+    assert client(service, password, ssl_certfile=trusted, ssl_keyfile=str(k.folder / "tls.key"), **tls).ping()
+    assert refuses(client(service, password, **tls).ping, (redis.ConnectionError, ssl.SSLError))
 
 
 def single():
