@@ -54,6 +54,12 @@ unsigned packer_take(struct packer *packer, const uint8_t *packed, size_t len)
     return 0;
 }
 
+struct slice packer_taken(const struct packer *packer)
+{
+    (void)packer;
+    CHECK_UNREACHABLE();
+}
+
 struct slice packer_unpack(struct packer *packer, const struct dictionary *dictionary)
 {
     (void)packer, (void)dictionary;

@@ -15,6 +15,12 @@ bool web_open(struct server *server, char *err, size_t err_len)
     return false;
 }
 
+bool web_start(struct server *server)
+{
+    (void)server;
+    return true;
+}
+
 void web_begin(struct server *server)
 {
     (void)server;

@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
-# Variants of the build that use another compiler than ./configure has chosen.
+# Variants of the build that use another compiler than ./configure has chosen, or fewer libraries.
 
 setup() { load helper; }
+teardown() { stop_all; }
 
 @test "make fuzz and make tsan give their compiler only options that it knows" {
     local variant to
@@ -14,4 +15,19 @@ setup() { load helper; }
         make -C "$CORRAL_ROOT" VARIANT="$variant" "OBJ_$variant=$to" "$to/server/base/moderation.o"
         [ -s "$to/server/base/moderation.o" ]
     done
+}
+
+@test "a node can be built without the optional libraries, and says which one is missing" {
+    [ "$CORRAL_BIN" = "$CORRAL_ROOT/bin" ] || skip "this variant has other objects"
+    [ -e "$CORRAL_ROOT/config.mk" ] || skip "this tree is not configured"
+    make -q -C "$CORRAL_ROOT" all || skip "the programs are not up to date"
+    CORRAL_BIN=$BATS_TEST_TMPDIR
+    make -C "$CORRAL_ROOT" LUA_LIBS= ZSTD_LIBS= MICROHTTPD_LIBS= OPENSSL_LIBS= LIB="$CORRAL_BIN/minimal.a" BIN="$CORRAL_BIN" \
+        "$CORRAL_BIN/corrald" "$CORRAL_BIN/corral"
+    start_node
+    is OK cli SET k v
+    is PONG corral ping
+    cli EVAL 'return 1' 0 | grep lua-bitop-dev
+    refused --http-port "$(free_port)"
+    [[ $output == *libmicrohttpd-dev* ]]
 }
