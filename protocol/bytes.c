@@ -68,7 +68,7 @@ bool slice_to_i64(struct slice s, int64_t *out)
 }
 
 /* Writing two digits per division halves the number of divisions, which cost most of the time. */
-static const char pairs[200] = "00010203040506070809101112131415161718192021222324"
+static const char pairs[201] = "00010203040506070809101112131415161718192021222324"
                                "25262728293031323334353637383940414243444546474849"
                                "50515253545556575859606162636465666768697071727374"
                                "75767778798081828384858687888990919293949596979899";

@@ -219,10 +219,9 @@ uint8_t *peer_put_proof(uint8_t *p, const struct peer_proof *proof)
 
 /* These marks are at the beginning of the nonce. The clock's value is between the first two marks. The
  * remaining bytes are still random enough. */
-static const uint8_t clock_mark[8] = "my clock",
-                     flags_mark[4] = "\xff"
-                                     "new",
-                     seal_mark[4] = "seal", loans_mark[4] = "lend", joins_mark[3] = "jn";
+static const uint8_t clock_mark[8] = {'m', 'y', ' ', 'c', 'l', 'o', 'c', 'k'},
+                     flags_mark[4] = {0xff, 'n', 'e', 'w'}, seal_mark[4] = {'s', 'e', 'a', 'l'},
+                     loans_mark[4] = {'l', 'e', 'n', 'd'}, joins_mark[3] = "jn";
 enum {
     SEAL_AT = sizeof clock_mark + 4 + sizeof flags_mark,
     LOANS_AT = SEAL_AT + sizeof seal_mark,

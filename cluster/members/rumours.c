@@ -28,7 +28,7 @@ struct rumours *rumours_new(void)
 
     if (r == NULL)
         return NULL;
-    for (int i = 0; i < RUMOUR_TIMES_MAX; i++)
+    for (unsigned i = 0; i < RUMOUR_TIMES_MAX; i++)
         r->head[i] = r->tail[i] = NONE;
     return r;
 }

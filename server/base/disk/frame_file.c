@@ -14,7 +14,7 @@
 #include "server/base/process/file_beside.h"
 
 /* It differs from that of a save-file in its first bytes, because a node removes such files. */
-static const char magic[8] = "CORRALJ\x1a";
+static const char magic[8] = {'C', 'O', 'R', 'R', 'A', 'L', 'J', 0x1a};
 
 enum { HEAD_VERSION = 8, HEAD_USE = 12, HEAD_ID = 16, HEAD_PUBLISHED = 24, HEAD_CHECK = 32 };
 enum { FRAME_KIND = 7, FRAME_LEN = 8, FRAME_SYNCED = 16, FRAME_HASH = 24 };

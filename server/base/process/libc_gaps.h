@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #ifndef __GLIBC__
-#define close_range(...) ((int)syscall(SYS_close_range, __VA_ARGS__))
+#define close_range(...) syscall(SYS_close_range, __VA_ARGS__)
 #define renameat2(...)   ((int)syscall(SYS_renameat2, __VA_ARGS__))
 #endif
 
