@@ -28,6 +28,8 @@ teardown() { stop_all; }
     is OK cli SET k v
     is PONG corral ping
     cli EVAL 'return 1' 0 | grep lua-bitop-dev
+    refused --pack yes
+    [[ $output == *libzstd-dev* ]]
     refused --http-port "$(free_port)"
     [[ $output == *libmicrohttpd-dev* ]]
 }
