@@ -148,6 +148,15 @@ bool gate_is_claimed(const struct gate *g, uint64_t hash)
     return (atomic_load(&g->state) & CLAIMING) && owner_of(g, hash) != 0;
 }
 
+void gate_expect_claim(const struct gate *g, uint64_t hash)
+{
+#ifdef __x86_64__ /* by default, the compiler would only fetch the line for reading */
+    __asm__("prefetchw %0" : : "m"(*(const char *)&g->owners[place_of(hash)]));
+#else
+    __builtin_prefetch(&g->owners[place_of(hash)], 1);
+#endif
+}
+
 bool gate_has_claim(const struct gate *g, unsigned worker, uint64_t hash)
 {
     return g->workers == 1 || owner_of(g, hash) == worker + 1;

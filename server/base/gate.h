@@ -109,6 +109,8 @@ bool gate_close_now(struct gate *gate, unsigned worker, const struct gate_keys *
 /* Claims these keys without the turn, so the request must never need others. If this fails, call
  * gate_close_for(). */
 bool gate_claim_now(struct gate *gate, unsigned worker, const struct gate_keys *keys);
+/* After GATE_DECLARE: prefetches the place of a key that will be claimed soon. Another core often has it. */
+void gate_expect_claim(const struct gate *gate, uint64_t hash);
 /* Ends the atomic request. The caller is inside, and may use any keys. After GATE_DECLARE, it may only use
  * those of the request, which stay claimed until its next declaration. */
 void gate_open(struct gate *gate, unsigned worker);

@@ -1,5 +1,6 @@
 #include "server/request/batch_run.h"
 
+#include "server/client/transaction.h"
 #include "server/command/atomic/used_keys.h"
 
 bool batch_enter_slowly(struct worker *w, enum gate_way way)
@@ -35,11 +36,20 @@ static bool __attribute__((noinline)) declare_any(struct exec *x, const struct e
     return true;
 }
 
+/* `e` is the first request of a transaction. Usually, the others are in the same batch. */
+static void expect_claims(const struct worker *w, const struct entry *e)
+{
+    for (; e < w->batch->entries + w->batch->len && e->key.data != NULL; e++)
+        gate_expect_claim(w->server->gate, e->key.hash);
+}
+
 bool batch_declare(struct exec *x, const struct entry *e)
 {
     if (e->status != PARSE_DONE || e->command == NULL || !used_keys_are_known(x))
         return declare_any(x, e);
     if (used_keys_are_queued(x, e->command)) {
+        if (x->session->transaction->len == 0)
+            expect_claims(x->worker, e);
         gate_declare_none(x->server->gate, x->worker->index);
         return false;
     }
