@@ -500,8 +500,6 @@ static void journal_file(struct server *server, struct out *to)
     struct aof_report r = aof_report(server->aof);
 
     gauge(to, "aof_enabled", "1 if appendonly is on, otherwise 0.", r.is_on);
-    if (!r.is_on)
-        return;
     gauge(to, "aof_failing", "1 while writes of kept keys are refused because of the disk, otherwise 0.",
           r.failure[0] != '\0');
     gauge(to, "aof_size_bytes", "Size of the file of appendonly.", (double)r.size);
