@@ -472,8 +472,8 @@ static void turn(struct worker *w, int n)
         w->copies_wait = standby_turn(w);
         withheld_release(w);
     } else if (atomic_load_explicit(&w->inbox.holds, memory_order_relaxed)) {
-        aof_look_at_backlog(w->server->aof);
         withheld_release(w);
+        aof_note_waiting(w->server->aof, withheld_are_many(w));
     }
     if (w->links != NULL) {
         links_turn(w->links);

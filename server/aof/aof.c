@@ -352,8 +352,10 @@ void aof_update_mode(struct aof *a)
         atomic_fetch_xor_explicit(modes, SERVER_DISK, memory_order_relaxed);
 }
 
-void aof_look_at_backlog(struct aof *a)
+void aof_note_waiting(struct aof *a, bool is_crowded)
 {
+    if (is_crowded && !atomic_load_explicit(&a->is_crowded, memory_order_relaxed))
+        atomic_store_explicit(&a->is_crowded, true, memory_order_relaxed);
     if (journal_backlog(a->server->journal) <= aof_backlog_max(a))
         return;
     LOCKED(&a->lock);

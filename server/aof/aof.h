@@ -104,7 +104,8 @@ void aof_wake_later(struct aof *aof, const struct session *session);
 bool aof_is_synced(struct aof *aof, uint64_t group);
 /* Syncs the file as soon as it has this group, whatever appendfsync is. */
 void aof_want_sync(struct aof *aof, uint64_t group);
-/* A worker calls it in each turn while some of its replies wait. */
-void aof_look_at_backlog(struct aof *aof);
+/* A worker calls it at the end of each turn while some of its replies wait. `is_crowded`: those of many
+ * clients. */
+void aof_note_waiting(struct aof *aof, bool is_crowded);
 
 #endif

@@ -12,6 +12,7 @@ enum {
     FRAMES_AT_ONCE = 8,
     UNSYNCED_MAX_MS = 2000, /* with everysec */
     RESERVE_RETRY_MS = 100,
+    GATHER_US = 50,
 };
 
 static bool is_lazy(const struct aof *a)
@@ -306,6 +307,14 @@ static struct duties wait_for_duties(struct aof *a, bool has_more)
                            .has_failed = a->broken[0] != '\0'};
 }
 
+/* Without a sync, a round is so short that it has few changes, and the threads spend their time on waking
+ * each other. So if many clients write, let some more changes gather. A single client is never delayed. */
+static void gather(struct aof *a)
+{
+    if (a->file.is_lazy && atomic_exchange_explicit(&a->is_crowded, false, memory_order_relaxed))
+        usleep(GATHER_US);
+}
+
 void *aof_run_appender(void *arg)
 {
     struct aof *a = arg;
@@ -327,6 +336,7 @@ void *aof_run_appender(void *arg)
                 finish(a);
             return NULL;
         } else if ((has_more = d.is_usable)) {
+            gather(a);
             has_more = append_some(a);
             reserve(a);
         }

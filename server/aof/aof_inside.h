@@ -34,6 +34,7 @@ struct aof_thread {
 struct aof {
     struct server *server;
     struct pidfile claim;
+    _Atomic bool is_crowded; /* many clients of one worker have waited since the appender last looked */
     /* Only for the appender. If the reader has no open file, it only keeps groups from being settled. */
     struct aof_file file;
     uint64_t reserved;    /* the disk has room for the file up to this size */

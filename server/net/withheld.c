@@ -216,6 +216,16 @@ static void release(struct conn *c)
         (void)conn_flush(c);
 }
 
+bool withheld_are_many(const struct worker *w)
+{
+    enum { MANY = 4 };
+    unsigned n = 0;
+
+    for (const struct conn *c = w->holding; c != NULL && n < MANY; c = c->holding_next)
+        n++;
+    return n == MANY;
+}
+
 void withheld_release(struct worker *w)
 {
     struct conn *c, *next;

@@ -53,6 +53,8 @@ struct out *withheld_instead(struct conn *conn);
 size_t withheld_bytes(const struct conn *conn);
 /* Sends the replies whose changes are settled. Call it in each turn. */
 void withheld_release(struct worker *worker);
+/* Returns true if the replies of several connections wait. */
+bool withheld_are_many(const struct worker *worker);
 /* The connection closes. */
 void withheld_drop(struct conn *conn);
 
