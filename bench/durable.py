@@ -21,7 +21,7 @@ import statistics  # noqa: E402
 import subprocess  # noqa: E402
 import tempfile  # noqa: E402
 import time  # noqa: E402
-from collections.abc import Callable, Iterator  # noqa: E402
+from typing import Callable, Iterator  # noqa: E402
 
 os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 PORT, ROUNDS = os.environ.get("BENCH_PORT", "20000"), int(os.environ.get("BENCH_ROUNDS", "3"))

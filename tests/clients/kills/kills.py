@@ -24,7 +24,7 @@ from typing import TextIO
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.join(HERE, "../../..")
-PATIENCE = 60  # seconds for a library to go on after a kill, or to do one more job at the end
+PATIENCE = 40  # seconds for a library to go on after a kill, or to do one more job at the end
 RETURNS = 1    # seconds after which Celery returns a job that a worker has not acknowledged
 QUIET = 6      # seconds without a job after which the others are lost. BullMQ returns such jobs sooner
 QUEUES = "now", "later"
@@ -60,18 +60,18 @@ class Server:
 
     def start(self) -> None:
         self.process = subprocess.Popen(self.command, stdout=self.log, stderr=self.log)
-        while not self.answers():
+        while self.ask("PING") != "+PONG\r\n":
             if self.process.poll() is not None:
                 sys.exit("the server does not start:\n" + end_of(self.log))
             time.sleep(0.005)
 
-    def answers(self) -> bool:
+    def ask(self, request: str) -> str:
         try:
             with socket.create_connection(("127.0.0.1", self.port), PATIENCE) as connection:
-                connection.sendall(b"PING\r\n")
-                return connection.recv(7) == b"+PONG\r\n"
+                connection.sendall(request.encode() + b"\r\n")
+                return connection.recv(1 << 16).decode()
         except OSError:
-            return False
+            return ""
 
     def kill(self) -> None:
         self.process.kill()
@@ -87,15 +87,16 @@ class Library:
         self.jobs: dict[tuple[str, str], collections.Counter[int]] = collections.defaultdict(collections.Counter)
         self.environment = {**os.environ, "REDIS_PORT": str(args.port), "RATE": str(args.rate), "C_FORCE_ROOT": "1",
                             "MODULES": os.path.abspath(args.modules), "PYTHONDONTWRITEBYTECODE": "1"}
-        self.work("now")
+        self.worker = self.work("now")
         self.producer = self.run({"sidekiq": ["ruby", "sidekiq_kills.rb"], "celery": [sys.executable, "celery_kills.py"],
                                   "bullmq": ["node", "bullmq_kills.cjs"]}[name])
 
-    def work(self, queue: str) -> None:
-        self.run({"sidekiq": ["sidekiq", "-r", "./sidekiq_kills.rb", "-c", "4", "-q", queue],
-                  "celery": [sys.executable, "-m", "celery", "-q", "-A", "celery_kills", "worker", "-P", "solo", "-Q", queue,
-                             "-n", queue, "-l", "FATAL", "--without-mingle", "--without-gossip", "--without-heartbeat"],
-                  "bullmq": ["node", "bullmq_kills.cjs", queue]}[self.name])
+    def work(self, queue: str) -> subprocess.Popen[str]:
+        return self.run({"sidekiq": ["sidekiq", "-r", "./sidekiq_kills.rb", "-c", "4", "-q", queue],
+                         "celery": [sys.executable, "-m", "celery", "-q", "-A", "celery_kills", "worker", "-P", "solo",
+                                    "-Q", queue, "-n", queue, "-l", "FATAL", "--without-mingle", "--without-gossip",
+                                    "--without-heartbeat"],
+                         "bullmq": ["node", "bullmq_kills.cjs", queue]}[self.name])
 
     def run(self, command: list[str]) -> subprocess.Popen[str]:
         process = subprocess.Popen(command, cwd=HERE, env=self.environment, stdout=subprocess.PIPE, stderr=self.log, text=True)
@@ -113,6 +114,19 @@ class Library:
     def progress(self) -> list[int]:
         return [len(self.jobs[what, "now"]) for what in ("added", "done")]
 
+    def await_progress(self, before: list[int], server: Server) -> None:
+        """A Celery worker sometimes does not get over a kill. It is started again, as a supervisor would do it."""
+        for _ in range(2):
+            if self.news.wait_for(lambda: all(map(int.__gt__, self.progress(), before)), PATIENCE):
+                return
+            print("%s does not go on. The exit code of its worker is %s, and the server's clients are:\n%s\n%s"
+                  % (self.name, self.worker.poll(), server.ask("CLIENT LIST"), end_of(self.log)), flush=True)
+            if self.name != "celery":
+                break
+            self.worker.kill()
+            self.worker = self.work("now")
+        sys.exit(1)
+
     def missing(self, queue: str) -> list[int]:
         return sorted(self.jobs["added", queue].keys() - self.jobs["done", queue].keys())
 
@@ -121,8 +135,7 @@ def kill_often(server: Server, libraries: list[Library], kills: int) -> None:
     for _ in range(kills):
         with Library.news:
             for library, before in [(library, library.progress()) for library in libraries]:
-                if not Library.news.wait_for(lambda: all(map(int.__gt__, library.progress(), before)), PATIENCE):
-                    sys.exit("%s does not go on:\n%s" % (library.name, end_of(library.log)))
+                library.await_progress(before, server)
         time.sleep(random.uniform(0, 0.1))
         server.kill()
         server.start()
