@@ -168,13 +168,15 @@ def await_packed(server):
 
 # ---- memory ----
 
-def fill(server, values, number, is_memcached):
+def fill(server, values, number, is_memcached, awaits_packing=False):
     for first in range(0, number, 500):
         some = [(key(i), values[i % len(values)]) for i in range(first, min(first + 500, number))]
         if is_memcached:
             server.ask([b"".join(b"set %s 0 0 %d noreply\r\n%s\r\n" % (k, len(v), v) for k, v in some)], b"mn\r\n", b"MN\r\n")
         else:
             server.ask([b"".join(request(b"SET", k, v) for k, v in some)], PING, PONG)
+        while awaits_packing and server.info(b"packed_backlog_bytes") > 0:
+            time.sleep(0.001)
 
 
 def bytes_each(name, values, directory):
@@ -192,7 +194,7 @@ def bytes_each(name, values, directory):
     if name == "pack yes":  # otherwise, the test would end before the node has packed the first values
         fill(server, values, number // 4, False)
         await_packed(server)
-    fill(server, values, number, name == "memcached")
+    fill(server, values, number, name == "memcached", name == "pack yes")
     if name == "memcached":
         server.links[0].sendall(b"stats\r\n")
         text = b""
