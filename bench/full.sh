@@ -68,11 +68,12 @@ set_scheduling() { # other|batch
 
 # The generator gets a core of its own, and all processes may interrupt others again, as on a real machine.
 ordinary_row() { # TITLE ARGUMENTS...
-    unhurried=$UNHURRIED UNHURRIED='' GENERATOR=$GENERATOR_CORE
+    unhurried=$UNHURRIED UNHURRIED='' GENERATOR=$GENERATOR_CORE usual_seconds=$SECONDS_EACH
+    SECONDS_EACH=$(awk -v s="$SECONDS_EACH" 'BEGIN { print 2 * s }') # the p99 latency needs more requests
     [ -z "$unhurried" ] || set_scheduling other
     full_row "$@"
     [ -z "$unhurried" ] || set_scheduling batch
-    UNHURRIED=$unhurried GENERATOR=''
+    UNHURRIED=$unhurried GENERATOR='' SECONDS_EACH=$usual_seconds
 }
 
 # A node with packed values is slower when saturation begins. After some seconds, it has made the most read ones plain.
@@ -128,13 +129,14 @@ full_rows() { # KIND-BYTES
 
 run_full() {
     section "Full servers of $FULL_MB MB, one worker"
-    full_rounds=$ROUNDS
-    [ "$QUICK" != 1 ] || ROUNDS=${BENCH_ROUNDS:-3}
+    full_rounds=$ROUNDS full_seconds=$SECONDS_EACH
+    [ "$QUICK" != 1 ] || ROUNDS=${BENCH_ROUNDS:-5} SECONDS_EACH=${BENCH_SECONDS:-0.25}
     for value in $FULL_VALUES; do full_rows "$value"; done
-    say "In these tables, each number is the median of $ROUNDS rounds. *Reads* follow Zipf's law with the exponent 0.9, and each miss is followed by" \
-        'a `SET`, which counts as a request, too.'
+    say "In these tables, each number is the median of $ROUNDS rounds of $SECONDS_EACH s, or twice as long at a fixed rate." \
+        "*Reads* follow Zipf's law with the exponent 0.9." \
+        'Each miss is followed by a `SET`, which counts as a request, too.'
     say ''
-    ROUNDS=$full_rounds SEEDS_FROM=0
+    ROUNDS=$full_rounds SECONDS_EACH=$full_seconds SEEDS_FROM=0
     awk -v own_tables=1 -v columns="$CONTENDERS" -v redis="$REDIS_VERSION" -v valkey="$VALKEY_VERSION" \
         -v memcached="$MEMCACHED_VERSION" -f bench/report.awk -f bench/report-full.awk "$DIR/rows" "$DIR/samples" \
         >>"$DIR/report" || fail 'the samples could not be summed up'
