@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """durable.py - what appendonly costs, in Corral and in redis.
 
-    bench/durable.py [requests] [load]   prints these tables, by default both, within two minutes
+    bench/journal/durable.py [requests] [load]   prints these tables, by default both, within two minutes
 
     BENCH_CORRALD       the server to measure                        (bin/corrald)
     BENCH_REDIS         the folder with redis-server and redis-benchmark   (that of PATH)
@@ -11,19 +11,17 @@
 
 The requests are LPUSH with 100 bytes, without pipelines. The time to load ends with the first reply after kill -9. The
 file then has a million changes of lists, hashes, sorted sets and strings, or has just been compacted."""
+import contextlib
+import os
+import socket
+import statistics
+import subprocess
 import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
 
-sys.path.pop(0)  # collections.py of this folder is not Python's
-import contextlib  # noqa: E402
-import os  # noqa: E402
-import socket  # noqa: E402
-import statistics  # noqa: E402
-import subprocess  # noqa: E402
-import tempfile  # noqa: E402
-import time  # noqa: E402
-from typing import Callable, Iterator  # noqa: E402
-
-os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../.."))
 PORT, ROUNDS = os.environ.get("BENCH_PORT", "20000"), int(os.environ.get("BENCH_ROUNDS", "3"))
 REDIS = os.environ.get("BENCH_REDIS", "")
 COMMANDS = {"Corral": [os.path.abspath(os.environ.get("BENCH_CORRALD", "bin/corrald")), "--keep", "*", "--keep-memory", "100%",
