@@ -26,7 +26,7 @@ static uint64_t of_members(struct slice value, double now)
 {
     bool is_timed = value.data[1] & COLLECTION_TIMED, is_hashed = collection_is_hashed(value.data);
     _Alignas(8) uint8_t run[PACKED_MAX];
-    double moments[PACKED_COUNT_MAX];
+    double moments[PACKED_COUNT_MAX] = {0};
     struct slice member, its;
     uint64_t sum = 0;
     uint32_t at = 0;

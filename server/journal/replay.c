@@ -185,7 +185,7 @@ static enum replay_status take_time(struct replay *r, struct record_in *in)
 
     if (written == 0 || ahead > REPLAY_TIME_MAX || ahead <= -written)
         return REPLAY_DAMAGED;
-    set_time(r, r->is_own ? (instant){written} : clock_from_unix((instant){written + ahead}));
+    set_time(r, (instant){r->is_own ? written : clock_from_unix((instant){written + ahead}).ms});
     r->ahead_ms = r->time.ms - written;
     return REPLAY_OK;
 }

@@ -302,7 +302,7 @@ item_ref segment_next_to_pack(struct segment_log *log)
 {
     /* Packing saves most for the items that stay longest: kept ones, then those of the main queue, and in
      * each queue the newest ones. */
-    for (unsigned queue = LOG_QUEUES; log->packs == 0 && queue-- > 0;) {
+    for (int queue = LOG_QUEUES - 1; log->packs == 0 && queue >= 0; queue--) {
         if (log->queues[queue].unpacked == 0)
             continue;
         log->packs = log->queues[queue].newest;

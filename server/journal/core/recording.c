@@ -308,9 +308,10 @@ static bool may_concern_kept(const struct exec *x, const struct group_drop *drop
 {
     bool may = false;
 
+    if (drop->kind == GROUP_TAG)
+        return drop->len > 0 && store_may_watch(x->store, drop->db, (struct slice){0});
     for (unsigned i = 0; i < drop->len && !may; i++)
-        may =
-            store_may_watch(x->store, drop->db, drop->kind == GROUP_TAG ? (struct slice){0} : drop->names[i]);
+        may = store_may_watch(x->store, drop->db, drop->names[i]);
     return may;
 }
 
