@@ -1,4 +1,6 @@
 """Atomic requests for other keys pass a long script. Those that wait for it never see its unfinished changes."""
+import re
+
 from machine import sleep
 from steps import BUSY
 
@@ -6,8 +8,15 @@ SETUP = {"nodes": 1, "workers": 4, "options": {"busy-reply-threshold": 200}}
 SCHEDULES = 1
 
 
+def one_for_each_worker(s):
+    """The workers get connections in turn. Returns None if the driver has opened one in between."""
+    clients = [s.client(1) for _ in range(4)]
+    ports = [int(re.search(r" addr=\S+:(\d+)", client("CLIENT", "INFO"))[1]) for client in clients]
+    return clients if ports[-1] - ports[0] == 3 else None
+
+
 def play(s):
-    script, passing, *waiting = [s.client(1) for _ in range(4)]  # each has a worker of its own
+    script, passing, *waiting = s.until(lambda: one_for_each_worker(s))
     script.send(["EVAL", "redis.call('SET', KEYS[1], 'half') " + BUSY, 1, "key", 0.4])
     sleep(0.05)
     with s.within(0.05):

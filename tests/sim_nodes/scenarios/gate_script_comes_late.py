@@ -13,7 +13,7 @@ def play(s):
     for script in [s.client(2), s.client(2)]:  # one of them does not have the worker of the writer's link
         script.send(["EVAL", BUSY, 1, long_key, 0.6])
         sleep(0.05)
-        print(writer.error("EVAL", "redis.call('SET', KEYS[1], 'late')", 1, key))
+        assert writer.error("EVAL", "redis.call('SET', KEYS[1], 'late')", 1, key).startswith("CLUSTERDOWN")
         script.receive()
         sleep(0.05)
         assert script("GET", key) == "first"
