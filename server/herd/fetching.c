@@ -5,6 +5,7 @@
 #include <xxhash.h>
 
 #include "server/base/lock.h"
+#include "server/base/prefetch.h"
 #include "server/store/pages.h"
 
 enum {
@@ -105,6 +106,13 @@ void fetching_free(struct fetching **fetching)
 static struct set *set_of(struct fetching *f, uint64_t key)
 {
     return &f->rows->sets[key % FETCHING_SETS];
+}
+
+void fetching_prefetch(struct fetching *f, uint64_t key)
+{
+    prefetch_to_write(&f->tags[key % FETCHING_SETS]);
+    prefetch_to_write(set_of(f, key));
+    prefetch_to_write(set_of(f, key)->rows[0].sent);
 }
 
 static uint32_t tag_at(const struct fetching *f, uint64_t key, unsigned way)
@@ -273,11 +281,14 @@ static struct row *make(struct fetching *f, const struct fetching_by *by)
     unsigned way = choose_way(f, by);
     struct row *r = &set->rows[way];
     bool known = (set->remembered >> way & 1) && r->key == by->key;
+    uint16_t slow_ms = known ? r->slow_ms : 0;
+    bool unanswered = known && r->misses;
 
-    *r = (struct row){.key = by->key,
-                      .flushes = flushes_of(f),
-                      .slow_ms = known ? r->slow_ms : 0,
-                      .counted = known && r->misses ? FETCHING_COUNTED : 0};
+    memset(r, 0, offsetof(struct row, sent)); /* most loads need no further cache line */
+    r->key = by->key;
+    r->flushes = flushes_of(f);
+    r->slow_ms = slow_ms;
+    r->counted = unanswered ? FETCHING_COUNTED : 0;
     set->remembered &= ~(1u << way);
     set_tag(f, by->key, way, fetching_tag(by->key));
     return r;

@@ -126,6 +126,8 @@ struct fetching_miss {
     bool counts, repeats;
     bool in_vain; /* the request has waited in vain, and this is news about the key */
 };
+/* Call this a moment before fetching_missed(), so that its cache misses overlap. */
+void fetching_prefetch(struct fetching *fetching, uint64_t key);
 /* Call this when a client has missed the key. If `may_wait` is false, the client never waits. */
 enum fetching_answer fetching_missed(struct fetching *fetching, const struct fetching_by *by, bool may_wait,
                                      struct fetching_miss *miss);

@@ -382,6 +382,7 @@ static enum protect_verdict missed(struct exec *x, const struct key *key, struct
         return PROTECT_MISS;
     if (k.rule == NULL && is_ignored(x, key, &k))
         return PROTECT_MISS;
+    fetching_prefetch(protect_fetching(x), key->hash);
     if (several == NULL && k.rule == NULL && !fetching_knows(protect_fetching(x), key->hash))
         return send_first(x, key, &k);
     if (several == NULL || k.rule != NULL)

@@ -24,6 +24,7 @@
 #include <xxhash.h>
 
 #include "server/base/lock.h"
+#include "server/base/prefetch.h"
 #include "server/pack/dictionaries.h"
 #include "server/store/db_map.h"
 #include "server/store/eviction/keep.h"
@@ -305,15 +306,6 @@ static inline void shard_prefetch_bucket(const struct shard *s, uint64_t hash)
 {
     __builtin_prefetch(
         &s->index.buckets[index_home(atomic_load_explicit(&s->index.shape, memory_order_relaxed), hash)]);
-}
-/* Fetches a cache line, and takes it away from all other cores. */
-static inline void prefetch_to_write(const void *p)
-{
-#ifdef __x86_64__
-    __asm__ volatile("prefetchw (%0)" : : "r"(p)); /* gcc would make an ordinary prefetch */
-#else
-    __builtin_prefetch(p, 1);
-#endif
 }
 /* Call it if this key will probably be stored for the first time, or evicted. */
 static inline void shard_prefetch_ghost(const struct shard *s, uint64_t hash)
