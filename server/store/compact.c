@@ -20,9 +20,18 @@ enum {
     RUN_MAX_EARLY = 48 /* longer runs are used only if nothing else helps */
 };
 
+/* Returns the live and dead bytes of a closed segment. A few unused bytes at its end do not count, because
+ * the copies will have them, too. If an earlier run has left more than the largest item needs, they count as
+ * dead. */
+static uint32_t filled(const struct shard *s, const struct segment *g)
+{
+    uint32_t least = s->log.segment_bytes - s->log_item_max;
+
+    return g->used > least ? g->used : least;
+}
+
 /* Finds the shortest run of one queue that is shorter than `best`. Returns its length and sets *start, or
- * returns `best`. The dead bytes of a run must be at least as many as its segments contain on average.
- * Unused bytes at the end of a segment do not count, because the copies will have them, too. */
+ * returns `best`. The dead bytes of a run must be at least as many as its segments contain on average. */
 static uint32_t shortest_run(const struct shard *s, unsigned queue, uint32_t best, uint32_t *start)
 {
     const struct segment *g = s->log.segments;
@@ -30,15 +39,15 @@ static uint32_t shortest_run(const struct shard *s, unsigned queue, uint32_t bes
     uint64_t dead = 0, used = 0;
 
     for (uint32_t right = left; right != 0 && g[right].state == SEGMENT_SEALED; right = g[right].newer) {
-        dead += g[right].used - g[right].live;
-        used += g[right].used;
+        dead += filled(s, &g[right]) - g[right].live;
+        used += filled(s, &g[right]);
         length++;
         while (length > 1) {
-            uint64_t dead_without = dead - (g[left].used - g[left].live);
-            if (length <= best && dead_without * (length - 1) < used - g[left].used)
+            uint64_t dead_without = dead - (filled(s, &g[left]) - g[left].live);
+            if (length <= best && dead_without * (length - 1) < used - filled(s, &g[left]))
                 break;
             dead = dead_without;
-            used -= g[left].used;
+            used -= filled(s, &g[left]);
             left = g[left].newer;
             length--;
         }
