@@ -66,6 +66,7 @@ struct store {
     uint32_t shard_shift; /* the top bits of a hash select the shard */
     uint64_t seed;
     unsigned workers;
+    _Atomic bool has_marks; /* false: all of `marks` are 0 */
     uint64_t collection_max;
     _Atomic uint64_t item_max, memory_max;
     _Atomic(enum evict_scope) scope; /* that of the shards, for threads without a lock */
@@ -219,6 +220,8 @@ static inline uint8_t marks_at(const struct store *store, uint8_t db, uint8_t fi
 
 static inline uint8_t marks_of(const struct store *store, const struct key *key)
 {
+    if (!atomic_load_explicit(&store->has_marks, memory_order_relaxed))
+        return 0;
     return marks_at(store, key->db, __builtin_expect(key->len > 0, 1) ? key->data[0] : 0);
 }
 

@@ -28,6 +28,7 @@ void keep_watch_refresh(struct store *store)
     bool watches = rules != NULL && atomic_load(&store->kept.is_watched), moves = store_has_moves(store);
     uint8_t always = store->copied != NULL ? MARK_COPIED : 0;
 
+    atomic_store(&store->has_marks, watches || always != 0);
     for (unsigned db = 0; db < STORE_DATABASES_MAX; db++) {
         for (unsigned byte = 0; byte <= UINT8_MAX; byte++) {
             _Atomic uint8_t *mark = &store->marks[db][byte];
@@ -130,25 +131,37 @@ static void view(struct store_local *local, struct shard *s, const struct found 
     e->now = now;
 }
 
+/* The usual case, which needs no look at the item. */
+static bool shows_kept(const struct store_edit *e)
+{
+    return exists(e) && e->seen_changes == e->shard->changes && shard_is_kept(e->shard, e->ref);
+}
+
+/* The edit may have removed an item that max-age had hidden. */
+static bool __attribute__((noinline)) may_have_had(struct store_edit *e)
+{
+    struct found f = find_for(e);
+
+    return is_reported(e->shard, &f) || (f.ref == 0 && (atomic_load(&e->shard->hides) & HIDES_AGED));
+}
+
 void keep_watch_begin(struct store_edit *e)
 {
     struct shard *s = e->shard;
     struct keep_notes *notes = &e->local->notes;
-    bool is_named = s->keep.rules != NULL && keep_has(s->keep.rules, e->key.db, key_slice(&e->key));
-    struct found f;
+    bool had = shows_kept(e);
 
-    if (!is_named && !s->keep.moves)
+    if (!had && !s->keep.moves &&
+        (s->keep.rules == NULL || !keep_has(s->keep.rules, e->key.db, key_slice(&e->key))))
         return;
-    f = find_for(e);
     notes->what = 0;
-    /* The edit may have removed an item that max-age had hidden. */
-    notes->had = is_reported(s, &f) || (f.ref == 0 && (atomic_load(&s->hides) & HIDES_AGED));
+    notes->had = had || may_have_had(e);
     e->marks |= MARK_WATCHED;
     atomic_store_explicit(&s->keep.edited, e->key.hash, memory_order_relaxed);
     racy_fence_release();
 }
 
-static void report(struct store_edit *e)
+static void __attribute__((noinline)) report_unusual(struct store_edit *e)
 {
     const struct keep_watcher *w = &e->store->watcher;
     const struct keep_notes *notes = &e->local->notes;
@@ -168,6 +181,16 @@ static void report(struct store_edit *e)
             view(e->local, s, &f, e->now, &shown);
         w->written(w->arg, exists(e) ? e : &shown, notes->had ? notes->what : NOTED_VALUE);
     }
+}
+
+static void report(struct store_edit *e)
+{
+    const struct keep_notes *notes = &e->local->notes;
+
+    if (!notes->had || e->shard->keep.moves || !shows_kept(e))
+        report_unusual(e);
+    else if (notes->what != 0)
+        e->store->watcher.written(e->store->watcher.arg, e, notes->what);
 }
 
 void keep_watch_end(struct store_edit *e)
