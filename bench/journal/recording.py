@@ -1,0 +1,238 @@
+#!/usr/bin/env python3
+"""recording.py - what it costs to record the changes of kept keys, and to write a backup.
+
+    bench/journal/recording.py [records] [instructions] [backup]   prints these tables, by default all, in three minutes
+
+    BENCH_CORRALD       the server to measure                                           (bin/corrald)
+    BENCH_BEFORE        a corrald without the journal, for the instructions             (none)
+    BENCH_REDIS         the folder with redis-server                                    (that of PATH)
+    BENCH_DIR           a folder on the disk to measure                                 (obj)
+    BENCH_PORT          the first of four ports                                         (20000)
+    BENCH_MB            megabytes of values in the backup                               (1000)
+
+records:      bytes and CPU time of a command on a collection of 100,000 members, in pipelines of 100. The servers take
+              turns in a random order, and the table has the medians. With a file, this includes its thread.
+instructions: of requests for keys that are not kept, in pipelines of 16. Needs valgrind. The node's background
+              work is counted, too, so two runs differ by up to 1 %.
+backup:       how long single GET and SET requests take before BGSAVE and during it."""
+import contextlib
+import glob
+import os
+import random
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterable, Iterator
+
+os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../.."))
+PORT, MEGABYTES = int(os.environ.get("BENCH_PORT", "20000")), int(os.environ.get("BENCH_MB", "1000"))
+OPTIONS = ["--threads", "1", "--memcache-port", "0", "--keep", "k:*", "--pack", "no"]
+CORRAL = [os.path.abspath(os.environ.get("BENCH_CORRALD", "bin/corrald")), *OPTIONS]
+REDIS = [os.path.join(os.environ.get("BENCH_REDIS", ""), "redis-server"), "--save", ""]
+WITH_FILE = ["--appendonly", "yes", "--appendfsync", "everysec", "--auto-aof-rewrite-percentage", "0"]
+MEMBERS, JOB = 100000, "j" * 100
+dice = random.Random(1)
+
+
+def encode(*words: object) -> bytes:
+    texts = [word if isinstance(word, bytes) else str(word).encode() for word in words]
+    return b"*%d\r\n" % len(texts) + b"".join(b"$%d\r\n%s\r\n" % (len(text), text) for text in texts)
+
+
+class Server:
+    def __init__(self, command: list[str], port: int, folder: str) -> None:
+        self.folder = folder
+        self.process = subprocess.Popen([*command, "--bind", "127.0.0.1", "--port", str(port), "--dir", folder],
+                                        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        while True:
+            with contextlib.suppress(OSError):
+                self.socket = socket.create_connection(("127.0.0.1", port))
+                break
+            if self.process.poll() is not None:
+                sys.exit("%s has ended" % " ".join(command))
+            time.sleep(0.02)
+        self.replies = self.socket.makefile("rb")
+
+    def reply(self) -> bytes:
+        line = self.replies.readline()
+        if line[:1] in (b"", b"-"):
+            sys.exit("the server has answered %r" % line)
+        if line[:1] == b"*":
+            return b"".join(self.reply() for _ in range(int(line[1:])))
+        return self.replies.read(int(line[1:]) + 2) if line[:1] == b"$" and line[1:2] != b"-" else line
+
+    def send(self, requests: list[bytes], at_once: int = 100) -> None:
+        """The replies are not parsed, so that this program needs little time. PING ends each pipeline."""
+        for i in range(0, len(requests), at_once):
+            self.socket.sendall(b"".join(requests[i:i + at_once]) + b"PING\r\n")
+            got = b""
+            while not got.endswith(b"+PONG\r\n"):
+                got += self.socket.recv(1 << 20) or sys.exit("the server has hung up")
+            if got.startswith(b"-"):
+                sys.exit("the server has answered %r" % got[:200])
+
+    def ask(self, *words: object) -> bytes:
+        self.socket.sendall(encode(*words))
+        return self.reply()
+
+    def info(self, name: str) -> str:
+        return dict(line.split(":", 1) for line in self.ask("INFO", "persistence").decode().split() if ":" in line)[name]
+
+    def cpu_ns(self) -> int:
+        return sum(int(open(path).read().split()[0]) for path in glob.glob("/proc/%d/task/*/schedstat" % self.process.pid))
+
+
+@contextlib.contextmanager
+def running(command: list[str], number: int = 0) -> Iterator[Server]:
+    with tempfile.TemporaryDirectory(dir=os.path.abspath(os.environ.get("BENCH_DIR", "obj"))) as folder:
+        server = Server([word.replace("{folder}", folder) for word in command], PORT + number, folder)
+        try:
+            yield server
+        finally:
+            server.process.kill()
+            server.process.wait()
+
+
+def print_table(heads: list[str], rows: Iterable[list[str]]) -> None:
+    print("| %s |\n%s|" % (" | ".join(heads), "|---" * len(heads)))
+    for row in rows:
+        print("| %s |" % " | ".join(row), flush=True)
+    print()
+
+
+# ---- records ----
+
+CHANGES: dict[str, Callable[[], bytes]] = {
+    "LPUSH": lambda: encode("LPUSH", "k:l", JOB),
+    "BRPOP": lambda: encode("BRPOP", "k:l", 1),
+    "LMOVE": lambda: encode("LMOVE", "k:l", "k:m", "RIGHT", "LEFT"),
+    "HSET": lambda: encode("HSET", "k:h", "m%d" % dice.randrange(2 * MEMBERS), JOB),
+    "ZADD": lambda: encode("ZADD", "k:z", dice.random(), "m%d" % dice.randrange(2 * MEMBERS)),
+    "XADD": lambda: encode("XADD", "k:x", "*", "f", JOB),
+    "XREADGROUP": lambda: encode("XREADGROUP", "GROUP", "g", "c", "COUNT", 1, "STREAMS", "k:x", ">"),
+    "SET with EX": lambda: encode("SET", "k:%d" % dice.randrange(MEMBERS), JOB, "EX", 999),
+}
+
+
+def collections() -> list[bytes]:
+    requests = [encode("XGROUP", "CREATE", "k:x", "g", 0, "MKSTREAM"), *[CHANGES["XADD"]()] * MEMBERS]
+    for first in range(0, MEMBERS, 100):
+        names = ["m%d" % i for i in range(first, first + 100)]
+        requests += [encode("RPUSH", key, *[JOB] * 100) for key in ("k:l", "k:m")]
+        requests += [encode("HSET", "k:h", *[word for name in names for word in (name, JOB)]),
+                     encode("ZADD", "k:z", *[word for name in names for word in (dice.random(), name)])]
+    return requests
+
+
+def measure_change(name: str, servers: list[Server]) -> list[str]:
+    rounds, each = 25, 2000
+    sizes = [(servers[1], "journal_bytes"), (servers[3], "aof_current_size")]
+    before = [int(server.info(field)) for server, field in sizes]
+    times: dict[Server, list[float]] = {server: [] for server in servers}
+    for _ in range(rounds):
+        requests = [CHANGES[name]() for _ in range(each)]
+        for server in dice.sample(servers, len(servers)):
+            began = server.cpu_ns()
+            server.send(requests)
+            times[server].append((server.cpu_ns() - began) / each)
+    grown = [(int(server.info(field)) - size) / rounds / each for (server, field), size in zip(sizes, before)]
+    return ["`%s`" % name, *["%.0f" % figure for figure in grown + [statistics.median(ns) for ns in times.values()]]]
+
+
+def records() -> None:
+    with contextlib.ExitStack() as stack:
+        commands = [CORRAL, CORRAL + WITH_FILE, REDIS, REDIS + WITH_FILE]
+        servers = [stack.enter_context(running(command, i)) for i, command in enumerate(commands)]
+        filling = collections()
+        for server in servers:
+            server.send(filling)
+        print_table(["Command", "Bytes: Corral", "redis", "CPU time, ns: Corral", "with its file", "redis", "with its file"],
+                    (measure_change(name, servers) for name in CHANGES))
+
+
+# ---- instructions ----
+
+def count_instructions(command: list[str]) -> list[float]:
+    count = 16000
+    with running(["valgrind", "--tool=callgrind", "--callgrind-out-file={folder}/counts", *command]) as server:
+        def counted(*words: str) -> float:
+            requests = [encode(*[word.replace("#", str(i)) for word in words]) for i in range(count)]
+            if words[0] in ("SET", "INCR", "HSET"):
+                server.send(requests)
+            subprocess.run(["callgrind_control", "-z", str(server.process.pid)], capture_output=True, check=True)
+            server.send(requests, 16)
+            subprocess.run(["callgrind_control", "-d", str(server.process.pid)], capture_output=True, check=True)
+            dump = max(glob.glob(server.folder + "/counts.*"), key=os.path.getmtime)
+            return next(int(line.split()[1]) for line in open(dump) if line.startswith("summary:")) / count
+
+        return [counted(*words.replace("JOB", JOB).split()) for words in OF_CACHE]
+
+
+OF_CACHE = ["SET page:# JOB", "GET page:#", "GET none:#", "INCR count:#", "HSET hash:# field JOB", "DEL none:#"]
+
+
+def instructions() -> None:
+    quiet = ["--hz", "1", "--slowlog-log-slower-than", "-1", "--io-uring", "no"]
+    commands = {"Journal off": CORRAL, "Journal on": CORRAL + WITH_FILE}
+    if "BENCH_BEFORE" in os.environ:
+        commands = {"Without a journal": [os.environ["BENCH_BEFORE"], *OPTIONS], **commands}
+    counts = [count_instructions(command + quiet) for command in commands.values()]
+    print_table(["Request", *commands],
+                (["`%s`" % words, "%.0f" % first, *["%.0f (%+.1f %%)" % (n, 100 * n / first - 100) for n in others]]
+                 for words, first, *others in zip(OF_CACHE, *counts)))
+
+
+# ---- backup ----
+
+def latencies(server: Server, keys: int, value: bytes, goes_on: Callable[[], bool]) -> list[str]:
+    """Also times the request behind `goes_on`, so that no delay can hide."""
+    took: list[float] = []
+    more = True
+    while more:
+        for _ in range(500):
+            key = "k:%d" % dice.randrange(keys)
+            began = time.perf_counter()
+            server.ask(*(("SET", key, value) if len(took) % 2 else ("GET", key)))
+            took.append(time.perf_counter() - began)
+        began = time.perf_counter()
+        more = goes_on()
+        took.append(time.perf_counter() - began)
+    took.sort()
+    return ["%.2f" % (took[int(part * (len(took) - 1))] * 1000) for part in (0.5, 0.999, 1)]
+
+
+def measure_backup(name: str, command: list[str]) -> Iterator[list[str]]:
+    value = dice.randbytes(1000)
+    keys = MEGABYTES * 1000
+    with running(command) as server:
+        for first in range(0, keys, 1000):
+            server.send([b"*3\r\n$3\r\nSET\r\n$%d\r\nk:%d\r\n$1000\r\n%s\r\n" % (len(str(i)) + 2, i, value)
+                         for i in range(first, first + 1000)])
+        end = time.monotonic() + 2
+        yield [name, "", "", *latencies(server, keys, value, lambda: time.monotonic() < end)]
+        began, is_running = time.monotonic(), [False]
+
+        def goes_on() -> bool:
+            if not is_running[0]:
+                is_running[0] = bool(server.ask("BGSAVE"))
+            return server.info("rdb_bgsave_in_progress") == "1"
+
+        figures = latencies(server, keys, value, goes_on)
+        if server.info("rdb_last_bgsave_status") != "ok":
+            sys.exit("the backup of %s has failed" % name)
+        megabytes = sum(map(os.path.getsize, glob.glob(server.folder + "/*"))) / 1e6
+        yield [name + ", `BGSAVE`", "%.1f" % (time.monotonic() - began), "%.0f" % megabytes, *figures]
+
+
+def backup() -> None:
+    memory = ["--maxmemory", "%dmb" % (2 * MEGABYTES + 100)]
+    print_table(["Server", "Seconds", "File, MB", "Median, ms", "p99.9", "Longest"],
+                [*measure_backup("Corral", CORRAL + memory + ["--keep-memory", "90%"]), *measure_backup("redis", REDIS)])
+
+
+for table in records, instructions, backup:
+    if table.__name__ in sys.argv or len(sys.argv) == 1:
+        table()
