@@ -335,6 +335,12 @@ bool joint_ready(struct exec *x, const struct command *c, const struct request *
 
     if (session_waits_no_more(x->session) && wait_is_wanted(c, rq))
         return true; /* the handler answers it, for example with a timeout */
+    /* After a freeze, the keys of this node may be served elsewhere. Its changes of them would be worth
+     * nothing, but those of the keys of other nodes would stay. */
+    if (routes_are_void(x->server, &x->worker->routes)) {
+        joint_wait(x, c, rq);
+        return false;
+    }
     s = joint_look_for_all(x, c, rq);
     if (s.all)
         counter_add(x->counters, joint_requests, 1);
