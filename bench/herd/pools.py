@@ -107,7 +107,8 @@ async def compare(options: argparse.Namespace, title: str, count: int, query_ms:
         gc.collect()
     for rule, each in corral.items():
         print(f"| {title} | {query_ms} ms | {rule} | {each.mean_queries():.3g} | {redis.mean_queries():.3g} "
-              f"| {each.p99_ms():.0f} ms | {redis.p99_ms():.0f} ms | {each.queries[0]}, {max(each.latencies[0]):.0f} ms |", flush=True)
+              f"| {each.p99_ms():.0f} ms | {redis.p99_ms():.0f} ms "
+              f"| {each.queries[0]}, {max(each.latencies[0]):.0f} ms |", flush=True)
     for each in redis, *corral.values():
         for connection in each.connections:
             connection.transport.close()
@@ -124,7 +125,8 @@ async def main() -> int:
     gc.disable()
     control = await connect(options.corral)
     await control.ask("CONFIG", "SET", "herd-protect", RULES)
-    print("| Connections | A query takes | Rule | Queries | with redis | p99 latency | with redis | First herd: queries, slowest |")
+    print("| Connections | A query takes | Rule | Queries | with redis | p99 latency | with redis "
+          "| First herd: queries, slowest |")
     print("|---|---|---|---|---|---|---|---|")
     right = [await compare(options, title, count, int(query_ms))
              for title, count in (("one for each thread", READERS), (f"a pool of {POOL}", POOL), ("one for all threads", 1))
