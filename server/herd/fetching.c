@@ -58,7 +58,6 @@ struct row {
     uint16_t slow_ms;              /* how long the last load took, if it was unusually slow; or NO_VALUE_MS */
     uint16_t free_ms;              /* the lower part of the time of the last read over `free` */
     uint32_t free;           /* a client whose reads do not wait, because the value may need its connection */
-    uint32_t trusted;        /* a client whose value was new, although older fetches are under way */
     uint32_t missed_ms;      /* when the first round began */
     uint32_t round_ms;       /* when this round began */
     uint32_t came_ms;        /* when the first value came after the last miss */
@@ -188,7 +187,6 @@ static void overtake(struct row *r, const struct fetching_by *by, unsigned count
     if (!copies && r->copies && r->old > 0)
         return;
     r->copies = copies;
-    r->trusted = 0;
     r->deleted_ms = (uint32_t)by->now.ms;
     r->deleted_in = by->turn;
     r->old = (uint16_t)count;
@@ -645,13 +643,10 @@ static bool is_old(struct row *r, struct slice value)
     return true;
 }
 
-/* Returns true if the value belongs to no fetch, because its client has just deleted the key itself, or has
- * stored a new value before. With a rule, this connection may serve several threads nevertheless. */
-static bool is_independent(const struct row *r, const struct fetching_by *by, int own)
+/* Returns true if the value belongs to no fetch, because its client has just deleted the key itself. */
+static bool is_independent(const struct row *r, const struct fetching_by *by)
 {
-    if (r->old > 0 && by->turn != 0 && r->deleted_in == by->turn)
-        return true;
-    return r->trusted == client_of(by) && !by->copies && by->trusts && (own < 0 || !r->sent[own].fresh);
+    return r->old > 0 && by->turn != 0 && r->deleted_in == by->turn;
 }
 
 /* Says what the value shows about the key and its kind. `twice`: its client has probably read the key twice.
@@ -691,14 +686,12 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
     struct fetching_value v = {0};
     uint32_t took;
 
-    if (r == NULL || is_independent(r, by, own))
+    if (r == NULL || is_independent(r, by))
         return v;
     took = (uint32_t)by->now.ms - r->missed_ms;
     v = (struct fetching_value){.fills = true, .strayed = own < 0, .took = {took <= INT32_MAX ? took : 0}};
     if (!follows_own_miss(f, r, by, own))
         v.old = is_old(r, value);
-    else if (r->old > 0)
-        r->trusted = client_of(by);
     v.refused = v.old && r->copies && !(r->mixed && by->limited);
     measure(r, by,
             was_sent_twice(r, own) && (r->asked_again || (r->old == 0 && !is_shared(f, by->client, false))),

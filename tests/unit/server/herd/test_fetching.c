@@ -532,18 +532,17 @@ static void a_miss_after_a_drop_vouches_for_one_value(void **state)
     }
 }
 
-static void without_a_rule_the_connection_may_store_more_values(void **state)
+/* It may be the value of another thread, which has missed the key before the drop. */
+static void only_the_first_value_after_a_drop_is_trusted(void **state)
 {
     (void)state;
     by.copies = false;
     by.trusts = true;
     asks(1, false);
-    asks(2, false);
     by.dropped = ++by.drops;
     asks(1, false);
-    for (uint32_t value = 5; value < 10; value++)
-        assert_false(stores(1, value).refused);
-    assert_true(stores(2, 4).refused);
+    assert_false(stores(1, 5).refused);
+    assert_true(stores(1, 4).refused);
 }
 
 static void a_second_look_after_a_drop_is_a_new_fetch(void **state)
@@ -726,7 +725,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(new_fetches_and_deletes_do_not_prolong_an_invalidation, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_miss_after_a_drop_vouches_for_one_value, setup, teardown),
-        cmocka_unit_test_setup_teardown(without_a_rule_the_connection_may_store_more_values, setup, teardown),
+        cmocka_unit_test_setup_teardown(only_the_first_value_after_a_drop_is_trusted, setup, teardown),
         cmocka_unit_test_setup_teardown(a_second_look_after_a_drop_is_a_new_fetch, setup, teardown),
         cmocka_unit_test_setup_teardown(a_connection_of_a_pool_vouches_for_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(more_keys_than_the_table_has_places_do_no_harm, setup, teardown),
