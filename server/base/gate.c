@@ -148,6 +148,11 @@ bool gate_is_claimed(const struct gate *g, uint64_t hash)
     return (atomic_load(&g->state) & CLAIMING) && owner_of(g, hash) != 0;
 }
 
+bool gate_isolates(const struct gate *g, uint64_t hash)
+{
+    return (atomic_load(&g->state) & CLOSED) || gate_is_claimed(g, hash);
+}
+
 void gate_expect_claim(const struct gate *g, uint64_t hash)
 {
 #ifdef __x86_64__ /* by default, the compiler would only fetch the line for reading */

@@ -120,6 +120,8 @@ bool gate_has_turn(const struct gate *gate, unsigned worker);
 bool gate_has_claim(const struct gate *gate, unsigned worker, uint64_t hash);
 /* Returns true if any worker has claimed the key. Any thread may call this. */
 bool gate_is_claimed(const struct gate *gate, uint64_t hash);
+/* Like gate_is_claimed(), but also true while the gate is closed. */
+bool gate_isolates(const struct gate *gate, uint64_t hash);
 /* For checks, after GATE_DECLARE: returns false if the worker must not use this key. */
 bool gate_allows(const struct gate *gate, unsigned worker, uint64_t hash);
 

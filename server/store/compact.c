@@ -167,7 +167,8 @@ static uint32_t work(struct shard *s)
     for (uint32_t i = 0; i < n; i++) {
         struct found f = shard_at(s, index_find_ref(&s->index, batch[i].hash, batch[i].ref), batch[i].hash);
         CHECK(f.ref == batch[i].ref);
-        if (item_has_expiry(&f.shape) && !is_before(s->now, shard_expires(s, &f))) {
+        if (item_has_expiry(&f.shape) && !is_before(s->now, shard_expires(s, &f)) &&
+            !expiry_must_wait(s, f.hash)) {
             s->stats.expired++;
             shard_drop(s, &f, EVICT_REMOVED);
             shard_tell_of(s, &f, CHANGE_EXPIRED);

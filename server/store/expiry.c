@@ -14,6 +14,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "server/base/gate.h"
 #include "server/store/dropped.h"
 
 enum { GAP_MIN_MS = 250, GAP_MAX_MS = 8000, WORTH_FRACTION = 32, BATCH = 32 };
@@ -98,6 +99,11 @@ static void remove_expired(struct shard *s, item_ref ref, uint64_t hash)
     shard_tell_of(s, &f, CHANGE_EXPIRED);
 }
 
+bool expiry_must_wait(const struct shard *s, uint64_t hash)
+{
+    return s->gate != NULL && gate_isolates(s->gate, hash);
+}
+
 bool expiry_step(struct shard *s, uint32_t items)
 {
     struct expiry_walk *w = &s->walk;
@@ -136,8 +142,12 @@ bool expiry_step(struct shard *s, uint32_t items)
         }
         for (uint32_t i = 0; i < n; i++)
             index_prefetch_chain(&s->index, batch[i].hash);
-        for (uint32_t i = 0; i < n; i++)
-            remove_expired(s, batch[i].ref, batch[i].hash);
+        for (uint32_t i = 0; i < n; i++) {
+            if (expiry_must_wait(s, batch[i].hash))
+                w->next_ms = s->now.ms;
+            else
+                remove_expired(s, batch[i].ref, batch[i].hash);
+        }
         w->freed += n;
     }
     if (g->generation != w->generation)

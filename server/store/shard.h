@@ -497,6 +497,9 @@ void compact_forget(struct shard *s, uint32_t segment);
 /* Removes expired items, but looks at most at about `items` items. Returns true if it had something to
  * do, so call it again. */
 bool expiry_step(struct shard *s, uint32_t items);
+/* Returns true if an expired item has to stay for now. Time stands still for a script or a transaction, and
+ * another worker must not take its keys away. */
+bool expiry_must_wait(const struct shard *s, uint64_t hash);
 /* Removes the expired items of one segment at once, because their memory is needed. Returns false if no
  * segment has any. */
 bool expiry_sweep(struct shard *s, bool only_kept);

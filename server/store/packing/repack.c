@@ -210,7 +210,7 @@ static bool pack_step(struct store_local *local, struct shard *s, instant now)
             with = packing_wanted(s, &f);
         if (with != NULL) {
             f.hash = shard_hash_of(s, f.ref);
-            if (has_expired(s, &f)) {
+            if (has_expired(s, &f) && !expiry_must_wait(s, f.hash)) {
                 drop_expired(s, shard_at(s, index_find_ref(&s->index, f.hash, f.ref), f.hash));
                 continue;
             }
