@@ -141,11 +141,13 @@ uint64_t aof_backlog_max(const struct aof *a)
     return most > JOURNAL_FRAME_BYTES ? most : JOURNAL_FRAME_BYTES;
 }
 
-/* Writes wait long before the reader fails. But a single request, for example SWAPDB, can change all kept
+/* Writes also wait for a new file, because its frames pin the large values that they replace. They do so long
+ * before the reader fails. But a single request, for example SWAPDB, can change all kept
  * keys. */
 struct journal_reader *aof_subscribe(struct aof *a, bool walks)
 {
     struct journal_wish wish = {.walks = walks,
+                                .slows_writes = true,
                                 .backlog_max = 2 * aof_backlog_max(a) + store_keep_max(a->server->store),
                                 .wake = on_news,
                                 .arg = a};

@@ -170,6 +170,8 @@ static bool tend_files(struct aof *a, bool *has_walked)
         aof_end_compaction(a, NULL);
     else if (runs)
         did = compact_some(a, has_walked);
+    if (atomic_load_explicit(&a->server->modes, memory_order_relaxed) & SERVER_DISK)
+        aof_wake_clients(a);
     pthread_mutex_lock(&a->lock);
     return did;
 }

@@ -13,6 +13,7 @@
 #include "server/push/park.h"
 #include "server/push/push.h"
 #include "server/push/tracking.h"
+#include "server/store/eviction/keep_watch.h"
 
 /* ---- CLIENT TRACKING ---- */
 
@@ -385,16 +386,20 @@ void client_unblock(struct exec *x, struct request *rq)
  * are not in the journal yet. */
 static bool is_on_disk(struct exec *x)
 {
-    if (exec_outcome(x) == PARK_FRESH)
-        x->session->journal_awaited = journal_last(x->server->journal);
-    return !x->alone && aof_is_synced(x->server->aof, x->session->journal_awaited);
+    uint64_t *awaited = &x->session->journal_awaited;
+
+    /* After the option keep has changed, the journal gets the new kept keys one after the other. */
+    if (exec_outcome(x) == PARK_FRESH || *awaited == UINT64_MAX)
+        *awaited = store_has_moves(x->store) ? UINT64_MAX : journal_last(x->server->journal);
+    return !x->alone && aof_is_synced(x->server->aof, *awaited);
 }
 
 static void wait_for_disk(struct exec *x, span timeout)
 {
     enum { LOOK_MS = 100 }; /* for a request that nothing wakes */
 
-    aof_want_sync(x->server->aof, x->session->journal_awaited);
+    if (x->session->journal_awaited != UINT64_MAX)
+        aof_want_sync(x->server->aof, x->session->journal_awaited);
     exec_park_look(x, timeout, after(x->steady, (span){LOOK_MS}));
     x->session->waits_for = "the-disk";
     x->session->waits_by_wish = true;

@@ -11,11 +11,14 @@
 #include "server/base/process/file_beside.h"
 #include "server/base/process/supervisor.h"
 #include "server/client/figures/statistics.h"
+#include "server/command/databases.h"
+#include "server/journal/core/journal.h"
 #include "server/journal/replay.h"
 #include "server/save/saved.h"
 
 enum {
     LOOK_US = 10 * 1000,
+    WALK_LOOK_US = 200,
     /* A process that was killed may have closed its ports a moment before it releases the file. */
     DYING_MS = 500,
 };
@@ -79,6 +82,8 @@ struct loading {
     struct replay_report report;
     struct aof_writer_note note; /* the last one */
     bool is_closed;
+    int fd; /* of the file, or -1 */
+    bool has_started, has_refused;
 };
 
 static const char *advice_for(enum replay_status status)
@@ -195,15 +200,15 @@ static enum saved_journal ask_save_file(struct server *server)
                                    (int64_t)file.st_mtim.tv_sec * 1000 + file.st_mtim.tv_nsec / 1000000);
 }
 
-/* *fd is -1 if there is no file. Returns false if the node must not start. */
-static bool open_and_read(struct loading *l, int *fd)
+/* Returns false if the node must not start. */
+static bool open_and_read(struct loading *l)
 {
-    if ((*fd = open(AOF_PATH, O_RDWR | O_CLOEXEC)) < 0)
+    if ((l->fd = open(AOF_PATH, O_RDWR | O_CLOEXEC)) < 0)
         return errno == ENOENT ||
                refuse(l->server, strerror(errno), "the user of the node must be able to read and write it");
-    if (read_file(l, *fd))
+    if (read_file(l, l->fd))
         return true;
-    close(*fd);
+    close(l->fd);
     return false;
 }
 
@@ -213,38 +218,58 @@ static bool load_without_appendonly(struct loading *l)
 {
     struct server *server = l->server;
     long process;
-    int fd = -1;
 
     if (access(AOF_PATH, F_OK) == 0 && claim(server, &process) != PIDFILE_THEIRS) {
         if (!server->options.cluster_enabled && ask_save_file(server) == SAVED_NEEDS_JOURNAL &&
-            !open_and_read(l, &fd))
+            !open_and_read(l))
             return false;
-        if (fd >= 0)
-            close(fd);
+        if (l->fd >= 0)
+            close(l->fd);
         aof_put_aside("appendonly is off");
         aof_release(server->aof);
     } else if (access(AOF_OLD_PATH, F_OK) == 0) {
         (void)file_sync_folder(AOF_OLD_PATH); /* the process that has renamed it may have been killed */
     }
-    (void)saved_read(server);
+    return saved_read(server, NULL, NULL);
+}
+
+/* Does the walk for the new file, because no worker runs yet. Returns false if the file cannot be written. */
+static bool await_new_file(struct server *server)
+{
+    while (!aof_has_kept_keys(server->aof)) {
+        if (aof_report(server->aof).compaction_failures > 0)
+            return false;
+        if (!journal_turn(server->workers[0]))
+            usleep(WALK_LOOK_US);
+        supervisor_ask_for_time();
+    }
     return true;
 }
 
-/* The save-file has kept keys if they were not kept when it was written, or if there was no journal. */
-static enum aof_start read_other_keys(const struct loading *l, bool has_file)
+/* This is a saved_secure. The save-file has kept keys if they were not kept when it was written, or if there
+ * was no journal. They exist nowhere else until a new file is complete. */
+static bool start(void *arg, bool has_brought_kept)
 {
-    bool has_brought_kept = saved_read(l->server);
+    struct loading *l = arg;
+    struct server *server = l->server;
+    enum aof_start how = l->report.has_unkept            ? AOF_RENEW_FIRST
+                         : l->fd < 0 || has_brought_kept ? AOF_RENEW
+                                                         : AOF_APPEND;
 
-    if (l->report.has_unkept)
-        return AOF_RENEW_FIRST;
-    return has_file && !has_brought_kept ? AOF_APPEND : AOF_RENEW;
+    l->has_started = true;
+    if (how != AOF_APPEND && l->fd >= 0)
+        close(l->fd);
+    if (!aof_start(server->aof, how, &l->file))
+        l->has_refused = !refuse(server, "cannot start a thread", "raise ulimit -u");
+    else if (has_brought_kept && !await_new_file(server) && !server->options.accept_redis_conf)
+        l->has_refused =
+            !refuse(server, "the kept keys of the save-file cannot be written to it", "check the disk");
+    return !l->has_refused;
 }
 
 bool aof_load(struct server *server)
 {
-    struct loading l = {.server = server};
-    enum aof_start start;
-    int fd;
+    struct loading l = {.server = server, .fd = -1};
 
     if (server->options.appendonly && !claim_or_go_without(server))
         return false;
@@ -253,13 +278,13 @@ bool aof_load(struct server *server)
     unlink(AOF_PATH ".new"); /* left by a crash */
     if (ask_save_file(server) == SAVED_REPLACES_JOURNAL)
         aof_put_aside("the save-file has newer keys");
-    if (!open_and_read(&l, &fd))
+    if (!open_and_read(&l))
         return false;
-    if ((start = read_other_keys(&l, fd >= 0)) != AOF_APPEND && fd >= 0)
-        close(fd);
-    if (aof_start(server->aof, start, &l.file))
+    if (saved_read(server, start, &l) && (l.has_started || start(&l, false))) {
+        server_flush_if_due(server, clock_steady()); /* before it can hit the keys of the first clients */
         return true;
+    }
     (void)aof_stop(server->aof);
-    (void)saved_write(server); /* the items that were read from it exist nowhere else */
-    return refuse(server, "cannot start a thread", "raise ulimit -u");
+    return !l.has_refused &&
+           refuse(server, "the save-file cannot be removed", "let the node write to its folder");
 }

@@ -23,9 +23,13 @@
 #include "server/client/libraries.h"
 #include "server/client/state.h"
 
-/* Reads the file and logs the result. Call it before any worker runs. Returns true if it has had kept keys or
- * libraries, which the journal's file (aof/aof.h) may lack. */
-bool saved_read(struct server *server);
+/* With appendonly, this is called after the items were read, and before the file is removed. `has_kept`: they
+ * have changed kept keys or libraries. Returns false if the file must stay, because the node will not start.
+ */
+typedef bool saved_secure(void *arg, bool has_kept);
+/* Reads the file and logs the result. Call it before any worker runs. `secure` may be NULL. Otherwise,
+ * returns false if the file is still there, so that the node must not start. */
+bool saved_read(struct server *server, saved_secure *secure, void *arg);
 /* What the file says about the journal's file, which was changed last at `journal_unix_ms`. */
 enum saved_journal {
     SAVED_SAYS_NOTHING,

@@ -31,7 +31,7 @@ struct reading {
     struct cluster_kept *kept;  /* NULL: the node was not in a cluster */
     instant written;            /* when the times in the file were taken, by this process's clock of items */
     _Atomic uint64_t kept_lost; /* lasting items (store/eviction/moved.h) that could not be stored */
-    _Atomic bool has_kept;      /* see saved_read() */
+    _Atomic bool has_kept;      /* see saved_secure */
     /* Used by all threads, while they hold the lock. */
     pthread_mutex_t lock;
     uint64_t at;
@@ -282,10 +282,12 @@ static void ask_voters(struct reading *r)
     handover_recall(r->server, items, granules);
 }
 
-static void take_up_flush(const struct reading *r)
+static void take_up_flush(struct reading *r)
 {
-    if (r->head.flush_ms != 0)
-        server_flush_at(&r->server->workers[0]->exec, after(r->written, (span){r->head.flush_ms}));
+    if (r->head.flush_ms == 0)
+        return;
+    server_flush_at(&r->server->workers[0]->exec, after(r->written, (span){r->head.flush_ms}));
+    r->has_kept = true; /* the journal does not learn of this */
 }
 
 static void read_items(struct reading *r, const char *path)
@@ -316,8 +318,9 @@ static void read_items(struct reading *r, const char *path)
               (long long)(clock_ticks_ms() - began), (unsigned long long)r->kept_lost);
 }
 
-static bool read_file(struct server *server)
+static bool read_file(struct server *server, saved_secure *secure, void *arg)
 {
+    bool ok = true;
     const char *path = server->options.save_file, *why;
     struct stat file;
     struct reading r = {.server = server, .at = sizeof r.head, .lock = PTHREAD_MUTEX_INITIALIZER};
@@ -325,7 +328,7 @@ static bool read_file(struct server *server)
     if ((r.fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)) < 0) {
         if (errno != ENOENT)
             log_event(LOG_LEVEL_WARNING, "items_not_read", "path=%s reason=\"%s\"", path, strerror(errno));
-        return false;
+        return true;
     }
     if (!read_head(r.fd, &r.head, &file)) {
         why = "it is another program's: choose another name";
@@ -334,7 +337,10 @@ static bool read_file(struct server *server)
             read_items(&r, path);
         /* If the process is killed before this, the next one reads the file again. Remove it also if it was
          * not used, because its values would be too old later. */
-        if (!remove_file(path)) {
+        if (secure != NULL && !secure(arg, r.has_kept)) {
+            ok = false;
+        } else if (!remove_file(path)) {
+            ok = secure == NULL;
             why = "it cannot be removed, and would be read again after a crash";
             store_flush(server->store);
         }
@@ -345,7 +351,7 @@ static bool read_file(struct server *server)
         log_event(LOG_LEVEL_WARNING, "items_not_read", "path=%s reason=\"%s\"", path, why);
     free(r.kept);
     close(r.fd);
-    return r.has_kept;
+    return ok;
 }
 
 enum saved_journal saved_ask_about_journal(struct server *server, int64_t journal_unix_ms)
@@ -370,13 +376,12 @@ enum saved_journal saved_ask_about_journal(struct server *server, int64_t journa
     return says;
 }
 
-bool saved_read(struct server *server)
+bool saved_read(struct server *server, saved_secure *secure, void *arg)
 {
-    bool has_kept;
-
     if (server->options.save_file[0] == '\0')
+        return true;
+    if (saved_claim(server) && !read_file(server, secure, arg))
         return false;
-    has_kept = saved_claim(server) && read_file(server);
     saved_open(server);
-    return has_kept;
+    return true;
 }

@@ -239,6 +239,46 @@ spoil() # POSITION
     is $'2\n1' cli MGET kept:a other:a page
 }
 
+fill() # PREFIX
+{
+    is 50000 cli EVAL "for n = 1, 50000 do redis.call('SET', '$1' .. n, n) end return 50000" 0
+}
+
+@test "the kept keys of a save-file are in the journal before the save-file is removed" {
+    start --appendonly no --save-file items --self-check no
+    fill kept:
+    stop_node
+    mkdir "$FILE.new"
+    does_not_start "the kept keys of the save-file cannot be written" --save-file items
+    rmdir "$FILE.new"
+    start_node --dir "$DIR" --keep 'kept:*' --appendonly yes --save-file items --self-check no
+    crash
+    start --self-check no
+    is 50000 cli DBSIZE
+}
+
+@test "WAITAOF waits for the keys that CONFIG SET has just made kept ones" {
+    start --self-check no
+    fill other:
+    is $'+OK\n*2\n:1\n:0\n+OK' inline 'CONFIG SET keep other:*' 'WAITAOF 1 0 0'
+    crash
+    start --keep 'other:*' --self-check no
+    is 50000 cli DBSIZE
+}
+
+@test "a delayed flush that has become due during a restart happens only once" {
+    start --save-file items
+    is OK cli SET kept:old 1
+    is OK memcache 'flush_all 1'
+    stop_node
+    pause_ms 1100
+    start --save-file items
+    is OK cli SET kept:new 1
+    crash
+    start --save-file items
+    is $'\n1' cli MGET kept:old kept:new
+}
+
 @test "a journal is not read if a version without appendonly has run since" {
     start --save-file items
     is OK cli SET kept:a old

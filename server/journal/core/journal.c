@@ -138,6 +138,11 @@ static struct frame *give(struct journal_reader *r, const struct records *record
 
 /* ---- numbers ---- */
 
+static bool has_backlog(const struct journal_reader *r)
+{
+    return r->is_bound || r->wish.slows_writes;
+}
+
 /* Call this with the lock, when a bound reader has changed. */
 static void settle(struct journal *j)
 {
@@ -146,7 +151,7 @@ static void settle(struct journal *j)
     for (const struct journal_reader *r = j->readers; r != NULL; r = r->next) {
         if (r->is_bound && r->confirmed < settled)
             settled = r->confirmed;
-        if (r->is_bound && r->group_bytes > backlog)
+        if (has_backlog(r) && r->group_bytes > backlog)
             backlog = r->group_bytes;
     }
     atomic_store_explicit(&j->backlog, backlog, memory_order_relaxed);
@@ -256,7 +261,7 @@ void journal_append(struct journal *j, struct keep_notes *notes)
         r->group_bytes += bytes;
         if (r->wish.backlog_max != 0 && r->memory_bytes > r->wish.backlog_max + r->walk_bytes)
             fail(r, "the keys change faster than their changes can be written");
-        if (r->is_bound && r->group_bytes > journal_backlog(j))
+        if (has_backlog(r) && r->group_bytes > journal_backlog(j))
             atomic_store_explicit(&j->backlog, r->group_bytes, memory_order_relaxed);
     }
     mark_places(j, w, number);
@@ -411,7 +416,7 @@ void journal_confirm(struct journal_reader *r, struct journal_frame **frame)
     r->group_bytes -= f->group_bytes;
     r->walk_bytes -= f->walk_bytes;
     walks = r->walk != WALK_NONE;
-    if (r->is_bound)
+    if (has_backlog(r))
         settle(j);
     pthread_mutex_unlock(&j->lock);
     frame_free(f);
