@@ -555,6 +555,8 @@ static enum store_status put_quietly(struct store_edit *e, const struct store_va
     bool is_blob =
         value_len + e->key.len + ITEM_OVERHEAD_MAX > s->log_item_max || is_changed_in_place(v, value_len);
     bool packs = packing_is_on(s) && packing_suits(e, v);
+    if (packs && !will_track(s, &plan) && packing_pack_if_short(e, v->state, &plan))
+        is_blob = false;
     if (__builtin_expect(v->packed, 0))
         plan.flags |= ITEM_PACKED;
     bool is_new = f.ref == 0;

@@ -48,14 +48,20 @@ void packing_later(struct shard *s, item_ref ref)
         atomic_store_explicit(&s->packing.behind, true, memory_order_relaxed);
 }
 
-/* Returns true if the item is never evicted, and the memory for such items is getting short. */
-static bool is_lasting_and_tight(const struct shard *s, const struct found *f)
+/* Returns true if items that are never evicted would use more than so many eighths of their memory, with
+ * `more` bytes. */
+static bool is_fuller_than(const struct shard *s, bool is_kept, uint64_t more, unsigned eighths)
 {
-    if (shard_is_kept(s, f->ref))
-        return atomic_load_explicit(&s->keep.total->weight, memory_order_relaxed) >
-               keep_limit(s->keep.total) / 2;
-    return !shard_tracks(s, f) && s->weight > s->capacity / 2;
+    const struct keep_total *kept = s->keep.total;
+
+    if (is_kept && s->scope != EVICT_NOTHING)
+        return atomic_load_explicit(&kept->weight, memory_order_relaxed) + more >
+                   atomic_load_explicit(&kept->weight_max, memory_order_relaxed) / 8 * eighths ||
+               s->keep.weight + more > s->capacity / 8 * eighths;
+    return s->weight + more > s->capacity / 8 * eighths;
 }
+
+enum { HALF = 4, NEARLY_ALL = 7 }; /* eighths */
 
 void packing_note_stored(struct store_edit *e, const struct store_value *v, const struct found *f)
 {
@@ -65,9 +71,10 @@ void packing_note_stored(struct store_edit *e, const struct store_value *v, cons
     packing_later(e->shard, f->ref);
     r->left_plain += weight;
     /* A full cache evicts its coldest items for plain values. But here the node would refuse writes, or lose
-     * items that had room before they moved. With twice the weight, the worker also catches up. */
-    if (v->handed || is_lasting_and_tight(e->shard, f))
-        r->debt += 2 * (int64_t)weight;
+     * items that had room before they moved. With twice the plain size, the worker also catches up. */
+    if (v->handed ||
+        (!shard_tracks(e->shard, f) && is_fuller_than(e->shard, shard_is_kept(e->shard, f->ref), 0, HALF)))
+        r->debt += 2 * (int64_t)(item_is_packed(&f->shape) ? v->head.len + v->tail.len : weight);
 }
 
 /* ---- values that wait ---- */
@@ -91,19 +98,68 @@ bool packing_is_current(const struct shard *s, struct slice key, struct slice pa
     return !packing_is_on(s) || packed_number(packed.data) == dictionary_number(dictionary_for(s, key));
 }
 
-const struct dictionary *packing_wanted(struct shard *s, const struct found *f)
+/* Returns the dictionary for a plain value, or NULL if it is not worth trying. */
+static const struct dictionary *dictionary_to_try(struct shard *s, struct slice key, uint8_t state,
+                                                  struct slice value)
 {
-    struct slice key = {f->item + f->shape.key_at, f->shape.key_len}, value = packing_stored(f);
     uint8_t *failures;
 
-    if (item_is_packed(&f->shape))
-        return packing_is_current(s, key, value) ? NULL : dictionary_for(s, key);
-    if (!may_pack(f->shape.meta & ITEM_META_STATE, value))
+    if (!may_pack(state, value))
         return NULL;
     failures = failures_of(s, key);
     if (*failures >= GIVE_UP && *failures < TRY_AGAIN && ++*failures < TRY_AGAIN)
         return NULL;
     return dictionary_for(s, key);
+}
+
+const struct dictionary *packing_wanted(struct shard *s, const struct found *f)
+{
+    struct slice key = {f->item + f->shape.key_at, f->shape.key_len}, value = packing_stored(f);
+
+    if (item_is_packed(&f->shape))
+        return packing_is_current(s, key, value) ? NULL : dictionary_for(s, key);
+    return dictionary_to_try(s, key, f->shape.meta & ITEM_META_STATE, value);
+}
+
+/* ---- values that cannot wait ---- */
+
+/* The worker pays its debt between requests. So a large debt means that one request stores many values. */
+static bool cannot_wait(const struct store_edit *e, bool is_kept, size_t len)
+{
+    enum { LARGE_DEBT = 1 << 20 };
+
+    return is_fuller_than(e->shard, is_kept, e->key.len + len + ITEM_OVERHEAD_MAX,
+                          e->local->repacking.debt > LARGE_DEBT ? HALF : NEARLY_ALL);
+}
+
+bool packing_pack_if_short(struct store_edit *e, uint8_t state, struct item_plan *plan)
+{
+    struct shard *s = e->shard;
+    struct slice value = {plan->head.data, plan->head.len + plan->tail.len}, packed;
+    const struct dictionary *with;
+
+    if (!cannot_wait(e, plan->kept, value.len))
+        return false;
+    if (plan->tail.len != 0) {
+        if (!edit_scratch_fits(e->local, value.len))
+            return false;
+        if (plan->head.len != 0)
+            memcpy(e->local->scratch, plan->head.data, plan->head.len);
+        memcpy(e->local->scratch + plan->head.len, plan->tail.data, plan->tail.len);
+        value.data = e->local->scratch;
+    }
+    if ((with = dictionary_to_try(s, plan->key, state, value)) == NULL)
+        return false;
+    packed = packer_pack(e->local->packer, with, value);
+    /* A packed value is never a blob. */
+    bool is_packed = packed.len != 0 && packed.len + plan->key.len + ITEM_OVERHEAD_MAX <= s->log_item_max;
+    packing_note_tried(s, plan->key, is_packed);
+    if (!is_packed)
+        return false;
+    plan->head = packed;
+    plan->tail = (struct slice){NULL, 0};
+    plan->flags |= ITEM_PACKED;
+    return true;
 }
 
 /* ---- unpacking ---- */

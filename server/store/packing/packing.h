@@ -41,6 +41,10 @@ static inline bool packing_suits(const struct store_edit *e, const struct store_
     return len >= PACK_VALUE_MIN && len <= PACK_VALUE_MAX && !v->packed && !v->stays_plain &&
            (v->state == ITEM_LIVE || (v->state == ITEM_COLLECTION && !e->found));
 }
+/* Call this for such a value if it is never evicted. If the memory for it is short, it is packed at once, so
+ * that the write is not refused for its plain size. Then this returns true, and the plan has the packed
+ * value, which stays valid until the worker uses its packer again. */
+bool packing_pack_if_short(struct store_edit *e, uint8_t state, struct item_plan *plan);
 /* Returns true if such a value may take the place of the item `f`, without staying plain because of this. */
 bool packing_allows_place(const struct store_edit *e, const struct found *f);
 /* Call this after such a value was stored as the new item `f`. */

@@ -430,6 +430,87 @@ static void values_that_are_never_evicted_do_not_wait_when_memory_is_short(void 
     rig_free(r);
 }
 
+/* Returns a store in which no key that begins with "kept:" is evicted. */
+static struct rig *lasting_rig(bool has_rule)
+{
+    static _Atomic uint8_t databases[STORE_DATABASES_MAX];
+    struct rig *r = packed_rig(16 * MIB, "lru");
+
+    if (has_rule)
+        assert_true(store_set_keep(r->store, slice_of("kept:*"), databases, 4 * MIB));
+    else
+        assert_true(store_set_policy(r->store, EVICT_NOTHING, NULL));
+    return r;
+}
+
+static bool takes(struct rig *r, uint32_t k, struct slice head, struct slice tail)
+{
+    struct store_value v = {.head = head, .tail = tail};
+    struct store_edit e;
+    char name[32];
+    bool ok;
+
+    snprintf(name, sizeof name, "kept:%u", k);
+    struct key key = store_key(r->store, slice_of(name));
+    store_edit_begin(r->store, r->local, &key, r->now, &e);
+    ok = store_edit_put(&e, &v) == STORE_OK;
+    store_edit_end(&e);
+    return ok;
+}
+
+static void a_full_store_overwrites_packed_values(void **state)
+{
+    static uint8_t page[40000]; /* a blob, if it is plain */
+    const struct slice none = {NULL, 0}, values[] = {{page, sizeof page}, {page, 6000}, {page, 600}};
+
+    (void)state;
+    for (unsigned has_rule = 0; has_rule < 2; has_rule++) {
+        struct rig *r = lasting_rig(has_rule);
+        uint32_t k = 0;
+
+        make_value(r, 1, sizeof page, page);
+        while (takes(r, k, values[k % 3], none)) {
+            k++;
+            (void)store_pack(r->local, r->now, 1000);
+        }
+        tend(r);
+        while (takes(r, k, (struct slice){page, PACK_VALUE_MIN - 1}, none))
+            k++;
+        for (k = 0; k < 30; k++) {
+            struct slice same = values[k % 3];
+
+            assert_true(takes(r, k, same, none));
+            assert_true(takes(r, k, (struct slice){page, 100}, (struct slice){page + 100, same.len - 100}));
+        }
+        assert_value(r, "kept:0", values[0]);
+        assert_true(takes(r, 1, (struct slice){page, 3000}, none));
+        assert_value(r, "kept:1", (struct slice){page, 3000});
+        store_check(r->store);
+        rig_free(r);
+    }
+}
+
+/* A worker cannot pack between the commands of a script. */
+static void one_request_stores_more_than_fits_plain(void **state)
+{
+    uint8_t value[12000];
+
+    (void)state;
+    for (unsigned has_rule = 0; has_rule < 2; has_rule++) {
+        struct rig *r = lasting_rig(has_rule);
+        uint32_t count = has_rule ? 500 : 2000; /* one and a half times the memory */
+
+        for (uint32_t k = 0; k < count; k++)
+            assert_true(takes(r, k, (struct slice){value, make_value(r, 1, sizeof value, value)},
+                              (struct slice){NULL, 0}));
+        assert_int_equal(store_pack_need(r->local), PACK_NEED_NOW);
+        (void)store_pack(r->local, r->now, 0);
+        assert_int_equal(stats_of(r).packed, 10000 + count);
+        store_check(r->store);
+        rig_free(r);
+    }
+}
+
 /* The log takes values of up to 32 KB here, so a page is a blob while it is plain. */
 static void pages_are_packed_and_thawed(void **state)
 {
@@ -666,6 +747,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(writers_pack_nothing),
         cmocka_unit_test(a_value_in_the_place_of_an_incompressible_one_is_packed),
         cmocka_unit_test(values_that_are_never_evicted_do_not_wait_when_memory_is_short),
+        cmocka_unit_test(a_full_store_overwrites_packed_values),
+        cmocka_unit_test(one_request_stores_more_than_fits_plain),
         cmocka_unit_test(pages_are_packed_and_thawed),
         cmocka_unit_test(only_values_with_many_reads_are_thawed),
         cmocka_unit_test(old_dictionaries_are_freed),
