@@ -58,9 +58,28 @@ void cmd_select(struct exec *x, struct request *rq)
     reply_ok(x);
 }
 
-void cmd_swapdb(struct exec *x, struct request *rq)
+/* Returns false if the file of appendonly lacks keys that have become kept, because memory is short. */
+static bool swap(struct exec *x, int64_t a, int64_t b)
 {
     _Atomic uint8_t *databases = x->server->databases;
+    uint8_t was_a = databases[a], was_b = databases[b];
+    bool changes_kept = store_keeps_db(x->store, was_a) != store_keeps_db(x->store, was_b), has_rules;
+
+    watch_swapped(x, was_a, was_b);
+    databases[a] = was_b;
+    databases[b] = was_a;
+    store_note_swapped(x->store, was_a, x->now);
+    store_note_swapped(x->store, was_b, x->now);
+    changes_swapped(x->server, x);
+    journal_swapped(x, was_a, was_b);
+    LOCKED(&x->server->options_lock);
+    has_rules = databases_keep(x->server) == NULL; /* without memory, the old rules stay */
+    (void)follow_apply(x->server);
+    return !changes_kept || !x->options->appendonly || (has_rules && journal_move_all(x));
+}
+
+void cmd_swapdb(struct exec *x, struct request *rq)
+{
     int64_t a, b;
 
     if (!slice_to_i64(rq->argv[1], &a) || a < INT32_MIN || a > INT32_MAX) {
@@ -69,22 +88,10 @@ void cmd_swapdb(struct exec *x, struct request *rq)
         reply_error(x, "ERR invalid second DB index");
     } else if (!is_database(x, a) || !is_database(x, b)) {
         reply_error(x, "ERR DB index is out of range");
+    } else if (a != b && !swap(x, a, b)) {
+        reply_error(x, "ERR the databases were exchanged, but there is not enough memory to write all kept "
+                       "keys to the disk now");
     } else {
-        uint8_t was_a = databases[a], was_b = databases[b];
-
-        if (a != b)
-            watch_swapped(x, was_a, was_b);
-        databases[a] = was_b;
-        databases[b] = was_a;
-        if (a != b) {
-            store_note_swapped(x->store, was_a, x->now);
-            store_note_swapped(x->store, was_b, x->now);
-            changes_swapped(x->server, x);
-            journal_swapped(x, was_a, was_b);
-            LOCKED(&x->server->options_lock);
-            (void)databases_keep(x->server); /* without memory, the old rules stay */
-            (void)follow_apply(x->server);
-        }
         reply_ok(x);
     }
 }

@@ -66,6 +66,30 @@ spoil() # POSITION
     is 1 grep -c event=journal_compacted "$LOG"
 }
 
+@test "the keys that SWAPDB makes kept survive kill -9, also after a transaction" {
+    local requests
+
+    for requests in 'SWAPDB 0 1' $'MULTI\nSWAPDB 0 1\nSET page 1\nEXEC'; do
+        start --keep db:1 --self-check no
+        is OK cli FLUSHALL
+        is OK cli -n 1 SET old 1
+        cli EVAL "for i = 1, 50000 do redis.call('SET', i, i) end" 0
+        # The signal comes from the client itself, so that no background work can finish before it.
+        python3 -c 'import itertools, os, socket, sys
+lines = sys.argv[3].split("\n")
+client = socket.create_connection(("127.0.0.1", int(sys.argv[1])))
+client.sendall("".join(line + "\r\n" for line in lines + ["PING"]).encode())
+replies = list(itertools.takewhile(lambda line: line != "+PONG\n", client.makefile()))
+os.kill(int(sys.argv[2]), 9)
+assert replies[-1] == "+OK\n", replies' "$PORT" "$PID" "$requests"
+        wait "$PID" || true
+        start --keep db:1 --self-check no
+        is 50000 cli -n 1 DBSIZE
+        is 0 cli -n 1 EXISTS old
+        crash
+    done
+}
+
 @test "after random requests of all kinds and kill -9, a node has the same keys, and appends to its file" {
     start_node --keep '*' --self-check no
     copy=$PORT PORT='' MC_PORT=''

@@ -63,7 +63,8 @@ struct journal {
     journal_libraries *put_libraries;
     _Atomic bool is_on;
     _Atomic bool has_work; /* for worker 0 */
-    /* Only worker 0 uses these. All moves of items are recorded up to this group; 0: they go on. */
+    /* Only worker 0 uses these, or a worker that runs alone. All moves of items are recorded up to this
+     * group; 0: they go on. */
     uint64_t moved_until;
     instant moves_rest_until;
     pthread_mutex_t walk_lock;

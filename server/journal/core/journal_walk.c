@@ -3,8 +3,10 @@
  *
  * The steps are inside the gate. So they never see a key that an atomic request has changed, but whose
  * records it has not appended yet. */
+#include "server/base/check.h"
 #include "server/base/gate.h"
 #include "server/journal/core/journal_inside.h"
+#include "server/journal/core/recording.h"
 
 enum { STEP_NS = 100000, STUCK_MS = 100 };
 
@@ -59,6 +61,18 @@ static enum keep_moves move(struct journal *j, struct worker *w, int64_t until_n
         j->moves_rest_until = after(w->steady, (span){STUCK_MS});
     }
     return moves;
+}
+
+bool journal_move_all(struct exec *x)
+{
+    struct journal *j = x->server->journal;
+    enum keep_moves moves = MOVES_NONE;
+
+    CHECK(x->alone && !x->claims);
+    j->moved_until = 0;
+    while (journal_is_on(j) && (moves = store_move_kept(x->local, x->now)) == MOVES_MORE)
+        ;
+    return moves == MOVES_NONE;
 }
 
 /* ---- walks ---- */

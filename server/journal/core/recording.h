@@ -16,6 +16,9 @@ void journal_end_group(struct exec *x);
 void journal_flushed(struct exec *x, unsigned db); /* or STORE_ALL_DATABASES */
 void journal_flush_planned(struct exec *x);        /* server->flush_at_ms has changed */
 void journal_swapped(struct exec *x, unsigned a, unsigned b);
+/* Moves all items that have become kept, or are no longer kept, at once. So their records are in the
+ * request's group. Returns false if memory is short; the rest is then moved in the background. */
+bool journal_move_all(struct exec *x);
 void journal_dropped(struct exec *x, const struct group_drop *drop);
 
 void journal_libraries_changed(struct exec *x);
