@@ -244,6 +244,16 @@ static void mark_places(struct journal *j, struct journal_writer *w, uint64_t nu
     w->concerns_all = false;
 }
 
+/* A pin keeps a value in memory after it was overwritten. If no write waits for the reader, only this limits
+ * the pins. */
+static bool is_too_far_behind(const struct journal_reader *r)
+{
+    uint64_t most = r->wish.backlog_max;
+
+    return most != 0 &&
+           (r->memory_bytes > most + r->walk_bytes || (!has_backlog(r) && r->group_bytes > most));
+}
+
 void journal_append(struct journal *j, struct keep_notes *notes)
 {
     struct journal_writer *w = notes->writer;
@@ -259,7 +269,7 @@ void journal_append(struct journal *j, struct keep_notes *notes)
             continue;
         f->group_bytes += bytes;
         r->group_bytes += bytes;
-        if (r->wish.backlog_max != 0 && r->memory_bytes > r->wish.backlog_max + r->walk_bytes)
+        if (is_too_far_behind(r))
             fail(r, "the keys change faster than their changes can be written");
         if (has_backlog(r) && r->group_bytes > journal_backlog(j))
             atomic_store_explicit(&j->backlog, r->group_bytes, memory_order_relaxed);

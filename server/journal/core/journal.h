@@ -48,7 +48,7 @@ struct journal_wish {
      * records. Workers do the walk, as fast as the reader confirms its frames. */
     bool walks;
     /* The reader fails if more than so many bytes wait for it. Large values are only pinned, and do not
-     * count. 0: no limit. */
+     * count if writes wait for the reader. 0: no limit. */
     size_t backlog_max;
     bool slows_writes; /* it counts for journal_backlog() even while it is not bound */
     /* Called when there is news after journal_take() has returned NULL, at most once in each turn of a

@@ -348,6 +348,7 @@ static void test_a_pinned_value_is_written_as_it_was(void **state)
 
     (void)state;
     subscribe(false, 1000);
+    journal_bind(reader, true);
     put("k:a", (struct slice){large, sizeof large}, 0);
     write_at("k:a", 0, "new");
     assert_true(pass_one());
@@ -370,6 +371,22 @@ static void test_a_slow_reader_fails_and_settles_nothing_more(void **state)
     assert_int_equal(journal_settled(server->journal), 0);
     journal_bind(reader, false);
     assert_int_equal(journal_settled(server->journal), 200);
+}
+
+static void test_a_reader_for_which_no_write_waits_cannot_pin_values_without_limit(void **state)
+{
+    static uint8_t large[JOURNAL_FRAME_BYTES];
+
+    (void)state;
+    subscribe(true, 4 * sizeof large);
+    turn_until_idle();
+    for (int i = 0; i < 3; i++)
+        put("k:a", (struct slice){large, sizeof large}, 0);
+    assert_null(journal_failure(reader));
+    for (int i = 0; i < 20; i++)
+        put("k:a", (struct slice){large, sizeof large}, 0);
+    assert_non_null(journal_failure(reader));
+    assert_true(blob_bytes_total() < 2 * sizeof large);
 }
 
 static void test_keys_expire_as_they_did_at_the_writer(void **state)
@@ -430,6 +447,7 @@ int main(void)
         TEST(test_a_walk_keeps_pace_with_its_reader_and_misses_no_change),
         TEST(test_a_pinned_value_is_written_as_it_was),
         TEST(test_a_slow_reader_fails_and_settles_nothing_more),
+        TEST(test_a_reader_for_which_no_write_waits_cannot_pin_values_without_limit),
         TEST(test_keys_expire_as_they_did_at_the_writer),
         TEST(test_a_planned_flush_is_not_forgotten),
         TEST(test_wrong_frames_are_refused),
