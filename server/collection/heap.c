@@ -85,9 +85,12 @@ static void open_hole(uint8_t *image, struct heap *h, uint32_t hole, uint32_t si
     link_hole(image, h, hole, size);
 }
 
+/* New memory is cleared here and in heap_lengthen(), because images are written to files with their free
+ * space. It could contain the values or passwords of other clients. */
 void heap_make(uint8_t *image, struct heap *h, uint32_t first, uint32_t size)
 {
     *h = (struct heap){.first = first, .size = size};
+    memset(image + first, 0, size - first);
     *word(image, size - HEAP_END) = IN_USE;
     link_hole(image, h, first, size - HEAP_END - first);
 }
@@ -188,6 +191,7 @@ void heap_lengthen(uint8_t *image, struct heap *h, uint32_t size)
 {
     uint32_t end = h->size - HEAP_END;
 
+    memset(image + h->size, 0, size - h->size);
     *word(image, end) = (size - h->size) | IN_USE | (look(image, end) & AFTER_HOLE);
     *word(image, size - HEAP_END) = IN_USE;
     h->size = size;

@@ -131,10 +131,25 @@ static void moving_pieces_joins_the_free_memory(void **state)
     free(image);
 }
 
+static void free_space_shows_nothing_of_what_the_memory_contained(void **state)
+{
+    enum { SIZE = 4096 };
+    uint8_t *image = malloc(2 * SIZE);
+
+    (void)state;
+    memset(image, '*', 2 * SIZE);
+    heap_make(image, heap_of(image), FIRST, SIZE);
+    assert_null(memmem(image, SIZE, "**", 2));
+    heap_lengthen(image, heap_of(image), 2 * SIZE);
+    assert_null(memmem(image, 2 * SIZE, "**", 2));
+    free(image);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(pieces_keep_their_contents),
-                                       cmocka_unit_test(moving_pieces_joins_the_free_memory)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(pieces_keep_their_contents), cmocka_unit_test(moving_pieces_joins_the_free_memory),
+        cmocka_unit_test(free_space_shows_nothing_of_what_the_memory_contained)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
