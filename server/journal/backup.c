@@ -2,11 +2,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "server/aof/aof.h"
 #include "server/base/disk/frame_file.h"
 #include "server/base/escape.h"
 #include "server/command/handlers.h"
@@ -107,23 +109,44 @@ static bool wait_for_news(struct backup *b)
     return true;
 }
 
-/* A redis.conf names the snapshot of redis here, which may be the only copy of its keys. */
-static const char *why_not_replace(const char *path)
+/* The head of a file is written last, so it is still empty if a crash has interrupted the backup. */
+static bool lacks_head(int fd)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    static const uint8_t zeros[FRAME_FILE_HEAD];
+    uint8_t head[FRAME_FILE_HEAD];
+    ssize_t got = pread(fd, head, sizeof head, 0);
+
+    return got >= 0 && memcmp(head, zeros, (size_t)got) == 0;
+}
+
+/* Clients choose the name. And a redis.conf names the snapshot of redis here, which may be the only copy of
+ * its keys. */
+static const char *why_not_replace(const char *path, bool may_be_unfinished)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
     struct frame_reader reader;
-    enum frame_file_status status;
-    bool is_foreign;
+    bool is_backup;
 
     if (fd < 0)
         return errno == ENOENT ? NULL : strerror(errno);
-    status = frame_reader_open(&reader, fd);
-    is_foreign = status == FRAME_FILE_FOREIGN || status == FRAME_FILE_FAILED ||
-                 (status == FRAME_FILE_OK && reader.use != FRAME_FILE_BACKUP);
+    is_backup = (frame_reader_open(&reader, fd) == FRAME_FILE_OK && reader.use == FRAME_FILE_BACKUP) ||
+                (may_be_unfinished && lacks_head(fd));
     frame_reader_free(&reader);
     close(fd);
-    return is_foreign ? "there is a file of this name that is no backup; set dbfilename to another name"
-                      : NULL;
+    if (is_backup)
+        return NULL;
+    return may_be_unfinished
+               ? "there is a file of this name with .new that is no backup; set dbfilename to another name"
+               : "there is a file of this name that is no backup; set dbfilename to another name";
+}
+
+static const char *why_not_begin(const char *path)
+{
+    const char *why = why_not_replace(path, false);
+    char beside[PATH_MAX + sizeof ".new"];
+
+    snprintf(beside, sizeof beside, "%s.new", path);
+    return why != NULL ? why : why_not_replace(beside, true);
 }
 
 /* Returns NULL when the walk has ended, or else why it has failed. */
@@ -156,7 +179,7 @@ static const char *write_file(struct backup *b)
                                       .backlog_max = server_at_most(b->server, BACKLOG_MOST, BACKLOG_PART),
                                       .wake = wake,
                                       .arg = b};
-    const char *why = why_not_replace(b->path);
+    const char *why = why_not_begin(b->path);
     instant moment;
 
     if (why != NULL)
@@ -167,6 +190,8 @@ static const char *write_file(struct backup *b)
     why = b->reader != NULL ? write_frames(b) : strerror(ENOMEM);
     journal_unsubscribe(&b->reader);
     moment = clock_now();
+    if (why == NULL)
+        why = why_not_replace(b->path, false); /* such a file may have appeared meanwhile */
     if (why == NULL && !frame_writer_publish(&b->file, b->path))
         why = strerror(errno);
     b->bytes = b->file.size;
@@ -204,6 +229,44 @@ static void *run(void *arg)
 
 /* ---- commands ---- */
 
+static const char *without_folder(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash != NULL ? slash + 1 : path;
+}
+
+/* Returns true if `name` is `file`, or one of the files that the node makes beside it. */
+static bool belongs_to(const char *name, const char *file)
+{
+    static const char *const endings[] = {"",        ".new*",   ".old*",  ".pid*",     ".cut*",
+                                          ".spare*", ".crash*", ".root*", ".rewrite-*"};
+    size_t len = strlen(file);
+
+    if (len == 0 || strncmp(name, file, len) != 0)
+        return false;
+    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
+        if (fnmatch(endings[i], name + len, 0) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* These files need not exist now. Folders are not compared, because a folder can have many names. */
+static bool is_name_of_other_file(const struct options *o, const char *name)
+{
+    const char *const files[] = {AOF_PATH,   o->save_file, o->cluster_config_file, o->file, o->aclfile,
+                                 o->pidfile, o->logfile,   o->unixsocket};
+
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        const char *file = files[i] != NULL ? without_folder(files[i]) : "";
+
+        if (belongs_to(name, file) || belongs_to(file, name))
+            return true;
+    }
+    return fnmatch("cluster-*.state*", name, 0) == 0; /* the default of cluster-config-file */
+}
+
 /* Copies the path. Returns NULL, or the error. Without kept keys, a script would take an empty file for a
  * backup of the node. */
 static const char *read_options(struct server *server, char path[PATH_MAX])
@@ -214,9 +277,10 @@ static const char *read_options(struct server *server, char path[PATH_MAX])
     if (o->keep[0] == '\0')
         return "ERR nothing is saved now: a backup contains only the keys that the option keep names, for "
                "example keep '*'";
-    if (o->dbfilename[0] == '\0' || strcmp(o->dbfilename, o->save_file) == 0 ||
+    if (o->dbfilename[0] == '\0' || is_name_of_other_file(o, without_folder(o->dbfilename)) ||
         (size_t)snprintf(path, PATH_MAX, "%s", o->dbfilename) >= PATH_MAX)
-        return "ERR nothing is saved now: dbfilename must be the name of a file, and differ from save-file";
+        return "ERR nothing is saved now: dbfilename must be the name of a file, and differ from save-file "
+               "and the other files of the node";
     return NULL;
 }
 

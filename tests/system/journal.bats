@@ -184,6 +184,33 @@ is_recorded_briefly()
     is ok info rdb_last_bgsave_status
 }
 
+@test "a client may give a backup a plain name, but cannot replace other files or leave dir" {
+    local name dir=$BATS_TEST_TMPDIR
+
+    start_keeping --save-file "$dir/items" --pidfile process.new
+    cli SET k:a 1
+    is OK cli CONFIG SET dbfilename a.rdb
+    head -c 100 /dev/zero >"$dir/a.rdb.new" # as a crash leaves it
+    is OK cli SAVE
+    is "1 keys and 0 libraries of functions can be restored" corral restore --check "$dir/a.rdb"
+    chmod 644 "$dir/a.rdb"
+    for name in ../a.rdb "$dir/a.rdb" .profile ..; do
+        cli CONFIG SET dbfilename "$name" | grep "use a name without '/'"
+    done
+    for name in journal.corral{,.new,.old,.pid} items{,.new,.pid} process cluster-6379.state; do
+        is OK cli CONFIG SET dbfilename "$name"
+        cli SAVE | grep 'the other files of the node'
+    done
+    echo mine | tee "$dir/notes" >"$dir/draft.new"
+    ln -s missing "$dir/link"
+    for name in notes draft link; do
+        is OK cli CONFIG SET dbfilename "$name"
+        cli SAVE | grep '^ERR the backup has failed'
+    done
+    is $'mine\nmine' cat "$dir/notes" "$dir/draft.new"
+    [ -L "$dir/link" ]
+}
+
 @test "the backups of a cluster's nodes are restored together" {
     local i
 

@@ -43,6 +43,9 @@ static const char *refusal_for_locals(struct exec *x, const char *name, const ch
         return "enable-protected-configs is 'local': a unix:// origin can be set in the configuration file, "
                "or by "
                "the node's unixsocket as root or the node's own user";
+    if (strcmp(name, "dbfilename") == 0 && strcmp(value, now) != 0)
+        return "enable-protected-configs is 'local': use a name without '/' that does not begin with '.', or "
+               "set it in the configuration file, or by the node's unixsocket as root or the node's own user";
     if (strcmp(name, "origin") != 0 && value[0] != '\0' && strcmp(value, now) != 0 &&
         !secret_file_is_public(value))
         return "the file cannot be opened for this client, as enable-protected-configs is 'local' and not "
@@ -51,11 +54,18 @@ static const char *refusal_for_locals(struct exec *x, const char *name, const ch
     return NULL;
 }
 
+/* Such a backup stays in `dir`, and replaces only another backup. A hidden file could be one that a shell
+ * runs, if the node was started in a home folder. */
+static bool is_plain_backup_name(const char *name, const char *value)
+{
+    return strcmp(name, "dbfilename") == 0 && value[0] != '.' && strchr(value, '/') == NULL;
+}
+
 const char *protected_config_refusal(struct exec *x, const char *name, const char *value)
 {
     int who = x->options->enable_protected_configs;
 
-    if (!options_is_guarded(name) || who == ANYBODY)
+    if (!options_is_guarded(name) || who == ANYBODY || is_plain_backup_name(name, value))
         return NULL;
     if (who == NOBODY)
         return "can't set protected config: enable-protected-configs is 'no', so only the configuration file "
