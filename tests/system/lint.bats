@@ -134,5 +134,7 @@ END
 @test "no commit adds a file to those that the lint leaves out" {
     git -C "$CORRAL_ROOT" rev-parse HEAD >/dev/null 2>&1 || skip "this is no checkout"
     git -C "$CORRAL_ROOT" log -p --format= --diff-filter=M -- tests/lint/exempt.txt >changes
-    not grep '^+[^+#]' changes
+    grep '^-[^-#]' changes | sed 's|^.||; s|.*/||' >removed # a file may move to another folder
+    grep '^+[^+#]' changes | sed 's|^.||; s|.*/||' >added
+    not grep -vxFf removed added
 }
