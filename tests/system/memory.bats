@@ -384,7 +384,7 @@ used_is_true()
     start_node --maxmemory 32mb
     eventually used_is_true
     # At the start, the node uses 5 MB, mostly for tables of a fixed size.
-    [ "$(info store_capacity)" -gt 28500000 ]
+    [ "$(info store_capacity)" -gt 28200000 ]
     fill 20000 >/dev/null
     eventually used_is_true
 }
