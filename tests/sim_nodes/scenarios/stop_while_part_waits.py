@@ -1,4 +1,6 @@
 """A node stops while a part of its MGET waits a moment at another node. The client gets its values."""
+from workload import Gone
+
 SETUP = {"nodes": 4}
 
 
@@ -12,6 +14,8 @@ def play(s):
         s.ask(1, "CLIENT", "PAUSE", 100)
         try:
             assert client("MGET", *keys) == ["value"] * 2
-        except OSError:
+        except Gone:
+            if client.file is not None:  # otherwise the node has closed the connection
+                raise
             break
     s.until_stopped(4)

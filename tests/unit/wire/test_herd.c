@@ -589,9 +589,13 @@ static void test_clients_with_a_lease_do_not_wait(void **state)
     expect(crowd[0], "$-1\r\n$-1\r\n*2\r\n$-1\r\n$-1\r\n");
     say(crowd[0], "SET h:a 1\r\n");
     expect(crowd[0], "+OK\r\n");
-    say(crowd[0], "GET h:b\r\n"); /* now this client has no lease */
+    say(crowd[0], "SET h:b 1\r\n"); /* now this client loads nothing any more */
+    expect(crowd[0], "+OK\r\n");
+    say(crowd[1], "GET h:c\r\n");
+    expect(crowd[1], "$-1\r\n");
+    say(crowd[0], "GET h:c\r\n");
     await("herd_parked_now", 1);
-    say(crowd[1], "SET h:b 2\r\n");
+    say(crowd[1], "SET h:c 2\r\n");
     expect(crowd[1], "+OK\r\n");
     expect(crowd[0], "$1\r\n2\r\n");
 }

@@ -136,6 +136,7 @@ static void give(uint32_t at)
     while ((row = stream_pending_give(image, group(), entries[at].id, consumer(to))) == NULL)
         grow(stream_pending_wants(image, group()));
     row->times++;
+    row->delivered = halves_of(UINT64_C(1700000000000)); /* a small number would mean that it is released */
     entries[at].consumer = to;
 }
 
