@@ -89,6 +89,7 @@ static inline enum parse_status add_request(struct batch *b, const struct peer_h
     asked->header = *header;
     asked->status = PEER_OK;
     asked->parts = 0;
+    asked->has_waited = false;
     e->status = PARSE_DONE;
     e->repeats = false;
     b->words_len += e->request.argc;
