@@ -480,8 +480,10 @@ int server_run(struct server *server)
 
     ok = store_set_packing(server->store, (enum store_packing)server->options.pack, &why) && ok;
 
-    if (!aof_load(server)) /* the ports are already open, so clients wait there in the meantime */
+    if (!aof_load(server)) { /* the ports are already open, so clients wait there in the meantime */
+        saved_release(server);
         return 1;
+    }
     running = start_threads(server);
     ok = ok && running + 1 == server->workers_len && origins_start(server) &&
          loop_add(loop, server->signals.fd, LOOP_READ, &server->signals.source) && control_start(server) &&
