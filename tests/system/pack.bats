@@ -176,6 +176,7 @@ has_packed() { [ "$(info packed_items)" -ge "$1" ]; }
 }
 
 @test "corral pack-try counts each key once, and compares the memory only if the server has enough items" {
+    ! sanitized || skip "the sanitizer's memory would count as items"
     start_node
     fill 0 100
     run -1 corral pack-try "127.0.0.1:$PORT"
