@@ -19,7 +19,7 @@
  *   TRANSACTION  for each part: 4 length   the body of a REQUEST
  *   BUNDLE       the same
  *   ANSWER       1 status, then the reply in the form that the client gets. After PEER_NOT_MINE, one more
- *                byte says that the node gets no serving leases; older nodes ignore it. With PEER_OK_READS,
+ *                byte says why the node is cut off (enum cut_off); old nodes ignore it. With PEER_OK_READS,
  *                a list follows the reply. For each key: 4 length   name. At the end: 4 length of the list
  *   ANSWER to a BUNDLE   1 status, then for each request: 4 length   1 status   the reply
  *   HELLO        4 version   16 cluster   20 node id   32 nonce
