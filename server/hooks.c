@@ -244,6 +244,7 @@ const struct hooks hooks = {
     .inherits = standby_inherits,
     .must_strike = standby_must_strike,
     .struck = standby_struck,
+    .protection = standby_protection,
     .copied_percent = standby_percent,
     .trace = trace_run,
     .tell_others = everywhere_tell,

@@ -13,6 +13,7 @@
 struct conn;
 struct holder;
 struct node_id;
+struct protection;
 struct routes;
 struct scan_words;
 struct transaction;
@@ -180,6 +181,8 @@ struct hooks {
     void (*inherits)(struct server *server, unsigned granule, const struct holder *holder);
     bool (*must_strike)(struct server *server);
     void (*struck)(struct server *server);
+    /* Any thread may call it, also outside of a cluster. It takes about a microsecond. */
+    void (*protection)(struct server *server, struct protection *out);
     /* Returns how many keys of this node have a copy, in percent. */
     unsigned (*copied_percent)(struct server *server, const struct routes *routes);
 

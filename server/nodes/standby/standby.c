@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/client/protection.h"
 #include "server/nodes/near/voids.h"
 #include "server/nodes/standby/standby_inside.h"
 
@@ -38,6 +39,12 @@ void standby_free(struct server *server)
         pthread_mutex_destroy(&s->stripes[i]);
     pthread_mutex_destroy(&s->lock);
     free(s);
+}
+
+void standby_protection(struct server *server, struct protection *out)
+{
+    *out = (struct protection){.gap = server->standby == NULL ? GAP_OFF : GAP_NO_HEIR,
+                               .since_ms = server->up_since.ms};
 }
 
 void standby_settled(struct server *server, const struct worker *by)

@@ -42,6 +42,7 @@
 
 struct holder;
 struct node_id;
+struct protection;
 struct routes;
 
 /* Call the first one before the workers start, and the second one after they have ended. It does nothing if
@@ -61,6 +62,8 @@ void standby_dropped(struct server *server, const struct group_drop *drop);
 
 /* This node has got the key's granule as its heir. Moves the copy of this key to where clients find it. */
 void standby_bring(struct worker *worker, const struct key *key);
+
+void standby_protection(struct server *server, struct protection *out);
 
 /* ---- for the control thread, see cluster/seats/heirs.c ---- */
 

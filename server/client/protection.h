@@ -1,0 +1,38 @@
+/* protection.h - says whether a crash of this node would lose a change of a kept key (cluster/HEIRS.md). */
+#ifndef CORRAL_PROTECTION_H
+#define CORRAL_PROTECTION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "cluster/address.h"
+
+struct server;
+
+/* Why the kept keys are not protected: the name in C, the word in INFO and in the log, and a sentence for
+ * operators. If several reasons apply, the first one counts. */
+#define PROTECTION_GAPS(X)                                                                                   \
+    X(NONE, "none", "")                                                                                      \
+    X(OFF, "standby-off", "the option standby is off")                                                       \
+    X(NOT_STRICT, "not-strict", "the node serves without serving leases")                                    \
+    X(NO_HEIR, "no-heir", "no other node can keep a replica")                                                \
+    X(NO_ROOM, "no-room", "the heir has no memory for a replica")                                            \
+    X(COPYING, "copying", "the heir is still receiving the keys")                                            \
+    X(OTHER_NODE, "other-node", "another node has an older version, or runs without standby")                \
+    X(RULES, "rules-differ", "the heir has another value of the option keep")                                \
+    X(VOTERS, "voters", "too few other voters would confirm the replica")                                    \
+    X(RECOVERING, "recovering", "the node is taking over keys after a failure")
+
+enum protection_gap {
+#define X(name, word, sentence) GAP_##name,
+    PROTECTION_GAPS(X)
+#undef X
+};
+
+struct protection {
+    enum protection_gap gap;
+    int64_t since_ms;            /* on the steady clock: when `gap` last became GAP_NONE, or stopped being it */
+    char heir[ADDRESS_TEXT_MAX]; /* its address for redis clients; empty: there is none */
+};
+
+#endif
