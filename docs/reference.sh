@@ -51,7 +51,7 @@ options()
     cat <<'EOF'
 # Options
 
-This page lists every option of `corrald`. You can [set options](OPERATIONS.md#starting-by-hand) in a file or on the command line, and some also with `CONFIG SET`. Options marked with *Restart* take effect only when the node starts. See also [what happens at a limit](OPERATIONS.md#limits).
+[Set the options](OPERATIONS.md#starting-by-hand) of `corrald` in a file, on the command line, or with `CONFIG SET`. Those marked *Restart* are read only at startup. See also [what happens at a limit](OPERATIONS.md#limits).
 
 Sizes can end in `k`, `m`, `g` and `t` (powers of 1000), or in `kb`, `mb`, `gb` and `tb` (powers of 1024). `make docs` writes this page from `server/options/options.def`.
 EOF
@@ -70,7 +70,7 @@ EOF
         printf "\n## %s\n\n", text
         if (text in more)
             printf "[More](%s).\n\n", more[text]
-        print "| Option | Default, and other values | Meaning |\n|---|---|---|"
+        print "Option | Default, range | Meaning\n---|---|---"
     }
     function size(text)
     {
@@ -109,12 +109,12 @@ EOF
             } else if (n == 8)
                 takes = f[6] == "INT_MAX" ? f[5] ".." : size(f[5]) ".." size(f[6])
             if (f[1] == "SHARE")
-                takes = "a size, or 0% to 100% of `maxmemory`"
-            row[f[3]] = sprintf("| `%s` | %s%s%s | %s%s |", f[3], value, value == "" || takes == "" ? "" : ", ", takes,
+                takes = "a size or 0..100% of `maxmemory`"
+            row[f[3]] = sprintf("`%s` |%s%s%s | %s%s", f[3], value == "" ? "" : " " value, takes == "" ? "" : value == "" ? " " : ", ", takes,
                 f[n - 1] ~ /LIVE/ ? "" : "*Restart.* ", plain(f[n]))
             name[l] = f[3]
         }
-        title("The options that most people need")
+        title("Common options")
         for (i = 1; i <= few; i++) {
             print row[first[i]]
             delete row[first[i]]
@@ -132,9 +132,9 @@ counters()
     cat <<'EOF'
 # Counters
 
-These are the names in `INFO everything` and in memcached's `stats`. [MONITORING](MONITORING.md) says which counters to watch. `CONFIG RESETSTAT` sets all of them to 0.
+`INFO everything` and memcached's `stats` show these counters, and `CONFIG RESETSTAT` resets them. [MONITORING](MONITORING.md) says which to watch.
 
-For Prometheus, `/metrics` has them as `corral_NAME_total`. There, NAME does not begin with `total_` or `cluster_`, and counters of memcached clients begin with `mc_`. `rejected_connections` is called `connections_rejected`. `make docs` writes this page from `server/metrics/counters.def`.
+In Prometheus they are `corral_NAME_total`, without the prefixes `total_` and `cluster_`. memcached counters get the prefix `mc_`, and `rejected_connections` becomes `connections_rejected`. `make docs` writes this page from `server/metrics/counters.def`.
 EOF
     rows server/metrics/counters.def | awk -F'\t' '
     BEGIN { redis["connections_rejected"] = "rejected_connections" }
@@ -142,7 +142,7 @@ EOF
         if (as_there)
             print ""
         as_there = /memcached clients, in stats/
-        printf "\n## %s\n\n%s", substr($0, 3), as_there ? "As in memcached:" : "| Counter | Meaning |\n|---|---|\n"
+        printf "\n## %s\n\n%s", substr($0, 3), as_there ? "As in memcached:" : "Counter | Meaning\n---|---\n"
         next
     }
     {
@@ -158,48 +158,48 @@ EOF
         if (as_there)
             printf " `%s`", name
         else
-            printf "| `%s` | %s |\n", name, $3
+            printf "`%s` | %s\n", name, $3
     }'
     cat <<'EOF'
 
 ## Fields of INFO cluster
 
-`INFO cluster` has these fields, too. memcached's `stats cluster` has them without `cluster_`:
+memcached's `stats cluster` shows them without `cluster_`.
 
-| Field | Meaning |
-|---|---|
-| `cluster_state` | `ok`, or `fail` if some slots have no node |
-| `cluster_consistency` | [What is promised](CLUSTER.md#what-is-promised) now |
-| `cluster_advice` | What to do, if something is wrong |
-| `cluster_seats` | Number of [voters](CLUSTER.md#voters). While they change, the old and the new ones count |
-| `cluster_seats_answering` | Number of voters that answer |
-| `cluster_seat0` ... | A voter: `answers`, `silent` (it may just have started), `absent`, `other-seeds`, or `disk-fails` |
-| `cluster_seats_vouching` | Number of voters that confirm that this node has the current values. Before you stop another node, wait until this equals `cluster_seats` on all nodes, as `corral restart` does. Otherwise, keys are lost |
-| `cluster_vote_needed` | 1 if the other nodes would have no majority of the voters without this node, and it cannot hand over its vote |
-| `cluster_disks_bad` | Number of nodes whose [disk is full or broken](CLUSTER.md#full-disks), as far as this node knows |
-| `cluster_disks_failing` | Number of these nodes that cannot write their `cluster-config-file` at all |
-| `cluster_disk_advice` | Names one of these disks |
-| `cluster_absent0` ... | Nodes that do not answer |
-| `cluster_probation0` ... | Nodes that get no keys for a while |
-| `cluster_epoch` | Rises with each change. All nodes that agree have the same |
-| `cluster_granules_held` | How many of the 1024 parts of the key space this node serves |
-| `cluster_granules_pulling` | Parts whose keys are still arriving from another node |
-| `cluster_granules_moving` | Parts of the whole key space that will soon move to other nodes, because a node has joined, left or died |
-| `cluster_granules_pulled_from` | Parts whose keys other nodes are still fetching from this one |
-| `cluster_joined_away` | Keys of this node that are at the [joint node](CLUSTER.md#several-keys) |
-| `cluster_joined_guests` | At the joint node: keys of other nodes |
-| `cluster_standby_percent` | Share of the keys that have [a second copy](CLUSTER.md#a-second-copy-of-each-key). The keys of a dead node have none until another node serves them. It is 0 while any node is suspected, and while a crash would leave too few voters that vouch |
-| `cluster_health` | 0 to 7. Above 0, this node may be overloaded and not hear the others |
-| `cluster_stalls` | Times that the node froze for a moment |
-| `cluster_refutations` | Times that other nodes thought that it was dead, and it objected |
-| `cluster_members_...` | What this node believes of the others |
-| `cluster_probes_failed` | Probes of other nodes without an answer |
-| `cluster_suspicions` | Times that this node therefore suspected another one |
-| `cluster_failures_declared` | Times that it declared another node dead |
-| `cluster_transport_...` | Traffic of `cluster-port` |
-| `cluster_letters_dropped` | Messages between threads for which there was no room |
-| `cluster_refused_...` | Packets of another cluster, key or version, or packets that are none. Should not rise |
-| `cluster_other_seeds` | Ignored messages from a cluster with the same name and key, but other `cluster-seeds`. Should not rise |
+Field | Meaning
+---|---
+`cluster_state` | `ok`, or `fail` if some slots are unserved
+`cluster_consistency` | The current [guarantee](CLUSTER.md#what-is-promised)
+`cluster_advice` | What to do if something is wrong
+`cluster_seats` | Number of [voters](CLUSTER.md#voters), both old and new during a change
+`cluster_seats_answering` | Reachable voters
+`cluster_seat0` ... | A voter's state: `answers`, `silent` (perhaps just started), `absent`, `other-seeds` or `disk-fails`
+`cluster_seats_vouching` | Voters that confirm that this node's values are current. Before stopping another node, wait until this equals `cluster_seats` everywhere, as `corral restart` does. Otherwise, keys are lost
+`cluster_vote_needed` | 1 if the others have no quorum without this node, and it cannot hand over its vote
+`cluster_disks_bad` | Nodes known to have a [full or broken disk](CLUSTER.md#full-disks)
+`cluster_disks_failing` | Those that cannot write their `cluster-config-file` at all
+`cluster_disk_advice` | Names one of these disks
+`cluster_absent0` ... | Unreachable nodes
+`cluster_probation0` ... | Unstable nodes, which get no keys for a while
+`cluster_epoch` | Increases with each change. Equal on nodes that agree
+`cluster_granules_held` | How many of the 1024 granules (16 slots each) this node serves
+`cluster_granules_pulling` | Granules whose keys are still arriving
+`cluster_granules_moving` | Granules in the whole cluster that await rebalancing
+`cluster_granules_pulled_from` | Granules that other nodes are still pulling from this one
+`cluster_joined_away` | Keys lent to the [joint node](CLUSTER.md#several-keys)
+`cluster_joined_guests` | Keys borrowed as the joint node
+`cluster_standby_percent` | Percentage of keys with [a replica](CLUSTER.md#a-second-copy-of-each-key). A dead node's keys have none until failover. 0 while any node is suspected, or if a crash would leave too few vouching voters
+`cluster_health` | 0 to 7. Above 0, this node may be too overloaded to hear the others
+`cluster_stalls` | Times that this node froze briefly
+`cluster_refutations` | Times that it refuted a report of its death
+`cluster_members_...` | Nodes by state, as seen from here
+`cluster_probes_failed` | Unanswered probes of other nodes
+`cluster_suspicions` | Times that this node suspected another
+`cluster_failures_declared` | Times that it declared another dead
+`cluster_transport_...` | Traffic on `cluster-port`
+`cluster_letters_dropped` | Messages between threads dropped for lack of room
+`cluster_refused_...` | Malformed packets, or those of another cluster, key or version. Should not rise
+`cluster_other_seeds` | Ignored messages from a cluster with the same name and key but other `cluster-seeds`. Should not rise
 EOF
 }
 

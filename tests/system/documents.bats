@@ -59,7 +59,7 @@ missing()
     docs/reference.sh options | diff docs/OPTIONS.md -
     docs/reference.sh counters | diff docs/COUNTERS.md -
     "$CORRAL_BIN/corrald" --sample-config | sed -n 's/^#\([a-z][a-z-]*\) .*/\1/p' | sort >"$BATS_TEST_TMPDIR/node"
-    sed -n 's/^| `\([a-z-]*\)`.*/\1/p' docs/OPTIONS.md | sort >"$BATS_TEST_TMPDIR/page"
+    sed -n 's/^`\([a-z-]*\)` |.*/\1/p' docs/OPTIONS.md | sort >"$BATS_TEST_TMPDIR/page"
     missing "$BATS_TEST_TMPDIR/node" "$BATS_TEST_TMPDIR/page" "not named"
     missing "$BATS_TEST_TMPDIR/page" "$BATS_TEST_TMPDIR/node" "named, but not there"
     [ "$(wc -l <"$BATS_TEST_TMPDIR/page")" -gt 100 ]
@@ -99,7 +99,7 @@ hyphened()
     start_member 0 # some counters are only shown in a cluster
     { cli INFO everything; memcache stats | sed 's/^STAT //; s/ /:/'; } | sed -n 's/^\([a-z0-9_]*\):.*/\1/p' |
         sort -u >"$BATS_TEST_TMPDIR/shown"
-    sed -n '/^## Fields/q; s/^| \(`[a-z0-9_]*`\).*/\1/p; s/^As in memcached: //p' docs/COUNTERS.md | tr -d '`' | tr ' ' '\n' | sort -u >"$BATS_TEST_TMPDIR/page"
+    sed -n '/^## Fields/q; s/^\(`[a-z0-9_]*`\) |.*/\1/p; s/^As in memcached: //p' docs/COUNTERS.md | tr -d '`' | tr ' ' '\n' | sort -u >"$BATS_TEST_TMPDIR/page"
     missing "$BATS_TEST_TMPDIR/page" "$BATS_TEST_TMPDIR/shown" "not shown"
     [ "$(wc -l <"$BATS_TEST_TMPDIR/page")" -gt 100 ]
 }
