@@ -10,7 +10,25 @@
  * 4. The checksums depend on the file's random id and on the frame's position. So blocks of an older file are
  *    not taken for frames, and neither is a value that contains a copy of this file.
  *
- * docs/JOURNAL.md shows the bytes. */
+ * Numbers are little-endian. The head of the file:
+ *
+ *   8  "CORRALJ" and the byte 26
+ *   4  FRAME_FILE_VERSION
+ *   4  enum frame_file_use
+ *   8  a random id
+ *   8  the size of the file when it got its name. All these bytes were synced
+ *   8  XXH3 of the 32 bytes above
+ *
+ * Each frame, followed by its contents:
+ *
+ *   7  the upper 56 bits of the XXH3 of the next 25 bytes. The seed is the id plus the position of the frame
+ *   1  enum file_frame_kind
+ *   8  the length of the contents
+ *   8  how many bytes of the file were synced when this frame was written
+ *   8  XXH3 of the contents
+ *
+ * FILE_FRAME_OPENED is also written when appendfsync changes. Its first byte is 0 for `always` and otherwise
+ * 1, and the next 36 are the boot id. FILE_FRAME_CLOSED has no contents. */
 #ifndef CORRAL_FRAME_FILE_H
 #define CORRAL_FRAME_FILE_H
 
