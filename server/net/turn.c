@@ -32,6 +32,7 @@ enum {
     /* Such a value usually stays in the buffer into which it is received. So only its beginning should be
      * read before its length is known, because these bytes have to be copied. */
     LARGE_VALUE_BYTES = 32 * 1024,
+    LINK_LINGER_MS = 200,
 };
 
 /* ---- events ---- */
@@ -339,6 +340,16 @@ static bool has_left_alone(const struct conn *c)
     return ioctl(c->session.fd, SIOCOUTQNSD, &unsent) == 0 && unsent == 0;
 }
 
+/* Another node may send a frame at any time. If the socket were closed by then, the kernel would drop the
+ * answers that have not arrived yet. So that node gets a moment to close the link itself. */
+static bool awaits_other_node(struct conn *c)
+{
+    struct worker *w = c->worker;
+
+    return conn_is_link(c) && c->session.authenticated &&
+           (c->lingering || timers_set(&w->timers, &c->timer, after(w->steady, (span){LINK_LINGER_MS})));
+}
+
 /* All requests are answered, and all replies sent. Returns false if the caller has to close the
  * connection. */
 static bool end_of_output(struct conn *c)
@@ -350,10 +361,10 @@ static bool end_of_output(struct conn *c)
         c->finishing = c->asked_all = false; /* serve it as before; it will be closed with its next reply */
         return true;
     }
-    c->lingering = some;
+    c->lingering = some || awaits_other_node(c);
     if (c->tls != NULL)
         tls_end(c->tls);
-    return shutdown(c->session.fd, SHUT_WR) == 0 && some;
+    return shutdown(c->session.fd, SHUT_WR) == 0 && c->lingering;
 }
 
 /* The client has read enough of its replies: answers the requests that were received before the worker
@@ -623,7 +634,7 @@ void turn_timer(struct timer *timer)
     struct conn *c = (struct conn *)((uintptr_t)timer - offsetof(struct conn, timer));
     const struct session *s = &c->session;
 
-    if (conn_is_link(c)) { /* the other node has not authenticated in time, or its key was removed */
+    if (conn_is_link(c)) { /* the other node has not authenticated in time, or not closed an ending link */
         if (!s->authenticated)
             counter_add(c->worker->exec.counters, link_handshakes_failed, 1);
         conn_close(c);
