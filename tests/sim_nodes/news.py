@@ -57,7 +57,7 @@ class News(Callers):
             self.stays[at] = stay._replace(end=now())
 
     def wrong(self, _):
-        unsure = self.weather.faulty + self.weather.moves + self.weather.new_links  # the last one is KNOWN
+        unsure = self.weather.faulty + self.weather.moves
         if "cluster-calls-max" in self.plan.options:  # messages beyond this limit are lost (docs/PUSH.md)
             unsure = [(0, math.inf)]
         return [violation for stay in self.stays for violation in check(self.sent, stay, unsure)]

@@ -9,6 +9,7 @@
 #include "server/push/event_wishes.h"
 #include "server/nodes/remote/link/call.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/link/notice.h"
 
 enum {
     REPEAT_MS = 10 * 1000, /* how often the wishes are sent if nothing changes */
@@ -48,20 +49,9 @@ static uint16_t member_of(const struct view *view, uint64_t mark)
     return NOBODY;
 }
 
-static void on_sent(void *arg, struct call *call, const struct call_answer *answer)
-{
-    struct worker *w = arg;
-
-    (void)call;
-    if (answer->end != CALL_ANSWERED)
-        counter_add(w->exec.counters, gather_publish_lost, 1);
-}
-
 /* Sends all events for the node of the first one. Leaves the others in `happened`. */
 static void send_first(struct worker *w, struct out *happened, struct out *body)
 {
-    struct call_options options = {
-        .kind = PEER_EVENTS, .patience_ms = PATIENCE_MS, .done = on_sent, .arg = w};
     struct slice left = {happened->data, happened->len};
     uint64_t mark = 0;
     struct event e;
@@ -90,9 +80,10 @@ static void send_first(struct worker *w, struct out *happened, struct out *body)
         out_append(&message, &(uint8_t){NEWS_EVENTS}, 1);
         out_commit(&message, resp_put_array(out_room(&message, RESP_HEADER_MAX), 2 * n));
         out_append(&message, body->data, body->len);
-        if (message.failed ||
-            call_message(w, to, (struct slice){message.data, message.len}, &options) == NULL)
+        if (message.failed)
             counter_add(w->exec.counters, gather_publish_lost, 1);
+        else
+            notice_message(w, to, PEER_EVENTS, (struct slice){message.data, message.len});
         out_free(&message);
     }
 }

@@ -12,6 +12,7 @@
 #include "server/command/memcache/memcache.h"
 #include "server/command/scan/scan_words.h"
 #include "server/nodes/remote/gather/gather.h"
+#include "server/nodes/remote/link/notice.h"
 
 enum { CURSOR_BITS = STORE_CURSOR_BITS }; /* size of a node's own cursor */
 
@@ -503,31 +504,14 @@ void everywhere_put_keys(struct exec *x)
 
 /* ---- PUBLISH ---- */
 
-static void told(void *arg, struct call *call, const struct call_answer *answer)
-{
-    struct worker *w = arg;
-
-    (void)call;
-    if (answer->end != CALL_ANSWERED)
-        counter_add(w->exec.counters, gather_publish_lost, 1);
-}
-
 void everywhere_tell(struct exec *x, const struct request *rq)
 {
     const struct routes *routes = routes_of(x);
-    struct call_options options = {.kind = PEER_REQUEST,
-                                   .dialect = PEER_RESP2,
-                                   .flags = PEER_LOCAL,
-                                   .patience_ms = (uint32_t)option_live(x->options, cluster_forward_timeout),
-                                   .done = told,
-                                   .arg = x->worker};
 
     if (routes == NULL || (x->asked != NULL && (x->asked->header.flags & PEER_LOCAL)))
         return; /* the asking node tells the others itself */
     for (uint16_t i = 0; i < routes->view->member_count; i++) {
-        if (i == routes->self || !view_lives(routes->view, i))
-            continue;
-        if (call_begin(x->worker, i, rq, &options) == NULL)
-            counter_add(x->counters, gather_publish_lost, 1);
+        if (i != routes->self && view_lives(routes->view, i))
+            notice_request(x->worker, i, rq);
     }
 }

@@ -8,7 +8,7 @@
 #include "server/client/state.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/tracked.h"
-#include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/link/link_inside.h"
 
 /* The low bits of a call's id are the number of its slot, and the high bits count how often the slot was
  * used. So a late answer to an earlier call does not match the call that has the slot now. */
@@ -168,6 +168,18 @@ static uint64_t epoch_of(const struct links *links)
     return routes != NULL ? routes->view->epoch : 0;
 }
 
+/* Moves the last frame of an ending link before those that are held back, so that it is still sent. */
+static void send_before_end(struct link *l, const uint8_t frame[PEER_HEADER])
+{
+    uint8_t *place = l->out.data + (l->ends_at - l->out_base);
+
+    memmove(place + PEER_HEADER, place, (size_t)(l->out.data + l->out.len - PEER_HEADER - place));
+    memcpy(place, frame, PEER_HEADER);
+    for (struct call *c = l->calls; c != NULL; c = c->next)
+        c->at += c->at >= l->ends_at ? PEER_HEADER : 0;
+    l->ends_at += PEER_HEADER;
+}
+
 /* Tells the other node to drop a request, because its answer is not needed any more. */
 static void say_forget(struct link *l, uint32_t id)
 {
@@ -178,7 +190,17 @@ static void say_forget(struct link *l, uint32_t id)
         return;
     peer_put_header(frame, &h, 0);
     out_append(&l->out, frame, sizeof frame);
+    if (l->ends && !l->out.failed)
+        send_before_end(l, frame);
     link_touch(l);
+}
+
+void calls_withdraw_parked(struct link *l)
+{
+    for (const struct call *c = l->calls; c != NULL; c = c->next) {
+        if (c->parked)
+            say_forget(l, c->id);
+    }
 }
 
 bool calls_parked(struct link *l, const struct peer_header *h)
@@ -195,6 +217,8 @@ bool calls_parked(struct link *l, const struct peer_header *h)
         call_end(c, CALL_LOST, (struct slice){0}, NULL);
         return true;
     }
+    if (l->ends)
+        say_forget(l, c->id);
     c->parked = true;
     c->deadline = c->busy_until = (instant){0};
     c->yields = ms != PEER_FOR_EVER && (ms & PEER_PARKED_YIELDS);

@@ -52,8 +52,6 @@ void link_take_down(struct link *l)
     struct worker *w = l->links->worker;
     uint64_t sent = l->state == LINK_UP ? l->out_base + l->out.sent : l->out_base;
 
-    l->links->ending -= l->ends;
-    l->ends = false;
     l->links->gone -= l->gone;
     l->gone = false;
     l->links->old -= l->state == LINK_UP && !link_knows(l, PEER_KNOWS_FLAGS);
@@ -76,6 +74,8 @@ void link_take_down(struct link *l)
     l->rest_len = 0;
     blob_unpin(&l->big);
     calls_lost(l, sent);
+    l->links->ending -= l->ends; /* only now, because notice.c looks at it */
+    l->ends = false;
     l->has_hung_up = l->had_error = false;
     l->out_base += l->out.len;
     out_clear(&l->out, 0);
@@ -601,6 +601,7 @@ void link_end(struct link *l)
 {
     if (l->ends || l->state != LINK_UP)
         return;
+    calls_withdraw_parked(l);
     l->ends = true;
     l->ends_at = l->out_base + l->out.len;
     l->ends_by = after(l->links->worker->steady, (span){ENDING_MS});

@@ -177,13 +177,14 @@ struct links {
     /* For joint.c: a request has just waited in vain for a key that no node serves. Those that begin before
      * this time do not wait for such keys. */
     instant homeless_until;
-    uint32_t old;        /* number of links that are up, to nodes that do not understand all flags */
-    struct taken *taken; /* for put_back.c */
-    struct near *near;   /* for near.c; NULL until it is needed */
-    bool holds_loans;    /* for lend.c: the current request keeps other nodes from getting new loans */
-    struct {             /* for event_news.c */
-        bool again;      /* a node did not get the last message */
-        instant look_at; /* when to send it again */
+    struct notice *notices; /* for notice.c: those that wait for the next link */
+    uint32_t old;           /* number of links that are up, to nodes that do not understand all flags */
+    struct taken *taken;    /* for put_back.c */
+    struct near *near;      /* for near.c; NULL until it is needed */
+    bool holds_loans;       /* for lend.c: the current request keeps other nodes from getting new loans */
+    struct {                /* for event_news.c */
+        bool again;         /* a node did not get the last message */
+        instant look_at;    /* when to send it again */
     } news;
     uint64_t kept_scripts[LINKS_KEPT_SCRIPTS]; /* for script_text.c: hashes of texts that this node has */
     /* For handover/joint.c: the current request, and joined_version() when its keys were found here. */

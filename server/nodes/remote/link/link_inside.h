@@ -1,5 +1,4 @@
-/* link_inside.h - shared only by link.c, which handles one link, and links.c, which handles all of a worker
- */
+/* link_inside.h - shared only by the files of this folder */
 #ifndef CORRAL_LINK_INSIDE_H
 #define CORRAL_LINK_INSIDE_H
 
@@ -14,5 +13,7 @@ void link_take_down(struct link *link);
 void link_send_frames(struct link *link);
 /* Handles the bytes that a script has left. Returns false if the link has ended. */
 bool link_read_kept(struct link *link);
+/* Asks the other node to hand back the requests that wait there, so that the next link can send them. */
+void calls_withdraw_parked(struct link *link);
 
 #endif

@@ -13,6 +13,7 @@
 #include "server/nodes/remote/ask/put_back.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/link/link_inside.h"
+#include "server/nodes/remote/link/notice.h"
 
 enum { KEPT = 8 /* number of links that are kept although no request needs them */ };
 
@@ -142,6 +143,7 @@ void links_free(struct links **links)
     calls_end_strays(all);
     calls_end_unsent(all);
     put_back_free(all);
+    notices_free(all);
     CHECK(all->calls == 0);
     for (uint32_t chunk = 0; chunk * 64 < all->slots_len; chunk++)
         free(all->slots[chunk]);
@@ -250,6 +252,8 @@ void links_turn(struct links *links)
         end_idle(links);
     if (links->gone > 0)
         forget_parted(links);
+    if (links->notices != NULL)
+        notices_turn(links);
     tracked_turn(links);
     event_news_turn(links);
     calls_end_unsent(links);
