@@ -43,6 +43,13 @@ static uint64_t random_name(const struct cluster *c)
     return name != 0 ? name : 1;
 }
 
+static uint64_t name_of_process(const struct cluster *c)
+{
+    uint64_t node = XXH3_64bits(c->self.bytes, sizeof c->self.bytes);
+
+    return (node & SEAT_NODE_BITS) | (random_name(c) & ~SEAT_NODE_BITS) | 1;
+}
+
 bool leases_new(struct cluster *c)
 {
     const struct cluster_options *o = &c->options;
@@ -61,7 +68,7 @@ bool leases_new(struct cluster *c)
         return true;
     l->alone = l->first = o->alone;
     l->bound = !l->alone;
-    l->terms.self = random_name(c);
+    l->terms.self = name_of_process(c);
     l->terms.span_us = tenure_span(o->lease_us);
     return (l->tenures = calloc(granules, sizeof *l->tenures)) != NULL &&
            (l->served = calloc(granules, sizeof *l->served)) != NULL &&

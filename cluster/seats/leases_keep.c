@@ -6,7 +6,8 @@
  * too, and would forget this. So each of them saves its entries (seat_keep()).
  *
  * After the start, the voters hold these granules for HOLD_LEASES, because the node that has saved the items
- * may start later than they do. After that, other nodes can begin without the items.
+ * may start later than they do. After that, or if that node is back without them (seat_is_back()), other
+ * nodes can begin without the items.
  *
  * Both parts are protected like everything that the voters know: a file is used only once, and an old copy of
  * it is worth nothing, because a majority of the voters has later entries, or none. */

@@ -43,6 +43,8 @@ bool leases_answer(struct cluster *c, const struct seat_message *m, struct seat_
         if (m->type == SEAT_RENEW) {
             reply.type = SEAT_RENEWED;
             reply.marks = seat_renew(&l->seat, m->asker, m->marks, now) ? m->marks : 0;
+        } else if (m->type == SEAT_ASK) {
+            seat_is_back(&l->seat, m->asker, now);
         }
         break;
     }

@@ -96,6 +96,19 @@ static void look_at_clock(struct seat *s, int64_t now)
     s->latest_us = now;
 }
 
+void seat_is_back(struct seat *s, uint64_t asker, int64_t now)
+{
+    look_at_clock(s, now);
+    for (unsigned g = 0; now + s->lease_us < s->held_until_us && g < s->granules; g++) {
+        struct seat_entry *e = &s->entries[g];
+
+        if (e->held && ((e->holder ^ asker) & SEAT_NODE_BITS) == 0) {
+            e->held = false;
+            e->until_us = now + s->lease_us;
+        }
+    }
+}
+
 static bool has_copies(const struct seat_entry *e, const struct seat_question *q)
 {
     return q->copied.number > 0 && lineage_compare(&q->copied, &e->lineage) == 0;

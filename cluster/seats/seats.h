@@ -126,6 +126,13 @@ void seat_recall(struct seat *, unsigned granule, const struct seat_kept *kept, 
 /* Reports that some node serves the granule now, so no node has to wait for a saved one. */
 void seat_is_served(struct seat *, unsigned granule);
 
+/* The names of all processes of one node have the same upper half. */
+#define SEAT_NODE_BITS (UINT64_MAX << 32)
+
+/* Reports that this process asks for granules. It then also asks for all that it has saved. So those that are
+ * held for its node stay so only for the time of a lease, in case some of its questions are lost. */
+void seat_is_back(struct seat *, uint64_t asker, int64_t now_us);
+
 /* Reports that no process had a grant from this voter before this time. So the voter can answer from then
  * on. This has no effect if the voter was started later. */
 void seat_opens(struct seat *, int64_t at_us);

@@ -32,7 +32,7 @@
 
 /* Values that are the same for all granules. */
 struct tenure_terms {
-    uint64_t self;  /* random number that this process chose when it started; not 0 */
+    uint64_t self;  /* the name that this process chose when it started (SEAT_NODE_BITS); not 0 */
     unsigned seats; /* number of voters: 1 to VOTERS_MAX */
     struct voter_sets sets;
     int64_t span_us; /* see tenure_span() */

@@ -30,6 +30,7 @@ class Cluster:
         self.processes = {}    # of each node that runs: its number in the world, and the real process
         self.stopping = set()  # the nodes that have got SIGTERM
         self.exits = []        # the node and the exit code of each process that has ended, and whether it was told to
+        self.has_replaced = False
         ctypes.CDLL(None).personality(NO_RANDOM_ADDRESSES)
         # A node dies with the thread that has started it, so that none is left if the driver is killed.
         self.parent = concurrent.futures.ThreadPoolExecutor(1)
@@ -108,6 +109,7 @@ class Cluster:
         disk.cut_power(self.folder, dice)
 
     def replace_machine(self, k):
+        self.has_replaced = True
         for name in os.listdir(self.folder):
             if name.startswith(("state.%d" % k, "items.%d" % k)):
                 os.remove(os.path.join(self.folder, name))
@@ -135,6 +137,10 @@ class Cluster:
         """Returns true if some node reaches no majority of the voters."""
         return any(0 < int(figures.get("seats", 0)) >= 2 * int(figures["seats_answering"])
                    for figures in map(self.figures, self.serving()))
+
+    def lack_former_member(self):
+        """Returns true if some node has run before, but does not serve now, or has lost its id."""
+        return self.has_replaced or any(os.path.exists(self.log(k)) for k in set(self.places) - set(self.serving()))
 
     def serve_all(self):
         return sum(int(figures.get("granules_held", 0)) for figures in map(self.figures, self.serving())) >= 1024

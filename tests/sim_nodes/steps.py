@@ -137,13 +137,14 @@ class Weather:
                 machine.Thread(self.await_seed).start()
 
     def await_saved(self):
-        """KNOWN: voters that start from their save-files reserve slots for the nodes that had them. If a fault has cost such
-        a node its items, nobody asks for the slots, and they are not served until the reservation ends."""
-        begin = now()
-        while now() < begin + RESERVED * self.plan.options.get("cluster-lease-ms", 2000) / 1000:
+        """Voters that start from their save-files reserve slots for the nodes that had them. They cannot know whether an
+        absent node will bring its items, so its slots are not served until it is back or the reservation ends."""
+        begin, lease = now(), self.plan.options.get("cluster-lease-ms", 2000) / 1000
+        while now() < begin + RESERVED * lease:
             sleep(1)
-            if any(time[1] > begin and time not in self.outages for time in self.faulty) and not self.nodes.serve_all():
-                self.faulty.append([now() - 1, now() + 2])
+            has_fault = any(time[1] > begin and time not in self.outages for time in self.faulty)
+            if has_fault and self.nodes.lack_former_member() and not self.nodes.serve_all():
+                self.faulty.append([now() - 1, now() + 2 + 2 * lease])
 
     def runs_seed(self):
         return any(k in self.nodes.seeds for k in self.nodes.serving())
