@@ -89,10 +89,11 @@ enum peer_knows {
     PEER_KNOWS_NEWEST = 8,        /* a COPY costs little if there are no new items */
     PEER_KNOWS_TEXT_BUNDLES = 16, /* a BUNDLE may contain memcached's `get` */
     /* These three came with one version, so they share a bit. */
-    PEER_KNOWS_FOLLOWS = 32, /* it obeys PEER_FOLLOWS */
-    PEER_KNOWS_RULES = 32,   /* the message RULES */
-    PEER_KNOWS_SCANS = 32,   /* its SCAN includes its keys that the joint node has */
-    PEER_KNOWS_MOVES = 64,   /* the message MOVE, and a BATCH that lists only lasting items */
+    PEER_KNOWS_FOLLOWS = 32,     /* it obeys PEER_FOLLOWS */
+    PEER_KNOWS_RULES = 32,       /* the message RULES */
+    PEER_KNOWS_SCANS = 32,       /* its SCAN includes its keys that the joint node has */
+    PEER_KNOWS_MOVES = 64,       /* the message MOVE, and a BATCH that lists only lasting items */
+    PEER_KNOWS_PROTECTION = 128, /* the message PROTECTION */
     PEER_KNOWS_IN_ANSWER = 255,
     PEER_KNOWS_FLAGS = 1 << 8, /* all PEER_FLAGS */
     PEER_KNOWS_LOANS = 1 << 9,

@@ -18,6 +18,7 @@
 #include "server/push/slow_job.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/queue.h"
+#include "server/nodes/remote/ask/protection_news.h"
 #include "server/nodes/remote/ask/rule_news.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
@@ -193,6 +194,7 @@ static void after_routes(struct server *server, const struct routes *before, con
         return;
     lost_slots(server, before, now);
     joint_follow(server, before, now);
+    protection_news_follow(server, before, now);
 }
 
 static bool may_go(struct server *server, bool *granules, bool closed)
@@ -248,6 +250,7 @@ const struct hooks hooks = {
     .copied_percent = standby_percent,
     .trace = trace_run,
     .tell_others = everywhere_tell,
+    .writes_state = protection_news_state,
     .tell_rules = rule_news_tell,
     .answers_elsewhere = several_nodes_replied,
     .put_answers_before = several_nodes_put_before,

@@ -55,6 +55,7 @@
 #include "server/net/file_limit.h"
 #include "server/net/listener.h"
 #include "server/net/memory.h"
+#include "server/nodes/remote/ask/protection_news.h"
 #include "server/nodes/remote/ask/rule_news.h"
 #include "server/origin/origins.h"
 #include "server/pack/pack.h"
@@ -328,6 +329,7 @@ static bool build(struct server *server, char *err, size_t err_len)
            open_herd(server, err, err_len) && (server->tracking = tracking_new(server)) != NULL &&
            open_pubsub(server) && (server->key_rules = key_rules_new(&server->options)) != NULL &&
            (server->rule_news = rule_news_new()) != NULL && (server->monitors = monitors_new()) != NULL &&
+           (server->protection_news = protection_news_new(workers)) != NULL &&
            (server->registry = clients_new()) != NULL &&
            (server->address_limit = address_limit_new()) != NULL &&
            (server->history = history_new()) != NULL && open_slow_requests(server, err, err_len) &&
@@ -400,6 +402,7 @@ void server_free(struct server **server)
     pubsub_free(&s->pubsub);
     event_wishes_free(&s->event_wishes);
     rule_news_free(&s->rule_news);
+    protection_news_free(&s->protection_news);
     sentinel_free(&s->sentinel);
     key_rules_free(&s->key_rules);
     monitors_free(&s->monitors);

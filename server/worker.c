@@ -14,6 +14,7 @@
 #include "server/base/process/supervisor.h"
 #include "server/client/figures/slow_requests.h"
 #include "server/client/login/address_limit.h"
+#include "server/command/admission/kept_writes.h"
 #include "server/command/collection/timed.h"
 #include "server/command/users/user_files.h"
 #include "server/journal/copy_check.h"
@@ -34,6 +35,7 @@
 #include "server/push/moving.h"
 #include "server/push/push.h"
 #include "server/nodes/remote/ask/event_news.h"
+#include "server/nodes/remote/ask/protection_news.h"
 #include "server/nodes/remote/ask/rule_news.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/request/parse.h"
@@ -462,9 +464,13 @@ static void check_all(const struct worker *w)
 static void turn(struct worker *w, int n)
 {
     withheld_note_seen(&w->exec, NULL);
+    if (__builtin_expect(w->server->standby != NULL, 0))
+        heir_update_mode(w->server, w->steady);
     loop_run(w->loop, n);
     if (w->shaking != NULL)
         handshakes_run(w);
+    if (__builtin_expect(w->server->standby != NULL, 0))
+        protection_news_turn(w);
     speak_unasked(w);
     close_killed(w);
     shed_if_told(w);

@@ -12,8 +12,6 @@
 #include "server/base/process/file_beside.h"
 
 enum {
-    BACKLOG_MAX = 64 << 20,
-    BACKLOG_PART = 16,   /* of maxmemory, if that is less */
     WAITERS_MAX = 65536, /* more clients have to look by themselves */
 };
 
@@ -134,13 +132,6 @@ static void on_news(void *arg)
     pthread_cond_signal(&a->appender.wakes); /* without the lock, which the appender needs at once */
 }
 
-uint64_t aof_backlog_max(const struct aof *a)
-{
-    uint64_t most = server_at_most(a->server, BACKLOG_MAX, BACKLOG_PART);
-
-    return most > JOURNAL_FRAME_BYTES ? most : JOURNAL_FRAME_BYTES;
-}
-
 /* Writes also wait for a new file, because its frames pin the large values that they replace. They do so long
  * before the reader fails. But a single request, for example SWAPDB, can change all kept
  * keys. */
@@ -148,7 +139,8 @@ struct journal_reader *aof_subscribe(struct aof *a, bool walks)
 {
     struct journal_wish wish = {.walks = walks,
                                 .slows_writes = true,
-                                .backlog_max = 2 * aof_backlog_max(a) + store_keep_max(a->server->store),
+                                .backlog_max = 2 * journal_backlog_max(a->server->journal) +
+                                               store_keep_max(a->server->store),
                                 .wake = on_news,
                                 .arg = a};
 
@@ -341,8 +333,10 @@ static enum aof_room room_now(const struct aof *a)
 {
     if (failure_of(a)[0] != '\0')
         return AOF_UNUSABLE;
-    return a->holds_all_writes || journal_backlog(a->server->journal) > aof_backlog_max(a) ? AOF_BEHIND
-                                                                                           : AOF_HAS_ROOM;
+    return a->holds_all_writes ||
+                   journal_backlog(a->server->journal) > journal_backlog_max(a->server->journal)
+               ? AOF_BEHIND
+               : AOF_HAS_ROOM;
 }
 
 void aof_update_mode(struct aof *a)
@@ -358,7 +352,7 @@ void aof_note_waiting(struct aof *a, bool is_crowded)
 {
     if (is_crowded && !atomic_load_explicit(&a->is_crowded, memory_order_relaxed))
         atomic_store_explicit(&a->is_crowded, true, memory_order_relaxed);
-    if (journal_backlog(a->server->journal) <= aof_backlog_max(a))
+    if (journal_backlog(a->server->journal) <= journal_backlog_max(a->server->journal))
         return;
     LOCKED(&a->lock);
     aof_update_mode(a);

@@ -4,7 +4,7 @@
  * 1. A group is settled when it is in the file; with `appendfsync always`, when the file is synced. Replies
  * wait for this (net/withheld.h). No worker waits for the disk.
  * 2. Space is reserved ahead. If there is none, writes of kept keys are refused before they run
- *    (command/admission/disk_admission.h).
+ *    (command/admission/kept_writes.h).
  * 3. After a failed write or sync, nothing is settled until a new file is complete.
  * 4. A new file is another reader, with a walk. It replaces the old file when it has all that this one has.
  * 5. A file that does not get the changes any more is renamed first, so that no start finds its old values.

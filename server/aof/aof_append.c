@@ -61,7 +61,8 @@ static int allocate(int fd, uint64_t from, uint64_t to)
 /* Reserves room for all that may wait for the file, and a little more, so that this is seldom needed. */
 static void reserve(struct aof *a)
 {
-    uint64_t size = a->file.writer.size, ahead = aof_backlog_max(a), end = size + ahead + ahead / 8;
+    uint64_t size = a->file.writer.size, ahead = journal_backlog_max(a->server->journal),
+             end = size + ahead + ahead / 8;
     int error = 0;
 
     if (a->reserved < size)

@@ -85,8 +85,6 @@ static inline int64_t aof_now_ms(void)
 struct journal_reader *aof_subscribe(struct aof *aof, bool walks);
 /* Wakes the workers whose replies wait, and the clients of aof_wake_later(). */
 void aof_wake_clients(struct aof *aof);
-/* Returns how many bytes may wait for the file before writes wait. */
-uint64_t aof_backlog_max(const struct aof *aof);
 
 /* ---- aof_append.c and aof_keep.c ---- */
 

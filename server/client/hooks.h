@@ -81,6 +81,13 @@ enum joint_bring {
     JOINT_REFUSED       /* only keys of this node can be used */
 };
 
+/* Whether a client's writes of kept keys would survive a crash. */
+enum writes_state {
+    WRITES_PROTECTED,
+    WRITES_UNKNOWN, /* not yet; the client is woken if there is news */
+    WRITES_IN_DOUBT /* a failure may have lost some, so no waiting helps */
+};
+
 struct hooks {
     /* ---- net/: connections ---- */
     enum dispatch_status (*dispatch)(struct worker *worker, struct dispatch_input *in);
@@ -127,6 +134,8 @@ struct hooks {
     void (*after_drop)(struct server *server, const struct group_drop *drop);
     /* Sends a PUBLISH to the other nodes. */
     void (*tell_others)(struct exec *x, const struct request *rq);
+    /* For WAIT, only with standby. `waits`: the request will wait if the result is WRITES_UNKNOWN. */
+    enum writes_state (*writes_state)(struct exec *x, bool waits);
     /* Tells the other nodes that this CONFIG SET has changed rules about keys. */
     void (*tell_rules)(struct exec *x, const struct request *rq);
     /* These three are for requests with several keys, some of which other nodes serve (x->gathered is set).

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "cluster/address.h"
+#include "server/base/clock.h"
 
 struct server;
 
@@ -29,10 +30,21 @@ enum protection_gap {
 #undef X
 };
 
+/* The word for INFO and the log. */
+const char *protection_word(enum protection_gap gap);
+/* The sentence for operators, without a full stop. */
+const char *protection_sentence(enum protection_gap gap);
+
 struct protection {
     enum protection_gap gap;
-    int64_t since_ms;            /* on the steady clock: when `gap` last became GAP_NONE, or stopped being it */
+    int64_t since_ms; /* on the steady clock: when `gap` last became GAP_NONE, or stopped being it */
     char heir[ADDRESS_TEXT_MAX]; /* its address for redis clients; empty: there is none */
 };
+
+/* Returns for how long the kept keys have been protected, or unprotected. */
+static inline uint64_t protection_age_ms(const struct protection *p, instant steady)
+{
+    return steady.ms > p->since_ms ? (uint64_t)(steady.ms - p->since_ms) : 0;
+}
 
 #endif

@@ -43,7 +43,8 @@ enum server_mode {
     SERVER_BUSY = 1 << 22,
     SERVER_USERS = 1 << 23,    /* the rights of users have changed; session_user.h */
     SERVER_HOT_KEYS = 1 << 24, /* the cost of each request is added to its keys; figures/hot_keys.h */
-    SERVER_DISK = 1 << 25,     /* the journal's file cannot take all writes now; admission/disk_admission.h */
+    SERVER_DISK = 1 << 25,     /* the journal's file cannot take all writes now; admission/kept_writes.h */
+    SERVER_HEIR = 1 << 26,     /* the same for the heir */
 };
 
 /* How far a client can be trusted because of the way it is connected. */
@@ -215,8 +216,15 @@ struct session {
     uint64_t position;                    /* how many bytes from the client have been processed */
     uint64_t journal_seen;    /* the last group of the journal that its replies depend on; net/withheld.h */
     uint64_t journal_awaited; /* the group for whose sync WAITAOF waits */
-    struct queue *queue;      /* requests that other nodes execute; remote/ask/queue.h */
-    size_t asks_bytes;        /* the memory of all its questions to other nodes, with their replies */
+    /* Its writes at other nodes since its last WAIT; remote/ask/protection_news.h */
+    struct unconfirmed_writes {
+        uint64_t nodes;    /* a bit for each of these nodes; several nodes may share one */
+        instant since;     /* when the first of these writes was sent */
+        uint64_t question; /* while WAIT waits: the number of the last question before it began */
+        uint64_t doubted;  /* journal_seen + 1 when the last WAIT found writes in doubt; otherwise 0 */
+    } unconfirmed;
+    struct queue *queue; /* requests that other nodes execute; remote/ask/queue.h */
+    size_t asks_bytes;   /* the memory of all its questions to other nodes, with their replies */
     /* For ask_is_in_vain(): `bytes_in` when a request last waited in vain, and until when new ones do not
      * wait. */
     uint64_t vain_bytes;

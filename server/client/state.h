@@ -171,7 +171,9 @@ struct server {
     struct event_wishes *event_wishes;
     struct key_rules *key_rules;
     struct rule_news *rule_news;
-    struct sentinel *sentinel;   /* NULL without sentinel-port */
+    struct protection_news *protection_news; /* for WAIT */
+    _Atomic int64_t heir_looked_ms;          /* when SERVER_HEIR was last updated, on the steady clock */
+    struct sentinel *sentinel;               /* NULL without sentinel-port */
     _Atomic uint64_t event_news; /* the version that the other nodes have; remote/ask/event_news.c */
     struct tracking *tracking;
     struct monitors *monitors;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "server/client/clients.h"
+#include "server/client/hooks.h"
 #include "server/client/pause.h"
 #include "server/client/state.h"
 #include "server/command/handlers.h"
@@ -405,8 +406,41 @@ static void wait_for_disk(struct exec *x, span timeout)
     x->session->waits_by_wish = true;
 }
 
-/* Corral has no replicas, so a wait for them always ends with the timeout. `at` is the argument with their
- * number. */
+static void wait_for_replicas(struct exec *x, span timeout, instant look)
+{
+    exec_park_look(x, timeout, look);
+    x->session->waits_for = "replicas";
+    x->session->waits_by_wish = true;
+}
+
+/* Other keys get their copies in the background, so WAIT can promise nothing about them. */
+static bool replicates_kept_keys(const struct exec *x)
+{
+    if (x->server->standby == NULL)
+        return false;
+    LOCKED(&x->server->options_lock);
+    return x->options->keep[0] != '\0';
+}
+
+/* WAIT with standby. If the writes are in doubt, it waits in vain, but not for ever. */
+static void wait_for_heirs(struct exec *x, int64_t replicas, span timeout, bool may_wait)
+{
+    enum { LOOK_MS = 50 };
+    struct session *s = x->session;
+    bool waits = may_wait && replicas > 0;
+    enum writes_state state = hooks.writes_state(x, waits);
+
+    if (waits && (state == WRITES_IN_DOUBT ? timeout.ms > 0 : state == WRITES_UNKNOWN || replicas > 1)) {
+        wait_for_replicas(x, timeout, after(x->steady, (span){LOOK_MS}));
+        return;
+    }
+    if (state != WRITES_UNKNOWN)
+        s->unconfirmed =
+            (struct unconfirmed_writes){.doubted = state == WRITES_IN_DOUBT ? s->journal_seen + 1 : 0};
+    reply_integer(x, state == WRITES_PROTECTED);
+}
+
+/* `at` is the argument with the number of replicas. An heir has no file, so it never counts for WAITAOF. */
 static void wait_for_copies(struct exec *x, const struct request *rq, uint32_t at, bool wants_disk)
 {
     bool may_wait = exec_outcome(x) != PARK_TIMED_OUT && exec_may_park(x), on_disk;
@@ -424,10 +458,10 @@ static void wait_for_copies(struct exec *x, const struct request *rq, uint32_t a
         reply_error(x, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
     } else if (wants_disk && !on_disk && may_wait) {
         wait_for_disk(x, timeout);
+    } else if (at == 1 && replicates_kept_keys(x)) {
+        wait_for_heirs(x, replicas, timeout, may_wait);
     } else if (replicas > 0 && may_wait) {
-        exec_park(x, timeout);
-        x->session->waits_for = "replicas";
-        x->session->waits_by_wish = true;
+        wait_for_replicas(x, timeout, (instant){0});
     } else {
         if (at == 2) { /* WAITAOF */
             reply_array(x, 2);

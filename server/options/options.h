@@ -77,6 +77,7 @@ struct options {
     bool file_has_secret;
     /* Why appendonly is off, although the configuration with accept-redis-conf has asked for it; or NULL. */
     const char *appendonly_ignored;
+    bool min_replicas_ignored; /* the same has happened to min-replicas-to-write */
     /* The `user` lines of the file, with OPTION_USERS_BETWEEN between their words. NULL: none. */
     char *users;
     /* Names of options that belong to modules of redis, with commas between them. NULL: none. */
@@ -203,6 +204,8 @@ bool options_have_secret(const struct options *o);
 const char *options_relative_path(const struct options *o);
 /* Returns why appendonly cannot be on with the other options, or NULL. */
 const char *options_against_appendonly(const struct options *o);
+/* Returns why min-replicas-to-write cannot have its value, or NULL. */
+const char *options_against_min_replicas(const struct options *o);
 /* Returns a text for the log that follows the value of an option. It says if the option has no effect here,
  * if Corral cannot keep what it promises, or if another value is used. Otherwise the text is empty. */
 const char *options_effect(const struct options *o, const char *name);

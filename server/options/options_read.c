@@ -240,9 +240,27 @@ static bool check_appendonly(struct reading *r)
     return true;
 }
 
+static bool check_min_replicas(struct reading *r)
+{
+    const char *why = options_against_min_replicas(r->o);
+
+    if (why == NULL)
+        return true;
+    if (!r->o->accept_redis_conf) {
+        option_say(r->err,
+                   "'min-replicas-to-write' cannot be '%d': %s. With accept-redis-conf, the node starts "
+                   "without it",
+                   r->o->min_replicas_to_write, why);
+        return false;
+    }
+    r->o->min_replicas_to_write = 0;
+    r->o->min_replicas_ignored = true;
+    return true;
+}
+
 static bool finish(struct reading *r, bool good)
 {
-    good = good && check_promises(r) && check_appendonly(r);
+    good = good && check_promises(r) && check_appendonly(r) && check_min_replicas(r);
     for (size_t i = 0; i < OPTIONS_REDIS; i++)
         free(r->where[i]);
     return good;

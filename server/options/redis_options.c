@@ -128,6 +128,16 @@ const char *options_against_appendonly(const struct options *o)
     return NULL;
 }
 
+const char *options_against_min_replicas(const struct options *o)
+{
+    if (o->min_replicas_to_write > 1)
+        return "a node has at most one replica";
+    if (o->min_replicas_to_write == 1 &&
+        (!o->cluster_enabled || o->standby[0] == '\0' || strcmp(o->standby, "no") == 0))
+        return "only nodes of a cluster with the option standby have a replica";
+    return NULL;
+}
+
 bool redis_options_given(const struct options *o)
 {
     for (size_t i = OPTIONS_OWN; i < OPTION_ROWS; i++) {
@@ -283,6 +293,8 @@ void options_log_redis(const struct options *o)
         add_name(&promised, "appendonly");
         log_event(LOG_LEVEL_WARNING, "appendonly_ignored", "reason=\"%s\"", o->appendonly_ignored);
     }
+    if (o->min_replicas_ignored)
+        add_name(&promised, "min-replicas-to-write");
     log_names(LOG_LEVEL_NOTICE, "redis_options_idle", &idle, "these options of redis have no effect here");
     log_names(LOG_LEVEL_WARNING, "redis_options_not_kept", &promised,
               "Corral does not do what these options promise; it has started because of accept-redis-conf");

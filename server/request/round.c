@@ -6,6 +6,7 @@
 #include "server/herd/protect.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/protection_news.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/request/stages.h"
@@ -240,6 +241,8 @@ static bool send(struct round *r, const struct entry *e, const struct key *key, 
         before->next_of_key = (uint8_t)(f - before);
     if (!bundled)
         return send_alone(r, f, e, key, before) && !kind->blocks;
+    if (f->writes && x->server->standby != NULL)
+        protection_news_note_write(x, node);
     if (a->users == 1)
         r->bundles[r->bundles_len++] = a;
     return true;

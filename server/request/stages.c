@@ -10,7 +10,7 @@
 #include "server/client/pause.h"
 #include "server/client/scripts.h"
 #include "server/client/transaction.h"
-#include "server/command/admission/disk_admission.h"
+#include "server/command/admission/kept_writes.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/refuse.h"
 #include "server/command/run.h"
@@ -24,6 +24,7 @@
 #include "server/push/monitor.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/forward.h"
+#include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/ask/tracked.h"
@@ -254,6 +255,22 @@ static enum verdict check_disk(struct passage *p)
     return DONE;
 }
 
+static bool is_kept_here(const struct exec *x, struct slice name)
+{
+    return store_keeps(x->store, x->db, name) && keys_holder(x->worker, x->db, name) == ROUTE_HERE;
+}
+
+/* If other nodes have begun to execute the request, it is too late to refuse it. */
+static enum verdict check_heir(struct passage *p)
+{
+    if (p->x->worker->routes.routes == NULL || stands(p) != ELSEWHERE_NOT ||
+        heir_admits(p->x, p->e->command, &p->e->request, is_kept_here))
+        return GO_ON;
+    if (p->x->session->parked == PARK_NOT)
+        refused(p);
+    return DONE;
+}
+
 /* Makes the plan. If several nodes execute the request, e->request is the part for this node afterwards. */
 static enum verdict find_nodes(struct passage *p)
 {
@@ -342,6 +359,7 @@ static const struct stage {
     {SESSION_SUBSCRIBED | SESSION_MONITOR | SESSION_DEBUGS, false, check_session, "check_session", "allowed"},
     {SERVER_PAUSED, true, hold_back, "hold_back", "CLIENT PAUSE does not delay this request"},
     {SERVER_DISK, false, check_disk, "check_disk", "the journal's file does not delay this request"},
+    {SERVER_HEIR, false, check_heir, "check_heir", "the heir does not delay this request"},
     {SERVER_CLUSTER, false, find_nodes, "find_nodes", NULL},
     {SESSION_MULTI, false, queue, "queue", "not queued"},
     {SERVER_CLUSTER, false, pass_on, "pass_on", "not forwarded"},

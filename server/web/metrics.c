@@ -12,6 +12,8 @@
 #include "server/command/operator/why.h"
 #include "server/client/figures/slow_requests.h"
 #include "server/client/figures/statistics.h"
+#include "server/client/hooks.h"
+#include "server/client/protection.h"
 #include "server/nodes/control/cluster_report.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
@@ -514,6 +516,21 @@ static void journal_file(struct server *server, struct out *to)
           (double)r.compaction_failures);
 }
 
+static void protection(struct server *server, struct out *to)
+{
+    struct protection p;
+
+    if (server->standby == NULL)
+        return;
+    hooks.protection(server, &p);
+    gauge(to, "kept_protected", "1 if a crash of this node would lose no change of a kept key, otherwise 0.",
+          p.gap == GAP_NONE);
+    head(to, "kept_unprotected_seconds", "gauge",
+         "For how long the kept keys have been unprotected. The label is the present reason, or none.");
+    say(to, "corral_kept_unprotected_seconds{reason=\"%s\"} %.3f\n", protection_word(p.gap),
+        p.gap == GAP_NONE ? 0 : (double)protection_age_ms(&p, clock_steady()) / 1000);
+}
+
 void metrics_write(struct server *server, struct out *to)
 {
     struct counters c;
@@ -523,6 +540,7 @@ void metrics_write(struct server *server, struct out *to)
     certificate(server, to);
     memory(server, to);
     journal_file(server, to);
+    protection(server, to);
     clients(server, to);
     commands(server, to);
     errors(server, to);

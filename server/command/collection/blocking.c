@@ -1,5 +1,5 @@
 /* blocking.c - BLPOP, BLMOVE, BZPOPMIN and similar commands: they wait if there is no element to remove. */
-#include "server/command/admission/disk_admission.h"
+#include "server/command/admission/kept_writes.h"
 #include "server/command/collection/blocking.h"
 
 #include <math.h>

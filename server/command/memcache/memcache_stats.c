@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #include "server/client/figures/statistics.h"
+#include "server/client/hooks.h"
+#include "server/client/protection.h"
 #include "server/client/login/memcache_auth.h"
 #include "server/client/state.h"
 #include "server/command/memcache/memcache.h"
@@ -321,9 +323,14 @@ static void cluster(const struct stats_reply *to, const struct counters *c)
 {
     struct cluster_figure figures[CLUSTER_FIGURES_MAX];
     size_t n = cluster_figures(to->x->server, c, figures);
+    struct protection p;
 
-    if (n > 0)
-        stat_text(to, "state", cluster_is_whole(to->x->server) ? "ok" : "fail");
+    if (n == 0)
+        return;
+    hooks.protection(to->x->server, &p);
+    stat_text(to, "state", cluster_is_whole(to->x->server) ? "ok" : "fail");
+    stat_text(to, "kept_protected", p.gap == GAP_NONE ? "yes" : "no");
+    stat_text(to, "kept_unprotected_reason", protection_word(p.gap));
     for (size_t i = 0; i < n; i++)
         stat_number(to, figures[i].name, figures[i].value);
 }

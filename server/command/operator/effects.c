@@ -63,6 +63,17 @@ static const char *apply_packing(struct server *server)
     return store_set_packing(server->store, (enum store_packing)server->options.pack, &why) ? NULL : why;
 }
 
+/* With accept-redis-conf, a value that Corral cannot keep is ignored, as it is at the start. */
+static const char *apply_min_replicas(struct options *o)
+{
+    const char *why = options_against_min_replicas(o);
+
+    if (why == NULL || !o->accept_redis_conf)
+        return why;
+    __atomic_store_n(&o->min_replicas_to_write, 0, __ATOMIC_RELAXED);
+    return NULL;
+}
+
 const char *server_apply_option(struct server *server, const char *name)
 {
     struct options *o = &server->options;
@@ -77,6 +88,8 @@ const char *server_apply_option(struct server *server, const char *name)
         return aof_apply(server->aof);
     if (strcmp(name, "keep") == 0 || strcmp(name, "keep-memory") == 0)
         return databases_keep(server);
+    if (strcmp(name, "min-replicas-to-write") == 0)
+        return apply_min_replicas(o);
     if (strcmp(name, "wtinylfu-doorkeeper") == 0)
         return strcmp(o->maxmemory_policy, "allkeys-wtinylfu") == 0 ? apply_policy(server) : NULL;
     if (strcmp(name, "mrc-enabled") == 0 || strcmp(name, "shadow-items") == 0)

@@ -12,7 +12,9 @@
 #include "server/client/blocked_pops.h"
 #include "server/client/figures/slow_requests.h"
 #include "server/client/figures/statistics.h"
+#include "server/client/hooks.h"
 #include "server/client/libraries.h"
+#include "server/client/protection.h"
 #include "server/client/scripts.h"
 #include "server/client/state.h"
 #include "server/command/appearance.h"
@@ -447,6 +449,17 @@ static void info_replica(struct info *info)
                     "slave_repl_offset:0 slave_priority:100 slave_read_only:0");
 }
 
+static void info_protection(struct info *info)
+{
+    struct protection p;
+
+    hooks.protection(info->server, &p);
+    line(info, "kept_protected:%s", p.gap == GAP_NONE ? "yes" : "no");
+    line(info, "kept_unprotected_reason:%s", protection_word(p.gap));
+    number(info, "kept_protected_changed_seconds_ago", protection_age_ms(&p, info->x->steady) / 1000);
+    line(info, "kept_heir:%s", p.heir);
+}
+
 static void info_replication(struct info *info)
 {
     if (info->x->session->role == ROLE_REPLICA)
@@ -458,6 +471,7 @@ static void info_replication(struct info *info)
                     "master_failover_state:no-failover master_repl_offset:0 second_repl_offset:-1 "
                     "repl_backlog_active:0 repl_backlog_size:0 "
                     "repl_backlog_first_byte_offset:0 repl_backlog_histlen:0");
+    info_protection(info);
 }
 
 static void info_cpu(struct info *info)

@@ -180,6 +180,14 @@ uint64_t journal_backlog(const struct journal *j)
     return atomic_load_explicit(&j->backlog, memory_order_relaxed);
 }
 
+uint64_t journal_backlog_max(const struct journal *j)
+{
+    enum { BACKLOG_MAX = 64 << 20, BACKLOG_PART = 16 /* of maxmemory, if that is less */ };
+    uint64_t most = server_at_most(j->server, BACKLOG_MAX, BACKLOG_PART);
+
+    return most > JOURNAL_FRAME_BYTES ? most : JOURNAL_FRAME_BYTES;
+}
+
 uint64_t journal_take_seen(struct exec *x)
 {
     struct keep_notes *notes = store_keep_notes(x->local);

@@ -95,6 +95,8 @@ uint64_t journal_last(const struct journal *journal);
 uint64_t journal_settled(const struct journal *journal);
 /* Returns how many bytes of groups, with their large values, the slowest bound reader has not confirmed. */
 uint64_t journal_backlog(const struct journal *journal);
+/* Returns the backlog above which writes of kept keys wait. It takes no lock, either. */
+uint64_t journal_backlog_max(const struct journal *journal);
 
 /* Returns the number of the last group that this worker has made, or whose keys it has read, since it last
  * called this function. Replies must not be sent before that group is settled. Returns 0 if there is none. A

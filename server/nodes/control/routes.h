@@ -65,6 +65,12 @@ static inline bool routes_are_void(const struct server *server, const struct rou
 /* Writes the address of a node for redis clients, for example "10.0.0.1:6379". */
 void routes_address(const struct view_member *member, char text[ADDRESS_TEXT_MAX]);
 
+/* Returns a number that changes when the node gets a new process. */
+static inline uint64_t routes_boots(const struct view_member *member)
+{
+    return member->incarnation >> 16;
+}
+
 /* Returns true if there are other nodes in the cluster. It is then described by addresses on which all
  * nodes agree. */
 static inline bool routes_of_several(const struct routes *r)

@@ -5,6 +5,7 @@
 #include "server/nodes/near/joined.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/protection_news.h"
 #include "server/nodes/remote/ask/wait_left.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
@@ -252,10 +253,18 @@ static bool is_ready(struct exec *x, const struct command *command, struct reque
     CHECK_UNREACHABLE();
 }
 
+static bool writes_at_several(const struct entry *e, enum plan_where where)
+{
+    return where == PLAN_SPLIT || ((where == PLAN_PARTS || where == PLAN_ALL) &&
+                                   (command_flags(e->command, &e->request) & CMD_WRITE));
+}
+
 bool plan_begin(struct exec *x, struct entry *e, struct request **rq, struct plan *plan)
 {
     CHECK(x->gathered == NULL);
     *plan = choose(x, e);
+    if (x->server->standby != NULL && writes_at_several(e, plan->where))
+        protection_news_note_write(x, NOBODY);
     if (is_ready(x, e->command, rq, plan->where))
         return true;
     if (x->session->parked == PARK_NOT) /* the request was answered */

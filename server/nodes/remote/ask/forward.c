@@ -11,6 +11,7 @@
 #include "server/net/conn.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/protection_news.h"
 #include "server/nodes/remote/ask/script_text.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/ask/wait_left.h"
@@ -111,6 +112,8 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
         rq = script_text_begin(&text, x->server, e->command, rq);
     if (blocks)
         rq = wait_left_begin(&left, x, f, e);
+    if (x->server->standby != NULL && (flags_of(e) & CMD_WRITE))
+        protection_news_note_write(x, f->of_one_key && !a->through ? node : NOBODY);
     ask_sent(x, a, node,
              is_transaction(e) ? call_transaction(x, node, &o) : call_begin(x->worker, node, rq, &o));
     if (a->with_text)

@@ -53,11 +53,6 @@ struct rule_news *rule_news_new(void)
 
 /* ---- peers ---- */
 
-static uint64_t boots_of(const struct view_member *m)
-{
-    return m->incarnation >> 16;
-}
-
 static struct peer *find(const struct rule_news *n, const struct node_id *id)
 {
     struct peer *p;
@@ -83,7 +78,7 @@ static void forget_gone(struct rule_news *n, const struct view *view)
         uint16_t member = view != NULL ? view_find(view, &p->id) : NOBODY;
 
         next = p->hh.next;
-        if (member != NOBODY && view_lives(view, member) && boots_of(&view->members[member]) == p->boots)
+        if (member != NOBODY && view_lives(view, member) && routes_boots(&view->members[member]) == p->boots)
             continue;
         HASH_DEL(n->peers, p);
         free(p);
@@ -109,7 +104,7 @@ static struct peer *find_or_add(struct rule_news *n, const struct view_member *m
 
     if (p != NULL || (p = malloc(sizeof *p)) == NULL)
         return p;
-    *p = (struct peer){.id = m->id, .boots = boots_of(m)};
+    *p = (struct peer){.id = m->id, .boots = routes_boots(m)};
     HASH_ADD(hh, n->peers, id, sizeof p->id, p);
     if (p->hh.tbl != NULL)
         return p;
@@ -127,7 +122,7 @@ static void note_rules(struct peer *p, const struct rules_summary *theirs)
 bool rule_news_has_compared(struct server *server, const struct view_member *m)
 {
     LOCKED(&server->rule_news->lock);
-    const struct peer *p = find_process(server->rule_news, &m->id, boots_of(m));
+    const struct peer *p = find_process(server->rule_news, &m->id, routes_boots(m));
 
     return p != NULL && (p->version == VERSION_OLD || p->told != 0);
 }
@@ -262,7 +257,7 @@ void rule_news_tick(struct worker *w)
 static bool is_new(struct rule_news *n, const struct view_member *m)
 {
     LOCKED(&n->lock);
-    const struct peer *p = find_process(n, &m->id, boots_of(m));
+    const struct peer *p = find_process(n, &m->id, routes_boots(m));
 
     return p != NULL && p->version == VERSION_NEW;
 }

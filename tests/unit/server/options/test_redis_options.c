@@ -161,8 +161,7 @@ static void a_broken_promise_is_refused_with_all_that_are(void **state)
     expect_load_error("port 1\nsave 900 1\nsave 300 10\n",
                       "2: 'save' cannot be '900 1 300 10': " REASON_SAVE);
     expect_load_error("min-replicas-to-write 1\nreplicaof 10.0.0.1 6379\nsave 60 1\n",
-                      "3: 'save' cannot be '60 1': " REASON_SAVE
-                      ". The same for replicaof, min-replicas-to-write");
+                      "3: 'save' cannot be '60 1': " REASON_SAVE ". The same for replicaof");
     begin_anew();
     assert_true(load("save 900 1\nsave \"\"\n")); /* the last line counts */
 }

@@ -1,0 +1,176 @@
+#include "server/command/admission/kept_writes.h"
+
+#include <stdio.h>
+
+#include "server/aof/aof.h"
+#include "server/client/hooks.h"
+#include "server/client/protection.h"
+#include "server/client/scripts.h"
+#include "server/client/state.h"
+#include "server/client/transaction.h"
+#include "server/command/refuse.h"
+#include "server/journal/core/journal.h"
+#include "server/push/park.h"
+
+/* ---- which requests are concerned ---- */
+
+static bool is_kept(const struct exec *x, struct slice name)
+{
+    return store_keeps(x->store, x->db, name);
+}
+
+static bool names_key(const struct exec *x, const struct command *command, const struct request *rq,
+                      key_counts *counts)
+{
+    struct key_words keys = command_keys(command, rq);
+    uint8_t room[COMMAND_KEY_ROOM];
+
+    for (uint32_t i = 0; i < keys_count(keys); i++) {
+        if (counts(x, command_key(command, rq, keys_word(keys, i), room)))
+            return true;
+    }
+    return false;
+}
+
+bool request_names_kept_key(const struct exec *x, const struct command *command, const struct request *rq)
+{
+    return names_key(x, command, rq, is_kept);
+}
+
+static bool is_concerned(const struct exec *x, const struct command *c, const struct request *rq,
+                         key_counts *counts)
+{
+    return (command_flags(c, rq) & CMD_WRITE) && !scripts_declare_no_writes(x->server, c, rq) &&
+           (counts == NULL || names_key(x, c, rq, counts));
+}
+
+/* If `counts` is NULL, each write counts. A transaction is looked at when EXEC comes. A request that already
+ * waits for an element has passed, and must keep its place in the queue. */
+static bool writes(const struct exec *x, const struct command *c, const struct request *rq,
+                   key_counts *counts)
+{
+    const struct transaction *t = x->session->transaction;
+
+    if (x->session->pop != NULL)
+        return false;
+    if (!(x->session->modes & SESSION_MULTI))
+        return is_concerned(x, c, rq, counts);
+    for (const struct queued *q = t != NULL && c->asks == ASK_BY_QUEUE ? t->first : NULL; q != NULL;
+         q = q->next) {
+        if (is_concerned(x, q->command, &q->request, counts))
+            return true;
+    }
+    return false;
+}
+
+static bool is_overdue(const struct exec *x)
+{
+    const struct session *s = x->session;
+
+    return s->outcome != PARK_FRESH && since(x->steady, s->parked_first).ms >= AOF_PATIENCE_MS;
+}
+
+static void refuse(struct exec *x, const struct request *rq, const char *code, const char *text)
+{
+    char words[64];
+
+    snprintf(words, sizeof words, "%s%s",
+             x->session->modes & SESSION_MULTI ? "EXECABORT Transaction discarded because of: " : "", code);
+    refuse_request(x, rq, words, text);
+}
+
+/* ---- the file ---- */
+
+static bool waits_for_disk(struct exec *x)
+{
+    enum { LOOK_MS = 100 }; /* for a request that nothing wakes */
+
+    if (is_overdue(x))
+        return false;
+    if (exec_outcome(x) == PARK_FRESH)
+        counter_add(x->counters, aof_writes_delayed, 1);
+    aof_wake_later(x->server->aof, x->session);
+    return exec_park_early(x, (span){0}, after(x->steady, (span){LOOK_MS}), "the-disk");
+}
+
+bool disk_admits(struct exec *x, const struct command *c, const struct request *rq)
+{
+    char reason[AOF_REASON_MAX], text[AOF_REASON_MAX + 40];
+    enum aof_room room;
+    bool all;
+
+    if (!writes(x, c, rq, NULL))
+        return true;
+    room = aof_room(x->server->aof, &all, reason);
+    if (room == AOF_HAS_ROOM || !writes(x, c, rq, all ? NULL : is_kept))
+        return true;
+    if (room == AOF_BEHIND && waits_for_disk(x))
+        return false;
+    counter_add(x->counters, aof_writes_refused, 1);
+    snprintf(text, sizeof text, "Errors writing to the AOF file: %s",
+             room == AOF_BEHIND ? "the disk is too slow" : reason);
+    refuse(x, rq, "MISCONF", text);
+    return false;
+}
+
+/* ---- the heir ---- */
+
+static bool lacks_replica(struct server *server)
+{
+    struct protection p;
+
+    if (option_live(&server->options, min_replicas_to_write) == 0)
+        return false;
+    hooks.protection(server, &p);
+    return p.gap != GAP_NONE;
+}
+
+static bool heir_is_behind(const struct server *server)
+{
+    uint64_t backlog = journal_backlog(server->journal);
+
+    return backlog > JOURNAL_FRAME_BYTES && backlog > journal_backlog_max(server->journal);
+}
+
+void heir_update_mode(struct server *server, instant steady)
+{
+    bool is_set;
+
+    if (steady.ms <= atomic_load_explicit(&server->heir_looked_ms, memory_order_relaxed))
+        return;
+    atomic_store_explicit(&server->heir_looked_ms, steady.ms, memory_order_relaxed);
+    is_set = (atomic_load_explicit(&server->modes, memory_order_relaxed) & SERVER_HEIR) != 0;
+    if (is_set == (heir_is_behind(server) || lacks_replica(server)))
+        return;
+    if (is_set)
+        atomic_fetch_and_explicit(&server->modes, ~(unsigned)SERVER_HEIR, memory_order_relaxed);
+    else
+        atomic_fetch_or_explicit(&server->modes, SERVER_HEIR, memory_order_relaxed);
+}
+
+/* Nothing wakes the write, because the heir needs longer than LOOK_MS for such a backlog anyway. */
+static bool waits_for_heir(struct exec *x)
+{
+    enum { LOOK_MS = 5 };
+
+    if (is_overdue(x))
+        return false;
+    if (exec_outcome(x) == PARK_FRESH)
+        counter_add(x->counters, standby_writes_delayed, 1);
+    return exec_park_early(x, (span){0}, after(x->steady, (span){LOOK_MS}), "replicas");
+}
+
+bool heir_admits(struct exec *x, const struct command *c, const struct request *rq, key_counts *is_kept_here)
+{
+    if (!writes(x, c, rq, is_kept_here))
+        return true;
+    if (!lacks_replica(x->server)) {
+        if (!heir_is_behind(x->server) || x->worker->finishing)
+            return true;
+        if (waits_for_heir(x))
+            return false;
+    }
+    counter_add(x->counters, standby_writes_refused, 1);
+    refuse(x, rq, "NOREPLICAS", "Not enough good replicas to write.");
+    return false;
+}

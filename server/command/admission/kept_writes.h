@@ -1,0 +1,29 @@
+/* kept_writes.h - decides before a write of a kept key whether the readers of the journal can take it.
+ *
+ * These are the file of appendonly (aof/aof.h), or the heir in a cluster (cluster/HEIRS.md). If a reader has
+ * fallen behind, the write waits. If the disk is unusable, or if min-replicas-to-write is set and the node is
+ * not protected, the write is refused. A mode of the server is set only meanwhile, so requests normally pay
+ * nothing for this.
+ *
+ * Only the keys that a request names are looked at. So a few writes of kept keys pass, for example FLUSHALL.
+ * Their replies wait like all others. */
+#ifndef CORRAL_KEPT_WRITES_H
+#define CORRAL_KEPT_WRITES_H
+
+#include "server/client/command.h"
+
+/* Returns true if one of the keys of the request is kept. */
+bool request_names_kept_key(const struct exec *x, const struct command *command, const struct request *rq);
+
+/* Returns true if the key in x->db counts for a request. */
+typedef bool key_counts(const struct exec *x, struct slice name);
+/* For the modes SERVER_DISK and SERVER_HEIR. They return false if the request has got an error, or waits.
+ * `is_kept_here` leaves out the keys of other nodes, because those nodes decide for themselves. */
+bool disk_admits(struct exec *x, const struct command *command, const struct request *rq);
+bool heir_admits(struct exec *x, const struct command *command, const struct request *rq,
+                 key_counts *is_kept_here);
+/* Sets or clears SERVER_HEIR. With standby, each worker calls it before each turn. It looks at most once per
+ * millisecond. */
+void heir_update_mode(struct server *server, instant steady);
+
+#endif

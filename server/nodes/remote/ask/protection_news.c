@@ -1,0 +1,356 @@
+#include "server/nodes/remote/ask/protection_news.h"
+
+#include <stdlib.h>
+
+#include "server/client/node_question.h"
+#include "server/client/post.h"
+#include "server/client/protection.h"
+#include "server/net/withheld.h"
+#include "server/nodes/remote/link/link.h"
+
+enum {
+    RECENT_MS = 250,    /* for so long after its question, an answer counts for nodes without writes */
+    REFRESH_MS = 100,   /* then a WAIT asks again, without waiting for the answer */
+    AGAIN_MS = 50,      /* the pause between questions to a node that is not protected */
+    PATIENCE_MS = 1000, /* for an answer */
+    /* Writes at this node are not tracked. A program sends its WAIT directly behind them. */
+    OWN_WRITES_MS = 1000,
+    WAITERS_MAX = 65536, /* more clients have to look by themselves */
+    /* An answer is 1 if the node is protected, and the milliseconds since it has last lost a lease. */
+    ANSWER_BYTES = 1 + 4,
+};
+
+struct peer {
+    struct node_id id;
+    uint64_t boots;
+    bool is_asked; /* a question is under way */
+    /* The last question that has ended: its result, its number, and when it was sent. */
+    bool is_protected;
+    uint64_t question;
+    instant asked;
+};
+
+struct waiting_client {
+    post_address address;
+    uint64_t group; /* of the journal, which has to be settled; 0: the client waits for answers */
+};
+
+/* What one worker knows. Only its own thread uses this. */
+struct knowledge {
+    _Alignas(64) struct peer *peers; /* in the order of the members */
+    size_t peers_len;
+    uint64_t generation; /* changes when `peers` is replaced */
+    uint64_t version;    /* of the routes for which `peers` and `is_whole` are right */
+    bool is_whole;       /* living nodes serve all slots */
+    uint64_t questions;
+    uint64_t term;         /* see client/serving.h */
+    instant lapsed;        /* when this node last lost a lease; ms 0: never */
+    instant others_lapsed; /* the same for all other nodes, as far as they have answered */
+    bool has_answers;      /* since the waiting clients were woken */
+    struct waiting_client *waiting;
+    size_t waiting_len, waiting_cap;
+};
+
+struct protection_news {
+    _Atomic int64_t crash_ms; /* when this node last noticed a crash, on the steady clock; 0: never */
+    unsigned workers;
+    struct knowledge *of;
+};
+
+struct protection_news *protection_news_new(unsigned workers)
+{
+    struct protection_news *n = calloc(1, sizeof *n);
+
+    if (n == NULL || (n->of = aligned_alloc(_Alignof(struct knowledge), workers * sizeof *n->of)) == NULL) {
+        free(n);
+        return NULL;
+    }
+    memset(n->of, 0, workers * sizeof *n->of);
+    n->workers = workers;
+    return n;
+}
+
+void protection_news_free(struct protection_news **news)
+{
+    struct protection_news *n = *news;
+
+    *news = NULL;
+    if (n == NULL)
+        return;
+    for (unsigned i = 0; i < n->workers; i++) {
+        free(n->of[i].peers);
+        free(n->of[i].waiting);
+    }
+    free(n->of);
+    free(n);
+}
+
+static struct knowledge *knowledge_of(const struct worker *w)
+{
+    return &w->server->protection_news->of[w->index];
+}
+
+/* ---- failures ---- */
+
+static bool holds_granules(const struct view *view, uint16_t member)
+{
+    for (unsigned g = 0; g < view->rules.granules; g++) {
+        if (view->holder[g] == member)
+            return true;
+    }
+    return false;
+}
+
+static bool has_crashed(const struct view *before, uint16_t member, const struct view *now)
+{
+    const struct view_member *m = &before->members[member];
+    uint16_t same = view_find(now, &m->id);
+
+    if (!view_lives(before, member) ||
+        (view_lives(now, same) && routes_boots(&now->members[same]) == routes_boots(m)))
+        return false;
+    return m->state != VIEW_LEAVING || holds_granules(before, member);
+}
+
+void protection_news_follow(struct server *server, const struct routes *before, const struct routes *now)
+{
+    for (uint16_t i = 0; i < before->view->member_count; i++) {
+        if (has_crashed(before->view, i, now->view))
+            atomic_store(&server->protection_news->crash_ms, clock_steady().ms);
+    }
+}
+
+static void notice_lapse(struct knowledge *k, const struct worker *w)
+{
+    uint64_t term = serving_term(&w->server->serving);
+
+    if (term != k->term)
+        k->lapsed = w->steady;
+    k->term = term;
+}
+
+static bool is_in_doubt(const struct exec *x, const struct knowledge *k)
+{
+    const struct session *s = x->session;
+    const struct unconfirmed_writes *u = &s->unconfirmed;
+    instant began = s->outcome == PARK_FRESH ? x->steady : s->parked_first;
+
+    if (u->nodes == 0 && u->doubted == s->journal_seen + 1)
+        return true;
+    if (k->lapsed.ms != 0 && since(began, k->lapsed).ms <= OWN_WRITES_MS && !is_before(k->lapsed, s->created))
+        return true;
+    return u->nodes != 0 && (atomic_load(&x->server->protection_news->crash_ms) >= u->since.ms ||
+                             !is_before(k->others_lapsed, u->since) || !is_before(k->lapsed, u->since));
+}
+
+/* ---- asking ---- */
+
+static bool is_protected(struct server *server)
+{
+    struct protection p;
+
+    hooks.protection(server, &p);
+    return p.gap == GAP_NONE;
+}
+
+enum peer_status protection_news_serve(struct worker *w, const struct node_question *q, struct out *out)
+{
+    struct knowledge *k = knowledge_of(w);
+    uint8_t answer[ANSWER_BYTES] = {is_protected(w->server)};
+    int64_t ms;
+
+    (void)q;
+    notice_lapse(k, w);
+    ms = since(w->steady, k->lapsed).ms;
+    number_put(answer + 1, k->lapsed.ms != 0 && ms < UINT32_MAX ? (uint64_t)ms : UINT32_MAX, 4);
+    out_append(out, answer, sizeof answer);
+    return PEER_OK;
+}
+
+struct question {
+    struct worker *worker;
+    uint64_t generation, number;
+    uint16_t member;
+    bool probes;
+    instant asked;
+};
+
+static void note_answer(const struct question *q, const struct call *call, const struct call_answer *answer)
+{
+    struct knowledge *k = knowledge_of(q->worker);
+    bool is_valid = !q->probes && answer->end == CALL_ANSWERED && answer->bytes.len >= ANSWER_BYTES;
+    uint32_t ms = is_valid ? (uint32_t)number_get(answer->bytes.data + 1, 4) : UINT32_MAX;
+    struct peer *p;
+
+    k->has_answers = true;
+    if (ms != UINT32_MAX && q->worker->steady.ms - ms > k->others_lapsed.ms)
+        k->others_lapsed.ms = q->worker->steady.ms - ms;
+    if (q->generation != k->generation)
+        return;
+    p = &k->peers[q->member];
+    p->is_asked = false;
+    p->is_protected = is_valid && answer->bytes.data[0] == 1;
+    p->question = q->number;
+    p->asked = q->asked;
+    if (q->probes && (answer->end == CALL_ANSWERED || answer->end == CALL_NOT_MINE) &&
+        link_takes(call->link, PEER_PROTECTION))
+        p->asked = (instant){0}; /* the real question follows without a pause */
+}
+
+static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
+{
+    note_answer(arg, call, answer);
+    free(arg);
+}
+
+/* Only an answer tells which messages a node understands, so the first question may be an empty BATCH, which
+ * all versions refuse without harm. */
+static void ask(struct worker *w, struct knowledge *k, uint16_t member)
+{
+    struct question *q = malloc(sizeof *q);
+    bool probes = !link_takes(links_find(w->links, member), PEER_PROTECTION);
+    struct call_options o = {.kind = probes ? PEER_BATCH : PEER_PROTECTION,
+                             .patience_ms = PATIENCE_MS,
+                             .done = on_answer,
+                             .arg = q};
+
+    if (q == NULL)
+        return;
+    *q = (struct question){w, k->generation, ++k->questions, member, probes, w->steady};
+    counter_add(&w->counters, standby_asked, 1);
+    k->peers[member].is_asked = call_message(w, member, (struct slice){0}, &o) != NULL;
+    if (!k->peers[member].is_asked)
+        free(q);
+}
+
+/* ---- the members ---- */
+
+static bool has_same_members(const struct knowledge *k, const struct view *view)
+{
+    bool has = k->peers_len == view->member_count;
+
+    for (size_t i = 0; has && i < k->peers_len; i++)
+        has = node_id_compare(&k->peers[i].id, &view->members[i].id) == 0 &&
+              k->peers[i].boots == routes_boots(&view->members[i]);
+    return has;
+}
+
+/* Returns false if memory is short. */
+static bool follow_routes(struct knowledge *k, const struct routes *r)
+{
+    if (k->peers != NULL && k->version == r->version)
+        return true;
+    if (!has_same_members(k, r->view)) {
+        free(k->peers);
+        k->generation++;
+        k->peers = calloc(r->view->member_count, sizeof *k->peers);
+        k->peers_len = k->peers != NULL ? r->view->member_count : 0;
+        for (size_t i = 0; i < k->peers_len; i++)
+            k->peers[i] =
+                (struct peer){.id = r->view->members[i].id, .boots = routes_boots(&r->view->members[i])};
+    }
+    k->version = r->version;
+    k->is_whole = true;
+    for (unsigned g = 0; g < r->view->rules.granules; g++)
+        k->is_whole &= r->holders[g] == ROUTE_HERE || view_lives(r->view, r->holders[g]);
+    return k->peers != NULL;
+}
+
+/* Rule 2. Asks the member if its answer is too old, or will be soon. */
+static bool has_confirmed(struct exec *x, struct knowledge *k, const struct view *view, uint16_t member)
+{
+    const struct unconfirmed_writes *u = &x->session->unconfirmed;
+    const struct peer *p = &k->peers[member];
+    int64_t age_ms = since(x->steady, p->asked).ms;
+    bool has_writes = (u->nodes & protection_news_bit(&view->members[member])) != 0;
+    bool has = p->is_protected && (p->question > u->question || (!has_writes && age_ms < RECENT_MS));
+
+    if (!p->is_asked && age_ms >= (has ? REFRESH_MS : p->is_protected ? 0 : AGAIN_MS))
+        ask(x->worker, k, member);
+    return has;
+}
+
+static bool others_have_confirmed(struct exec *x, struct knowledge *k, const struct routes *r)
+{
+    bool have = true;
+
+    for (uint16_t i = 0; i < r->view->member_count; i++) {
+        if (i != r->self && view_lives(r->view, i))
+            have &= has_confirmed(x, k, r->view, i);
+    }
+    return have;
+}
+
+/* ---- waiting clients ---- */
+
+static void wake_later(struct knowledge *k, const struct session *s, uint64_t group)
+{
+    if (k->waiting_len == k->waiting_cap) {
+        size_t cap = k->waiting_cap > 0 ? 2 * k->waiting_cap : 16;
+        struct waiting_client *more = cap <= WAITERS_MAX ? realloc(k->waiting, cap * sizeof *more) : NULL;
+
+        if (more == NULL)
+            return;
+        k->waiting = more;
+        k->waiting_cap = cap;
+    }
+    k->waiting[k->waiting_len++] = (struct waiting_client){address_of(s), group};
+}
+
+void protection_news_turn(struct worker *w)
+{
+    struct knowledge *k = knowledge_of(w);
+    uint64_t settled;
+    size_t left = 0;
+
+    notice_lapse(k, w);
+    if (k->waiting_len == 0)
+        return;
+    settled = journal_settled(w->server->journal);
+    for (size_t i = 0; i < k->waiting_len; i++) {
+        const struct waiting_client *c = &k->waiting[i];
+
+        if (c->group != 0 ? c->group <= settled : k->has_answers)
+            post_to(w->server, LETTER_WAKE, NULL, 0, &c->address, 1);
+        else
+            k->waiting[left++] = *c;
+    }
+    k->waiting_len = left;
+    k->has_answers = false;
+}
+
+static enum writes_state state_now(struct exec *x, struct knowledge *k, bool waits)
+{
+    const struct routes *r = x->worker->routes.routes;
+    struct session *s = x->session;
+    bool have_others, is_settled;
+
+    if (is_in_doubt(x, k))
+        return WRITES_IN_DOUBT;
+    if (r == NULL || r->self == NOBODY || !follow_routes(k, r) || !k->is_whole)
+        return WRITES_UNKNOWN;
+    /* In this order, because a strike also settles the changes, but ends the protection first. */
+    is_settled = s->journal_seen <= journal_settled(x->server->journal);
+    if (!is_protected(x->server))
+        return WRITES_UNKNOWN;
+    have_others = others_have_confirmed(x, k, r);
+    if (is_settled && have_others)
+        return WRITES_PROTECTED;
+    if (waits)
+        wake_later(k, s, is_settled ? 0 : s->journal_seen);
+    return WRITES_UNKNOWN;
+}
+
+enum writes_state protection_news_state(struct exec *x, bool waits)
+{
+    struct knowledge *k = knowledge_of(x->worker);
+    struct session *s = x->session;
+
+    if (x->alone) /* the changes of the transaction are not in the journal yet */
+        return WRITES_UNKNOWN;
+    if (s->outcome == PARK_FRESH)
+        s->unconfirmed.question = k->questions;
+    withheld_note_seen(x, s);
+    notice_lapse(k, x->worker);
+    return state_now(x, k, waits);
+}
