@@ -1,5 +1,10 @@
 #include "server/client/protection.h"
 
+#include <string.h>
+
+#include "server/base/lock.h"
+#include "server/client/state.h"
+
 static const struct {
     const char *word, *sentence;
 } gaps[] = {
@@ -16,4 +21,32 @@ const char *protection_word(enum protection_gap gap)
 const char *protection_sentence(enum protection_gap gap)
 {
     return gaps[gap].sentence;
+}
+
+enum protection_gap protection_gap_of(const char *word)
+{
+    for (size_t i = 0; i < sizeof gaps / sizeof *gaps; i++) {
+        if (strcmp(gaps[i].word, word) == 0)
+            return (enum protection_gap)i;
+    }
+    return GAP_OTHER_NODE;
+}
+
+unsigned protection_patience_s(enum protection_gap gap, unsigned nodes, unsigned voters)
+{
+    enum { COPYING_S = 300, AGREEING_S = 15, SPARE_VOTER = 3 };
+
+    if (gap == GAP_COPYING)
+        return COPYING_S;
+    if (gap == GAP_VOTERS)
+        return nodes >= SPARE_VOTER && voters >= SPARE_VOTER ? AGREEING_S : 0;
+    return (gap == GAP_RECOVERING || gap == GAP_NO_HEIR) && nodes > 1 ? AGREEING_S : 0;
+}
+
+bool protection_is_wanted(struct server *server)
+{
+    if (server->standby == NULL)
+        return false;
+    LOCKED(&server->options_lock);
+    return server->options.keep[0] != '\0';
 }

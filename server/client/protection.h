@@ -35,6 +35,14 @@ const char *protection_word(enum protection_gap gap);
 /* The sentence for operators, without a full stop. */
 const char *protection_sentence(enum protection_gap gap);
 
+/* Returns GAP_OTHER_NODE for a word that this version does not know. */
+enum protection_gap protection_gap_of(const char *word);
+/* Returns for how many seconds it is worth waiting until this gap closes, in a cluster with so many living
+ * nodes and voters. 0: it only closes if the operator changes something. */
+unsigned protection_patience_s(enum protection_gap gap, unsigned nodes, unsigned voters);
+/* Returns true if the node has standby and keeps some keys. It takes options_lock. */
+bool protection_is_wanted(struct server *server);
+
 struct protection {
     enum protection_gap gap;
     int64_t since_ms; /* on the steady clock: when `gap` last became GAP_NONE, or stopped being it */

@@ -7,6 +7,7 @@
 #include "server/client/clients.h"
 #include "server/client/hooks.h"
 #include "server/client/pause.h"
+#include "server/client/protection.h"
 #include "server/client/state.h"
 #include "server/command/handlers.h"
 #include "server/journal/core/journal.h"
@@ -413,16 +414,8 @@ static void wait_for_replicas(struct exec *x, span timeout, instant look)
     x->session->waits_by_wish = true;
 }
 
-/* Other keys get their copies in the background, so WAIT can promise nothing about them. */
-static bool replicates_kept_keys(const struct exec *x)
-{
-    if (x->server->standby == NULL)
-        return false;
-    LOCKED(&x->server->options_lock);
-    return x->options->keep[0] != '\0';
-}
-
-/* WAIT with standby. If the writes are in doubt, it waits in vain, but not for ever. */
+/* WAIT speaks only of kept keys, because others get their copies in the background. If the writes are in
+ * doubt, it waits in vain, but not for ever. */
 static void wait_for_heirs(struct exec *x, int64_t replicas, span timeout, bool may_wait)
 {
     enum { LOOK_MS = 50 };
@@ -458,7 +451,7 @@ static void wait_for_copies(struct exec *x, const struct request *rq, uint32_t a
         reply_error(x, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
     } else if (wants_disk && !on_disk && may_wait) {
         wait_for_disk(x, timeout);
-    } else if (at == 1 && replicates_kept_keys(x)) {
+    } else if (at == 1 && protection_is_wanted(x->server)) {
         wait_for_heirs(x, replicas, timeout, may_wait);
     } else if (replicas > 0 && may_wait) {
         wait_for_replicas(x, timeout, (instant){0});

@@ -23,6 +23,7 @@
 #include "server/tool/node.h"
 #include "server/tool/pack_try.h"
 #include "server/tool/protect_keys.h"
+#include "server/tool/replicas.h"
 #include "server/tool/restart.h"
 #include "server/tool/restore.h"
 #include "server/tool/top.h"
@@ -258,11 +259,6 @@ static void show_cluster(const redisReply *info)
                PLACEMENT_NODES_EVEN);
     show_absent(info);
     show_consistency(info);
-    field(info, "cluster_standby_percent", state);
-    if (state[0] != '\0' && figure(info, "cluster_members_suspect") > 0)
-        printf("copies    not known while a node is suspected\n");
-    else if (state[0] != '\0')
-        printf("copies    %s %% of the keys of this node have a second copy\n", state);
 }
 
 static void show_options(const redisReply *info)
@@ -287,6 +283,7 @@ static int do_status(struct node *node, int argc, char **argv)
     show_node(info);
     show_options(info);
     show_cluster(info);
+    replicas_show(node, info);
     show_memory(info);
     show_journal(info);
     show_traffic(info);

@@ -13,6 +13,7 @@
 #include "server/base/escape.h"
 #include "server/tool/node_list.h"
 #include "server/tool/process.h"
+#include "server/tool/replicas.h"
 #include "server/tool/share.h"
 #include "server/tool/voters.h"
 
@@ -28,6 +29,7 @@ const char restart_usage[] =
     "\n"
     "If the other nodes are full, the command says how much of the cache they will evict. If kept\n"
     "keys would be lost, it restarts the node only with --force. If some were lost, it ends with 1.\n"
+    "With standby, it waits before and after each node until all kept keys have their replica.\n"
     "\n"
     "A node keeps its command line, its limits (ulimit), its priority and its user. If systemd\n"
     "runs the nodes, --command sets the shell command that restarts a node. $CORRAL_HOST is the\n"
@@ -414,7 +416,7 @@ static bool stop_and_start(const struct member *m, const char *password, const s
 enum outcome { RESTARTED, LOST_KEYS, FAILED };
 
 static enum outcome restart(const struct members *members, const struct member *m, const char *password,
-                            const struct plan *plan)
+                            const struct plan *plan, unsigned *gaps_said)
 {
     struct holdings held, back = {0};
     const struct holding *own;
@@ -424,6 +426,10 @@ static enum outcome restart(const struct members *members, const struct member *
 
     if (!look(members, m, password, &before, plan->timeout_s))
         return FAILED;
+    if (!replicas_await(members, password, plan->timeout_s, gaps_said) && !plan->force) {
+        complain(m, "is not restarted. Raise --timeout, or add --force");
+        return FAILED;
+    }
     held = holdings_ask(members, password);
     own = holding_of(&held, m);
     /* With cluster-drain-timeout 0, the operator has chosen that a node of a cluster leaves without its keys.
@@ -469,7 +475,8 @@ static bool read_words(struct plan *plan, int argc, char **argv)
     return all == (plan->name == NULL) && plan->timeout_s > 0;
 }
 
-static bool restart_all(const struct members *members, const char *password, const struct plan *plan)
+static bool restart_all(const struct members *members, const char *password, const struct plan *plan,
+                        unsigned *gaps_said)
 {
     size_t done = 0, there = 0;
     bool lost = false;
@@ -482,7 +489,7 @@ static bool restart_all(const struct members *members, const char *password, con
 
         if (strstr(m->flags, "fail") != NULL)
             continue;
-        outcome = restart(members, m, password, plan);
+        outcome = restart(members, m, password, plan, gaps_said);
         done += outcome != FAILED;
         lost |= outcome == LOST_KEYS;
         if (outcome == FAILED || (lost && !plan->force && done < there)) {
@@ -571,6 +578,7 @@ int do_restart(struct node *node, int argc, char **argv)
 {
     struct plan plan = {.timeout_s = WAIT_S};
     struct members members;
+    unsigned gaps_said = 0;
     bool ok;
 
     if (!read_words(&plan, argc, argv))
@@ -578,12 +586,13 @@ int do_restart(struct node *node, int argc, char **argv)
     open_link(node);
     members = find_members(node);
     if (plan.name == NULL) {
-        ok = restart_all(&members, node->password, &plan);
+        ok = restart_all(&members, node->password, &plan, &gaps_said);
     } else {
         const struct member *m = members_find(&members, plan.name, node->password);
 
-        ok = m != NULL && restart(&members, m, node->password, &plan) == RESTARTED;
+        ok = m != NULL && restart(&members, m, node->password, &plan, &gaps_said) == RESTARTED;
     }
+    ok = ok && (replicas_await(&members, node->password, plan.timeout_s, &gaps_said) || plan.force);
     free(members.all);
     return !ok;
 }

@@ -9,6 +9,8 @@
 
 #include "server/base/log.h"
 #include "server/base/gate.h"
+#include "server/client/hooks.h"
+#include "server/client/protection.h"
 #include "server/client/state.h"
 #include "server/nodes/control/control.h"
 #include "server/net/listener.h"
@@ -42,6 +44,8 @@ struct web {
     struct MHD_Daemon **daemons;
     size_t len, started;
     _Atomic bool serves;
+    _Atomic bool was_ready;
+    _Atomic int64_t has_share_ms; /* when /readyz first found that the node has its share; 0: not yet */
 };
 
 /* ---- responses ---- */
@@ -156,6 +160,26 @@ static enum MHD_Result answer_nodes(struct server *server, struct MHD_Connection
     return result;
 }
 
+/* Only a node that has just started waits for its heir. Later, a single crash would make several nodes
+ * unready. */
+static bool awaits_protection(struct server *server, const struct control_status *status)
+{
+    struct web *web = server->web;
+    int64_t now_ms = clock_ticks_ms();
+    struct protection p;
+
+    if (web->was_ready)
+        return false;
+    if (web->has_share_ms == 0)
+        web->has_share_ms = now_ms;
+    hooks.protection(server, &p);
+    if ((now_ms - web->has_share_ms) / 1000 <
+        protection_patience_s(p.gap, status->members[MEMBER_ALIVE], status->voters.seats))
+        return true;
+    web->was_ready = true;
+    return false;
+}
+
 /* Returns NULL if the node can serve clients, or the reason why not. If a cluster has lost some of its nodes,
  * the others are still ready: for the lost keys, clients get misses, which are better than no connection. */
 static const char *why_not_ready(struct server *server)
@@ -173,7 +197,9 @@ static const char *why_not_ready(struct server *server)
     control_status(server->control, &status);
     if (!status.learned)
         return "the node does not know the other nodes of its cluster yet\n";
-    return status.has_share ? NULL : "the node is getting its share of the keys\n";
+    if (!status.has_share)
+        return "the node is getting its share of the keys\n";
+    return awaits_protection(server, &status) ? "the kept keys of the node have no replica yet\n" : NULL;
 }
 
 static enum MHD_Result handle(void *arg, struct MHD_Connection *to, const char *url, const char *method,

@@ -2,9 +2,11 @@
 
 #include <stdio.h>
 
+#include "server/client/hooks.h"
+#include "server/client/protection.h"
 #include "server/store/eviction/keep_full.h"
 
-enum { LATELY_MS = 60 * 1000, NEARLY_PERCENT = 90 };
+enum { LATELY_MS = 60 * 1000, NEARLY_PERCENT = 90, UNPROTECTED_MS = 15 * 1000 };
 
 void keep_advice(const struct store *store, instant now, char text[KEEP_ADVICE_MAX])
 {
@@ -21,4 +23,16 @@ void keep_advice(const struct store *store, instant now, char text[KEEP_ADVICE_M
         snprintf(text, KEEP_ADVICE_MAX,
                  "Kept keys use over %d %% of keep-memory, and new ones are refused when it is full. %s",
                  NEARLY_PERCENT, remedy);
+}
+
+void keep_advice_on_replica(struct server *server, instant steady, char text[KEEP_ADVICE_MAX])
+{
+    struct protection p;
+
+    text[0] = '\0';
+    hooks.protection(server, &p);
+    if (p.gap != GAP_NONE && protection_is_wanted(server) && protection_age_ms(&p, steady) >= UNPROTECTED_MS)
+        snprintf(text, KEEP_ADVICE_MAX, "A crash would lose kept keys, because %s%s",
+                 protection_sentence(p.gap),
+                 p.gap == GAP_NO_ROOM ? ". Raise maxmemory on all nodes, or add a node" : "");
 }

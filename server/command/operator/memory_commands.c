@@ -169,6 +169,9 @@ static void diagnose(struct exec *x, struct out *text)
                    (unsigned long long)s.kept_refused);
     if (about_kept[0] != '\0')
         out_format(text, "%s.\n", about_kept);
+    keep_advice_on_replica(x->server, x->steady, about_kept);
+    if (about_kept[0] != '\0')
+        out_format(text, "%s.\n", about_kept);
     if (s.put_refused > s.kept_refused)
         out_format(text,
                    "%llu writes were refused because memory was full: raise maxmemory, or choose a "

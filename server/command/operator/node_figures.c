@@ -14,6 +14,7 @@
 #include "protocol/cut.h"
 #include "server/client/figures/statistics.h"
 #include "server/client/hooks.h"
+#include "server/client/protection.h"
 #include "server/client/state.h"
 #include "server/command/handlers.h"
 #include "server/command/operator/history.h"
@@ -106,6 +107,17 @@ static void say_figures(struct exec *x, struct out *text)
     }
 }
 
+static void say_protection(struct exec *x, struct out *text)
+{
+    struct protection p;
+
+    if (!protection_is_wanted(x->server))
+        return;
+    hooks.protection(x->server, &p);
+    say(text, " unprotected=%s unprotected_ms=%" PRIu64, protection_word(p.gap),
+        p.gap != GAP_NONE ? protection_age_ms(&p, x->steady) : 0);
+}
+
 /* The same advice as in `corral status`. `voters` is NULL if another node
  * asks, because its own is enough. */
 static void say_advice(struct exec *x, const struct cluster_voters *voters, struct out *text)
@@ -124,6 +136,9 @@ static void say_advice(struct exec *x, const struct cluster_voters *voters, stru
         if (key_rules_advice(x->server, i, about_rules))
             say(text, "\n! %s", about_rules);
     keep_advice(x->store, x->now, about_kept);
+    if (about_kept[0] != '\0')
+        say(text, "\n! %s", about_kept);
+    keep_advice_on_replica(x->server, x->steady, about_kept);
     if (about_kept[0] != '\0')
         say(text, "\n! %s", about_kept);
     if (about_misses[0] != '\0')
@@ -213,6 +228,7 @@ void cmd_nodes(struct exec *x, struct request *rq)
         control_status(x->server->control, &status);
     say_place(x, &text);
     say_figures(x, &text);
+    say_protection(x, &text);
     say_advice(x, x->server->control != NULL && x->asked == NULL ? &status.voters : NULL, &text);
     if (history)
         say_history(x, &text);

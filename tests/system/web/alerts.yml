@@ -15,6 +15,12 @@ tests:
       - {series: 'corral_aof_failing{instance="well"}', values: 0x19 1}
       - {series: 'corral_cluster_standby_percent{instance="a"}', values: 49x20}
       - {series: 'corral_cluster_standby_percent{instance="well"}', values: 100x15 0x5}
+      - {series: 'corral_kept_unprotected_seconds{instance="a",reason="no-room"}', values: 0+60x20}
+      - {series: 'corral_items_kept{instance="a"}', values: 1x20}
+      - {series: 'corral_kept_unprotected_seconds{instance="well",reason="copying"}', values: 0x15 60+60x4}
+      - {series: 'corral_items_kept{instance="well"}', values: 1x20}
+      - {series: 'corral_kept_unprotected_seconds{instance="empty",reason="no-room"}', values: 0+60x20}
+      - {series: 'corral_items_kept{instance="empty"}', values: 0x20}
       - {series: 'corral_tls_certificate_expiry_timestamp_seconds{instance="a"}', values: 1200000x20}
       - {series: 'corral_tls_certificate_expiry_timestamp_seconds{instance="well"}', values: 1220000x20}
     promql_expr_test:
@@ -26,5 +32,6 @@ tests:
           - {labels: '{alertname="CorralKeysLostInMove", instance="c"}', value: 1}
           - {labels: '{alertname="CorralKeepMemoryNearlyFull", instance="a"}', value: 1}
           - {labels: '{alertname="CorralJournalFailing", instance="a"}', value: 1}
+          - {labels: '{alertname="CorralKeptKeysUnprotected", instance="a"}', value: 1}
           - {labels: '{alertname="CorralSecondCopiesMissing", instance="a"}', value: 1}
           - {labels: '{alertname="CorralCertificateExpiresSoon", instance="a"}', value: 1}

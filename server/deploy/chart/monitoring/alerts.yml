@@ -60,6 +60,13 @@ groups:
           summary: "Keys were lost on their way between {{ $labels.instance }} and another node"
           runbook: "docs/TROUBLESHOOTING.md#corralkeyslostinmove"
           description: "They are misses now. If they were sessions or jobs, your application has lost them."
+      - alert: CorralKeptKeysUnprotected
+        expr: corral_kept_unprotected_seconds > 300 and ignoring (reason) corral_items_kept > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The kept keys of {{ $labels.instance }} have no replica: {{ $labels.reason }}"
+          runbook: "docs/TROUBLESHOOTING.md#corralkeptkeysunprotected"
+          description: "If this node crashes, its sessions and jobs are lost. `corral status` explains the reason."
       - alert: CorralSecondCopiesMissing
         expr: corral_cluster_standby_percent < 50
         for: 10m

@@ -166,6 +166,20 @@ static void a_broken_promise_is_refused_with_all_that_are(void **state)
     assert_true(load("save 900 1\nsave \"\"\n")); /* the last line counts */
 }
 
+static void min_replicas_to_write_needs_a_replica(void **state)
+{
+    (void)state;
+    assert_true(load("cluster-enabled yes\nstandby kept\nmin-slaves-to-write 1\n"));
+    expect_shown("min-replicas-to-write", "1");
+    begin_anew();
+    assert_false(load("cluster-enabled yes\nstandby kept\nmin-replicas-to-write 2\n"));
+    begin_anew();
+    assert_false(load("cluster-enabled yes\nmin-replicas-to-write 1\n"));
+    begin_anew();
+    assert_true(load("min-replicas-to-write 1\naccept-redis-conf yes\n"));
+    expect_shown("min-replicas-to-write", "0");
+}
+
 static void accept_redis_conf_takes_it_wherever_it_stands(void **state)
 {
     char *args[] = {"corrald", NULL, "--accept-redis-conf", "--port", "7000"};
@@ -476,6 +490,7 @@ int main(void)
         TEST(tls_cluster_is_taken_where_links_are_encrypted),
         TEST(what_promises_nothing_is_taken),
         TEST(a_broken_promise_is_refused_with_all_that_are),
+        TEST(min_replicas_to_write_needs_a_replica),
         TEST(accept_redis_conf_takes_it_wherever_it_stands),
         TEST(what_guards_is_never_taken_unkept),
         TEST(user_has_two_meanings),

@@ -1,0 +1,174 @@
+#include "server/tool/replicas.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "server/base/escape.h"
+#include "server/client/protection.h"
+
+enum { LOOK_US = 50 * 1000 };
+
+/* ---- corral status ---- */
+
+/* What the nodes say in their reply to NODES. */
+struct survey {
+    unsigned answering, unprotected;
+    /* The node that has been unprotected for the longest time. */
+    char address[VALUE_MAX];
+    enum protection_gap gap;
+    long ms;
+};
+
+/* Reads a word such as "keys=12" from the first line of a node's text. Returns false if there is none. */
+static bool read_word(const char *text, const char *name, char value[VALUE_MAX])
+{
+    const char *at = strstr(text, name);
+
+    if (at == NULL || at > text + strcspn(text, "\n"))
+        return false;
+    at += strlen(name);
+    snprintf(value, VALUE_MAX, "%.*s", (int)strcspn(at, " \n"), at);
+    return true;
+}
+
+static void add_node(struct survey *s, const char *text)
+{
+    char word[VALUE_MAX], ms[VALUE_MAX];
+
+    if (!read_word(text, " unprotected=", word) || !read_word(text, " unprotected_ms=", ms))
+        return;
+    s->answering++;
+    if (protection_gap_of(word) == GAP_NONE || (s->unprotected++ > 0 && strtol(ms, NULL, 10) <= s->ms))
+        return;
+    s->gap = protection_gap_of(word);
+    s->ms = strtol(ms, NULL, 10);
+    (void)read_word(text, " address=", s->address);
+}
+
+static struct survey ask_survey(struct node *node)
+{
+    redisReply *nodes = ask_openly(node, 1, (const char *[]){"NODES"});
+    struct survey s = {0};
+
+    for (size_t i = 0; nodes->type == REDIS_REPLY_ARRAY && i < nodes->elements; i++) {
+        if (nodes->element[i]->type == REDIS_REPLY_STRING)
+            add_node(&s, nodes->element[i]->str);
+    }
+    freeReplyObject(nodes);
+    return s;
+}
+
+static void show_survey(const struct survey *s, const redisReply *info)
+{
+    unsigned nodes =
+        (unsigned)(figure(info, "cluster_members_alive") + figure(info, "cluster_members_suspect"));
+
+    if (s->unprotected > 0) {
+        printf("replicas  a crash of %s would lose kept keys, because %s (for %ld s)\n",
+               LOG_STRING(s->address), protection_sentence(s->gap), s->ms / 1000);
+        if (s->unprotected > 1)
+            printf("          %u of %u nodes are unprotected\n", s->unprotected, nodes);
+    } else if (s->answering < nodes) {
+        printf("replicas  not known, because only %u of %u nodes answer\n", s->answering, nodes);
+    } else {
+        printf("replicas  the kept keys would survive the crash of any one node\n");
+    }
+}
+
+static bool copies_only_kept(struct node *node)
+{
+    redisReply *option = ask_openly(node, 3, (const char *[]){"CONFIG", "GET", "standby"});
+    bool does = option->type == REDIS_REPLY_ARRAY && option->elements == 2 &&
+                option->element[1]->type == REDIS_REPLY_STRING &&
+                strcmp(option->element[1]->str, "kept") == 0;
+
+    freeReplyObject(option);
+    return does;
+}
+
+void replicas_show(struct node *node, const redisReply *info)
+{
+    char share[VALUE_MAX];
+    struct survey s;
+
+    field(info, "cluster_standby_percent", share);
+    if (share[0] == '\0')
+        return;
+    if ((s = ask_survey(node)).answering > 0)
+        show_survey(&s, info);
+    if (s.answering > 0 && copies_only_kept(node))
+        return;
+    if (figure(info, "cluster_members_suspect") > 0)
+        printf("copies    not known while a node is suspected\n");
+    else
+        printf("copies    %s %% of the keys of this node have a second copy\n", share);
+}
+
+/* ---- corral restart ---- */
+
+struct finding {
+    enum protection_gap gap;
+    unsigned patience_s;
+    bool has_kept_keys;
+};
+
+/* A node that does not answer, or has an older version, counts as one without standby. The other nodes report
+ * it if it matters. */
+static struct finding ask_member(const struct member *m, const char *password)
+{
+    struct node node = member_node(m, password);
+    struct finding f = {.gap = GAP_OFF};
+    redisReply *info = NULL;
+    char word[VALUE_MAX] = "";
+
+    if (strstr(m->flags, "fail") == NULL && try_link(&node))
+        info = redisCommand(node.link, "INFO everything");
+    if (info != NULL && info->type != REDIS_REPLY_ERROR)
+        field(info, "kept_unprotected_reason", word);
+    if (word[0] != '\0') {
+        f.gap = protection_gap_of(word);
+        f.patience_s = protection_patience_s(f.gap, (unsigned)figure(info, "cluster_members_alive"),
+                                             (unsigned)figure(info, "cluster_seats"));
+        f.has_kept_keys = figure(info, "kept_keys") > 0;
+    }
+    freeReplyObject(info);
+    redisFree(node.link);
+    return f;
+}
+
+static void say_gap(const struct member *m, struct finding f, unsigned *said)
+{
+    if (f.gap == GAP_NONE || f.gap == GAP_OFF || !f.has_kept_keys || (*said & 1u << f.gap))
+        return;
+    *said |= 1u << f.gap;
+    fprintf(stderr,
+            "corral: a crash of %s:%d would lose kept keys, because %s. A restart does not lose them\n",
+            m->host, m->client_port, protection_sentence(f.gap));
+}
+
+bool replicas_await(const struct members *members, const char *password, long timeout_s, unsigned *said)
+{
+    int64_t began_ms = clock_ticks_ms();
+
+    for (size_t i = 0; i < members->len; i++) {
+        const struct member *m = &members->all[i];
+        struct finding f;
+
+        for (;; usleep(LOOK_US)) {
+            int64_t waited_s = (clock_ticks_ms() - began_ms) / 1000;
+
+            f = ask_member(m, password);
+            if (waited_s >= timeout_s || (f.gap != GAP_COPYING && waited_s >= f.patience_s))
+                break;
+        }
+        if (f.gap == GAP_COPYING) {
+            fprintf(stderr, "corral: %s:%d has not copied its kept keys to its heir within %ld s\n", m->host,
+                    m->client_port, timeout_s);
+            return false;
+        }
+        say_gap(m, f, said);
+    }
+    return true;
+}

@@ -1,0 +1,15 @@
+/* replicas.h - finds out whether the kept keys of all nodes would survive a crash (client/protection.h). */
+#ifndef CORRAL_TOOL_REPLICAS_H
+#define CORRAL_TOOL_REPLICAS_H
+
+#include "server/tool/node_list.h"
+
+/* Prints the lines of `corral status` about the option standby. `info` is the node's reply to INFO. */
+void replicas_show(struct node *node, const redisReply *info);
+
+/* Waits until all nodes that answer are protected, or until it is clear that more waiting will not help. In
+ * that case it prints the reason, unless it is in `*said`, a set of reasons that begins as 0. Returns false
+ * if an heir was still receiving keys after `timeout_s`. */
+bool replicas_await(const struct members *members, const char *password, long timeout_s, unsigned *said);
+
+#endif
