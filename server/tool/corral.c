@@ -23,13 +23,13 @@
 #include "server/tool/node.h"
 #include "server/tool/pack_try.h"
 #include "server/tool/protect_keys.h"
-#include "server/tool/replicas.h"
+#include "server/tool/survey/replicas.h"
 #include "server/tool/restart.h"
 #include "server/tool/restore.h"
 #include "server/tool/top.h"
 #include "server/tool/tunnel.h"
 #include "server/tool/up.h"
-#include "server/tool/voters.h"
+#include "server/tool/survey/voters.h"
 
 static const char usage[] =
     "usage: corral [-h host] [-p port] [-s unixsocket] [-u user] [-a password] [--tls] <command>\n"

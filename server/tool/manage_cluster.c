@@ -10,7 +10,7 @@
 #include "server/base/clock.h"
 #include "server/base/escape.h"
 #include "server/tool/node_list.h"
-#include "server/tool/share.h"
+#include "server/tool/survey/share.h"
 
 enum { LOOK_US = 200 * 1000 };
 

@@ -13,9 +13,9 @@
 #include "server/base/escape.h"
 #include "server/tool/node_list.h"
 #include "server/tool/process.h"
-#include "server/tool/replicas.h"
-#include "server/tool/share.h"
-#include "server/tool/voters.h"
+#include "server/tool/survey/replicas.h"
+#include "server/tool/survey/share.h"
+#include "server/tool/survey/voters.h"
 
 enum { LOOK_US = 50 * 1000, WAIT_S = 300, SEATS_S = 5, OTHERS_S = 15 };
 

@@ -1,4 +1,4 @@
-#include "server/tool/voters.h"
+#include "server/tool/survey/voters.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "server/tool/holdings.h"
+#include "server/tool/survey/holdings.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "server/tool/share.h"
+#include "server/tool/survey/share.h"
 
 #include <math.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "server/tool/replicas.h"
+#include "server/tool/survey/replicas.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,10 +7,10 @@
 #include <string.h>
 
 /* The files of the tool are not in the library. */
-#include "server/tool/holdings.c"
+#include "server/tool/survey/holdings.c"
 #include "server/tool/node.c"
 #include "server/tool/node_list.c"
-#include "server/tool/share.c"
+#include "server/tool/survey/share.c"
 #include "server/tool/tunnel.c"
 
 enum { NODES = 3, MIB = 1 << 20, TIMEOUT_S = 120 };

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "server/tool/holdings.h"
+#include "server/tool/survey/holdings.h"
 
 /* From the least to the worst. */
 enum stop_cost {
