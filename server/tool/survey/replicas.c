@@ -8,12 +8,13 @@
 #include "server/base/escape.h"
 #include "server/client/protection.h"
 
-enum { LOOK_US = 50 * 1000 };
+enum { LOOK_US = 50 * 1000, SURVEY_S = 2 };
 
 /* ---- corral status ---- */
 
 /* What the nodes say in their reply to NODES. */
 struct survey {
+    bool has_reply;
     unsigned answering, unprotected;
     /* The node that has been unprotected for the longest time. */
     char address[VALUE_MAX];
@@ -47,16 +48,24 @@ static void add_node(struct survey *s, const char *text)
     (void)read_word(text, " address=", s->address);
 }
 
-static struct survey ask_survey(struct node *node)
+/* NODES waits for a busy node, so it gets a connection of its own, which can be given up. */
+static struct survey ask_survey(struct node node)
 {
-    redisReply *nodes = ask_openly(node, 1, (const char *[]){"NODES"});
+    redisReply *nodes = NULL;
     struct survey s = {0};
 
-    for (size_t i = 0; nodes->type == REDIS_REPLY_ARRAY && i < nodes->elements; i++) {
+    node.link = NULL;
+    if (try_link(&node)) {
+        redisSetTimeout(node.link, (struct timeval){.tv_sec = SURVEY_S});
+        nodes = redisCommand(node.link, "NODES");
+    }
+    s.has_reply = nodes != NULL && nodes->type == REDIS_REPLY_ARRAY;
+    for (size_t i = 0; s.has_reply && i < nodes->elements; i++) {
         if (nodes->element[i]->type == REDIS_REPLY_STRING)
             add_node(&s, nodes->element[i]->str);
     }
     freeReplyObject(nodes);
+    redisFree(node.link);
     return s;
 }
 
@@ -90,15 +99,19 @@ static bool copies_only_kept(struct node *node)
 
 void replicas_show(struct node *node, const redisReply *info)
 {
-    char share[VALUE_MAX];
+    char share[VALUE_MAX], own[VALUE_MAX];
     struct survey s;
 
     field(info, "cluster_standby_percent", share);
     if (share[0] == '\0')
         return;
-    if ((s = ask_survey(node)).answering > 0)
+    field(info, "kept_protected", own);
+    if ((s = ask_survey(*node)).answering > 0)
         show_survey(&s, info);
-    if (s.answering > 0 && copies_only_kept(node))
+    else if (!s.has_reply && own[0] != '\0')
+        printf("replicas  this node is %sprotected. The others could not all be asked\n",
+               strcmp(own, "yes") == 0 ? "" : "not ");
+    if (own[0] != '\0' && copies_only_kept(node))
         return;
     if (figure(info, "cluster_members_suspect") > 0)
         printf("copies    not known while a node is suspected\n");
