@@ -158,6 +158,9 @@ static void explain_key(struct exec *x, struct request *rq)
                  length(swapped, ago));
     else
         explain(&removal, since(x->now, x->server->started), text);
+    if (removal.cause == REMOVAL_LOST && removal.by.client != 0 && x->server->standby != NULL &&
+        store_keeps(x->store, key.db, key_slice(&key)))
+        snprintf(text + strlen(text), TEXT_MAX - strlen(text), " and that node was unprotected");
     reply_text(x, text);
 }
 
