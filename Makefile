@@ -384,7 +384,7 @@ test-long: ## run the random tests with new seeds and LONG times as many request
 	@export CORRAL_LONG=$(LONG) CORRAL_STEPS=$$(($(LONG) * 5000)) CORRAL_SEED=$$(date +%s) TEST_TIMEOUT=7200; \
 	for name in test_random test_store; do $(MAKE) test ONLY=$$name || exit 1; done
 
-# docs/BENCHMARKS.md contains the results of this command.
+# bench/CLUSTERS.md contains the results of this command.
 sim: $(SIM) ## simulate a cluster: the short stories, with their results
 	@$(SIM) $(SIM_ARGS)
 
@@ -451,19 +451,19 @@ fuzz-each: $(FUZZ_TARGETS)
 	done; \
 	[ -z "$$failed" ] || { echo "fuzz: failed:$$failed" >&2; exit 1; }
 
-bench: all ## compare Corral with redis and memcached. Writes bench/RESULTS.md
+bench: all ## compare Corral with redis and memcached. Writes obj/reports/speed.md
 	@bench/run
 
-bench-herd: all ## measure what happens when many clients miss the same key. Writes bench/RESULTS-HERD.md
+bench-herd: all ## measure what happens when many clients miss the same key. Writes obj/reports/herds.md
 	@bench/run-herd
 
 placement: $(OBJ)/tests/cluster/test_placement_figures ## measure how evenly 3 to 1000 nodes share the keys
 	@PLACEMENT_NODES=1000 $<
 
-bench-cluster: all ## measure a cluster of real nodes, and compare it with serf and redis (as root). Writes bench/RESULTS-CLUSTER.md
+bench-cluster: all ## measure a cluster of real nodes, and compare it with serf and redis (as root). Writes obj/reports/cluster.md
 	@python3 bench/cluster.py
 
-bench-eviction: all $(OBJ)/fast_clock.so ## compare the hit ratios of Corral, redis and memcached. Writes bench/RESULTS-EVICTION.md
+bench-eviction: all $(OBJ)/fast_clock.so ## compare the hit ratios of Corral, redis and memcached. Writes obj/reports/eviction.md
 	@BENCH_FAST_CLOCK=$(OBJ)/fast_clock.so bench/eviction.sh $(TRACES)
 
 # Replays a trace with each policy, and writes a report for the browser.

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """cluster.py - measures how fast a cluster detects failures, forwards requests and changes, compared with serf and redis.
 
-    bench/cluster.py                 everything, writes bench/RESULTS-CLUSTER.md (about 25 minutes; as root)
+    bench/cluster.py                 everything, writes obj/reports/cluster.md (about 25 minutes; as root)
     bench/cluster.py detect idle     only these, prints only: detect, writable, idle, forward, hot, copies, change
     BENCH_QUICK=1 bench/cluster.py   fewer trials, prints only
 
@@ -38,7 +38,7 @@ QUICK = os.environ.get("BENCH_QUICK") == "1"
 TRIALS = int(os.environ.get("BENCH_TRIALS", "3" if QUICK else "10"))
 ANCHOR_TRIALS = 1 if QUICK else 3
 NODES = int(os.environ.get("BENCH_NODES", "16"))
-REPORT = "bench/RESULTS-CLUSTER.md"
+REPORT = "obj/reports/cluster.md"
 EXPERIMENTS = ["detect", "writable", "idle", "forward", "hot", "copies", "change"]
 TAG = "cb%d" % (os.getpid() % 100000)
 NET = "10.%d.%d" % (random.randint(100, 200), random.randint(1, 250))
@@ -912,17 +912,16 @@ def main():
     machine = "%d cores, Linux %s" % (os.cpu_count(), os.uname().release)
     say("# Clusters: measurements with real nodes")
     say()
-    say("`make bench-cluster` has written this page. [CLUSTERS](CLUSTERS.md) has more results. %s, %s." % (
+    say("bench/CLUSTERS.md explains this report. %s, %s." % (
         datetime.datetime.utcnow().strftime("%Y-%m-%d %H:%M UTC"), machine))
     say()
     try:
         for name in chosen:
             globals()[name](folder)
         if len(sys.argv) == 1 and not QUICK:
-            with open(REPORT) as f:  # the notes at its end were written by hand
-                notes = f.read().partition("\n## Notes\n")
+            os.makedirs(os.path.dirname(REPORT), exist_ok=True)
             with open(REPORT, "w") as f:
-                f.write("\n".join(lines).rstrip() + "\n" + "".join(notes[1:]))
+                f.write("\n".join(lines).rstrip() + "\n")
     finally:
         for process in list(started):
             try:

@@ -2,13 +2,13 @@
 # eviction.sh - measures the hit ratios of real servers that use the same memory (RSS): Corral with each
 # policy, redis, memcached.
 #
-#   bench/eviction.sh              all traces, writes bench/RESULTS-EVICTION.md (half an hour)
+#   bench/eviction.sh              all traces, writes obj/reports/eviction.md (half an hour)
 #   bench/eviction.sh oltp scarab  only these traces, prints only; names: see TRACES below
 #
 #   CORRAL_TRACES    folder of the traces; BENCH_TRACES too   (../shared/traces)
 #   BENCH_POLICIES   Corral's policies; the first is the default
 #   BENCH_PIPELINE   requests in one round                    (64)
-#   BENCH_OUT        also write the report to this file       (bench/RESULTS-EVICTION.md for a full run)
+#   BENCH_OUT        also write the report to this file       (obj/reports/eviction.md for a full run)
 #   BENCH_CORRALD    the server to measure                    (bin/corrald)
 #
 # Rules:
@@ -227,7 +227,7 @@ done 3<"$DIR/traces"
 
 {
     printf '# Hit ratios of real servers with the same memory\n\n'
-    printf '`make bench-eviction` has written this page. [README](README.md#hit-ratios-of-live-servers) says what it does.\n'
+    printf 'bench/EVICTION.md explains this report.\n'
     printf '\n%s\n' "$(bench/machine.sh)"
     printf -- '- servers: %s; %s; %s; pipeline %s\n' "$("$CORRALD" --version | head -n 1)" \
         "$(redis-server --version | sed 's/ sha.*//')" "$(memcached -V)" "$PIPELINE"
@@ -235,5 +235,5 @@ done 3<"$DIR/traces"
 } >"$DIR/report"
 cat "$DIR/report"
 OUT=${BENCH_OUT:-}
-[ -n "$OUT" ] || [ -n "$CHOSEN" ] || OUT=bench/RESULTS-EVICTION.md
-[ -z "$OUT" ] || cp "$DIR/report" "$OUT"
+[ -n "$OUT" ] || [ -n "$CHOSEN" ] || OUT=obj/reports/eviction.md
+[ -z "$OUT" ] || { mkdir -p "$(dirname "$OUT")" && cp "$DIR/report" "$OUT"; }

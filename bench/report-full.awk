@@ -25,11 +25,10 @@ function count_rows(with_rate,    i, n) {
     return n
 }
 
-function print_head(first, with_plain, last,    j, head, line) {
+function print_head(first, last,    j, head, line) {
     head = "| " first " |"
     for (j = 1; j <= column_count; j++)
-        if (with_plain || column[j] != "corral_plain")
-            head = head " " name_of(column[j]) " |"
+        head = head " " name_of(column[j]) " |"
     line = head = head last
     gsub(/[^|]+/, "---", line)
     print head
@@ -46,7 +45,7 @@ function hit_ratio(row, contender,    hits) {
 }
 
 # Returns the cells of all servers for one figure: cpu, hits or latency.
-function cells(row, figure, with_plain, unit,    j, text, cell) {
+function cells(row, figure,    j, text, cell) {
     for (j = 1; j <= column_count; j++) {
         if (figure == "cpu")
             cell = microseconds(median(row, column[j], "cpu"))
@@ -54,8 +53,7 @@ function cells(row, figure, with_plain, unit,    j, text, cell) {
             cell = sprintf("%.3f", hit_ratio(row, column[j]))
         else
             cell = sprintf("%.0f / %.0f", median(row, column[j], "p50"), median(row, column[j], "p99"))
-        if (with_plain || column[j] != "corral_plain")
-            text = text " " cell unit " |"
+        text = text " " cell " |"
     }
     return text
 }
@@ -72,10 +70,10 @@ function print_saturated(    i) {
     if (count_rows(0) == 0)
         return
     print "**Saturated:** 50 clients always have requests waiting.\n"
-    print_head("CPU time per request, us", 1, " Corral / best other server | Corral / `pack no` |")
+    print_head("CPU time per request, us", " Corral / best other server | Corral / `pack no` |")
     for (i = 1; i <= row_count; i++)
         if (!has_rate(title[i]))
-            printf "| %s |%s %.2f | %.2f |\n", title[i], cells(title[i], "cpu", 1), ratio_to_best(title[i]),
+            printf "| %s |%s %.2f | %.2f |\n", title[i], cells(title[i], "cpu"), ratio_to_best(title[i]),
                 paired_ratio(title[i], "corral/corral_plain")
     print ""
 }
@@ -84,33 +82,47 @@ function print_ordinary(    i) {
     if (count_rows(1) == 0)
         return
     print "**Ordinary load:** single reads at a fixed rate, from a load generator with its own core.\n"
-    print_head("Values and rate | Figure", 1, "")
+    print_head("Values and rate | Figure", "")
     for (i = 1; i <= row_count; i++) {
         if (!has_rate(title[i]))
             continue
-        print "| " title[i] " | CPU time per request, us |" cells(title[i], "cpu", 1)
-        print "| | p50 / p99 latency, us |" cells(title[i], "latency", 1)
-        print "| | hit ratio |" cells(title[i], "hits", 1)
+        print "| " title[i] " | CPU time per request, us |" cells(title[i], "cpu")
+        print "| | p50 / p99 latency, us |" cells(title[i], "latency")
+        print "| | hit ratio |" cells(title[i], "hits")
     }
     print ""
 }
 
-function summary_row(row, figure, text, unit) {
-    if (row in metric)
-        print "| " text " |" cells(row, figure, 0, unit)
+# Returns Corral's figure, divided by that of a peer. The figure is cpu, p50, p99 or misses.
+function ratio_to(row, peer, figure,    theirs) {
+    theirs = figure == "misses" ? 1 - hit_ratio(row, peer) : median(row, peer, figure)
+    if (theirs <= 0)
+        return "-"
+    return sprintf("%.2f", (figure == "misses" ? 1 - hit_ratio(row, "corral") : median(row, "corral", figure)) / theirs)
 }
 
-# This is the table of the project's README.
-function print_summary(    ordinary) {
-    ordinary = "JSON, 1 KB, 40000 requests/s"
-    if (!("JSON, 1 KB: reads" in metric))
-        return
-    print "**In short:**\n"
-    print_head("A full cache with JSON", 0, "")
-    summary_row("JSON, 1 KB: reads", "cpu", "CPU time for a request on a busy server, values of 1 KB", " us")
-    summary_row("JSON, 1 KB: reads, pipelines of 16", "cpu", "... in pipelines of 16", " us")
-    summary_row("JSON, 10 KB: reads", "cpu", "... single requests, values of 10 KB", " us")
-    summary_row(ordinary, "cpu", "CPU time at 40,000 requests a second, values of 1 KB", " us")
-    summary_row(ordinary, "latency", "... p50 / p99 latency", " us")
-    summary_row(ordinary, "hits", "... hit ratio in the same memory", "")
+function summary_row(row, text, figure,    j, line) {
+    line = "| " row " | " text " |"
+    for (j = 3; j <= column_count; j++)
+        line = line " " ratio_to(row, column[j], figure) " |"
+    print line
+}
+
+# The table of the project's README is a part of this one.
+function print_summary(    i, j, head) {
+    print "**As ratios:** the figure of Corral, divided by that of each other server.\n"
+    head = "| Load | Figure |"
+    for (j = 3; j <= column_count; j++)
+        head = head " " name_of(column[j]) " |"
+    print head
+    gsub(/[^|]+/, "---", head)
+    print head
+    for (i = 1; i <= row_count; i++) {
+        summary_row(title[i], "CPU time", "cpu")
+        if (!has_rate(title[i]))
+            continue
+        summary_row(title[i], "misses", "misses")
+        summary_row(title[i], "p50 latency", "p50")
+        summary_row(title[i], "p99 latency", "p99")
+    }
 }

@@ -115,3 +115,13 @@ write_complaints() {
 }
 
 : >"$DIR/complaints"
+
+# Prints the report, and writes it to BENCH_OUT. The default for a full run is obj/reports/NAME.md.
+deliver_report() { # NAME
+    cat "$DIR/report"
+    out=${BENCH_OUT:-}
+    if [ -z "$out$CHOSEN" ] && [ "$QUICK" != 1 ]; then out=obj/reports/$1.md; fi
+    [ -n "$out" ] || return 0
+    mkdir -p "$(dirname "$out")" && cp "$DIR/report" "$out" || exit 1
+    note "written: $out"
+}

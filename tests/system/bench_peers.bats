@@ -78,6 +78,7 @@ column() # TITLE
     [ "$status" -eq 0 ]
     [[ $output =~ "| Corral | Corral, \`pack no\` | redis "[0-9.]+" | ".*"memcached "[0-9.]+" |" ]]
     [[ $output =~ "| JSON, 10 KB: reads |"(" "[0-9]+\.[0-9]+" |"){6} ]]
+    [[ $output =~ "| JSON, 10 KB: reads | CPU time |"(" "[0-9]+\.[0-9]+" |"){2} ]]
 }
 
 @test "corral-load --fill stores each key that it has missed, in each protocol" {
