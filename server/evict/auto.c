@@ -17,7 +17,7 @@ static const struct evict_type *const candidates[AUTO_CANDIDATES] = {
  * This causes about as many misses as a fifth of the items. So changing too early is bad. For example, if
  * auto changed as soon as another policy would have saved misses for a tenth of the items, it would have
  * 13 % more misses than the best policy on orm_busy, and 16 % more on cloudphysics. All measurements are
- * in bench/RESULTS-POLICIES.md. */
+ * in bench/EVICTION.md. */
 enum { EPOCH_TURNS = 4, EPOCH_READS_MIN = 256, CONFIRM_EPOCHS = 2, REST_EPOCHS = 2 };
 #define KEEP   .9
 #define MARGIN .08

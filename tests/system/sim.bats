@@ -698,7 +698,7 @@ END
     sim --help | grep -q belady
 }
 
-# The expected results are those of libCacheSim (aa0fc40) for the traces that bench/README.md names.
+# The expected results are those of libCacheSim (aa0fc40) for the traces that bench/EVICTION.md names.
 @test "belady misses as often as in other simulators" {
     traces=${CORRAL_TRACES:-$CORRAL_ROOT/../shared/traces}
     [ -d "$traces" ] || skip "no $traces: set CORRAL_TRACES to where the traces are"

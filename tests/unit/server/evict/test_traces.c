@@ -1,11 +1,11 @@
 /* test_traces.c - compares the miss ratios of the policies on public traces with published results.
  *
  * The traces are not part of Corral. The test looks for them in the directory of the environment variable
- * CORRAL_TRACES, or else in ../shared/traces. Missing files are skipped. bench/README.md lists the
+ * CORRAL_TRACES, or else in ../shared/traces. Missing files are skipped. bench/EVICTION.md lists the
  * files.
  *
  *   CORRAL_TRACES=dir test_traces            compares
- *   CORRAL_TRACES=dir test_traces --speed    prints the tables of bench/RESULTS-POLICIES.md
+ *   CORRAL_TRACES=dir test_traces --speed    prints the tables of bench/EVICTION.md
  *
  * Every weight is 1 unless a test says otherwise. The cache sizes are 1 % and 10 % of the different keys. */
 #include "tests/unit/support/traces.h"

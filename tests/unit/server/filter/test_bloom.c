@@ -1,6 +1,6 @@
 /* test_bloom.c - compares the Bloom filter with exact sets and with its formula.
  *
- *     test_bloom --speed    prints ns per operation, as in bench/RESULTS-FILTERS.md */
+ *     test_bloom --speed    prints ns per operation, as in bench/FEATURES.md */
 #include "server/filter/bloom.h"
 
 #include <math.h>

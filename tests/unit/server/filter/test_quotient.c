@@ -1,6 +1,6 @@
 /* test_quotient.c - compares the counting quotient filter with exact counts and with its formula.
  *
- *     test_quotient --speed    prints ns per operation, as in bench/RESULTS-FILTERS.md */
+ *     test_quotient --speed    prints ns per operation, as in bench/FEATURES.md */
 #include "server/filter/quotient.h"
 
 #include <math.h>
