@@ -148,6 +148,7 @@ plays()
 @test "the commands of docs/CLIENTS.md do what it says" { plays docs/CLIENTS.md; }
 @test "the commands of docs/CLUSTER.md do what it says" { plays docs/CLUSTER.md; }
 @test "the commands of docs/DATABASE.md do what it says" { plays docs/DATABASE.md; }
+@test "the commands of docs/EVICTION.md do what it says" { plays docs/EVICTION.md; }
 @test "the commands of docs/FILTERS.md do what it says" { plays docs/FILTERS.md; }
 @test "the commands of docs/FOLLOW.md do what it says" { plays docs/FOLLOW.md; }
 @test "the commands of docs/GROUPS.md do what it says" { plays docs/GROUPS.md; }
