@@ -122,16 +122,16 @@ static void let_go(struct worker *w, struct conn *c)
 }
 
 /* Links are never closed for their memory, and they may need more than the whole limit while keys move to
- * many nodes. Closing all clients would not help then, so links count for half of the limit at most. Items
- * that have arrived from other nodes are strays until they are stored, so the first strays count as links. */
+ * many nodes. Closing clients would not help then, so links do not count. Items that have arrived from other
+ * nodes are strays until they are stored, so in a cluster the first strays do not count either. */
 static uint64_t counted_bytes(struct server *server)
 {
     const struct overload *o = &server->overload;
     uint64_t all = server_client_bytes(server),
-             strays = atomic_load_explicit(&o->strays, memory_order_relaxed);
+             strays = atomic_load_explicit(&o->strays, memory_order_relaxed),
+             arriving = server->options.cluster_enabled ? ARRIVING_BYTES : 0;
     int64_t spared = atomic_load_explicit(&o->links, memory_order_relaxed) +
-                     (int64_t)(strays < ARRIVING_BYTES ? strays : ARRIVING_BYTES) -
-                     (int64_t)(server_client_bytes_max(server) / 2);
+                     (int64_t)(strays < arriving ? strays : arriving);
 
     return spared <= 0 ? all : all > (uint64_t)spared ? all - (uint64_t)spared : 0;
 }
