@@ -7,7 +7,7 @@ The row in the database has a version. The value of each operation is a version:
 * DEL: the delete after the row has got this version.
 
 (1) If nothing disturbs the herd, it causes at most `most` queries. But readers do not wait for a kind of key whose loads
-    have taken too long.
+    have taken too long, or for a key for which a full node has no room.
 (2) With a rule or with leases, no read returns a version that is older than that of an acknowledged DEL.
 (3) A key has one lease at a time. So when a lease was granted, the fills of all earlier ones are refused."""
 from history import DEL, GET, OK, Violation

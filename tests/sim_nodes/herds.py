@@ -19,6 +19,7 @@ SLOW = 1.3      # the same for a query that outlasts its lease
 class Herd:
     def __init__(self, key, is_slow):
         self.key, self.is_slow, self.version, self.operations = key, is_slow, 1, []
+        self.lacks_room = False  # the node has had no memory for a lease or for the value
 
     def read(self, call, number):
         sleep(call.dice.uniform(0, 0.005))
@@ -30,6 +31,7 @@ class Herd:
         self.operations.append(o._replace(kind=QUERY, value=version, connection=number))
         sleep(call.dice.choice([QUERIES, SLOW]) if self.is_slow else QUERIES)
         o = call(FILL, self.key, ["SETLEASE", self.key, int(token), version] if token else ["SET", self.key, version])
+        self.lacks_room |= token is not None and int(token) == 0 or o.value in (0, b"0") or str(o.value).startswith("OOM")
         self.operations.append(o._replace(value=version, connection=number,
                                           outcome=MISS if o.outcome == OK and o.value != b"OK" else o.outcome))
 
@@ -79,7 +81,8 @@ class Herds(Callers):
         found, too_slow = [], set()
         for herd in self.herds:
             kind = herd.key.partition(":")[0]
-            if not herd.is_slow and kind not in too_slow and (kind != "herd" or self.protection != "no"):
+            can_wait = not herd.is_slow and kind not in too_slow and not (herd.lacks_room and self.plan.is_full)
+            if can_wait and (kind != "herd" or self.protection != "no"):
                 found += too_many_queries(herd.operations, HANDFUL if kind == "herd" else 1, upsets + self.weather.moves)
             if not herd.is_slow and load_time(herd.operations) > TOO_LONG.get(kind, math.inf):  # because of a fault
                 too_slow.add(kind)
