@@ -113,6 +113,12 @@ class Wholes(Judge):
         self.finds(self.PART, self.check((None, 1, 1), UNKNOWN))
         self.finds(None, self.check((2, 1, 1), UNKNOWN, broken_off={2}))
 
+    def test_a_script_needs_a_reason_to_stop(self):
+        script = op(SET, 3, 2, UNKNOWN)
+        self.assertEqual(set(), whole_history.may_break_off({2: script}, [op(SET, 1, 1), script, op(SET, 3.2, 3)], [(4, 5)]))
+        self.assertEqual({2}, whole_history.may_break_off({2: script}, [script], [(3.4, 5)]))
+        self.assertEqual({2}, whole_history.may_break_off({2: script}, [script, op(SET, 3.01, 3)], []))
+
     def test_an_upset_may_lose_a_part_but_not_undo_it(self):
         self.finds(None, self.check((None, 2, 2), upsets=[(4, 5)]))
         self.finds(self.PART, self.check((2, 1, 1), UNKNOWN, upsets=[(4, 5)]))

@@ -4,11 +4,23 @@ Each write stores its number in all keys of a group. Each read is atomic, and ha
 (1) A read finds the same number in all keys. A part of them is missing only after an upset.
 (2) Each key by itself follows the rules of history.py and value_history.py. So a refused write has changed nothing.
 
-KNOWN, and an exception in the manual: if a script gets no answer about a key that it has not declared, its changes stay."""
+The manual has one exception: if a script cannot get a key that it has not declared, its changes stay. See may_break_off()."""
 import history
 import value_history
 from history import GET, MISS, OK, SET, Violation
 from job_history import is_upset
+
+TOGETHER, STUCK = 0.1, 0.3  # seconds between the begins of two scripts that wait for each other, and of their wait
+
+
+def may_break_off(stopped, writes, times):
+    """`stopped` has the scripts that did not get an undeclared key, by their numbers. Returns the numbers of those that had
+    a reason. A script that has written cannot start again, and its node gives no key away while it runs. So it fails if the
+    key does not arrive: in one of the `times`, or if its first run at a node waits for a script that waits for this node."""
+    def has_rival(o):
+        return any(other.begin != o.begin and abs(other.begin - o.begin) < TOGETHER and
+                   min(o.end, other.end) - max(o.begin, other.begin) > STUCK for other in writes)
+    return {number for number, o in stopped.items() if is_upset(times, o.begin, o.end) or has_rival(o)}
 
 
 def check(operations, upsets=(), broken_off=frozenset()):

@@ -2,15 +2,17 @@
 
 As in a job library, the scripts first pop a job, which a full node allows, and then need memory to note it elsewhere."""
 import itertools
+import math
 
 from caller import Callers
 from history import GET, OK, SET, UNKNOWN
-from whole_history import check
+from whole_history import check, may_break_off
 
 GROUPS = 4
 CLIENTS = 2   # of each group
 PAUSE = 0.25  # seconds at most between two requests of a client
 SIZES = [1, 1, 3000, 20000]
+SMALL_LINKS = {"cluster-calls-max", "cluster-link-buffer"}  # a full link refuses the question for a key
 
 READ = """local numbers = {}
 for i, key in ipairs(KEYS) do
@@ -51,7 +53,7 @@ class Wholes(Callers):
 
     def __init__(self, *scene):
         super().__init__(*scene)
-        self.history, self.broken_off, self.numbers = [], set(), itertools.count(1)
+        self.history, self.stopped, self.numbers = [], {}, itertools.count(1)
         for group in range(GROUPS):
             write = self.dice.choice([script, undeclared, transaction, mset])
             name = "whole:{%d}:" % group if write is mset or self.dice.random() < 0.4 else "whole:%d:" % group
@@ -67,10 +69,17 @@ class Wholes(Callers):
             number = next(self.numbers)
             o = call(SET, name, *write(keys, ("%d:" % number).ljust(call.dice.choice(SIZES), "x")))
             if write is undeclared and o.outcome != OK and (o.value is None or "CLUSTERDOWN" in o.value):
-                self.broken_off.add(number)
-                self.failed = [(other, text) for other, text in self.failed if other != o]
+                self.stopped[number] = o
                 o = o._replace(outcome=UNKNOWN)
             self.history.append(o._replace(value=number))
+
+    def violations(self, upsets):
+        times = self.weather.faulty + self.weather.moves + self.weather.new_links
+        times += [(0, math.inf)] * bool(SMALL_LINKS & set(self.plan.options))
+        self.broken_off = may_break_off(self.stopped, [o for o in self.history if o.kind == SET], times)
+        excused = [self.stopped[number] for number in self.broken_off]
+        self.failed = [(o, text) for o, text in self.failed if o not in excused]
+        return super().violations(upsets)
 
     def wrong(self, upsets):
         return check(self.history, upsets, self.broken_off)

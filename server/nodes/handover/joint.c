@@ -144,9 +144,9 @@ static bool is_hopeless(struct exec *x, const struct command *c, const struct re
 }
 
 /* Returns how long the request may wait in all. A home keeps the keys of a granule that is about to move,
- * and several such moves may follow each other. So the time begins again while a key waits for a move.
- * In a hopeless case, the request waits only for one attempt to connect. Otherwise, each request of a
- * pipeline would wait for the whole time. */
+ * and several such moves may follow each other. So the time begins again while a key waits for a move, and
+ * when the request returns from another node. In a hopeless case, the request waits only for one attempt to
+ * connect. Otherwise, each request of a pipeline would wait for the whole time. */
 static span patience_of(struct exec *x, const struct command *c, const struct request *rq)
 {
     const struct session *s = x->session;
@@ -160,7 +160,7 @@ static span patience_of(struct exec *x, const struct command *c, const struct re
     if (moves.routes->view->moving > 0 && control_has_majority(x->server->control))
         keys_each(x, c, rq, note_move, &moves);
     ms = since(x->steady, s->parked_first).ms;
-    if (moves.some && ms < option_live(x->options, cluster_busy_timeout))
+    if ((moves.some || s->park_until.ms == 0) && ms < option_live(x->options, cluster_busy_timeout))
         return (span){ms + usual};
     ms = since(s->park_until, s->parked_first).ms;
     return (span){ms > usual ? ms : usual};
@@ -375,12 +375,15 @@ bool joint_may_run(struct exec *x, const struct command *c, const struct request
     struct joined *j = x->server->joined;
     struct links *links = x->worker->links;
     const struct routes *r = x->worker->routes.routes;
+    bool may_bring = r->holders[0] == ROUTE_HERE || (command_is_script(c) && !x->session->redirects);
 
     links->placed.command = c;
     links->placed.request = rq;
     links->placed.version = joined_version(j);
-    if (((r->holders[0] == ROUTE_HERE && !routes_all_here(x->server, r)) || r->pulls) &&
-        needs_all_nodes(x, c) && joint_has_time(x)) {
+    if (joint_script_waits(x, c, rq))
+        return false;
+    if (((may_bring && !routes_all_here(x->server, r)) || r->pulls) && needs_all_nodes(x, c) &&
+        joint_has_time(x)) {
         joint_wait(x, c, rq);
         return false;
     }

@@ -66,6 +66,7 @@ enum joint_bring joint_await_items(struct exec *x, const struct command *command
 bool joint_fetches(struct exec *x, struct slice name);
 /* Call it before a request is executed. Returns false if the request has to wait, or was refused:
  * - it may need all nodes while it runs, and this node is still connecting to one;
+ * - it may need undeclared keys after it has written something, and slots are moving;
  * - it empties databases while the joint node has keys of this node. */
 bool joint_may_run(struct exec *x, const struct command *command, const struct request *rq);
 /* Call it after the request was executed. */

@@ -111,7 +111,7 @@ static void end_back(void *arg)
 {
     struct question *q = arg;
 
-    if (!q->worker->finishing)
+    if (!q->worker->finishing && !q->worker->exec.alone)
         forward_routes_changed(q->worker); /* requests for these keys wait */
     question_free(q);
 }

@@ -2,6 +2,7 @@
 #include <time.h>
 
 #include "server/client/state.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint_inside.h"
 #include "server/nodes/near/joined.h"
@@ -13,6 +14,10 @@
  * (remote/ask/near.h), it cannot return the copy meanwhile, so the other node waits until the loan is over.
  */
 enum { BRING_MS = 300 };
+/* Slots usually change their node within MOVES_WAIT_MS. If it takes longer, scripts wait only once in
+ * MOVES_AGAIN_MS. */
+enum { MOVES_WAIT_MS = 2500, MOVES_AGAIN_MS = 15 * 1000 };
+enum { STATUS_AGE_MS = 100 /* how old the result of control_status() may be */ };
 
 static int64_t bring_ms(const struct exec *x)
 {
@@ -33,14 +38,14 @@ static void await_move(struct bringing *b, uint64_t move)
     b->answers = b->answers && move != 0 && move_await(b->x->worker, move, b->until_ms - clock_ticks_ms());
 }
 
-/* Another request may have asked for the key already. */
+/* Another request may have asked for the key already, or this node may be taking it back. */
 static void await_key(void *arg, struct slice name)
 {
     struct bringing *b = arg;
     struct key key = store_key_in(b->x->store, b->x->db, name);
     uint64_t move = move_that_brings(b->x->worker, PEER_JOIN, &key);
 
-    if (move != 0)
+    if (move != 0 || (move = move_that_brings(b->x->worker, PEER_BACK, &key)) != 0)
         await_move(b, move);
 }
 
@@ -62,6 +67,7 @@ static bool bring_now(struct exec *x, const struct command *c, const struct requ
         }
         if (s.all)
             return true;
+        joint_call_back(x->worker);
         keys_each(x, c, rq, await_key, &b);
     }
     return false;
@@ -134,12 +140,44 @@ enum joint_bring joint_connect(struct exec *x, bool restarts)
 
 /* Remembers that a script needs undeclared keys of other nodes. From now on, it runs at the joint node from
  * the start. */
-static void note_script(struct exec *x)
+static void note_script(struct exec *x, bool restarts)
 {
     const struct request *rq = x->worker->links->placed.request;
 
-    if (x->worker->links->placed.command != NULL && command_is_script(x->worker->links->placed.command))
-        joined_note_script(x->server->joined, rq->argv[1]);
+    if (x->worker->links->placed.command == NULL || !command_is_script(x->worker->links->placed.command))
+        return;
+    joined_note_script(x->server->joined, rq->argv[1]);
+    if (!restarts)
+        joined_note_late_script(x->server->joined, rq->argv[1]);
+}
+
+/* Returns true if other nodes may still need items of this one. They get none while a script runs here. */
+static bool gives_items(const struct exec *x)
+{
+    struct control_status status;
+
+    if (since(x->steady, x->worker->routes.routes->since).ms < STATUS_AGE_MS)
+        return true;
+    control_status(x->server->control, &status);
+    return status.pulled_from > 0;
+}
+
+bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq)
+{
+    instant *began = &x->worker->links->moves_began;
+    span most = {MOVES_WAIT_MS + option_live(x->options, cluster_forward_timeout)};
+    bool slots_move = x->worker->routes.routes->view->moving > 0;
+
+    if (!slots_move && began->ms != 0 && (since(x->steady, *began).ms >= MOVES_WAIT_MS || !gives_items(x)))
+        *began = (instant){0};
+    if (!slots_move && began->ms == 0)
+        return false;
+    if (!command_is_script(c) || rq->argc < 2 || !joined_is_late_script(x->server->joined, rq->argv[1]))
+        return false;
+    if (began->ms == 0 || since(x->steady, *began).ms > MOVES_AGAIN_MS)
+        *began = x->steady;
+    return since(x->steady, *began).ms < MOVES_WAIT_MS &&
+           exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node");
 }
 
 enum joint_bring joint_bring(struct exec *x, const struct command *c, const struct request *rq, bool restarts)
@@ -149,7 +187,7 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
     if (x->session->redirects || !joint_node(x->worker, &node) ||
         (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_ORIGINS))
         return JOINT_REFUSED;
-    note_script(x);
+    note_script(x, restarts);
     if (node != ROUTE_HERE && restarts)
         return go_to_joint_node(x, restarts);
     counter_add(x->counters, joint_undeclared, 1);

@@ -121,6 +121,23 @@ bool joined_knows_script(const struct joined *j, struct slice script)
     return atomic_load(&j->scripts[mark / 2 % SCRIPTS]) == mark;
 }
 
+void joined_note_late_script(struct joined *j, struct slice script)
+{
+    uint64_t mark = script_mark(script);
+
+    atomic_store(&j->late_scripts[mark / 2 % SCRIPTS], mark);
+}
+
+bool joined_is_late_script(const struct joined *j, struct slice script)
+{
+    uint64_t mark;
+
+    if (!atomic_load_explicit(&j->some_scripts, memory_order_relaxed))
+        return false;
+    mark = script_mark(script);
+    return atomic_load(&j->late_scripts[mark / 2 % SCRIPTS]) == mark;
+}
+
 struct joined_sizes joined_sizes(const struct joined *j)
 {
     return (struct joined_sizes){atomic_load(&j->away_len), atomic_load(&j->guests_len)};

@@ -50,6 +50,9 @@ void joined_shut(struct joined *joined);
  * many, some are forgotten. */
 void joined_note_script(struct joined *joined, struct slice script);
 bool joined_knows_script(const struct joined *joined, struct slice script);
+/* The same for *late* scripts: they had written something by then, so they could not start again. */
+void joined_note_late_script(struct joined *joined, struct slice script);
+bool joined_is_late_script(const struct joined *joined, struct slice script);
 
 struct joined_sizes {
     size_t away, guests;

@@ -65,7 +65,7 @@ struct joined {
     _Atomic uint64_t version, returns;
     _Atomic int64_t closed_until_ms[GRANULES_MAX];
     _Atomic bool some_scripts;
-    _Atomic uint64_t scripts[SCRIPTS];
+    _Atomic uint64_t scripts[SCRIPTS], late_scripts[SCRIPTS];
     pthread_mutex_t lock;
     uint64_t process, number;
     struct taker takers[TAKERS_MAX];

@@ -52,17 +52,18 @@ static bool is_joint_node(const struct exec *x)
     return x->worker->routes.routes->holders[0] == ROUTE_HERE && option_live(x->options, joined_keys_max) > 0;
 }
 
-/* If another node has sent a script to the joint node, it has already found out that this is necessary. */
+/* If another node has sent a script to the joint node, it has already found out that this is necessary. But
+ * it cannot know about a late script that has only run here. */
 bool plan_needs_joint_node(const struct exec *x, const struct command *command, const struct request *rq)
 {
     if (x->session->holding & HOLDS_JOINT)
         return true;
     if (!command_is_script(command) || has_origins(x))
         return false;
-    if (x->asked != NULL)
-        return is_joint_node(x);
+    if (x->asked != NULL && is_joint_node(x))
+        return true;
     return rq->argc > 1 && option_live(x->options, joined_keys_max) > 0 &&
-           joined_knows_script(x->server->joined, rq->argv[1]);
+           (x->asked != NULL ? joined_is_late_script : joined_knows_script)(x->server->joined, rq->argv[1]);
 }
 
 /* `joint`: the request needs the joint node, wherever its declared keys are. */
@@ -95,7 +96,7 @@ static struct plan plan_for_node(struct exec *x, const struct entry *e, bool joi
     struct key_place place = {0};
 
     keys_place(x, e->command, &e->request, &place);
-    if (keys_are_here(&place) && !(x->session->holding & HOLDS_JOINT))
+    if (keys_are_here(&place) && !(x->session->holding & HOLDS_JOINT) && (!joint || is_joint_node(x)))
         return plan_of_keys(x, e->command, &place, false);
     if (hops < PEER_HOPS && (place.joined || joint || hops == HOPS_BY_ANOTHER ||
                              (place.many_holders && !several_nodes_knows(e->command) && is_joint_node(x))))

@@ -177,6 +177,7 @@ struct links {
     /* For joint.c: a request has just waited in vain for a key that no node serves. Those that begin before
      * this time do not wait for such keys. */
     instant homeless_until;
+    instant moves_began; /* for joint_script.c: since when scripts wait for moving slots; ms 0: they do not */
     struct notice *notices; /* for notice.c: those that wait for the next link */
     uint32_t old;           /* number of links that are up, to nodes that do not understand all flags */
     struct taken *taken;    /* for put_back.c */
