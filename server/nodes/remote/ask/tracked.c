@@ -313,6 +313,11 @@ static void on_answer(void *arg, struct call *call, const struct call_answer *an
     all_invalid(l->links);
 }
 
+static bool names_some(const struct blob *prefixes)
+{
+    return prefixes->capacity > sizeof "*0\r\n" - 1;
+}
+
 /* Asks another node to report changes of its keys, and sends the prefixes that clients track if they are
  * new. */
 static void ask(struct links *links, struct link *l, uint16_t member, uint64_t version)
@@ -326,7 +331,7 @@ static void ask(struct links *links, struct link *l, uint16_t member, uint64_t v
     if (version != l->prefixes && (prefixes = tracking_wide(w->server->tracking)) == NULL)
         return;
     if (prefixes != NULL)
-        l->names = prefixes->capacity > sizeof "*0\r\n" - 1;
+        l->names = names_some(prefixes);
     l->prefixes_asked = version;
     l->watched = w->steady;
     l->watching = call_message(w, member,
@@ -334,6 +339,22 @@ static void ask(struct links *links, struct link *l, uint16_t member, uint64_t v
                                                 : (struct slice){NULL, 0},
                                &options) != NULL;
     blob_unpin(&prefixes);
+}
+
+/* Clients may read the keys of a node that has not got their prefixes, for example by a detour. That node
+ * reports no changes, so these copies last for the time of a lease at most. */
+static void doubt_prefixes(struct worker *w, struct link *l)
+{
+    struct blob *prefixes;
+
+    if (is_before(w->steady, l->unheard_until))
+        return;
+    if (l->unheard_until.ms != 0) {
+        if ((prefixes = tracking_wide(w->server->tracking)) == NULL || names_some(prefixes))
+            all_invalid(l->links);
+        blob_unpin(&prefixes);
+    }
+    l->unheard_until = after(w->steady, (span){option_live(w->exec.options, cluster_lease_ms)});
 }
 
 /* Checks one link. Returns true if it must be checked again later. */
@@ -346,6 +367,10 @@ static bool look_at(struct links *links, struct link *l, uint16_t member, uint64
         l->tracks = false; /* no client needs invalidations */
     if (l->tracks && !is_before(w->steady, l->heard_until))
         tracked_lost(l);
+    if (l->tracks || version == l->prefixes || (l->state == LINK_UP && !link_takes(l, PEER_WATCH)))
+        l->unheard_until = (instant){0};
+    else
+        doubt_prefixes(w, l);
     if (!l->tracks && version == l->prefixes)
         return false;
     if (l->state == LINK_UP && link_takes(l, PEER_WATCH) && !l->watching &&

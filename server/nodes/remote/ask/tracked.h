@@ -14,7 +14,8 @@
  *    in the meantime, it may have been for one of them, so the client gets theirs at once.
  * 4. For each link that is used for tracking, this node asks the other one four times in cluster-lease-ms
  *    whether it still tracks. If the link ends, or if the time in the last answer has passed, all keys
- *    become invalid. So no client keeps a copy longer than the holder may serve the key. */
+ *    become invalid. So no client keeps a copy longer than the holder may serve the key. This is
+ *    repeated while a node has not confirmed the prefixes. */
 #ifndef CORRAL_TRACKED_H
 #define CORRAL_TRACKED_H
 

@@ -134,6 +134,7 @@ struct link {
     uint64_t prefixes, prefixes_asked;
     /* when the last question was sent; until when no invalidation can be missed */
     instant watched, heard_until;
+    instant unheard_until; /* while the prefixes are not confirmed: when all keys become invalid again */
 };
 
 /* Returns true if the other node has announced these bits of enum peer_knows. `link` may be NULL. */
