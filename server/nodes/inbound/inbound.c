@@ -367,9 +367,11 @@ static void answer_served(struct worker *w, struct inbound *h)
 }
 
 /* Ends a link. The asking node learns which of its waiting requests were not executed. Then that node
- * has a moment to close the link itself, so that it gets all answers. */
+ * has a moment to close the link itself, so that it gets all answers, also those of third nodes. */
 static void end(struct worker *w, struct inbound *h)
 {
+    struct conn *next;
+
     h->ends = true;
     counter_add(w->exec.counters, link_key_removed, 1);
     log_event(LOG_LEVEL_NOTICE, "link_ended", "addr=%s reason=\"%s\"", h->link->session.address,
@@ -377,8 +379,11 @@ static void end(struct worker *w, struct inbound *h)
                   ? "it is not sealed, and cluster-links is 'sealed' now"
                   : "the key that proved it was taken away");
     answer_served(w, h);
-    while (h->waiting != NULL)
-        inbound_withdraw(h->waiting);
+    for (struct conn *c = h->waiting; c != NULL; c = next) {
+        next = c->next;
+        if (!inbound_is_passed_on(c))
+            inbound_withdraw(c);
+    }
     if (!timers_set(&w->timers, &h->link->timer, after(w->steady, (span){GOODBYE_MS})))
         conn_close(h->link);
 }
@@ -436,5 +441,4 @@ void inbound_check(const struct conn *link)
         check_line(h, (const struct remote_request *)c);
     }
     CHECK(waiting == h->waiting_len);
-    CHECK(!h->ends || waiting == 0);
 }

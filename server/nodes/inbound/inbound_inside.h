@@ -15,7 +15,7 @@ struct inbound {
     struct handshake handshake;
     uint64_t node; /* a number for the other node */
     bool greeted, proven;
-    /* the key of this link was removed: execute nothing more */
+    /* the key of this link was removed: begin no more requests */
     bool ends;
     struct inbound *next_stranger, *prev_stranger; /* in links->strangers, until the identity is proven */
     /* the remote request whose session executes the next frame */

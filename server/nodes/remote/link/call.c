@@ -197,6 +197,7 @@ static void say_forget(struct link *l, uint32_t id)
 
 void calls_withdraw_parked(struct link *l)
 {
+    l->withdraws = true;
     for (const struct call *c = l->calls; c != NULL; c = c->next) {
         if (c->parked)
             say_forget(l, c->id);
@@ -217,7 +218,7 @@ bool calls_parked(struct link *l, const struct peer_header *h)
         call_end(c, CALL_LOST, (struct slice){0}, NULL);
         return true;
     }
-    if (l->ends)
+    if (l->withdraws)
         say_forget(l, c->id);
     c->parked = true;
     c->deadline = c->busy_until = (instant){0};

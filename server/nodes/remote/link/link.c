@@ -22,7 +22,6 @@
 enum {
     GREETING_MS = 1000, /* for the whole handshake, unless the other node is busy */
     LOOK_MS = 100,      /* during a longer handshake: between two checks whether the other node lives */
-    ENDING_MS = 200,
     RETRY_FIRST_MS = 20,
     RETRY_MOST_MS = 1000,
     VOUCH_MS = 100,
@@ -75,7 +74,7 @@ void link_take_down(struct link *l)
     blob_unpin(&l->big);
     calls_lost(l, sent);
     l->links->ending -= l->ends; /* only now, because notice.c looks at it */
-    l->ends = false;
+    l->ends = l->withdraws = false;
     l->has_hung_up = l->had_error = false;
     l->out_base += l->out.len;
     out_clear(&l->out, 0);
@@ -601,10 +600,9 @@ void link_end(struct link *l)
 {
     if (l->ends || l->state != LINK_UP)
         return;
-    calls_withdraw_parked(l);
     l->ends = true;
     l->ends_at = l->out_base + l->out.len;
-    l->ends_by = after(l->links->worker->steady, (span){ENDING_MS});
+    l->ends_by = after(l->links->worker->steady, (span){LINK_ENDING_MS / 2});
     l->links->ending++;
 }
 

@@ -98,6 +98,7 @@ struct link {
     bool ends;
     uint64_t ends_at; /* end of these frames in all bytes that were ever queued */
     instant ends_by;
+    bool withdraws; /* the first half of its time is over, so it takes back the requests that wait there */
     /* The node has left the view. The link stays only for calls with `stays`. */
     bool gone;
     uint64_t incarnation; /* of the process to which the link leads */

@@ -5,6 +5,8 @@
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/link/link.h"
 
+enum { LINK_ENDING_MS = 200 /* how long an ending link waits for its answers */ };
+
 /* Begins to connect to this member. */
 void link_connect(struct link *link, const struct view_member *member);
 /* Closes the connection. Only what this node knows about the other one remains. */

@@ -106,12 +106,18 @@ static void follow_keys(struct links *links)
 }
 
 /* Closes the ending links that have received all answers. The calls whose frames were held back use the
- * next link. */
+ * next link. Waiting requests are not taken back at once, because the outcome is unknown if the other node
+ * has passed one on. */
 static void end_idle(struct links *links)
 {
+    instant now = links->worker->steady;
+
     for (struct link *l = links->by_node; l != NULL; l = l->hh.next) {
-        if (l->ends && (l->calls == NULL || l->calls->at >= l->ends_at ||
-                        !is_before(links->worker->steady, l->ends_by))) {
+        if (l->ends && !l->withdraws && !is_before(now, l->ends_by)) {
+            calls_withdraw_parked(l);
+            l->ends_by = after(now, (span){LINK_ENDING_MS / 2});
+        }
+        if (l->ends && (l->calls == NULL || l->calls->at >= l->ends_at || !is_before(now, l->ends_by))) {
             link_take_down(l);
             l->retry_at = (instant){0};
         }
