@@ -26,14 +26,19 @@
 #include "cluster/members/member.h"
 #include "cluster/seats/choice.h"
 #include "cluster/view.h"
+#include "cluster/will.h"
 
 struct cluster;
+
+enum { SOURCE_AWAITED = NOBODY - 1 };
 
 /* The state that a node publishes. It never changes. `view` is pinned. */
 struct cluster_state {
     const struct view *view;
     uint16_t self; /* index in view->members; NOBODY after this node has left */
-    /* For each granule that this node holds: the member that still has items of it, or NOBODY. */
+    /* For each granule that this node holds: the member that still has items of it, or NOBODY. It is this
+     * node if only an estate here has some, and SOURCE_AWAITED if a dead giver's heir may still offer some.
+     */
     const uint16_t *source;
     /* For each granule: a number that changes when the items that this node has kept become invalid. If this
      * node gets a granule back and the number is still the same, no other node has served the granule in the
@@ -108,18 +113,13 @@ struct cluster_hooks {
      * cluster_remembered() with the same number. NULL: there is no state file. Then this node votes only as
      * long as the voters are those of cluster-seeds. */
     void (*remember)(void *owner, const struct voters_memory *, uint64_t save);
-    /* These five are for standby copies (server/standby); all NULL if there are none. session() returns the
-     * number of the session in which this node has copies of that process's items, or 0. has_heir() returns
-     * true if that node has copies of this node's items, and all of them are current. heir_knows() reports
-     * the granules whose present lineages the other node knows (NULL: none). Its copies of other granules are
-     * of no use yet. known() reports that the other process supports standby copies, but does not know the
-     * session. inherits() reports that this node serves a granule with the copies that it had from this
-     * holder. */
-    uint64_t (*session)(void *owner, const struct holder *holder);
-    bool (*has_heir)(void *owner, const struct node_id *heir, uint64_t session);
-    void (*heir_knows)(void *owner, const struct node_id *heir, const bool *granules);
-    void (*known)(void *owner, const struct holder *holder);
-    void (*inherits)(void *owner, unsigned granule, const struct holder *holder);
+    /* These three are for the option standby (HEIRS.md), and are all NULL without it. bequest() returns
+     * false if this node has no will of that process for the granule. Otherwise it closes the estate.
+     * inherits() reports what this node does with it from now on; there may be no such estate. strikes()
+     * returns the highest count that this giver has sent with items. */
+    bool (*bequest)(void *owner, const struct holder *dead, unsigned granule, struct bequest *out);
+    void (*inherits)(void *owner, unsigned granule, const struct holder *dead, enum legacy);
+    uint32_t (*strikes)(void *owner, const struct holder *giver);
 };
 
 struct cluster_options {
@@ -184,6 +184,17 @@ void cluster_disk_is(struct cluster *, enum cluster_disk);
  * and all keys are lost. If a lost voter still runs, it may serve old keys. Returns false if this node asks
  * no voters, if a majority of them answers, or if the node stops. */
 bool cluster_voters_are_lost(struct cluster *);
+
+/* Computes the will, which has an element for each granule. */
+void cluster_will(const struct cluster *, struct bequest *will);
+/* Reports that all bound heirs have that will. Nothing may have happened in between. */
+void cluster_will_is_known(struct cluster *);
+/* Returns true if the other voters would accept the will after a crash of this node. */
+bool cluster_will_counts(const struct cluster *);
+/* Returns true if this node has or needs items of a dead node, which its will cannot cover. */
+bool cluster_is_recovering(const struct cluster *);
+/* Reports that all items of this granule have left the estate. */
+void cluster_brought(struct cluster *, uint16_t granule);
 
 /* Gives all items of this node a new lineage, so that the copies of other nodes are worth nothing any more.
  * cluster_is_renamed() returns true when a majority of the voters knows the new lineages. */

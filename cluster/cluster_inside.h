@@ -113,10 +113,11 @@ int64_t spread_next_us(const struct cluster *);
  * changed. */
 bool claims_take(struct cluster *, const struct view *);
 /* A node with serving leases must not simply take such a granule. claims_wants() returns true if the node
- * should ask the voters for it. claims_won() takes the granule after they have granted it. */
+ * should ask the voters for it. claims_won() takes the granule after they have granted it.
+ * `source` is NULL unless this node has inherited it. */
 bool claims_wants(const struct cluster *, unsigned granule, bool calm);
 bool claims_are_calm(const struct cluster *, int64_t now_us);
-void claims_won(struct cluster *, unsigned granule);
+void claims_won(struct cluster *, unsigned granule, const struct holder *source);
 /* Raises the versions of all entries of this node. This is necessary if a node returns that was dead for
  * this side of a partition, the larger one, because it may have taken the same granules. */
 void claims_insist(struct cluster *);
@@ -169,7 +170,16 @@ bool leases_agree(const struct cluster *, const struct node_id *other);
 /* Returns true if the other nodes would lose their leases if this node left now, but not if it leaves a
  * moment later. */
 bool leases_need_us(struct cluster *);
-/* Returns true if the holder of the granule is dead, and this node has copies of its items (heirs.c). */
+/* Returns true if this node needs leases, and the option standby is on. The next five are in heirs.c. */
+bool heirs_exist(const struct cluster *);
+/* Returns true if this node still has to move items of the granule out of an estate. */
+bool heirs_bring(const struct cluster *, unsigned granule);
+/* These two return true if `pull` or `given` must stay for now, although that node is dead. */
+bool heirs_await_offer(struct cluster *, unsigned granule);
+bool heirs_await_successor(struct cluster *, unsigned granule);
+/* Ends the use of an estate for this granule if its items are not needed any more. */
+void heirs_follow(struct cluster *, unsigned granule);
+/* Returns true if this node has an estate with which it can claim the granule. */
 bool leases_may_inherit(const struct cluster *, unsigned granule);
 /* Returns true if this node has the items of the granule from a file, and no other node serves it. */
 bool leases_saved(const struct cluster *, unsigned granule);

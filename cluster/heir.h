@@ -1,13 +1,16 @@
-/* heir.h - computes which node keeps copies of a granule, for the case that its holder dies
+/* heir.h - computes which node should have the replica of a node's keys
  *
- * The heir is the node that placement would most likely choose if the holder did not exist. If there are
- * nodes in another zone, it is one of these. All nodes compute the same heir from the same view. */
+ * Without zones, the heir is the next node in the order of the ids. With zones, the n-th node of a zone has
+ * the n-th node of the next zone. So each node is the heir of one other if the zones have the same size, and
+ * a node that joins or leaves changes few heirs. */
 #ifndef CORRAL_HEIR_H
 #define CORRAL_HEIR_H
 
 #include "cluster/view.h"
 
-/* Returns the index of a member, or NOBODY if the granule has no holder, or if there is no other node. */
-uint16_t view_heir(const struct view *, unsigned granule);
+/* Returns the index of a member that takes keys, or NOBODY if there is none. If `is_able` returns false for
+ * the usual heir, the next node takes its place, in another zone if possible. */
+uint16_t view_heir(const struct view *, uint16_t holder, bool (*is_able)(void *arg, uint16_t member),
+                   void *arg);
 
 #endif

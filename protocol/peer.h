@@ -54,6 +54,7 @@ enum {
     PEER_PROOF_BODY_BYTES = 4 + PEER_PROOF_BYTES,
     PEER_GREETING_MAX = PEER_HEADER + PEER_CHALLENGE_BYTES, /* the longest frame of a handshake */
     PEER_REQUEST_HEAD = 16,
+    PEER_FEED_BYTES = 25,
 };
 #define PEER_BODY_MAX ((size_t)1 << 30)
 #define PEER_FOR_EVER UINT32_MAX /* in PARKED: the waiting time is unknown */
@@ -84,9 +85,7 @@ enum { PEER_BUNDLE_MOST = 32 };
  * CHALLENGE. */
 enum peer_knows {
     PEER_KNOWS_BUNDLES = 1,
-    PEER_KNOWS_NAMED = 2, /* a COPY that names the items */
-    PEER_KNOWS_EVENTS = 4,
-    PEER_KNOWS_NEWEST = 8,        /* a COPY costs little if there are no new items */
+    PEER_KNOWS_EVENTS = 4,        /* 2 and 8 were used for copies */
     PEER_KNOWS_TEXT_BUNDLES = 16, /* a BUNDLE may contain memcached's `get` */
     /* These three came with one version, so they share a bit. */
     PEER_KNOWS_FOLLOWS = 32,     /* it obeys PEER_FOLLOWS */
@@ -94,6 +93,7 @@ enum peer_knows {
     PEER_KNOWS_SCANS = 32,       /* its SCAN includes its keys that the joint node has */
     PEER_KNOWS_MOVES = 64,       /* the message MOVE, and a BATCH that lists only lasting items */
     PEER_KNOWS_PROTECTION = 128, /* the message PROTECTION */
+    PEER_KNOWS_HEIRS = 128,      /* FEED, and a MOVE whose items are frozen */
     PEER_KNOWS_IN_ANSWER = 255,
     PEER_KNOWS_FLAGS = 1 << 8, /* all PEER_FLAGS */
     PEER_KNOWS_LOANS = 1 << 9,

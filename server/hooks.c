@@ -32,6 +32,7 @@
 #include "server/request/trace.h"
 #include "server/script/script.h"
 #include "server/nodes/standby/standby.h"
+#include "server/nodes/handover/move.h"
 
 /* ---- parts of a session ---- */
 
@@ -181,7 +182,9 @@ static void before_routes(struct server *server, const struct routes *before, st
 {
     struct followed *followed = store_followed(server->store);
 
+    standby_before_routes(server, next);
     handover_before(server, before, next);
+    standby_opens(server, next);
     if (followed != NULL && routes_have_more(next, before))
         followed_all_deleted(followed, clock_items());
 }
@@ -189,7 +192,6 @@ static void before_routes(struct server *server, const struct routes *before, st
 static void after_routes(struct server *server, const struct routes *before, const struct routes *now)
 {
     handover_after(server, before, now);
-    standby_after(server, before, now);
     if (before == NULL)
         return;
     lost_slots(server, before, now);
@@ -202,10 +204,11 @@ static bool may_go(struct server *server, bool *granules, bool closed)
     return joint_lets_go(server, granules) && origins_let_go(server, granules, closed);
 }
 
-static void before_flush(struct server *server, int db)
+static enum departure departure(struct server *server)
 {
-    handover_flush(server, db);
-    standby_before_drop(server);
+    enum departure items = stopping_look(server), replicas = standby_departure(server);
+
+    return items > replicas ? items : replicas;
 }
 
 static void strays_followed(struct server *server)
@@ -234,16 +237,18 @@ const struct hooks hooks = {
     .key_changed = herd_changed,
     .keys_flushed = herd_flushed,
     .key_event = events_changed,
-    .before_flush = before_flush,
+    .before_flush = handover_flush,
     .after_flush = standby_flushed,
-    .before_drop = standby_before_drop,
     .after_drop = standby_dropped,
     .bring_copy = standby_bring,
-    .copies_session = standby_session,
-    .has_heir = standby_has_heir,
-    .heir_knows = standby_heir_knows,
-    .knows_copies = standby_known,
+    .freeze_copy = standby_freeze,
+    .spoils_source = standby_spoils_source,
+    .lacks_room = standby_lacks_room,
+    .may_lack_notes = standby_may_lack_notes,
+    .bequeath = standby_bequeath,
+    .bequest = standby_bequest,
     .inherits = standby_inherits,
+    .strikes_of = move_strikes_of,
     .must_strike = standby_must_strike,
     .struck = standby_struck,
     .protection = standby_protection,
@@ -281,6 +286,6 @@ const struct hooks hooks = {
     .strays_followed = strays_followed,
     .may_go = may_go,
     .sweep = handover_sweep,
-    .departure = stopping_look,
+    .departure = departure,
     .count_lost = stopping_count_lost,
 };

@@ -395,6 +395,7 @@ void server_free(struct server **server)
     aof_free(&s->aof);
     origins_free(s);
     control_free(s);
+    standby_free(s);
     gate_free(&s->gate);
     store_free(&s->store);
     journal_free(&s->journal);
@@ -410,7 +411,6 @@ void server_free(struct server **server)
     watches_free(s);
     blocked_pops_free(s);
     herd_free(s);
-    standby_free(s);
     handover_free(s);
     loans_free(&s->loans);
     borrowed_free(&s->borrowed);
@@ -487,6 +487,7 @@ int server_run(struct server *server)
         saved_release(server);
         return 1;
     }
+    ok = standby_start(server) && ok;
     running = start_threads(server);
     ok = ok && running + 1 == server->workers_len && origins_start(server) &&
          loop_add(loop, server->signals.fd, LOOP_READ, &server->signals.source) && control_start(server) &&
@@ -506,6 +507,7 @@ int server_run(struct server *server)
     for (unsigned i = 1; i <= running; i++)
         pthread_join(server->workers[i]->thread, NULL);
     backup_stop(server);
+    standby_stop(server);
     ok = (control_stop(server) || start_again_wanted()) && ok; /* after a restart, the vote is back */
     origins_stop(server, (int64_t)server->options.shutdown_timeout * 1000);
     ok = (aof_stop(server->aof) || start_again_wanted()) && ok;

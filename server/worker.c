@@ -475,7 +475,6 @@ static void turn(struct worker *w, int n)
     close_killed(w);
     shed_if_told(w);
     if (__builtin_expect(w->server->standby != NULL, 0)) {
-        w->copies_wait = standby_turn(w);
         withheld_release(w);
     } else if (atomic_load_explicit(&w->inbox.holds, memory_order_relaxed)) {
         withheld_release(w);
@@ -496,6 +495,14 @@ static void turn(struct worker *w, int n)
 static void last_turn(struct worker *w, int n)
 {
     turn(w, n);
+    if (w->server->standby != NULL) {
+        if (w->ticks_ms >= w->next_tick_ms) {
+            w->next_tick_ms = w->ticks_ms + DRAIN_WAIT_MS;
+            standby_tick(w);
+        }
+        if (standby_turn(w))
+            worker_wake(w);
+    }
     if (w->links != NULL)
         links_send(w->links);
     supervisor_ask_for_time();
@@ -573,13 +580,13 @@ static void finish_all(struct worker *w)
         next = c->next;
         conn_finish(c);
     }
-    while ((some_are_open(w) || w->heirs_asked > 0) && w->ticks_ms - started < limit_ms &&
+    while ((some_are_open(w) || standby_is_needed(w)) && w->ticks_ms - started < limit_ms &&
            !atomic_load_explicit(&w->server->stopping_now, memory_order_relaxed)) {
         int n = loop_wait(w->loop, DRAIN_WAIT_MS);
 
         worker_look_at_clock(w);
         last_turn(w, n);
-        if (waits_for_replies(w) || w->heirs_asked > 0)
+        if (waits_for_replies(w) || standby_is_needed(w))
             lingering = w->ticks_ms;
         else if (w->ticks_ms - (lingering > 0 ? lingering : started) > LINGER_MS)
             break;
@@ -653,6 +660,8 @@ void worker_run(struct worker *w)
             event_news_send(w->links);
         push_flush(w);
         w->blob_fades = blob_fade();
+        if (__builtin_expect(w->server->standby != NULL, 0))
+            w->copies_wait = standby_turn(w);
     }
     if (w->index == 0) {
         saved_close(w->server);
@@ -662,5 +671,8 @@ void worker_run(struct worker *w)
     }
     finish_all(w);
     close_all(w);
+    w->server->workers_ended++;
+    if (w->index != 0)
+        worker_wake(w->server->workers[0]);
     crash_report_thread_end();
 }

@@ -40,15 +40,18 @@ static bool is_free(const struct cluster *c, const struct held *held, bool calm)
 }
 
 /* Makes this node the holder of a granule whose previous holder is gone. */
-static void take(struct cluster *c, unsigned g)
+static void take(struct cluster *c, unsigned g, const struct holder *source)
 {
     struct held was = *holders_at(c->table, g);
-    struct held mine = {.version = holders_next(was.version, c->cut_off), .holder = cluster_self(c)};
+    struct held mine = {
+        .version = holders_next(was.version, c->cut_off), .holder = cluster_self(c), .source = *source};
 
     CHECK(holders_merge(c->table, g, &mine));
     c->counters.takeovers++;
-    c->pull[g] = c->given[g] = nobody;
-    c->tell[g] = was.holder; /* if the old holder lives after all, this is the fastest way to inform it */
+    c->pull[g] = *source;
+    c->given[g] = nobody;
+    /* If the old holder lives after all, this is the fastest way to inform it. */
+    c->tell[g] = source->boots > 0 ? *source : was.holder;
     c->to_tell = true;
     spread_news(c, g);
 }
@@ -70,7 +73,7 @@ bool claims_take(struct cluster *c, const struct view *view)
         const struct held *held = holders_at(c->table, g);
         if (view->owner[g] != self || is_self(c, &held->holder) || !is_free(c, held, calm))
             continue;
-        take(c, g);
+        take(c, g, &nobody);
         taken = true;
     }
     return taken;
@@ -93,10 +96,10 @@ bool claims_wants(const struct cluster *c, unsigned g, bool calm)
            leases_saved(c, g);
 }
 
-void claims_won(struct cluster *c, unsigned g)
+void claims_won(struct cluster *c, unsigned g, const struct holder *source)
 {
-    if (!is_self(c, &holders_at(c->table, g)->holder))
-        take(c, g);
+    if (source != NULL || !is_self(c, &holders_at(c->table, g)->holder))
+        take(c, g, source != NULL ? source : &nobody);
 }
 
 /* Raises the version by two terms, because the other node may have begun a new term before it noticed that
@@ -137,11 +140,13 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
     }
     c->pull[g] = nobody;
     c->claimed[g] = false;
-    if (!holder_equals(&c->given[g], &is->holder))
-        c->given[g] = nobody;
+    if (c->given[g].boots > 0) /* the successor of a dead taker may go on pulling */
+        c->given[g] =
+            holder_equals(&c->given[g], &is->holder) || is_self(c, &is->source) ? is->holder : nobody;
     if (is_self(c, &is->holder)) {
         c->counters.gains++;
-        if (cluster_life(c, &is->source) == HOLDER_LIVES && !is_self(c, &is->source)) {
+        if (is->source.boots > 0 && !is_self(c, &is->source) &&
+            (cluster_life(c, &is->source) == HOLDER_LIVES || heirs_exist(c))) {
             c->pull[g] = is->source;
             if (!is_self(c, &was->holder))
                 leases_given(c, g);
@@ -186,8 +191,9 @@ static bool may_yield(const struct cluster *c, unsigned g, uint16_t to)
 {
     const struct held *held = holders_at(c->table, g);
 
-    return c->state.view->owner[g] == to && c->pull[g].boots == 0 && held->version < HOLDERS_VERSION_MAX &&
-           leases_may_yield(c, g) && leases_agree(c, &c->state.view->members[to].id);
+    return c->state.view->owner[g] == to && c->pull[g].boots == 0 && !heirs_bring(c, g) &&
+           held->version < HOLDERS_VERSION_MAX && leases_may_yield(c, g) &&
+           leases_agree(c, &c->state.view->members[to].id);
 }
 
 /* Selects the granules of a claim that can be given away. When the function returns, no thread of this node
@@ -257,7 +263,8 @@ static void answer_given(struct cluster *c, const struct origin *from, const str
     for (unsigned i = 0; i < m->count; i++) {
         unsigned g = holder_message_granule(m, i);
         if (is_self(c, &holders_at(c->table, g)->holder) &&
-            (!node_id_equals(&c->pull[g].id, &from->id) || c->pull[g].boots == 0))
+            (c->pull[g].boots == 0 ||
+             (!node_id_equals(&c->pull[g].id, &from->id) && cluster_life(c, &c->pull[g]) == HOLDER_LIVES)))
             holder_write_granule(&w, g);
     }
     if (w.count > 0)
@@ -303,17 +310,25 @@ void claims_message(struct cluster *c, const struct origin *from, const struct h
 
 /* ---- where the items are -------------------------------------------------- */
 
+static uint16_t source_of(const struct cluster *c, const struct view *view, unsigned g)
+{
+    if (c->pull[g].boots == 0)
+        return heirs_bring(c, g) ? view_find(view, &c->self) : NOBODY;
+    return cluster_life(c, &c->pull[g]) == HOLDER_LIVES ? view_find(view, &c->pull[g].id) : SOURCE_AWAITED;
+}
+
 void claims_sources(struct cluster *c, const struct view *view)
 {
     for (unsigned g = 0; g < granules_of(c); g++) {
-        if (c->pull[g].boots > 0 && cluster_life(c, &c->pull[g]) != HOLDER_LIVES)
+        if (!heirs_await_offer(c, g) && c->pull[g].boots > 0 && cluster_life(c, &c->pull[g]) != HOLDER_LIVES)
             c->pull[g] = nobody;
-        if (c->given[g].boots > 0 && cluster_life(c, &c->given[g]) != HOLDER_LIVES)
+        if (!heirs_await_successor(c, g) && c->given[g].boots > 0 &&
+            cluster_life(c, &c->given[g]) != HOLDER_LIVES)
             c->given[g] = nobody;
+        heirs_follow(c, g);
         /* Items are pulled only after this node may serve the granule. Before that, they may turn out to be
          * invalid. */
-        c->next_source[g] =
-            c->pull[g].boots > 0 && leases_allow(c, g) ? view_find(view, &c->pull[g].id) : NOBODY;
+        c->next_source[g] = leases_allow(c, g) ? source_of(c, view, g) : NOBODY;
     }
 }
 

@@ -1,114 +1,51 @@
-/* heirs.c - standby copies: the part that concerns the voters
+/* heirs.c - a node has died, and this one has its estate or needs the rest of its items
  *
- * A node can have copies of another node's items (server/standby). This node is then the *heir* of these
- * granules. If the holder dies, the heir asks the voters for the granules, and names the lineage that the
- * items had. The voters vouch only if this lineage is still the present one (seats.h). So the holder has two
- * duties. It tells the lineage only to nodes whose copies are all current. And if a node no longer deletes
- * its copies, the holder gives its items a new lineage (cluster_rename()), and waits until a majority of the
- * voters knows it. After that, the copies of this node are worth nothing.
- *
- * The protocol was searched with a model before it was built. tests/sim/seat_game.h plays it with the real
- * code. */
+ * HEIRS.md explains the protocol, and will.c is the other side. Several nodes may be able to claim a granule,
+ * and if they asked at once, each could get a part of the votes. So they take turns: the heir, then a second
+ * heir, and then the owner. */
 #include "cluster/seats/leases_inside.h"
 
+/* These count in quarters of a lease. The heir has won after one lease at the latest. */
 enum {
-    ASKS = 4,     /* questions to each holder in the time of one lease */
-    GO_FIRST = 8, /* an heir gets this part of a lease before others ask for a granule */
+    SECOND_WAITS = 5,
+    OTHERS_WAIT = 6, /* also a taker, for the offer of its giver's heir */
+    CLAIM_LASTS = 8,
+    GIVER_WAITS = 24, /* for the successor of its taker */
 };
 
-static struct holder holder_of(const struct record *r)
+static const struct holder nobody;
+
+static bool have_passed(const struct cluster *c, int64_t since_us, int quarters)
 {
-    return (struct holder){r->id, r->incarnation >> 16};
+    return cluster_now(c) - since_us >= c->options.lease_us / 4 * quarters;
 }
 
-/* Adds the lineage of a granule to a sum, in which the order makes no difference. */
-static uint64_t add(uint64_t sum, unsigned granule, const struct lineage *l)
+static bool is_dead(const struct cluster *c, const struct holder *process)
 {
-    return seat_add_mark(sum, seat_add_mark(seat_add_mark(granule, l->number), l->founder) + l->gifts);
+    return process->boots > 0 && cluster_life(c, process) == HOLDER_DEAD;
 }
 
-/* ---- the heir --------------------------------------------------------- */
-
-static bool is_told(const struct cluster *c, unsigned g, const struct holder *holder, uint64_t session)
+static bool is_self(const struct cluster *c, const struct holder *process)
 {
-    const struct told *told = &c->leases->told[g];
+    struct holder self = cluster_self(c);
 
-    return told->lineage.number > 0 && told->session == session && holder_equals(&told->holder, holder) &&
-           holder_equals(&holders_at(c->table, g)->holder, holder);
+    return holder_equals(process, &self);
 }
 
-/* Asks a holder whether this node knows the lineages of all items of which it has copies. `marks` is a sum
- * over them, so the holder sends the list only if the sums differ. */
-static void ask(struct cluster *c, const struct record *r, uint64_t session, int64_t now)
+static void set_legacy(struct cluster *c, unsigned g, const struct holder *dead, enum legacy legacy)
 {
-    struct seat_message m = {
-        .type = SEAT_STAND, .asker = c->leases->terms.self, .asked_us = now, .list = session};
-    struct holder holder = holder_of(r);
-    uint8_t room[DATAGRAM_MAX];
-    struct seat_writer w;
+    struct heritage *h = &c->leases->heritage[g];
 
-    for (unsigned g = 0; g < granules_of(c); g++) {
-        if (is_told(c, g, &holder, session))
-            m.marks = add(m.marks, g, &c->leases->told[g].lineage);
-    }
-    seat_write(&w, room, sizeof room, granules_of(c), &m);
-    c->out.send_datagram(c->out.ctx, &r->address, seat_written(&w));
+    if (h->legacy != LEGACY_NONE)
+        c->hooks.inherits(c->hooks.owner, g, &h->legator, LEGACY_NONE);
+    h->legacy = legacy;
+    h->legator = *dead;
+    h->items = c->leases->tenures[g].items;
+    if (legacy != LEGACY_NONE)
+        c->hooks.inherits(c->hooks.owner, g, dead, legacy);
 }
 
-void heirs_ask(struct cluster *c, int64_t now)
-{
-    struct leases *l = c->leases;
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    if (l->told == NULL || !l->bound || now < l->told_us)
-        return;
-    l->told_us = now + c->options.lease_us / ASKS;
-    while ((r = membership_next(c->members, &cursor)) != NULL) {
-        struct holder holder = holder_of(r);
-        uint64_t session = r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self)
-                               ? c->hooks.session(c->hooks.owner, &holder)
-                               : 0;
-
-        if (session != 0)
-            ask(c, r, session, now);
-    }
-}
-
-/* For a granule that is not in an answer: returns true if this node is not its heir any more. An answer
- * without items and with a sum means that nothing has changed. Without a sum, the list is empty. But so is
- * that of a holder which has lost its leases, and the copies of this holder may soon be needed. */
-static bool is_left_out(const struct cluster *c, unsigned g, const struct seat_message *m)
-{
-    return m->count > 0 || (m->marks == 0 && view_heir(c->state.view, g) != c->state.self);
-}
-
-/* Handles the answer of a holder: stores the lineages of its granules, and forgets those that the new list
- * does not contain any more. */
-static void hear(struct cluster *c, const struct record *r, const struct seat_message *m)
-{
-    struct holder holder = holder_of(r);
-
-    if (m->list == 0) {
-        c->hooks.known(c->hooks.owner, &holder);
-        return;
-    }
-    if (m->list != c->hooks.session(c->hooks.owner, &holder))
-        return;
-    for (unsigned i = 0; i < m->count; i++) {
-        struct seat_item item = seat_message_item(m, i);
-        if (c->leases->tenures[item.granule].copied.number > 0)
-            continue; /* this node has asked the voters with the copies of the other holder */
-        c->leases->told[item.granule] = (struct told){
-            .holder = holder, .session = m->list, .asked_us = m->asked_us, .lineage = item.lineage};
-    }
-    /* The list can be longer than one message, and all its parts have the same time. */
-    for (unsigned g = 0; g < granules_of(c); g++) {
-        struct told *told = &c->leases->told[g];
-        if (holder_equals(&told->holder, &holder) && told->asked_us < m->asked_us && is_left_out(c, g, m))
-            told->lineage = (struct lineage){0};
-    }
-}
+/* ---- claiming a granule ------------------------------------------------- */
 
 /* If the whole cluster stops, a holder that has left has saved its items, also those without a copy. They
  * would become invalid if this node served the granule. */
@@ -118,146 +55,303 @@ static bool has_saved(const struct cluster *c, const struct holder *holder)
            !notes_others_stay(c);
 }
 
-const struct lineage *heirs_copied(const struct cluster *c, unsigned g)
+static bool has_bequest(const struct cluster *c, unsigned g, const struct holder *process, struct bequest *b)
 {
-    const struct holder *holder = &holders_at(c->table, g)->holder;
-    const struct told *told;
+    return is_dead(c, process) && !has_saved(c, process) && c->hooks.bequest(c->hooks.owner, process, g, b);
+}
 
-    if (c->leases->told == NULL || cluster_life(c, holder) != HOLDER_DEAD || has_saved(c, holder))
-        return NULL;
-    told = &c->leases->told[g];
-    return told->lineage.number > 0 && holder_equals(&told->holder, holder) &&
-                   told->session == c->hooks.session(c->hooks.owner, holder)
-               ? &told->lineage
-               : NULL;
+/* Finds the estate with which this node may claim the granule. The table may name a taker of which the will
+ * does not know. That node has not got the lineage then, so it cannot serve. */
+static bool find_estate(const struct cluster *c, unsigned g, struct claim *claim)
+{
+    const struct held *held = holders_at(c->table, g);
+    const struct heritage *h = &c->leases->heritage[g];
+
+    *claim = (struct claim){.dead = held->holder, .has_estate = true};
+    if (!has_bequest(c, g, &held->holder, &claim->bequest)) {
+        claim->dead = held->source;
+        if (!has_bequest(c, g, &held->source, &claim->bequest) || claim->bequest.taker.boots > 0)
+            return false;
+    }
+    return !holder_equals(&h->refused, &claim->dead);
 }
 
 bool leases_may_inherit(const struct cluster *c, unsigned g)
 {
-    return leases_kept(c) && heirs_copied(c, g) != NULL;
+    struct claim claim;
+
+    return heirs_exist(c) && find_estate(c, g, &claim);
 }
 
-bool heirs_go_first(const struct cluster *c, unsigned g, int64_t waited)
+/* All threads must know that the old items are invalid, like in leases_begin_empty(). */
+static void begin(struct cluster *c, unsigned g, const struct claim *claim)
 {
-    return c->leases->told != NULL && waited < c->options.lease_us / GO_FIRST &&
-           cluster_life(c, &holders_at(c->table, g)->holder) == HOLDER_DEAD;
-}
+    struct heritage *h = &c->leases->heritage[g];
 
-/* The copies are items that this node pulls from itself. If they have been deleted since this node asked the
- * voters, it serves the granule without them. */
-void heirs_inherited(struct cluster *c, unsigned g)
-{
-    struct told *told = &c->leases->told[g];
-
-    told->lineage = (struct lineage){0};
-    if (told->session != c->hooks.session(c->hooks.owner, &told->holder))
+    if (!cluster_settled(c))
         return;
-    c->hooks.inherits(c->hooks.owner, g, &told->holder);
-    c->pull[g] = cluster_self(c);
+    h->claim = *claim;
+    h->claim_us = cluster_now(c);
+    h->offer = (struct claim){0};
+    tenure_inherit(&c->leases->terms, &c->leases->tenures[g], &h->claim.bequest.lineage);
 }
 
-/* ---- the holder ------------------------------------------------------- */
-
-static bool stands_for(const struct cluster *c, unsigned g, uint16_t heir)
+bool heirs_decide(struct cluster *c, unsigned g)
 {
-    const struct leases *l = c->leases;
+    const struct held *held = holders_at(c->table, g);
+    int64_t since_us = c->leases->tenures[g].since_us;
+    struct claim claim;
 
-    return l->tenures[g].serving && c->pull[g].boots == 0 && c->state.view->holder[g] == c->state.self &&
-           view_heir(c->state.view, g) == heir;
+    if (!heirs_exist(c))
+        return false;
+    if (find_estate(c, g, &claim)) {
+        if (!claim.bequest.is_second || have_passed(c, since_us, SECOND_WAITS))
+            begin(c, g, &claim);
+        return true;
+    }
+    if (c->leases->heritage[g].awaits_us != 0)
+        return true;
+    if (!is_dead(c, &held->holder))
+        return false;
+    if (!have_passed(c, since_us, OTHERS_WAIT))
+        return true;
+    claim = c->leases->heritage[g].offer;
+    if (!holder_equals(&claim.dead, &held->holder) ||
+        holder_equals(&claim.dead, &c->leases->heritage[g].refused_offer))
+        return false;
+    begin(c, g, &claim);
+    return true;
 }
 
-/* For a holder: sends an heir the lineages of all granules of which the heir has copies, unless it knows them
- * already. */
-static void answer(struct cluster *c, const struct origin *from, const struct seat_message *m)
+bool heirs_give_up(struct cluster *c, unsigned g, enum tenure_advice advice)
 {
-    struct seat_message reply = {.type = SEAT_STANDS, .asker = m->asker, .asked_us = m->asked_us};
-    uint16_t heir = view_find(c->state.view, &from->id);
-    bool granules[GRANULES_MAX] = {false};
-    uint8_t room[DATAGRAM_MAX];
-    struct seat_writer w;
+    struct tenure *t = &c->leases->tenures[g];
+    struct heritage *h;
+    int64_t since_us;
 
-    if (heir != NOBODY && c->state.self != NOBODY && c->hooks.has_heir(c->hooks.owner, &from->id, m->list))
-        reply.list = m->list;
-    for (unsigned g = 0; reply.list != 0 && g < granules_of(c); g++) {
-        if ((granules[g] = stands_for(c, g, heir)))
-            reply.marks = add(reply.marks, g, &c->leases->tenures[g].lineage);
+    if (t->copied.number == 0)
+        return false;
+    h = &c->leases->heritage[g];
+    if (!leases_reach_most(c))
+        h->claim_us = cluster_now(c);
+    if (advice == TENURE_GO_ON && !have_passed(c, h->claim_us, CLAIM_LASTS))
+        return false;
+    *(h->claim.has_estate ? &h->refused : &h->refused_offer) = h->claim.dead;
+    since_us = h->claim.has_estate ? h->claim_us : 1; /* the others have had their turn before an offer */
+    c->leases->released[g] = t->lineage;
+    tenure_drop(t);
+    t->since_us = since_us;
+    leases_soon(c);
+    return true;
+}
+
+void heirs_won(struct cluster *c, unsigned g)
+{
+    struct heritage *h = &c->leases->heritage[g];
+    struct holder source = h->claim.bequest.source;
+    bool was_giver = is_self(c, &source) && holder_equals(&c->given[g], &h->claim.dead);
+
+    if (was_giver) /* the items that the dead node has not pulled are valid again */
+        c->leases->tenures[g].items = c->leases->yielded[g].items;
+    if (is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)
+        source = nobody;
+    claims_won(c, g, &source);
+    h->gift = (struct lineage){0};
+    h->awaits_us = 0;
+    h->pulls_estate = false;
+    set_legacy(c, g, &h->claim.dead, LEGACY_SERVED);
+}
+
+bool heirs_bring(const struct cluster *c, unsigned g)
+{
+    return heirs_exist(c) &&
+           (c->leases->heritage[g].legacy == LEGACY_SERVED || c->leases->heritage[g].legacy == LEGACY_PULLED);
+}
+
+void cluster_brought(struct cluster *c, uint16_t granule)
+{
+    if (!heirs_bring(c, granule))
+        return;
+    set_legacy(c, granule, &nobody, LEGACY_NONE);
+    cluster_publish_soon(c);
+}
+
+/* ---- a giver or a taker has died ---------------------------------------- */
+
+/* Returns true if a wait goes on. It begins when `holds` becomes true, and *since_us is 0 before. */
+static bool waits(const struct cluster *c, int64_t *since_us, bool holds, int quarters)
+{
+    if (holds && *since_us == 0)
+        *since_us = cluster_now(c);
+    if (!holds || have_passed(c, *since_us, quarters))
+        *since_us = 0;
+    return *since_us != 0;
+}
+
+bool heirs_await_offer(struct cluster *c, unsigned g)
+{
+    struct heritage *h;
+
+    if (!heirs_exist(c))
+        return false;
+    h = &c->leases->heritage[g];
+    h->pulls_estate = h->pulls_estate && c->pull[g].boots > 0;
+    return waits(c, &h->awaits_us, is_dead(c, &c->pull[g]) && !h->pulls_estate, OTHERS_WAIT);
+}
+
+bool heirs_await_successor(struct cluster *c, unsigned g)
+{
+    return heirs_exist(c) &&
+           waits(c, &c->leases->heritage[g].lost_taker_us,
+                 is_dead(c, &c->given[g]) && c->leases->yielded[g].lineage.number > 0, GIVER_WAITS);
+}
+
+void heirs_follow(struct cluster *c, unsigned g)
+{
+    const struct heritage *h = heirs_exist(c) ? &c->leases->heritage[g] : NULL;
+
+    if (h != NULL &&
+        (h->legacy == LEGACY_OFFERED ? c->given[g].boots == 0
+                                     : heirs_bring(c, g) && h->items != c->leases->tenures[g].items))
+        set_legacy(c, g, &nobody, LEGACY_NONE);
+}
+
+/* ---- offers ------------------------------------------------------------- */
+
+/* This node is the taker, and the heir of the giver offers the rest of the items. Returns true if it takes
+ * them. `mark` is the giver's count of strikes. */
+static bool accepts_estate(struct cluster *c, const struct seat_item *item)
+{
+    unsigned g = item->granule;
+    struct heritage *h = &c->leases->heritage[g];
+    struct tenure *t = &c->leases->tenures[g];
+
+    if (h->awaits_us == 0 || !is_dead(c, &c->pull[g]) ||
+        item->mark < c->hooks.strikes(c->hooks.owner, &c->pull[g]))
+        return false;
+    if (t->lineage.number == 0 ? !tenure_receive(t, &item->lineage)
+                               : lineage_compare(&h->gift, &item->lineage) != 0)
+        return false;
+    h->awaits_us = 0;
+    cluster_changed(c, CLUSTER_CLAIMED, NULL);
+    leases_soon(c);
+    return true;
+}
+
+static void hear(struct cluster *c, const struct holder *from, const struct seat_item *item)
+{
+    unsigned g = item->granule;
+    struct heritage *h = &c->leases->heritage[g];
+    struct holder dead = c->pull[g];
+
+    if (item->flags == SEAT_UNUSED) {
+        h->offer = (struct claim){.dead = holders_at(c->table, g)->holder,
+                                  .bequest = {.lineage = item->lineage, .source = *from}};
+    } else if (accepts_estate(c, item)) {
+        h->pulls_estate = !is_self(c, from);
+        c->pull[g] = h->pulls_estate ? *from : nobody;
+        if (!h->pulls_estate)
+            set_legacy(c, g, &dead, LEGACY_PULLED);
     }
-    c->hooks.heir_knows(c->hooks.owner, &from->id, reply.marks == m->marks ? granules : NULL);
-    seat_write(&w, room, sizeof room, granules_of(c), &reply);
-    for (unsigned g = 0; reply.marks != m->marks && g < granules_of(c); g++) {
-        struct seat_item item = {.granule = g, .lineage = c->leases->tenures[g].lineage};
-        if (!granules[g] || seat_write_item(&w, &item))
-            continue;
-        c->out.send_datagram(c->out.ctx, &from->address, seat_written(&w));
-        seat_write(&w, room, sizeof room, granules_of(c), &reply);
-        (void)seat_write_item(&w, &item);
-    }
-    c->out.send_datagram(c->out.ctx, &from->address, seat_written(&w));
 }
 
 void heirs_message(struct cluster *c, const struct origin *from, const struct seat_message *m)
 {
     const struct record *r = membership_find(c->members, &from->id, NULL);
+    struct holder sender = {from->id, m->list};
 
-    if (!leases_kept(c) || c->leases->told == NULL || !c->leases->bound || r == NULL)
+    if (!heirs_exist(c) || r == NULL || cluster_life(c, &sender) != HOLDER_LIVES)
         return;
-    if (m->type == SEAT_STAND)
-        answer(c, from, m);
-    else if (m->asker == c->leases->terms.self)
-        hear(c, r, m);
-}
+    for (unsigned i = 0; i < m->count; i++) {
+        struct seat_item item = seat_message_item(m, i);
 
-/* If the whole cluster stops, each voter saves the last lineage that it has granted. A new one that only a
- * minority gets could leave none on which a majority agrees. So a stopping node waits until its leases end.
- */
-static bool may_rename(const struct cluster *c)
-{
-    const struct leases *l = c->leases;
-    uint32_t alive = 0;
-    unsigned g = 0;
-
-    for (unsigned s = 0; s < l->record.count; s++) {
-        const struct record *r = leases_who_has(c, s);
-
-        alive |= (uint32_t)(r != NULL && r->state == MEMBER_ALIVE) << s;
-    }
-    while (g < granules_of(c) && !l->tenures[g].serving)
-        g++;
-    return !c->draining || voters_are_enough(&l->terms.sets, alive) || g == granules_of(c);
-}
-
-void heirs_rename(struct cluster *c)
-{
-    struct leases *l = c->leases;
-
-    if (!l->must_rename || !may_rename(c))
-        return;
-    l->must_rename = false;
-    for (unsigned g = 0; g < granules_of(c); g++) {
-        tenure_lapse(&l->terms, &l->tenures[g], cluster_now(c));
-        if (l->tenures[g].serving)
-            tenure_rename(&l->terms, &l->tenures[g]);
-        else if (l->tenures[g].keeps && l->tenures[g].copied.number == 0)
-            l->released[g] = tenure_release(&l->tenures[g]); /* never asks for the present lineage again */
+        hear(c, &sender, &item);
     }
 }
 
-void cluster_rename(struct cluster *c)
+/* Returns true if this node has the estate of a giver whose taker lives. It then counts as the giver. */
+static bool offers_estate(struct cluster *c, unsigned g, struct seat_item *item)
 {
-    if (!leases_kept(c))
-        return;
-    c->leases->must_rename = true;
-    heirs_rename(c);
-    leases_now(c);
-}
+    const struct held *held = holders_at(c->table, g);
+    struct heritage *h = &c->leases->heritage[g];
+    bool begins = h->legacy != LEGACY_OFFERED && !is_self(c, &held->holder);
+    struct bequest b;
 
-bool cluster_is_renamed(const struct cluster *c)
-{
-    if (leases_kept(c) && c->leases->must_rename)
+    if (cluster_life(c, &held->holder) != HOLDER_LIVES ||
+        (begins && holder_equals(&h->offered, &held->source)) ||
+        (is_self(c, &held->holder) && h->awaits_us == 0) || !has_bequest(c, g, &held->source, &b) ||
+        !holder_equals(&b.taker, &held->holder))
         return false;
-    for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++) {
-        if (c->leases->tenures[g].serving && !leases_vouched(c, g))
-            return false;
+    if (begins) {
+        h->offered = held->source;
+        c->given[g] = held->holder;
+        c->leases->yielded[g] = (struct yielded){0};
+        set_legacy(c, g, &held->source, LEGACY_OFFERED);
+        claims_seen(c);
     }
+    *item = (struct seat_item){.granule = g, .lineage = b.lineage, .mark = b.strikes};
+    item->lineage.gifts++;
     return true;
+}
+
+/* Returns the node that gets an offer for this granule, or NULL. */
+static const struct node_id *offer_for(struct cluster *c, unsigned g, struct seat_item *item)
+{
+    const struct view *view = c->state.view;
+
+    if (c->leases->heritage[g].lost_taker_us == 0 || view->owner[g] == NOBODY)
+        return offers_estate(c, g, item) ? &holders_at(c->table, g)->holder.id : NULL;
+    *item = (struct seat_item){
+        .granule = g, .flags = SEAT_UNUSED, .lineage = lineage_before_gift(&c->leases->yielded[g].lineage)};
+    return &view->members[view->owner[g]].id;
+}
+
+/* Sends the offers for the node that gets the one for `first`, and removes them from `to`. */
+static void send_offers(struct cluster *c, const struct node_id **to, const struct seat_item *items,
+                        unsigned first)
+{
+    struct seat_message m = {
+        .type = SEAT_OFFER, .asker = c->leases->terms.self, .list = cluster_self(c).boots};
+    const struct node_id *node = to[first];
+    uint8_t room[DATAGRAM_MAX];
+    struct seat_writer w;
+
+    seat_write(&w, room, sizeof room, granules_of(c), &m);
+    for (unsigned g = first; g < granules_of(c); g++) {
+        if (to[g] == NULL || !node_id_equals(to[g], node))
+            continue;
+        if (!seat_write_item(&w, &items[g]))
+            break;
+        to[g] = NULL;
+    }
+    cluster_send(c, node, seat_written(&w));
+}
+
+bool heirs_round(struct cluster *c)
+{
+    const struct node_id *to[GRANULES_MAX];
+    struct seat_item items[GRANULES_MAX];
+    struct holder self = cluster_self(c);
+    bool is_urgent = false;
+
+    if (!heirs_exist(c))
+        return false;
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        const struct heritage *h = &c->leases->heritage[g];
+
+        heirs_follow(c, g);
+        to[g] = offer_for(c, g, &items[g]);
+        is_urgent |= to[g] != NULL || h->awaits_us != 0;
+        if (h->awaits_us != 0 || h->lost_taker_us != 0)
+            cluster_publish_soon(c); /* claims_sources() ends these waits */
+        if (to[g] != NULL && node_id_equals(to[g], &c->self)) {
+            hear(c, &self, &items[g]);
+            to[g] = NULL;
+        }
+    }
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        if (to[g] != NULL)
+            send_offers(c, to, items, g);
+    }
+    return is_urgent;
 }

@@ -78,7 +78,7 @@ bool leases_new(struct cluster *c)
            (l->released = calloc(granules, sizeof *l->released)) != NULL &&
            (l->yielded = calloc(granules, sizeof *l->yielded)) != NULL &&
            (l->from_file = calloc(granules, sizeof *l->from_file)) != NULL &&
-           (c->hooks.session == NULL || (l->told = calloc(granules, sizeof *l->told)) != NULL);
+           (c->hooks.bequest == NULL || (l->heritage = calloc(granules, sizeof *l->heritage)) != NULL);
 }
 
 void leases_free(struct cluster *c)
@@ -97,7 +97,7 @@ void leases_free(struct cluster *c)
     free(l->yielded);
     free(l->from_file);
     free(l->kept);
-    free(l->told);
+    free(l->heritage);
     free(l);
     c->leases = NULL;
 }
@@ -170,9 +170,10 @@ static void look(struct cluster *c)
         c->counters.leases_ended += !t->serving;
         if (t->serving) {
             l->from_file[g] = false;
-            claims_won(c, g);
             if (t->copied.number > 0)
-                heirs_inherited(c, g);
+                heirs_won(c, g);
+            else
+                claims_won(c, g, NULL);
             t->copied = (struct lineage){0};
         }
         if (!t->serving && l->bound && c->pull[g].boots > 0)
@@ -185,6 +186,11 @@ static void look(struct cluster *c)
     }
     if (c->hooks.leased != NULL)
         c->hooks.leased(c->hooks.owner, l->until_us);
+}
+
+bool heirs_exist(const struct cluster *c)
+{
+    return leases_rule(c) && c->leases->heritage != NULL;
 }
 
 bool leases_allow(const struct cluster *c, unsigned granule)
@@ -271,15 +277,6 @@ bool leases_may_yield(const struct cluster *c, unsigned g)
     return l->bound ? !l->tenures[g].serving || leases_vouched(c, g) : !l->first;
 }
 
-/* All threads must know that the old items are invalid, like in leases_begin_empty(). */
-static void begin_with_copies(struct cluster *c, unsigned g, const struct lineage *copied)
-{
-    if (!cluster_settled(c))
-        return;
-    tenure_inherit(&c->leases->terms, &c->leases->tenures[g], copied);
-    c->leases->told[g].began_us = cluster_now(c);
-}
-
 /* After the whole cluster was stopped, this node has items from its save-file. It may serve them if a
  * majority of the voters remembers them. But some voters may not run yet, and others may have granted the
  * granule to a node without items. That node pauses from time to time (TENURE_RELEASE), and then this one
@@ -304,7 +301,6 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
 {
     struct leases *l = c->leases;
     struct tenure *t = &l->tenures[g];
-    const struct lineage *copied;
     enum tenure_advice advice;
 
     /* The items of this node will be saved, or come from a file and wait until it knows the others. */
@@ -323,11 +319,7 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
     }
     if (t->lineage.number == 0) {
         t->since_us = t->since_us > 0 ? t->since_us : now;
-        if ((copied = heirs_copied(c, g)) != NULL) {
-            begin_with_copies(c, g, copied);
-            return;
-        }
-        if (heirs_go_first(c, g, now - t->since_us))
+        if (heirs_decide(c, g))
             return;
         /* If the previous holder has not answered for so long, it does not know about voters. */
         if (leases_giver(c, g)->boots == 0 || now - t->since_us >= c->options.lease_us)
@@ -337,13 +329,8 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
     if (l->from_file[g] && claim_saved(c, g, now))
         return;
     advice = now < l->rest_us[g] ? TENURE_GO_ON : tenure_advice(&l->terms, t, now);
-    /* The voters do not vouch for the copies, or are too old to know about them. This node must not go on
-     * asking as the heir, because it and the owner could outbid each other for ever. */
-    if (t->copied.number > 0 &&
-        (advice != TENURE_GO_ON || now - l->told[g].began_us > 2 * c->options.lease_us)) {
-        l->told[g].lineage = (struct lineage){0};
-        advice = TENURE_BEGIN;
-    }
+    if (heirs_give_up(c, g, advice))
+        return;
     switch (advice) {
     case TENURE_GO_ON:
     case TENURE_RENAME: return;
@@ -360,7 +347,7 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
 static void round_of_questions(struct cluster *c, int64_t now)
 {
     struct leases *l = c->leases;
-    bool calm = claims_are_calm(c, now), urgent = false, news = false;
+    bool calm = claims_are_calm(c, now), urgent = heirs_round(c), news = false;
     unsigned rest;
     int64_t pause_us;
 
@@ -372,7 +359,6 @@ static void round_of_questions(struct cluster *c, int64_t now)
         news = news || l->released[g].number > 0;
     }
     leases_fetch(c);
-    heirs_ask(c, now);
     rest = urgent || news ? 0 : leases_rest(c, l->rounds++);
     for (unsigned seat = 0; seat < l->terms.seats; seat++)
         if (!(rest >> seat & 1))
@@ -442,8 +428,8 @@ bool leases_message(struct cluster *c, const struct origin *from, struct slice p
             notes_tell_record(c, &from->address);
         return true;
     case SEAT_FETCH: leases_tell_lineages(c, from, &m); return true;
-    case SEAT_STAND:
-    case SEAT_STANDS: heirs_message(c, from, &m); return true;
+    case SEAT_STAND: return true;
+    case SEAT_OFFER: heirs_message(c, from, &m); return true;
     case SEAT_RENEWED:
     case SEAT_ANSWERS:
     case SEAT_OTHERS:

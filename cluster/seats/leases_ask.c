@@ -162,7 +162,7 @@ void leases_ask_seat(struct cluster *c, unsigned seat)
     for (unsigned g = 0; g < granules_of(c); g++) {
         struct tenure *t = &l->tenures[g];
         struct seat_question q;
-        if (t->lineage.number == 0 || t->copied.number > 0 || !c->learned ||
+        if (t->lineage.number == 0 || t->copied.number > 0 || will_holds_back(c, g) || !c->learned ||
             renewal.asked_us < l->rest_us[g] || (!all && tenure_mark(&l->terms, t, seat) != 0))
             continue;
         q = tenure_question(&l->terms, t, g, seat, cluster_now(c));
@@ -170,7 +170,7 @@ void leases_ask_seat(struct cluster *c, unsigned seat)
             &(struct seat_item){g, q.serving ? SEAT_SERVING : 0, q.lineage, q.mark});
     }
     put(c, seat, &w, room, SEAT_ASK, NULL);
-    for (unsigned g = 0; l->told != NULL && g < granules_of(c); g++) {
+    for (unsigned g = 0; l->heritage != NULL && g < granules_of(c); g++) {
         const struct tenure *t = &l->tenures[g];
         if (t->copied.number > 0 && t->lineage.gifts == 0)
             put(c, seat, &w, room, SEAT_INHERIT, &(struct seat_item){g, 0, t->copied, t->lineage.number});

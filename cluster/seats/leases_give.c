@@ -12,7 +12,9 @@ void leases_yield(struct cluster *c, unsigned g, const struct holder *to)
 
     if (!leases_kept(c))
         return;
-    l->yielded[g] = (struct yielded){.to = to->id, .lineage = tenure_give(&l->tenures[g])};
+    l->yielded[g] =
+        (struct yielded){.to = to->id, .items = l->tenures[g].items, .is_announced = !heirs_exist(c)};
+    l->yielded[g].lineage = tenure_give(&l->tenures[g]);
     l->served[g] = false;
 }
 
@@ -83,13 +85,16 @@ void leases_tell_lineages(struct cluster *c, const struct origin *from, const st
     for (unsigned i = 0; i < m->count; i++) {
         struct seat_item item = seat_message_item(m, i);
         struct yielded *y = &c->leases->yielded[item.granule];
+        if (y->lineage.number > 0 && !y->is_announced && heirs_exist(c))
+            continue; /* the other node asks again */
         if (node_id_equals(&y->to, &from->id) && (y->process == 0 || y->process == m->asker)) {
             y->process = m->asker;
             item.lineage = y->lineage;
         }
         CHECK(seat_write_item(&w, &item));
     }
-    c->out.send_datagram(c->out.ctx, &from->address, seat_written(&w));
+    if (w.count > 0)
+        c->out.send_datagram(c->out.ctx, &from->address, seat_written(&w));
 }
 
 /* Handles the answer of a previous holder. If it has no items for this node, the granule begins empty. */
@@ -99,9 +104,12 @@ void leases_take_lineages(struct cluster *c, const struct origin *from, const st
         struct seat_item item = seat_message_item(m, i);
         struct tenure *t = &c->leases->tenures[item.granule];
         const struct holder *giver = leases_giver(c, item.granule);
-        if (giver->boots > 0 && node_id_equals(&giver->id, &from->id) &&
-            (item.lineage.number == 0 || !tenure_receive(t, &item.lineage)))
+        if (giver->boots == 0 || !node_id_equals(&giver->id, &from->id))
+            continue;
+        if (item.lineage.number == 0 || !tenure_receive(t, &item.lineage))
             leases_begin_empty(c, item.granule);
+        else if (c->leases->heritage != NULL)
+            c->leases->heritage[item.granule].gift = item.lineage;
     }
     c->leases->round_us = cluster_now(c);
 }

@@ -15,15 +15,33 @@ struct yielded {
     struct node_id to;
     uint64_t process;
     struct lineage lineage;
+    uint32_t items;    /* of the tenure that has ended */
+    bool is_announced; /* all bound heirs know that the granule was given away */
 };
 
-/* What another node has said about items of which this node has copies; see heirs.c. */
-struct told {
-    struct holder holder;
-    uint64_t session;
-    int64_t began_us; /* when this node began to ask the voters for the granule */
-    int64_t asked_us; /* of the question to which this belongs */
-    struct lineage lineage;
+/* With what a node asks for the granule of a dead one. */
+struct claim {
+    struct holder dead;
+    struct bequest bequest;
+    bool has_estate; /* false: the node that had given it the granule still has all items */
+};
+
+/* What heirs.c and will.c know about one granule. Times are 0 while nothing waits. */
+struct heritage {
+    struct lineage announced; /* all bound heirs know this lineage of the tenure */
+    struct lineage gift;      /* with which this node has got the granule */
+    struct claim claim;       /* valid while the tenure has `copied` */
+    int64_t claim_us;
+    struct claim offer; /* of the node that had given the granule to the dead one */
+    /* The voters do not accept the estate of this process, and the offer for its granule. */
+    struct holder refused, refused_offer;
+    struct holder offered; /* this node has offered the estate of this process */
+    enum legacy legacy;
+    struct holder legator; /* whose estate `legacy` is about */
+    uint32_t items;        /* of the tenure to which it belongs */
+    int64_t awaits_us;     /* since when this node waits for an offer, because its giver is dead */
+    int64_t lost_taker_us; /* since when it keeps the items for the successor of its dead taker */
+    bool pulls_estate;     /* the source of the granule is the heir of its giver */
 };
 
 /* A change of the voters that this node leads, or may have to lead; see leases_lead.c. */
@@ -79,10 +97,8 @@ struct leases {
     int64_t rest_since_us, rest_asked_us; /* for notes_all_rest() */
     int64_t whole_us;          /* for leases_wait_for_items(): since when all granules have been served */
     struct cluster_kept *kept; /* what this voter has read from the file, until its place is known */
-    /* For each granule; NULL: this node is not the heir of any other. */
-    struct told *told;
-    int64_t told_us;  /* when the holders are asked again */
-    bool must_rename; /* cluster_rename() was called, and heirs_rename() has not done it yet */
+    struct heritage *heritage; /* for each granule; NULL: the option standby is off */
+    bool must_rename;          /* cluster_rename() was called, and heirs_rename() has not done it yet */
     struct seat_heard heard[VOTERS_MAX];
     bool ask_all[VOTERS_MAX];     /* this voter's marks differ, so all granules need a new question */
     int64_t other_us[VOTERS_MAX]; /* when the voter last reported another list of voters; 0: never */
@@ -203,20 +219,23 @@ unsigned leases_rest(const struct cluster *, unsigned round);
 /* Handles the answer of a voter. */
 void leases_hear(struct cluster *, unsigned seat, const struct seat_message *);
 
-/* ---- heirs.c: this node has copies of other nodes' items, and other nodes have copies of its own ---- */
-/* Asks the holders for the present lineages, if it is time to do so. */
-void heirs_ask(struct cluster *, int64_t now_us);
+/* ---- will.c: this node has an heir ---- */
+/* Returns true if this node must not ask for the granule yet, because its heir does not know the lineage. */
+bool will_holds_back(const struct cluster *, unsigned granule);
 /* Gives the items new lineages if cluster_rename() has asked for this, and if it is possible now. */
 void heirs_rename(struct cluster *);
+
+/* ---- heirs.c: another node has died ---- */
+/* For a granule that this node wants and does not ask for yet: claims it with the items of a dead node, or
+ * lets other nodes go first. Returns false if neither applies. */
+bool heirs_decide(struct cluster *, unsigned granule);
+/* Ends such a claim if the voters do not accept it, and then returns true. */
+bool heirs_give_up(struct cluster *, unsigned granule, enum tenure_advice);
+/* The voters have accepted it. */
+void heirs_won(struct cluster *, unsigned granule);
+/* Sends the offers. Returns true if the next round should follow soon. */
+bool heirs_round(struct cluster *);
 void heirs_message(struct cluster *, const struct origin *from, const struct seat_message *);
-/* Returns the lineage of the copies with which this node can ask for the granule, because its holder is dead.
- * Returns NULL if there are none. */
-const struct lineage *heirs_copied(const struct cluster *, unsigned granule);
-/* Returns true if another node may have copies of this granule, whose holder is dead. Then this node waits
- * for a moment, so that the other one is the first to ask. */
-bool heirs_go_first(const struct cluster *, unsigned granule, int64_t waited_us);
-/* This node serves the granule with its copies now. */
-void heirs_inherited(struct cluster *, unsigned granule);
 
 /* ---- leases_keep.c: the whole cluster stops and starts ---- */
 /* Called directly after the start of the voter: uses the entries from the file. */

@@ -87,7 +87,7 @@ static bool item_fits(enum seat_message_type type, const struct seat_item *item)
                 item->flags == (SEAT_GRANTED | SEAT_VOUCHES | SEAT_ANEW)) &&
                marked == (item->flags != 0);
     case SEAT_INHERIT: return lineage_fits(l) && item->flags == 0 && marked && item->mark <= INT64_MAX;
-    case SEAT_STANDS: return lineage_fits(l) && item->flags == 0 && !marked;
+    case SEAT_OFFER: return lineage_fits(l) && item->flags <= SEAT_UNUSED && item->mark <= UINT32_MAX;
     case SEAT_FETCH: return none && item->flags == 0 && !marked;
     case SEAT_GIVEN: return (none || lineage_fits(l)) && item->flags == 0 && !marked;
     case SEAT_RENEW:
@@ -101,15 +101,15 @@ static bool item_fits(enum seat_message_type type, const struct seat_item *item)
 /* Returns true if the fields before the items are those that this type of message uses. */
 static bool head_fits(const struct seat_message *m)
 {
-    bool stands = m->type == SEAT_STAND || m->type == SEAT_STANDS;
+    bool stands = m->type == SEAT_STAND;
     bool lists = m->type == SEAT_RENEW || m->type == SEAT_ASK || m->type == SEAT_OTHERS ||
                  m->type == SEAT_INHERIT || stands;
     bool marks = m->type == SEAT_RENEW || m->type == SEAT_RENEWED || stands;
     bool items = m->type == SEAT_ASK || m->type == SEAT_FETCH || m->type == SEAT_ANSWERS ||
                  m->type == SEAT_GIVEN || m->type == SEAT_INHERIT;
 
-    if (m->type == SEAT_STANDS)
-        items = m->count > 0;
+    if (m->type == SEAT_OFFER)
+        lists = items = true;
     return (lists || m->list == 0) && (marks || m->marks == 0) && items == (m->count > 0) && m->asker != 0;
 }
 
@@ -122,7 +122,8 @@ bool seat_message_read(struct slice packet, unsigned granules, struct seat_messa
 {
     const uint8_t *at = packet.data + 3;
 
-    if (packet.len < HEAD || !seat_message_is(packet) || packet.data[1] > SEAT_STANDS ||
+    if (packet.len < HEAD || !seat_message_is(packet) ||
+        (packet.data[1] > SEAT_STAND && packet.data[1] != SEAT_OFFER) ||
         packet.data[2] != (unsigned)__builtin_ctz(granules) || (packet.len - HEAD) % ITEM != 0)
         return false;
     m->type = (enum seat_message_type)packet.data[1];

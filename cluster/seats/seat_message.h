@@ -16,12 +16,11 @@
  *   given    69  item         answer to `fetch`; number 0: the node gets no items
  *   others   70  list         answer to `renew` and `ask` if the voter has this other list of voters
  *   inherit  71  list item    "May I serve these granules? I have copies of the items with this lineage."
- *   stand    72  list marks   to a holder: "I have copies of your items. Do I know their lineages?"
- *   stands   73  list marks item   answer to `stand`, with the lineages if the sums differ
+ *   stand    72  list marks   version 0.1.0 asks for copies in this way, and gets no answer
+ *   offer    96  list item    "I have the items that a dead node has left of these granules."
  *
- * The mark in `inherit` is the number of the new lineage, whose founder is the asker. In `stand` and
- * `stands`, `list` is the number of the session (server/nodes/standby/standby.h), or 0 in an answer if there
- * is no such session, and `marks` is a sum of all lineages.
+ * The mark in `inherit` is the number of the new lineage, whose founder is the asker. In `offer`, `list` is
+ * the boots of the sender, and the mark is the count of strikes in the will (HEIRS.md).
  *
  * `asker` is the process that asks, and `asked` is its clock at that time. Answers repeat both. Unused
  * fields are 0. There is only one valid encoding for each message, and all others are refused: the granules
@@ -42,12 +41,13 @@ enum seat_message_type {
     SEAT_OTHERS,
     SEAT_INHERIT,
     SEAT_STAND,
-    SEAT_STANDS
+    SEAT_OFFER = 96
 };
 
 enum {
     SEAT_SERVING = 1,  /* ask: the asker serves the granule now */
     SEAT_RELEASED = 2, /* ask: the asker does not need the granule any more */
+    SEAT_UNUSED = 1,   /* offer: the sender is the giver, and its taker has died */
     SEAT_GRANTED = 1,  /* answers */
     SEAT_VOUCHES = 2,  /* answers: no other node has served the granule since the asker did */
     SEAT_ANEW = 4 /* answers: the asker has also served it since the voters began to change; see seats.h */

@@ -111,7 +111,7 @@ void seat_is_back(struct seat *s, uint64_t asker, int64_t now)
 
 static bool has_copies(const struct seat_entry *e, const struct seat_question *q)
 {
-    return q->copied.number > 0 && lineage_compare(&q->copied, &e->lineage) == 0;
+    return q->copied.number > 0 && lineage_covers(&q->copied, &e->lineage);
 }
 
 /* Only the last holder of the items can have given them away, and it has stopped serving them before. So the
@@ -120,6 +120,7 @@ static bool is_free(const struct seat *s, const struct seat_entry *e, uint64_t a
                     const struct seat_question *q, int64_t now)
 {
     return e->holder == asker || lineage_continues(&e->lineage, &q->lineage) ||
+           (has_copies(e, q) && q->copied.gifts > e->lineage.gifts) ||
            (now >= (e->held ? s->held_until_us : e->until_us) && (now >= e->reserved_us || has_copies(e, q)));
 }
 
@@ -138,7 +139,8 @@ struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_qu
     if (order == 0 && e->holder == asker) {
         e->vouches = e->vouches || serves;
         e->anew = e->anew || (s->joint && serves);
-    } else if (order <= 0 || !is_free(s, e, asker, q, now)) {
+    } else if (order <= 0 || !is_free(s, e, asker, q, now) ||
+               (q->copied.number > 0 && e->vouches && !has_copies(e, q))) {
         if (has_copies(e, q))
             e->reserved_us = now + s->lease_us / RESERVED_PART;
         return (struct seat_answer){.lineage = e->lineage};

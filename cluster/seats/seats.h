@@ -23,7 +23,7 @@
  * (5) A node may have standby copies of another node's items (heirs.c). A voter vouches for them if it
  * vouches for the items, and if these still have the lineage under which they were copied. So the holder
  * makes all copies worthless by giving its items a new lineage. While such a node waits for the end of a
- * grant, nodes without copies do not get the granule.
+ * grant, nodes without copies do not get the granule. A node with outdated copies gets nothing.
  * (6) The voters can change (voter_record.h). While the record is joint, a voter of the new set does not know
  * yet which nodes serve. So it vouches *anew* only after a node has served under the joint record. When the
  * next record comes, all other vouches end.
@@ -55,6 +55,18 @@ int lineage_compare(const struct lineage *, const struct lineage *);
 static inline bool lineage_continues(const struct lineage *a, const struct lineage *b)
 {
     return a->number == b->number && a->founder == b->founder;
+}
+
+/* Returns true if copies that were made under this lineage are current for a voter that has granted
+ * `granted`. It may not have heard of the last gifts, but whoever made a gift has stopped serving. */
+static inline bool lineage_covers(const struct lineage *copied, const struct lineage *granted)
+{
+    return lineage_continues(copied, granted) && copied->gifts >= granted->gifts;
+}
+
+static inline struct lineage lineage_before_gift(const struct lineage *gift)
+{
+    return (struct lineage){gift->number, gift->founder, gift->gifts - 1};
 }
 
 struct seat_question {

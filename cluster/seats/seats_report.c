@@ -70,6 +70,35 @@ static bool is_fragile(const struct cluster *c)
     return false;
 }
 
+/* A voter that has not answered for a gift yet still vouches for the giver, which is enough for an heir. */
+static uint32_t vouch_for_heir(const struct leases *l, const struct tenure *t, int64_t now)
+{
+    uint32_t seats = tenure_vouched(&l->terms, t, now);
+
+    for (unsigned s = 0; s < l->terms.seats && t->lineage.gifts > 0; s++)
+        seats |= (uint32_t)(t->words[s].said == SAID_NOTHING) << s;
+    return seats;
+}
+
+bool cluster_will_counts(const struct cluster *c)
+{
+    const struct leases *l = c->leases;
+    int64_t now = cluster_now(c);
+    uint32_t others, vouch;
+
+    if (!heirs_exist(c))
+        return false;
+    others = working(c);
+    for (unsigned s = 0; s < l->record.count; s++)
+        others &= ~((uint32_t)leases_seat_is_self(c, s) << s);
+    vouch = others;
+    for (unsigned g = 0; g < granules_of(c); g++)
+        if (l->tenures[g].keeps)
+            vouch &= vouch_for_heir(l, &l->tenures[g], now);
+    return voters_are_enough(&l->terms.sets, others) &&
+           voters_are_most(l->terms.sets.old != 0 ? l->terms.sets.old : l->terms.sets.now, vouch);
+}
+
 static enum cluster_binding binding_of(const struct cluster *c, const struct leases_others *others)
 {
     if (!leases_kept(c))

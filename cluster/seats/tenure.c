@@ -245,7 +245,7 @@ static bool is_late(const struct tenure_terms *terms, const struct tenure_word *
 /* The voters vouch for standby copies only as long as the items have the same lineage. */
 static bool may_grant_later(const struct tenure *t, const struct seat_answer *answer)
 {
-    return t->copied.number == 0 || lineage_compare(&answer->lineage, &t->copied) == 0;
+    return t->copied.number == 0 || lineage_covers(&t->copied, &answer->lineage);
 }
 
 bool tenure_answered(const struct tenure_terms *terms, struct tenure *t, unsigned seat, int64_t asked_us,

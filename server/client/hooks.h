@@ -9,9 +9,9 @@
 
 #include "server/client/batch.h"
 #include "server/store/store.h"
+#include "cluster/will.h"
 
 struct conn;
-struct holder;
 struct node_id;
 struct protection;
 struct routes;
@@ -69,9 +69,17 @@ enum sweep_result {
 
 enum departure {
     DEPARTURE_FREE,
-    DEPARTURE_WAITS,  /* keys are at the joint node, or another node has not confirmed that it has stored some
-                       */
-    DEPARTURE_NO_ROOM /* another node has just had no room for a kept key of this one */
+    DEPARTURE_WAITS, /* keys are at the joint node, or another node has not confirmed that it has stored some
+                      */
+    DEPARTURE_IS_HEIR, /* another node is still making a new replica */
+    DEPARTURE_NO_ROOM  /* another node has just had no room for a kept key of this one */
+};
+
+/* What the functions of cluster/cluster.h say about this node's will. */
+struct will_news {
+    const struct bequest *will;
+    unsigned granules;
+    bool counts, is_recovering;
 };
 
 enum joint_bring {
@@ -129,9 +137,7 @@ struct hooks {
      * store's number, or CHANGES_ALL_DATABASES. */
     void (*before_flush)(struct server *server, int db);
     void (*after_flush)(struct server *server, int db);
-    /* Called before and after groups of keys are dropped. `drop` is NULL if nothing was dropped after all. */
-    void (*before_drop)(struct server *server);
-    void (*after_drop)(struct server *server, const struct group_drop *drop);
+    void (*after_drop)(struct server *server, const struct group_drop *drop); /* of groups of keys */
     /* Sends a PUBLISH to the other nodes. */
     void (*tell_others)(struct exec *x, const struct request *rq);
     /* For WAIT, only with standby. `waits`: the request will wait if the result is WRITES_UNKNOWN. */
@@ -182,14 +188,25 @@ struct hooks {
     bool (*may_be_served)(struct exec *x, const struct command *command, const struct request *rq);
 
     /* ---- handover/, control/: copies for the case that a node dies; standby/standby.h ---- */
+    /* For a key of this node: if an estate has its item, moves that to where clients find it. */
     void (*bring_copy)(struct worker *worker, const struct key *key);
-    uint64_t (*copies_session)(struct server *server, const struct holder *holder);
-    bool (*has_heir)(struct server *server, const struct node_id *heir, uint64_t session);
-    void (*heir_knows)(struct server *server, const struct node_id *heir, const bool *granules);
-    void (*knows_copies)(struct server *server, const struct holder *holder);
-    void (*inherits)(struct server *server, unsigned granule, const struct holder *holder);
+    /* For a key that another node pulls from an estate here: moves its item to the freezer. */
+    void (*freeze_copy)(struct worker *worker, const struct key *key);
+    /* This node is going to serve a key of the granule without the item of its source. GRANULES_MAX: of all.
+     */
+    void (*spoils_source)(struct server *server, unsigned granule);
+    void (*lacks_room)(struct server *server); /* for a lasting item of another node */
+    /* The key has left for the joint node, or has arrived there, without a note. */
+    void (*may_lack_notes)(struct server *server, const struct key *key);
+    /* The next five are for the control thread. bequeath() returns true if all bound heirs have this will.
+     * must_strike() returns true if all items need new lineages, and struck() is called when a majority of
+     * the voters knows them. cluster/cluster.h explains the others. */
+    bool (*bequeath)(struct server *server, const struct will_news *news);
     bool (*must_strike)(struct server *server);
     void (*struck)(struct server *server);
+    bool (*bequest)(struct server *server, const struct holder *dead, unsigned granule, struct bequest *out);
+    void (*inherits)(struct server *server, unsigned granule, const struct holder *dead, enum legacy legacy);
+    uint32_t (*strikes_of)(struct server *server, const struct holder *giver);
     /* Any thread may call it, also outside of a cluster. It takes about a microsecond. */
     void (*protection)(struct server *server, struct protection *out);
     /* Returns how many keys of this node have a copy, in percent. */

@@ -20,7 +20,6 @@ struct server;
     X(NO_ROOM, "no-room", "the heir has no memory for a replica")                                            \
     X(COPYING, "copying", "the heir is still receiving the keys")                                            \
     X(OTHER_NODE, "other-node", "another node has an older version, or runs without standby")                \
-    X(RULES, "rules-differ", "the heir has another value of the option keep")                                \
     X(VOTERS, "voters", "too few other voters would confirm the replica")                                    \
     X(RECOVERING, "recovering", "the node is taking over keys after a failure")
 

@@ -49,7 +49,7 @@ struct handover;
 struct loans;
 struct borrowed;
 struct joined;
-struct voids;
+struct notes;
 struct standby;
 struct routes;
 struct control;
@@ -153,10 +153,12 @@ struct server {
     struct borrowed *borrowed;
     /* Keys that the joint node serves in place of others; near/joined.h */
     struct joined *joined;
-    /* Changes of which other nodes must be told, near/voids.h, and the standby copies of this node,
-     * standby/standby.h; both are NULL if the option standby is off. */
-    struct voids *voids;
+    /* The notes about keys that move, near/notes.h, and the heir and estates of this node, standby/standby.h.
+     * Both are NULL if the option standby is off. */
+    struct notes *notes;
     struct standby *standby;
+    _Atomic uint64_t fence;        /* all replies wait for this group of the journal; 0: there is none */
+    _Atomic uint32_t strikes;      /* how many heirs this node has struck out */
     struct journal *journal;       /* the changes of kept keys; journal/core/journal.h */
     struct aof *aof;               /* the option appendonly; aof/aof.h */
     struct backup *backup;         /* journal/backup.h */
@@ -189,6 +191,7 @@ struct server {
     _Atomic bool stopping;
     /* Also set if the workers must not wait until clients have read their replies. */
     _Atomic bool stopping_now;
+    _Atomic unsigned workers_ended;
     _Atomic bool saves_not;    /* SHUTDOWN NOSAVE: do not write the save-file */
     struct pidfile save_claim; /* this field and the next one belong to save/saved_claim.c */
     int64_t save_try_ms;
@@ -326,9 +329,6 @@ struct worker {
     /* How much the clients' buffers have grown since this was last reported to the store. */
     int64_t untold_bytes;
     uint64_t becoming_values; /* this worker's part of server->becoming_values */
-    /* How many heirs have not yet confirmed the changes that this worker has sent them (standby.h). The
-     * worker must not end before they have, because the replies of all workers wait for them. */
-    unsigned heirs_asked;
     /* The node stops: each client's connection closes with the reply to its next request. */
     bool last_call;
     bool finishing;      /* the last part of the shutdown: new connections are closed as soon as possible */
@@ -358,7 +358,7 @@ static inline uint8_t server_db(struct server *server, int db)
     return atomic_load_explicit(&server->databases[db], memory_order_relaxed);
 }
 
-/* Returns true for databases that no client can select. They contain standby copies of other nodes' keys. */
+/* Returns true for databases that no client can select. They contain estates and frozen items. */
 static inline bool server_db_is_hidden(const struct server *server, unsigned db)
 {
     return db >= (unsigned)server->options.databases;

@@ -124,13 +124,22 @@ static bool flush_words_are_right(struct exec *x, const struct request *rq)
     return reply_syntax_error(x);
 }
 
+/* Replicas follow their own nodes. */
+static void flush_all(struct exec *x, instant now)
+{
+    if (x->server->standby == NULL)
+        store_flush(x->store);
+    for (int db = 0; x->server->standby != NULL && db < x->options->databases; db++)
+        store_flush_db(x->store, (unsigned)db, now);
+}
+
 /* `db` may be CHANGES_ALL_DATABASES. `by` is NULL unless the flush is a request of a redis client. */
 static void flush(struct exec *x, struct exec *by, int db, instant now)
 {
     hooks.before_flush(x->server, db);
     protect_flushing(x->server);
     if (db == CHANGES_ALL_DATABASES)
-        store_flush(x->store);
+        flush_all(x, now);
     else
         store_flush_db(x->store, (unsigned)db, now);
     journal_flushed(x, db == CHANGES_ALL_DATABASES ? STORE_ALL_DATABASES : (unsigned)db);

@@ -168,10 +168,9 @@ bool group_drop(struct exec *x, const struct group_drop *drop)
 
     say_who(x, drop, who);
     with_who.who = who;
-    hooks.before_drop(x->server);
     dropped = store_drop_groups(x->store, &with_who);
-    hooks.after_drop(x->server, dropped ? drop : NULL);
     if (dropped) {
+        hooks.after_drop(x->server, drop);
         journal_dropped(x, drop);
         counter_add(x->counters, groups_dropped, drop->len);
         changes_dropped(x->server, x, drop->db);

@@ -164,7 +164,7 @@ static void note_change(struct server *server, const struct key *key)
     struct miss *miss = NULL;
 
     fetching_changed(server->herd->fetching, key->hash);
-    if (me != NULL && me->serving != NULL)
+    if (me != NULL && me->serving != NULL && me->exec.session != NULL)
         miss =
             misses_find(misses_owner(me->exec.session, me->exec.asked), key->hash, places_owner(&me->exec));
     if (miss != NULL)
@@ -197,7 +197,7 @@ uint32_t herd_shape(void *arg, const struct store_edit *before, struct store_val
     const struct herd_rule *rule;
     uint32_t took;
 
-    if (rules == NULL)
+    if (rules == NULL || server_db_is_hidden(arg, before->key.db))
         return 0;
     took = rules->measures ? fetch_took(arg, before, value) : 0;
     if (rules->len == 0)

@@ -28,9 +28,10 @@ struct replay {
     unsigned databases_len;
     uint64_t memory;
     bool is_own;
-    enum overdraft overdraft; /* of the worker, before the replay */
-    instant time;             /* of the current record, on this process's clock of items */
-    int64_t ahead_ms;         /* how far this clock is ahead of the writer's */
+    struct replay_estate estate; /* `database` is NULL for all other replays */
+    enum overdraft overdraft;    /* of the worker, before the replay */
+    instant time;                /* of the current record, on this process's clock of items */
+    int64_t ahead_ms;            /* how far this clock is ahead of the writer's */
     int64_t behind_ms;
     instant flush_at; /* ms 0: no flush is planned */
     uint64_t untended_bytes;
@@ -112,6 +113,34 @@ struct replay *replay_begin_apart(uint64_t memory, bool is_own)
     return r;
 }
 
+static bool is_estate(const struct replay *r)
+{
+    return r->estate.database != NULL;
+}
+
+struct replay *replay_begin_estate(struct server *server, struct store_local *local,
+                                   const struct replay_estate *estate)
+{
+    struct replay *r = allocate();
+
+    if (r == NULL)
+        return NULL;
+    r->estate = *estate;
+    r->databases_len = (unsigned)server->options.databases;
+    r->x = (struct exec){.store = server->store,
+                         .local = local,
+                         .counters = &r->counters,
+                         .options = &server->options,
+                         .out = &r->out,
+                         .no_touch = true};
+    return r;
+}
+
+void replay_set_ahead(struct replay *r, int64_t ms)
+{
+    r->ahead_ms = ms;
+}
+
 /* A flush that is due is left to worker 0, because the journal has to record it. */
 static void give_back(struct replay *r)
 {
@@ -134,7 +163,7 @@ void replay_end(struct replay **replay)
         return;
     if (r->server != NULL) {
         give_back(r);
-    } else {
+    } else if (!is_estate(r)) {
         store_local_free(&r->x.local);
         store_free(&r->x.store);
     }
@@ -158,7 +187,8 @@ static bool tick(struct replay *r)
 static void set_time(struct replay *r, instant time)
 {
     r->time = time;
-    r->x.now.ms = time.ms > r->behind_ms ? time.ms - r->behind_ms : 1;
+    if (!is_estate(r))
+        r->x.now.ms = time.ms > r->behind_ms ? time.ms - r->behind_ms : 1;
 }
 
 static void tend(struct replay *r)
@@ -185,6 +215,10 @@ static enum replay_status take_time(struct replay *r, struct record_in *in)
 
     if (written == 0 || ahead > REPLAY_TIME_MAX || ahead <= -written)
         return REPLAY_DAMAGED;
+    if (is_estate(r)) {
+        set_time(r, (instant){written + r->ahead_ms});
+        return r->time.ms > 0 ? REPLAY_OK : REPLAY_DAMAGED;
+    }
     set_time(r, (instant){r->is_own ? written : clock_from_unix((instant){written + ahead}).ms});
     r->ahead_ms = r->time.ms - written;
     return REPLAY_OK;
@@ -196,6 +230,19 @@ static bool find_db(const struct replay *r, uint64_t number, uint8_t *db)
     if (number < r->databases_len)
         *db = r->databases[number];
     return number < r->databases_len;
+}
+
+/* A record that changes an existing key finds nothing if the estate has no database for it yet. */
+static bool find_hidden(const struct replay *r, uint64_t number, enum record_kind kind, uint8_t *db)
+{
+    bool creates = kind == RECORD_PUT || kind == RECORD_COPY;
+
+    if (number >= r->databases_len)
+        return false;
+    *db = r->estate.database(r->estate.arg, (unsigned)number, kind < RECORD_COPY, creates);
+    if (*db == 0 && !creates)
+        *db = DATABASE_OF_NOTHING;
+    return *db != 0;
 }
 
 static void take_head(const struct replay *r, struct record_in *in, struct store_value *v,
@@ -259,7 +306,7 @@ static enum applied build(const struct replay *r, struct store_value *v)
     return is_sound ? APPLIED : APPLIED_DAMAGED;
 }
 
-static enum applied put(struct replay *r, const struct key *key, struct record_in *in)
+static enum applied put(struct replay *r, const struct key *key, bool is_kept, struct record_in *in)
 {
     enum applied result = APPLIED;
     struct store_tags tags;
@@ -270,7 +317,7 @@ static enum applied put(struct replay *r, const struct key *key, struct record_i
     take_head(r, in, &v, &tags);
     state = record_number(in);
     v.state = (uint8_t)state;
-    v.handed = true;
+    v.handed = is_kept;
     v.flags = (uint32_t)record_at_most(in, UINT32_MAX);
     v.head = record_text(in);
     if (in->is_damaged)
@@ -332,6 +379,31 @@ static enum applied change_head(struct replay *r, const struct key *key, struct 
     return result;
 }
 
+/* Nothing is lost if a copy is missing. */
+static enum applied put_copy(struct replay *r, const struct key *key, struct record_in *in)
+{
+    enum applied result = put(r, key, false, in);
+
+    r->report.copies += result == APPLIED;
+    r->report.copies_refused += result == APPLIED_NO_SPACE;
+    return result == APPLIED_NO_SPACE ? APPLIED : result;
+}
+
+static enum applied prolong(struct replay *r, const struct key *key, struct record_in *in)
+{
+    bool expires = record_at_most(in, 1);
+    int64_t left_ms = record_signed(in);
+    struct store_edit e;
+
+    if (in->is_damaged || left_ms < 0 || left_ms > INT64_MAX - r->time.ms)
+        return APPLIED_DAMAGED;
+    store_edit_begin(r->x.store, r->x.local, key, r->x.now, &e);
+    r->report.prolonged += e.found;
+    (void)store_edit_expire(&e, (instant){expires ? r->time.ms + left_ms : 0}); /* else it ends too early */
+    store_edit_end(&e);
+    return APPLIED;
+}
+
 static bool is_unkept(const struct replay *r, const struct key *key)
 {
     return r->server != NULL && !store_keeps(r->x.store, key->db, key_slice(key));
@@ -358,13 +430,17 @@ static enum replay_status change_key(struct replay *r, enum record_kind kind, st
 
     if (in->is_damaged)
         return REPLAY_DAMAGED;
-    if (!find_db(r, number, &db))
+    if (!(is_estate(r) ? find_hidden(r, number, kind, &db) : find_db(r, number, &db)))
         return REPLAY_NO_DATABASE;
     key = store_key_in(r->x.store, db, name);
     if (kind == RECORD_PUT) {
         r->report.has_unkept = r->report.has_unkept || is_unkept(r, &key);
-        result = put(r, &key, in);
-    } else if (kind == RECORD_DROP) {
+        result = put(r, &key, true, in);
+    } else if (kind == RECORD_COPY) {
+        result = put_copy(r, &key, in);
+    } else if (kind == RECORD_PROLONG) {
+        result = prolong(r, &key, in);
+    } else if (kind == RECORD_DROP || kind == RECORD_UNCOPY) {
         drop(r, &key);
     } else {
         result = kind == RECORD_HEAD ? change_head(r, &key, in) : replay_steps(&r->x, &key, r->time, in);
@@ -388,7 +464,9 @@ static enum replay_status flush(struct replay *r, struct record_in *in)
 
     if (in->is_damaged)
         return REPLAY_DAMAGED;
-    if (number == 0)
+    if (is_estate(r))
+        r->estate.flush(r->estate.arg, number == 0 ? STORE_ALL_DATABASES : (unsigned)number - 1);
+    else if (number == 0)
         store_flush(r->x.store);
     else if (find_db(r, number - 1, &db))
         store_flush_db(r->x.store, db, r->x.now);
@@ -401,6 +479,8 @@ static enum replay_status swap(struct replay *r, struct record_in *in)
     uint8_t was_a, was_b;
 
     if (in->is_damaged)
+        return REPLAY_DAMAGED;
+    if (is_estate(r)) /* a cluster refuses SWAPDB */
         return REPLAY_DAMAGED;
     if (!find_db(r, a, &was_a) || !find_db(r, b, &was_b))
         return REPLAY_NO_DATABASE;
@@ -425,6 +505,8 @@ static enum replay_status drop_with_room(struct replay *r, const struct group_dr
 
     if (!groups_fit_at_all(drop->kind, drop->names, drop->len))
         return REPLAY_DAMAGED;
+    if (is_estate(r))
+        return r->estate.drop(r->estate.arg, drop) ? REPLAY_OK : REPLAY_NO_SPACE;
     while (!store_drop_groups(r->x.store, drop)) {
         if (!tick(r) && ++idle > IDLE_TICKS)
             return REPLAY_NO_SPACE;
@@ -446,7 +528,8 @@ static enum replay_status drop_groups(struct replay *r, struct record_in *in)
         return REPLAY_NO_SPACE;
     for (unsigned i = 0; i < drop.len; i++)
         names[i] = record_text(in);
-    if (!in->is_damaged && find_db(r, number, &drop.db))
+    drop.db = (uint8_t)number;
+    if (!in->is_damaged && (is_estate(r) || find_db(r, number, &drop.db)))
         status = drop_with_room(r, &drop);
     free(names);
     return status;
@@ -456,6 +539,8 @@ static enum replay_status take_libraries(struct replay *r, struct record_in *in)
 {
     struct slice all = record_text(in);
 
+    if (is_estate(r)) /* each node has all libraries */
+        return REPLAY_OK;
     if (r->server != NULL) {
         libraries_flush(r->server);
         saved_take_libraries(r->server, all);
@@ -476,12 +561,27 @@ static enum replay_status plan_flush(struct replay *r, struct record_in *in)
 
 /* ---- frames ---- */
 
+static enum replay_status take_note(struct replay *r, struct record_in *in)
+{
+    struct slice note = record_text(in);
+
+    return in->is_damaged                        ? REPLAY_DAMAGED
+           : r->estate.note(r->estate.arg, note) ? REPLAY_OK
+                                                 : REPLAY_NO_SPACE;
+}
+
 static enum replay_status apply(struct replay *r, struct record_in *in)
 {
     uint64_t kind = record_number(in);
 
+    if (kind >= RECORD_COPY && !is_estate(r))
+        return REPLAY_UNKNOWN;
     switch (kind) {
     case RECORD_TIME: return take_time(r, in);
+    case RECORD_NOTE: return take_note(r, in);
+    case RECORD_COPY:
+    case RECORD_UNCOPY:
+    case RECORD_PROLONG:
     case RECORD_PUT:
     case RECORD_HEAD:
     case RECORD_STEPS:
@@ -503,9 +603,11 @@ enum replay_status replay_frame(struct replay *r, struct slice frame)
     enum replay_status status = REPLAY_OK;
 
     set_time(r, r->time); /* replay_exec() may have changed it */
+    if (is_estate(r))
+        r->x.now = clock_items();
     for (; status == REPLAY_OK && in.rest.len > 0; r->report.records++)
         status = apply(r, &in);
-    if ((r->untended_bytes += frame.len) >= TEND_BYTES)
+    if (!is_estate(r) && (r->untended_bytes += frame.len) >= TEND_BYTES)
         tend(r);
     return in.is_damaged ? REPLAY_DAMAGED : status;
 }

@@ -17,6 +17,22 @@ struct replay *replay_begin(struct exec *x);
 /* Applies frames to a store of its own, which may use so much memory. If this process has written the frames,
  * `is_own` makes the times exact even if the wall clock is set. Returns NULL if memory is short. */
 struct replay *replay_begin_apart(uint64_t memory, bool is_own);
+
+/* How an heir's replay finds the hidden databases of its estate. `number` is that of a client's database. */
+struct replay_estate {
+    /* Returns the database for kept keys or for copies, or 0 if there is none. With `creates`, that means
+     * that none is left. */
+    uint8_t (*database)(void *arg, unsigned number, bool is_kept, bool creates);
+    void (*flush)(void *arg, unsigned number);              /* or STORE_ALL_DATABASES */
+    bool (*drop)(void *arg, const struct group_drop *drop); /* these two return false if memory is short */
+    bool (*note)(void *arg, struct slice note);
+    void *arg;
+};
+/* Applies frames to an estate, while the workers run. Returns NULL if memory is short. */
+struct replay *replay_begin_estate(struct server *server, struct store_local *local,
+                                   const struct replay_estate *estate);
+/* The times of an estate are those of the writer's clock of items plus this. */
+void replay_set_ahead(struct replay *replay, int64_t ms);
 void replay_end(struct replay **replay);
 
 enum replay_status {
@@ -34,6 +50,8 @@ const char *replay_status_text(enum replay_status status);
 
 struct replay_report {
     uint64_t records;
+    uint64_t copies, copies_refused; /* of keys that are not kept; there was no room for the second ones */
+    uint64_t prolonged;
     /* Changes that did not fit their key, which was dropped therefore. This happens only if the wall clock
      * was set, or because of a bug. */
     uint64_t mismatches;

@@ -5,7 +5,6 @@
 #include <utlist.h>
 
 #include "server/aof/aof.h"
-#include "server/nodes/near/voids.h"
 #include "server/net/group_io.h"
 #include "server/net/sending.h"
 #include "server/net/turn.h"
@@ -39,27 +38,21 @@ static struct withheld *add(struct conn *c, struct withheld *last, uint64_t unti
     return h;
 }
 
-/* Lets these replies also wait for the last change, if both changes will be settled together. */
-static bool waits_longer(const struct worker *w, struct withheld *h, uint64_t until)
-{
-    if (h->term != w->routes.term || (h->until != until && !voids_is_coming(w->server->voids, h->until)))
-        return false;
-    h->until = until;
-    return true;
-}
-
-/* These two return the replies to which the new ones are added, or NULL if memory is short. */
-static struct withheld *place_for_heirs(struct conn *c)
+/* These two return the replies to which the new ones are added, or NULL if memory is short. Replies wait
+ * together if their changes are in the same frame, or in none yet. */
+static struct withheld *place_for_heirs(struct conn *c, uint64_t until, uint32_t strikes)
 {
     struct worker *w = c->worker;
     struct withheld *h = last_of(c);
-    uint64_t until = voids_number(w->server->voids);
 
-    /* If the new replies depend on no change, they only wait for those before them. */
-    if (h == NULL || (store_local_is_unsettled(w->exec.local) && !waits_longer(w, h, until)))
-        h = add(c, h, until);
-    store_local_forget_unsettled(w->exec.local);
     counter_add(&w->counters, standby_waits, 1);
+    if (h == NULL || h->term != w->routes.term || h->strikes != strikes ||
+        (until > h->until && h->until <= journal_taken(w->server->journal)))
+        h = add(c, h, until);
+    if (h != NULL) {
+        h->until = until > h->until ? until : h->until;
+        h->strikes = strikes;
+    }
     return h;
 }
 
@@ -77,11 +70,9 @@ static struct withheld *place_for_file(struct conn *c)
     return h;
 }
 
-bool withheld_keep(struct conn *c, size_t mark, size_t pins)
+static bool keep(struct conn *c, struct withheld *h, size_t mark, size_t pins)
 {
     struct worker *w = c->worker;
-    bool is_for_file = w->server->voids == NULL;
-    struct withheld *h = is_for_file ? place_for_file(c) : place_for_heirs(c);
     size_t bytes;
 
     if (h == NULL) {
@@ -90,9 +81,22 @@ bool withheld_keep(struct conn *c, size_t mark, size_t pins)
     }
     out_split(&w->out, mark, pins, &h->out);
     bytes = withheld_bytes(c);
-    if (is_for_file && bytes > backlog_most(&c->backlog, conn_output_limit(c)))
-        c->paused = true; /* a disk may take seconds */
+    if (!conn_is_link(c) && bytes > backlog_most(&c->backlog, conn_output_limit(c)))
+        c->paused = true; /* a disk or an heir may take seconds */
     return !h->out.failed && !conn_is_over_limit(c, bytes);
+}
+
+bool withheld_keep(struct conn *c, size_t mark, size_t pins)
+{
+    bool has_heirs = c->worker->server->standby != NULL;
+
+    return keep(c, has_heirs ? place_for_heirs(c, c->session.journal_seen, 0) : place_for_file(c), mark,
+                pins);
+}
+
+bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t until, uint32_t strikes)
+{
+    return keep(link, place_for_heirs(link, until, strikes), mark, pins);
 }
 
 size_t withheld_bytes(const struct conn *c)
@@ -138,15 +142,14 @@ static bool is_void(const struct conn *c)
 {
     struct server *server = c->worker->server;
 
-    return server->voids != NULL && serving_is_over(&server->serving, c->withheld->term);
+    return server->standby != NULL &&
+           (serving_is_over(&server->serving, c->withheld->term) ||
+            (c->withheld->strikes != 0 && c->withheld->strikes != atomic_load(&server->strikes) + 1));
 }
 
 static bool is_settled(const struct conn *c)
 {
-    const struct server *server = c->worker->server;
-
-    return server->voids != NULL ? voids_are_settled(server->voids, c->withheld->until)
-                                 : journal_settled(server->journal) >= c->withheld->until;
+    return journal_settled(c->worker->server->journal) >= c->withheld->until;
 }
 
 /* Returns true if the replies have waited too long for the disk. Nobody knows whether their changes will
@@ -155,7 +158,7 @@ static bool is_overdue(const struct conn *c)
 {
     struct worker *w = c->worker;
 
-    if (w->server->voids != NULL || since(w->steady, c->withheld->began).ms < AOF_PATIENCE_MS)
+    if (w->server->standby != NULL || since(w->steady, c->withheld->began).ms < AOF_PATIENCE_MS)
         return false;
     counter_add(&w->counters, aof_timeout_closed, 1);
     if (worker_may_log(w))
@@ -190,6 +193,8 @@ static void release(struct conn *c)
     bool some = false;
 
     while (c->withheld != NULL) {
+        bool was_settled = is_settled(c); /* first, because a strike makes replies void before it settles */
+
         if (is_void(c)) {
             if (!conn_is_link(c) || c->withheld->instead.failed) {
                 conn_close(c);
@@ -197,7 +202,7 @@ static void release(struct conn *c)
             }
             out_move(&c->pending, &c->withheld->instead);
             some = true;
-        } else if (is_settled(c)) {
+        } else if (was_settled) {
             if (are_all(c)) {
                 send_all(c);
                 return;
@@ -230,7 +235,6 @@ void withheld_release(struct worker *w)
 {
     struct conn *c, *next;
 
-    store_local_forget_unsettled(w->exec.local); /* no reply depends on the maintenance of this turn */
     DL_FOREACH_SAFE2(w->holding, c, next, holding_next)
     {
         release(c);

@@ -1,9 +1,9 @@
 /* withheld.h - replies that wait until a change is settled.
  *
- * No client may get a result that a crash could take back. In a cluster, other nodes may still have an old
- * copy of the key (near/voids.h). At a single node, the change may not be in the journal's file yet
- * (aof/aof.h). So the replies stay here, for about the time of one message to another node and back, or of
- * one sync. The worker goes on with other clients, and also executes the next requests of this one. */
+ * No client may get a result that a crash could take back. In a cluster, the heir may not have the change
+ * yet (standby/standby.h). At a single node, it may not be in the journal's file (aof/aof.h). So the replies
+ * stay here, for about the time of one message to another node and back, or of one sync. The worker goes on
+ * with other clients, and also executes the next requests of this one. */
 #ifndef CORRAL_WITHHELD_H
 #define CORRAL_WITHHELD_H
 
@@ -15,9 +15,11 @@
 /* Some replies of one connection, in their order. */
 struct withheld {
     struct withheld *next;
-    uint64_t until; /* the number of the change, or of the journal's group */
+    uint64_t until; /* the number of the journal's group */
     instant began;  /* on the steady clock */
     uint64_t term;  /* see serving.h */
+    /* For answers with items: 1 + server->strikes, because a strike makes them void. 0 for all others. */
+    uint32_t strikes;
     struct out out;
     struct out instead; /* for another node: the answers to send if these become invalid */
 };
@@ -25,25 +27,35 @@ struct withheld {
 /* Returns true if the replies in the worker's `out` must not be sent yet. */
 static inline bool withheld_waits(const struct conn *c)
 {
-    const struct server *server = c->worker->server;
-
-    if (__builtin_expect(server->voids != NULL, 0))
-        return !conn_is_link(c) && (c->withheld != NULL || store_local_is_unsettled(c->worker->exec.local));
     return c->session.journal_seen != 0 &&
-           (c->withheld != NULL || c->session.journal_seen > journal_settled(server->journal));
+           (c->withheld != NULL || c->session.journal_seen > journal_settled(c->worker->server->journal)) &&
+           !conn_is_link(c);
 }
-/* Notes which changes of kept keys the session's requests have made or seen. `s` is NULL after the worker's
- * own maintenance, on which no reply depends. */
-static inline void withheld_note_seen(struct exec *x, struct session *s)
+
+/* Returns the last group of the journal on which the worker's replies since the last call depend, or 0. */
+static inline uint64_t withheld_take_seen(struct exec *x)
 {
     uint64_t seen = store_local_met_kept(x->local) ? journal_take_seen(x) : 0;
+    uint64_t fence = atomic_load(&x->server->fence);
+
+    return seen > fence ? seen : fence;
+}
+
+/* Notes this for a session. `s` is NULL after the worker's own maintenance, on which no reply depends. */
+static inline void withheld_note_seen(struct exec *x, struct session *s)
+{
+    uint64_t seen = withheld_take_seen(x);
 
     if (s != NULL && seen > s->journal_seen)
         s->journal_seen = seen;
 }
+
 /* Moves everything behind this mark from the worker's `out` to the held replies. `pins` is the value of
  * out->pins_len at the mark. Returns false if the caller has to close the connection. */
 bool withheld_keep(struct conn *conn, size_t mark, size_t pins);
+/* The same for an answer to another node, which waits for this group. It does not wait for the answers before
+ * it. `strikes` is the field of struct withheld. */
+bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t until, uint32_t strikes);
 /* Returns the buffer for messages that must come after these replies, or NULL if the client has so many
  * unread bytes that it will be closed. Some replies must be withheld. */
 struct out *withheld_end(struct conn *conn);

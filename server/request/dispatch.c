@@ -411,7 +411,7 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
     if ((is_void = batch_is_void(w, routed)))
         answer_anew(w, i, mark, pins);
     else if (routed && s->parked == PARK_CALL)
-        queue_hold(x, mark == 0 && w->server->voids == NULL);
+        queue_hold(x, mark == 0 && w->server->standby == NULL);
     look_at_batch(w, i, batch_leave(w, routed, is_void));
     session_count(&s->commands, i);
     counter_add(x->counters, commands_processed, i);

@@ -344,7 +344,7 @@ bool round_run(struct exec *x, struct entry *e, unsigned modes)
     r.mark = out_mark(x->out);
     r.own = NULL;
     r.runs =
-        modes == SERVER_CLUSTER && x->server->voids == NULL && s->outcome == PARK_FRESH && !protect_on(x);
+        modes == SERVER_CLUSTER && x->server->standby == NULL && s->outcome == PARK_FRESH && !protect_on(x);
     if (look_through(&r, e))
         return true;
     if (s->queue != NULL)

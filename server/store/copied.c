@@ -7,11 +7,10 @@
 
 bool store_watch_copies(struct store *store, const struct copy_watcher *watcher)
 {
-    struct copied *c = aligned_alloc(_Alignof(struct copied), sizeof *c);
+    struct copied *c = malloc(sizeof *c);
 
     if (c == NULL)
         return false;
-    memset(c, 0, sizeof *c);
     c->watcher = *watcher;
     store->copied = c;
     for (uint32_t i = 0; i < store->shards_len; i++)
@@ -34,8 +33,6 @@ void copied_tell(struct shard *s, const struct found *f)
 {
     struct key key = key_of(f);
 
-    atomic_fetch_add(&s->copied->places[f->hash % UNSETTLED_PLACES], 1);
-    atomic_fetch_add(&s->copied->unsettled, 1);
     racy_store32(f->item, f->shape.word0 & ~WORD0_FLAG(ITEM_COPIED));
     s->copied->watcher.ends(s->copied->watcher.arg, &key);
 }
@@ -60,37 +57,24 @@ void copied_tell_expiry(struct shard *s, const struct found *f, instant before, 
     if (expires.ms != 0 && (before.ms == 0 || is_before(expires, before)))
         copied_tell(s, f); /* the copy would live too long */
     else if (before.ms != 0 && (expires.ms == 0 || is_much_later(expires, before, s->now)))
-        w->prolonged(w->arg, &key, expires);
-}
-
-void store_settle(struct store *store, uint64_t hash)
-{
-    CHECK(atomic_fetch_sub(&store->copied->places[hash % UNSETTLED_PLACES], 1) > 0);
-    CHECK(atomic_fetch_sub(&store->copied->unsettled, 1) > 0);
-}
-
-void store_unsettle_all(struct store *store)
-{
-    for (unsigned i = 0; i < UNSETTLED_PLACES; i++)
-        atomic_fetch_add(&store->copied->places[i], 1);
-    atomic_fetch_add(&store->copied->unsettled, UNSETTLED_PLACES);
-}
-
-void store_settle_all(struct store *store)
-{
-    for (unsigned i = 0; i < UNSETTLED_PLACES; i++)
-        atomic_fetch_sub(&store->copied->places[i], 1);
-    atomic_fetch_sub(&store->copied->unsettled, UNSETTLED_PLACES);
+        w->prolonged(w->arg, &key, expires, s->now);
 }
 
 bool store_edit_copied(struct store_edit *e)
 {
     struct found f = find_for(e);
 
-    if (f.ref == 0 || copied_is_unsettled(e->shard->copied, e->key.hash))
+    if (f.ref == 0)
         return false;
     racy_store32(f.item, f.shape.word0 | WORD0_FLAG(ITEM_COPIED));
     return true;
+}
+
+bool store_edit_is_copied(struct store_edit *e)
+{
+    struct found f = find_for(e);
+
+    return f.ref != 0 && (word0_flags(f.shape.word0) & ITEM_COPIED) != 0;
 }
 
 void store_edit_end_copies(struct store_edit *e)
@@ -101,25 +85,10 @@ void store_edit_end_copies(struct store_edit *e)
         copied_ends(e->shard, &f);
 }
 
-bool store_local_is_unsettled(const struct store_local *local)
-{
-    return local->unsettled;
-}
-
-void store_local_forget_unsettled(struct store_local *local)
-{
-    local->unsettled = false;
-}
-
-void store_local_note_unsettled(struct store_local *local)
-{
-    local->unsettled = true;
-}
-
 void look_at_marked(const struct store *store, struct store_local *local, const struct key *key)
 {
-    if (store->copied != NULL && copied_is_unsettled(store->copied, key->hash))
-        local->unsettled = true;
+    if (store->copied != NULL)
+        keep_watch_look(store, local, key->hash);
     look_whether_gone(store, local, key);
 }
 

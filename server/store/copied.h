@@ -9,20 +9,13 @@
  * when the copy would lose more than an eighth of its life. So if a client sets the same time to live again
  * and again, one of many calls has a cost.
  *
- * A key whose copies may be old is *unsettled*. The store counts these keys in a small table by their hashes.
- * So another key may count as unsettled, too. This costs only a moment of waiting, but no lock and no search.
  * Private to server/store. */
 #ifndef CORRAL_COPIED_H
 #define CORRAL_COPIED_H
 
 #include "server/store/shard.h"
 
-enum { UNSETTLED_PLACES = 4096 };
-
 struct copied {
-    /* Written all the time while copied keys change, so no other data is in the same cache line. */
-    _Alignas(64) _Atomic uint32_t unsettled; /* number of all unsettled keys */
-    _Alignas(64) _Atomic uint32_t places[UNSETTLED_PLACES];
     struct copy_watcher watcher;
 };
 
@@ -41,12 +34,6 @@ static inline void copied_expires(struct shard *s, const struct found *f, instan
 {
     if ((word0_flags(f->shape.word0) & ITEM_COPIED) != 0)
         copied_tell_expiry(s, f, before, expires);
-}
-
-static inline bool copied_is_unsettled(const struct copied *c, uint64_t hash)
-{
-    return atomic_load_explicit(&c->unsettled, memory_order_relaxed) != 0 &&
-           atomic_load_explicit(&c->places[hash % UNSETTLED_PLACES], memory_order_relaxed) != 0;
 }
 
 #endif

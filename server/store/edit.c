@@ -224,8 +224,8 @@ instant store_edit_steady(const struct store_edit *e)
 
 static void __attribute__((noinline)) end_marked(struct store_edit *e)
 {
-    if ((e->marks & MARK_COPIED) && copied_is_unsettled(e->store->copied, e->key.hash))
-        e->local->unsettled = true;
+    if (e->marks & MARK_COPIED)
+        keep_watch_look(e->store, e->local, e->key.hash);
     if (e->marks & MARK_KEPT)
         keep_watch_end(e);
     pthread_mutex_unlock(&e->shard->lock);

@@ -303,11 +303,6 @@ static inline void choose_queue(const struct store_edit *e, struct arrival *a, c
         a->queue = shard_queue_of(s, f->ref);
 }
 
-static bool may_keep(const struct store_edit *e, uint64_t more)
-{
-    return store_may_keep(e->store, e->local, more) && keep_may_copy(e->store, e->key.db, more);
-}
-
 /* Makes room for the item. If this evicts the item that it replaces, it needs room for its whole weight.
  * Returns false if there is not enough. */
 static bool make_room_for(struct store_edit *e, struct arrival *a)
@@ -320,7 +315,7 @@ static bool make_room_for(struct store_edit *e, struct arrival *a)
         choose_queue(e, a, &f);
         a->old_weight = f.ref != 0 ? shard_weight_of(&f) : 0;
         if (a->plan->kept && !a->value->moves && !a->value->handed &&
-            !may_keep(e, weight - (shard_is_kept(s, f.ref) ? a->old_weight : 0)))
+            !edit_may_keep(e, weight - (shard_is_kept(s, f.ref) ? a->old_weight : 0)))
             return false;
         if (a->blob_capacity > 0)
             lending_begin(s, a->blob_capacity, f.ref != 0 ? a->old_weight - f.shape.size : 0);
@@ -391,7 +386,7 @@ static enum store_status put_elsewhere(struct store_edit *e, struct item_plan *p
     slot_id slot = f.place.id;
     s->weight += weight_of(&a);
     if (__builtin_expect(plan->kept, 0))
-        keep_weighs(s, weight_of(&a));
+        keep_weighs(s, ref, weight_of(&a));
     if (f.ref != 0) {
         put_over(s, &f, ref, plan, weight_of(&a));
     } else {

@@ -248,7 +248,7 @@ static enum store_status make_room_for_more(struct store_edit *e, uint64_t more)
                             .backing = blob};
     enum store_status status = STORE_OK;
 
-    if (shard_is_kept(s, f.ref) && !store_may_keep(e->store, e->local, more))
+    if (shard_is_kept(s, f.ref) && !edit_may_keep(e, more))
         return STORE_NO_SPACE;
     lending_begin(s, blob->capacity + more, blob->capacity);
     if (shard_weight_of(&f) + more > s->capacity && (shard_tracks(s, &f) || !overdraft_covers(e, more)))

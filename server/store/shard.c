@@ -204,7 +204,7 @@ void shard_drop(struct shard *s, const struct found *f, enum evict_reason why)
     s->weight -= weight;
     if (shard_is_kept(s, f->ref)) {
         s->keep.items--;
-        keep_weighs(s, 0 - weight);
+        keep_weighs(s, f->ref, 0 - weight);
     }
     packing_count(s, f->item, &f->shape, -1);
     shard_count_db(s, item_db(&f->shape), -1, -(int)item_has_expiry(&f->shape));
@@ -471,7 +471,7 @@ void shard_flush(struct shard *s)
     index_clear(&s->index);
     segment_clear(&s->log);
     segment_hand_back(&s->log);
-    keep_weighs(s, 0 - s->keep.weight);
+    keep_weighs_nothing(s);
     s->keep.items = 0;
     s->keep.moves = false;
     memset(&s->walk, 0, sizeof s->walk);

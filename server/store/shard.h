@@ -338,7 +338,7 @@ static inline void shard_weighs(struct shard *s, item_ref ref, uint64_t now, uin
 {
     s->weight += now - before;
     if (shard_is_kept(s, ref))
-        keep_weighs(s, now - before);
+        keep_weighs(s, ref, now - before);
 }
 /* Returns true if the policy knows the item, so that it can evict it. */
 static inline bool shard_tracks(const struct shard *s, const struct found *f)

@@ -125,8 +125,7 @@ struct store *store_new(const struct store_config *config, char *err, size_t err
     }
     store->shard_shift = 64 - (uint32_t)__builtin_ctz(shards);
     store->seed = config->seed;
-    for (unsigned i = 0; i < STORE_DATABASES_MAX; i++)
-        store_keep_like(store, i, i);
+    store_hide_databases(store, STORE_DATABASES_MAX);
     pthread_mutex_init(&store->drops_lock, NULL);
     pthread_mutex_init(&store->actors_lock, NULL);
     pthread_mutex_init(&store->marks_lock, NULL);

@@ -537,18 +537,18 @@ void store_local_check_keys(struct store_local *local, void (*check)(void *owner
  * shard is locked. */
 struct copy_watcher {
     /* Called directly before a copied item changes or is removed, even if the store itself removes it. From
-     * that moment on, the key is unsettled, until store_settle() is called. */
+     * that moment on, `unsettled` of the keep_watcher must return a number for the key. */
     void (*ends)(void *arg, const struct key *key);
     /* A copied item will live longer, and is otherwise the same. The copy stays valid, but it should get this
      * expiry (ms == 0: never). Small differences are not reported. */
-    void (*prolonged)(void *arg, const struct key *key, instant expires);
+    void (*prolonged)(void *arg, const struct key *key, instant expires, instant now);
     void *arg;
 };
 /* Call this before the workers start. Returns false if memory is short. */
 bool store_watch_copies(struct store *store, const struct copy_watcher *watcher);
-/* Marks the item as copied, before its value is read for the copy. Returns false if there is no item, or if
- * the key is unsettled. */
+/* Marks the item as copied, before its value is read for the copy. Returns false if there is no item. */
 bool store_edit_copied(struct store_edit *edit);
+bool store_edit_is_copied(struct store_edit *edit);
 /* Reports a copied item as if it changed now. Afterwards, it can be copied again. */
 void store_edit_end_copies(struct store_edit *edit);
 /* Visits the items without a copy that were stored since the last call, as store_scan() does. This takes much
@@ -561,17 +561,6 @@ struct store_place {
 size_t store_places(const struct store *store);
 bool store_scan_new(struct store *store, struct store_place *places, size_t count, instant now,
                     void (*visit)(void *arg, const struct scan_item *item), void *arg);
-/* All copies of this key are gone. Call it once for each call of `ends`. */
-void store_settle(struct store *store, uint64_t hash);
-/* All keys are unsettled between these two calls. */
-void store_unsettle_all(struct store *store);
-void store_settle_all(struct store *store);
-/* Returns true if this worker has read or changed an unsettled key since the last call of the second
- * function. A client must not get the result before the key is settled. */
-bool store_local_is_unsettled(const struct store_local *local);
-void store_local_forget_unsettled(struct store_local *local);
-/* The worker has dropped many keys, for which the store does not find this out itself. */
-void store_local_note_unsettled(struct store_local *local);
 /* Call this after reading a pinned value that may change in place meanwhile. */
 void store_look_again(const struct store *store, struct store_local *local, const struct key *key);
 
@@ -655,8 +644,16 @@ void store_set_negatives_max(struct store *store, uint64_t items);
  * Returns false if there is not enough memory. */
 bool store_set_keep(struct store *store, struct slice words, const _Atomic uint8_t *databases,
                     uint64_t bytes);
-/* From now on, database `db` of the store is kept if `like` is. Its old items are not looked at again. */
-void store_keep_like(struct store *store, unsigned db, unsigned like);
+/* The databases from `first` on are hidden from clients. keep-memory never refuses their items, and these
+ * count with half of it at most. Call this before the workers start. */
+void store_hide_databases(struct store *store, unsigned first);
+/* Sets whether all new items of a hidden database are kept. If store_keep_version() is still 0,
+ * call store_set_keep() afterwards. */
+void store_keep_always(struct store *store, unsigned db, bool always);
+/* Returns a number that changes whenever the rules are set. 0: there were never any. */
+uint64_t store_keep_version(const struct store *store);
+/* Returns the bytes of all kept items, and of those in hidden databases. */
+uint64_t store_kept_bytes(const struct store *store, uint64_t *hidden);
 uint64_t store_keep_max(const struct store *store);
 void store_set_keep_max(struct store *store, uint64_t bytes);
 /* Returns true if store_set_keep() accepts these words. */

@@ -86,7 +86,7 @@ struct store {
     _Alignas(64) _Atomic int64_t
         flushed_ms[STORE_DATABASES_MAX];             /* when each database was last emptied; 0: never */
     _Atomic int64_t swapped_ms[STORE_DATABASES_MAX]; /* the same for SWAPDB; 0 after a flush */
-    _Atomic uint8_t keep_like[STORE_DATABASES_MAX];
+    _Atomic bool keep_always[STORE_DATABASES_MAX];
     _Alignas(64) _Atomic uint64_t misses[REMOVAL_CAUSES]; /* see removals.h */
     /* the latest second with a sampled miss (upper half), and how many there were in it (lower half) */
     _Atomic uint64_t misses_lately;
@@ -155,7 +155,6 @@ struct store_local {
         const char *command;
         uint32_t number; /* 0: none */
     } actors[16];
-    bool unsettled; /* see store_local_is_unsettled() */
     _Atomic uint8_t
         unpacks_with; /* number of the dictionary that this worker is using without a lock. 0: none */
     _Atomic uint8_t packs_with; /* the same, for packing */

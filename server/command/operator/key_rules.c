@@ -111,7 +111,7 @@ static const struct {
     {"herd-protect", digest_of_protect, false,
      "CONFIG SET herd-protect changes all nodes. Write the same into their files"},
     {"max-age", digest_of_limits, false, "Set the same at each node, as corral follow does"},
-    {"standby", digest_of_standby, true, "Start all nodes with the same value"},
+    [KEY_RULE_STANDBY] = {"standby", digest_of_standby, true, "Start all nodes with the same value"},
 };
 
 static uint64_t digest_now(const struct options *o, unsigned rule)

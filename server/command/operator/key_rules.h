@@ -22,7 +22,7 @@
 
 #include "server/client/state.h"
 
-enum { KEY_RULES = 4 };
+enum { KEY_RULE_STANDBY = 3, KEY_RULES }; /* the digest of `standby no` is 0 */
 
 /* The rules of one node, in the form in which they are compared. */
 struct rules_summary {

@@ -36,9 +36,11 @@ void journal_free(struct journal **journal)
     for (struct journal_writer *w = j->writers, *next; w != NULL; w = next) {
         next = w->next;
         out_free(&w->group.out);
+        out_free(&w->for_heirs.out);
         out_free(&w->steps);
         free(w);
     }
+    out_free(&j->at_once.for_heirs.out);
     pthread_mutex_destroy(&j->walk_lock);
     pthread_mutex_destroy(&j->lock);
     free(j);
@@ -83,7 +85,7 @@ static void fail(struct journal_reader *r, const char *why)
 /* Returns the frame that gets so many more bytes, or NULL if memory is short. */
 static struct frame *frame_for(struct journal_reader *r, size_t bytes)
 {
-    enum { TIME_BYTES = 1 + 2 * RECORD_NUMBER_MAX };
+    enum { TIME_BYTES = 2 * (1 + 2 * RECORD_NUMBER_MAX) };
     struct frame *f = r->last;
 
     if (f != NULL && !f->shown.ends_walk && out_pending(&f->out) + TIME_BYTES + bytes <= JOURNAL_FRAME_BYTES)
@@ -109,25 +111,36 @@ static void copy_with_pins(struct out *to, const struct out *from)
     out_append(to, from->data + at, from->len - at);
 }
 
-/* Returns the frame that has got the records, or NULL if the reader has failed. */
-static struct frame *give(struct journal_reader *r, const struct records *records)
+static void copy_records(struct frame *f, const struct records *records)
 {
-    struct frame *f;
-    size_t before;
-
-    if (r->failure != NULL)
-        return NULL;
-    if (records->out.failed || (f = frame_for(r, out_pending(&records->out))) == NULL) {
-        fail(r, no_memory);
-        return NULL;
-    }
-    before = f->out.len;
     if (records->first.ms != 0) {
         if (records->first.ms != f->time.ms)
             recording_time(&f->out, records->first);
         f->time = records->last;
     }
     copy_with_pins(&f->out, &records->out);
+}
+
+static const struct records no_records;
+
+/* Returns the frame that has got both lists of records, or NULL if the reader has failed. */
+static struct frame *give(struct journal_reader *r, const struct records *records, const struct records *more)
+{
+    struct frame *f;
+    size_t before;
+
+    if (r->failure != NULL)
+        return NULL;
+    if (records->out.failed || more->out.failed ||
+        (f = frame_for(r, out_pending(&records->out) + out_pending(&more->out))) == NULL) {
+        fail(r, no_memory);
+        return NULL;
+    }
+    before = f->out.len;
+    if (records->out.len > 0)
+        copy_records(f, records);
+    if (more->out.len > 0)
+        copy_records(f, more);
     f->shown.last = atomic_load_explicit(&r->journal->last, memory_order_relaxed);
     r->memory_bytes += f->out.len - before;
     if (f->out.failed)
@@ -173,6 +186,11 @@ uint64_t journal_settled(const struct journal *j)
     uint64_t settled = atomic_load(&j->settled);
 
     return settled != UINT64_MAX ? settled : journal_last(j);
+}
+
+uint64_t journal_taken(const struct journal *j)
+{
+    return atomic_load_explicit(&j->taken, memory_order_relaxed);
 }
 
 uint64_t journal_backlog(const struct journal *j)
@@ -262,35 +280,67 @@ static bool is_too_far_behind(const struct journal_reader *r)
            (r->memory_bytes > most + r->walk_bytes || (!has_backlog(r) && r->group_bytes > most));
 }
 
+/* A bound reader gets even an empty group, because it has to confirm its number. */
+static void give_group(struct journal_reader *r, const struct journal_writer *w)
+{
+    const struct records *all = r->wish.is_heir && w->is_not_for_heirs ? &no_records : &w->group;
+    const struct records *more = r->wish.is_heir ? &w->for_heirs : &no_records;
+    uint64_t bytes = out_pending(&all->out) + out_pending(&more->out);
+    struct frame *f;
+
+    if (r->walk == WALK_WANTED || (bytes == 0 && !all->out.failed && !r->wish.is_heir && !r->is_bound) ||
+        (f = give(r, all, more)) == NULL)
+        return;
+    f->group_bytes += bytes;
+    r->group_bytes += bytes;
+    if (is_too_far_behind(r))
+        fail(r, "the keys change faster than their changes can be written");
+    if (has_backlog(r) && r->group_bytes > journal_backlog(r->journal))
+        atomic_store_explicit(&r->journal->backlog, r->group_bytes, memory_order_relaxed);
+}
+
+/* Returns the number of the group. The journal is locked. */
+static uint64_t append(struct journal *j, struct journal_writer *w)
+{
+    uint64_t number = atomic_load_explicit(&j->last, memory_order_relaxed) + 1;
+
+    atomic_store_explicit(&j->last, number, memory_order_release);
+    for (struct journal_reader *r = j->readers; r != NULL; r = r->next)
+        give_group(r, w);
+    mark_places(j, w, number);
+    if (w->is_fence)
+        atomic_store(&j->server->fence, number);
+    j->figures.groups++;
+    j->figures.bytes += out_pending(&w->group.out) + out_pending(&w->for_heirs.out);
+    j->figures.puts_of_large += w->puts_of_large;
+    return number;
+}
+
+static void writer_clear(struct journal_writer *w)
+{
+    w->puts_of_large = 0;
+    w->is_not_for_heirs = w->is_fence = false;
+    records_clear(&w->group);
+    if (w->for_heirs.out.len > 0 || w->for_heirs.out.failed)
+        records_clear(&w->for_heirs);
+}
+
 void journal_append(struct journal *j, struct keep_notes *notes)
 {
-    struct journal_writer *w = notes->writer;
-    uint64_t number, bytes = out_pending(&w->group.out);
+    uint64_t number;
 
     pthread_mutex_lock(&j->lock);
-    number = atomic_load_explicit(&j->last, memory_order_relaxed) + 1;
-    atomic_store_explicit(&j->last, number, memory_order_release);
-    for (struct journal_reader *r = j->readers; r != NULL; r = r->next) {
-        struct frame *f = r->walk != WALK_WANTED ? give(r, &w->group) : NULL;
-
-        if (f == NULL)
-            continue;
-        f->group_bytes += bytes;
-        r->group_bytes += bytes;
-        if (is_too_far_behind(r))
-            fail(r, "the keys change faster than their changes can be written");
-        if (has_backlog(r) && r->group_bytes > journal_backlog(j))
-            atomic_store_explicit(&j->backlog, r->group_bytes, memory_order_relaxed);
-    }
-    mark_places(j, w, number);
-    j->figures.groups++;
-    j->figures.bytes += bytes;
-    j->figures.puts_of_large += w->puts_of_large;
+    number = append(j, notes->writer);
     pthread_mutex_unlock(&j->lock);
-    w->puts_of_large = 0;
-    records_clear(&w->group);
+    writer_clear(notes->writer);
     if (number > atomic_load_explicit(&j->settled, memory_order_relaxed))
         notes->seen = number;
+}
+
+void journal_append_at_once(struct journal *j)
+{
+    (void)append(j, &j->at_once);
+    writer_clear(&j->at_once);
 }
 
 void journal_append_for(struct journal_reader *r, struct records *records, bool ends_walk)
@@ -299,7 +349,7 @@ void journal_append_for(struct journal_reader *r, struct records *records, bool 
     struct frame *f;
 
     pthread_mutex_lock(&r->journal->lock);
-    if ((f = give(r, records)) != NULL) {
+    if ((f = give(r, records, &no_records)) != NULL) {
         f->walk_bytes += bytes;
         r->walk_bytes += bytes;
         f->shown.ends_walk = ends_walk;
@@ -315,6 +365,13 @@ static void call_worker(struct journal *j)
 {
     if (!atomic_exchange(&j->has_work, true))
         worker_wake(j->server->workers[0]);
+}
+
+void journal_stay_on(struct journal *j)
+{
+    j->stays_on = true;
+    atomic_store(&j->is_on, true);
+    store_watch_kept(j->server->store, true);
 }
 
 struct journal_reader *journal_subscribe(struct journal *j, const struct journal_wish *wish)
@@ -411,6 +468,8 @@ struct journal_frame *journal_take(struct journal_reader *r)
     if ((f = r->first) != NULL && (r->first = f->next) == NULL)
         r->last = NULL;
     r->sleeps = f == NULL && r->failure == NULL;
+    if (f != NULL && f->shown.last > journal_taken(r->journal))
+        atomic_store_explicit(&r->journal->taken, f->shown.last, memory_order_relaxed);
     pthread_mutex_unlock(&r->journal->lock);
     if (f == NULL)
         return NULL;

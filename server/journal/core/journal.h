@@ -9,7 +9,7 @@
  *    locked, or before the atomic request releases the key.
  * 2. After any frame, a reader whose walk has ended has the kept keys of one moment.
  * 3. A group is *settled* when all bound readers have confirmed it.
- * 4. Without readers, nothing is recorded.
+ * 4. Without readers, nothing is recorded, unless the journal was told to stay on.
  *
  * Any thread may call these functions if it has no shard locked, unless a comment says otherwise. Only one
  * thread at a time may use a reader. */
@@ -32,6 +32,8 @@ void journal_free(struct journal **journal);
  * outside of the gate. Before the workers run, the main thread may call it for worker 0. Returns true if it
  * has more to do at once. */
 bool journal_turn(struct worker *worker);
+/* Records changes even without readers. Call it before the workers run. */
+void journal_stay_on(struct journal *journal);
 /* The result does not become true while the caller is inside the gate. */
 bool journal_is_on(const struct journal *journal);
 
@@ -50,6 +52,7 @@ struct journal_wish {
     /* The reader fails if more than so many bytes wait for it. Large values are only pinned, and do not
      * count if writes wait for the reader. 0: no limit. */
     size_t backlog_max;
+    bool is_heir;      /* it also gets the records of heir_records.h */
     bool slows_writes; /* it counts for journal_backlog() even while it is not bound */
     /* Called when there is news after journal_take() has returned NULL, at most once in each turn of a
      * worker. The journal is locked, so it must only wake a thread. */
@@ -90,9 +93,10 @@ void journal_reject(struct journal_reader *reader, struct journal_frame **frame)
 
 /* ---- numbers ---- */
 
-/* These three take no lock. Without a bound reader, all groups are settled, and the backlog is 0. */
+/* These four take no lock. Without a bound reader, all groups are settled, and the backlog is 0. */
 uint64_t journal_last(const struct journal *journal);
 uint64_t journal_settled(const struct journal *journal);
+uint64_t journal_taken(const struct journal *journal); /* the last group that any reader has taken */
 /* Returns how many bytes of groups, with their large values, the slowest bound reader has not confirmed. */
 uint64_t journal_backlog(const struct journal *journal);
 /* Returns the backlog above which writes of kept keys wait. It takes no lock, either. */

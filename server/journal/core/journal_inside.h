@@ -24,7 +24,9 @@ struct records {
 /* Each thread that changes kept keys has one. */
 struct journal_writer {
     struct journal_writer *next;
-    struct records group;
+    struct records group, for_heirs;
+    bool is_not_for_heirs;                /* they do not get `group` */
+    bool is_fence;                        /* all replies have to wait for the group */
     uint64_t places[JOURNAL_PLACES / 64]; /* one bit for each place of the group's keys */
     uint64_t place_words;                 /* one bit for each of these words that is not 0 */
     bool concerns_all;                    /* the group drops keys that it does not name */
@@ -62,6 +64,9 @@ struct journal {
     struct server *server;
     journal_libraries *put_libraries;
     _Atomic bool is_on;
+    bool stays_on;
+    void (*copy_ended)(void *arg, const struct key *key); /* see journal_watch_copies() */
+    void *copy_arg;
     _Atomic bool has_work; /* for worker 0 */
     /* Only worker 0 uses these, or a worker that runs alone. All moves of items are recorded up to this
      * group; 0: they go on. */
@@ -73,7 +78,8 @@ struct journal {
     struct journal_reader *readers;
     struct journal_writer *writers;
     struct journal_figures figures;
-    _Atomic uint64_t last, backlog;
+    struct journal_writer at_once; /* for journal_append_at_once() */
+    _Atomic uint64_t last, backlog, taken;
     _Alignas(64) _Atomic bool must_wake;
     _Alignas(64) _Atomic uint64_t settled; /* UINT64_MAX: no reader is bound */
     _Atomic uint64_t last_of_all;          /* the last group that concerns all keys */
@@ -89,8 +95,17 @@ static inline struct journal_writer *journal_writer_of(struct journal *j, struct
 {
     return notes->writer != NULL ? notes->writer : journal_writer_new(j, notes);
 }
+static inline void journal_writer_touches(struct journal_writer *w, uint64_t hash)
+{
+    unsigned place = hash % JOURNAL_PLACES;
+
+    w->places[place / 64] |= UINT64_C(1) << place % 64;
+    w->place_words |= UINT64_C(1) << place / 64;
+}
 /* Gives the writer's group a number, and appends it for all readers. */
 void journal_append(struct journal *j, struct keep_notes *notes);
+/* The same for the group of `at_once`, which no atomic request delays. The caller holds `lock`. */
+void journal_append_at_once(struct journal *j);
 /* Appends records of a walk for one reader, and empties them. */
 void journal_append_for(struct journal_reader *reader, struct records *records, bool ends_walk);
 /* Calls `wake` of the readers that wait for frames. */
@@ -99,6 +114,13 @@ void journal_wake_readers(struct journal *j);
 /* ---- recording.c ---- */
 
 void recording_begin(struct journal *j);
+/* Returns the writer for a record about this key, or NULL if there is to be none. */
+struct journal_writer *recording_for(struct journal *j, const struct key *key, struct keep_notes *notes);
+/* Appends the writer's group, unless it belongs to an atomic request. */
+void recording_end(struct journal *j, struct keep_notes *notes);
+void recording_key(const struct journal *j, struct records *to, enum record_kind kind, const struct key *key,
+                   instant now);
+void recording_item(struct out *out, struct store_edit *edit); /* the rest of a PUT */
 /* These add a record. */
 void recording_put(const struct journal *j, struct records *to, struct store_edit *edit);
 void recording_libraries(const struct journal *j, struct records *to);

@@ -12,11 +12,10 @@ enum { STEP_NS = 100000, STUCK_MS = 100 };
 
 /* ---- on and off ---- */
 
-static bool has_readers(struct journal *j)
+static bool is_needed(struct journal *j)
 {
     LOCKED(&j->lock);
-
-    return j->readers != NULL;
+    return j->readers != NULL || j->stays_on;
 }
 
 /* Commands look at the journal before they decide to run alone. So it is turned on while none of them runs.
@@ -35,7 +34,7 @@ static void turn_off_if_unread(struct journal *j)
 {
     LOCKED(&j->walk_lock);
 
-    if (!has_readers(j) && atomic_exchange(&j->is_on, false))
+    if (!is_needed(j) && atomic_exchange(&j->is_on, false))
         store_watch_kept(j->server->store, false);
 }
 
@@ -144,7 +143,7 @@ static bool __attribute__((noinline)) work(struct journal *j, struct worker *w)
     bool more;
 
     turn_off_if_unread(j);
-    if (!has_readers(j))
+    if (!is_needed(j))
         return false;
     (void)gate_enter(j->server->gate, w->index);
     if (!journal_is_on(j))

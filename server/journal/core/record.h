@@ -18,6 +18,13 @@
  *   LIBRARIES  text: all libraries, as in the save-file
  *   BEGIN, END of a walk
  *
+ * Only heirs get these. The first three are about copies of keys that are not kept:
+ *
+ *   COPY       like PUT
+ *   UNCOPY     key
+ *   PROLONG    key | 1 if it expires, or 0 | signed: time to live
+ *   NOTE       text, see nodes/near/notes.h
+ *
  *   head       bits of enum record_head | signed: time to live | cas | number of tags, and 8 bytes for each
  */
 #ifndef CORRAL_JOURNAL_RECORD_H
@@ -38,6 +45,10 @@ enum record_kind {
     RECORD_LIBRARIES,
     RECORD_BEGIN,
     RECORD_END,
+    RECORD_COPY,
+    RECORD_UNCOPY,
+    RECORD_PROLONG,
+    RECORD_NOTE,
 };
 /* The first three say which parts of the head are there. */
 enum record_head {

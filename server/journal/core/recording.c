@@ -40,12 +40,18 @@ static void put_kind_at(struct records *to, enum record_kind kind, instant now)
     record_put_number(&to->out, kind);
 }
 
+void recording_key(const struct journal *j, struct records *to, enum record_kind kind, const struct key *key,
+                   instant now)
+{
+    put_kind_at(to, kind, now);
+    record_put_number(&to->out, (uint64_t)number_of(j->server, key->db));
+    record_put_text(&to->out, key_slice(key));
+}
+
 static void put_key(const struct journal *j, struct records *to, enum record_kind kind,
                     const struct store_edit *e)
 {
-    put_kind_at(to, kind, e->now);
-    record_put_number(&to->out, (uint64_t)number_of(j->server, e->key.db));
-    record_put_text(&to->out, key_slice(&e->key));
+    recording_key(j, to, kind, &e->key, e->now);
 }
 
 static void put_head(struct out *out, struct store_edit *e)
@@ -86,15 +92,20 @@ static void put_value(struct out *out, const struct store_edit *e)
     }
 }
 
+void recording_item(struct out *out, struct store_edit *e)
+{
+    put_head(out, e);
+    record_put_number(out, e->state & (ITEM_FILTER | ITEM_COLLECTION));
+    record_put_number(out, e->flags);
+    put_value(out, e);
+}
+
 void recording_put(const struct journal *j, struct records *to, struct store_edit *e)
 {
     if (server_db_is_hidden(j->server, e->key.db))
         return;
     put_key(j, to, RECORD_PUT, e);
-    put_head(&to->out, e);
-    record_put_number(&to->out, e->state & (ITEM_FILTER | ITEM_COLLECTION));
-    record_put_number(&to->out, e->flags);
-    put_value(&to->out, e);
+    recording_item(&to->out, e);
 }
 
 /* Returns the count + 1. A hash with fields that expire has none, because its copies remove them at other
@@ -143,8 +154,7 @@ void recording_flush_at(const struct journal *j, struct records *to)
 
 /* ---- groups ---- */
 
-/* The records of an atomic request wait for its end. */
-static void end_records(struct journal *j, struct keep_notes *notes)
+void recording_end(struct journal *j, struct keep_notes *notes)
 {
     if (!notes->is_in_group)
         journal_append(j, notes);
@@ -161,22 +171,20 @@ void journal_end_group(struct exec *x)
     const struct journal_writer *w = notes->writer;
 
     notes->is_in_group = false;
-    if (w != NULL && (w->group.out.len > 0 || w->group.out.failed))
+    if (w != NULL &&
+        (w->group.out.len > 0 || w->group.out.failed || w->for_heirs.out.len > 0 || w->for_heirs.out.failed))
         journal_append(x->server->journal, notes);
 }
 
 /* ---- what the store reports ---- */
 
-static struct journal_writer *begin_edit(struct journal *j, const struct store_edit *e,
-                                         struct keep_notes *notes)
+struct journal_writer *recording_for(struct journal *j, const struct key *key, struct keep_notes *notes)
 {
-    unsigned place = e->key.hash % JOURNAL_PLACES;
     struct journal_writer *w;
 
-    if (server_db_is_hidden(j->server, e->key.db) || (w = journal_writer_of(j, notes)) == NULL)
+    if (server_db_is_hidden(j->server, key->db) || (w = journal_writer_of(j, notes)) == NULL)
         return NULL;
-    w->places[place / 64] |= UINT64_C(1) << place % 64;
-    w->place_words |= UINT64_C(1) << place / 64;
+    journal_writer_touches(w, key->hash);
     return w;
 }
 
@@ -197,7 +205,7 @@ static void written(void *arg, struct store_edit *e, unsigned what)
     struct journal *j = arg;
     struct journal_writer *w;
 
-    if ((!has_new_value && !(what & NOTED_HEAD)) || (w = begin_edit(j, e, notes)) == NULL)
+    if ((!has_new_value && !(what & NOTED_HEAD)) || (w = recording_for(j, &e->key, notes)) == NULL)
         return;
     if (needs_put(w, e, what)) {
         w->puts_of_large += notes->had && state_is_typed(e->state) && e->stored.len >= PINNED_LEAST;
@@ -210,18 +218,19 @@ static void written(void *arg, struct store_edit *e, unsigned what)
             put_head(&w->group.out, e);
         }
     }
-    end_records(j, notes);
+    recording_end(j, notes);
 }
 
 static void removed(void *arg, struct store_edit *e)
 {
     struct keep_notes *notes = store_keep_notes(e->local);
-    struct journal_writer *w = begin_edit(arg, e, notes);
+    struct journal_writer *w = recording_for(arg, &e->key, notes);
 
     if (w == NULL)
         return;
+    w->is_not_for_heirs = notes->freezes && !notes->is_in_group;
     put_key(arg, &w->group, RECORD_DROP, e);
-    end_records(arg, notes);
+    recording_end(arg, notes);
 }
 
 static void wrote(void *arg, struct store_edit *e, size_t offset, struct slice bytes)
@@ -268,7 +277,7 @@ static struct journal_writer *begin_change(struct exec *x, bool concerns_all)
 
 static void end_change(struct exec *x)
 {
-    end_records(x->server->journal, store_keep_notes(x->local));
+    recording_end(x->server->journal, store_keep_notes(x->local));
 }
 
 void journal_flushed(struct exec *x, unsigned db)

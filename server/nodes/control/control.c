@@ -186,7 +186,7 @@ static bool may_leave(void *owner)
 
     joined_shut(c->server->joined);
     leaving = hooks.departure(c->server);
-    if (c->joined_until_ms == 0 || leaving == DEPARTURE_NO_ROOM)
+    if (c->joined_until_ms == 0 || leaving >= DEPARTURE_IS_HEIR)
         c->joined_until_ms = now_ms() + JOINED_MS;
     return leaving == DEPARTURE_FREE || now_ms() >= c->joined_until_ms;
 }
@@ -293,39 +293,25 @@ static void on_voters(void *owner, const struct voters_record *record)
 
 /* ---- hooks of cluster.h for standby copies ---- */
 
-static uint64_t on_session(void *owner, const struct holder *holder)
+static bool on_bequest(void *owner, const struct holder *dead, unsigned granule, struct bequest *out)
 {
     const struct control *c = owner;
 
-    return hooks.copies_session(c->server, holder);
+    return hooks.bequest(c->server, dead, granule, out);
 }
 
-static bool on_has_heir(void *owner, const struct node_id *heir, uint64_t session)
+static void on_inherits(void *owner, unsigned granule, const struct holder *dead, enum legacy legacy)
 {
     const struct control *c = owner;
 
-    return hooks.has_heir(c->server, heir, session);
+    hooks.inherits(c->server, granule, dead, legacy);
 }
 
-static void on_heir_knows(void *owner, const struct node_id *heir, const bool *granules)
+static uint32_t on_strikes(void *owner, const struct holder *giver)
 {
     const struct control *c = owner;
 
-    hooks.heir_knows(c->server, heir, granules);
-}
-
-static void on_known(void *owner, const struct holder *holder)
-{
-    const struct control *c = owner;
-
-    hooks.knows_copies(c->server, holder);
-}
-
-static void on_inherits(void *owner, unsigned granule, const struct holder *holder)
-{
-    const struct control *c = owner;
-
-    hooks.inherits(c->server, granule, holder);
+    return hooks.strikes_of(c->server, giver);
 }
 
 static void open_letter(struct control *c, const struct notice *notice)
@@ -356,6 +342,9 @@ static void open_letters(struct control *c)
 
         for (; bits != 0; bits &= bits - 1)
             cluster_pulled(c->cluster, (uint16_t)(word * 64 + (unsigned)__builtin_ctzll(bits)));
+        bits = atomic_exchange_explicit(&c->brought[word], 0, memory_order_acquire);
+        for (; bits != 0; bits &= bits - 1)
+            cluster_brought(c->cluster, (uint16_t)(word * 64 + (unsigned)__builtin_ctzll(bits)));
     }
 }
 
@@ -380,18 +369,21 @@ static void show(struct control *c, int64_t now)
                     (int64_t)c->server->options.cluster_lease_ms * 5 / 4);
 }
 
-/* Some nodes have not deleted their copies of this node's keys. So all items get a new lineage, and the
- * copies are worth nothing when a majority of the voters knows it. */
-static void strike(struct control *c)
+/* If an heir has failed, all items get a new lineage. Its will is worth nothing when a majority of the voters
+ * knows this. */
+static void tend_heirs(struct control *c)
 {
     if (c->striking && cluster_is_renamed(c->cluster)) {
         c->striking = false;
         hooks.struck(c->server);
+        terms_look(c);
     }
     if (!c->striking && hooks.must_strike(c->server)) {
         c->striking = true;
         cluster_rename(c->cluster);
     }
+    if (publish_will(c))
+        cluster_will_is_known(c->cluster);
 }
 
 static void turn(struct control *c, int limit_ms)
@@ -411,7 +403,7 @@ static void turn(struct control *c, int limit_ms)
         seeds_look_up(c);
     }
     if (c->server->standby != NULL)
-        strike(c);
+        tend_heirs(c);
     now = now_ms();
     identity_keep(c, now);
     secrets_step(c->secrets, now);
@@ -557,10 +549,8 @@ static bool open_cluster(struct control *c, char *err, size_t err_len)
     if (!read_opening(c, &options.opens_us, err, err_len))
         return false;
     if (c->server->standby != NULL) {
-        on.session = on_session;
-        on.has_heir = on_has_heir;
-        on.heir_knows = on_heir_knows;
-        on.known = on_known;
+        on.bequest = on_bequest;
+        on.strikes = on_strikes;
         on.inherits = on_inherits;
     }
     c->cluster = cluster_new(&options, &self, real_transport_seam(c->transport), on);

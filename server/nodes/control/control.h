@@ -71,6 +71,8 @@ void control_link_refused(struct control *control, const struct node_id *id);
 bool control_is_alive(struct control *control, const struct node_id *id);
 /* Reports that the workers have pulled all items of the granule from its source; see cluster.h. */
 void control_pulled(struct control *control, uint16_t granule);
+/* The same for the items of an estate. */
+void control_brought(struct control *control, uint16_t granule);
 
 /* ---- statistics ---- */
 
@@ -106,8 +108,8 @@ struct control_status {
 /* Copies the current statistics. They may be a moment old. */
 void control_status(struct control *control, struct control_status *out);
 
-/* Tells the control thread that other nodes have not deleted their copies; see standby/standby.h. */
-void control_strike(struct control *control);
+/* Lets the control thread look at the heirs; see standby/standby.h. */
+void control_wake(struct control *control);
 
 /* Returns true if no other node can have served the keys of this one, or can do so while this one is
  * stopped. This is the case if it has no seeds, knows no other node, and is the only voter. */

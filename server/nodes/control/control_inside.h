@@ -104,6 +104,7 @@ struct control {
     struct notice notices[NOTICES_MAX];
     size_t letter_count;
     _Atomic uint64_t pulled[GRANULES_MAX / 64];
+    _Atomic uint64_t brought[GRANULES_MAX / 64]; /* the same for control_brought() */
     _Atomic bool draining;
     _Atomic int64_t failed_ms; /* when this node last declared another one dead; 0: never */
     _Atomic uint64_t letters_dropped;
@@ -152,6 +153,8 @@ void publish_routes(void *owner, const struct cluster_state *state, enum cluster
 bool publish_let_go(void *owner, bool *granules);
 /* Publishes the same state again, after the set of closed granules has changed. */
 void publish_again(struct control *control);
+/* Gives the present will to the heirs. Returns true if they have it already. */
+bool publish_will(struct control *c);
 /* Called in each turn: completes the work that has to wait until all workers use the latest routes. */
 void publish_follow(struct control *control);
 /* terms.c: terms_leased() is a hook of cluster.h; terms_look() is called when there are new routes */

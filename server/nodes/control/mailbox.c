@@ -170,7 +170,13 @@ void control_pulled(struct control *c, uint16_t granule)
     eventfd_write(c->eventfd, 1);
 }
 
-void control_strike(struct control *c)
+void control_brought(struct control *c, uint16_t granule)
+{
+    atomic_fetch_or_explicit(&c->brought[granule / 64], UINT64_C(1) << granule % 64, memory_order_release);
+    eventfd_write(c->eventfd, 1);
+}
+
+void control_wake(struct control *c)
 {
     eventfd_write(c->eventfd, 1);
 }

@@ -148,6 +148,18 @@ static const struct routes *pin_before(const struct control *c)
     return c->before_closing != NULL ? routes_pin(c->before_closing) : routes_pin_current(c->server);
 }
 
+bool publish_will(struct control *c)
+{
+    struct bequest will[GRANULES_MAX];
+    struct will_news news = {.will = will,
+                             .granules = cluster_state(c->cluster)->view->rules.granules,
+                             .counts = cluster_will_counts(c->cluster),
+                             .is_recovering = cluster_is_recovering(c->cluster)};
+
+    cluster_will(c->cluster, will);
+    return hooks.bequeath(c->server, &news);
+}
+
 /* Publishes the routes `r`. Takes over the pins of `before` and `r`. */
 static void put_in_place(struct control *c, const struct routes *before, struct routes *r)
 {
@@ -155,6 +167,8 @@ static void put_in_place(struct control *c, const struct routes *before, struct 
         r->since = before->since;
     count_changes(before, r);
     hooks.before_routes(c->server, before, r);
+    if (c->server->standby != NULL)
+        (void)publish_will(c);
     routes_unpin(&c->before_closing);
     /* only this thread replaces routes, so `r` stays valid until then */
     c->straggles = !routes_publish(c->server, r);

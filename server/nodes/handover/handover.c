@@ -23,6 +23,10 @@
 #include "server/nodes/remote/link/link.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/eviction/moved.h"
+#include "server/journal/core/heir_records.h"
+#include "server/nodes/handover/freezer.h"
+#include "server/nodes/handover/hidden.h"
+#include "cluster/cluster.h"
 
 enum {
     TAKE_KEYS = 128,      /* maximum number of keys in a TAKE of the background work */
@@ -53,6 +57,16 @@ bool handover_init(struct server *server)
            (h->void_source = calloc(STORE_DATABASES_MAX, sizeof *h->void_source)) != NULL;
 }
 
+bool handover_init_standby(struct server *server)
+{
+    struct handover *h = server->handover;
+
+    if ((h->hidden = calloc(1, sizeof *h->hidden)) == NULL)
+        return false;
+    pthread_mutex_init(&h->hidden->lock, NULL);
+    return (h->freezer = freezer_new()) != NULL;
+}
+
 void handover_free(struct server *server)
 {
     struct handover *h = server->handover;
@@ -67,6 +81,8 @@ void handover_free(struct server *server)
         free(r);
     }
     free(h->void_source);
+    free(h->hidden);
+    freezer_free(&h->freezer);
     unpacker_free(&h->unpacker);
     moves_free(&h->moves);
     pulls_free(&h->pulls);
@@ -113,6 +129,40 @@ static bool is_here(struct exec *x, const struct key *key)
     return store_look(x->store, x->local, key, x->now, false, &peek) != PEEK_MISS || peek.herded;
 }
 
+/* The source may still have a frozen item of such a key. */
+static bool has_arrived(const struct worker *w, const struct key *key)
+{
+    return notes_get(w->server->notes, NOTE_ARRIVED, key, NULL);
+}
+
+bool handover_has_had(struct worker *w, const struct key *key)
+{
+    const struct handover *h = w->server->handover;
+    unsigned granule = routes_granule(w->routes.routes, slot_of_key(key_slice(key)));
+
+    return has_arrived(w, key) || pulls_is_settled(h->pulls, pull_id(w, key)) ||
+           atomic_load(&h->void_source[key->db][granule]);
+}
+
+/* Returns true if the item of this key is not at the source. If an estate here has it, brings it. */
+static bool needs_no_pull(struct worker *w, const struct key *key, uint16_t source)
+{
+    if (is_here(&w->exec, key))
+        return true;
+    if (w->server->notes == NULL)
+        return false;
+    hooks.bring_copy(w, key);
+    return source == w->routes.routes->self || is_here(&w->exec, key) || has_arrived(w, key);
+}
+
+/* From now on, this node serves the key without its item. The heir must not pull that either. */
+static void give_up(struct worker *w, const struct key *key, uint64_t id)
+{
+    hooks.spoils_source(w->server, routes_granule(w->routes.routes, slot_of_key(key_slice(key))));
+    pulls_settle(w->server->handover->pulls, id);
+    hooks.bring_copy(w, key); /* waits for a worker that is just bringing it */
+}
+
 /* ---- pulling items ---- */
 
 /* The keys of one TAKE that is under way. */
@@ -121,6 +171,7 @@ struct taking {
     struct round *round; /* the background work to which it belongs, or NULL */
     /* number of the latest drop of a group that all nodes knew before the TAKE was sent */
     uint64_t settled;
+    struct note note;            /* for the keys that the source has frozen */
     size_t bytes;                /* of its answer */
     bool left_some, lacked_room; /* like in struct round */
     uint16_t len;
@@ -134,7 +185,19 @@ struct arrival {
     struct worker *worker;
     uint64_t id, settled; /* like in `struct taking` */
     const struct parcel *parcel;
+    struct note note;
 };
+
+/* Returns false if memory is short. If this node does not keep the key, its replies would not wait for the
+ * note. */
+static bool note_arrival(struct worker *w, const struct key *key, const struct arrival *a)
+{
+    if (w->server->notes == NULL)
+        return true;
+    freezer_make_way(w->server, w->exec.local, key);
+    return !a->parcel->trip.is_noted || notes_record(w->server, w->exec.local, NOTE_ARRIVED, key, &a->note,
+                                                     !store_keeps(w->server->store, key->db, key_slice(key)));
+}
 
 /* Stores an item that has arrived. The lock of its pull is held. The routes may have changed while the
  * item was on its way, and this node may even have lost the granule and got it again. */
@@ -147,10 +210,12 @@ static void store_arrival(void *arg)
     unsigned granule = routes_granule(w->routes.routes, slot_of_key(a->parcel->key));
 
     if (source_of(h, w->routes.routes, key.db, a->parcel->key) != NOBODY && pull_id(w, &key) == a->id &&
+        note_arrival(w, &key, a) &&
         move_store_item(w, a->parcel, a->settled, &h->void_source[key.db][granule]))
         counter_add(&w->counters, handover_taken, 1);
     else
         counter_add(&w->counters, handover_lost, 1);
+    journal_end_notes(w->server->journal, w->exec.local);
 }
 
 /* Handles the answer for one key. Returns false if it is malformed, and so the rest cannot be read. */
@@ -159,7 +224,7 @@ static bool arrive(struct worker *w, struct taking *t, const struct taken *key, 
 {
     struct handover *h = w->server->handover;
     struct parcel parcel;
-    struct arrival arrival = {w, key->id, t->settled, &parcel};
+    struct arrival arrival = {w, key->id, t->settled, &parcel, t->note};
     enum taken_what what;
 
     if (!move_cut_item(w, bytes, written, &what, &parcel))
@@ -182,7 +247,7 @@ static bool arrive(struct worker *w, struct taking *t, const struct taken *key, 
 /* Stores a collection that the thread of unpacker.c has finished, within a batch. */
 static void store_unpacked(struct worker *w, struct unpacked *p)
 {
-    struct arrival arrival = {w, p->id, p->settled, &p->parcel};
+    struct arrival arrival = {w, p->id, p->settled, &p->parcel, {0}};
     bool sound = p->status == STORE_OK;
 
     parcel_age(&p->parcel, since(w->now, p->now));
@@ -269,7 +334,9 @@ static bool send_take(struct taking *t, uint16_t source, struct take_body *body,
 
     t->settled = store_settled_drops(t->worker->server->store);
     number_put(body->bytes, t->len, 2);
-    return move_begin(t->worker, source, (struct slice){body->bytes, body->len}, &options) != 0;
+    t->note.party = node_id_mark(&t->worker->routes.routes->view->members[source].id);
+    t->note.number = move_begin(t->worker, source, (struct slice){body->bytes, body->len}, &options);
+    return t->note.number != 0;
 }
 
 static void not_sent(struct taking *t)
@@ -310,7 +377,7 @@ static enum handover_key stop_waiting(struct exec *x, const struct key *key, uin
     if (is_late && !reads && store_is_lasting(x->store, key->db, key_slice(key), false))
         return HANDOVER_LATE;
     if (!is_late || !reads)
-        pulls_settle(x->server->handover->pulls, id);
+        give_up(x->worker, key, id);
     return HANDOVER_HERE;
 }
 
@@ -325,12 +392,8 @@ enum handover_key handover_look_for(struct exec *x, struct slice name, bool read
     if (source == NOBODY)
         return HANDOVER_HERE;
     key = store_key_in(x->store, x->db, name);
-    if (is_here(x, &key))
+    if (needs_no_pull(x->worker, &key, source))
         return HANDOVER_HERE;
-    if (source == x->worker->routes.routes->self) { /* this node had copies of the items */
-        hooks.bring_copy(x->worker, &key);
-        return HANDOVER_HERE;
-    }
     id = pull_id(x->worker, &key);
     if (pulls_is_settled(h->pulls, id))
         return HANDOVER_HERE;
@@ -338,13 +401,15 @@ enum handover_key handover_look_for(struct exec *x, struct slice name, bool read
         return HANDOVER_NO_ROOM;
     if (!exec_may_park(x) || outcome == PARK_TIMED_OUT || outcome == PARK_UNBLOCKED)
         return stop_waiting(x, &key, id, reads);
+    if (source == SOURCE_AWAITED)
+        return HANDOVER_COMES;
     switch (pulls_begin(h->pulls, id, address_of(x->session))) {
     case PULLS_SETTLED: return HANDOVER_HERE;
     case PULLS_UNDER_WAY: return HANDOVER_COMES;
     case PULLS_YOURS: take_one(x, &key, id, source); return HANDOVER_COMES;
     case PULLS_NO_MEMORY: break;
     }
-    pulls_settle(h->pulls, id);
+    give_up(x->worker, &key, id);
     return HANDOVER_HERE;
 }
 
@@ -352,7 +417,8 @@ bool handover_source_works(struct worker *w, struct slice name)
 {
     uint16_t source = source_of(w->server->handover, w->routes.routes, w->exec.db, name);
 
-    return source == NOBODY || source == w->routes.routes->self || links_work(w->links, source);
+    return source == NOBODY || source == w->routes.routes->self || source == SOURCE_AWAITED ||
+           links_work(w->links, source);
 }
 
 bool handover_is_settled(struct worker *w, const struct key *key)
@@ -361,13 +427,11 @@ bool handover_is_settled(struct worker *w, const struct key *key)
     uint16_t source = source_of(h, w->routes.routes, key->db, key_slice(key));
     uint64_t id;
 
-    if (source == NOBODY || is_here(&w->exec, key))
+    if (source == NOBODY || needs_no_pull(w, key, source))
         return true;
-    if (source == w->routes.routes->self) {
-        hooks.bring_copy(w, key);
-        return true;
-    }
     id = pull_id(w, key);
+    if (source == SOURCE_AWAITED)
+        return pulls_is_settled(h->pulls, id);
     switch (pulls_begin(h->pulls, id, 0)) {
     case PULLS_SETTLED: return true;
     case PULLS_YOURS: take_one(&w->exec, key, id, source); break;
@@ -555,7 +619,7 @@ static bool take_page(struct worker *w, struct round *r, uint16_t source, struct
             break;
         key = store_key_in(w->server->store, db, name);
         id = pull_id(w, &key);
-        if (source_of(h, w->routes.routes, db, name) != source || is_here(&w->exec, &key) ||
+        if (source_of(h, w->routes.routes, db, name) != source || needs_no_pull(w, &key, source) ||
             (r->is_narrow && r->gained[routes_granule(w->routes.routes, slot_of_key(name))] == 0))
             continue;
         pull = pulls_begin(h->pulls, id, 0);
@@ -686,6 +750,7 @@ void handover_tick(struct worker *w)
     routes = w->routes.routes;
     if (h->gives_up && (routes == NULL || !routes->pulls)) {
         pulls_forget(h->pulls);
+        move_forget_strikes(w->server);
         h->gives_up = false;
     }
     h->gives_up |= routes != NULL && routes->pulls;
@@ -693,7 +758,7 @@ void handover_tick(struct worker *w)
         store_keep_drops(w->server->store, (span){KEEP_DROPS_MS});
     for (unsigned g = 0; routes != NULL && routes->pulls && g < routes->view->rules.granules; g++) {
         uint16_t source = routes->source[g];
-        struct round *r = source == NOBODY || source == routes->self
+        struct round *r = source == NOBODY || source == SOURCE_AWAITED || source == routes->self
                               ? NULL
                               : round_of(h, &routes->view->members[source].id);
 

@@ -35,6 +35,8 @@ struct command;
  * returns false if memory is short. */
 bool handover_init(struct server *server);
 void handover_free(struct server *server);
+/* Adds what the option standby needs. Returns false if memory is short. */
+bool handover_init_standby(struct server *server);
 
 /* ---- workers ---- */
 
@@ -54,6 +56,9 @@ enum handover_key handover_look_for(struct exec *x, struct slice name, bool read
 void handover_park(struct exec *x, span most);
 /* Returns false if the key may have to come from a node that is suspected, or that cannot be reached. */
 bool handover_source_works(struct worker *worker, struct slice name);
+/* Returns true if this node has got the key from the source of its granule, or has stopped waiting for it. */
+bool handover_has_had(struct worker *worker, const struct key *key);
+
 /* Call it before a database of the store is flushed, or CHANGES_ALL_DATABASES. No more of its items are then
  * accepted from previous nodes, because they would appear again after the flush. */
 void handover_flush(struct server *server, int db);

@@ -14,6 +14,12 @@
 #include "server/herd/herd.h"
 #include "server/nodes/near/joined.h"
 #include "server/store/eviction/moved.h"
+#include "cluster/cluster.h"
+#include "server/base/lock.h"
+#include "server/client/hooks.h"
+#include "server/nodes/handover/freezer.h"
+#include "server/nodes/handover/hidden.h"
+#include "server/nodes/handover/hosting.h"
 
 enum {
     PAGE_KEYS_MAX = 1024,
@@ -62,6 +68,32 @@ static bool are_its_own(const struct routes *r, uint16_t asker, struct slice bod
     return keys == 0 && body.len == 0;
 }
 
+/* Returns the estate from which the holder of this key pulls its items, or HIDDEN_NOBODY. */
+static unsigned offered_from(const struct server *server, const struct routes *r, struct slice name)
+{
+    return server->notes != NULL ? hidden_of(server)->offered[routes_granule(r, slot_of_key(name))]
+                                 : HIDDEN_NOBODY;
+}
+
+static void give(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
+                 size_t begun)
+{
+    struct server *server = w->server;
+    bool is_offered = offered_from(server, w->routes.routes, key_slice(key)) != HIDDEN_NOBODY;
+
+    if (is_offered)
+        hooks.freeze_copy(w, key);
+    /* This node has got a guest later, as the joint node. So the asking node must not take it over. */
+    if (is_offered ? !freezer_has(server, key, PEER_TAKE)
+                   : joined_is_guest(server->joined, key->db, key_slice(key)) ||
+                         notes_get(server->notes, NOTE_GUEST, key, NULL))
+        move_give_no_item(q, out, TAKEN_NONE);
+    else if (is_offered)
+        (void)move_give_frozen(w, q, key, out, begun);
+    else
+        (void)move_give(w, q, key, out, begun);
+}
+
 enum peer_status handover_serve_take(struct worker *w, const struct node_question *q, struct out *out)
 {
     struct slice body = q->body;
@@ -84,11 +116,7 @@ enum peer_status handover_serve_take(struct worker *w, const struct node_questio
 
         CHECK(key_name_cut(&body, &db, &name));
         key = store_key_in(w->server->store, db, name);
-        /* This node has got the key later, as the joint node. So the asking node must not take it over. */
-        if (joined_is_guest(w->server->joined, key.db, name))
-            move_give_no_item(q, out, TAKEN_NONE);
-        else
-            (void)move_give(w, q, &key, out, begun);
+        give(w, q, &key, out, begun);
     }
     return PEER_OK;
 }
@@ -110,15 +138,29 @@ static bool is_in_pass(const struct listing *l, const struct scan_item *item)
     return l->pass != PASS_USED || item->fetched;
 }
 
+/* Replaces a hidden database by that of the clients. Returns false if it has no owner. */
+static bool find_owner(const struct server *server, uint8_t *db, unsigned *owner)
+{
+    if (server->notes == NULL)
+        return false;
+    *owner = hidden_of(server)->owners[*db];
+    *db = hidden_of(server)->clients[*db];
+    return *owner != HIDDEN_NOBODY;
+}
+
 /* Adds a key to the list that the asking node gets, if that node serves it now. */
 static void list(void *arg, const struct scan_item *item)
 {
     struct listing *l = arg;
+    uint8_t db = item->db;
+    unsigned owner = HIDDEN_NOBODY;
 
-    if (server_db_is_hidden(l->server, item->db) || !is_in_pass(l, item) ||
-        routes_holder(l->routes, slot_of_key(item->key)) != l->asker)
+    if (server_db_is_hidden(l->server, db) && !find_owner(l->server, &db, &owner))
         return;
-    out_commit(l->out, key_name_put(out_room(l->out, KEY_NAME_HEAD + item->key.len), item->db, item->key));
+    if (!is_in_pass(l, item) || routes_holder(l->routes, slot_of_key(item->key)) != l->asker ||
+        (owner != HIDDEN_FREEZER && owner != offered_from(l->server, l->routes, item->key)))
+        return;
+    out_commit(l->out, key_name_put(out_room(l->out, KEY_NAME_HEAD + item->key.len), db, item->key));
     l->keys++;
 }
 
@@ -233,7 +275,7 @@ static void gather(void *arg, const struct scan_item *item)
 
     if (server_db_is_hidden(s->server, item->db) || !s->granules[slot_of_key(item->key) / s->granule_slots] ||
         (joined_in_slot(s->joined, slot_of_key(item->key)) &&
-         joined_is_guest(s->joined, item->db, item->key)))
+         joined_has_item(s->joined, item->db, item->key)))
         return;
     if (s->len + KEY_NAME_HEAD + item->key.len > SWEEP_BYTES) {
         s->full = true;
@@ -256,7 +298,7 @@ static bool drop_gathered(struct server *server, struct store_local *local, cons
         struct key key = store_key_in(server->store, db, name);
         struct store_edit edit;
 
-        if (joined_is_guest(s->joined, db, name)) /* since it was gathered */
+        if (joined_has_item(s->joined, db, name)) /* since it was gathered */
             continue;
         store_edit_begin(server->store, local, &key, now, &edit);
         store_edit_drop_moved(&edit);
@@ -287,6 +329,69 @@ static enum part drop_some(struct server *server, struct store_local *local, con
         return PART_MORE;
     *cursor = next;
     return next == 0 ? PART_LAST : PART_MORE;
+}
+
+static bool is_swept(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const struct handover *h = arg;
+
+    (void)db;
+    return note->party == PEER_TAKE && h->swept[slot_of_key(name) / (SLOTS / h->granules)];
+}
+
+/* Drops the frozen items that no taker has confirmed. Returns false if it has to be called again. */
+static bool drop_frozen(struct server *server, struct store_local *local)
+{
+    struct out names = {0};
+    struct slice name;
+    uint8_t db;
+
+    if (notes_count(server->notes, NOTE_FROZEN) == 0)
+        return true;
+    if (!gate_visit_soon(server->gate))
+        return false;
+    (void)notes_select(server->notes, NOTE_FROZEN, is_swept, server->handover, SIZE_MAX, &names);
+    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
+        struct key key = store_key_in(server->store, db, name);
+        LOCKED(freezer_lock(server, &key));
+
+        if (freezer_has(server, &key, PEER_TAKE))
+            freezer_drop(server, local, &key);
+    }
+    gate_depart(server->gate);
+    out_free(&names);
+    return true;
+}
+
+static bool is_in_the_way(void *arg, struct slice name)
+{
+    const struct handover *h = arg;
+
+    return h->has_guests[slot_of_key(name) / (SLOTS / h->granules)];
+}
+
+/* Puts away the guests whose slots this node is about to serve. Returns true if there were such granules. */
+static bool put_guests_away(struct server *server, struct store_local *local)
+{
+    struct handover *h = server->handover;
+    struct out names = {0};
+    struct slice name;
+    uint8_t db;
+
+    if (memchr(h->has_guests, true, h->granules) == NULL || !gate_visit_soon(server->gate))
+        return false;
+    joined_dismiss(server->joined, is_in_the_way, h, &names);
+    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
+        struct key key = store_key_in(server->store, db, name);
+
+        hosting_put_away(server, local, &key);
+        joined_forget(server->joined, db, name);
+    }
+    gate_depart(server->gate);
+    if (!names.failed)
+        memset(h->has_guests, 0, sizeof h->has_guests);
+    out_free(&names);
+    return true;
 }
 
 static void log_dropped(unsigned granules, uint64_t keys)
@@ -337,14 +442,16 @@ enum sweep_result handover_sweep(struct server *server, struct store_local *loca
     enum part part = PART_MORE;
 
     stretch_keep(server);
+    if (put_guests_away(server, local))
+        return SWEEP_OPENS;
     /* granules that are left over from now on belong to the next sweep */
     if (h->swept_len == 0 && h->leftovers_len > 0)
         begin_sweep(server, all);
     if (h->swept_len == 0)
-        return SWEEP_IDLE;
+        return memchr(h->has_guests, true, h->granules) != NULL ? SWEEP_MORE : SWEEP_IDLE;
     for (unsigned i = 0; i < SWEEP_STEPS && part == PART_MORE; i++)
         part = drop_some(server, local, h->swept, &h->sweep_at, &h->sweep_dropped);
-    if (part != PART_LAST)
+    if (part != PART_LAST || !drop_frozen(server, local))
         return SWEEP_MORE;
     log_dropped(h->swept_len, h->sweep_dropped);
     return forget_swept(h) ? SWEEP_OPENS : SWEEP_MORE;
@@ -406,6 +513,31 @@ static void close_returning(struct handover *h, struct routes *next)
         routes_close(next, h->closed);
 }
 
+struct arriving {
+    const struct routes *routes;
+    bool *granules;
+};
+
+static bool note_if_here(void *arg, struct slice name)
+{
+    const struct arriving *a = arg;
+    unsigned g = routes_granule(a->routes, slot_of_key(name));
+
+    a->granules[g] |= a->routes->view->holder[g] == a->routes->self && a->routes->self != NOBODY;
+    return a->granules[g];
+}
+
+/* With the option standby, the other items of such a granule may be valid, and a guest may be needed again.
+ * So the granule is closed until put_guests_away() has run. */
+static void close_for_guests(struct server *server, struct routes *next)
+{
+    struct handover *h = server->handover;
+
+    joined_dismiss(server->joined, note_if_here, &(struct arriving){next, h->has_guests}, NULL);
+    if (memchr(h->has_guests, true, h->granules) != NULL)
+        routes_close(next, h->has_guests);
+}
+
 void handover_recall(struct server *server, const uint32_t *items, unsigned granules)
 {
     struct handover *h = server->handover;
@@ -422,10 +554,15 @@ void handover_before(struct server *server, const struct routes *before, struct 
     struct handover *h = server->handover;
 
     h->granules = next->view->rules.granules;
-    mark_guests(server, before, next);
+    if (server->notes == NULL)
+        mark_guests(server, before, next);
     keep_own(h, next);
     close_returning(h, next);
+    if (server->notes != NULL)
+        close_for_guests(server, next);
     for (unsigned g = 0; g < h->granules; g++) {
+        if (next->source[g] == SOURCE_AWAITED && (before == NULL || before->source[g] != SOURCE_AWAITED))
+            move_doubt_all(server); /* the giver's heir may still have their items */
         if (next->source[g] == NOBODY || (before != NULL && before->source[g] != NOBODY))
             continue;
         CHECK(g < GRANULES_DEFAULT);

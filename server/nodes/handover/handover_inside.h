@@ -44,6 +44,8 @@ struct handover {
     struct moves *moves;
     struct pulls *pulls;
     struct unpacker *unpacker;
+    struct freezer *freezer; /* these two exist only with the option standby */
+    struct hidden *hidden;
     struct round *rounds;
     uint64_t bytes_ahead; /* how many bytes arrived too early for cluster-handover-rate; only for worker 0 */
     int64_t refilled_ms;
@@ -64,8 +66,9 @@ struct handover {
     uint32_t items[GRANULES_MAX];
     /* Those of `leftovers` that this node will serve as soon as their old items are dropped. */
     bool closed[GRANULES_MAX];
-    bool swept[GRANULES_MAX]; /* the granules that the current sweep drops */
-    uint64_t sweep_at;        /* its position in the store */
+    bool has_guests[GRANULES_MAX]; /* this node will serve these as soon as it has put their guests away */
+    bool swept[GRANULES_MAX];      /* the granules that the current sweep drops */
+    uint64_t sweep_at;             /* its position in the store */
     uint64_t sweep_dropped;
     /* If this node has become the owner of more granules lately: how many it had before, and until when
      * keep-memory grows with them. Otherwise 0. */

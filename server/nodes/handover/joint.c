@@ -18,6 +18,10 @@
 #include "server/nodes/remote/ask/wait_left.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/split_transaction.h"
+#include "server/nodes/handover/hosting.h"
+#include "server/client/hooks.h"
+
+enum { HOST_STAYS_LEASES = 3 };
 
 /* ---- where a key is ---- */
 
@@ -103,13 +107,18 @@ struct moves {
     bool some;
 };
 
+static bool is_moving(const struct view *view, unsigned g)
+{
+    return view->holder[g] != NOBODY && view->owner[g] != NOBODY && view->holder[g] != view->owner[g];
+}
+
 static void note_move(void *arg, struct slice name)
 {
     struct moves *m = arg;
     const struct view *view = m->routes->view;
     unsigned g = routes_granule(m->routes, slot_of_key(name));
 
-    m->some |= view->holder[g] != NOBODY && view->owner[g] != NOBODY && view->holder[g] != view->owner[g];
+    m->some |= is_moving(view, g);
 }
 
 struct homes {
@@ -157,8 +166,11 @@ static span patience_of(struct exec *x, const struct command *c, const struct re
         return (span){usual};
     if (is_hopeless(x, c, rq))
         return (span){JOINT_CONNECT_MS};
-    if (moves.routes->view->moving > 0 && control_has_majority(x->server->control))
+    if (moves.routes->view->moving > 0 && control_has_majority(x->server->control)) {
+        moves.some =
+            x->server->notes != NULL && is_moving(moves.routes->view, 0); /* its guests go home first */
         keys_each(x, c, rq, note_move, &moves);
+    }
     ms = since(x->steady, s->parked_first).ms;
     if ((moves.some || s->park_until.ms == 0) && ms < option_live(x->options, cluster_busy_timeout))
         return (span){ms + usual};
@@ -200,6 +212,24 @@ static struct question *question_to(struct search *s, uint16_t home)
     return q;
 }
 
+/* Granule 0 can move only without kept guests. So while it is claimed, only a script that cannot wait gets
+ * some. */
+static void ask_for(struct search *s, uint16_t home, struct slice name)
+{
+    struct exec *x = s->x;
+    struct joined *j = x->server->joined;
+    uint64_t host = hosting_for(x->worker, x->db, name);
+    struct question *q;
+
+    if ((host != 0 && !s->now && joined_is_closed(j, 0, x->steady)) || (q = question_to(s, home)) == NULL ||
+        !joined_asks(j, x->db, name, &q->to))
+        return;
+    if (!question_key(q, x->db, name))
+        (void)joined_arrives(j, x->db, name, &q->to, 0, false, 0, x->steady);
+    else if (host != 0)
+        q->host = host;
+}
+
 void joint_look_for(void *arg, struct slice name)
 {
     struct search *s = arg;
@@ -208,7 +238,6 @@ void joint_look_for(void *arg, struct slice name)
     const struct routes *r = x->worker->routes.routes;
     uint16_t holder = routes_holder(r, slot_of_key(name));
     struct borrowed_moment now;
-    struct question *q;
 
     if (holder == ROUTE_HERE) {
         if (!joined_in_slot(j, slot_of_key(name)) ||
@@ -235,9 +264,8 @@ void joint_look_for(void *arg, struct slice name)
         case GUEST_NOT:
             if (!s->now && move_lacks_room(x->worker, store_key_in(x->store, x->db, name).hash))
                 s->lacks_room = true;
-            else if ((q = question_to(s, holder)) != NULL && joined_asks(j, x->db, name, &q->to) &&
-                     !question_key(q, x->db, name))
-                (void)joined_arrives(j, x->db, name, &q->to, 0, false, x->steady);
+            else
+                ask_for(s, holder, name);
         }
     }
     s->all = false;
@@ -267,6 +295,9 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
     uint16_t home = view_find(r->view, &q->to);
     uint8_t db;
 
+    /* The home may have died with the item frozen, and its heir will ask this host. */
+    if (q->host != 0 && answer->end != CALL_ANSWERED && answer->end != CALL_UNSENT)
+        joined_host_stays(j, w->ticks_ms + HOST_STAYS_LEASES * w->exec.options->cluster_lease_ms);
     grant.lists = sound && home != NOBODY && link_knows(links_find(w->links, home), PEER_KNOWS_SCANS);
     sound = joined_heard(j, &q->to, sound ? &grant : NULL, &q->sent);
     while (key_name_cut(&keys, &db, &name)) {
@@ -276,16 +307,20 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
         bool here = (sound = sound && joint_cut_item(w, &bytes, answer->written, &key, &what, &parcel)) &&
                     what <= TAKEN_PARCEL && routes_holder(r, slot_of_key(name)) != ROUTE_HERE &&
                     joined_guest(j, db, name, &q->to, &q->sent) == GUEST_COMES;
+        uint64_t host = here && parcel.trip.is_noted ? q->host : 0;
 
         if (here)
-            joint_store_item(w, &key, what == TAKEN_PARCEL ? &parcel : NULL, q->settled);
+            here =
+                hosting_store(w, &key, what == TAKEN_PARCEL ? &parcel : NULL, q->settled, host, grant.number);
         else if (sound && what == TAKEN_NO_ROOM)
             move_note_no_room(w, key.hash, true);
         else if (sound ? what == TAKEN_PARCEL : answer->end == CALL_BUSY)
             joint_note_lost(w, &key);
         counter_add(&w->counters, joined_keys_taken, here);
-        if (!joined_arrives(j, db, name, &q->to, here ? grant.number : 0, here, w->steady) && here)
-            joint_store_item(w, &key, NULL, 0); /* the slot has moved at this moment */
+        if (!joined_arrives(j, db, name, &q->to, here ? grant.number : 0, here, host, w->steady) && here)
+            (void)hosting_store(w, &key, NULL, 0, 0, 0); /* the slot has moved at this moment */
+        else if (here && host == 0)
+            hooks.may_lack_notes(w->server, &key);
     }
 }
 
@@ -294,6 +329,8 @@ static void end_join(void *arg)
     struct question *q = arg;
     struct worker *w = q->worker;
 
+    if (q->host != 0)
+        joined_count_question(w->server->joined, -1);
     if (q->who != 0 && !w->finishing)
         post_to(w->server, LETTER_WAKE, NULL, 0, &q->who, 1);
     else if (!w->finishing && !w->exec.alone)
@@ -309,6 +346,8 @@ uint64_t joint_ask(struct question *q, enum move_urge urge)
     if (move == 0) {
         take_in(q->worker, q, &(struct call_answer){.end = CALL_UNSENT});
         question_free(q);
+    } else if (q->host != 0) {
+        joined_count_question(q->worker->server->joined, 1);
     }
     return move;
 }

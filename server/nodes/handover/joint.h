@@ -7,9 +7,11 @@
  *   JOIN    8 process of the asking node, then for each key: 1 database   2 length   name
  *           answer: 8 process   8 since   8 number   4 milliseconds of the grant
  *           then for each key as in move.h
- *   BACK    8 process that got the keys, then for each key: 8 number   1 database   2 length   name
+ *   BACK    8 process that got the keys, or their host (hosting.h)
+ *           then for each key: 8 number   1 database   2 length   name
  *           answer: 8 process that answers, then for each key as above, unless it is another process
- *   SPARED  for each key as in JOIN: the joint node does not need it any more. No answer
+ *   SPARED  for each key as in JOIN: the joint node does not need it any more
+ *           answer: for each key, 1 if it is away or this node cannot tell, else 0. Older nodes send nothing
  *
  * A JOIN without keys only renews the grant.
  *

@@ -11,6 +11,12 @@
 #include "server/nodes/near/joined.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/lend.h"
+#include "server/base/lock.h"
+#include "server/client/hooks.h"
+#include "server/journal/core/heir_records.h"
+#include "server/nodes/handover/freezer.h"
+#include "server/nodes/handover/hosting.h"
+#include "server/base/check.h"
 
 enum {
     GRANT_PART = 8, /* a grant lasts for this part of cluster-lease-ms */
@@ -45,20 +51,28 @@ struct collecting {
     struct question *question;
 };
 
+static uint16_t host_member(const struct routes *r)
+{
+    return r->holders[0] == ROUTE_HERE ? r->self : r->holders[0];
+}
+
 /* Adds a key to the list of those that the joint node has to give back. */
 static bool collect(struct joined_back *back, uint8_t db, struct slice name, uint64_t number)
 {
     struct collecting *c = (struct collecting *)back;
     const struct routes *r = c->worker->routes.routes;
-    uint16_t member = view_find(r->view, &back->taker);
+    uint16_t member = back->is_noted ? host_member(r) : view_find(r->view, &back->taker);
     struct question *q = c->question;
     size_t len;
     uint8_t *p;
 
+    if (back->is_noted && routes_holder(r, slot_of_key(name)) != ROUTE_HERE)
+        return false; /* the heir of this node may need it */
     if (q == NULL &&
         (q = c->question = question_new(c->worker, member != NOBODY ? member : 0, back->process)) == NULL)
         return false;
-    q->to = back->taker;
+    if (!back->is_noted)
+        q->to = back->taker;
     q->failed |= member == NOBODY;
     len = q->len;
     if ((p = question_room(q, 8)) != NULL) {
@@ -70,9 +84,44 @@ static bool collect(struct joined_back *back, uint8_t db, struct slice name, uin
     return false;
 }
 
-static bool cut_back(struct slice *keys, uint64_t *number, uint8_t *db, struct slice *name)
+enum homecoming { COMES_BACK, NEVER_LEFT, IS_LOST };
+
+/* The frozen item is in the freezer, or in the estate of the previous home. */
+static void end_noted_stay(struct worker *w, const struct key *key, enum homecoming how,
+                           const struct parcel *parcel, uint64_t settled)
 {
-    return joint_cut_number(keys, 8, number) && key_name_cut(keys, db, name);
+    struct server *server = w->server;
+
+    hooks.bring_copy(w, key);
+    if (how == NEVER_LEFT) {
+        LOCKED(freezer_lock(server, key));
+
+        if (freezer_has(server, key, PEER_JOIN))
+            freezer_thaw(server, w->exec.local, key);
+    } else {
+        freezer_make_way(server, w->exec.local, key);
+        joint_store_item(w, key, parcel, settled);
+    }
+    (void)notes_record(server, w->exec.local, NOTE_AWAY, key, NULL, false);
+    journal_end_notes(server->journal, w->exec.local);
+}
+
+/* Handles the answer for a noted key. `parcel` has only its `trip` if there is no item. */
+static void take_noted(const struct question *q, const struct key *key, uint64_t number, bool is_gone,
+                       enum taken_what what, const struct parcel *parcel)
+{
+    struct worker *w = q->worker;
+    struct joined *j = w->server->joined;
+    enum homecoming how = is_gone                                       ? IS_LOST
+                          : what == TAKEN_NONE && parcel->trip.is_noted ? NEVER_LEFT
+                                                                        : COMES_BACK;
+
+    if (routes_holder(w->routes.routes, slot_of_key(key_slice(key))) != ROUTE_HERE) {
+        joined_is_not_back(j, key->db, key_slice(key), false, w->steady);
+    } else if (joined_awaits(j, key->db, key_slice(key), number)) {
+        end_noted_stay(w, key, how, what == TAKEN_PARCEL ? parcel : NULL, q->settled);
+        (is_gone ? joined_is_lost : joined_is_back)(j, key->db, key_slice(key), number);
+    }
 }
 
 /* The joint node has answered, or the question has failed. */
@@ -89,13 +138,15 @@ static void take_back(struct worker *w, void *arg, const struct call_answer *ans
     if (sound)
         joined_is_heard(j, &q->to, w->steady);
     sound = sound && !gone;
-    while (cut_back(&keys, &number, &db, &name)) {
+    while (joint_cut_back(&keys, &number, &db, &name)) {
         struct key key = store_key_in(w->server->store, db, name);
         struct parcel parcel;
-        enum taken_what what;
+        enum taken_what what = TAKEN_NONE;
 
         sound = sound && joint_cut_item(w, &bytes, answer->written, &key, &what, &parcel);
-        if (!sound || what == TAKEN_LATER) {
+        if (is_host(process) && (gone || (sound && what <= TAKEN_PARCEL))) {
+            take_noted(q, &key, number, gone, what, &parcel);
+        } else if (!sound || what == TAKEN_LATER) {
             joined_is_not_back(j, db, name, gone, w->steady);
         } else if (what == TAKEN_NO_ROOM) {
             move_note_no_room(w, key.hash, false);
@@ -125,10 +176,9 @@ static enum move_urge urge_to_return(const struct worker *w)
                                                                                               : URGE_REQUEST;
 }
 
-/* Asks for all keys that should come back. */
-void joint_call_back(struct worker *w)
+static void call_back(struct worker *w, bool is_noted)
 {
-    struct collecting c = {.back = {.visit = collect}, .worker = w};
+    struct collecting c = {.back = {.is_noted = is_noted, .visit = collect}, .worker = w};
     struct move_options options = {.kind = PEER_BACK, .store = take_back, .done = end_back};
 
     while (joined_next_back(w->server->joined, &c.back, BACKS) > 0) {
@@ -143,6 +193,52 @@ void joint_call_back(struct worker *w)
         take_back(w, q, &(struct call_answer){.end = CALL_UNSENT});
         question_free(q);
         return;
+    }
+}
+
+void joint_call_back(struct worker *w)
+{
+    call_back(w, false);
+    if (w->server->notes != NULL && w->routes.routes->holders[0] < ROUTE_HERE)
+        call_back(w, true);
+}
+
+static void answer_here(struct worker *w, struct question *q)
+{
+    struct peer_header header = {.kind = PEER_BACK};
+    struct move_terms terms = {.room = UINT64_MAX / 2, .freezes = true};
+    struct node_question own = {
+        .header = &header, .body = {q->body, q->len}, .began = w->now, .terms = &terms};
+    struct call_answer answer = {.written = w->now};
+    struct out out = {0};
+
+    (void)joint_serve_back(w, &own, &out);
+    answer.end = out.failed ? CALL_LOST : CALL_ANSWERED;
+    answer.bytes = (struct slice){out.data, out.len};
+    take_back(w, q, &answer);
+    out_free(&out);
+}
+
+void joint_call_back_here(struct worker *w)
+{
+    enum { MOST_MS = 10 };
+    struct collecting c = {.back = {.is_noted = true, .visit = collect}, .worker = w};
+    struct joined *j = w->server->joined;
+    int64_t until_ms = clock_ticks_ms() + MOST_MS;
+    bool goes_on = w->server->notes != NULL && w->routes.routes->holders[0] == ROUTE_HERE;
+
+    while (goes_on) {
+        uint64_t before = joined_returns(j);
+
+        if (joined_next_back(j, &c.back, BACKS) > 0) {
+            c.question->settled = store_settled_drops(w->server->store);
+            answer_here(w, c.question);
+            forward_routes_changed(w);
+        }
+        if (c.question != NULL)
+            question_free(c.question);
+        c.question = NULL;
+        goes_on = joined_returns(j) != before && clock_ticks_ms() < until_ms;
     }
 }
 
@@ -167,6 +263,26 @@ static bool send_item(struct worker *w, const struct node_question *q, const str
     return true;
 }
 
+/* The same for a key whose item is frozen here until the joint node's heir has it. */
+static bool send_noted(struct worker *w, const struct node_question *q, const struct key *key,
+                       uint64_t number, struct out *out, size_t begun)
+{
+    const struct routes *r = w->routes.routes;
+    struct note note = {q->terms->host, number, r->items[routes_granule(r, slot_of_key(key_slice(key)))]};
+    bool leaves = notes_set(w->server->notes, NOTE_AWAY, key, &note);
+
+    if (!leaves)
+        move_give_no_item(q, out, TAKEN_LATER);
+    if (!leaves || !move_give_noted(w, q, key, out, begun)) {
+        (void)notes_set(w->server->notes, NOTE_AWAY, key, NULL);
+        return false;
+    }
+    CHECK(notes_record(w->server, w->exec.local, NOTE_AWAY, key, &note, false));
+    journal_end_notes(w->server->journal, w->exec.local);
+    changes_moved(w->server, key);
+    return true;
+}
+
 /* Returns for how long another node may serve keys of this one, or 0. */
 static uint32_t grant_ms(const struct worker *w)
 {
@@ -176,12 +292,6 @@ static uint32_t grant_ms(const struct worker *w)
     if (serving_is_strict(&server->serving) && serving_left_ms(&server->serving) < 2 * ms)
         ms = serving_left_ms(&server->serving) / 2; /* because this node waits a little longer */
     return ms >= GRANT_LEAST_MS && !routes_are_void(server, &w->routes) ? (uint32_t)ms : 0;
-}
-
-/* Returns true if a script has paused and has perhaps changed the key. */
-static bool is_busy(const struct worker *w)
-{
-    return atomic_load_explicit(&w->server->modes, memory_order_relaxed) & SERVER_BUSY;
 }
 
 /* Returns true if the key may leave now. The caller is alone with it. */
@@ -208,15 +318,19 @@ static void serve_join_key(struct worker *w, const struct node_question *q, cons
     struct joined *j = w->server->joined;
     struct slice name = {key->data, key->len};
     size_t most = (size_t)option_live(w->exec.options, joined_keys_max);
+    uint64_t host = q->terms != NULL && store_keeps(w->server->store, key->db, name) ? q->terms->host : 0;
 
     joint_begin_alone(w, key);
     /* The item may still be at the previous node, because this one has no room for it. */
-    if (is_busy(w) || !may_leave(w, q->from, key))
+    if (joint_is_busy(w) || !may_leave(w, q->from, key))
         move_give_no_item(q, out, move_lacks_room(w, key->hash) ? TAKEN_NO_ROOM : TAKEN_LATER);
-    else if (!joined_leaves(j, key->db, name, q->from, number, store_scan_place(w->server->store, key), most))
+    else if (!joined_leaves(j, key->db, name, q->from, number, store_scan_place(w->server->store, key), most,
+                            host))
         move_give_no_item(q, out, TAKEN_LATER);
-    else if (!send_item(w, q, key, out, begun))
+    else if (!(host != 0 ? send_noted(w, q, key, number, out, begun) : send_item(w, q, key, out, begun)))
         joined_stays(j, key->db, name);
+    else if (host == 0)
+        hooks.may_lack_notes(w->server, key);
     gate_open(w->server->gate, w->index);
 }
 
@@ -268,7 +382,7 @@ static void serve_back_key(struct worker *w, const struct node_question *q, cons
     struct slice name = {key->data, key->len};
 
     joint_begin_alone(w, key);
-    switch (is_busy(w) ? RETURN_LATER : joined_return(j, key->db, name, number, w->steady)) {
+    switch (joint_is_busy(w) ? RETURN_LATER : joined_return(j, key->db, name, number, w->steady)) {
     case RETURN_NONE: move_give_no_item(q, out, TAKEN_NONE); break;
     case RETURN_LATER: move_give_no_item(q, out, TAKEN_LATER); break;
     case RETURN_NOW:
@@ -289,12 +403,16 @@ enum peer_status joint_serve_back(struct worker *w, const struct node_question *
 
     if (!joint_cut_number(&body, JOINT_PROCESS_BYTES, &process))
         return PEER_NOT_MINE;
+    if (is_host(process) && w->server->notes != NULL) {
+        hosting_give_back(w, q, process, body, out);
+        return PEER_OK;
+    }
     number_put(mine, joined_process(w->server->joined), JOINT_PROCESS_BYTES);
     out_append(out, mine, sizeof mine);
     begun = out->len;
     if (process != joined_process(w->server->joined)) /* the keys were lost with the process that had them */
         return PEER_OK;
-    while (cut_back(&body, &number, &db, &name)) {
+    while (joint_cut_back(&body, &number, &db, &name)) {
         struct key key = store_key_in(w->server->store, db, name);
 
         serve_back_key(w, q, &key, number, out, begun);
@@ -308,11 +426,13 @@ enum peer_status joint_serve_spared(struct worker *w, const struct node_question
     uint64_t process;
     uint8_t db;
 
-    (void)out;
     if (!joint_cut_number(&body, JOINT_PROCESS_BYTES, &process))
         return PEER_NOT_MINE;
-    while (key_name_cut(&body, &db, &name))
+    while (key_name_cut(&body, &db, &name)) {
         joined_want_back(w->server->joined, db, name);
+        out_append(out, &(uint8_t){hosting_is_needed(w, db, name)}, 1);
+    }
+    journal_see_all(&w->exec); /* the heir must not think that these keys are still away */
     joint_call_back(w);
     return PEER_OK;
 }
@@ -325,7 +445,7 @@ bool joint_is_about(const struct worker *w, const struct node_question *q, const
 
     if (!joint_cut_number(&body, JOINT_PROCESS_BYTES, &number))
         return false;
-    while (q->header->kind == PEER_BACK ? cut_back(&body, &number, &db, &name)
+    while (q->header->kind == PEER_BACK ? joint_cut_back(&body, &number, &db, &name)
                                         : key_name_cut(&body, &db, &name)) {
         if (gate_keys_have(keys, store_key_in(w->server->store, db, name).hash))
             return true;
@@ -374,6 +494,7 @@ bool joint_lets_go(struct server *server, bool *granules)
     }
     if (joined_sizes(j).away > 0)
         (void)joined_want_all_back(j, is_going, &going);
+    going.waits[0] |= granules[0] && hosting_holds_on(server);
     for (unsigned g = 0; g < going.routes->view->rules.granules; g++) {
         granules[g] = granules[g] && !going.waits[g];
         some |= granules[g];

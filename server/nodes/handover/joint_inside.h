@@ -4,6 +4,7 @@
  *   joint_question.c  questions between nodes, and the items in their answers
  *   joint_home.c     the other side: sends keys away, and takes them back
  *   joint_script.c   brings keys that a script, or SORT, has not declared
+ *   hosting.c        kept keys at the joint node, with the option standby
  *   joint_tidy.c     gives back what is not needed any more */
 #ifndef CORRAL_JOINT_INSIDE_H
 #define CORRAL_JOINT_INSIDE_H
@@ -34,6 +35,7 @@ struct question {
     struct node_id to;
     uint16_t member;
     uint64_t settled; /* for parcel_store() */
+    uint64_t host;    /* for a JOIN with kept keys: see hosting_for() */
     struct borrowed_moment sent;
     bool failed; /* memory was short */
     size_t len, cap;
@@ -46,6 +48,9 @@ void question_free(struct question *q);
 /* Returns room for so many bytes, and question_key() appends a key. They fail if memory is short. */
 uint8_t *question_room(struct question *q, size_t more);
 bool question_key(struct question *q, uint8_t db, struct slice name);
+/* Appends a key to the question of the list that is for this home, or to a new one. */
+void question_add(struct question **list, struct worker *w, uint16_t home, uint8_t db, struct slice name);
+bool question_may_send(const struct question *q, enum peer_kind kind);
 /* Sends a JOIN or BACK, which then belongs to the move. `options` needs no `arg`. Returns the number of the
  * move, or 0 if it could not be sent. */
 uint64_t question_send(struct question *q, struct move_options options);
@@ -61,6 +66,10 @@ void joint_note_lost(struct worker *w, const struct key *key);
  * count from w->now. Returns false if the answer is malformed. */
 bool joint_cut_item(struct worker *w, struct slice *bytes, instant written, const struct key *key,
                     enum taken_what *what, struct parcel *parcel);
+/* Removes the next key from the body of a BACK. */
+bool joint_cut_back(struct slice *keys, uint64_t *number, uint8_t *db, struct slice *name);
+/* Returns true if a script has paused and has perhaps changed a key. */
+bool joint_is_busy(const struct worker *w);
 /* Closes the gate for this key, so that no other worker executes a request about it. */
 void joint_begin_alone(struct worker *w, const struct key *key);
 
@@ -91,6 +100,8 @@ void joint_renew(struct worker *w, uint16_t home, const struct borrowed_moment *
 uint16_t joint_place_of_away(struct worker *w, uint8_t db, struct slice name);
 /* Asks for all keys that should come back. */
 void joint_call_back(struct worker *w);
+/* The same for noted keys if this node serves granule 0 itself. Call it between requests. */
+void joint_call_back_here(struct worker *w);
 bool joint_any_key(void *arg, uint8_t db, struct slice name);
 
 /* ---- joint_script.c ---- */

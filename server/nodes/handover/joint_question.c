@@ -1,10 +1,12 @@
 /* joint_question.c - questions between the joint node and the homes of its keys, and the items in their
  * answers. */
 #include <stdlib.h>
+#include <utlist.h>
 
 #include "server/base/gate.h"
 #include "server/nodes/handover/joint_inside.h"
 #include "server/store/eviction/moved.h"
+#include "protocol/key_names.h"
 
 enum { SPARED_PATIENCE_MS = 10 * 1000 };
 
@@ -72,7 +74,19 @@ struct question *question_new(struct worker *w, uint16_t member, uint64_t proces
     return q;
 }
 
-static bool may_send(const struct question *q, enum peer_kind kind)
+void question_add(struct question **list, struct worker *w, uint16_t home, uint8_t db, struct slice name)
+{
+    struct question *q = *list;
+
+    while (q != NULL && q->member != home)
+        q = q->next;
+    if (q == NULL && (q = question_new(w, home, joined_process(w->server->joined))) != NULL)
+        LL_PREPEND(*list, q);
+    if (q != NULL)
+        question_key(q, db, name);
+}
+
+bool question_may_send(const struct question *q, enum peer_kind kind)
 {
     const struct link *l = links_to(q->worker->links, q->member); /* begins to connect if the link is down */
 
@@ -81,9 +95,10 @@ static bool may_send(const struct question *q, enum peer_kind kind)
 
 uint64_t question_send(struct question *q, struct move_options options)
 {
-    if (!may_send(q, options.kind))
+    if (!question_may_send(q, options.kind))
         return 0;
     options.arg = q;
+    options.host = q->host;
     options.bare = q->len == JOINT_PROCESS_BYTES;
     q->settled = store_settled_drops(q->worker->server->store);
     borrowed_now(&q->sent);
@@ -94,7 +109,7 @@ void question_tell(struct question *q)
 {
     struct call_options o = {.kind = PEER_SPARED, .patience_ms = SPARED_PATIENCE_MS};
 
-    if (q->len > JOINT_PROCESS_BYTES && may_send(q, PEER_SPARED))
+    if (q->len > JOINT_PROCESS_BYTES && question_may_send(q, PEER_SPARED))
         (void)call_message(q->worker, q->member, (struct slice){q->body, q->len}, &o);
     question_free(q);
 }
@@ -137,4 +152,14 @@ void joint_begin_alone(struct worker *w, const struct key *key)
 
     gate_close_for(w->server->gate, w->index, &keys);
     worker_look_at_clock(w);
+}
+
+bool joint_cut_back(struct slice *keys, uint64_t *number, uint8_t *db, struct slice *name)
+{
+    return joint_cut_number(keys, 8, number) && key_name_cut(keys, db, name);
+}
+
+bool joint_is_busy(const struct worker *w)
+{
+    return atomic_load_explicit(&w->server->modes, memory_order_relaxed) & SERVER_BUSY;
 }

@@ -15,6 +15,8 @@
 #include "server/nodes/handover/joint_inside.h"
 #include "server/nodes/near/joined.h"
 #include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/handover/hosting.h"
+#include "server/nodes/near/notes.h"
 
 enum {
     LOOKED_THROUGH = 256,      /* number of guests that are checked in each turn */
@@ -42,18 +44,6 @@ struct tidying {
     uint64_t homes; /* a bit for each home of a guest, by the last bits of its index */
 };
 
-static void note(struct question **list, struct worker *w, uint16_t home, uint8_t db, struct slice name)
-{
-    struct question *q = *list;
-
-    while (q != NULL && q->member != home)
-        q = q->next;
-    if (q == NULL && (q = question_new(w, home, joined_process(w->server->joined))) != NULL)
-        LL_PREPEND(*list, q);
-    if (q != NULL)
-        question_key(q, db, name);
-}
-
 /* Decides what to do with a key of another node: keep it, give it back, or delete it because its node does
  * not rely on this one any more. */
 static bool tidy(void *arg, uint8_t db, struct slice name, const struct node_id *home, enum guest_state state,
@@ -66,9 +56,9 @@ static bool tidy(void *arg, uint8_t db, struct slice name, const struct node_id 
     if (state == GUEST_COMES || holder >= ROUTE_HERE)
         return false;
     if (state == GUEST_NOT || !node_id_equals(&r->view->members[holder].id, home))
-        note(&t->lost, t->worker, holder, db, name);
+        question_add(&t->lost, t->worker, holder, db, name);
     else if (t->all || !is_before(t->worker->steady, after(needed, (span){IDLE_MS})))
-        note(&t->spared, t->worker, holder, db, name);
+        question_add(&t->spared, t->worker, holder, db, name);
     t->homes |= (uint64_t)1 << holder % 64;
     return false;
 }
@@ -88,7 +78,7 @@ static void delete_lost(struct worker *w, const struct question *q)
         joint_begin_alone(w, &key);
         if (holder < ROUTE_HERE &&
             joined_guest(j, db, name, &r->view->members[holder].id, &q->sent) == GUEST_NOT) {
-            joint_store_item(w, &key, NULL, 0);
+            hosting_put_away(w->server, w->exec.local, &key);
             changes_moved(w->server, &key); /* also if there was no item: clients keep misses, too */
             joined_forget(j, db, name);
         }
@@ -134,7 +124,9 @@ static void tidy_up(struct worker *w)
     struct tidying t = {.worker = w,
                         .all = w->routes.routes->holders[0] != ROUTE_HERE ||
                                control_drains(w->server->control) ||
-                               option_live(w->exec.options, joined_keys_max) == 0};
+                               option_live(w->exec.options, joined_keys_max) == 0 ||
+                               (joined_is_closed(w->server->joined, 0, w->steady) &&
+                                notes_count(w->server->notes, NOTE_GUEST) > 0)};
     struct question *q, *next;
 
     borrowed_now(&now);
@@ -183,7 +175,7 @@ void joint_tick(struct worker *w)
         return;
     report_lost(w);
     sizes = joined_sizes(j);
-    if (sizes.away + sizes.guests == 0)
+    if (sizes.away + sizes.guests + notes_count(w->server->notes, NOTE_GUEST) == 0)
         return;
     gate_enter(w->server->gate, w->index);
     routes_enter(w->server, &w->routes);
@@ -193,7 +185,9 @@ void joint_tick(struct worker *w)
         report_lost(w);
         if (control_drains(w->server->control))
             joined_want_all_back(j, joint_any_key, NULL);
+        hosting_tick(w);
         joint_call_back(w);
+        joint_call_back_here(w);
         tidy_up(w);
     }
     routes_leave(&w->routes);

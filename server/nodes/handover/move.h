@@ -12,13 +12,19 @@
  * 4. A move ends without its items only if one of the nodes fails, or if they cannot talk for a minute.
  * 5. An item keeps its rank.
  *
+ * 6. If both nodes have the option standby, the giver also *freezes* kept items until the taker's heir has
+ *    them (freezer.h). The parts in brackets exist only then, and the highest bit of the kind says so.
+ *
  * Nodes without PEER_KNOWS_MOVES get and send the bare question. Then none of these rules holds.
  *
  * Numbers are little-endian, and the number in front of each field is its length in bytes:
- *   MOVE   8 process of the taker   8 floor   8 number   8 bytes of room   1 kind   the body of that kind
- *          It ends behind the floor if it only confirms earlier answers.
- *          answer: 4 milliseconds since it was first written   1 enum move_flags   the answer of that kind
- *   Each key of these answers has one byte: enum taken_what, TAKEN_LASTING, and the rank in the upper half.
+ *   MOVE   8 process of the taker   8 floor   8 number   8 bytes of room   1 kind   [8 doubt   8 host]
+ *          the body of that kind
+ *          answer: 4 milliseconds since it was first written   1 enum move_flags   [4 strikes]
+ *          the answer of that kind
+ *   A MOVE that only confirms earlier answers: 8 process   8 floor   [8 doubt]      answer: [4 strikes]
+ *   Each key of these answers has one byte: enum taken_what, TAKEN_LASTING, TAKEN_NOTED, and the rank in
+ *   the upper half.
  *   After TAKEN_PARCEL, a parcel (parcel.h) follows. */
 #ifndef CORRAL_MOVE_H
 #define CORRAL_MOVE_H
@@ -28,6 +34,7 @@
 #include "server/nodes/handover/parcel.h"
 #include "server/nodes/remote/link/call.h"
 
+struct holder;
 struct moves;
 
 /* NULL when memory is short. */
@@ -42,8 +49,9 @@ enum taken_what {
 };
 
 enum move_flags {
-    MOVE_PACKS = 1,  /* the giver packs its values */
-    MOVE_REFUSED = 2 /* like PEER_NOT_MINE, but final: a repeated question is refused, too */
+    MOVE_PACKS = 1,   /* the giver packs its values */
+    MOVE_REFUSED = 2, /* like PEER_NOT_MINE, but final: a repeated question is refused, too */
+    MOVE_FREEZES = 4
 };
 
 /* ---- the taker: move_take.c ---- */
@@ -59,7 +67,8 @@ enum move_urge {
 struct move_options {
     enum peer_kind kind;
     enum move_urge urge;
-    bool bare; /* the answer has no items, so it may be lost */
+    uint64_t host; /* for a JOIN: see hosting_for() */
+    bool bare;     /* the answer has no items, so it may be lost */
     /* Stores the items. It is called exactly once, also if the move fails, and within a batch. The worker
      * need not be the one that has begun the move. CALL_BUSY: the giver lives, but its answer is lost. */
     void (*store)(struct worker *worker, void *arg, const struct call_answer *answer);
@@ -74,6 +83,11 @@ struct move_options {
 uint64_t move_begin(struct worker *w, uint16_t giver, struct slice body, const struct move_options *options);
 /* Repeats questions, and confirms answers. Each worker calls it regularly. */
 void move_tick(struct worker *w);
+/* Returns the highest count of strikes that this giver has sent, since this node last had nothing to pull. */
+uint32_t move_strikes_of(struct server *server, const struct holder *giver);
+void move_forget_strikes(struct server *server);
+/* No move so far is confirmed any more, so their notes of arrival stay. */
+void move_doubt_all(struct server *server);
 /* Ends the moves of a worker that has no links any more. */
 void move_end_all(struct worker *w);
 
@@ -85,7 +99,7 @@ bool move_await(struct worker *w, uint64_t number, int64_t most_ms);
 
 /* Removes what an answer says about one key from `bytes`. `written` is that of the answer, and the times of
  * the parcel then count from w->now. Returns false if the answer is malformed. The caller compares the
- * parcel's key with the one that it has asked for. */
+ * parcel's key with the one that it has asked for. parcel->trip is also set if there is no item. */
 bool move_cut_item(struct worker *w, struct slice *bytes, instant written, enum taken_what *what,
                    struct parcel *parcel);
 /* Stores an item like parcel_store(). If that fails, notes the loss and returns false. */
@@ -105,15 +119,25 @@ void move_refuse(struct exec *x, const struct request *rq);
 
 /* What the taker of the current question has room for. It is part of struct node_question. */
 struct move_terms {
-    uint64_t room;       /* what it has said, without the items of this answer */
-    uint64_t on_the_way; /* bytes of earlier answers, which it may have counted or not */
-    uint64_t given;      /* bytes of lasting items in this answer */
+    uint64_t room;                /* what it has said, without the items of this answer */
+    uint64_t on_the_way;          /* bytes of earlier answers, which it may have counted or not */
+    uint64_t given;               /* bytes of lasting items in this answer */
+    bool freezes;                 /* both nodes have the option standby, and the next fields are set */
+    uint64_t process, move, host; /* of the question */
 };
 
 /* Writes what the answer says about one key, and takes its item out of the store. `begun` is the length of
  * the output before the first key of this answer. Returns true unless the item stays. */
 bool move_give(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
                size_t begun);
+/* The same, but the key is frozen even if it has no item, and the answer says that it is noted. */
+bool move_give_noted(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
+                     size_t begun);
+/* The same for a key that is frozen already. */
+bool move_give_frozen(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
+                      size_t begun);
+/* Answers a BACK for a guest that has never arrived. */
+void move_give_never(struct out *out);
 /* Writes an answer without an item for one key. */
 void move_give_no_item(const struct node_question *q, struct out *out, enum taken_what what);
 

@@ -1,6 +1,10 @@
 /* move_give.c - answers a MOVE, and puts items into the answer; see move.h. */
 #include "server/nodes/handover/move_inside.h"
 #include "server/store/eviction/moved.h"
+#include "server/base/lock.h"
+#include "server/journal/core/journal.h"
+#include "server/nodes/handover/freezer.h"
+#include "server/base/check.h"
 
 enum {
     ANSWER_MAX = 1 << 20, /* most bytes of items in one answer. The taker asks again for the rest */
@@ -50,27 +54,114 @@ static enum taken_what put_item(struct store_edit *e, const struct node_question
     return TAKEN_PARCEL;
 }
 
-bool move_give(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
-               size_t begun)
+static bool freezes(const struct node_question *q)
+{
+    return q->terms != NULL && q->terms->freezes;
+}
+
+/* Writes what the answer says about the key of an open edit, which clients know in the database `db`. Returns
+ * true unless the item stays. */
+static bool put_key(struct worker *w, const struct node_question *q, struct store_edit *e, uint8_t db,
+                    struct out *out, size_t begun)
 {
     enum taken_what what = TAKEN_NONE;
-    struct store_edit edit;
     struct parcel parcel;
 
-    store_edit_begin(w->server->store, w->exec.local, key, w->now, &edit);
-    if (parcel_of(&edit, &parcel)) {
+    if (parcel_of(e, &parcel)) {
+        parcel.db = db;
         parcel_age(&parcel, since(q->began, w->now));
-        what = put_item(&edit, q, &parcel, out, out->len - begun);
+        what = put_item(e, q, &parcel, out, out->len - begun);
     }
-    if (what == TAKEN_PARCEL)
-        store_edit_drop_moved(&edit);
-    else
+    if (what != TAKEN_PARCEL)
         move_give_no_item(q, out, what);
-    store_edit_end(&edit);
     counter_add(&w->counters, handover_given, what == TAKEN_PARCEL);
     if (what == TAKEN_NO_ROOM)
         atomic_store(&moves_of(w->server)->refused_until_ms, w->steady.ms + REFUSED_MS);
     return what == TAKEN_PARCEL || what == TAKEN_NONE;
+}
+
+/* The key's part of the answer begins at `mark`. */
+static void ship_frozen(struct worker *w, const struct node_question *q, const struct key *key,
+                        struct out *out, size_t mark)
+{
+    freezer_ships(w->server, key, q->terms->process, q->terms->move);
+    if (!out->failed && q->header->kind != PEER_BACK)
+        out->data[mark] |= TAKEN_NOTED;
+}
+
+static bool give_and_drop(struct worker *w, const struct node_question *q, const struct key *key,
+                          struct out *out, size_t begun)
+{
+    struct store_edit edit;
+    bool leaves;
+
+    store_edit_begin(w->server->store, w->exec.local, key, w->now, &edit);
+    if ((leaves = put_key(w, q, &edit, key->db, out, begun)) && (edit.found || edit.graced))
+        store_edit_drop_moved(&edit);
+    store_edit_end(&edit);
+    return leaves;
+}
+
+static bool give_and_freeze(struct worker *w, const struct node_question *q, const struct key *key,
+                            struct out *out, size_t begun, bool even_if_missing)
+{
+    LOCKED(freezer_lock(w->server, key));
+    size_t mark = out_mark(out);
+    struct store_edit edit;
+    bool leaves;
+
+    store_edit_begin(w->server->store, w->exec.local, key, w->now, &edit);
+    leaves = put_key(w, q, &edit, key->db, out, begun);
+    if (!leaves || !(edit.found || edit.graced || even_if_missing)) {
+        store_edit_end(&edit);
+        return leaves;
+    }
+    freezer_take(w->server, &edit, (enum peer_kind)q->header->kind);
+    ship_frozen(w, q, key, out, mark);
+    return true;
+}
+
+bool move_give(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
+               size_t begun)
+{
+    if (!freezes(q) || q->header->kind != PEER_TAKE)
+        return give_and_drop(w, q, key, out, begun);
+    if (freezer_has(w->server, key, PEER_TAKE))
+        return move_give_frozen(w, q, key, out, begun);
+    return store_keeps(w->server->store, key->db, key_slice(key))
+               ? give_and_freeze(w, q, key, out, begun, false)
+               : give_and_drop(w, q, key, out, begun);
+}
+
+bool move_give_noted(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
+                     size_t begun)
+{
+    CHECK(freezes(q));
+    return give_and_freeze(w, q, key, out, begun, true);
+}
+
+/* The first answer with this item may still wait for the heir. */
+bool move_give_frozen(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
+                      size_t begun)
+{
+    LOCKED(freezer_lock(w->server, key));
+    struct key frozen = freezer_key(w->server, key);
+    size_t mark = out_mark(out);
+    struct store_edit edit;
+    bool leaves;
+
+    store_edit_begin(w->server->store, w->exec.local, &frozen, w->now, &edit);
+    leaves = put_key(w, q, &edit, key->db, out, begun);
+    store_edit_end(&edit);
+    if (leaves && freezes(q))
+        ship_frozen(w, q, key, out, mark);
+    journal_see_all(&w->exec);
+    return leaves;
+}
+
+void move_give_never(struct out *out)
+{
+    out_append(out, &(uint8_t){TAKEN_NONE | TAKEN_NOTED}, 1);
 }
 
 /* ---- the question inside of a MOVE ---- */
@@ -85,9 +176,39 @@ static node_question_serve *server_of(unsigned kind)
     }
 }
 
-static struct slice inner_body(struct slice body)
+/* The parts of a MOVE. */
+struct move_question {
+    struct shipment_id id;
+    uint64_t floor, room, doubt, host;
+    uint8_t kind; /* 0: it only confirms earlier answers */
+    bool freezes;
+    struct slice body;
+};
+
+static bool read_question(struct slice body, struct move_question *m)
 {
-    return (struct slice){body.data + MOVE_HEAD, body.len - MOVE_HEAD};
+    size_t head = MOVE_HEAD;
+
+    *m = (struct move_question){.freezes = body.len == MOVE_RECEIPT + MOVE_DOUBT};
+    if (body.len != MOVE_RECEIPT && !m->freezes && body.len < MOVE_HEAD)
+        return false;
+    m->id.process = number_get(body.data, 8);
+    m->floor = number_get(body.data + 8, 8);
+    if (body.len < MOVE_HEAD) {
+        m->doubt = m->freezes ? number_get(body.data + MOVE_RECEIPT, MOVE_DOUBT) : 0;
+        return true;
+    }
+    m->id.number = number_get(body.data + 16, 8);
+    m->room = number_get(body.data + 24, 8);
+    m->kind = body.data[MOVE_HEAD - 1] & (MOVE_KIND_FREEZES - 1);
+    if ((m->freezes = body.data[MOVE_HEAD - 1] & MOVE_KIND_FREEZES)) {
+        if (body.len < (head += MOVE_DOUBT + MOVE_HOST))
+            return false;
+        m->doubt = number_get(body.data + MOVE_HEAD, MOVE_DOUBT);
+        m->host = number_get(body.data + MOVE_HEAD + MOVE_DOUBT, MOVE_HOST);
+    }
+    m->body = (struct slice){body.data + head, body.len - head};
+    return server_of(m->kind) != NULL;
 }
 
 bool move_names_some(const struct worker *w, enum peer_kind kind, struct slice body,
@@ -101,76 +222,85 @@ bool move_names_some(const struct worker *w, enum peer_kind kind, struct slice b
 
 bool move_is_about(const struct worker *w, const struct node_question *q, const struct gate_keys *keys)
 {
-    return q->body.len >= MOVE_HEAD && server_of(q->body.data[MOVE_HEAD - 1]) != NULL &&
-           move_names_some(w, (enum peer_kind)q->body.data[MOVE_HEAD - 1], inner_body(q->body), keys);
+    struct move_question m;
+
+    return read_question(q->body, &m) && m.kind != 0 &&
+           move_names_some(w, (enum peer_kind)m.kind, m.body, keys);
 }
 
 static void put_head(struct out *out, uint8_t flags)
 {
-    uint8_t head[MOVE_ANSWER_HEAD] = {[MOVE_ANSWER_HEAD - 1] = flags};
+    uint8_t head[MOVE_ANSWER_HEAD + MOVE_STRIKES] = {[MOVE_ANSWER_HEAD - 1] = flags};
 
-    out_append(out, head, sizeof head);
+    out_append(out, head, flags & MOVE_FREEZES ? sizeof head : MOVE_ANSWER_HEAD);
 }
 
 /* Executes a question that comes for the first time, and keeps its answer. */
-static void ship(struct worker *w, const struct node_question *q, struct shipment_id id, uint64_t on_the_way,
-                 struct out *out)
+static void ship(struct worker *w, const struct node_question *q, const struct move_question *m,
+                 uint64_t on_the_way, struct out *out)
 {
-    struct move_terms terms = {.room = number_get(q->body.data + 24, 8), .on_the_way = on_the_way};
+    struct move_terms terms = {.room = m->room,
+                               .on_the_way = on_the_way,
+                               .freezes = m->freezes,
+                               .process = m->id.process,
+                               .move = m->id.number,
+                               .host = m->host};
     struct peer_header header = *q->header;
     struct node_question inner = *q;
     struct slice answer = {0};
     size_t begun = out->len;
 
-    header.kind = q->body.data[MOVE_HEAD - 1];
+    header.kind = m->kind;
     inner.header = &header;
-    inner.body = inner_body(q->body);
+    inner.body = m->body;
     inner.terms = &terms;
-    put_head(out, store_packs(w->server->store) ? MOVE_PACKS : 0);
+    put_head(out, (store_packs(w->server->store) ? MOVE_PACKS : 0) | (m->freezes ? MOVE_FREEZES : 0));
     if (server_of(header.kind)(w, &inner, out) != PEER_OK && !out->failed)
         out->data[begun + MOVE_ANSWER_HEAD - 1] = MOVE_REFUSED;
     if (!out->failed)
         answer = (struct slice){out->data + begun, out->len - begun};
-    shipments_end(moves_of(w->server)->shipments, id, answer, terms.given);
+    shipments_end(moves_of(w->server)->shipments, m->id, answer, terms.given);
 }
 
-static enum peer_status answer_move(struct worker *w, const struct node_question *q, struct out *out)
+static enum peer_status answer_move(struct worker *w, const struct node_question *q,
+                                    const struct move_question *m, struct out *out)
 {
-    struct shipment_id id = {number_get(q->body.data, 8), number_get(q->body.data + 16, 8)};
     struct shipment_news news;
     size_t begun = out->len;
 
-    switch (shipments_begin(moves_of(w->server)->shipments, id, q->began_steady, out, &news)) {
-    case SHIPMENT_NEW: ship(w, q, id, news.lasting, out); return PEER_OK;
+    switch (shipments_begin(moves_of(w->server)->shipments, m->id, q->began_steady, out, &news)) {
+    case SHIPMENT_NEW: ship(w, q, m, news.lasting, out); break;
     case SHIPMENT_LATER: return PEER_OVERLOADED;
-    case SHIPMENT_OVER: put_head(out, MOVE_REFUSED); return PEER_OK;
-    case SHIPMENT_AGAIN: break;
+    case SHIPMENT_OVER: put_head(out, MOVE_REFUSED); break;
+    case SHIPMENT_AGAIN:
+        if (!out->failed && is_before(news.began, q->began_steady))
+            number_put(out->data + begun, (uint64_t)since(q->began_steady, news.began).ms, 4);
+        journal_see_all(&w->exec); /* the first answer may still wait for the heir */
     }
-    if (!out->failed && is_before(news.began, q->began_steady))
-        number_put(out->data + begun, (uint64_t)since(q->began_steady, news.began).ms, 4);
-    /* The first answer may still wait until the second copies of its items are deleted. */
-    if (w->server->voids != NULL)
-        store_local_note_unsettled(w->exec.local);
+    if (!out->failed && (out->data[begun + MOVE_ANSWER_HEAD - 1] & MOVE_FREEZES))
+        number_put(out->data + begun + MOVE_ANSWER_HEAD, q->strikes, MOVE_STRIKES);
     return PEER_OK;
 }
 
 enum peer_status move_serve(struct worker *w, const struct node_question *q, struct out *out)
 {
-    struct slice body = q->body;
-    enum peer_status status;
+    struct move_question m;
 
-    if (body.len != MOVE_RECEIPT && (body.len < MOVE_HEAD || server_of(body.data[MOVE_HEAD - 1]) == NULL))
+    if (!read_question(q->body, &m))
         return PEER_NOT_MINE;
-    shipments_confirm(moves_of(w->server)->shipments, number_get(body.data, 8), number_get(body.data + 8, 8),
-                      w->steady);
-    if (body.len == MOVE_RECEIPT)
+    if (w->server->notes == NULL)
+        m.host = m.freezes = false;
+    shipments_confirm(moves_of(w->server)->shipments, m.id.process, m.floor, w->steady);
+    if (m.freezes)
+        freezer_confirm(w, m.id.process, m.floor, m.doubt);
+    if (m.kind == 0) {
+        if (m.freezes)
+            out_commit(out, number_put(out_room(out, MOVE_STRIKES), q->strikes, MOVE_STRIKES));
         return PEER_OK;
-    status = answer_move(w, q, out);
-    if (body.data[MOVE_HEAD - 1] == PEER_TAKE) /* like a bare TAKE, it does not wait for second copies */
-        store_local_forget_unsettled(w->exec.local);
-    else
+    }
+    if (m.kind != PEER_TAKE)
         atomic_store(&moves_of(w->server)->joint_ms, w->steady.ms);
-    return status;
+    return answer_move(w, q, &m, out);
 }
 
 /* ---- before the node stops ---- */

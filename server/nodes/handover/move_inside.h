@@ -7,7 +7,10 @@
 #include "server/nodes/handover/shipments.h"
 
 enum { MOVE_RECEIPT = 16, MOVE_HEAD = 33, MOVE_ANSWER_HEAD = 5 }; /* bytes */
-enum { TAKEN_WHAT = 3, TAKEN_LASTING = 4, TAKEN_RANK_SHIFT = 4 };
+enum { MOVE_DOUBT = 8, MOVE_HOST = 8, MOVE_STRIKES = 4 };         /* more bytes with MOVE_KIND_FREEZES */
+enum { MOVE_KIND_FREEZES = 128 };
+/* In the answer to a BACK, TAKEN_NOTED without an item means that the key has never arrived. */
+enum { TAKEN_WHAT = 3, TAKEN_LASTING = 4, TAKEN_NOTED = 8, TAKEN_RANK_SHIFT = 4 };
 enum { REFUSALS = 256 };
 
 struct moves {
@@ -16,6 +19,8 @@ struct moves {
     pthread_mutex_t lock; /* for `givers`, their lists, and `last` */
     struct giver *givers;
     uint64_t last;           /* number of the latest move */
+    _Atomic uint64_t doubt;  /* the items of the moves up to this one may not be at this node's heir */
+    struct struck *struck;   /* the givers that have struck out an heir */
     _Atomic bool has_givers; /* so that an idle node needs no lock */
     struct refusal {         /* keys for which requests have found no room */
         _Atomic uint64_t hash;

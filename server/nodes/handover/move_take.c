@@ -16,6 +16,10 @@
 #include "server/nodes/remote/link/link_now.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/eviction/moved.h"
+#include "server/journal/core/journal.h"
+#include "server/nodes/near/notes.h"
+#include "server/client/hooks.h"
+#include "cluster/holders/holders.h"
 
 enum {
     /* The giver does not serve the items of an answer any more. So a move may take much longer than any
@@ -39,7 +43,14 @@ struct giver {
     struct move *moves; /* the open ones, in the order of their numbers */
     bool may_keep;      /* it may keep an answer that this node has stored */
     bool is_owed;       /* a receipt would let it free some answers */
+    bool freezes;       /* it was asked to */
     bool is_told;       /* a receipt is on its way */
+};
+
+struct struck {
+    struct struck *next;
+    struct holder giver;
+    uint32_t strikes;
 };
 
 struct move {
@@ -53,6 +64,11 @@ struct move {
     struct call *call; /* the question or a PING; NULL: move_tick() has to go on */
     bool has_pinged;
     bool is_wrapped; /* the last question was a MOVE */
+    /* With the option standby, a finished move stays in the list until its items are settled. */
+    bool is_finished;
+    uint64_t group; /* the last one of the journal then; UINT64_MAX: some items have no record yet */
+    uint64_t term;  /* see serving.h */
+    uint64_t floor; /* of the last question */
     /* A script of another worker may set these two. */
     _Atomic bool in_doubt; /* a MOVE may have been executed, but its answer has not come */
     _Atomic bool is_stored;
@@ -74,10 +90,22 @@ struct moves *moves_new(void)
 
 static void forget_giver(struct moves *ms, struct giver *g)
 {
-    CHECK(g->moves == NULL);
+    struct move *next;
+
+    for (struct move *m = g->moves; m != NULL; m = next) {
+        CHECK(m->is_finished);
+        next = m->next;
+        free(m);
+    }
     LL_DELETE(ms->givers, g);
     free(g);
     atomic_store(&ms->has_givers, ms->givers != NULL);
+}
+
+static void forget_strikes(struct moves *ms)
+{
+    for (struct struck *s; (s = ms->struck) != NULL; free(s))
+        ms->struck = s->next;
 }
 
 void moves_free(struct moves **moves)
@@ -89,6 +117,7 @@ void moves_free(struct moves **moves)
         return;
     while (ms->givers != NULL)
         forget_giver(ms, ms->givers);
+    forget_strikes(ms);
     shipments_free(&ms->shipments);
     pthread_mutex_destroy(&ms->lock);
     free(ms);
@@ -110,6 +139,7 @@ void move_note_no_room(struct worker *w, uint64_t hash, bool for_request)
     int64_t next = atomic_load(&ms->next_warning_ms);
 
     counter_add(&w->counters, handover_no_room, 1);
+    hooks.lacks_room(w->server);
     if (for_request) {
         atomic_store(&ms->refusals[hash % REFUSALS].hash, hash);
         atomic_store(&ms->refusals[hash % REFUSALS].until_ms, w->steady.ms + REFUSAL_MS);
@@ -147,13 +177,14 @@ bool move_cut_item(struct worker *w, struct slice *bytes, instant written, enum 
     byte = *bytes->data++;
     bytes->len--;
     *what = (enum taken_what)(byte & TAKEN_WHAT);
-    if (*what != TAKEN_PARCEL)
-        return true;
-    if (!parcel_take(bytes, parcel))
+    if (*what == TAKEN_PARCEL && !parcel_take(bytes, parcel))
         return false;
-    parcel->trip = (struct parcel_trip){
-        .handed = true, .has_room = (byte & TAKEN_LASTING) != 0, .rank = byte >> TAKEN_RANK_SHIFT};
-    parcel_age(parcel, since(w->now, written));
+    parcel->trip = (struct parcel_trip){.handed = true,
+                                        .has_room = (byte & TAKEN_LASTING) != 0,
+                                        .is_noted = (byte & TAKEN_NOTED) != 0,
+                                        .rank = byte >> TAKEN_RANK_SHIFT};
+    if (*what == TAKEN_PARCEL)
+        parcel_age(parcel, since(w->now, written));
     return true;
 }
 
@@ -166,6 +197,108 @@ bool move_store_item(struct worker *w, const struct parcel *parcel, uint64_t set
     if (status != STORE_OK)
         parcel_note_lost(w->server->store, parcel, status, w->now, &w->log);
     return status == STORE_OK;
+}
+
+/* ---- moves whose items the giver has frozen ---- */
+
+/* The caller holds the lock. */
+static void doubt(struct moves *ms, uint64_t number)
+{
+    if (number > ms->doubt)
+        ms->doubt = number;
+}
+
+void move_doubt_all(struct server *server)
+{
+    LOCKED(&moves_of(server)->lock);
+    doubt(moves_of(server), moves_of(server)->last);
+}
+
+/* A script appends its records when it ends, and the unpacker stores large collections later. */
+static uint64_t group_of_items(const struct worker *w)
+{
+    bool is_known = !w->exec.alone && unpacker_bytes(w->server->handover->unpacker) == 0;
+
+    return is_known ? journal_last(w->server->journal) : UINT64_MAX;
+}
+
+/* Lets the floor pass the finished moves whose items are settled. A node without leases settles everything,
+ * although its heir may serve without these items. The caller holds the lock. */
+static void remove_settled(struct server *server, struct giver *g)
+{
+    uint64_t settled = journal_settled(server->journal);
+    struct move *m;
+
+    while ((m = g->moves) != NULL && m->is_finished && m->group <= settled) {
+        if (serving_is_over(&server->serving, m->term))
+            doubt(moves_of(server), m->number);
+        DL_DELETE(g->moves, m);
+        free(m);
+        g->is_owed = g->may_keep = true;
+    }
+}
+
+static struct struck *struck_of(const struct moves *ms, const struct holder *giver)
+{
+    struct struck *s = ms->struck;
+
+    while (s != NULL && !holder_equals(&s->giver, giver))
+        s = s->next;
+    return s;
+}
+
+uint32_t move_strikes_of(struct server *server, const struct holder *giver)
+{
+    LOCKED(&moves_of(server)->lock);
+    const struct struck *s = struck_of(moves_of(server), giver);
+
+    return s != NULL ? s->strikes : 0;
+}
+
+void move_forget_strikes(struct server *server)
+{
+    LOCKED(&moves_of(server)->lock);
+    forget_strikes(moves_of(server));
+}
+
+/* Returns false if memory is short. */
+static bool note_strikes(struct moves *ms, const struct giver *g, uint32_t strikes)
+{
+    struct holder giver = {g->id, g->boots};
+    struct struck *s;
+
+    if (strikes == 0)
+        return true;
+    LOCKED(&ms->lock);
+    if ((s = struck_of(ms, &giver)) == NULL && (s = calloc(1, sizeof *s)) != NULL) {
+        s->giver = giver;
+        LL_PREPEND(ms->struck, s);
+    }
+    if (s != NULL && strikes > s->strikes)
+        s->strikes = strikes;
+    return s != NULL;
+}
+
+struct dropped {
+    uint64_t giver, floor;
+    const struct moves *moves;
+};
+
+static bool is_dropped(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const struct dropped *d = arg;
+
+    (void)db;
+    (void)name;
+    return note->party == d->giver && note->number > d->moves->doubt && note->number < d->floor;
+}
+
+/* The giver has answered a question with this floor, so neither it nor its heir has those items any more. */
+static void forget_arrivals(struct worker *w, const struct giver *g, uint64_t floor)
+{
+    struct dropped d = {node_id_mark(&g->id), floor, moves_of(w->server)};
+
+    notes_remove_some(w->server, w->exec.local, NOTE_ARRIVED, is_dropped, &d);
 }
 
 /* ---- asking ---- */
@@ -199,28 +332,35 @@ static uint16_t member_of(const struct worker *w, const struct giver *g)
 }
 
 /* Writes the first MOVE_RECEIPT bytes of a MOVE. The caller holds the lock. */
-static uint8_t *put_receipt(const struct server *server, const struct giver *g, uint8_t *to)
+static uint8_t *put_receipt(struct server *server, struct giver *g, uint8_t *to, uint64_t *floor)
 {
-    uint64_t floor = g->moves != NULL ? g->moves->number : moves_of(server)->last + 1;
-
-    return number_put(number_put(to, joined_process(server->joined), 8), floor, 8);
+    remove_settled(server, g);
+    *floor = g->moves != NULL ? g->moves->number : moves_of(server)->last + 1;
+    return number_put(number_put(to, joined_process(server->joined), 8), *floor, 8);
 }
 
-static struct call *send_wrapped(struct worker *w, uint16_t member, const struct move *m, enum move_urge urge,
+static struct call *send_wrapped(struct worker *w, uint16_t member, struct move *m, enum move_urge urge,
                                  struct call_options *o)
 {
-    uint64_t room = move_room(w->server, urge);
+    bool freezes = w->server->notes != NULL && link_knows(links_find(w->links, member), PEER_KNOWS_HEIRS);
+    uint64_t room = move_room(w->server, urge), floor;
     struct call *call;
     uint8_t *to;
 
     o->kind = PEER_MOVE;
-    call = call_room(w, member, MOVE_HEAD + m->len, o, &to);
+    call = call_room(w, member, MOVE_HEAD + (freezes ? MOVE_DOUBT + MOVE_HOST : 0U) + m->len, o, &to);
     if (to == NULL)
         return call;
     call->dated = true;
     LOCKED(&moves_of(w->server)->lock);
-    to = number_put(number_put(put_receipt(w->server, m->giver, to), m->number, 8), room, 8);
-    memcpy(number_put(to, m->options.kind, 1), m->body, m->len);
+    to = number_put(number_put(put_receipt(w->server, m->giver, to, &floor), m->number, 8), room, 8);
+    to = number_put(to, m->options.kind | (freezes ? MOVE_KIND_FREEZES : 0), 1);
+    if (freezes)
+        to = number_put(number_put(to, moves_of(w->server)->doubt, MOVE_DOUBT), m->options.host, MOVE_HOST);
+    memcpy(to, m->body, m->len);
+    m->giver->freezes |= freezes;
+    if (m->worker == w && m->floor == 0) /* whichever question is answered, it had this floor at least */
+        m->floor = floor;
     return call;
 }
 
@@ -280,8 +420,11 @@ uint64_t move_begin(struct worker *w, uint16_t giver, struct slice body, const s
 
     if (m == NULL)
         return 0;
-    *m = (struct move){
-        .worker = w, .options = *options, .until = after(w->steady, (span){PATIENCE_MS}), .len = body.len};
+    *m = (struct move){.worker = w,
+                       .options = *options,
+                       .until = after(w->steady, (span){PATIENCE_MS}),
+                       .term = w->routes.term,
+                       .len = body.len};
     memcpy(m->body, body.data, body.len);
     if (!add(moves_of(w->server), m, &w->routes.routes->view->members[giver])) {
         free(m);
@@ -292,6 +435,18 @@ uint64_t move_begin(struct worker *w, uint16_t giver, struct slice body, const s
 }
 
 /* ---- answers ---- */
+
+static bool cut_strikes(struct worker *w, const struct giver *g, struct slice *bytes, uint64_t floor)
+{
+    if (bytes->len < MOVE_STRIKES ||
+        !note_strikes(moves_of(w->server), g, (uint32_t)number_get(bytes->data, MOVE_STRIKES)))
+        return false;
+    bytes->data += MOVE_STRIKES;
+    bytes->len -= MOVE_STRIKES;
+    if (!w->exec.alone) /* a script would delay the records */
+        forget_arrivals(w, g, floor);
+    return true;
+}
 
 static void store_once(struct worker *w, struct move *m, const struct call_answer *answer, bool is_wrapped)
 {
@@ -311,6 +466,12 @@ static void store_once(struct worker *w, struct move *m, const struct call_answe
             store_pack_early(w->server->store); /* as plain values, its items might not fit */
         inner.bytes.data += MOVE_ANSWER_HEAD;
         inner.bytes.len -= MOVE_ANSWER_HEAD;
+        if ((flags & MOVE_FREEZES) && !cut_strikes(w, m->giver, &inner.bytes, m->floor))
+            inner.end = CALL_LOST;
+    }
+    if (inner.end != CALL_ANSWERED && (is_wrapped || m->in_doubt)) {
+        LOCKED(&moves_of(w->server)->lock);
+        doubt(moves_of(w->server), m->number);
     }
     m->options.store(w, m->options.arg, &inner);
 }
@@ -320,18 +481,26 @@ static void finish(struct move *m, const struct call_answer *answer)
 {
     struct worker *w = m->worker;
     struct moves *ms = moves_of(w->server);
+    struct move_options options = m->options;
+    uint64_t group;
 
     store_once(w, m, answer, m->is_wrapped);
+    group = group_of_items(w);
     pthread_mutex_lock(&ms->lock);
-    DL_DELETE(m->giver->moves, m);
     if (m->is_wrapped && m->options.kind != PEER_TAKE)
         atomic_store(&ms->joint_ms, w->steady.ms);
     m->giver->may_keep |= m->is_wrapped || m->in_doubt;
     m->giver->is_owed |= m->giver->may_keep;
+    if (m->giver->freezes && !options.bare) {
+        m->is_finished = true;
+        m->group = group;
+    } else {
+        DL_DELETE(m->giver->moves, m);
+        free(m);
+    }
     pthread_mutex_unlock(&ms->lock);
     leave(w);
-    m->options.done(m->options.arg);
-    free(m);
+    options.done(options.arg);
 }
 
 static void fail(struct move *m)
@@ -387,12 +556,15 @@ static void on_ping(void *arg, struct call *call, const struct call_answer *answ
 static struct move *collect(const struct worker *w, bool *some_are_late)
 {
     struct moves *ms = moves_of(w->server);
+    uint64_t group = group_of_items(w);
     struct move *due = NULL;
     LOCKED(&ms->lock);
 
     for (const struct giver *g = ms->givers; g != NULL; g = g->next) {
         for (struct move *m = g->moves; m != NULL; m = m->next) {
-            if (m->worker != w)
+            if (m->worker == w && m->is_finished && m->group == UINT64_MAX)
+                m->group = group;
+            if (m->worker != w || m->is_finished)
                 continue;
             *some_are_late |= m->call == NULL || since(m->until, w->steady).ms < PATIENCE_MS - SLOW_MS;
             if (m->call == NULL)
@@ -441,17 +613,21 @@ static void repeat_all(struct worker *w)
 }
 
 struct receipt {
-    struct moves *moves;
+    struct worker *worker;
     struct giver *giver;
+    uint64_t floor;
 };
 
 static void on_receipt(void *arg, struct call *call, const struct call_answer *answer)
 {
     struct receipt r = *(struct receipt *)arg;
-    LOCKED(&r.moves->lock);
+    struct slice bytes = answer->bytes;
 
     (void)call;
     free(arg);
+    if (answer->end == CALL_ANSWERED)
+        (void)cut_strikes(r.worker, r.giver, &bytes, r.floor);
+    LOCKED(&moves_of(r.worker->server)->lock);
     r.giver->is_told = false;
     r.giver->is_owed |= answer->end != CALL_ANSWERED;
 }
@@ -462,13 +638,15 @@ static void send_receipt(struct worker *w, struct giver *g, uint16_t member)
     struct receipt *r = malloc(sizeof *r);
     struct call_options o = {
         .kind = PEER_MOVE, .patience_ms = RECEIPT_PATIENCE_MS, .done = on_receipt, .arg = r};
-    uint8_t body[MOVE_RECEIPT];
+    uint8_t body[MOVE_RECEIPT + MOVE_DOUBT];
 
     if (r == NULL)
         return;
-    *r = (struct receipt){moves_of(w->server), g};
-    put_receipt(w->server, g, body);
-    g->is_told = call_message(w, member, (struct slice){body, sizeof body}, &o) != NULL;
+    *r = (struct receipt){.worker = w, .giver = g};
+    put_receipt(w->server, g, body, &r->floor);
+    number_put(body + MOVE_RECEIPT, moves_of(w->server)->doubt, MOVE_DOUBT);
+    g->is_told =
+        call_message(w, member, (struct slice){body, g->freezes ? sizeof body : MOVE_RECEIPT}, &o) != NULL;
     g->is_owed = !g->is_told;
     g->may_keep = g->moves != NULL;
     if (!g->is_told)
@@ -488,6 +666,7 @@ static void send_receipts(struct worker *w)
         next = g->next;
         if (g->is_told)
             continue;
+        remove_settled(w->server, g);
         if (g->is_owed && member != NOBODY)
             send_receipt(w, g, member);
         else if (g->moves == NULL)

@@ -1,6 +1,7 @@
 #include "server/nodes/handover/parcel.h"
 
 #include <string.h>
+#include <stdlib.h>
 
 #include "server/base/escape.h"
 #include "server/collection/hashed.h"
@@ -279,7 +280,9 @@ enum store_status parcel_store(struct store *store, struct store_local *local, c
 
     if (is_out_of_time(p))
         return STORE_OK;
-    if (state_is_collection(p->state) && (status = take_collection(p, now, &v)) != STORE_OK) {
+    if ((v.backing = p->backing) != NULL) {
+        blob_pin(v.backing);
+    } else if (state_is_collection(p->state) && (status = take_collection(p, now, &v)) != STORE_OK) {
         blob_unpin(&v.backing);
         return status;
     }
@@ -297,12 +300,49 @@ enum store_status parcel_store(struct store *store, struct store_local *local, c
         v.herd.lease_only_ms =
             lease_only_ms(now, (span){(int64_t)p->lease_ms - p->granted_ms_ago}, v.expires, p->grace_ms);
     }
-    if (!e.found && !e.graced && !store_edit_may_be_void(&e, &p->tags, settled) &&
+    if (!e.found && !e.graced && (p->trip.is_local || !store_edit_may_be_void(&e, &p->tags, settled)) &&
         (refused == NULL || !atomic_load_explicit(refused, memory_order_relaxed)))
         status = p->trip.handed ? put_handed(&e, p, &v) : store_edit_put(&e, &v);
     store_edit_end(&e);
     blob_unpin(&v.backing);
     return status;
+}
+
+bool parcel_carry(struct store_edit *e, span earlier, struct carried *c)
+{
+    struct parcel *p = &c->parcel;
+
+    if (!parcel_of(e, p))
+        return false;
+    c->copy = NULL;
+    if (e->blob != NULL && !e->packed && (p->clock_ms == 0 || earlier.ms == 0)) {
+        blob_pin(e->blob);
+        p->backing = e->blob;
+    } else if ((c->copy = malloc(p->value.len + 1)) != NULL) {
+        p->value.data = memcpy(c->copy, p->value.data, p->value.len);
+    } else {
+        return false;
+    }
+    p->carried_at = e->now;
+    p->trip =
+        (struct parcel_trip){.handed = true, .has_room = true, .is_local = true, .rank = store_edit_rank(e)};
+    parcel_age(p, earlier);
+    return true;
+}
+
+void parcel_release(struct carried *c)
+{
+    blob_unpin(&c->parcel.backing);
+    free(c->copy);
+}
+
+enum store_status parcel_put_down(struct store *store, struct store_local *local, const struct parcel *parcel,
+                                  uint8_t db)
+{
+    struct parcel p = *parcel;
+
+    p.db = db;
+    return parcel_store(store, local, &p, p.carried_at, 0, NULL);
 }
 
 void parcel_note_lost(struct store *store, const struct parcel *p, enum store_status status, instant now,

@@ -13,30 +13,33 @@
  *   flags & CLOCK:  8 the sender's clock, which the expiry times of a hash's fields refer to
  *   8 for each tag
  *
- * Only parcel_of(), parcel_store() and parcel_note_lost() use the store. */
+ * parcel_size(), parcel_put(), parcel_take() and parcel_age() do not use the store. */
 #ifndef CORRAL_PARCEL_H
 #define CORRAL_PARCEL_H
 
 #include "server/base/log.h"
 #include "server/store/store.h"
 
-/* What is known about an item that moves, besides its parcel. It is all 0 for a second copy. */
+/* What is known about an item that moves, besides its parcel. */
 struct parcel_trip {
     bool handed;   /* like in struct store_value */
     bool has_room; /* the item was sent because this node had room for it, so no limit refuses it */
+    bool is_noted; /* the sender has frozen the item or noted the key, so the receiver needs a note, too */
+    bool is_local; /* it comes from another database of this node, so it has seen all drops of groups */
     uint8_t rank;  /* bits of enum store_rank */
 };
 
 struct parcel {
     struct slice key, value;
-    uint8_t db;      /* the number of the database in the store */
-    uint8_t state;   /* bits of enum item_state */
-    bool key_binary; /* like in struct store_value */
-    bool brief;      /* like in struct store_value */
-    bool timed;      /* false: the item never expires */
-    bool leased;     /* some client has a lease for the key */
-    uint32_t flags;  /* memcached's client flags */
-    int64_t left_ms; /* set if `timed` */
+    uint8_t db;         /* the number of the database in the store */
+    uint8_t state;      /* bits of enum item_state */
+    bool key_binary;    /* like in struct store_value */
+    bool brief;         /* like in struct store_value */
+    instant carried_at; /* only for parcel_carry(): its times count from here */
+    bool timed;         /* false: the item never expires */
+    bool leased;        /* some client has a lease for the key */
+    uint32_t flags;     /* memcached's client flags */
+    int64_t left_ms;    /* set if `timed` */
     uint32_t grace_ms, fill_ms;
     uint64_t token; /* set if `leased`, like the next two */
     uint32_t lease_ms, granted_ms_ago;
@@ -47,6 +50,7 @@ struct parcel {
     /* A collection in the form in which this node stores it, if parcel_build() has made it. It belongs to
      * the caller. */
     struct blob *built;
+    struct blob *backing; /* contains `value`, in the form in which this node stores it; see parcel_carry() */
 };
 
 size_t parcel_size(const struct parcel *parcel);
@@ -72,6 +76,20 @@ enum store_status parcel_build(struct parcel *parcel, instant now);
  * STORE_TOO_BIG if a collection is damaged. */
 enum store_status parcel_store(struct store *store, struct store_local *local, const struct parcel *parcel,
                                instant now, uint64_t settled, const _Atomic bool *refused);
+/* An item on its way from one database of this node to another. */
+struct carried {
+    struct parcel parcel;
+    uint8_t *copy;
+};
+/* Like parcel_of(), but the parcel stays valid until parcel_release(), and its times end earlier by
+ * `earlier`. A large value is not copied, so the caller must drop the item. Returns false also if memory is
+ * short. */
+bool parcel_carry(struct store_edit *edit, span earlier, struct carried *carried);
+void parcel_release(struct carried *carried);
+/* Stores such a parcel in this database, unless the key exists there. */
+enum store_status parcel_put_down(struct store *store, struct store_local *local, const struct parcel *parcel,
+                                  uint8_t db);
+
 /* Logs why parcel_store() has failed, and notes the loss for CORRAL WHY. */
 void parcel_note_lost(struct store *store, const struct parcel *parcel, enum store_status status, instant now,
                       struct log_limit *limit);

@@ -4,6 +4,7 @@
 #include "server/nodes/handover/handover_inside.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/eviction/moved.h"
+#include "server/nodes/near/notes.h"
 
 enum { LOOK = 1024 }; /* number of items that are looked at while a shard is locked */
 
@@ -13,7 +14,10 @@ enum departure stopping_look(struct server *server)
 
     if (move_was_refused(server))
         return DEPARTURE_NO_ROOM;
-    return sizes.away + sizes.guests > 0 || move_is_unconfirmed(server) ? DEPARTURE_WAITS : DEPARTURE_FREE;
+    return sizes.away + sizes.guests + notes_count(server->notes, NOTE_GUEST) > 0 ||
+                   move_is_unconfirmed(server)
+               ? DEPARTURE_WAITS
+               : DEPARTURE_FREE;
 }
 
 struct count {

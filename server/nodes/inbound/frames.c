@@ -32,6 +32,7 @@
 #include "server/request/dispatch.h"
 #include "server/request/parse.h"
 #include "server/tls/channel.h"
+#include "server/nodes/standby/standby.h"
 
 enum {
     FULL_BYTES = 256 * 1024, /* if there are more bytes of answers than this, they are sent before the next
@@ -233,6 +234,9 @@ static enum took take_frame(struct worker *w, struct inbound *h, const struct pe
         else if (!inbound_is_served(w, &request->session))
             inbound_withdraw(request);
         return TOOK_OTHER;
+    case PEER_FEED: /* the link ends for this worker, and goes on in the heir's thread */
+        standby_adopt(h->link, &h->handshake, body);
+        return TOOK_BROKEN;
     default: break;
     }
     if (inbound_is_question(header))

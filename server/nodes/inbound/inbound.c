@@ -185,13 +185,13 @@ static bool takes_bundles(const struct worker *w)
  * clock. */
 struct peer_header inbound_answer_header(const struct worker *w, const struct peer_header *asked)
 {
-    return (struct peer_header){
-        .kind = PEER_ANSWER,
-        .id = asked->id,
-        .time_ms = asked->flags & PEER_BY_CLOCK ? (uint32_t)w->steady.ms : 0,
-        .epoch = inbound_epoch(w),
-        .knows = PEER_KNOWS_MESSAGES | PEER_KNOWS_NAMED | PEER_KNOWS_NEWEST | PEER_KNOWS_FOLLOWS |
-                 PEER_KNOWS_SCANS | (takes_bundles(w) ? PEER_KNOWS_BUNDLES | PEER_KNOWS_TEXT_BUNDLES : 0)};
+    return (struct peer_header){.kind = PEER_ANSWER,
+                                .id = asked->id,
+                                .time_ms = asked->flags & PEER_BY_CLOCK ? (uint32_t)w->steady.ms : 0,
+                                .epoch = inbound_epoch(w),
+                                .knows =
+                                    PEER_KNOWS_MESSAGES | PEER_KNOWS_FOLLOWS | PEER_KNOWS_SCANS |
+                                    (takes_bundles(w) ? PEER_KNOWS_BUNDLES | PEER_KNOWS_TEXT_BUNDLES : 0)};
 }
 
 void inbound_put_status(struct out *out, const struct worker *w, const struct peer_header *asked,

@@ -35,15 +35,25 @@ void inbound_end_answer(struct worker *w, struct out *out, size_t mark, size_t p
     put_head(out, mark, pinned, &h, asked->status);
 }
 
-bool inbound_hold(struct worker *w, const struct inbound *h, const struct peer_header *asked, size_t mark,
-                  size_t pins)
+/* `strikes` is the field of struct withheld. */
+static bool hold(struct worker *w, const struct inbound *h, const struct peer_header *asked, size_t mark,
+                 size_t pins, uint32_t strikes)
 {
-    if (w->server->voids == NULL || !store_local_is_unsettled(w->exec.local))
+    uint64_t until = withheld_take_seen(&w->exec);
+
+    if ((until == 0 || until <= journal_settled(w->server->journal)) &&
+        (strikes == 0 || strikes == atomic_load(&w->server->strikes) + 1))
         return true;
-    if (!withheld_keep(h->link, mark, pins))
+    if (!withheld_keep_answer(h->link, mark, pins, until, strikes))
         return false;
     inbound_put_status(withheld_instead(h->link), w, asked, PEER_LOST);
     return true;
+}
+
+bool inbound_hold(struct worker *w, const struct inbound *h, const struct peer_header *asked, size_t mark,
+                  size_t pins)
+{
+    return w->server->standby == NULL || hold(w, h, asked, mark, pins, 0);
 }
 
 bool inbound_is_late(struct worker *w, const struct peer_header *asked)
@@ -64,23 +74,13 @@ bool inbound_has_become_late(struct exec *x)
 
 /* ---- questions ---- */
 
-/* Half of the changes of a script must not be copied. */
-static bool is_about_any_key(const struct worker *w, const struct node_question *q,
-                             const struct gate_keys *keys)
-{
-    (void)w;
-    (void)q;
-    (void)keys;
-    return true;
-}
-
 /* The columns of protocol/messages.def that say how this node answers. */
 static const struct kind {
     node_question_serve *serve; /* NULL: this is no question */
     bool in_batch;              /* it needs routes, and waits while a request runs alone */
     /* If requests run alone with some keys, only a question about these keys waits. NULL: it never does */
     node_question_is_about *is_about;
-    bool waits_for_changes; /* the answer waits until other nodes know about the changes that it shows */
+    bool waits_for_changes; /* the answer waits until the heir has the changes that it shows */
 } kinds[] = {
 #define MESSAGE(name, kind, needs, function, ...) [PEER_##name] = {.serve = (function), __VA_ARGS__},
 #include "protocol/messages.def"
@@ -128,8 +128,11 @@ bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct
                          struct slice body)
 {
     const struct kind *kind = &kinds[header->kind];
-    struct node_question question = {
-        .from = &h->handshake.other, .link = &h->link->session, .header = header, .body = body};
+    struct node_question question = {.from = &h->handshake.other,
+                                     .link = &h->link->session,
+                                     .header = header,
+                                     .body = body,
+                                     .strikes = atomic_load(&w->server->strikes)};
     bool alive = true;
     enum peer_status status;
     struct peer_header head;
@@ -146,9 +149,7 @@ bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct
         head.time_ms = (uint32_t)question.began_steady.ms;
     put_head(out, mark, pinned, &head, status);
     out->limit = limit;
-    if (kind->waits_for_changes)
-        alive = inbound_hold(w, h, header, mark, pins);
-    else if (w->server->voids != NULL)
-        store_local_forget_unsettled(w->exec.local);
+    if (kind->waits_for_changes && w->server->standby != NULL)
+        alive = hold(w, h, header, mark, pins, header->kind == PEER_MOVE ? question.strikes + 1 : 0);
     return alive;
 }

@@ -8,6 +8,11 @@
 
 #include "server/base/check.h"
 
+uint64_t joined_new_host(const struct joined *j)
+{
+    return (XXH3_64bits_withSeed(&j->host.own, sizeof j->host.own, j->process) | 2) & ~UINT64_C(1);
+}
+
 struct joined *joined_new(void)
 {
     struct joined *j = calloc(1, sizeof *j);
@@ -17,6 +22,8 @@ struct joined *joined_new(void)
     if (getrandom(&j->process, sizeof j->process, 0) != sizeof j->process)
         j->process = (uint64_t)(uintptr_t)j;
     j->process |= 1;
+    j->host.own = joined_new_host(j);
+    j->number = j->process >> 2; /* so the stays of different homes have different numbers */
     pthread_mutex_init(&j->lock, NULL);
     return j;
 }

@@ -18,6 +18,9 @@
  * (3) Keys are known by their whole names. If two keys had the same hash, one of them could otherwise be
  * served by two nodes.
  *
+ * (4) With the option standby, kept keys are *noted*. They are never given up, but asked back from whichever
+ * node serves granule 0 (handover/hosting.h).
+ *
  * Any thread may call these functions. `db` is the store's number of a database. */
 #ifndef CORRAL_JOINED_H
 #define CORRAL_JOINED_H
@@ -82,9 +85,13 @@ enum joined_place {
 };
 enum joined_place joined_place(struct joined *joined, uint8_t db, struct slice name, struct node_id *taker);
 /* Notes that a key is away. If it was already, the joint node has lost the answer with its item. Returns
- * false if there is no memory, or if `most` keys are away. `place` is that of store_scan_place(). */
+ * false if there is no memory, or if `most` keys are away. `place` is that of store_scan_place(). `host` is 0
+ * unless the key is noted. */
 bool joined_leaves(struct joined *joined, uint8_t db, struct slice name, const struct node_id *taker,
-                   uint64_t number, uint64_t place, size_t most);
+                   uint64_t number, uint64_t place, size_t most, uint64_t host);
+/* Adds a noted key that was away when its previous home died. Returns false if memory is short. */
+bool joined_inherits(struct joined *joined, uint8_t db, struct slice name, uint64_t host, uint64_t number,
+                     uint64_t place);
 /* Visits the keys of a database that are away, and that a scan passes between two cursors. `to` is 0 for the
  * end. Returns `to`, or an earlier cursor if it has stopped there because it has seen more than `most` keys.
  */
@@ -93,7 +100,7 @@ uint64_t joined_scan_away(struct joined *joined, uint8_t db, uint64_t from, uint
 /* Returns a number that changes whenever a key stops being away. */
 uint64_t joined_returns(const struct joined *joined);
 
-/* The item did not fit into the answer, so the key is not away. */
+/* The key is not away, for example because the item did not fit into the answer. */
 void joined_stays(struct joined *joined, uint8_t db, struct slice name);
 
 /* Says that a key, or all keys that `wanted` selects, should come back. joined_next_back() then returns them,
@@ -106,12 +113,15 @@ size_t joined_want_all_back(struct joined *joined, bool (*wanted)(void *arg, uin
 struct joined_back {
     struct node_id taker;
     uint64_t process;
-    /* Returns false if memory is short. */
+    bool is_noted; /* set by the caller: visit noted keys. `process` is their host */
+    /* Returns false if the key has to wait, or memory is short. */
     bool (*visit)(struct joined_back *back, uint8_t db, struct slice name, uint64_t number);
 };
 unsigned joined_next_back(struct joined *joined, struct joined_back *back, unsigned most);
 /* The joint node has sent the key back, or does not have it. */
 void joined_is_back(struct joined *joined, uint8_t db, struct slice name, uint64_t number);
+/* The same for a noted key whose host is lost. joined_each_lost() then visits it. */
+void joined_is_lost(struct joined *joined, uint8_t db, struct slice name, uint64_t number);
 /* Returns true if this node waits for this item. `number` is the one that joined_leaves() got. */
 bool joined_awaits(struct joined *joined, uint8_t db, struct slice name, uint64_t number);
 /* There was no answer, or the joint node needs the key for a moment longer. `gone`: another process of the
@@ -148,6 +158,11 @@ enum guest_state joined_guest(struct joined *joined, uint8_t db, struct slice na
 /* Returns true if this node has the key from any home. While it only waits for it, the store may still have
  * an older item, from the time when this node was the home. The next home needs that item. */
 bool joined_is_guest(struct joined *joined, uint8_t db, struct slice name);
+/* The same, or the guest is noted, and its item has not been put away yet. */
+bool joined_has_item(struct joined *joined, uint8_t db, struct slice name);
+bool joined_is_coming(struct joined *joined, uint8_t db, struct slice name);
+/* Returns true if the request that needs this guest should have a moment to use it. */
+bool joined_has_just_arrived(struct joined *joined, uint8_t db, struct slice name, instant now);
 /* Returns true for a guest that SCAN finds at its home. The caller may hold the lock of a shard. */
 bool joined_is_listed_at_home(struct joined *joined, uint8_t db, struct slice name);
 /* Like joined_guest(), if the key is needed for a joint request. It then stays for at least a moment. */
@@ -164,9 +179,10 @@ bool joined_asks(struct joined *joined, uint8_t db, struct slice name, const str
 bool joined_heard(struct joined *joined, const struct node_id *home, const struct joined_grant *grant,
                   const struct borrowed_moment *sent);
 /* The answer for one key has arrived. If `here` is true, this node serves the key from now on. Returns false
- * if no request waits for this answer; its item must then not be stored. */
+ * if no request waits for this answer; its item must then not be stored. `host` is 0 unless the key is noted.
+ */
 bool joined_arrives(struct joined *joined, uint8_t db, struct slice name, const struct node_id *home,
-                    uint64_t number, bool here, instant now);
+                    uint64_t number, bool here, uint64_t host, instant now);
 
 /* Returns how many keys are on their way to this node. No node has such a key at the moment. */
 size_t joined_coming(struct joined *joined);
@@ -181,6 +197,13 @@ enum joined_return {
 enum joined_return joined_return(struct joined *joined, uint8_t db, struct slice name, uint64_t number,
                                  instant now);
 void joined_forget(struct joined *joined, uint8_t db, struct slice name);
+/* Like joined_forget(), but a question for the key stays valid. */
+void joined_item_left(struct joined *joined, uint8_t db, struct slice name);
+/* Stops serving the guests that `wanted` selects, and stops waiting for those that are on their way. Appends
+ * them to `names` unless that is NULL, in the form of protocol/key_names.h. */
+struct out;
+void joined_dismiss(struct joined *joined, bool (*wanted)(void *arg, struct slice name), void *arg,
+                    struct out *names);
 /* Visits some guests, others each time. Forgets a guest if `visit` returns true. */
 void joined_look_through(struct joined *joined, unsigned most,
                          bool (*visit)(void *arg, uint8_t db, struct slice name, const struct node_id *home,
@@ -188,5 +211,28 @@ void joined_look_through(struct joined *joined, unsigned most,
                          void *arg);
 /* Forgets the guests that `lost` selects. Returns their number. */
 size_t joined_forget_some(struct joined *joined, bool (*lost)(void *arg, struct slice name), void *arg);
+
+/* ---- the host of noted guests ---- */
+
+struct joined_host {
+    uint64_t own;
+    uint64_t adopted;       /* the dead host whose guests this node has inherited; 0: none */
+    bool is_adopting;       /* they are not all in the freezer yet */
+    int64_t stays_until_ms; /* homes may ask for them until then */
+    unsigned questions;     /* the JOINs under way that name a host */
+};
+struct joined_host joined_host(struct joined *joined);
+void joined_count_question(struct joined *joined, int more);
+/* Call it before new routes are published. `items` is their number for granule 0. If it has changed, the
+ * noted guests are lost, and there is a new host. */
+void joined_follow_host(struct joined *joined, uint32_t items, bool serves);
+void joined_host_stays(struct joined *joined, int64_t until_ms);
+void joined_adopts(struct joined *joined, uint64_t host);
+void joined_has_adopted(struct joined *joined, uint64_t host, int64_t stays_until_ms);
+
+/* Returns true if some key is away or a guest without notes, although `is_kept` selects it. With
+ * `calls_back`, such keys of this node are asked back. */
+bool joined_lacks_notes(struct joined *joined, bool (*is_kept)(void *arg, uint8_t db, struct slice name),
+                        void *arg, bool calls_back);
 
 #endif

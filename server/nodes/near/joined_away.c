@@ -24,7 +24,7 @@ static void take_out(struct joined *j, struct away *a)
     CHECK(a->comes_back || !a->asked);
     CHECK(a->taker->keys > 0 && a->taker->wanted >= a->comes_back);
     if (a->comes_back && !a->asked)
-        DL_DELETE(j->wanted, a);
+        DL_DELETE(j->wanted[a->host != 0], a);
     HASH_DEL(j->away, a);
     DL_DELETE2(j->stretches[a->place >> STRETCH_BITS], a, before, behind);
     atomic_fetch_add(&j->returns, 1);
@@ -65,6 +65,26 @@ size_t joined_each_lost(struct joined *j, void (*visit)(void *arg, uint8_t db, s
     return keys;
 }
 
+static void want_back(struct joined *j, struct away *a)
+{
+    if (a == NULL || a->comes_back)
+        return;
+    a->comes_back = true;
+    a->taker->wanted++;
+    CHECK(!a->asked && a->taker->wanted <= a->taker->keys);
+    DL_APPEND(j->wanted[a->host != 0], a);
+}
+
+static void leave_without_taker(struct joined *j, struct away *a)
+{
+    want_back(j, a);
+    a->taker->keys--;
+    a->taker->wanted--;
+    a->taker = &j->no_taker;
+    a->taker->keys++;
+    a->taker->wanted++;
+}
+
 /* The joint node has lost its keys of this node: from now on, this node serves them again, as missing. */
 static size_t give_up(struct joined *j, struct taker *t)
 {
@@ -73,7 +93,9 @@ static size_t give_up(struct joined *j, struct taker *t)
 
     for (a = j->away; a != NULL; a = next) {
         next = a->hh.next;
-        if (a->taker == t)
+        if (a->taker == t && a->host != 0)
+            leave_without_taker(j, a);
+        else if (a->taker == t)
             lose(j, a);
     }
     CHECK(t->keys == 0 && t->wanted == 0);
@@ -133,15 +155,50 @@ enum joined_place joined_place(struct joined *j, uint8_t db, struct slice name, 
     return place;
 }
 
+/* Returns NULL if memory is short. */
+static struct away *add_away(struct joined *j, uint8_t db, struct slice name, const struct away *fields)
+{
+    struct away *a = malloc(sizeof *a + 1 + name.len);
+
+    if (a == NULL)
+        return NULL;
+    *a = *fields;
+    a->len = joined_make_id(a->id, db, name);
+    HASH_ADD_KEYPTR(hh, j->away, a->id, a->len, a);
+    if (a->hh.tbl == NULL) {
+        free(a);
+        return NULL;
+    }
+    DL_APPEND2(j->stretches[a->place >> STRETCH_BITS], a, before, behind);
+    a->taker->keys++;
+    joined_count(j, &j->away_len, a->id, a->len, 1);
+    return a;
+}
+
+bool joined_inherits(struct joined *j, uint8_t db, struct slice name, uint64_t host, uint64_t number,
+                     uint64_t place)
+{
+    struct away fields = {.taker = &j->no_taker, .number = number, .host = host, .place = (uint32_t)place};
+    LOCKED(&j->lock);
+    struct away *a = find_away(j, db, name);
+
+    if (a != NULL) /* from an earlier time in which this node served the slot */
+        joined_drop_away(j, a);
+    want_back(j, a = add_away(j, db, name, &fields));
+    return a != NULL;
+}
+
 /* Notes that a key is at the joint node now. Returns false if it has to stay here. */
 bool joined_leaves(struct joined *j, uint8_t db, struct slice name, const struct node_id *taker,
-                   uint64_t number, uint64_t place, size_t most)
+                   uint64_t number, uint64_t place, size_t most, uint64_t host)
 {
     LOCKED(&j->lock);
     struct away *a = find_away(j, db, name);
     struct taker *t = j->takers;
 
-    if (a != NULL) { /* the joint node has lost the answer with the item */
+    if (a != NULL) {                   /* the joint node has lost the answer with the item */
+        if (a->host != 0 || host != 0) /* the item may be frozen, here or there */
+            want_back(j, a);
         if (a->comes_back || !node_id_equals(&a->taker->id, taker))
             return false;
         a->number = number > a->number ? number : a->number;
@@ -151,19 +208,10 @@ bool joined_leaves(struct joined *j, uint8_t db, struct slice name, const struct
         t++;
     if (t == j->takers + TAKERS_MAX) /* this took longer than its grant, and its place was needed */
         return false;
-    if (j->is_shut || HASH_COUNT(j->away) >= most || (a = malloc(sizeof *a + 1 + name.len)) == NULL)
-        return false;
-    *a = (struct away){.taker = t, .number = number, .place = (uint32_t)place};
-    a->len = joined_make_id(a->id, db, name);
-    HASH_ADD_KEYPTR(hh, j->away, a->id, a->len, a);
-    if (a->hh.tbl == NULL) {
-        free(a);
-        return false;
-    }
-    DL_APPEND2(j->stretches[place >> STRETCH_BITS], a, before, behind);
-    t->keys++;
-    joined_count(j, &j->away_len, a->id, a->len, 1);
-    return true;
+    return !j->is_shut && HASH_COUNT(j->away) < most &&
+           add_away(j, db, name,
+                    &(struct away){.taker = t, .number = number, .host = host, .place = (uint32_t)place}) !=
+               NULL;
 }
 
 uint64_t joined_scan_away(struct joined *j, uint8_t db, uint64_t from, uint64_t to, size_t most,
@@ -200,16 +248,6 @@ void joined_stays(struct joined *j, uint8_t db, struct slice name)
         joined_drop_away(j, a);
 }
 
-static void want_back(struct joined *j, struct away *a)
-{
-    if (a == NULL || a->comes_back)
-        return;
-    a->comes_back = true;
-    a->taker->wanted++;
-    CHECK(!a->asked && a->taker->wanted <= a->taker->keys);
-    DL_APPEND(j->wanted, a);
-}
-
 void joined_want_back(struct joined *j, uint8_t db, struct slice name)
 {
     LOCKED(&j->lock);
@@ -238,19 +276,19 @@ unsigned joined_next_back(struct joined *j, struct joined_back *back, unsigned m
     unsigned n = 0;
     LOCKED(&j->lock);
 
-    for (a = j->wanted; a != NULL; a = next) {
+    for (a = j->wanted[back->is_noted]; a != NULL; a = next) {
         CHECK(a->comes_back && !a->asked);
         next = a->next;
         if (n == 0) {
             back->taker = a->taker->id;
-            back->process = a->taker->process;
+            back->process = back->is_noted ? a->host : a->taker->process;
         }
         if (n == most)
             break;
-        if (!node_id_equals(&a->taker->id, &back->taker) ||
+        if ((back->is_noted ? a->host != back->process : !node_id_equals(&a->taker->id, &back->taker)) ||
             !back->visit(back, a->id[0], joined_name_in(a->id, a->len), a->number))
             continue;
-        DL_DELETE(j->wanted, a);
+        DL_DELETE(j->wanted[a->host != 0], a);
         a->asked = true;
         n++;
     }
@@ -274,16 +312,25 @@ void joined_is_back(struct joined *j, uint8_t db, struct slice name, uint64_t nu
         joined_drop_away(j, a);
 }
 
+void joined_is_lost(struct joined *j, uint8_t db, struct slice name, uint64_t number)
+{
+    LOCKED(&j->lock);
+    struct away *a = find_away(j, db, name);
+
+    if (a != NULL && a->number == number)
+        lose(j, a);
+}
+
 void joined_is_not_back(struct joined *j, uint8_t db, struct slice name, bool gone, instant now)
 {
     LOCKED(&j->lock);
     struct away *a = find_away(j, db, name);
 
-    if (a != NULL && a->asked && gone && !is_before(now, a->taker->until)) {
+    if (a != NULL && a->asked && gone && a->host == 0 && !is_before(now, a->taker->until)) {
         lose(j, a);
     } else if (a != NULL && a->asked) {
         a->asked = false;
-        DL_APPEND(j->wanted, a);
+        DL_APPEND(j->wanted[a->host != 0], a);
     }
 }
 
@@ -296,6 +343,8 @@ void joined_stays_away(struct joined *j, uint8_t db, struct slice name, uint64_t
         return;
     a->asked = a->comes_back = false;
     a->taker->wanted--;
+    if (a->taker == &j->no_taker) /* no node serves it */
+        want_back(j, a);
 }
 
 void joined_is_heard(struct joined *j, const struct node_id *taker, instant now)
@@ -334,4 +383,20 @@ void joined_lose_all(struct joined *j, bool (*lost)(void *arg, struct slice name
         a = a->hh.next;
     for (struct taker *t = j->takers; a != NULL && t < j->takers + TAKERS_MAX; t++)
         t->lost |= t->keys > 0;
+}
+
+bool joined_lacks_notes(struct joined *j, bool (*is_kept)(void *arg, uint8_t db, struct slice name),
+                        void *arg, bool calls_back)
+{
+    LOCKED(&j->lock);
+    bool some = joined_has_kept_guest(j, is_kept, arg);
+
+    for (struct away *a = j->away; a != NULL && (calls_back || !some); a = a->hh.next) {
+        if (a->host != 0 || !is_kept(arg, a->id[0], joined_name_in(a->id, a->len)))
+            continue;
+        some = true;
+        if (calls_back)
+            want_back(j, a);
+    }
+    return some;
 }

@@ -6,6 +6,8 @@
 #include <utlist.h>
 
 #include "server/base/check.h"
+#include "protocol/key_names.h"
+#include "server/client/out.h"
 
 enum {
     STAYS_MS = 20, /* a key stays at the joint node for so long, so that the request can use it */
@@ -56,12 +58,14 @@ static bool is_granted(const struct home *h, const struct borrowed_moment *now)
     return true;
 }
 
-static enum guest_state state_of(const struct guest *g, const struct node_id *home,
+static enum guest_state state_of(const struct joined *j, const struct guest *g, const struct node_id *home,
                                  const struct borrowed_moment *now)
 {
     if (g == NULL || !node_id_equals(&g->home->id, home))
         return GUEST_NOT;
-    return g->state == GUEST_HERE && !is_granted(g->home, now) ? GUEST_LATE : g->state;
+    return g->state == GUEST_HERE && (!is_granted(g->home, now) || (g->is_noted && !j->host_serves))
+               ? GUEST_LATE
+               : g->state;
 }
 
 enum guest_state joined_guest(struct joined *j, uint8_t db, struct slice name, const struct node_id *home,
@@ -69,7 +73,7 @@ enum guest_state joined_guest(struct joined *j, uint8_t db, struct slice name, c
 {
     LOCKED(&j->lock);
 
-    return state_of(find_guest(j, db, name), home, now);
+    return state_of(j, find_guest(j, db, name), home, now);
 }
 
 bool joined_is_guest(struct joined *j, uint8_t db, struct slice name)
@@ -78,6 +82,33 @@ bool joined_is_guest(struct joined *j, uint8_t db, struct slice name)
     const struct guest *g = find_guest(j, db, name);
 
     return g != NULL && g->state == GUEST_HERE;
+}
+
+bool joined_has_item(struct joined *j, uint8_t db, struct slice name)
+{
+    LOCKED(&j->lock);
+    const struct guest *g = find_guest(j, db, name);
+
+    return g != NULL && (g->state == GUEST_HERE || g->is_noted);
+}
+
+bool joined_is_coming(struct joined *j, uint8_t db, struct slice name)
+{
+    LOCKED(&j->lock);
+    const struct guest *g = find_guest(j, db, name);
+
+    return g != NULL && g->state == GUEST_COMES;
+}
+
+static bool has_just_arrived(const struct guest *g, instant now)
+{
+    return g != NULL && g->state == GUEST_HERE && is_before(now, after(g->arrived, (span){STAYS_MS}));
+}
+
+bool joined_has_just_arrived(struct joined *j, uint8_t db, struct slice name, instant now)
+{
+    LOCKED(&j->lock);
+    return has_just_arrived(find_guest(j, db, name), now);
 }
 
 bool joined_is_listed_at_home(struct joined *j, uint8_t db, struct slice name)
@@ -95,7 +126,7 @@ enum guest_state joined_needs(struct joined *j, uint8_t db, struct slice name, c
     LOCKED(&j->lock);
     struct guest *g = find_guest(j, db, name);
 
-    if ((state = state_of(g, home, now)) != GUEST_NOT)
+    if ((state = state_of(j, g, home, now)) != GUEST_NOT)
         g->needed = steady;
     return state;
 }
@@ -206,17 +237,19 @@ bool joined_heard(struct joined *j, const struct node_id *home, const struct joi
 }
 
 bool joined_arrives(struct joined *j, uint8_t db, struct slice name, const struct node_id *home,
-                    uint64_t number, bool here, instant now)
+                    uint64_t number, bool here, uint64_t host, instant now)
 {
     LOCKED(&j->lock);
     struct guest *g = find_guest(j, db, name);
     bool awaited = g != NULL && g->state == GUEST_COMES && node_id_equals(&g->home->id, home);
 
     CHECK(!awaited || j->coming > 0);
+    here = here && (host == 0 || host == j->host.own);
     if (awaited && here) {
         g->state = GUEST_HERE;
         j->coming--;
         g->has_item = true;
+        g->is_noted = host != 0;
         g->number = number;
         g->arrived = g->needed = now;
         atomic_fetch_add(&j->version, 1);
@@ -226,7 +259,7 @@ bool joined_arrives(struct joined *j, uint8_t db, struct slice name, const struc
     } else if (awaited) {
         joined_drop_guest(j, g);
     }
-    return awaited;
+    return awaited && here;
 }
 
 size_t joined_coming(struct joined *j)
@@ -259,7 +292,7 @@ enum joined_return joined_return(struct joined *j, uint8_t db, struct slice name
     else if (g->state == GUEST_COMES)
         answer = RETURN_LATER;
     else if (g->number == number)
-        answer = is_before(now, after(g->arrived, (span){STAYS_MS})) ? RETURN_LATER : RETURN_NOW;
+        answer = has_just_arrived(g, now) ? RETURN_LATER : RETURN_NOW;
     return answer;
 }
 
@@ -270,6 +303,41 @@ void joined_forget(struct joined *j, uint8_t db, struct slice name)
 
     if ((g = find_guest(j, db, name)) != NULL)
         joined_drop_guest(j, g);
+}
+
+void joined_item_left(struct joined *j, uint8_t db, struct slice name)
+{
+    LOCKED(&j->lock);
+    struct guest *g = find_guest(j, db, name);
+
+    if (g != NULL && g->state == GUEST_COMES)
+        g->has_item = g->is_noted = false;
+    else if (g != NULL)
+        joined_drop_guest(j, g);
+}
+
+void joined_dismiss(struct joined *j, bool (*wanted)(void *arg, struct slice name), void *arg,
+                    struct out *names)
+{
+    LOCKED(&j->lock);
+    struct guest *next;
+
+    for (struct guest *g = j->guests; g != NULL; g = next) {
+        struct slice name = joined_name_in(g->id, g->len);
+
+        next = g->hh.next;
+        if (!wanted(arg, name))
+            continue;
+        if (!g->has_item) {
+            joined_drop_guest(j, g);
+            continue;
+        }
+        j->coming -= g->state == GUEST_COMES;
+        g->state = GUEST_NOT;
+        if (names != NULL)
+            out_commit(names, key_name_put(out_room(names, KEY_NAME_HEAD + name.len), g->id[0], name));
+    }
+    atomic_fetch_add(&j->version, 1);
 }
 
 void joined_look_through(struct joined *j, unsigned most,
@@ -303,4 +371,68 @@ size_t joined_forget_some(struct joined *j, bool (*lost)(void *arg, struct slice
         n++;
     }
     return n;
+}
+
+/* ---- the host ---- */
+
+struct joined_host joined_host(struct joined *j)
+{
+    LOCKED(&j->lock);
+    return j->host;
+}
+
+void joined_count_question(struct joined *j, int more)
+{
+    LOCKED(&j->lock);
+    j->host.questions += (unsigned)more;
+}
+
+void joined_follow_host(struct joined *j, uint32_t items, bool serves)
+{
+    LOCKED(&j->lock);
+
+    j->host_serves = serves;
+    if (items == j->host_items)
+        return;
+    j->host_items = items;
+    j->host = (struct joined_host){.own = joined_new_host(j), .questions = j->host.questions};
+    for (struct guest *g = j->guests; g != NULL; g = g->hh.next) {
+        if (g->is_noted && g->state == GUEST_HERE)
+            g->state = GUEST_NOT;
+    }
+    atomic_fetch_add(&j->version, 1);
+}
+
+void joined_host_stays(struct joined *j, int64_t until_ms)
+{
+    LOCKED(&j->lock);
+    j->host.stays_until_ms = until_ms;
+}
+
+void joined_adopts(struct joined *j, uint64_t host)
+{
+    LOCKED(&j->lock);
+    j->host.adopted = host;
+    j->host.is_adopting = true;
+}
+
+void joined_has_adopted(struct joined *j, uint64_t host, int64_t stays_until_ms)
+{
+    LOCKED(&j->lock);
+
+    if (j->host.adopted != host)
+        return;
+    j->host.is_adopting = false;
+    j->host.stays_until_ms = stays_until_ms;
+}
+
+bool joined_has_kept_guest(struct joined *j, bool (*is_kept)(void *arg, uint8_t db, struct slice name),
+                           void *arg)
+{
+    const struct guest *g = j->guests;
+
+    while (g != NULL &&
+           (g->is_noted || g->state != GUEST_HERE || !is_kept(arg, g->id[0], joined_name_in(g->id, g->len))))
+        g = g->hh.next;
+    return g != NULL;
 }

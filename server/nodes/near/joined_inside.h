@@ -28,7 +28,7 @@ struct taker {
 struct away {
     UT_hash_handle hh;
     struct taker *taker;
-    uint64_t number;
+    uint64_t number, host;        /* host 0: the key is not noted */
     bool comes_back, asked;       /* the joint node was asked to send it back, and has not answered yet */
     struct away *next, *prev;     /* in `wanted`, unless it was asked */
     struct away *before, *behind; /* in its stretch */
@@ -54,6 +54,7 @@ struct guest {
     uint64_t number;
     enum guest_state state; /* GUEST_NOT: the home has given the key up, and the item must be deleted */
     bool has_item;          /* the key has arrived before, so the store may have an item of it */
+    bool is_noted;
     instant arrived, needed;
     size_t len;
     uint8_t id[];
@@ -69,9 +70,14 @@ struct joined {
     pthread_mutex_t lock;
     uint64_t process, number;
     struct taker takers[TAKERS_MAX];
-    struct away *away, *wanted, *stretches[STRETCHES];
+    struct taker no_taker;  /* has the noted keys whose joint node has gone */
+    struct away *wanted[2]; /* by whether they are noted */
+    struct away *away, *stretches[STRETCHES];
     _Atomic(struct away *) lost; /* the keys that were given up, linked by `next` */
     bool is_shut;
+    struct joined_host host;
+    uint32_t host_items;
+    bool host_serves;
     struct home *homes;
     struct guest *guests;
     size_t coming;      /* number of guests in the state GUEST_COMES */
@@ -90,5 +96,10 @@ void joined_count(struct joined *joined, _Atomic uint32_t *all, const uint8_t *i
 /* Remove a key from its table. */
 void joined_drop_away(struct joined *joined, struct away *away);
 void joined_drop_guest(struct joined *joined, struct guest *guest);
+
+bool joined_has_kept_guest(struct joined *joined, bool (*is_kept)(void *arg, uint8_t db, struct slice name),
+                           void *arg);
+/* Returns a random number for a host. */
+uint64_t joined_new_host(const struct joined *joined);
 
 #endif

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/client/protection.h"
-#include "server/nodes/near/voids.h"
+#include "server/base/lock.h"
+#include "server/nodes/control/routes.h"
+#include "server/nodes/handover/handover.h"
+#include "server/nodes/standby/estates.h"
 #include "server/nodes/standby/standby_inside.h"
 
 bool standby_init(struct server *server)
@@ -14,94 +16,90 @@ bool standby_init(struct server *server)
 
     if (!o->cluster_enabled || strcmp(o->standby, "no") == 0 || o->standby[0] == '\0')
         return true;
-    if ((s = calloc(1, sizeof *s)) == NULL || (server->voids = voids_new(server->store)) == NULL) {
-        free(s);
+    if ((s = server->standby = calloc(1, sizeof *s)) == NULL)
         return false;
-    }
     pthread_mutex_init(&s->lock, NULL);
-    for (unsigned i = 0; i < STRIPES; i++)
-        pthread_mutex_init(&s->stripes[i], NULL);
-    server->standby = s;
-    return true;
+    s->version = s->renamed = 1;
+    s->gap = s->logged = GAP_NO_HEIR;
+    s->since_ms = server->up_since.ms;
+    store_hide_databases(server->store, (unsigned)o->databases);
+    return (server->notes = notes_new()) != NULL && (s->local = store_local_new(server->store)) != NULL &&
+           handover_init_standby(server) && copier_init(server) && (s->estates = estates_new(server)) != NULL;
+}
+
+bool standby_start(struct server *server)
+{
+    if (server->standby == NULL)
+        return true;
+    journal_stay_on(server->journal);
+    return estates_start(server->standby->estates);
+}
+
+void standby_stop(struct server *server)
+{
+    if (server->standby == NULL)
+        return;
+    estates_stop(server->standby->estates);
+    LOCKED(&server->standby->lock);
+    for (unsigned i = 0; i < FEEDS; i++)
+        feed_end(&server->standby->feeds[i]);
 }
 
 void standby_free(struct server *server)
 {
     struct standby *s = server->standby;
 
-    server->standby = NULL;
     if (s == NULL)
         return;
-    voids_free(&server->voids);
-    for (unsigned i = 0; i < HEIRS_MAX; i++)
-        free(s->heirs[i].newest);
-    for (unsigned i = 0; i < STRIPES; i++)
-        pthread_mutex_destroy(&s->stripes[i]);
+    estates_free(&s->estates);
+    copier_free(&s->copier);
+    store_local_free(&s->local);
+    notes_free(&server->notes);
     pthread_mutex_destroy(&s->lock);
     free(s);
+    server->standby = NULL;
 }
 
-void standby_protection(struct server *server, struct protection *out)
+void standby_settled(struct server *server)
 {
-    *out = (struct protection){.gap = server->standby == NULL ? GAP_OFF : GAP_NO_HEIR,
-                               .since_ms = server->up_since.ms};
-}
+    uint64_t fence = atomic_load(&server->fence);
 
-void standby_settled(struct server *server, const struct worker *by)
-{
-    server_wake_holders(server, by);
+    if (fence != 0 && fence <= journal_settled(server->journal))
+        (void)atomic_compare_exchange_strong(&server->fence, &fence, 0);
+    server_wake_holders(server, server->workers[0]);
 }
 
 bool standby_turn(struct worker *w)
 {
-    if (w->server->standby == NULL)
+    bool more;
+
+    if (w->index != 0)
         return false;
-    holder_tell_voids(w);
-    return w->index == 0 && heir_bring_some(w);
+    more = legacy_turn(w);
+    more |= copier_turn(w);
+    return succession_turn(w) || more;
 }
 
 void standby_tick(struct worker *w)
 {
-    if (w->server->standby == NULL || w->index != 0)
+    struct standby *s = w->server->standby;
+
+    if (s == NULL || w->index != 0)
         return;
-    heir_tick(w);
-    holder_tick(w);
-    voids_hurry(w->server->voids);
-}
-
-void standby_before_drop(struct server *server)
-{
-    if (server->standby != NULL)
-        store_unsettle_all(server->store);
-}
-
-/* The store does not find out that the worker has changed these keys. */
-static void note_change(void)
-{
-    struct worker *w = post_me();
-
-    if (w != NULL)
-        store_local_note_unsettled(w->exec.local);
-}
-
-void standby_flushed(struct server *server, int db)
-{
-    if (server->standby == NULL)
-        return;
-    voids_note_all(server->voids, db < 0 ? VOID_ALL_DATABASES : (uint8_t)db);
-    heir_flushed(server, db);
-    note_change();
-}
-
-void standby_dropped(struct server *server, const struct group_drop *drop)
-{
-    if (server->standby == NULL)
-        return;
-    if (drop == NULL) {
-        store_settle_all(server->store);
-        return;
+    routes_enter(w->server, &w->routes);
+    if (w->routes.routes != NULL) {
+        succession_tick(w);
+        bequeath_tick(w);
     }
-    voids_note_group(server->voids, drop);
-    heir_dropped(server, drop);
-    note_change();
+    routes_leave(&w->routes);
+    guarantee_tick(w);
+    copier_tick(w);
+    counter_add(&w->counters, standby_kept, atomic_exchange(&s->estates->copies, 0));
+    counter_add(&w->counters, standby_prolonged, atomic_exchange(&s->estates->prolonged, 0));
+}
+
+bool standby_is_needed(const struct worker *w)
+{
+    return w->index == 0 && w->server->standby != NULL &&
+           w->server->workers_ended + 1 < w->server->workers_len;
 }

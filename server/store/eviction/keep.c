@@ -7,13 +7,14 @@
 #include "server/store/eviction/policy_change.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/store_inside.h"
+#include "server/base/check.h"
 
 /* Rules never change. If the option is set again, the old ones stay in memory, because readers use them
  * without a lock. */
 struct keep_rules {
     struct keep_rules *older;
     uint64_t dbs[STORE_DATABASES_MAX / 64]; /* one bit for each database that is kept as a whole */
-    const _Atomic uint8_t *like;            /* see store_keep_like() */
+    const _Atomic bool *always;             /* see store_keep_always() */
     uint64_t first[4];                      /* one bit for each byte with which a prefix begins */
     bool any;                               /* the empty prefix: everything is kept */
     uint32_t prefixes_len;
@@ -32,7 +33,7 @@ static bool has_bit(const uint64_t *bits, unsigned i)
 
 static bool keeps_db(const struct keep_rules *rules, unsigned db)
 {
-    return has_bit(rules->dbs, atomic_load_explicit(&rules->like[db], memory_order_relaxed));
+    return has_bit(rules->dbs, db) || atomic_load_explicit(&rules->always[db], memory_order_relaxed);
 }
 
 /* Most keys never get here, so that a SET of such a key costs little. */
@@ -108,13 +109,14 @@ bool store_set_keep(struct store *store, struct slice text, const _Atomic uint8_
 {
     struct keep_rules *older = atomic_load_explicit(&store->keep_rules, memory_order_relaxed);
     bool is_empty = text.len == 0 || (text.len == 1 && text.data[0] == ' ');
-    struct keep_rules *rules = is_empty && older == NULL ? NULL : rules_new(text, databases);
+    bool needs_none = is_empty && older == NULL && !atomic_load(&store->kept.needs_rules);
+    struct keep_rules *rules = needs_none ? NULL : rules_new(text, databases);
 
     store_set_keep_max(store, bytes);
     if (rules == NULL)
-        return is_empty && older == NULL;
+        return needs_none;
     rules->older = older;
-    rules->like = store->keep_like;
+    rules->always = store->keep_always;
     LOCKED(&store->marks_lock);
     atomic_store(&store->kept.has_moves, true);
     atomic_store_explicit(&store->keep_rules, rules, memory_order_release);
@@ -127,9 +129,31 @@ bool store_set_keep(struct store *store, struct slice text, const _Atomic uint8_
     return true;
 }
 
-void store_keep_like(struct store *store, unsigned db, unsigned like)
+void store_hide_databases(struct store *store, unsigned first)
 {
-    atomic_store_explicit(&store->keep_like[db], (uint8_t)like, memory_order_relaxed);
+    store->kept.hidden_from = first;
+}
+
+void store_keep_always(struct store *store, unsigned db, bool always)
+{
+    CHECK(db >= store->kept.hidden_from);
+    atomic_store(&store->keep_always[db], always);
+    if (always)
+        atomic_store(&store->kept.needs_rules, true);
+}
+
+/* Old rules are never freed, so no address comes twice. */
+uint64_t store_keep_version(const struct store *store)
+{
+    return (uintptr_t)atomic_load(&store->keep_rules);
+}
+
+uint64_t store_kept_bytes(const struct store *store, uint64_t *hidden)
+{
+    uint64_t all = atomic_load(&store->kept.weight);
+
+    *hidden = atomic_load(&store->kept.hidden_weight);
+    return all > *hidden ? all : *hidden;
 }
 
 void store_set_keep_max(struct store *store, uint64_t bytes)
@@ -148,15 +172,6 @@ void store_stretch_keep(struct store *store, unsigned percent)
 {
     if (atomic_exchange(&store->kept.stretch, percent) > percent)
         overdraft_forgive_kept(store);
-}
-
-bool keep_may_copy(const struct store *store, unsigned db, uint64_t more)
-{
-    const struct keep_total *total = &store->kept;
-
-    return atomic_load_explicit(&total->stretch, memory_order_relaxed) == 0 ||
-           atomic_load_explicit(&store->keep_like[db], memory_order_relaxed) == db ||
-           atomic_load(&total->weight) + more <= atomic_load(&total->weight_max);
 }
 
 void keep_free(struct store *store)
@@ -187,10 +202,34 @@ bool store_keeps_db(const struct store *store, unsigned db)
 
 /* ---- weighing ---- */
 
-void keep_weighs(struct shard *s, uint64_t more)
+static bool is_in_hidden_db(const struct shard *s, item_ref ref)
+{
+    struct item_shape shape;
+
+    if (s->keep.total->hidden_from == STORE_DATABASES_MAX)
+        return false;
+    item_read(segment_item(&s->log, ref), &shape);
+    return item_db(&shape) >= s->keep.total->hidden_from;
+}
+
+static void weigh(struct shard *s, uint64_t more, uint64_t more_hidden)
 {
     s->keep.weight += more;
     atomic_fetch_add_explicit(&s->keep.total->weight, more, memory_order_relaxed);
+    if (more_hidden == 0)
+        return;
+    s->keep.hidden_weight += more_hidden;
+    atomic_fetch_add_explicit(&s->keep.total->hidden_weight, more_hidden, memory_order_relaxed);
+}
+
+void keep_weighs(struct shard *s, uint32_t ref, uint64_t more)
+{
+    weigh(s, more, is_in_hidden_db(s, ref) ? more : 0);
+}
+
+void keep_weighs_nothing(struct shard *s)
+{
+    weigh(s, 0 - s->keep.weight, 0 - s->keep.hidden_weight);
 }
 
 /* ---- moving items after the rules have changed ---- */

@@ -18,6 +18,7 @@ struct shard;
 struct shard_keep {
     const struct keep_rules *rules; /* NULL: no key is kept */
     uint64_t items, weight;         /* those that are in QUEUE_KEPT */
+    uint64_t hidden_weight;         /* the part of `weight` that is in hidden databases */
     struct keep_total *total;       /* of all shards */
     bool moves;                     /* items may be in the wrong queue */
     bool failed;                    /* there was no memory to move one, so all are looked at again */
@@ -28,6 +29,9 @@ struct shard_keep {
 
 struct keep_total {
     _Atomic uint64_t weight, weight_max;
+    _Atomic uint64_t hidden_weight; /* the part of `weight` that is in the databases from hidden_from on */
+    unsigned hidden_from;
+    _Atomic bool needs_rules;           /* see store_keep_always() */
     _Atomic unsigned stretch;           /* percent by which weight_max is raised, see store_stretch_keep() */
     _Atomic uint64_t debt_base;         /* weight above this level is debt, see overdraft.h */
     _Atomic int64_t full_ms, logged_ms; /* see keep_full.h. 0: never */
@@ -38,11 +42,11 @@ struct keep_total {
 static inline uint64_t keep_limit(const struct keep_total *total)
 {
     uint64_t most = atomic_load_explicit(&total->weight_max, memory_order_relaxed);
+    uint64_t hidden = atomic_load_explicit(&total->hidden_weight, memory_order_relaxed);
 
-    return most + most / 100 * atomic_load_explicit(&total->stretch, memory_order_relaxed);
+    most += most / 100 * atomic_load_explicit(&total->stretch, memory_order_relaxed);
+    return hidden > most / 2 ? most - most / 2 + hidden : most;
 }
-/* Returns false if `db` has second copies, and `more` bytes of them fit only into the stretched limit. */
-bool keep_may_copy(const struct store *store, unsigned db, uint64_t more);
 
 /* Returns true if a rule names this key. */
 bool keep_has(const struct keep_rules *rules, unsigned db, struct slice name);
@@ -53,7 +57,8 @@ bool keep_may_begin(const struct keep_rules *rules, unsigned db, unsigned byte);
 void keep_free(struct store *store);
 
 /* Call these with the lock of the shard. `more` may be negative. */
-void keep_weighs(struct shard *s, uint64_t more);
+void keep_weighs(struct shard *s, uint32_t ref, uint64_t more);
+void keep_weighs_nothing(struct shard *s); /* the shard was emptied */
 /* Moves the item to the right queue. Returns false if it stays where it is. */
 bool keep_move(struct shard *s, const struct found *f);
 /* Moves some items, and calls `moved` for each one. Returns true if there are more that can move now. */

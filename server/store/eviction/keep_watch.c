@@ -52,6 +52,8 @@ bool store_may_watch(const struct store *store, unsigned db, struct slice prefix
 {
     struct key key = {.data = prefix.data, .len = (uint32_t)prefix.len, .db = (uint8_t)db};
 
+    if (store->copied != NULL)
+        return true;
     if (prefix.len == 0)
         return atomic_load(&store->kept.is_watched) && atomic_load(&store->keep_rules) != NULL;
     return (marks_of(store, &key) & MARK_KEPT) != 0;
@@ -59,7 +61,7 @@ bool store_may_watch(const struct store *store, unsigned db, struct slice prefix
 
 /* ---- reading ---- */
 
-static void look_at_number(const struct store *store, struct store_local *local, uint64_t hash)
+void keep_watch_look(const struct store *store, struct store_local *local, uint64_t hash)
 {
     uint64_t number = store->watcher.unsettled(store->watcher.arg, hash);
 
@@ -83,7 +85,7 @@ void keep_watch_read(const struct store *store, struct store_local *local, const
     racy_fence_acquire(); /* pairs with the fence in keep_watch_begin() */
     if (atomic_load_explicit(&store->shards[number].keep.edited, memory_order_acquire) == key->hash)
         local->notes.open_shards |= UINT64_C(1) << number % SHARD_BITS;
-    look_at_number(store, local, key->hash);
+    keep_watch_look(store, local, key->hash);
 }
 
 bool store_local_met_kept(const struct store_local *local)
@@ -201,7 +203,7 @@ void keep_watch_end(struct store_edit *e)
     } else if (!store_has_moves(e->store)) {
         return;
     }
-    look_at_number(e->store, e->local, e->key.hash);
+    keep_watch_look(e->store, e->local, e->key.hash);
 }
 
 /* ---- walking ---- */

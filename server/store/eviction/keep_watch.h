@@ -28,9 +28,9 @@ struct keep_notes {
     /* The highest number of an unsettled change that this thread has made or met. 0: none. */
     uint64_t seen;
     uint64_t open_shards; /* see store_wait_for_edits() */
-    /* These two belong to the watcher. */
+    /* These three belong to the watcher. */
     void *writer;
-    bool is_in_group;
+    bool is_in_group, freezes;
 };
 struct keep_notes *store_keep_notes(struct store_local *local);
 
@@ -51,7 +51,7 @@ void store_set_keep_watcher(struct store *store, const struct keep_watcher *watc
 void *store_keep_watcher(const struct store *store);
 /* Turns the reports on or off. An edit that is open is not concerned. */
 void store_watch_kept(struct store *store, bool on);
-/* Returns false if no watched key of this database can begin with these bytes. */
+/* Returns false if no watched or copied key of this database can begin with these bytes. */
 bool store_may_watch(const struct store *store, unsigned db, struct slice prefix);
 /* Returns true if the watcher gets the changes of this edit. */
 static inline bool store_edit_is_watched(const struct store_edit *edit)
@@ -82,6 +82,8 @@ void store_end_moves(struct store *store);
 
 /* Computes the table again. The caller holds marks_lock. */
 void keep_watch_refresh(struct store *store);
+/* Notes that this thread has met the key, if its last change is not settled. */
+void keep_watch_look(const struct store *store, struct store_local *local, uint64_t hash);
 /* Call these if the key has MARK_KEPT. */
 void keep_watch_begin(struct store_edit *e);
 void keep_watch_end(struct store_edit *e);

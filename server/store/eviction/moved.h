@@ -28,8 +28,7 @@ uint64_t store_room_for_lasting(struct store *store, uint64_t beyond);
 /* Notes for CORRAL WHY that the item of this key was lost on its way to this node. */
 void store_note_lost_key(struct store *store, const struct key *key, instant now);
 
-/* Raises keep-memory by so many percent, while this node has the keys of another one. 0 ends this. Second
- * copies do not get the additional room, because the original items need it. */
+/* Raises keep-memory by so many percent, while this node has the keys of another one. 0 ends this. */
 void store_stretch_keep(struct store *store, unsigned percent);
 
 /* Returns true if the store has a dictionary for its values. */

@@ -138,6 +138,11 @@ bool store_may_keep(struct store *store, const struct store_local *local, uint64
            kept_debt(kept, bytes) <= local->overdraft * quarter_of(store);
 }
 
+bool edit_may_keep(const struct store_edit *e, uint64_t bytes)
+{
+    return store_may_keep(e->store, e->local, bytes) || e->key.db >= e->store->kept.hidden_from;
+}
+
 /* ---- asking for room ---- */
 
 bool store_may_be_full(const struct store *store)

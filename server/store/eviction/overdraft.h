@@ -57,6 +57,8 @@ bool store_may_keep(struct store *store, const struct store_local *local, uint64
 struct keep_total;
 struct shard;
 
+/* Like store_may_keep(), for the item of this edit. */
+bool edit_may_keep(const struct store_edit *e, uint64_t bytes);
 /* Call this when the capacity or the weight of the shard has changed much. */
 void overdraft_refresh(struct shard *s);
 /* Returns true if the edit may add `more` bytes to its shard, although the shard has no room for them. */

@@ -23,7 +23,7 @@ struct peer {
     uint64_t boots;
     UT_hash_handle hh;
     enum peer_version version;
-    bool asking;
+    bool asking, knows_heirs;
     uint64_t told;               /* the generation of this node's rules that it has confirmed; 0: none */
     struct rules_summary theirs; /* generation 0: not known */
 };
@@ -127,6 +127,16 @@ bool rule_news_has_compared(struct server *server, const struct view_member *m)
     return p != NULL && (p->version == VERSION_OLD || p->told != 0);
 }
 
+enum peer_standby rule_news_standby_of(struct server *server, const struct view_member *m)
+{
+    LOCKED(&server->rule_news->lock);
+    const struct peer *p = find_process(server->rule_news, &m->id, routes_boots(m));
+
+    if (p == NULL || p->version == VERSION_UNKNOWN || (p->knows_heirs && p->theirs.generation == 0))
+        return PEER_STANDBY_UNKNOWN;
+    return p->knows_heirs && p->theirs.digests[KEY_RULE_STANDBY] != 0 ? PEER_HAS_STANDBY : PEER_LACKS_STANDBY;
+}
+
 /* ---- exchanging ---- */
 
 enum peer_status rule_news_serve(struct worker *w, const struct node_question *q, struct out *out)
@@ -156,8 +166,10 @@ static void note_answer(const struct asking *a, const struct call *call, const s
     if (p == NULL)
         return;
     p->asking = false;
-    if (answer->end == CALL_ANSWERED || answer->end == CALL_NOT_MINE)
+    if (answer->end == CALL_ANSWERED || answer->end == CALL_NOT_MINE) {
         p->version = link_takes(call->link, PEER_RULES) ? VERSION_NEW : VERSION_OLD;
+        p->knows_heirs = link_knows(call->link, PEER_KNOWS_HEIRS);
+    }
     if (has_rules) {
         p->told = a->generation;
         note_rules(p, &theirs);

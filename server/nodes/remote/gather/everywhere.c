@@ -99,6 +99,7 @@ bool everywhere_ask(struct exec *x, struct gather *g, const struct request *rq)
 
         if (p->state != ASK_OPEN && p->state != ASK_GONE) /* a node that had gone may be back */
             continue;
+        g->has_missed |= p->state == ASK_OPEN && !view_lives(view, to);
         p->state = view_lives(view, to) ? ASK_OPEN : ASK_GONE;
         if (p->state == ASK_OPEN)
             gather_ask(x, p, rq, PEER_LOCAL);
@@ -116,6 +117,21 @@ bool everywhere_serves(const struct exec *x)
             return false;
     }
     return true;
+}
+
+/* The heir of a node that has gone may have replied while it still expected that node to do it. */
+bool everywhere_ask_to_delete(struct exec *x, struct gather *g, const struct request *rq)
+{
+    if (everywhere_ask(x, g, rq) || !everywhere_serves(x))
+        return true;
+    if (!g->has_missed || g->under_way > 0 || x->server->standby == NULL)
+        return false;
+    g->has_missed = false;
+    for (uint32_t i = 0; i < g->parts_len; i++) {
+        if (g->parts[i]->state == ASK_ANSWERED)
+            gather_again(g->parts[i]);
+    }
+    return everywhere_ask(x, g, rq);
 }
 
 static bool lacks_some(const struct gather *g)
@@ -142,7 +158,7 @@ static bool gathered(struct exec *x, const struct request *words, bool deletes)
     }
     if ((begins || deletes) && !everywhere_add(x, g))
         return false;
-    open = everywhere_ask(x, g, words) || (deletes && !everywhere_serves(x));
+    open = deletes ? everywhere_ask_to_delete(x, g, words) : everywhere_ask(x, g, words);
     if (gather_waits(x, g, open))
         return false;
     g->lost = lacks_some(g) || (deletes && open);

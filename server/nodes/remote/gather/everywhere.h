@@ -47,6 +47,8 @@ bool everywhere_add(struct exec *x, struct gather *g);
 /* Asks all members that have not replied yet, except those that have left. Returns true if some could not be
  * asked. */
 bool everywhere_ask(struct exec *x, struct gather *g, const struct request *rq);
+/* The same for a command that deletes keys. Also returns true while some keys have no holder. */
+bool everywhere_ask_to_delete(struct exec *x, struct gather *g, const struct request *rq);
 /* Returns true if the living nodes serve all keys. */
 bool everywhere_serves(const struct exec *x);
 /* Called after the handler has run on this node too. Tells the other nodes that all nodes have executed

@@ -105,7 +105,7 @@ bool everywhere_invalidate(struct exec *x, const struct request *rq)
     compare(x, g);
     if (!everywhere_add(x, g))
         return false;
-    open = everywhere_ask(x, g, rq) || !everywhere_serves(x);
+    open = everywhere_ask_to_delete(x, g, rq);
     if (gather_waits(x, g, open))
         return false;
     g->lost = open;

@@ -325,10 +325,41 @@ static void connected(struct link *l)
     listen_to(l, LOOP_READ);
 }
 
+static void hand_over(struct link *l)
+{
+    struct tls_channel *seal = l->seal;
+    int fd = l->fd;
+
+    loop_remove(l->links->worker->loop, fd);
+    timers_cancel(&l->links->worker->timers, &l->timer);
+    l->fd = -1;
+    l->seal = NULL;
+    l->state = LINK_DOWN;
+    l->hand_over(l->hand_over_arg, fd, seal);
+}
+
+void link_connect_apart(struct link *l, struct links *links, const struct view_member *member,
+                        void (*takes)(void *arg, int fd, struct tls_channel *seal), void *arg)
+{
+    *l =
+        (struct link){.links = links, .node = member->id, .fd = -1, .hand_over = takes, .hand_over_arg = arg};
+    link_connect(l, member);
+}
+
+void link_free_apart(struct link *l)
+{
+    link_take_down(l);
+    out_free(&l->out);
+}
+
 static void is_up(struct link *l)
 {
     struct worker *w = l->links->worker;
 
+    if (l->hand_over != NULL) {
+        hand_over(l);
+        return;
+    }
     l->state = LINK_UP;
     l->links->old += !link_knows(l, PEER_KNOWS_FLAGS);
     l->retry_ms = 0;

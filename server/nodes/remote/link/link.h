@@ -89,6 +89,9 @@ struct link {
     uint8_t proof[PEER_GREETING_MAX]; /* the PROOF, which is the first encrypted frame */
     size_t proof_len;
     struct peer_clock clock;
+    /* For a link that is not in `links`, see link_connect_apart(). */
+    void (*hand_over)(void *arg, int fd, struct tls_channel *seal);
+    void *hand_over_arg;
     bool met;          /* the link was up once */
     uint16_t knows;    /* enum peer_knows, from the handshake and the last answer */
     struct out out;    /* frames to send, without those of the handshake */
@@ -208,6 +211,13 @@ struct links {
 uint64_t link_demands(const struct server *server);
 /* Returns true if a link with this handshake still meets the demands of link_demands(). */
 bool link_may_stay(const struct server *server, const struct handshake *handshake);
+
+/* Makes an authenticated connection for another purpose. `hand_over` gets its socket, and the link is down
+ * from then on. If it is down without that call, the attempt has failed. Call link_free_apart() in both
+ * cases, or to give up. */
+void link_connect_apart(struct link *link, struct links *links, const struct view_member *member,
+                        void (*hand_over)(void *arg, int fd, struct tls_channel *seal), void *arg);
+void link_free_apart(struct link *link);
 
 struct links *links_new(struct worker *worker);
 void links_free(struct links **links);

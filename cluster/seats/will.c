@@ -1,0 +1,129 @@
+/* will.c - this node has an heir: computes its will, and makes the will of a failed heir worthless
+ *
+ * HEIRS.md explains the protocol, and heirs.c is the other side. */
+#include "cluster/seats/leases_inside.h"
+
+/* ---- the will ----------------------------------------------------------- */
+
+/* Returns true if the taker of this granule still pulls the items that this node has given it. */
+static bool is_giver(const struct cluster *c, unsigned g)
+{
+    return c->given[g].boots > 0 && c->leases->yielded[g].lineage.number > 0;
+}
+
+static struct bequest bequest_of(const struct cluster *c, unsigned g)
+{
+    const struct leases *l = c->leases;
+    const struct tenure *t = &l->tenures[g];
+    struct bequest b = {0};
+
+    if (t->keeps && t->copied.number == 0) {
+        b.lineage = t->lineage;
+        b.items = t->items;
+        if (c->pull[g].boots > 0 && !l->heritage[g].pulls_estate && l->heritage[g].awaits_us == 0)
+            b.source = c->pull[g];
+    } else if (is_giver(c, g)) {
+        b.lineage = lineage_before_gift(&l->yielded[g].lineage);
+        b.items = l->yielded[g].items;
+        b.taker = c->given[g];
+    }
+    return b;
+}
+
+void cluster_will(const struct cluster *c, struct bequest *will)
+{
+    for (unsigned g = 0; g < granules_of(c); g++)
+        will[g] = heirs_exist(c) ? bequest_of(c, g) : (struct bequest){0};
+}
+
+void cluster_will_is_known(struct cluster *c)
+{
+    bool has_waited = false;
+
+    for (unsigned g = 0; heirs_exist(c) && g < granules_of(c); g++) {
+        has_waited |= will_holds_back(c, g);
+        c->leases->heritage[g].announced = c->leases->tenures[g].lineage;
+        c->leases->yielded[g].is_announced = true;
+    }
+    if (has_waited)
+        leases_now(c);
+}
+
+bool will_holds_back(const struct cluster *c, unsigned g)
+{
+    const struct tenure *t = &c->leases->tenures[g];
+
+    return heirs_exist(c) && t->keeps && !t->serving && t->copied.number == 0 &&
+           lineage_compare(&t->lineage, &c->leases->heritage[g].announced) != 0;
+}
+
+bool cluster_is_recovering(const struct cluster *c)
+{
+    for (unsigned g = 0; heirs_exist(c) && g < granules_of(c); g++) {
+        const struct leases *l = c->leases;
+        const struct heritage *h = &l->heritage[g];
+
+        if (h->legacy != LEGACY_NONE || h->awaits_us != 0 || h->lost_taker_us != 0 ||
+            l->tenures[g].copied.number > 0 || (c->pull[g].boots > 0 && h->pulls_estate) ||
+            (c->given[g].boots > 0 && !node_id_equals(&c->given[g].id, &l->yielded[g].to)))
+            return true;
+    }
+    return false;
+}
+
+/* ---- strikes ------------------------------------------------------------ */
+
+/* If the whole cluster stops, each voter saves the last lineage that it has granted. A new one that only a
+ * minority gets could leave none on which a majority agrees. So a stopping node waits until its leases end.
+ */
+static bool may_rename(const struct cluster *c)
+{
+    const struct leases *l = c->leases;
+    uint32_t alive = 0;
+    unsigned g = 0;
+
+    for (unsigned s = 0; s < l->record.count; s++) {
+        const struct record *r = leases_who_has(c, s);
+
+        alive |= (uint32_t)(r != NULL && r->state == MEMBER_ALIVE) << s;
+    }
+    while (g < granules_of(c) && !l->tenures[g].serving)
+        g++;
+    return !c->draining || voters_are_enough(&l->terms.sets, alive) || g == granules_of(c);
+}
+
+void heirs_rename(struct cluster *c)
+{
+    struct leases *l = c->leases;
+
+    if (!l->must_rename || !may_rename(c))
+        return;
+    l->must_rename = false;
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        tenure_lapse(&l->terms, &l->tenures[g], cluster_now(c));
+        if (l->tenures[g].serving)
+            tenure_rename(&l->terms, &l->tenures[g]);
+        else if (l->tenures[g].keeps && l->tenures[g].copied.number == 0)
+            l->released[g] = tenure_release(&l->tenures[g]); /* never asks for the present lineage again */
+    }
+}
+
+void cluster_rename(struct cluster *c)
+{
+    if (!leases_kept(c))
+        return;
+    c->leases->must_rename = true;
+    heirs_rename(c);
+    leases_now(c);
+}
+
+bool cluster_is_renamed(const struct cluster *c)
+{
+    if (leases_kept(c) && c->leases->must_rename)
+        return false;
+    for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++) {
+        if (c->leases->tenures[g].serving && !leases_vouched(c, g))
+            return false;
+    }
+    return true;
+}

@@ -1,0 +1,28 @@
+/* will.h - what a node tells its heir about its granules, so that the heir can claim them (HEIRS.md) */
+#ifndef CORRAL_WILL_H
+#define CORRAL_WILL_H
+
+#include "cluster/holders/holders.h"
+#include "cluster/seats/seats.h"
+
+/* The part of a will that concerns one granule. In a holder, boots 0 means that there is none. */
+struct bequest {
+    struct lineage lineage; /* number 0: the node has nothing of this granule */
+    struct holder source;   /* still has some of the items */
+    struct holder taker;    /* has got the granule, and still pulls its items */
+    uint32_t items;         /* only at the holder: identifies the items, like in struct cluster_state */
+    bool has_items;         /* the items of the estate belong to this lineage */
+    /* The last two are only set at the heir, and are the same for all granules. */
+    bool is_second;   /* a former heir may still have the will, and goes first */
+    uint32_t strikes; /* how many heirs the node had struck out */
+};
+
+/* What an heir does with the part of an estate that belongs to one granule. */
+enum legacy {
+    LEGACY_NONE,
+    LEGACY_SERVED, /* it serves the granule in place of the dead node */
+    LEGACY_PULLED, /* the dead node had given it the granule, so the estate has the rest of the items */
+    LEGACY_OFFERED /* the dead node had given the granule to a third one, which pulls from the estate */
+};
+
+#endif

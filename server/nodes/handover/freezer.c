@@ -1,0 +1,223 @@
+#include "server/nodes/handover/freezer.h"
+
+#include <stdlib.h>
+
+#include "protocol/key_names.h"
+#include "server/base/lock.h"
+#include "server/journal/core/heir_records.h"
+#include "server/nodes/handover/handover_inside.h"
+#include "server/nodes/handover/hidden.h"
+#include "server/nodes/near/joined.h"
+#include "server/store/eviction/keep_watch.h"
+
+enum { STRIPES = 64 };
+
+struct freezer {
+    pthread_mutex_t stripes[STRIPES];
+    pthread_mutex_t confirming; /* taken before the others */
+    uint64_t last_drop;         /* the journal's group after the last confirmation */
+};
+
+struct freezer *freezer_new(void)
+{
+    struct freezer *f = calloc(1, sizeof *f);
+
+    if (f == NULL)
+        return NULL;
+    pthread_mutex_init(&f->confirming, NULL);
+    for (unsigned i = 0; i < STRIPES; i++)
+        pthread_mutex_init(&f->stripes[i], NULL);
+    return f;
+}
+
+void freezer_free(struct freezer **freezer)
+{
+    struct freezer *f = *freezer;
+
+    *freezer = NULL;
+    if (f == NULL)
+        return;
+    pthread_mutex_destroy(&f->confirming);
+    for (unsigned i = 0; i < STRIPES; i++)
+        pthread_mutex_destroy(&f->stripes[i]);
+    free(f);
+}
+
+pthread_mutex_t *freezer_lock(const struct server *server, const struct key *key)
+{
+    return &server->handover->freezer->stripes[key->hash % STRIPES];
+}
+
+bool freezer_has(struct server *server, const struct key *key, enum peer_kind kind)
+{
+    struct note note;
+
+    return notes_get(server->notes, NOTE_FROZEN, key, &note) && note.party == kind;
+}
+
+struct key freezer_key(const struct server *server, const struct key *key)
+{
+    uint8_t db = hidden_find(server, HIDDEN_FREEZER, key->db, true);
+
+    return store_key_in(server->store, db != 0 ? db : DATABASE_OF_NOTHING, key_slice(key));
+}
+
+/* Removes the item and its notes. If `carried` is not NULL, it gets the item, and the result says whether
+ * there was one. */
+static bool take_out(struct server *server, struct store_local *local, const struct key *key,
+                     struct carried *carried)
+{
+    struct key frozen = freezer_key(server, key);
+    struct store_edit e;
+    bool found;
+
+    store_edit_begin(server->store, local, &frozen, clock_items(), &e);
+    found = carried != NULL && parcel_carry(&e, (span){0}, carried);
+    store_edit_drop_moved(&e);
+    store_edit_end(&e);
+    (void)notes_set(server->notes, NOTE_FROZEN, key, NULL);
+    (void)notes_set(server->notes, NOTE_SHIPPED, key, NULL);
+    return found;
+}
+
+/* If memory is short, the item is only in the answer, like those that are not kept. */
+static void put(struct server *server, struct store_local *local, const struct key *key,
+                const struct parcel *parcel, enum peer_kind kind, uint64_t group)
+{
+    struct note note = {.party = kind, .number = group, .local = (uint64_t)clock_ticks_ms()};
+    uint8_t db = hidden_create(server, HIDDEN_FREEZER, key->db, true);
+
+    if (notes_get(server->notes, NOTE_FROZEN, key, NULL))
+        (void)take_out(server, local, key, NULL);
+    if (notes_set(server->notes, NOTE_FROZEN, key, &note) && parcel != NULL && db != 0)
+        (void)parcel_put_down(server->store, local, parcel, db);
+}
+
+void freezer_take(struct server *server, struct store_edit *e, enum peer_kind kind)
+{
+    struct store_local *local = e->local;
+    struct key key = e->key;
+    struct carried carried;
+    bool found = parcel_carry(e, (span){0}, &carried);
+    uint64_t group = journal_last(server->journal);
+
+    journal_drop_here_only(e);
+    put(server, local, &key, found ? &carried.parcel : NULL, kind, group);
+    if (found)
+        parcel_release(&carried);
+}
+
+void freezer_put(struct server *server, struct store_local *local, const struct key *key,
+                 const struct parcel *parcel, enum peer_kind kind)
+{
+    put(server, local, key, parcel, kind, 0); /* no heir has it */
+}
+
+void freezer_ships(struct server *server, const struct key *key, uint64_t process, uint64_t move)
+{
+    (void)notes_set(server->notes, NOTE_SHIPPED, key, &(struct note){.party = process, .number = move});
+}
+
+void freezer_thaw(struct server *server, struct store_local *local, const struct key *key)
+{
+    struct carried carried;
+
+    if (!take_out(server, local, key, &carried))
+        return;
+    (void)parcel_put_down(server->store, local, &carried.parcel, key->db);
+    parcel_release(&carried);
+}
+
+void freezer_drop(struct server *server, struct store_local *local, const struct key *key)
+{
+    struct store_edit e;
+    struct note note;
+
+    if (!notes_get(server->notes, NOTE_FROZEN, key, &note))
+        return;
+    (void)take_out(server, local, key, NULL);
+    if (note.party == PEER_BACK)
+        (void)notes_record(server, local, NOTE_GUEST, key, NULL, false);
+    store_edit_begin(server->store, local, key, clock_items(), &e);
+    journal_drop_there(server->journal, &e);
+    store_edit_end(&e);
+    journal_end_notes(server->journal, local);
+}
+
+void freezer_make_way(struct server *server, struct store_local *local, const struct key *key)
+{
+    if (notes_count(server->notes, NOTE_FROZEN) == 0)
+        return;
+    LOCKED(freezer_lock(server, key));
+    freezer_drop(server, local, key);
+}
+
+/* ---- confirmations ---- */
+
+struct confirmation {
+    uint64_t process, floor;
+};
+
+static bool is_finished(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const struct confirmation *c = arg;
+
+    (void)db;
+    (void)name;
+    return note->party == c->process && note->number < c->floor;
+}
+
+/* An item in doubt stays until some node asks for it again. The home of a key has to cause that. */
+static void confirm(struct worker *w, const struct key *key, struct confirmation *c, uint64_t doubt)
+{
+    struct server *server = w->server;
+    LOCKED(freezer_lock(server, key));
+    struct note note;
+
+    if (!notes_get(server->notes, NOTE_SHIPPED, key, &note) || !is_finished(c, 0, key_slice(key), &note))
+        return;
+    (void)notes_set(server->notes, NOTE_SHIPPED, key, NULL);
+    if (note.number > doubt)
+        freezer_drop(server, w->exec.local, key);
+    else if (freezer_has(server, key, PEER_JOIN))
+        joined_want_back(server->joined, key->db, key_slice(key));
+}
+
+void freezer_confirm(struct worker *w, uint64_t process, uint64_t floor, uint64_t doubt)
+{
+    struct freezer *f = w->server->handover->freezer;
+    struct keep_notes *seen = store_keep_notes(w->exec.local);
+    struct confirmation c = {process, floor};
+    struct out names = {0};
+    struct slice name;
+    uint8_t db;
+    LOCKED(&f->confirming);
+    size_t count = notes_select(w->server->notes, NOTE_SHIPPED, is_finished, &c, SIZE_MAX, &names);
+
+    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
+        struct key key = store_key_in(w->server->store, db, name);
+
+        confirm(w, &key, &c, doubt);
+    }
+    out_free(&names);
+    if (count > 0)
+        f->last_drop = journal_last(w->server->journal);
+    if (f->last_drop > seen->seen && f->last_drop > journal_settled(w->server->journal))
+        seen->seen = f->last_drop;
+}
+
+static bool is_older(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    (void)db;
+    (void)name;
+    return note->number < *(const uint64_t *)arg;
+}
+
+bool freezer_has_older(struct server *server, uint64_t group)
+{
+    struct out names = {0};
+    size_t count = notes_select(server->notes, NOTE_FROZEN, is_older, &group, 1, &names);
+
+    out_free(&names);
+    return count > 0;
+}

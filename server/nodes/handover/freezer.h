@@ -1,0 +1,52 @@
+/* freezer.h - keeps the kept items that this node has sent away, until the other node has confirmed them.
+ *
+ * If the other node crashes before its heir has such an item, this is the only one left (cluster/HEIRS.md).
+ *
+ * Rules:
+ * 1. A frozen item is in a hidden database, and has a NOTE_FROZEN. The note may also stand for a missing key.
+ * 2. This node's heir keeps its copy until the item leaves the freezer.
+ * 3. Before a key arrives here again, its frozen item is dropped.
+ *
+ * Call these functions inside the gate, and with the lock of the key, except for the last three. */
+#ifndef CORRAL_FREEZER_H
+#define CORRAL_FREEZER_H
+
+#include "protocol/peer.h"
+#include "server/nodes/handover/parcel.h"
+#include "server/nodes/near/notes.h"
+
+struct freezer;
+
+/* Returns NULL if memory is short. */
+struct freezer *freezer_new(void);
+void freezer_free(struct freezer **freezer);
+
+/* Returns the lock of a key. It is taken before the locks of shards, and after that of a pull. */
+pthread_mutex_t *freezer_lock(const struct server *server, const struct key *key);
+
+/* Returns true if the key was frozen for a move of this kind. */
+bool freezer_has(struct server *server, const struct key *key, enum peer_kind kind);
+/* Returns the key under which the store has its frozen item. */
+struct key freezer_key(const struct server *server, const struct key *key);
+
+/* Moves the item of an open edit into the freezer, and ends the edit. There may be no item. */
+void freezer_take(struct server *server, struct store_edit *edit, enum peer_kind kind);
+/* Stores an item that comes from an estate. `parcel` is NULL if there is none. */
+void freezer_put(struct server *server, struct store_local *local, const struct key *key,
+                 const struct parcel *parcel, enum peer_kind kind);
+/* Notes that the item is in the answer to this move. */
+void freezer_ships(struct server *server, const struct key *key, uint64_t process, uint64_t move);
+/* Lets clients see the item again, because it has not arrived. */
+void freezer_thaw(struct server *server, struct store_local *local, const struct key *key);
+/* Drops the item, if there is one. For a guest, this also removes its note. */
+void freezer_drop(struct server *server, struct store_local *local, const struct key *key);
+
+/* The same without the lock, for a key that is about to arrive. */
+void freezer_make_way(struct server *server, struct store_local *local, const struct key *key);
+/* This process has finished all moves below `floor`, but those up to `doubt` may have failed. Drops the items
+ * of the others, and lets the worker's answer wait until that is settled. */
+void freezer_confirm(struct worker *w, uint64_t process, uint64_t floor, uint64_t doubt);
+/* Returns true if some item was frozen before this group of the journal. */
+bool freezer_has_older(struct server *server, uint64_t group);
+
+#endif

@@ -1,0 +1,43 @@
+/* hidden.h - the databases that no client can select, and who uses them.
+ *
+ * An *owner* is the freezer or an estate. For each database of the clients, it may have one hidden database
+ * for kept items, and one for others. Any thread may call these functions, but only one at a time creates or
+ * releases the databases of an estate. */
+#ifndef CORRAL_HIDDEN_H
+#define CORRAL_HIDDEN_H
+
+#include "server/client/state.h"
+#include "cluster/placement.h"
+
+enum {
+    HIDDEN_NOBODY,
+    HIDDEN_FREEZER,
+    HIDDEN_FIRST_ESTATE,
+    HIDDEN_ESTATES = 16,
+    HIDDEN_OWNERS = HIDDEN_FIRST_ESTATE + HIDDEN_ESTATES
+};
+
+struct hidden {
+    pthread_mutex_t lock;
+    _Atomic uint8_t databases[HIDDEN_OWNERS][2][STORE_DATABASES_MAX]; /* by `is_kept`; 0: none */
+    _Atomic uint8_t owners[STORE_DATABASES_MAX], clients[STORE_DATABASES_MAX];
+    /* For each granule: the estate from which its taker pulls the items. */
+    _Atomic uint8_t offered[GRANULES_MAX];
+};
+
+struct hidden *hidden_of(const struct server *server);
+
+/* These return the hidden database for the client's database `db`, or 0 if there is none. */
+uint8_t hidden_find(const struct server *server, unsigned owner, unsigned db, bool is_kept);
+uint8_t hidden_create(struct server *server, unsigned owner, unsigned db, bool is_kept);
+
+/* `db` may be STORE_ALL_DATABASES. */
+void hidden_flush(struct server *server, unsigned owner, unsigned db);
+/* Returns false if too many groups were dropped lately. It may be called again then. */
+bool hidden_drop(struct server *server, unsigned owner, const struct group_drop *drop);
+/* Empties the databases of an owner, and lets others use them. */
+void hidden_release(struct server *server, unsigned owner);
+/* Returns how many items all estates have in their databases of this kind. */
+uint64_t hidden_count(struct server *server, bool is_kept);
+
+#endif

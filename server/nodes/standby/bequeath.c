@@ -1,0 +1,224 @@
+/* bequeath.c - keeps this node's will and its notes in step with its routes. The control thread does most of
+ * this. A will is queued behind all earlier changes and before all later ones, so it must be queued before
+ * the routes that need it are published. */
+#include <string.h>
+
+#include "cluster/slot.h"
+#include "server/base/lock.h"
+#include "server/journal/core/heir_records.h"
+#include "server/nodes/control/routes.h"
+#include "server/nodes/near/joined.h"
+#include "server/nodes/near/notes.h"
+#include "server/nodes/standby/estates.h"
+#include "server/nodes/standby/standby_inside.h"
+#include "protocol/key_names.h"
+#include "server/nodes/handover/freezer.h"
+
+static const struct holder nobody;
+
+/* ---- the will ---- */
+
+/* If a source was removed, this node is about to serve keys without asking it. Not all of their changes have
+ * records, so all replies wait until the heir knows. The caller holds the lock. */
+static void tell_heirs(struct server *server, bool has_lost_source)
+{
+    struct standby *s = server->standby;
+
+    for (struct feed *f = s->feeds; f < s->feeds + FEEDS; f++) {
+        if (f->state != FEED_TOLD)
+            continue;
+        feed_collect(f);
+        feed_tell(f, &s->will, s->version, f == s->successor);
+    }
+    if (has_lost_source)
+        journal_fence(server->journal);
+    s->has_news = true;
+    worker_wake(server->workers[0]);
+}
+
+static bool is_same(const struct bequest *a, const struct bequest *b)
+{
+    return lineage_compare(&a->lineage, &b->lineage) == 0 && a->has_items == b->has_items &&
+           holder_equals(&a->source, &b->source) && holder_equals(&a->taker, &b->taker);
+}
+
+static void revise(struct server *server, const struct will_news *news)
+{
+    struct standby *s = server->standby;
+    uint64_t host = joined_host(server->joined).own, next = s->version + 1;
+    bool differs = host != s->will.host, has_lost_source = false;
+
+    s->will.host = host;
+    for (unsigned g = 0; g < news->granules; g++) {
+        struct bequest b = news->will[g], *was = &s->will.granules[g];
+
+        b.has_items = b.lineage.number > 0 && b.items == s->opened[g];
+        if (s->is_spoilt[g])
+            b.source = nobody;
+        if (is_same(&b, was))
+            continue;
+        differs = true;
+        has_lost_source |= was->source.boots > 0 && !holder_equals(&was->source, &b.source);
+        if (b.taker.boots > 0 && was->taker.boots == 0)
+            s->yielded = next;
+        if (was->has_items && b.has_items && !lineage_continues(&was->lineage, &b.lineage))
+            s->renamed = next;
+        *was = b;
+    }
+    if (differs) {
+        s->version = next;
+        tell_heirs(server, has_lost_source);
+    }
+}
+
+bool standby_bequeath(struct server *server, const struct will_news *news)
+{
+    struct standby *s = server->standby;
+    LOCKED(&s->lock);
+    bool is_known = s->strike == STRIKE_NONE;
+
+    revise(server, news);
+    s->will_counts = news->counts;
+    s->is_recovering = news->is_recovering;
+    guarantee_update(server);
+    for (const struct feed *f = s->feeds; f < s->feeds + FEEDS; f++)
+        is_known &= f->state == FEED_UNUSED || !f->was_told || f->will_confirmed == s->version;
+    return is_known;
+}
+
+void standby_spoils_source(struct server *server, unsigned granule)
+{
+    struct standby *s = server->standby;
+    bool differs = false;
+
+    if (s == NULL)
+        return;
+    LOCKED(&s->lock);
+    for (unsigned g = 0; g < GRANULES_MAX; g++) {
+        if (!s->has_source[g] || s->is_spoilt[g] || (g != granule && granule != GRANULES_MAX))
+            continue;
+        s->is_spoilt[g] = true;
+        s->spoilt++;
+        differs |= s->will.granules[g].source.boots > 0;
+        s->will.granules[g].source = nobody;
+    }
+    if (differs) {
+        s->version++;
+        tell_heirs(server, true);
+    }
+    guarantee_update(server);
+}
+
+/* ---- new routes ---- */
+
+struct change {
+    struct server *server;
+    const struct routes *next;
+    bool is_new[GRANULES_MAX]; /* the granule has got a source, or has none any more */
+};
+
+static bool is_of_other_pull(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const struct change *c = arg;
+    unsigned g = routes_granule(c->next, slot_of_key(name));
+
+    (void)db;
+    (void)note;
+    return c->is_new[g] && c->next->source[g] != NOBODY;
+}
+
+/* The key belongs to items that another node has served since. Its frozen item is dropped when it arrives
+ * again, or when the node that has got it confirms. */
+static bool is_of_other_items(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const struct change *c = arg;
+
+    (void)db;
+    return note->local != c->next->items[routes_granule(c->next, slot_of_key(name))];
+}
+
+static void forget_away(struct change *c)
+{
+    struct server *server = c->server;
+    struct out names = {0};
+    struct slice name;
+    uint8_t db;
+
+    if (notes_select(server->notes, NOTE_AWAY, is_of_other_items, c, SIZE_MAX, &names) == 0)
+        return;
+    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
+        struct key key = store_key_in(server->store, db, name);
+        LOCKED(freezer_lock(server, &key));
+
+        joined_stays(server->joined, db, name);
+        if (freezer_has(server, &key, PEER_JOIN))
+            freezer_drop(server, server->standby->local, &key);
+    }
+    out_free(&names);
+    notes_remove_some(server, server->standby->local, NOTE_AWAY, is_of_other_items, c);
+}
+
+static void follow_sources(struct change *c)
+{
+    struct standby *s = c->server->standby;
+    LOCKED(&s->lock);
+
+    for (unsigned g = 0; g < c->next->view->rules.granules; g++) {
+        c->is_new[g] = s->has_source[g] != (c->next->source[g] != NOBODY);
+        s->has_source[g] = c->next->source[g] != NOBODY;
+        if (!s->has_source[g] && s->is_spoilt[g]) {
+            s->is_spoilt[g] = false;
+            s->spoilt--;
+        }
+    }
+}
+
+void standby_before_routes(struct server *server, const struct routes *next)
+{
+    struct change c = {.server = server, .next = next};
+
+    if (server->standby == NULL)
+        return;
+    follow_sources(&c);
+    notes_remove_some(server, server->standby->local, NOTE_ARRIVED, is_of_other_pull, &c);
+    forget_away(&c);
+    joined_follow_host(server->joined, next->items[0], next->holders[0] == ROUTE_HERE);
+    legacy_take_notes(server, next);
+}
+
+void standby_opens(struct server *server, const struct routes *next)
+{
+    struct standby *s = server->standby;
+
+    if (s == NULL)
+        return;
+    LOCKED(&s->lock);
+    for (unsigned g = 0; g < next->view->rules.granules; g++) {
+        if (next->holders[g] == ROUTE_HERE)
+            s->opened[g] = next->items[g];
+    }
+}
+
+/* ---- for worker 0 ---- */
+
+/* The heir must first know that the source has gone. */
+static bool is_after_its_pull(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const struct change *c = arg;
+    unsigned g = routes_granule(c->next, slot_of_key(name));
+    const struct standby *s = c->server->standby;
+
+    (void)db;
+    (void)note;
+    return !s->has_source[g] && s->will.granules[g].source.boots == 0;
+}
+
+void bequeath_tick(struct worker *w)
+{
+    struct change c = {.server = w->server, .next = w->routes.routes};
+
+    if (notes_count(w->server->notes, NOTE_ARRIVED) == 0 || w->routes.routes->pulls)
+        return;
+    LOCKED(&w->server->standby->lock);
+    notes_remove_some(w->server, w->exec.local, NOTE_ARRIVED, is_after_its_pull, &c);
+}

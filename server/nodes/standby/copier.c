@@ -1,0 +1,375 @@
+/* copier.c - gives the heir copies of the keys that the option standby names, and that are not kept.
+ *
+ * Rules:
+ * 1. A copied item is marked. Its next change records only that the copy is deleted (store/copied.h).
+ * 2. New items are copied in each tick, and changed ones after a second, because they may change again.
+ * 3. A search through all items finds the rest, and counts the copies. It takes 2 % of the time at most.
+ * 4. A mark does not say who has the copy. So the first search for an heir copies marked items, too, and so
+ *    does a later one if the heir has had no room for some.
+ *
+ * Only worker 0 uses this, except where a comment says otherwise. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/slot.h"
+#include "protocol/key_names.h"
+#include "server/base/gate.h"
+#include "server/base/glob.h"
+#include "server/base/lock.h"
+#include "server/journal/core/heir_records.h"
+#include "server/nodes/control/routes.h"
+#include "server/nodes/handover/hidden.h"
+#include "server/nodes/near/joined.h"
+#include "server/nodes/standby/standby_inside.h"
+#include "server/options/keep_words.h"
+
+enum {
+    LOOK = 256,        /* items that one step visits */
+    LOOK_PAUSE_MS = 4, /* after a search, for each of its steps */
+    SEARCH_MS = 1000,
+    SHORT_MS = 4000, /* an item that lives no longer is not worth a copy */
+    CHANGED_MS = 1000,
+    CHANGED_BYTES = 64 * 1024,
+    LACKING_MS = 4000, /* until lacking copies are made again. It doubles with each vain attempt */
+    LACKING_DOUBLINGS = 7,
+    BACKLOG_BYTES = 256 * 1024, /* so that replies do not wait behind copies */
+};
+
+/* How many items should have a copy, and how many have one. */
+struct tally {
+    uint64_t all, copies;
+};
+
+struct copier {
+    pthread_mutex_t lock; /* for the fields up to `group`; no other lock is taken while it is held */
+    struct out changed;   /* the names of items whose copies were deleted */
+    int64_t changed_ms;   /* when the first of them was noted */
+    struct tally tally;
+    bool is_counted;   /* `tally` is about the present heir */
+    uint64_t stored;   /* items_total of the store when all new items had been copied */
+    uint64_t forgiven; /* of the heir's lacking copies, so many were made again */
+    uint64_t group;    /* the journal's group of the last copy */
+
+    uint64_t session, term; /* of the heir, and of this node's leases */
+    bool may_copy, has_new;
+    struct store_place *newest;
+    struct out due; /* changed items that are being copied again; `sent` bytes are done */
+    bool searches, copies_all;
+    uint64_t cursor, steps, lacked;
+    struct tally found;
+    int64_t search_ms, retry_ms;
+    unsigned retries;
+    int64_t allowed_bytes, refilled_ms; /* half of cluster-handover-rate */
+};
+
+/* Any thread calls it, while a shard and the journal are locked. If there is no room for the name, the next
+ * search finds the item. */
+static void on_changed(void *arg, const struct key *key)
+{
+    struct copier *c = arg;
+    LOCKED(&c->lock);
+
+    if (c->changed.len + KEY_NAME_HEAD + key->len > CHANGED_BYTES)
+        return;
+    if (c->changed.len == 0)
+        c->changed_ms = clock_ticks_ms();
+    out_commit(&c->changed,
+               key_name_put(out_room(&c->changed, KEY_NAME_HEAD + key->len), key->db, key_slice(key)));
+}
+
+bool copier_init(struct server *server)
+{
+    struct slice words = slice_of(server->options.standby), word;
+    struct copier *c;
+    bool has_others = false;
+
+    while (keep_word_next(&words, &word))
+        has_others |= !slice_equals(word, slice_of("kept"));
+    if (!has_others)
+        return true;
+    if ((c = server->standby->copier = calloc(1, sizeof *c)) == NULL)
+        return false;
+    pthread_mutex_init(&c->lock, NULL);
+    return (c->newest = calloc(store_places(server->store), sizeof *c->newest)) != NULL &&
+           journal_watch_copies(server->journal, on_changed, c);
+}
+
+void copier_free(struct copier **copier)
+{
+    struct copier *c = *copier;
+
+    *copier = NULL;
+    if (c == NULL)
+        return;
+    pthread_mutex_destroy(&c->lock);
+    out_free(&c->changed);
+    out_free(&c->due);
+    free(c->newest);
+    free(c);
+}
+
+/* ---- one step ---- */
+
+struct step {
+    struct worker *worker;
+    bool copies_all;
+    struct out names;
+    struct tally tally;
+};
+
+static bool is_named(const struct server *server, struct slice name)
+{
+    struct slice words = slice_of(server->options.standby), word;
+    bool named = false;
+
+    while (!named && keep_word_next(&words, &word))
+        named = slice_equals(word, slice_of("yes")) ||
+                (!slice_equals(word, slice_of("kept")) && glob_matches(word, name));
+    return named;
+}
+
+static bool is_worth_a_copy(const struct worker *w, uint8_t state, instant expires)
+{
+    return (state & ~(unsigned)(ITEM_FILTER | ITEM_COLLECTION)) == 0 &&
+           (expires.ms == 0 || expires.ms - w->now.ms >= SHORT_MS);
+}
+
+static bool is_own(const struct worker *w, uint8_t db, struct slice name)
+{
+    return !server_db_is_hidden(w->server, db) && !store_keeps(w->server->store, db, name) &&
+           routes_holder(w->routes.routes, slot_of_key(name)) == ROUTE_HERE;
+}
+
+static void choose(void *arg, const struct scan_item *item)
+{
+    struct step *s = arg;
+
+    if (!is_worth_a_copy(s->worker, item->state, item->expires) || !is_own(s->worker, item->db, item->key) ||
+        !is_named(s->worker->server, item->key))
+        return;
+    s->tally.all++;
+    if (item->copied && !s->copies_all)
+        s->tally.copies++;
+    else
+        out_commit(&s->names,
+                   key_name_put(out_room(&s->names, KEY_NAME_HEAD + item->key.len), item->db, item->key));
+}
+
+static bool copy(struct worker *w, uint8_t db, struct slice name, bool even_if_marked)
+{
+    struct key key = store_key_in(w->server->store, db, name);
+    struct store_edit e;
+    bool copied;
+
+    store_edit_begin(w->server->store, w->exec.local, &key, w->now, &e);
+    copied = e.found && is_worth_a_copy(w, e.state, e.expires) && e.herd.token == 0 &&
+             (even_if_marked || !store_edit_is_copied(&e)) && journal_copy(w->server->journal, &e);
+    if (copied)
+        w->server->standby->copier->allowed_bytes -= (int64_t)(name.len + e.stored.len);
+    store_edit_end(&e);
+    return copied;
+}
+
+static void copy_chosen(struct step *s)
+{
+    struct slice name;
+    uint8_t db;
+
+    for (struct slice list = {s->names.data, out_pending(&s->names)}; key_name_cut(&list, &db, &name);)
+        s->tally.copies += copy(s->worker, db, name, true);
+    out_free(&s->names);
+}
+
+static uint64_t items_total(struct server *server)
+{
+    struct store_stats stats;
+
+    store_stats(server->store, &stats);
+    return stats.items_total;
+}
+
+static void copy_new(struct worker *w, struct copier *c)
+{
+    struct step s = {.worker = w};
+    uint64_t stored = items_total(w->server);
+
+    c->has_new = store_scan_new(w->server->store, c->newest, LOOK, w->now, choose, &s);
+    copy_chosen(&s);
+    LOCKED(&c->lock);
+    c->tally.all += s.tally.all;
+    c->tally.copies += s.tally.copies;
+    c->stored = c->has_new ? c->stored : stored;
+}
+
+static void copy_changed(struct worker *w, struct copier *c)
+{
+    struct slice list = {c->due.data + c->due.sent, out_pending(&c->due)}, name;
+    uint8_t db;
+
+    for (unsigned i = 0; i < LOOK && key_name_cut(&list, &db, &name); i++) {
+        if (is_own(w, db, name))
+            (void)copy(w, db, name, false);
+    }
+    c->due.sent = c->due.len - list.len;
+}
+
+static void search(struct worker *w, struct copier *c)
+{
+    struct step s = {.worker = w, .copies_all = c->copies_all};
+    int64_t pause_ms = (int64_t)++c->steps * LOOK_PAUSE_MS;
+
+    c->cursor = store_scan(w->server->store, STORE_ALL_DATABASES, c->cursor, LOOK, w->now, choose, &s);
+    copy_chosen(&s);
+    c->found.all += s.tally.all;
+    c->found.copies += s.tally.copies;
+    if (c->cursor != 0)
+        return;
+    c->search_ms = w->ticks_ms + (pause_ms > SEARCH_MS ? pause_ms : SEARCH_MS);
+    LOCKED(&c->lock);
+    c->tally = c->found;
+    c->is_counted = true;
+    c->forgiven = c->copies_all ? c->lacked : c->forgiven;
+    c->searches = c->copies_all = false;
+}
+
+bool copier_turn(struct worker *w)
+{
+    struct copier *c = w->server->standby->copier;
+
+    if (c == NULL || !c->may_copy || !(c->has_new || c->searches || out_pending(&c->due) > 0) ||
+        c->allowed_bytes <= 0 || journal_backlog(w->server->journal) > BACKLOG_BYTES)
+        return false;
+    (void)gate_enter(w->server->gate, w->index);
+    routes_enter(w->server, &w->routes);
+    if (c->has_new)
+        copy_new(w, c);
+    if (out_pending(&c->due) > 0)
+        copy_changed(w, c);
+    if (c->searches)
+        search(w, c);
+    routes_leave(&w->routes);
+    gate_leave(w->server->gate, w->index);
+    LOCKED(&c->lock);
+    c->group = journal_last(w->server->journal);
+    return true;
+}
+
+/* ---- regularly ---- */
+
+static void begin_search(struct copier *c, bool copies_all, uint64_t lacks)
+{
+    c->searches = true;
+    c->copies_all = copies_all;
+    c->lacked = lacks;
+    c->cursor = c->steps = 0;
+    c->found = (struct tally){0};
+}
+
+static void plan_search(const struct worker *w, struct copier *c, const struct feed *heir)
+{
+    uint64_t term = serving_term(&w->server->serving);
+    bool lacks = heir->lacks > c->forgiven;
+
+    if (heir->session != c->session || term != c->term) { /* a search skips granules without a lease */
+        c->session = heir->session;
+        c->term = term;
+        c->is_counted = false;
+        c->forgiven = c->retries = 0;
+        begin_search(c, true, heir->lacks);
+    } else if (!lacks) {
+        c->retry_ms = w->ticks_ms + LACKING_MS;
+        c->retries = 0;
+    } else if (!c->searches && w->ticks_ms >= c->retry_ms) {
+        c->retries += c->retries < LACKING_DOUBLINGS;
+        c->retry_ms = w->ticks_ms + ((int64_t)LACKING_MS << c->retries);
+        begin_search(c, true, heir->lacks);
+    }
+    if (!c->searches && w->ticks_ms >= c->search_ms)
+        begin_search(c, false, heir->lacks);
+}
+
+void copier_tick(struct worker *w)
+{
+    struct standby *s = w->server->standby;
+    struct copier *c = s->copier;
+    int64_t per_ms = (int64_t)(option_live(w->exec.options, cluster_handover_rate) / 2000);
+    const struct feed *heir;
+
+    if (c == NULL)
+        return;
+    c->allowed_bytes = (c->allowed_bytes < 0 ? c->allowed_bytes : 0) +
+                       per_ms * (w->ticks_ms - c->refilled_ms < 1000 ? w->ticks_ms - c->refilled_ms : 1000);
+    c->refilled_ms = w->ticks_ms;
+    LOCKED(&s->lock);
+    heir = s->successor == NULL ? succession_heir(s) : NULL;
+    c->may_copy = heir != NULL && !heir->is_full;
+    c->has_new = true;
+    pthread_mutex_lock(&c->lock);
+    if (heir != NULL)
+        plan_search(w, c, heir);
+    if (out_pending(&c->due) == 0 &&
+        (c->changed.len > CHANGED_BYTES / 2 || w->ticks_ms - c->changed_ms >= CHANGED_MS)) {
+        out_free(&c->due);
+        c->due = c->changed;
+        c->changed = (struct out){0};
+    }
+    pthread_mutex_unlock(&c->lock);
+}
+
+/* ---- figures, for any thread ---- */
+
+uint64_t copier_copies(const struct server *server)
+{
+    struct copier *c = server->standby->copier;
+
+    if (c == NULL)
+        return 0;
+    LOCKED(&c->lock);
+    return c->tally.copies;
+}
+
+/* Returns the part of the granules whose items can have a replica. The keys of a dead node exist only once
+ * until an heir serves them, and those at a source have no copy. */
+static double covered_part(const struct routes *r)
+{
+    unsigned granules = r->view->rules.granules, served = 0, held = 0, pulled = 0;
+
+    for (unsigned g = 0; g < granules; g++) {
+        served += r->holders[g] != ROUTE_NOBODY;
+        held += r->holders[g] == ROUTE_HERE;
+        pulled += r->holders[g] == ROUTE_HERE && r->source[g] == NOBODY;
+    }
+    return held > 0 ? (double)pulled / held * served / granules : 0;
+}
+
+/* Adds the items that are not kept. Returns false if they have not been counted for this heir. */
+static bool add_copies(struct server *server, const struct feed *heir, uint64_t stored, struct tally *sum)
+{
+    struct copier *c = server->standby->copier;
+    LOCKED(&c->lock);
+    uint64_t lacks = heir->lacks > c->forgiven ? heir->lacks - c->forgiven : 0;
+
+    sum->all += c->tally.all + (stored > c->stored ? stored - c->stored : 0) +
+                (journal_settled(server->journal) < c->group);
+    sum->copies += c->tally.copies > lacks ? c->tally.copies - lacks : 0;
+    return c->is_counted && c->session == heir->session;
+}
+
+unsigned standby_percent(struct server *server, const struct routes *routes)
+{
+    struct standby *s = server->standby;
+    uint64_t hidden = hidden_count(server, true);
+    const struct feed *heir;
+    struct store_stats stats;
+    struct tally sum;
+    double percent;
+
+    store_stats(server->store, &stats);
+    sum.all = sum.copies = stats.kept > hidden ? stats.kept - hidden : 0;
+    LOCKED(&s->lock);
+    if ((heir = succession_heir(s)) == NULL ||
+        (s->copier != NULL && !add_copies(server, heir, stats.items_total, &sum)))
+        return 0;
+    percent = covered_part(routes) * (sum.all == 0 ? 100 : (double)sum.copies * 100 / (double)sum.all);
+    return percent > 99 && s->gap == GAP_RECOVERING ? 99 : (unsigned)percent;
+}

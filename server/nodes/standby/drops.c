@@ -1,0 +1,166 @@
+/* drops.c - lets FLUSHALL and INVALIDATE reach the estates and the frozen items.
+ *
+ * All nodes execute these commands, each at its own time. An open estate must not follow this node, because
+ * its holder may have written the key again since. It gets the drop through the journal. But the holder may
+ * be dead, or may have struck this heir out. So this node remembers its own drop as *doubtful*, and applies
+ * it if it closes the estate while it is in doubt. */
+#include <stdlib.h>
+#include <string.h>
+
+#include <utlist.h>
+#include <xxhash.h>
+
+#include "server/base/lock.h"
+#include "server/client/changes.h"
+#include "server/nodes/standby/estates.h"
+#include "server/nodes/standby/standby_inside.h"
+
+enum {
+    SAME_MS = 5000, /* two nodes execute the same command within this time */
+    DOUBTFUL_BYTES = 1 << 20,
+};
+
+struct doubtful_drop {
+    struct doubtful_drop *next, *prev;
+    uint64_t hash;
+    int64_t ms; /* on the clock of items */
+    size_t bytes;
+    unsigned db;
+    struct group_drop drop; /* no names: a flush */
+    struct slice names[];
+};
+
+static uint64_t hash_of(unsigned db, const struct group_drop *drop)
+{
+    uint64_t hash = db + 1 + (drop != NULL ? (drop->kind + UINT64_C(1)) << 32 : 0);
+
+    for (unsigned i = 0; drop != NULL && i < drop->len; i++)
+        hash = XXH3_64bits_withSeed(drop->names[i].data, drop->names[i].len, hash);
+    return hash;
+}
+
+/* If the store cannot note more groups, the whole database goes, because a miss is better than an old value.
+ */
+static void apply(struct server *server, unsigned owner, unsigned db, const struct group_drop *drop)
+{
+    if (drop == NULL || !hidden_drop(server, owner, drop))
+        hidden_flush(server, owner, db);
+}
+
+static void forget(struct estate *e, struct doubtful_drop *d)
+{
+    DL_DELETE(e->drops, d);
+    e->drops_bytes -= d->bytes;
+    free(d);
+}
+
+void drops_end(struct estate *e, bool applies)
+{
+    while (e->drops != NULL) {
+        if (applies)
+            apply(e->server, e->owner, e->drops->db, e->drops->drop.len > 0 ? &e->drops->drop : NULL);
+        forget(e, e->drops);
+    }
+}
+
+void drops_came(struct estate *e, unsigned db, const struct group_drop *drop)
+{
+    uint64_t hash = hash_of(db, drop);
+    struct doubtful_drop *d;
+
+    DL_SEARCH_SCALAR(e->drops, d, hash, hash);
+    if (d != NULL)
+        forget(e, d);
+    else
+        e->recent[e->recent_next++ % RECENT_DROPS] = (struct recent_drop){hash, clock_items().ms};
+}
+
+static bool has_given_granules(const struct estate *e)
+{
+    unsigned g = 0;
+
+    while (e->will != NULL && g < GRANULES_MAX && e->will->granules[g].taker.boots == 0)
+        g++;
+    return e->will != NULL && g < GRANULES_MAX;
+}
+
+/* If the holder dies before it has executed the command, all nodes are asked again. But a node of an older
+ * version does not do that. And the holder may execute it and then strike this heir out, which has no effect
+ * on granules that it has given away. */
+void drops_heard(struct estate *e, int64_t sent_ms)
+{
+    int64_t margin_ms =
+        e->drops != NULL && (e->server->standby->is_mixed || has_given_granules(e)) ? SAME_MS : 0;
+
+    while (e->drops != NULL && e->drops->ms + margin_ms < sent_ms)
+        forget(e, e->drops);
+}
+
+static bool has_come(struct estate *e, uint64_t hash, int64_t now_ms)
+{
+    for (struct recent_drop *r = e->recent; r < e->recent + RECENT_DROPS; r++) {
+        if (r->hash == hash && now_ms - r->ms < SAME_MS) {
+            r->hash = 0;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns false if there is no room. */
+static bool remember(struct estate *e, unsigned db, const struct group_drop *drop, uint64_t hash,
+                     int64_t now_ms)
+{
+    unsigned count = drop != NULL ? drop->len : 0;
+    size_t bytes = sizeof(struct doubtful_drop) + count * sizeof(struct slice);
+    struct doubtful_drop *d;
+    uint8_t *text;
+
+    for (unsigned i = 0; i < count; i++)
+        bytes += drop->names[i].len;
+    if ((e->drops != NULL && e->drops_bytes + bytes > DOUBTFUL_BYTES) || (d = malloc(bytes)) == NULL)
+        return false;
+    *d = (struct doubtful_drop){.hash = hash, .ms = now_ms, .bytes = bytes, .db = db};
+    if (drop != NULL)
+        d->drop = (struct group_drop){.kind = drop->kind, .db = drop->db, .names = d->names, .len = count};
+    text = (uint8_t *)&d->names[count];
+    for (unsigned i = 0; i < count; text += drop->names[i++].len)
+        d->names[i] =
+            (struct slice){memcpy(text, drop->names[i].data, drop->names[i].len), drop->names[i].len};
+    DL_APPEND(e->drops, d);
+    e->drops_bytes += bytes;
+    return true;
+}
+
+static void reach_all(struct server *server, unsigned db, const struct group_drop *drop)
+{
+    struct estates *all = server->standby->estates;
+    uint64_t hash = hash_of(db, drop);
+    int64_t now_ms = clock_items().ms;
+
+    apply(server, HIDDEN_FREEZER, db, drop);
+    LOCKED(&all->lock);
+    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
+        if (e->state == ESTATE_CLOSED) {
+            apply(server, e->owner, db, drop);
+        } else if (e->state == ESTATE_OPEN && !has_come(e, hash, now_ms) &&
+                   !remember(e, db, drop, hash, now_ms)) {
+            e->state = ESTATE_VOID;
+            e->end = FEED_DELETED;
+        }
+    }
+}
+
+void standby_flushed(struct server *server, int db)
+{
+    if (server->standby == NULL)
+        return;
+    standby_spoils_source(server, GRANULES_MAX); /* this node pulls nothing more of the database */
+    reach_all(server, db == CHANGES_ALL_DATABASES ? STORE_ALL_DATABASES : (unsigned)db, NULL);
+}
+
+void standby_dropped(struct server *server, const struct group_drop *drop)
+{
+    if (server->standby != NULL && drop->len > 0)
+        reach_all(server, drop->db, drop);
+}

@@ -1,0 +1,617 @@
+/* estates.c - the heir's thread: applies the feeds of other nodes to their estates, and frees these. */
+#include "server/nodes/standby/estates.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <utlist.h>
+
+#include "protocol/key_names.h"
+#include "server/base/lock.h"
+#include "server/command/databases.h"
+#include "server/net/conn.h"
+#include "server/nodes/control/control.h"
+#include "server/nodes/control/routes.h"
+#include "server/nodes/standby/standby_inside.h"
+#include "server/tls/channel.h"
+
+enum {
+    TICK_MS = 100,
+    MEASURE_MS = 1000,
+    CLAIM_LEASES = 6,       /* after a holder's death, its granules are claimed within this time */
+    UNCONNECTED_MS = 10000, /* a holder that lives has struck this heir out by then */
+    SILENT_MS = 120000,     /* the same if its end of the connection may have gone unnoticed */
+    RELIED_ON_MS = 1000,
+    DROP_TRIES = 300, /* of a millisecond each */
+    FULL_PART = 2,    /* while memory is short, at most one item in FULL_PART is a copy */
+};
+
+/* The connection of a holder. */
+struct inlet {
+    struct feed_wire wire; /* must be the first member */
+    struct inlet *next;
+    struct estates *estates;
+    struct estate *estate;
+    struct handshake handshake;
+    uint8_t question[PEER_FEED_BYTES];
+    int64_t read_ms; /* the holder's time in its last message */
+    int64_t refused_ms;
+};
+
+/* ---- room ---- */
+
+/* Replicas may use the memory of the cache, but leave some to keys that move here. */
+static uint64_t most_kept_bytes(const struct server *server, const struct store_stats *stats)
+{
+    uint64_t limit =
+        option_share(option_live(&server->options, keep_memory), server_memory_limit(&server->options));
+    uint64_t most = stats->capacity_bytes / 8 * 7;
+
+    return limit > most && limit < stats->capacity_bytes ? limit : most;
+}
+
+static bool has_room_for(struct server *server, uint64_t bytes)
+{
+    struct store_stats stats;
+
+    store_stats(server->store, &stats);
+    return bytes == 0 || stats.kept_bytes + bytes <= most_kept_bytes(server, &stats);
+}
+
+/* The caller holds the lock. */
+static void make_void(struct estate *e, enum feed_status why)
+{
+    if (e->state != ESTATE_OPEN)
+        return;
+    e->state = ESTATE_VOID;
+    e->end = why;
+}
+
+static bool has_kept_items(const struct estate *e)
+{
+    bool some = false;
+
+    for (int db = 0; db < e->server->options.databases && !some; db++)
+        some = hidden_find(e->server, e->owner, (unsigned)db, true) != 0;
+    return some;
+}
+
+/* The node's own keys go first, so this may give an estate up. */
+static void measure(struct estates *all, bool must_shed)
+{
+    struct server *server = all->server;
+    uint64_t hidden, kept = store_kept_bytes(server->store, &hidden);
+    struct estate *victim = NULL;
+    struct store_stats stats;
+
+    store_stats(server->store, &stats);
+    all->is_full = stats.value_bytes >= stats.capacity_bytes / 10 * 9 &&
+                   hidden_count(server, false) * FULL_PART > stats.items;
+    if (kept <= most_kept_bytes(server, &stats) && !(must_shed && hidden > stats.capacity_bytes / 64))
+        return;
+    LOCKED(&all->lock);
+    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
+        if (e->state == ESTATE_OPEN && has_kept_items(e) && (victim == NULL || e->will == NULL))
+            victim = e;
+    }
+    if (victim != NULL)
+        make_void(victim, FEED_NO_ROOM);
+}
+
+void standby_lacks_room(struct server *server)
+{
+    if (server->standby != NULL)
+        server->standby->estates->must_shed = true;
+}
+
+/* ---- what a replay needs ---- */
+
+static uint8_t on_database(void *arg, unsigned number, bool is_kept, bool creates)
+{
+    struct estate *e = arg;
+    uint8_t db = hidden_find(e->server, e->owner, number, is_kept);
+
+    if (db != 0 || !creates)
+        return db;
+    db = hidden_create(e->server, e->owner, number, is_kept);
+    if (is_kept && store_keep_version(e->server->store) == 0) {
+        LOCKED(&e->server->options_lock);
+
+        if (databases_keep(e->server) != NULL)
+            return 0;
+    }
+    return db;
+}
+
+static void on_flush(void *arg, unsigned number)
+{
+    struct estate *e = arg;
+
+    hidden_flush(e->server, e->owner, number);
+    LOCKED(&e->server->standby->estates->lock);
+    drops_came(e, number, NULL);
+}
+
+/* The workers make room for more groups when they have removed the items of earlier ones. */
+static bool on_drop(void *arg, const struct group_drop *drop)
+{
+    struct estate *e = arg;
+    unsigned tries = 0;
+
+    while (!hidden_drop(e->server, e->owner, drop)) {
+        if (++tries > DROP_TRIES)
+            return false;
+        usleep(1000);
+    }
+    LOCKED(&e->server->standby->estates->lock);
+    drops_came(e, drop->db, drop);
+    return true;
+}
+
+static bool on_note(void *arg, struct slice note)
+{
+    const struct estate *e = arg;
+
+    return notes_apply(e->notes, note);
+}
+
+/* ---- estates ---- */
+
+static void close_inlet(struct inlet *in)
+{
+    if (in->estate != NULL)
+        in->estate->inlet = NULL;
+    in->estate = NULL;
+    feed_wire_close(&in->wire);
+}
+
+static bool put_status(struct inlet *in, enum feed_status status)
+{
+    const struct estate *e = in->estate;
+    struct feed_message m = {
+        FEED_STATUS, e != NULL ? e->applied : 0, clock_items().ms, in->read_ms, {NULL, FEED_STATUS_BYTES}};
+    uint8_t *to;
+
+    feed_put_head(&in->wire.out, &m);
+    to = number_put(out_room(&in->wire.out, FEED_STATUS_BYTES), status, 1);
+    to = number_put(to, in->estates->is_full, 1);
+    out_commit(&in->wire.out, number_put(to, e != NULL ? replay_report(e->replay).copies_refused : 0, 8));
+    return feed_wire_send(&in->wire);
+}
+
+/* The connection stays until the holder closes it, so that this answer is not lost. */
+static void refuse(struct inlet *in, enum feed_status status)
+{
+    if (in->estate != NULL)
+        in->estate->inlet = NULL;
+    in->estate = NULL;
+    in->refused_ms = clock_ticks_ms();
+    if (!put_status(in, status))
+        close_inlet(in);
+}
+
+/* No other thread uses a void estate. */
+static void free_estate(struct estates *all, struct estate *e)
+{
+    if (e->inlet != NULL)
+        refuse(e->inlet, e->end);
+    hidden_release(all->server, e->owner);
+    replay_end(&e->replay);
+    notes_clear(e->notes);
+    LOCKED(&all->lock);
+    drops_end(e, false);
+    free(e->will);
+    e->will = NULL;
+    e->state = ESTATE_FREE;
+}
+
+static void free_void(struct estates *all)
+{
+    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
+        bool is_void;
+
+        pthread_mutex_lock(&all->lock);
+        is_void = e->state == ESTATE_VOID;
+        pthread_mutex_unlock(&all->lock);
+        if (is_void)
+            free_estate(all, e);
+    }
+}
+
+static struct estate *begin_estate(struct estates *all, const struct holder *holder, uint64_t session)
+{
+    LOCKED(&all->lock);
+    struct estate *e = all->all;
+    struct replay_estate calls = {on_database, on_flush, on_drop, on_note, NULL};
+
+    while (e < all->all + HIDDEN_ESTATES && e->state != ESTATE_FREE)
+        e++;
+    if (e == all->all + HIDDEN_ESTATES || (e->notes == NULL && (e->notes = notes_new()) == NULL))
+        return NULL;
+    calls.arg = e;
+    if ((e->replay = replay_begin_estate(all->server, all->local, &calls)) == NULL)
+        return NULL;
+    e->state = ESTATE_OPEN;
+    e->holder = *holder;
+    e->session = session;
+    e->applied = 0;
+    e->has_guests_to_adopt = false;
+    e->needed_ms = clock_ticks_ms();
+    memset(e->recent, 0, sizeof e->recent);
+    return e;
+}
+
+/* Returns the open estate of this session. A process that begins a new one has given up the others. */
+static struct estate *find_session(struct estates *all, const struct holder *holder, uint64_t session,
+                                   bool is_new)
+{
+    LOCKED(&all->lock);
+    struct estate *found = NULL;
+
+    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
+        if (e->state != ESTATE_OPEN || !holder_equals(&e->holder, holder))
+            continue;
+        if (e->session == session)
+            found = e;
+        else if (is_new)
+            make_void(e, FEED_OVER);
+    }
+    return found;
+}
+
+static void greet(struct estates *all, struct inlet *in)
+{
+    struct holder holder = {in->handshake.other, number_get(in->question + 8, 8)};
+    uint64_t session = number_get(in->question, 8);
+    bool is_new = in->question[24] != 0;
+    struct estate *e = find_session(all, &holder, session, is_new);
+
+    free_void(all);
+    if (e == NULL && (!is_new || server_is_stopping(all->server))) {
+        refuse(in, is_new ? FEED_DELETED : FEED_OVER);
+        return;
+    }
+    if (e == NULL && (!has_room_for(all->server, number_get(in->question + 16, 8)) ||
+                      (e = begin_estate(all, &holder, session)) == NULL)) {
+        refuse(in, FEED_NO_ROOM);
+        return;
+    }
+    if (e->inlet != NULL)
+        close_inlet(e->inlet);
+    e->inlet = in;
+    e->heard_ms = clock_ticks_ms();
+    in->estate = e;
+    if (!put_status(in, FEED_GOES_ON))
+        close_inlet(in);
+}
+
+/* ---- messages ---- */
+
+static enum feed_status take_will(struct estates *all, struct estate *e, struct slice bytes)
+{
+    struct will *will = malloc(sizeof *will);
+
+    if (will == NULL || !will_take(bytes, will)) {
+        free(will);
+        return FEED_DELETED;
+    }
+    LOCKED(&all->lock);
+    free(e->will);
+    e->will = will;
+    return FEED_GOES_ON;
+}
+
+/* A change that does not fit its key has come too late, so the replica is incomplete. */
+static enum feed_status take_records(struct estates *all, struct estate *e, const struct feed_message *m)
+{
+    struct replay_report before = replay_report(e->replay), after;
+    enum replay_status status;
+
+    replay_set_ahead(e->replay, m->other_ms + ESTATE_LATE_MS);
+    status = replay_frame(e->replay, m->body);
+    after = replay_report(e->replay);
+    if (after.copies != before.copies || after.prolonged != before.prolonged) {
+        all->copies += after.copies - before.copies;
+        all->prolonged += after.prolonged - before.prolonged;
+    }
+    if (status == REPLAY_NO_SPACE || status == REPLAY_NO_DATABASE)
+        return FEED_NO_ROOM;
+    return status == REPLAY_OK && after.mismatches == 0 ? FEED_GOES_ON : FEED_DELETED;
+}
+
+static enum feed_status take(struct estates *all, struct estate *e, const struct feed_message *m)
+{
+    if (m->kind == FEED_BEAT)
+        return FEED_GOES_ON;
+    if ((m->kind != FEED_RECORDS && m->kind != FEED_WILL) || m->number != e->applied + 1)
+        return FEED_DELETED;
+    e->applied++;
+    return m->kind == FEED_WILL ? take_will(all, e, m->body) : take_records(all, e, m);
+}
+
+/* Returns false if the estate takes no more messages. */
+static bool take_all(struct estates *all, struct inlet *in)
+{
+    struct estate *e = in->estate;
+    enum feed_status status = FEED_GOES_ON;
+    struct feed_message m = {0};
+    bool is_open;
+
+    pthread_mutex_lock(&all->lock);
+    is_open = e->is_applying = e->state == ESTATE_OPEN;
+    pthread_mutex_unlock(&all->lock);
+    while (is_open && status == FEED_GOES_ON && feed_wire_next(&in->wire, &m)) {
+        in->read_ms = m.time_ms;
+        status = take(all, e, &m);
+    }
+    LOCKED(&all->lock);
+    e->is_applying = false;
+    e->heard_ms = clock_ticks_ms();
+    if (status != FEED_GOES_ON)
+        make_void(e, status);
+    else if (m.kind != 0)
+        drops_heard(e, m.time_ms + m.other_ms);
+    return e->state == ESTATE_OPEN;
+}
+
+static void on_ready(struct loop_source *source, unsigned events)
+{
+    struct inlet *in = (struct inlet *)source;
+    enum feed_read read = in->wire.loop != NULL ? feed_wire_receive(&in->wire) : FEED_READ_NOTHING;
+
+    (void)events;
+    if (in->wire.loop == NULL)
+        return;
+    if (in->estate == NULL) {
+        in->wire.in.sent = in->wire.in.len;
+    } else if (read == FEED_READ_SOME && !take_all(in->estates, in)) {
+        free_void(in->estates);
+        if (in->estate != NULL)
+            refuse(in, FEED_OVER);
+        return;
+    }
+    if (read == FEED_READ_FAILED ||
+        !(read == FEED_READ_SOME && in->estate != NULL ? put_status(in, FEED_GOES_ON)
+                                                       : feed_wire_send(&in->wire)))
+        close_inlet(in);
+}
+
+/* ---- regularly ---- */
+
+static bool lives(const struct view *view, const struct holder *holder)
+{
+    uint16_t member = view_find(view, &holder->id);
+
+    return view_lives(view, member) && routes_boots(&view->members[member]) == holder->boots;
+}
+
+/* Without a majority of the voters, nobody can claim a granule for a long time. */
+static bool may_be_claimed(const struct estate *e, const struct view *view)
+{
+    unsigned g = 0;
+
+    while (g < view->rules.granules &&
+           (e->will->granules[g].lineage.number == 0 || view->holder[g] != NOBODY))
+        g++;
+    return g < view->rules.granules;
+}
+
+static bool is_needed(struct estate *e, const struct view *view, int64_t now_ms)
+{
+    bool holder_lives = lives(view, &e->holder);
+
+    if (e->state == ESTATE_OPEN && holder_lives) {
+        e->needed_ms = now_ms;
+        return now_ms - e->heard_ms < (e->inlet != NULL  ? SILENT_MS
+                                       : e->will != NULL ? UNCONNECTED_MS
+                                                         : RELIED_ON_MS);
+    }
+    if (e->will == NULL)
+        return now_ms - e->heard_ms < RELIED_ON_MS; /* this node may not know the holder yet */
+    if (e->uses > 0 || e->has_guests_to_adopt || may_be_claimed(e, view))
+        e->needed_ms = now_ms;
+    return now_ms - e->needed_ms < CLAIM_LEASES * (int64_t)e->server->options.cluster_lease_ms;
+}
+
+static void forget_old(struct estates *all, int64_t now_ms)
+{
+    const struct routes *r = routes_pin_current(all->server);
+    LOCKED(&all->lock);
+
+    for (struct estate *e = all->all; r != NULL && e < all->all + HIDDEN_ESTATES; e++) {
+        if ((e->state == ESTATE_OPEN || e->state == ESTATE_CLOSED) && !is_needed(e, r->view, now_ms)) {
+            e->state = ESTATE_VOID;
+            e->end = FEED_OVER;
+        }
+    }
+    routes_unpin(&r);
+}
+
+/* The loop may still have an event for a connection that another one has closed, so they are freed here. */
+static void tend_inlets(struct estates *all, int64_t now_ms)
+{
+    uint64_t demands = link_demands(all->server);
+    struct inlet *in, *next;
+
+    LL_FOREACH_SAFE(all->inlets, in, next)
+    {
+        if ((demands != all->demands && !link_may_stay(all->server, &in->handshake)) ||
+            (in->estate == NULL && now_ms - in->refused_ms >= UNCONNECTED_MS))
+            close_inlet(in);
+        if (in->wire.loop == NULL) {
+            LL_DELETE(all->inlets, in);
+            free(in);
+        }
+    }
+    all->demands = demands;
+}
+
+static void tick(struct estates *all)
+{
+    int64_t now_ms = clock_ticks_ms();
+    uint64_t hidden;
+    bool must_shed;
+
+    if (now_ms - all->ticked_ms < TICK_MS)
+        return;
+    all->ticked_ms = now_ms;
+    must_shed = atomic_exchange(&all->must_shed, false);
+    if (must_shed || now_ms - all->measured_ms >= MEASURE_MS ||
+        store_kept_bytes(all->server->store, &hidden) > server_memory_limit(&all->server->options) / 2) {
+        all->measured_ms = now_ms;
+        measure(all, must_shed);
+    }
+    forget_old(all, now_ms);
+    free_void(all);
+    tend_inlets(all, now_ms);
+}
+
+/* ---- the thread ---- */
+
+static void on_wake(struct loop_source *source, unsigned events)
+{
+    struct estates *all = (struct estates *)((uintptr_t)source - offsetof(struct estates, source));
+    struct inlet *arrived, *next;
+    eventfd_t ignored;
+
+    (void)events;
+    eventfd_read(all->eventfd, &ignored);
+    pthread_mutex_lock(&all->lock);
+    arrived = all->arrived;
+    all->arrived = NULL;
+    pthread_mutex_unlock(&all->lock);
+    for (struct inlet *in = arrived; in != NULL; in = next) {
+        next = in->next;
+        LL_PREPEND(all->inlets, in);
+        if (feed_wire_open(&in->wire, all->loop, in->wire.fd, in->wire.tls))
+            greet(all, in);
+    }
+}
+
+void standby_adopt(struct conn *link, const struct handshake *handshake, struct slice body)
+{
+    struct standby *s = link->worker->server->standby;
+    struct inlet *in = s != NULL ? calloc(1, sizeof *in) : NULL;
+
+    if (in == NULL)
+        return;
+    *in = (struct inlet){.wire = {.source.ready = on_ready, .fd = link->session.fd, .tls = link->tls},
+                         .estates = s->estates,
+                         .handshake = *handshake};
+    memcpy(in->question, body.data, sizeof in->question);
+    loop_remove(link->worker->loop, link->session.fd);
+    link->session.fd = -1;
+    link->tls = NULL;
+    LOCKED(&s->estates->lock);
+    LL_APPEND(s->estates->arrived, in);
+    eventfd_write(s->estates->eventfd, 1);
+}
+
+/* A holder that learns of the end needs no strike. */
+static void give_up_all(struct estates *all)
+{
+    struct inlet *in, *next;
+
+    on_wake(&all->source, 0);
+    pthread_mutex_lock(&all->lock);
+    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++)
+        make_void(e, FEED_DELETED);
+    pthread_mutex_unlock(&all->lock);
+    LL_FOREACH_SAFE(all->inlets, in, next)
+    {
+        if (in->estate != NULL)
+            refuse(in, in->estate->state == ESTATE_VOID ? in->estate->end : FEED_OVER);
+        close_inlet(in);
+        free(in);
+    }
+    all->inlets = NULL;
+}
+
+static void *run(void *arg)
+{
+    struct estates *all = arg;
+
+    pthread_setname_np(pthread_self(), "heir");
+    while (!all->stops) {
+        loop_run(all->loop, loop_wait(all->loop, TICK_MS));
+        tick(all);
+    }
+    give_up_all(all);
+    return NULL;
+}
+
+struct estates *estates_new(struct server *server)
+{
+    struct estates *all = calloc(1, sizeof *all);
+
+    if (all == NULL)
+        return NULL;
+    pthread_mutex_init(&all->lock, NULL);
+    all->server = server;
+    all->source.ready = on_wake;
+    for (unsigned i = 0; i < HIDDEN_ESTATES; i++)
+        all->all[i] = (struct estate){.server = server, .owner = HIDDEN_FIRST_ESTATE + i};
+    if ((all->eventfd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) < 0 || (all->loop = loop_new()) == NULL ||
+        !loop_add(all->loop, all->eventfd, LOOP_READ, &all->source) ||
+        (all->local = store_local_new(server->store)) == NULL)
+        estates_free(&all);
+    return all;
+}
+
+bool estates_start(struct estates *all)
+{
+    return all->runs = pthread_create(&all->thread, NULL, run, all) == 0;
+}
+
+void estates_stop(struct estates *all)
+{
+    if (!all->runs)
+        return;
+    all->stops = true;
+    eventfd_write(all->eventfd, 1);
+    pthread_join(all->thread, NULL);
+    all->runs = false;
+}
+
+void estates_free(struct estates **estates)
+{
+    struct estates *all = *estates;
+
+    *estates = NULL;
+    if (all == NULL)
+        return;
+    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
+        drops_end(e, false);
+        replay_end(&e->replay);
+        notes_free(&e->notes);
+        free(e->will);
+    }
+    store_local_free(&all->local);
+    loop_free(&all->loop);
+    if (all->eventfd >= 0)
+        close(all->eventfd);
+    pthread_mutex_destroy(&all->lock);
+    free(all);
+}
+
+/* A holder that is silent may be dead, and this node should then inherit before it leaves. */
+enum departure standby_departure(struct server *server)
+{
+    struct estates *all = server->standby != NULL ? server->standby->estates : NULL;
+    enum departure worst = DEPARTURE_FREE;
+
+    if (all == NULL)
+        return worst;
+    LOCKED(&all->lock);
+    for (const struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
+        if (e->state != ESTATE_OPEN || e->will == NULL)
+            continue;
+        if (clock_ticks_ms() - e->heard_ms < RELIED_ON_MS)
+            return DEPARTURE_IS_HEIR;
+        if (e->needed_ms + RELIED_ON_MS > clock_ticks_ms() && e->inlet != NULL)
+            worst = DEPARTURE_WAITS;
+    }
+    return worst;
+}

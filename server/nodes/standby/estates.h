@@ -1,0 +1,99 @@
+/* estates.h - what this node has as the heir of others; shared by estates.c, legacy.c and drops.c.
+ *
+ * Rules:
+ * 1. Only the heir's thread creates, changes and frees an estate, until another thread closes it.
+ * 2. An estate is closed only between two messages, so it has whole groups.
+ * 3. Its items end ESTATE_LATE_MS after the originals. So a change that comes late still finds its key. */
+#ifndef CORRAL_ESTATES_H
+#define CORRAL_ESTATES_H
+
+#include "server/journal/replay.h"
+#include "server/nodes/handover/hidden.h"
+#include "server/nodes/near/notes.h"
+#include "server/nodes/standby/feed_wire.h"
+#include "server/nodes/standby/standby.h"
+
+enum { ESTATE_LATE_MS = 3000, RECENT_DROPS = 32 };
+
+struct estate {
+    enum { ESTATE_FREE, ESTATE_OPEN, ESTATE_CLOSED, ESTATE_VOID } state;
+    enum feed_status end; /* what the holder is told about a void estate */
+    struct server *server;
+    unsigned owner; /* see handover/hidden.h */
+    struct holder holder;
+    uint64_t session, applied;
+    bool is_applying;
+    struct will *will; /* NULL: none has come yet */
+    struct notes *notes;
+    struct replay *replay;
+    struct inlet *inlet;         /* its connection, or NULL */
+    int64_t heard_ms, needed_ms; /* on the steady clock */
+    unsigned uses;               /* granules with a legacy */
+    bool has_guests_to_adopt;
+
+    /* ---- drops.c ---- */
+    struct doubtful_drop *drops;
+    size_t drops_bytes;
+    struct recent_drop {
+        uint64_t hash;
+        int64_t ms;
+    } recent[RECENT_DROPS];
+    unsigned recent_next;
+
+    /* ---- only for worker 0: the search for items that have not been brought yet ---- */
+    bool brings;
+    unsigned bring_db;
+    uint64_t bring_cursor;
+};
+
+struct estates {
+    pthread_mutex_t lock;
+    struct estate all[HIDDEN_ESTATES];
+    /* For each granule that this node serves with an estate: its owner, and the flags of legacy.c. */
+    _Atomic uint8_t inherited[GRANULES_MAX];
+    uint8_t searched[GRANULES_MAX];       /* only for worker 0: the owner whose search includes the granule */
+    bool has_notes_to_take[GRANULES_MAX]; /* only for the control thread */
+    _Atomic bool is_brought[GRANULES_MAX]; /* the control thread is about to end its legacy */
+    _Atomic bool has_legacies;
+    _Atomic bool must_shed, is_full;
+    _Atomic uint64_t copies, prolonged; /* not counted by a worker yet */
+
+    struct loop_source source; /* of the eventfd */
+    struct server *server;
+    struct loop *loop;
+    int eventfd;
+    pthread_t thread;
+    bool runs;
+    _Atomic bool stops;
+    struct store_local *local;
+    struct inlet *arrived, *inlets;
+    uint64_t demands;
+    int64_t ticked_ms, measured_ms;
+};
+
+/* ---- estates.c ---- */
+
+/* Returns NULL if memory is short. */
+struct estates *estates_new(struct server *server);
+bool estates_start(struct estates *estates);
+void estates_stop(struct estates *estates);
+void estates_free(struct estates **estates);
+
+/* ---- drops.c; the caller holds the lock ---- */
+
+/* The holder has done this, by its journal. `drop` is NULL for a flush, whose `db` may be
+ * STORE_ALL_DATABASES. */
+void drops_came(struct estate *estate, unsigned db, const struct group_drop *drop);
+/* The holder has sent a message at this time of this node's clock of items. */
+void drops_heard(struct estate *estate, int64_t sent_ms);
+/* Applies the drops that the holder may have missed, or only forgets them. */
+void drops_end(struct estate *estate, bool applies);
+
+/* ---- legacy.c ---- */
+
+/* For the control thread: takes over the notes of the granules that this node has just inherited. */
+void legacy_take_notes(struct server *server, const struct routes *next);
+/* For worker 0. Returns true if it has more to do. */
+bool legacy_turn(struct worker *w);
+
+#endif

@@ -1,0 +1,194 @@
+#include "server/nodes/standby/feed_wire.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "protocol/key_names.h"
+#include "server/tls/channel.h"
+
+enum {
+    READ_BYTES = 64 * 1024,
+    READ_MOST = 1 << 20,
+    KEPT_BYTES = 512 * 1024, /* a larger buffer is freed when it is empty */
+    WILL_HEAD = 13,
+    HOLDER_BYTES = sizeof(struct node_id) + 8,
+    BEQUEST_BYTES = 23 + 2 * HOLDER_BYTES,
+};
+
+/* ---- the will ---- */
+
+static uint8_t *put_holder(uint8_t *to, const struct holder *h)
+{
+    memcpy(to, &h->id, sizeof h->id);
+    return number_put(to + sizeof h->id, h->boots, 8);
+}
+
+void will_put(struct out *out, const struct will *will, bool is_second)
+{
+    uint8_t *to = number_put(out_room(out, WILL_HEAD), will->strikes, 4);
+
+    out_commit(out, number_put(number_put(to, will->host, 8), is_second, 1));
+    for (unsigned g = 0; g < GRANULES_MAX; g++) {
+        const struct bequest *b = &will->granules[g];
+
+        if (b->lineage.number == 0)
+            continue;
+        to = number_put(out_room(out, BEQUEST_BYTES), g, 2);
+        to = number_put(number_put(number_put(to, b->lineage.number, 8), b->lineage.founder, 8),
+                        b->lineage.gifts, 4);
+        out_commit(out, put_holder(put_holder(number_put(to, b->has_items, 1), &b->source), &b->taker));
+    }
+}
+
+static struct holder holder_at(const uint8_t *at)
+{
+    struct holder h = {.boots = number_get(at + sizeof h.id, 8)};
+
+    memcpy(&h.id, at, sizeof h.id);
+    return h;
+}
+
+bool will_take(struct slice bytes, struct will *will)
+{
+    if (bytes.len < WILL_HEAD || (bytes.len - WILL_HEAD) % BEQUEST_BYTES != 0)
+        return false;
+    memset(will, 0, sizeof *will);
+    will->strikes = (uint32_t)number_get(bytes.data, 4);
+    will->host = number_get(bytes.data + 4, 8);
+    for (const uint8_t *at = bytes.data + WILL_HEAD; at < bytes.data + bytes.len; at += BEQUEST_BYTES) {
+        uint64_t g = number_get(at, 2);
+        struct lineage lineage = {number_get(at + 2, 8), number_get(at + 10, 8),
+                                  (uint32_t)number_get(at + 18, 4)};
+
+        /* A lineage must be small enough to be raised. */
+        if (g >= GRANULES_MAX || lineage.number > INT64_MAX / 2 || lineage.gifts > INT32_MAX / 2)
+            return false;
+        will->granules[g] = (struct bequest){.lineage = lineage,
+                                             .has_items = at[22] != 0,
+                                             .source = holder_at(at + 23),
+                                             .taker = holder_at(at + 23 + HOLDER_BYTES),
+                                             .is_second = bytes.data[WILL_HEAD - 1] != 0,
+                                             .strikes = will->strikes};
+    }
+    return true;
+}
+
+/* ---- messages ---- */
+
+void feed_put_head(struct out *out, const struct feed_message *m)
+{
+    uint8_t *to = number_put(number_put(out_room(out, FEED_HEAD), m->body.len, 8), m->kind, 1);
+
+    to = number_put(number_put(to, m->number, 8), (uint64_t)m->time_ms, 8);
+    out_commit(out, number_put(to, (uint64_t)m->other_ms, 8));
+}
+
+/* No clock comes near this, so sums of times cannot overflow. */
+static int64_t time_at(const uint8_t *at)
+{
+    return (int64_t)number_get(at, 8) % (INT64_C(1) << 50);
+}
+
+bool feed_cut(struct slice *bytes, struct feed_message *m)
+{
+    const uint8_t *at = bytes->data;
+
+    if (bytes->len < FEED_HEAD || number_get(at, 8) > bytes->len - FEED_HEAD)
+        return false;
+    *m = (struct feed_message){.kind = at[8],
+                               .number = number_get(at + 9, 8),
+                               .time_ms = time_at(at + 17),
+                               .other_ms = time_at(at + 25),
+                               .body = {at + FEED_HEAD, number_get(at, 8)}};
+    bytes->data += FEED_HEAD + m->body.len;
+    bytes->len -= FEED_HEAD + m->body.len;
+    return true;
+}
+
+/* ---- the socket ---- */
+
+bool feed_wire_open(struct feed_wire *w, struct loop *loop, int fd, struct tls_channel *tls)
+{
+    *w = (struct feed_wire){.source = w->source, .loop = loop, .fd = fd, .tls = tls, .listens_to = LOOP_READ};
+    if (loop_add(loop, fd, LOOP_READ, &w->source))
+        return true;
+    feed_wire_close(w);
+    return false;
+}
+
+void feed_wire_close(struct feed_wire *w)
+{
+    if (w->loop == NULL)
+        return;
+    tls_free(&w->tls);
+    loop_remove(w->loop, w->fd);
+    close(w->fd);
+    out_free(&w->out);
+    out_free(&w->in);
+    *w = (struct feed_wire){.source = w->source};
+}
+
+static bool would_block(void)
+{
+    return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
+}
+
+/* The loop reports LOOP_WRITE at once, but not the bytes that TLS has taken out of the socket. */
+static bool listen_as_needed(struct feed_wire *w)
+{
+    bool writes = out_pending(&w->out) > 0 || (w->tls != NULL && tls_has_more(w->tls));
+    unsigned before = w->listens_to;
+
+    w->listens_to = writes ? LOOP_READ | LOOP_WRITE : LOOP_READ;
+    return w->listens_to == before || loop_change(w->loop, w->fd, w->listens_to, &w->source);
+}
+
+bool feed_wire_send(struct feed_wire *w)
+{
+    while (out_pending(&w->out) > 0) {
+        struct iovec rest = {w->out.data + w->out.sent, out_pending(&w->out)};
+        ssize_t n = w->tls != NULL ? tls_write(w->tls, &rest, 1)
+                                   : send(w->fd, rest.iov_base, rest.iov_len, MSG_NOSIGNAL);
+
+        if (n < 0)
+            return would_block() && listen_as_needed(w);
+        w->out.sent += (size_t)n;
+    }
+    if (w->out.failed)
+        return false;
+    out_clear(&w->out, KEPT_BYTES);
+    return listen_as_needed(w);
+}
+
+enum feed_read feed_wire_receive(struct feed_wire *w)
+{
+    struct out *in = &w->in;
+    size_t rest = out_pending(in), room = rest < READ_BYTES ? READ_BYTES : READ_MOST;
+    uint8_t *to;
+    ssize_t n;
+
+    if (rest == 0) {
+        out_clear(in, KEPT_BYTES);
+    } else if (in->sent > 0) {
+        memmove(in->data, in->data + in->sent, rest);
+        in->len = rest;
+        in->sent = 0;
+    }
+    if ((to = out_room(in, room)) == NULL || in->failed)
+        return FEED_READ_FAILED;
+    if ((n = w->tls != NULL ? tls_read(w->tls, to, room) : recv(w->fd, to, room, 0)) > 0)
+        out_commit(in, to + n);
+    return n > 0 ? FEED_READ_SOME : n < 0 && would_block() ? FEED_READ_NOTHING : FEED_READ_FAILED;
+}
+
+bool feed_wire_next(struct feed_wire *w, struct feed_message *m)
+{
+    struct slice rest = {out_pending(&w->in) > 0 ? w->in.data + w->in.sent : NULL, out_pending(&w->in)};
+
+    if (!feed_cut(&rest, m))
+        return false;
+    w->in.sent = w->in.len - rest.len;
+    return true;
+}

@@ -1,0 +1,78 @@
+/* feed_wire.h - the connection from a holder to its heir, and the messages on it.
+ *
+ * It begins as a data link with one frame, FEED (protocol/peer.h). Numbers are little-endian, and the number
+ * in front of each field is its length in bytes:
+ *
+ *   FEED       8 session   8 boots of the holder   8 bytes of its kept keys   1 whether the session is new
+ *   then       8 length of the body   1 enum feed_kind   8 number   8 time   8 other time   body
+ *
+ * The holder numbers its RECORDS and WILLs from 1. `time` is the sender's clock of items. The holder's `other
+ * time` says how far the heir's clock is ahead at least. The heir answers the FEED, and each time that bytes
+ * arrive, with a STATUS. That has the last number which it has applied, and the last time which it has read.
+ * After a new connection, the holder goes on behind that number.
+ *
+ *   STATUS     1 enum feed_status   1 whether it wants no more copies   8 copies for which it had no room
+ *   WILL       4 strikes   8 host   1 is_second, then for each granule with a bequest:
+ *              2 granule   8 number   8 founder   4 gifts   1 has_items   28 source   28 taker */
+#ifndef CORRAL_FEED_WIRE_H
+#define CORRAL_FEED_WIRE_H
+
+#include "cluster/placement.h"
+#include "cluster/will.h"
+#include "server/base/loop.h"
+#include "server/client/out.h"
+
+enum feed_kind { FEED_RECORDS = 1, FEED_WILL, FEED_BEAT, FEED_DISMISS, FEED_STATUS };
+
+enum feed_status {
+    FEED_GOES_ON,
+    FEED_OVER,    /* the heir does not know the session, or has closed the estate and may use it */
+    FEED_DELETED, /* it has deleted the estate */
+    FEED_NO_ROOM  /* the same, for lack of memory */
+};
+
+enum { FEED_HEAD = 33, FEED_STATUS_BYTES = 10 };
+
+struct feed_message {
+    enum feed_kind kind;
+    uint64_t number;
+    int64_t time_ms, other_ms;
+    struct slice body;
+};
+
+struct will {
+    uint32_t strikes;
+    uint64_t host; /* of the guests that belong to granule 0 */
+    struct bequest granules[GRANULES_MAX];
+};
+
+void will_put(struct out *out, const struct will *will, bool is_second);
+/* Returns false if the bytes are malformed. */
+bool will_take(struct slice bytes, struct will *will);
+
+struct feed_wire {
+    struct loop_source source; /* must be the first member */
+    struct loop *loop;         /* NULL: there is no connection */
+    int fd;
+    struct tls_channel *tls;
+    unsigned listens_to;
+    struct out out, in; /* `in.sent` bytes were handled */
+};
+
+/* Takes over the socket, also if it returns false. Set source.ready before. */
+bool feed_wire_open(struct feed_wire *wire, struct loop *loop, int fd, struct tls_channel *tls);
+void feed_wire_close(struct feed_wire *wire);
+
+/* Appends the head of a message, whose body has m->body.len bytes. */
+void feed_put_head(struct out *out, const struct feed_message *m);
+/* Sends what the socket accepts. Returns false if the connection has failed. */
+bool feed_wire_send(struct feed_wire *wire);
+
+enum feed_read { FEED_READ_NOTHING, FEED_READ_SOME, FEED_READ_FAILED };
+/* Reads once. The messages of earlier calls become invalid. */
+enum feed_read feed_wire_receive(struct feed_wire *wire);
+/* Removes the first message from `bytes`. Returns false if it is not complete. */
+bool feed_cut(struct slice *bytes, struct feed_message *m);
+bool feed_wire_next(struct feed_wire *wire, struct feed_message *m);
+
+#endif

@@ -1,0 +1,137 @@
+/* guarantee.c - says whether a crash of this node would lose an acknowledged change of a kept key. */
+#include <string.h>
+
+#include "server/base/lock.h"
+#include "server/base/log.h"
+#include "server/nodes/handover/freezer.h"
+#include "server/nodes/near/joined.h"
+#include "server/nodes/standby/standby_inside.h"
+#include "server/store/eviction/keep_watch.h"
+#include "server/nodes/control/control.h"
+
+static enum protection_gap gap_without_heir(const struct standby *s)
+{
+    for (const struct feed *f = s->feeds; f < s->feeds + FEEDS; f++) {
+        if (f->state >= FEED_WALKS && f->state <= FEED_TOLD && f->is_greeted && f->failure == NULL)
+            return GAP_COPYING;
+    }
+    return succession_lacks_room(s) ? GAP_NO_ROOM : s->is_mixed ? GAP_OTHER_NODE : GAP_NO_HEIR;
+}
+
+static enum protection_gap lasting_gap(struct server *server)
+{
+    struct standby *s = server->standby;
+
+    if (!serving_is_strict(&server->serving))
+        return control_is_strict(server->control) && !s->is_mixed ? GAP_NO_HEIR : GAP_NOT_STRICT;
+    if (succession_heir(s) == NULL)
+        return gap_without_heir(s);
+    if (s->is_mixed)
+        return GAP_OTHER_NODE;
+    if (!s->will_counts)
+        return GAP_VOTERS;
+    return s->is_recovering || s->spoilt > 0 || s->lacks_frozen ? GAP_RECOVERING : GAP_NONE;
+}
+
+/* The gaps that other threads can open at any moment. */
+static enum protection_gap passing_gap(struct server *server)
+{
+    const struct standby *s = server->standby;
+    struct joined_sizes joined = joined_sizes(server->joined);
+
+    if (serving_left_ms(&server->serving) <= 0 || serving_is_cut_off(&server->serving))
+        return GAP_VOTERS;
+    if (store_has_moves(server->store))
+        return GAP_COPYING; /* the option keep has changed */
+    if (joined.away + joined.guests > 0 &&
+        (s->may_lack_notes || s->keep_version != store_keep_version(server->store)))
+        return GAP_COPYING;
+    return GAP_NONE;
+}
+
+static void note_gap(struct server *server, enum protection_gap gap)
+{
+    struct standby *s = server->standby;
+
+    if ((gap == GAP_NONE) == (s->logged == GAP_NONE))
+        return;
+    s->logged = gap;
+    s->since_ms = clock_ticks_ms();
+    if (store_keep_version(server->store) == 0)
+        return;
+    if (gap == GAP_NONE)
+        log_event(LOG_LEVEL_NOTICE, "kept_protected", "heir=%s", succession_heir(s)->address);
+    else
+        log_event(LOG_LEVEL_NOTICE, "kept_unprotected", "reason=%s: %s", protection_word(gap),
+                  protection_sentence(gap));
+}
+
+void guarantee_update(struct server *server)
+{
+    enum protection_gap gap = lasting_gap(server);
+
+    if (gap == server->standby->gap)
+        return;
+    server->standby->gap = gap;
+    note_gap(server, gap != GAP_NONE ? gap : passing_gap(server));
+}
+
+void standby_protection(struct server *server, struct protection *out)
+{
+    struct standby *s = server->standby;
+    const struct feed *heir;
+
+    *out = (struct protection){.gap = GAP_OFF, .since_ms = server->up_since.ms};
+    if (s == NULL)
+        return;
+    LOCKED(&s->lock);
+    s->gap = lasting_gap(server);
+    out->gap = s->gap != GAP_NONE ? s->gap : passing_gap(server);
+    note_gap(server, out->gap);
+    out->since_ms = s->since_ms;
+    if ((heir = succession_heir(s)) != NULL)
+        memcpy(out->heir, heir->address, sizeof out->heir);
+}
+
+/* ---- what the heir may lack ---- */
+
+void standby_may_lack_notes(struct server *server, const struct key *key)
+{
+    if (server->standby != NULL && store_keeps(server->store, key->db, key_slice(key)))
+        server->standby->may_lack_notes = true;
+}
+
+static bool is_kept(void *arg, uint8_t db, struct slice name)
+{
+    return store_keeps(arg, db, name);
+}
+
+/* Keys that have become kept at the joint node go home, and get their notes when they leave again. */
+static void look_for_missing_notes(struct server *server)
+{
+    struct standby *s = server->standby;
+    uint64_t version = store_keep_version(server->store);
+    bool calls_back = !s->is_mixed && serving_is_strict(&server->serving);
+
+    if (s->keep_version == version && !s->may_lack_notes)
+        return;
+    s->keep_version = 0; /* so the gap stays open meanwhile */
+    s->may_lack_notes = false;
+    if (joined_lacks_notes(server->joined, is_kept, server->store, calls_back))
+        s->may_lack_notes = true;
+    s->keep_version = version;
+}
+
+void guarantee_tick(struct worker *w)
+{
+    struct standby *s = w->server->standby;
+    struct protection ignored;
+    const struct feed *heir;
+
+    look_for_missing_notes(w->server);
+    pthread_mutex_lock(&s->lock);
+    if ((heir = succession_heir(s)) != NULL)
+        s->lacks_frozen = freezer_has_older(w->server, heir->bound_at);
+    pthread_mutex_unlock(&s->lock);
+    standby_protection(w->server, &ignored); /* for the log */
+}

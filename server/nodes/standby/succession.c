@@ -1,0 +1,412 @@
+/* succession.c - chooses this node's heir, binds it, changes it, and strikes it out; "The feed" in
+ * cluster/HEIRS.md. */
+#include "cluster/heir.h"
+#include "server/base/gate.h"
+#include "server/base/lock.h"
+#include "server/base/log.h"
+#include "server/nodes/control/control.h"
+#include "server/nodes/control/routes.h"
+#include "server/nodes/handover/freezer.h"
+#include "server/nodes/remote/ask/rule_news.h"
+#include "server/nodes/standby/standby_inside.h"
+
+enum {
+    STEADY_MS = 500,  /* a working heir is replaced only if another one has been better for so long */
+    FAILED_MS = 1000, /* until a node that has failed is asked again */
+    NO_ROOM_MS = 4000,
+    NO_ROOM_DOUBLINGS = 4,
+    FROZEN_MS = 2000, /* how long a new heir waits for items that were frozen before it came */
+    PAUSED_MS = 500,
+};
+
+static struct feed *other_than(struct standby *s, const struct feed *f)
+{
+    return &s->feeds[f == &s->feeds[0]];
+}
+
+static bool works(const struct feed *f)
+{
+    return f->state != FEED_UNUSED && f->state != FEED_STRUCK && f->failure == NULL;
+}
+
+struct feed *succession_heir(struct standby *s)
+{
+    for (struct feed *f = s->feeds; f < s->feeds + FEEDS && s->strike == STRIKE_NONE; f++) {
+        if (works(f) && f->state == FEED_TOLD && f->is_greeted && f->will_confirmed >= s->renamed)
+            return f;
+    }
+    return NULL;
+}
+
+/* ---- nodes that have failed ---- */
+
+static struct shunned *find_shunned(struct standby *s, const struct holder *node)
+{
+    for (struct shunned *n = s->shunned; n < s->shunned + SHUNNED; n++) {
+        if (holder_equals(&n->node, node))
+            return n;
+    }
+    return NULL;
+}
+
+static struct shunned *least_shunned(struct standby *s)
+{
+    struct shunned *least = s->shunned;
+
+    for (struct shunned *n = s->shunned; n < s->shunned + SHUNNED; n++)
+        least = n->until_ms < least->until_ms ? n : least;
+    return least;
+}
+
+static void shun(struct standby *s, const struct feed *f)
+{
+    struct shunned *n = find_shunned(s, &f->heir);
+    unsigned before = n != NULL ? n->refusals : 0;
+
+    if (n == NULL)
+        n = least_shunned(s);
+    n->node = f->heir;
+    n->refusals = f->status == FEED_NO_ROOM ? before + 1 : 0;
+    n->until_ms =
+        clock_ticks_ms() + (n->refusals == 0
+                                ? FAILED_MS
+                                : NO_ROOM_MS << (before < NO_ROOM_DOUBLINGS ? before : NO_ROOM_DOUBLINGS));
+}
+
+bool succession_lacks_room(const struct standby *s)
+{
+    const struct shunned *n = s->shunned;
+
+    while (n < s->shunned + SHUNNED && (n->refusals == 0 || clock_ticks_ms() > n->until_ms + FAILED_MS))
+        n++;
+    return n < s->shunned + SHUNNED;
+}
+
+/* ---- feeds that end ---- */
+
+static void log_lost(const struct feed *f)
+{
+    char id[NODE_ID_TEXT + 1] = "";
+
+    node_id_to_text(&f->heir.id, id);
+    log_event(LOG_LEVEL_NOTICE, "standby_lost", "node=%s copies=%llu reason=\"%s\": a new replica is made",
+              id, (unsigned long long)copier_copies(f->server), f->failure);
+}
+
+/* New lineages make the wills of both heirs worthless. */
+static void strike(struct worker *w)
+{
+    struct standby *s = w->server->standby;
+
+    for (struct feed *f = s->feeds; f < s->feeds + FEEDS; f++) {
+        if (f->state == FEED_UNUSED || !f->was_told)
+            continue;
+        feed_fail(f, "the other heir has failed");
+        f->state = FEED_STRUCK;
+    }
+    s->successor = NULL;
+    s->strike = STRIKE_WANTED;
+    s->will.strikes = ++w->server->strikes;
+    counter_add(&w->counters, standby_struck_out, 1);
+    server_wake_holders(w->server, NULL);
+    control_wake(w->server->control);
+}
+
+static void end(struct worker *w, struct feed *f)
+{
+    struct standby *s = w->server->standby;
+    struct feed *other = other_than(s, f);
+
+    if (s->successor != NULL && other->state == FEED_TOLD) {
+        other->barrier = UINT64_MAX;
+        feed_collect(other);
+        feed_tell(other, &s->will, s->version, false);
+    }
+    s->successor = NULL;
+    feed_fail(f, "it was dismissed");
+    guarantee_update(w->server);
+    feed_end(f);
+    standby_settled(w->server);
+    s->has_news = true; /* this worker has replies to release, too */
+    control_wake(w->server->control);
+}
+
+static void end_if_over(struct worker *w, struct feed *f)
+{
+    struct standby *s = w->server->standby;
+    bool is_dismissed = f->state == FEED_DISMISSED && f->status != FEED_OVER;
+
+    if (f->state == FEED_STRUCK && s->strike == STRIKE_DONE)
+        end(w, f);
+    if (f->state == FEED_UNUSED || f->state == FEED_STRUCK || f->failure == NULL)
+        return;
+    if (!is_dismissed)
+        shun(s, f);
+    if (f->was_told && !is_dismissed)
+        log_lost(f);
+    if (f->was_told && f->status == FEED_OVER)
+        strike(w);
+    else
+        end(w, f);
+}
+
+static void dismiss(struct feed *f)
+{
+    if (f->barrier == UINT64_MAX)
+        f->barrier = f->numbered;
+    f->state = FEED_DISMISSED;
+}
+
+/* ---- a new heir ---- */
+
+/* The walk has only the items, so the notes follow now. */
+static void bind_heir(struct worker *w, struct feed *f)
+{
+    struct standby *s = w->server->standby;
+
+    journal_bind(f->reader, true);
+    (void)gate_enter(w->server->gate, w->index);
+    notes_record_all(w->server, w->exec.local);
+    gate_leave(w->server->gate, w->index);
+    LOCKED(&s->lock);
+    f->state = FEED_BOUND;
+    f->bound_at = journal_last(w->server->journal) + 1;
+    f->bound_ms = w->ticks_ms;
+}
+
+static void tell_first_will(struct worker *w, struct feed *f, bool is_second)
+{
+    struct standby *s = w->server->standby;
+    struct shunned *n = find_shunned(s, &f->heir);
+
+    feed_tell(f, &s->will, s->version, is_second);
+    f->state = FEED_TOLD;
+    s->lacks_frozen = freezer_has_older(w->server, f->bound_at);
+    if (n != NULL)
+        n->until_ms = 0;
+}
+
+/* While two heirs have the will, each might inherit some granules. So both must have exactly the same. */
+static void begin_change(struct worker *w, struct feed *old, struct feed *f)
+{
+    struct standby *s = w->server->standby;
+
+    (void)gate_enter(w->server->gate, w->index);
+    gate_close(w->server->gate, w->index);
+    pthread_mutex_lock(&s->lock);
+    feed_collect(old);
+    feed_collect(f);
+    if (old->taken == f->taken) {
+        old->barrier = old->numbered;
+        f->barrier = f->numbered;
+        s->successor = f;
+        tell_first_will(w, f, true);
+    }
+    pthread_mutex_unlock(&s->lock);
+    gate_open(w->server->gate, w->index);
+    gate_leave(w->server->gate, w->index);
+}
+
+static void go_on_with_change(struct standby *s)
+{
+    struct feed *f = s->successor, *old = other_than(s, f);
+
+    if (old->state != FEED_TOLD || old->confirmed < old->barrier)
+        return;
+    if (f->will_confirmed > 0)
+        dismiss(old);
+    else if (!s->has_passed_will)
+        f->barrier++;
+    s->has_passed_will = true;
+}
+
+/* Only worker 0 changes the state of a feed, so it may read this without the lock. */
+static void advance(struct worker *w, struct feed *f)
+{
+    struct standby *s = w->server->standby;
+    struct feed *old = other_than(s, f);
+
+    if (f->state == FEED_WALKS && f->has_walked)
+        bind_heir(w, f);
+    if (f->state != FEED_BOUND || (old->was_told && old->state != FEED_UNUSED && old->state != FEED_TOLD))
+        return;
+    if (old->state != FEED_TOLD) {
+        LOCKED(&s->lock);
+
+        feed_collect(f);
+        tell_first_will(w, f, false);
+    } else if (w->ticks_ms - f->bound_ms >= FROZEN_MS || !freezer_has_older(w->server, f->bound_at)) {
+        s->has_passed_will = false;
+        begin_change(w, old, f);
+    }
+}
+
+/* ---- choosing ---- */
+
+struct candidates {
+    struct server *server;
+    const struct view *view;
+};
+
+static bool is_able(void *arg, uint16_t member)
+{
+    const struct candidates *c = arg;
+    const struct view_member *m = &c->view->members[member];
+    const struct shunned *n = find_shunned(c->server->standby, &(struct holder){m->id, routes_boots(m)});
+
+    return rule_news_standby_of(c->server, m) == PEER_HAS_STANDBY &&
+           (n == NULL || clock_ticks_ms() >= n->until_ms);
+}
+
+static bool is_for(const struct feed *f, const struct view *view, uint16_t member)
+{
+    return member != NOBODY && node_id_equals(&f->heir.id, &view->members[member].id) &&
+           f->heir.boots == routes_boots(&view->members[member]);
+}
+
+/* A node that stops, or has just seen another one come, keeps its heir if that goes on. */
+static uint16_t best_heir(struct worker *w, const struct routes *r)
+{
+    struct standby *s = w->server->standby;
+    uint16_t best = view_heir(r->view, r->self, is_able, &(struct candidates){w->server, r->view});
+    const struct feed *f = s->feeds[0].state == FEED_TOLD ? &s->feeds[0] : &s->feeds[1];
+    uint16_t present = f->state == FEED_TOLD ? view_find(r->view, &f->heir.id) : NOBODY;
+
+    if (best != NOBODY && !node_id_equals(&s->wanted, &r->view->members[best].id)) {
+        s->wanted = r->view->members[best].id;
+        s->wanted_ms = w->ticks_ms;
+    }
+    if (!is_for(f, r->view, present) || r->view->members[present].weight == 0)
+        return best;
+    return r->view->members[r->self].weight == 0 || w->ticks_ms - s->wanted_ms < STEADY_MS ? present : best;
+}
+
+static void choose(struct worker *w, const struct routes *r)
+{
+    struct standby *s = w->server->standby;
+    uint16_t best = serving_is_strict(&w->server->serving) ? best_heir(w, r) : NOBODY;
+    struct feed *unused = NULL;
+    bool is_fed = false;
+
+    for (struct feed *f = s->feeds; f < s->feeds + FEEDS; f++) {
+        if (f->state == FEED_UNUSED)
+            unused = f;
+        else if (is_for(f, r->view, best))
+            is_fed = true;
+        else if (works(f) && (f->state != FEED_TOLD || best == NOBODY))
+            dismiss(f);
+    }
+    if (best != NOBODY && !is_fed && unused != NULL)
+        (void)feed_begin(unused, w, &r->view->members[best]);
+}
+
+static bool is_mixed(struct server *server, const struct routes *r)
+{
+    uint16_t i = 0;
+
+    while (i < r->view->member_count &&
+           (i == r->self || rule_news_standby_of(server, &r->view->members[i]) != PEER_LACKS_STANDBY))
+        i++;
+    return i < r->view->member_count;
+}
+
+/* ---- for worker 0 ---- */
+
+static void look_at_feeds(struct worker *w)
+{
+    struct standby *s = w->server->standby;
+
+    for (struct feed *f = s->feeds; f < s->feeds + FEEDS; f++) {
+        if (works(f)) {
+            feed_collect(f);
+            feed_send(f, w);
+        }
+        end_if_over(w, f);
+    }
+    if (s->strike == STRIKE_DONE && s->feeds[0].state != FEED_STRUCK && s->feeds[1].state != FEED_STRUCK)
+        s->strike = STRIKE_NONE;
+    guarantee_update(w->server);
+}
+
+bool succession_turn(struct worker *w)
+{
+    struct standby *s = w->server->standby;
+    uint64_t last = journal_last(w->server->journal);
+
+    if (last == s->collected && !s->has_news && !s->feeds[0].connects && !s->feeds[1].connects)
+        return false;
+    s->has_news = false;
+    s->collected = last;
+    for (struct feed *f = s->feeds; f < s->feeds + FEEDS; f++)
+        advance(w, f);
+    LOCKED(&s->lock);
+    if (s->successor != NULL)
+        go_on_with_change(s);
+    look_at_feeds(w);
+    return s->has_news;
+}
+
+void succession_hear(struct server *server, struct feed *f)
+{
+    struct standby *s = server->standby;
+    LOCKED(&s->lock);
+    uint64_t will = f->will_confirmed;
+
+    if (feed_receive(f, server->workers[0]))
+        standby_settled(server);
+    if (f->will_confirmed != will)
+        control_wake(server->control);
+    if (f->state != FEED_TOLD || s->successor != NULL || f->failure != NULL || f->unsent != NULL ||
+        f->will_confirmed != will || f->wire.listens_to != LOOP_READ || s->gap != GAP_NONE)
+        s->has_news = true;
+}
+
+void succession_tick(struct worker *w)
+{
+    struct standby *s = w->server->standby;
+    const struct routes *r = w->routes.routes;
+    bool has_paused = w->ticks_ms - s->ticked_ms > PAUSED_MS + 1000 / option_live(w->exec.options, hz);
+    LOCKED(&s->lock);
+
+    s->ticked_ms = w->ticks_ms;
+    s->has_news = true;
+    for (struct feed *f = s->feeds; f < s->feeds + FEEDS; f++) {
+        if (works(f))
+            feed_tick(f, w, has_paused);
+    }
+    standby_settled(w->server);
+    if (r->self == NOBODY)
+        return;
+    s->is_mixed = is_mixed(w->server, r);
+    if (s->successor == NULL)
+        choose(w, r);
+}
+
+/* ---- for the control thread ---- */
+
+bool standby_must_strike(struct server *server)
+{
+    struct standby *s = server->standby;
+    LOCKED(&s->lock);
+
+    if (s->strike != STRIKE_WANTED)
+        return false;
+    s->strike = STRIKE_RUNS;
+    return true;
+}
+
+/* A granule that was given away has no new lineage. If the heir lacks its last changes, no client may learn
+ * of them. */
+void standby_struck(struct server *server)
+{
+    struct standby *s = server->standby;
+    LOCKED(&s->lock);
+
+    for (const struct feed *f = s->feeds; f < s->feeds + FEEDS; f++) {
+        if (f->state == FEED_STRUCK && f->will_confirmed < s->yielded && s->yielded > f->first_will)
+            serving_lapsed(&server->serving);
+    }
+    s->strike = STRIKE_DONE;
+    s->has_news = true;
+    worker_wake(server->workers[0]);
+}
