@@ -31,6 +31,7 @@ def check(history, upsets=()):
             jobs[operation.key, operation.value][operation.kind].append(operation)
     overtaken = overtakers(jobs)
     pops = sorted(o.begin for o in history if o.kind == POP and o.outcome == UNKNOWN)
+    popped = {o.key for o in history if o.kind == POP}
     found, lost = [], []
     for (queue, _), seen in jobs.items():
         until = overtaken(queue, seen[ADD])
@@ -40,7 +41,8 @@ def check(history, upsets=()):
         elif seen[ADD][0].outcome == OK and not seen[POP] + seen[MOVE] + seen[WAITS] + seen[KEPT]:
             if not is_upset(upsets, seen[ADD][0].begin, until):
                 lost.append((until, seen[ADD][0]))
-    return found + unexplained(lost, pops)
+    return (found + unexplained([job for job in lost if job[1].key in popped], pops) +
+            unexplained([job for job in lost if job[1].key not in popped], []))
 
 
 def is_upset(upsets, begin, end):

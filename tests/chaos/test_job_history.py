@@ -46,6 +46,10 @@ class Jobs(unittest.TestCase):
         self.wrong("a job was lost", "ADD a 1-2\nADD b 3-4\nPOP b 5-6\nPOP - 7-8 unknown")
         self.wrong("a job was lost", "ADD a 1-2\nPOP - 3-4 refused")
 
+    def test_a_pop_takes_no_job_of_a_queue_that_has_only_moves(self):
+        add, pop = history("ADD a 1-2\nPOP - 3-4 unknown")
+        self.assertEqual(["a job was lost"], [v.why for v in check([add, pop._replace(key="other")])])
+
     def test_a_job_returns_if_its_client_disconnects(self):
         self.right("ADD a 1-2\nADD b 3-4\nPOP - 3-4 unknown\nPOP b 5-6\nPOP a 7-8")
         self.wrong("a job is back after a later one was taken", "ADD a 1-2\nADD b 3-4\nPOP b 5-6\nPOP a 7-8\nPOP - 9-10 unknown")
