@@ -9,11 +9,14 @@ from groups import Groups
 from herds import Herds
 from jobs import Jobs
 from key_scans import KeyScans
+from locks import Locks
 from news import News
+from protection import Protection
 from quitters import Quitters
 from resting import Resting
 from rules import Rules
 from scans import Scans
+from sessions import Sessions
 from tracking import Tracking
 from values import Values
 from watches import Watches
@@ -21,4 +24,5 @@ from wholes import Wholes
 
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
-    Groups, Giants, Quitters, News, Copies, Durables)}
+    Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection)}
+SPECIAL = ["durables", "sessions", "locks", "protection"]  # only for seeds in which kept keys survive a crash

@@ -122,10 +122,27 @@ class Cluster:
             return client(*words)
         return None
 
+    def fields(self, k, section, prefix):
+        """Returns some fields of INFO without their prefix, or nothing if the node does not answer."""
+        lines = (self.ask(k, "INFO", section) or "").split("\r\n")
+        return dict(line[len(prefix):].split(":", 1) for line in lines if line.startswith(prefix))
+
     def figures(self, k):
-        """Returns the fields of INFO cluster without their prefix, or nothing if the node does not answer."""
-        lines = (self.ask(k, "INFO", "cluster") or "").split("\r\n")
-        return dict(line[len("cluster_"):].split(":", 1) for line in lines if line.startswith("cluster_"))
+        return self.fields(k, "cluster", "cluster_")
+
+    def protection(self, k):
+        return self.fields(k, "replication", "kept_")
+
+    def node_at(self, address):
+        return next((k for k in self.places if ADDRESS % k == address.partition(":")[0]), None)
+
+    def heir_of(self, k):
+        return self.node_at(self.protection(k).get("heir", ""))
+
+    def joint_node(self, asked=None):
+        """Returns the node of slot 0, or None if the node that is asked knows none."""
+        slots = self.ask(asked or self.serving()[0], "CLUSTER", "SLOTS") or []
+        return next((self.node_at(node[0]) for first, _, node, *_ in slots if first == 0), None)
 
     def have_met(self):
         """Returns true if all nodes are members of one cluster that serves. Keys may still be moving."""
@@ -145,16 +162,16 @@ class Cluster:
     def serve_all(self):
         return sum(int(figures.get("granules_held", 0)) for figures in map(self.figures, self.serving())) >= 1024
 
-    def is_settled(self):
-        """Returns true if all nodes know each other, serve their shares, and move nothing."""
+    def is_settled(self, away=()):
+        """Returns true if all nodes that are not `away` know each other, serve their shares, and move nothing."""
         if self.plan.has_journal:
             info = self.ask(1, "INFO", "persistence") or ""
             return "aof_last_write_status:ok" in info and "aof_rewrite_in_progress:0" in info
-        nodes, held = self.running(), 0
+        nodes, held = [k for k in self.running() if k not in away], 0
         wanted = {"state": "ok", "members_alive": str(len(nodes)), "granules_moving": "0", "granules_pulling": "0"}
         for k in nodes:
             figures = self.figures(k)
             if any(figures.get(name) != value for name, value in wanted.items()):
                 return False
             held += int(figures["granules_held"])
-        return held == 1024 and not self.stopping
+        return held == 1024 and not self.stopping.difference(away)

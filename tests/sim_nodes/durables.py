@@ -1,4 +1,6 @@
-"""durables.py - clients of a node with appendonly, which change and watch accounts. durable_history.py has the rules."""
+"""durables.py - clients that change and watch accounts, which are kept keys. durable_history.py has the rules.
+
+An upset may lose some keys of an account. So requests during an upset are not judged, and later ones use new accounts."""
 import contextlib
 from collections.abc import Callable
 from typing import Any
@@ -10,10 +12,12 @@ from cluster import MEMCACHE_PORT
 from dialects import DIALECTS
 from durable_history import READ, STEP, SYNCED, TOLD
 from history import GET, MISS, OK, Operation, Violation
+from job_history import is_upset
 from machine import now
 
-ACCOUNTS = 2
-PAUSE = 0.1  # seconds at most between two requests of a client
+# The accounts, and the seconds at most between two requests of each of their clients
+ACCOUNTS = {"0": 0.1, "1": 0.1}
+IN_A_CLUSTER = {"{home}": 0.15, "guest": 0.15, "commuter": 2.5}  # the last one goes to the joint node and returns
 PARTS = ["number", "list", "hash", "sorted", "stream", "text", "news"]
 # The collections become large, so that the journal has steps for them. They do not grow for ever.
 ADD = """#!lua
@@ -31,6 +35,7 @@ LOOK = """local entry = redis.call('XREVRANGE', KEYS[5], '+', '-', 'COUNT', 1)[1
 return {redis.call('GET', KEYS[1]) or 0, redis.call('LINDEX', KEYS[2], 0) or 0, redis.call('HGET', KEYS[3], 'last') or 0,
   redis.call('ZRANGE', KEYS[4], -1, -1, 'WITHSCORES')[2] or 0, entry and entry[1] or 0,
   tonumber(redis.call('GETRANGE', KEYS[6], 9000, -1)) or 0}"""
+MEMCACHED = ["text", "meta", "binary"]
 PADDING = "-" + "x" * 60
 
 
@@ -44,22 +49,24 @@ class Durables(Callers):
     def __init__(self, *scene: Any) -> None:
         super().__init__(*scene)
         self.history: list[Operation] = []
-        for account in ("durable:%d" % n for n in range(ACCOUNTS)):
+        for name, pause in ACCOUNTS.items() if self.plan.has_journal else IN_A_CLUSTER.items():
             for task in self.add, self.look, self.listen:
-                self.run(self.repeat, task, self.caller(), account)
+                self.run(self.repeat, task, self.caller(), name, pause)
 
-    def repeat(self, task: Callable[[Caller, str, list[str]], None], call: Caller, account: str) -> None:
-        keys = ["%s:%s" % (account, part) for part in PARTS]
-        while not self.over.wait(call.dice.uniform(0, PAUSE)):
-            task(call, account, keys)
+    def repeat(self, task: Callable[[Caller, str, list[str]], None], call: Caller, name: str, pause: float) -> None:
+        while not self.over.wait(call.dice.uniform(0, pause)):
+            account = "durable:%s:%d" % (name, sum(end < now() for _, end in self.weather.upsets))
+            task(call, account, ["%s:%s" % (account, part) for part in PARTS])
 
     def note(self, o: Operation, number_of: Callable[[Any], Any] = number_in) -> None:
-        if o.outcome == OK:
+        is_doubtful = o.value is None and is_upset(self.weather.blackouts, o.begin, o.end)
+        if o.outcome == OK and not is_doubtful:
             self.history.append(o._replace(value=number_of(o.value)))
 
     def add(self, call: Caller, account: str, keys: list[str]) -> None:
         calls = [(STEP, account, [["EVAL", ADD, len(keys), *keys, PADDING]])]
-        step, *wait = call.pipeline(calls + [(SYNCED, account, [["WAITAOF", 1, 0, 5000]])] * (call.dice.random() < 0.02))
+        syncs = self.plan.has_journal and call.dice.random() < 0.02
+        step, *wait = call.pipeline(calls + [(SYNCED, account, [["WAITAOF", 1, 0, 5000]])] * syncs)
         self.note(step)
         if step.outcome == OK and wait and wait[0].value == [b"1", b"0"]:
             self.note(wait[0]._replace(value=step.value))
@@ -69,13 +76,13 @@ class Durables(Callers):
         if how == 0:
             self.note(call(READ, account, ["EVAL_RO", LOOK, len(keys), *keys]), lambda reply: tuple(map(number_in, reply)))
         elif how == 1:
-            self.look_by_memcached(account, keys[0], DIALECTS[call.dice.choice(["text", "meta", "binary"])])
+            self.look_by_memcached(call.dice.choice(self.hosts), account, keys[0], DIALECTS[call.dice.choice(MEMCACHED)])
         else:
             request = call.dice.choice([["GET", keys[0]], ["LINDEX", keys[1], 0], ["HGET", keys[2], "last"]])
             self.note(call(READ, account, request))
 
-    def look_by_memcached(self, account: str, key: str, dialect: Any) -> None:
-        with contextlib.suppress(OSError), machine.connect((self.hosts[0], MEMCACHE_PORT), PATIENCE) as socket:
+    def look_by_memcached(self, host: str, account: str, key: str, dialect: Any) -> None:
+        with contextlib.suppress(OSError), machine.connect((host, MEMCACHE_PORT), PATIENCE) as socket:
             begin = now()
             socket.sendall(dialect.request(GET, key, b""))
             outcome, value = dialect.read(GET, socket.makefile("rb"))
@@ -87,4 +94,5 @@ class Durables(Callers):
             self.note(o, lambda reply: int(reply[1]))
 
     def wrong(self, upsets: Any) -> list[Violation]:
-        return durable_history.check(self.history, self.plan.options["appendfsync"], self.weather.power_cuts)
+        history = [o for o in self.history if not is_upset(upsets, o.begin, o.end)]
+        return durable_history.check(history, self.plan.options.get("appendfsync", "always"), self.weather.power_cuts)

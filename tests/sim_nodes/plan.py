@@ -9,7 +9,7 @@ import copies
 import herds
 import journal_steps
 import steps
-from clients import WORKLOADS
+from clients import SPECIAL, WORKLOADS
 from cluster import SECRET_FILE
 
 # `pause` is the time before the step. `dice` seeds the choices that depend on which nodes run at that moment.
@@ -81,7 +81,7 @@ class Plan:
 
     def choose_clients(self):
         """The clients for values have the most variants, and only those with resting keys check second copies."""
-        self.clients = self.some_of([name for name in WORKLOADS if name != "durables"], 0.12)
+        self.clients = self.some_of([name for name in WORKLOADS if name not in SPECIAL], 0.12)
         for name, share in ("values", 0.3), ("resting", 0.4 * ("standby" in self.options)):
             if name not in self.clients and self.happens(share):
                 self.clients.append(name)
@@ -101,9 +101,11 @@ class Plan:
             self.options["cluster-handover-rate"] = "512kb"  # otherwise each planned stop takes a minute
         self.evicts = self.is_full and how == "evict"
 
+    def keeps(self, key):
+        return any(key.startswith(word[:-1]) for word in self.options.get("keep", "").split())
+
     def may_evict(self, key):
-        is_kept = any(key.startswith(word[:-1]) for word in self.options.get("keep", "").split())
-        return self.is_full and not is_kept and "maxmemory-policy" not in self.options
+        return self.is_full and not self.keeps(key) and "maxmemory-policy" not in self.options
 
     def choose_sizes(self):
         """`sizes` has the options of the nodes that differ from the others."""
@@ -177,8 +179,9 @@ class Plan:
 
     def describe(self):
         files = ["state files"] * self.state_files + ["save-files"] * self.save_files + ["full"] * self.is_full
+        far = ["a latency of %g ms" % (1000 * self.latency)] * (self.latency > 0)
         return "\n".join([
-            "nodes:   %s" % ", ".join(["%d and %d more" % (self.nodes, self.spares), "%d zones" % self.zones, *files]),
+            "nodes:   %s" % ", ".join(["%d and %d more" % (self.nodes, self.spares), "%d zones" % self.zones, *files, *far]),
             "workers: %s%s" % (" ".join(map(str, self.threads.values())), ", %d shards" % self.shards * (self.shards > 0)),
             *("node %d:  %s" % size for size in self.sizes.items()),
             "options: %s" % " ".join("--%s '%s'" % option for option in self.options.items()),

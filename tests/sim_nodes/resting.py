@@ -69,4 +69,6 @@ class Resting(Callers):
         def over(times):  # the nodes serve all keys again, so the last read counts
             return [(first, min(last, end)) for first, last in times]
         upsets = [time for time in upsets if time not in w.outages + w.covered_crashes]
-        return history.check(self.history) + resting_history.check(self.history, upsets, over(w.outages), over(w.covered_crashes))
+        crashes = over(w.covered_crashes + w.blackouts)
+        lately = 0 if self.plan.keeps("resting:") else resting_history.LATELY
+        return history.check(self.history) + resting_history.check(self.history, upsets, over(w.outages), crashes, lately)

@@ -117,8 +117,7 @@ class Scene:
 
     def joint_node(self):
         """Returns the node of slot 0, which executes requests with keys of several nodes. The key {06S} is in this slot."""
-        address = next(node[0] for first, _, node, *_ in self.ask(self.nodes.serving()[0], "CLUSTER", "SLOTS") if first == 0)
-        return next(k for k in self.nodes.places if ADDRESS % k == address)
+        return self.until(self.nodes.joint_node)
 
     def run_clients(self, *names):
         """Starts some of the clients of random seeds. Their judges run at the end."""

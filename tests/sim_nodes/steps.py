@@ -33,6 +33,7 @@ end
 return 1"""
 PLANNED, FAULTS, DRILLS = {}, {}, {}  # a plan has drills only if its options and clients suit them
 SINGLE = {}  # for a single node with appendonly: journal_steps.py
+HEIRS = {}   # for a cluster whose kept keys survive a crash: heir_steps.py
 
 
 class Stuck(Exception):
@@ -54,8 +55,10 @@ class Weather:
         self.new_links = []  # the nodes replace their connections, because a secret was removed
         # Parts of `faulty` that must not lose keys which seldom change (resting_history.py):
         self.outages, self.covered_crashes = [], []
-        # With appendonly: the parts of `faulty` that lose no kept key, and the moments of the power cuts
-        self.survived, self.power_cuts = [], []
+        self.survived = []    # the parts of `faulty` that lose no kept key, thanks to appendonly or an heir
+        self.blackouts = []   # the parts of `survived` in which a read may be a miss, because a node does not answer
+        self.power_cuts = []  # their moments
+        self.looks, self.away = [], set()  # for heir_steps.py: what nodes have said about their protection, and its victims
         self.threads, self.frozen = [], {}
         self.random, self.length = None, 0  # of the current step
 
@@ -76,7 +79,7 @@ class Weather:
         self.random, self.length = random.Random(step.dice), step.length
         self.say("step %d: %s" % (step.number, step.kind))
         if self.nodes.serving() or step.kind == "join":
-            {**PLANNED, **FAULTS, **DRILLS, **SINGLE}[step.kind](self)
+            {**PLANNED, **FAULTS, **DRILLS, **SINGLE, **HEIRS}[step.kind](self)
 
     def await_faults(self):
         """Waits for the end of all faults."""
@@ -259,11 +262,9 @@ def shrink(w):
     """The nodes stop one after the other until one is left, and start again. Often the joint node is the last to stop."""
     before = w.nodes.serving()
     order = w.random.sample(before, len(before))
-    slots = w.nodes.ask(order[0], "CLUSTER", "SLOTS") or []
-    if joint := [k for k in before if [0, machine.ADDRESS % k] in ([first, node[0]] for first, _, node, *_ in slots)]:
-        if w.random.random() < 0.7:
-            order.remove(joint[0])
-            order.insert(-1, joint[0])
+    if (joint := w.nodes.joint_node(order[0])) in before and w.random.random() < 0.7:
+        order.remove(joint)
+        order.insert(-1, joint)
     for k in order[:-1]:
         if not w.needs_votes_of([k]):
             w.stop([k])
@@ -505,6 +506,11 @@ def slow_link(w):
                   w.faulty, w.delays, latency=latency, loss=loss)
 
 
+def break_connections(w, k):
+    for other in w.nodes.places:
+        world.reset(k, other)
+
+
 @step(FAULTS)
 def broken_links(w):
     """A firewall forgets the connections of a node again and again."""
@@ -512,8 +518,7 @@ def broken_links(w):
 
     def forgets():
         for _ in range(1 + int(seconds * 10)):
-            for other in w.nodes.places:
-                world.reset(k, other)
+            break_connections(w, k)
             sleep(dice.uniform(0, 0.2))
     w.length = 0
     w.fault("the connections of node %d break" % k, forgets, lambda: None, w.faulty)

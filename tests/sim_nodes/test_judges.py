@@ -9,9 +9,12 @@ import copy_history  # noqa: E402
 import durable_history  # noqa: E402
 import fate_history  # noqa: E402
 import herd_history  # noqa: E402
+import lock_history  # noqa: E402
 import news_history  # noqa: E402
+import protection_history  # noqa: E402
 import resting_history  # noqa: E402
 import rule_history  # noqa: E402
+import session_history  # noqa: E402
 import value_history  # noqa: E402
 import watch_history  # noqa: E402
 import whole_history  # noqa: E402
@@ -19,6 +22,9 @@ from durable_history import READ, STEP, SYNCED, TOLD  # noqa: E402
 from fate_history import DROP, TTL, WHY, Times  # noqa: E402
 from herd_history import FILL, QUERY  # noqa: E402
 from history import DEL, GET, MISS, OK, REFUSED, SET, UNKNOWN, Operation  # noqa: E402
+from lock_history import PROLONG, RELEASE, TAKE  # noqa: E402
+from protection_history import PROTECTED, RETURNS, STAYS, VICTIM  # noqa: E402
+from session_history import ADD, REMOVE  # noqa: E402
 
 
 def op(kind, begin, value=None, outcome=OK, length=0.5, connection=0):
@@ -78,6 +84,10 @@ class Values(Judge):
         self.finds(None, value_history.lost([write, miss(1.2)], []))
         self.finds(None, value_history.lost([write, op(DEL, 3), miss(5)], []))
         self.finds(None, value_history.lost([op(DEL, 0, outcome=UNKNOWN), write, miss(5)], []))
+
+    def test_a_blackout_excuses_only_its_own_misses(self):
+        self.finds(None, value_history.lost([op(SET, 1, 1), miss(3)], [], [(2, 4)]))
+        self.finds("a key was lost", value_history.lost([op(SET, 1, 1), miss(3), miss(5)], [], [(2, 4)]))
 
     def test_a_drop_excuses_later_writes_only_for_a_while(self):
         drop = op(DEL, 0, value_history.GROUP)
@@ -173,6 +183,10 @@ class Resting(Judge):
         self.finds(None, self.check(miss(6), op(GET, 9, 1), crashes=[(5, 7)]))
         self.finds(None, self.check(op(SET, 4, 2), miss(9), crashes=[(5, 7)]))
 
+    def test_a_kept_key_survives_even_if_it_has_just_changed(self):
+        self.finds("a crash lost a key that was reported to have a copy",
+                   self.check(op(SET, 5.5, 2), miss(9), crashes=[(5, 7)], lately=0))
+
     def test_an_outage(self):
         self.finds("a key was lost although all nodes had save-files", self.check(op(SET, 4, 2), miss(9), outages=[(5, 7)]))
         self.finds(None, self.check(miss(6), op(GET, 9, 1), outages=[(5, 7)]))
@@ -255,6 +269,70 @@ class Durables(Judge):
         self.finds(None, durable_history.check(steps + [op(SYNCED, 1, 1), op(READ, 7, 1)], "no", [6]))
         self.finds("a change was lost after WAITAOF",
                    durable_history.check(steps + [op(SYNCED, 2, 2), op(READ, 7, 1)], "no", [6]))
+
+
+class Sessions(Judge):
+    LOST = "an acknowledged change was lost"
+
+    def check(self, *operations, upsets=()):
+        return session_history.check([op(ADD, 1, 1), op(ADD, 2, 2), *operations], upsets)
+
+    def test_only_an_upset_loses_members(self):
+        self.finds(None, self.check(op(READ, 5, [2, 1])))
+        self.finds(self.LOST, self.check(op(READ, 5, [1])))
+        self.finds(self.LOST, self.check(op(READ, 5, []), upsets=[(0, 1.5), (6, 7)]))
+        self.finds(self.LOST, self.check(op(READ, 5, [1, 2]), op(READ, 6, []), upsets=[(3, 4)]))
+        self.finds(None, self.check(op(ADD, 5, 3), op(READ, 6, [3]), upsets=[(3, 4)]))
+
+    def test_no_upset_excuses_an_old_value(self):
+        self.finds("a key has an old value", self.check(op(READ, 5, [1]), upsets=[(0, 9)]))
+        self.finds("a key has an old value", self.check(op(READ, 3, [1, 2]), op(READ, 5, [2]), upsets=[(0, 9)]))
+        for removal in op(REMOVE, 3, 1), op(DEL, 3), op(READ, 3, []):
+            self.finds("a member is back", self.check(removal, op(READ, 5, [1, 2]), upsets=[(0, 9)]))
+
+    def test_an_unknown_outcome_counts_once_it_was_read(self):
+        add, remove = op(ADD, 3, 3, UNKNOWN), op(REMOVE, 3, 1, UNKNOWN)
+        self.finds(None, self.check(add, op(READ, 4, [1, 2]), op(READ, 5, [1, 2, 3])))
+        self.finds(self.LOST, self.check(add, op(READ, 4, [1, 2, 3]), op(READ, 5, [1, 2])))
+        self.finds(None, self.check(remove, op(READ, 4, [1, 2]), op(READ, 5, [2])))
+        self.finds("a member is back", self.check(remove, op(READ, 4, [2]), op(READ, 5, [1, 2])))
+
+    def test_a_change_is_applied_at_most_once(self):
+        self.finds("a change was applied twice", self.check(op(READ, 5, [1, 2, 2])))
+        self.finds("a member whose write was refused", self.check(op(ADD, 3, 3, REFUSED), op(READ, 5, [1, 2, 3])))
+        self.finds(self.LOST, self.check(op(DEL, 3, outcome=REFUSED), op(READ, 5, [])))
+
+
+class Locks(Judge):
+    def check(self, *operations, upsets=()):
+        return lock_history.check([op(TAKE, 0, length=0), op(PROLONG, 2, 6, length=0), *operations], upsets)
+
+    def test_a_lock_is_there_until_its_end(self):
+        self.finds("a lock was lost before its end", self.check(op(PROLONG, 9)))
+        self.finds(None, self.check(op(PROLONG, 9), upsets=[(3, 4)]))
+        self.finds(None, self.check(op(PROLONG, 10)))
+
+    def test_its_end_is_the_last_one_that_was_acknowledged(self):
+        self.finds(None, self.check(op(RELEASE, 5, 5)))
+        self.finds("a lock has lost a prolongation", self.check(op(RELEASE, 5, 3), upsets=[(3, 4)]))
+        self.finds("a lock lives too long", self.check(op(RELEASE, 5, 7)))
+        self.finds("a lock lives too long", self.check(op(RELEASE, 5, -0.001)))
+        self.finds(None, self.check(op(PROLONG, 4, outcome=UNKNOWN), op(RELEASE, 5, 7)))
+
+    def test_a_release_is_final(self):
+        self.finds("a lock is back after its release", self.check(op(RELEASE, 5, 5), op(TAKE, 6, 0, connection=1)))
+        self.finds(None, self.check(op(RELEASE, 5, 5), op(TAKE, 5.2, 0, connection=1)))
+
+
+class Protection(Judge):
+    def test_it_stays(self):
+        self.finds(None, protection_history.check([op(STAYS, 1, PROTECTED), op(VICTIM, 2, "copying")]))
+        self.finds("the protection has ended without a crash", protection_history.check([op(STAYS, 1, "copying")]))
+
+    def test_it_returns(self):
+        self.finds(None, protection_history.check([op(RETURNS, 1, PROTECTED, length=4)]))
+        for look in op(RETURNS, 1, PROTECTED, length=6), op(RETURNS, 1, "no-heir"):
+            self.finds("the protection did not return within 5 s", protection_history.check([look]))
 
 
 if __name__ == "__main__":

@@ -10,8 +10,9 @@ LATE = 15        # seconds after such a drop in which a SET may be taken for a l
 SLOW = 10        # seconds that a pipeline may take while no node is frozen or busy
 
 
-def lost(history, upsets):
-    """Returns the misses of keys that were stored and not deleted since. Only the first one of each key counts."""
+def lost(history, upsets, blackouts=()):
+    """Returns the misses of keys that were stored and not deleted since. Only the first one of each key counts.
+    During a blackout, a read may be a miss although the key is not lost."""
     by_key, found = collections.defaultdict(list), []
     for o in history:
         by_key[o.key].append(o)
@@ -19,7 +20,7 @@ def lost(history, upsets):
         writes = sorted((o for o in operations if o.kind == SET and o.outcome == OK), key=lambda o: o.end)
         ends = [o.end for o in writes]
         deletes = [o for o in operations if o.kind == DEL and o.outcome != REFUSED or o.kind == SET and o.outcome == UNKNOWN]
-        for read in (o for o in operations if o.kind == GET and o.outcome == MISS):
+        for read in (o for o in operations if o.kind == GET and o.outcome == MISS and not is_upset(blackouts, o.begin, o.end)):
             write = writes[at - 1] if (at := bisect.bisect_left(ends, read.begin)) else None
             if write and not is_upset(upsets, write.begin, read.end) and not any(explains(o, write, read) for o in deletes):
                 found.append(Violation(key, "a key was lost", [write, read]))

@@ -1,0 +1,259 @@
+"""heir_steps.py - failures that must lose no kept key (cluster/HEIRS.md). steps.py says what a step is.
+
+These steps do not overlap. Each one ends when the nodes agree and are protected again. If a victim says that it is not
+protected, its failure is an upset, and the step lasts until this is over, so that it excuses nothing else."""
+import contextlib
+import math
+import os
+
+import steps
+from history import OK, Operation
+from machine import Thread, now, sleep
+from protection_history import PROTECTED, RETURNS, SOON, STAYS, VICTIM
+from steps import AFTERMATH, HEIRS, between, change_routes_by, set_frozen, step
+
+ENOUGH = 3     # nodes, so that a majority of the voters survives a crash
+TAKEOVER = 12  # seconds for which a victim stays away at most
+HICCUP = 0.5   # seconds for which an heir may freeze
+SETTLING = 1   # seconds after the nodes agree in which requests may still fail
+GLANCE = 0.02  # seconds between two looks at a node whose answer is about to change
+WAYS = ["is killed"] * 4 + ["loses its power", "loses its power", "freezes", "is cut off"]
+
+
+def reason_of(w, k):
+    info = w.nodes.protection(k)
+    return PROTECTED if info.get("protected") == "yes" else info.get("unprotected_reason", "no-answer")
+
+
+def look(w, kind, k, begin=None):
+    begin = begin or now()
+    w.looks.append(Operation(kind, "node %d" % k, reason_of(w, k), begin, now(), OK))
+    return w.looks[-1].value
+
+
+def within(seconds, condition, pause=0.1):
+    limit = now() + seconds
+    while not (result := condition()) and now() < limit:
+        sleep(pause)
+    return result
+
+
+def all_vouch(w):
+    return all(int(figures.get("seats", 0)) >= ENOUGH and figures["seats_vouching"] == figures["seats"]
+               for figures in map(w.nodes.figures, w.nodes.running()))
+
+
+def await_protection(w):
+    w.wait("the voters did not return", lambda: all_vouch(w) and w.nodes.is_settled())
+    begin = now()
+    for k in w.nodes.running():
+        within(begin + SOON - now(), lambda: reason_of(w, k) == PROTECTED)
+        look(w, RETURNS, k, begin)
+    sleep(max([0] + [end - now() for _, end in w.upsets if end < math.inf]))
+
+
+def heir_step(function):
+    def play(w):
+        if not w.looks:
+            await_protection(w)
+        function(w)
+        await_protection(w)
+    play.__name__ = function.__name__
+    return step(HEIRS)(play)
+
+
+@contextlib.contextmanager
+def trouble(w, is_survived, *lists):
+    """Lasts until the nodes agree again."""
+    with w.during(w.faulty, *[w.survived, w.blackouts] * is_survived, *lists, aftermath=SETTLING if is_survived else AFTERMATH):
+        yield
+        w.wait("the nodes did not agree", lambda: w.nodes.is_settled(w.away))
+
+
+# ---- crashes ----
+
+@contextlib.contextmanager
+def failed(w, k, how):
+    """A machine without power does not reset its connections to other nodes."""
+    is_silent = how in ("loses its power", "is cut off")
+    routes = between([k], w.nodes.places) * is_silent
+    change_routes_by(1, routes, cuts=1)
+    if how == "freezes":
+        set_frozen(w, k, 1)
+    elif how != "is cut off":
+        w.nodes.kill(k)
+    w.away.add(k)
+    yield
+    w.say("  node %d is back" % k)
+    w.away.remove(k)
+    change_routes_by(-1, routes, cuts=1)
+    if how == "freezes":
+        set_frozen(w, k, -1)
+    w.wait("node %d did not stop" % k, lambda: not w.nodes.still_stop([k]))
+    w.start(k)
+
+
+def crash(w, k):
+    """Node K fails. It returns early, or when the others have taken over. Then one of them may fail, too."""
+    how, reason = w.random.choice(WAYS), look(w, VICTIM, k)
+    w.say("  node %d %s (%s)" % (k, how, reason))
+    with trouble(w, reason == PROTECTED, *[w.delays] * (how != "is killed")), failed(w, k, how):
+        if w.random.random() < 0.4:
+            sleep(w.random.choice([0.05, 3, 3]) * w.random.random())
+        elif within(TAKEOVER, lambda: w.nodes.is_settled(w.away)) and reason == PROTECTED:
+            if len(w.away) == 1 and len(present(w)) > ENOUGH and w.random.random() < 0.4:
+                crash_when_protected(w, w.random.choice(present(w)))
+
+
+def present(w):
+    return [k for k in w.nodes.serving() if k not in w.away]
+
+
+def crash_when_protected(w, k):
+    """Takes the node at its word at the first moment."""
+    if within(SOON / 2, lambda: reason_of(w, k) == PROTECTED, GLANCE):
+        crash(w, k)
+
+
+def joint_node(w):
+    return w.nodes.joint_node() or w.one()
+
+
+def heir_of(w, k):
+    return w.nodes.heir_of(k) or w.other_than(k)
+
+
+@heir_step
+def crash_of_home(w):
+    crash(w, w.other_than(joint_node(w)))
+
+
+@heir_step
+def crash_of_joint_node(w):
+    crash(w, joint_node(w))
+
+
+@heir_step
+def crash_of_heir(w):
+    """Afterwards, the node whose heir has failed may fail, too."""
+    holder = w.random.choice([joint_node(w), w.one()])
+    crash(w, heir_of(w, holder))
+    if w.random.random() < 0.5 and all(end < now() for _, end in w.upsets):
+        crash_when_protected(w, holder)
+
+
+# ---- moves ----
+
+def absent(w):
+    return [k for k in w.nodes.places if k not in w.nodes.running()]
+
+
+class Yields:
+    """Reads in the logs which nodes have given granules away since this object was made."""
+
+    def __init__(self, nodes):
+        self.nodes, self.read = nodes, {k: os.path.getsize(nodes.log(k)) for k in nodes.running()}
+
+    def givers(self):
+        return [k for k in self.read if os.path.getsize(self.nodes.log(k)) > self.read[k] and self.has_yielded(k)]
+
+    def has_yielded(self, k):
+        with open(self.nodes.log(k), "rb") as log:
+            log.seek(self.read[k])
+            return b"cause=yielded" in log.read()
+
+
+def await_moment(w, yields):
+    """Returns while heirs change, just after a claim, or while items move. Returns a node that has yielded, if any."""
+    trip = 0.0005 + 2 * w.plan.latency
+    if w.random.random() < 0.25:
+        sleep(w.random.uniform(0, 0.7))
+    else:
+        within(3, yields.givers, trip / 2)
+        sleep(w.random.choice([2 * trip, 10 * trip, 0.2, 1.5]) * w.random.random())
+    return yields.givers()
+
+
+def crash_in_join(w, new):
+    yields, old = Yields(w.nodes), w.nodes.running()
+    w.start(new)
+    givers = await_moment(w, yields) or old
+    crash(w, w.random.choice([new, new, w.random.choice(givers), w.random.choice(old)]))
+
+
+def crash_in_stop(w):
+    yields, giver = Yields(w.nodes), w.random.choice([joint_node(w), w.one(), w.one()])
+    victim = w.random.choice([giver, giver, heir_of(w, giver), w.other_than(giver)])
+    w.say("  node %d stops" % giver)
+    w.nodes.stop(giver)
+    await_moment(w, yields)
+    if victim in w.nodes.running():
+        crash(w, victim)
+    w.wait("node %d did not stop" % giver, lambda: not w.nodes.still_stop([giver]))
+
+
+def may_stop(w):
+    """Another node must be there to take over its vote."""
+    voters = int(w.nodes.figures(w.one()).get("seats", ENOUGH))
+    return len(w.nodes.running()) > voters and not (absent(w) and w.random.random() < 0.5)
+
+
+@heir_step
+def crash_in_move(w):
+    if may_stop(w):
+        crash_in_stop(w)
+    else:
+        crash_in_join(w, w.random.choice(absent(w)))
+
+
+def watch(w, some, is_over):
+    """These nodes must stay protected."""
+    limit = now() + steps.PATIENCE
+    while all(look(w, STAYS, k) == PROTECTED for k in some) and not is_over() and now() < limit:
+        sleep(w.random.uniform(0, 0.15))
+
+
+@heir_step
+def calm_move(w):
+    if may_stop(w):
+        w.stop([w.one()])
+    else:
+        old, new = w.nodes.running(), w.random.choice(absent(w))
+        w.start(new)
+        watch(w, old, lambda: w.nodes.figures(new).get("granules_held", "0") != "0" and w.nodes.is_settled())
+    if w.random.random() < 0.5:
+        w.settle()
+        crash_when_protected(w, w.one())
+
+
+# ---- small faults ----
+
+@heir_step
+def hiccup(w):
+    holder = w.one()
+    heir, thaw = heir_of(w, holder), now() + HICCUP
+    w.say("  node %d, the heir of node %d, is frozen for %g s" % (heir, holder, HICCUP))
+    with trouble(w, True):
+        set_frozen(w, heir, 1)
+        watcher = Thread(lambda: watch(w, [holder], lambda: now() > thaw + 1))
+        watcher.start()
+        sleep(thaw - now())
+        set_frozen(w, heir, -1)
+        watcher.join()
+
+
+@heir_step
+def broken_connections(w):
+    """Often while keys move. Afterwards, the node may fail."""
+    k = w.random.choice([joint_node(w), w.one()])
+    if absent(w) and w.random.random() < 0.5:
+        yields = Yields(w.nodes)
+        w.start(absent(w)[0])
+        await_moment(w, yields)
+    w.say("  the connections of node %d break" % k)
+    with trouble(w, True):
+        for _ in range(w.random.randint(1, 8)):
+            steps.break_connections(w, k)
+            sleep(w.random.uniform(0, 0.2))
+    if w.random.random() < 0.5:
+        crash_when_protected(w, k)

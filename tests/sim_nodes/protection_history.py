@@ -1,0 +1,25 @@
+"""protection_history.py - checks that the nodes are protected, because the crash of an unprotected one excuses any loss.
+
+The value of each Operation is what a node has answered: PROTECTED, or its kept_unprotected_reason.
+* VICTIM: the node fails directly afterwards.
+* STAYS: a node joins, or one is frozen for half a second. This must not end the protection.
+* RETURNS begins when the nodes and voters agree after a step. It ends when the node is protected, or the driver gives up."""
+import collections
+
+from history import Violation
+
+VICTIM, STAYS, RETURNS = "VICTIM", "STAYS", "RETURNS"
+PROTECTED = "protected"
+SOON = 5  # seconds
+
+
+def check(looks):
+    ended = [o for o in looks if o.kind == STAYS and o.value != PROTECTED]
+    late = [o for o in looks if o.kind == RETURNS and (o.value != PROTECTED or o.end - o.begin > SOON)]
+    return ([Violation(o.key, "the protection has ended without a crash", [o]) for o in ended] +
+            [Violation(o.key, "the protection did not return within %d s" % SOON, [o]) for o in late])
+
+
+def victims(looks):
+    """Returns how many victims have given each answer."""
+    return collections.Counter(o.value for o in looks if o.kind == VICTIM)
