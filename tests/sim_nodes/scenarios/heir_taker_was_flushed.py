@@ -1,0 +1,14 @@
+"""A node that joins is flushed, and dies. Its heir must not pull the old lists from the givers."""
+from scenarios.common import heirs
+
+SETUP = heirs.SLOW_JOIN
+
+
+def play(s):
+    queues = heirs.join_slowly(s)
+    keys = queues.at(4)
+    assert s.cluster_client(4)("FLUSHALL") == "OK"
+    queues.jobs.update({key: [] for key in keys})
+    queues.push(4, keys[:10])
+    heirs.crash(s, 4)
+    queues.check()
