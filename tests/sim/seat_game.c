@@ -134,6 +134,20 @@ static void begin(struct game *g, struct game_node *n)
 
 /* ---- voters ----------------------------------------------------------------- */
 
+/* Plants the mistakes in which a voter takes copies for current, or for a gift. */
+static struct seat_question falsified(const struct game *g, const struct seat_entry *e,
+                                      struct seat_question q)
+{
+    if (q.copied.number == 0 || e->lineage.number == 0)
+        return q;
+    if (g->mistake == COPIES_OF_ANY ||
+        (g->mistake == COPIES_OF_GIVER && lineage_continues(&q.copied, &e->lineage)))
+        q.copied = e->lineage;
+    if (g->mistake == COPIES_AT_ONCE && lineage_compare(&q.copied, &e->lineage) == 0)
+        q.copied.gifts++;
+    return q;
+}
+
 static struct seat_answer ask_seat(const struct game *g, struct game_place *p, const struct letter *l,
                                    int64_t now)
 {
@@ -145,9 +159,9 @@ static struct seat_answer ask_seat(const struct game *g, struct game_place *p, c
                   (g->mistake == RENAME_TOLD && l->question.serving && lineage_compare(was, is) < 0) ||
                   (g->mistake == RENAME_ANY && p->entry.vouches && p->entry.holder == l->process);
     bool copies = l->question.copied.number > 0 && lineage_compare(was, is) < 0 &&
-                  (g->mistake == COPIES_OF_ANY ||
-                   (g->mistake == COPIES_UNVOUCHED && lineage_compare(was, &l->question.copied) == 0));
-    struct seat_answer answer = seat_ask(&p->seat, l->process, &l->question, now);
+                  g->mistake == COPIES_UNVOUCHED && lineage_compare(was, &l->question.copied) == 0;
+    struct seat_question question = falsified(g, &p->entry, l->question);
+    struct seat_answer answer = seat_ask(&p->seat, l->process, &question, now);
 
     if (answer.granted && (fooled || copies))
         answer.vouches = p->entry.vouches = true;
@@ -274,7 +288,12 @@ static bool is_settled(const struct game *g, struct game_node *n)
     return !n->open;
 }
 
-static struct letter to_heir(const struct game *g, unsigned node, enum letter_kind kind)
+static bool has_own_items(const struct game_node *n)
+{
+    return n->tenure.keeps && n->tenure.copied.number == 0;
+}
+
+static struct letter to_heir(struct game *g, unsigned node, enum letter_kind kind)
 {
     const struct game_node *n = &g->node[node];
 
@@ -283,6 +302,7 @@ static struct letter to_heir(const struct game *g, unsigned node, enum letter_ki
                            .from = node,
                            .process = n->heir.process,
                            .session = n->heir.session,
+                           .number = ++g->wills,
                            .changes = n->changes,
                            .value = n->value,
                            .lineage = n->tenure.lineage};
@@ -292,7 +312,7 @@ void game_takes_heir(struct game *g, unsigned node, unsigned heir)
 {
     struct game_node *n = &g->node[node], *h = &g->node[heir];
 
-    if (heir == node || n->heir.session != 0 || n->open || !n->tenure.serving)
+    if (heir == node || n->heir.session != 0 || n->open || !has_own_items(n))
         return;
     n->heir.node = heir;
     n->heir.process = h->terms.self;
@@ -317,12 +337,30 @@ void game_copies(struct game *g, unsigned node)
     send(g, &l);
 }
 
+/* The heir would pull the value from the giver, so the will brings it along. */
+static void tell_will(struct game *g, unsigned node)
+{
+    struct game_node *n = &g->node[node];
+    struct letter l = to_heir(g, node, LETTER_WILL);
+
+    if (n->heir.session == 0 || n->open || !has_own_items(n))
+        return;
+    n->copied = true;
+    SAY("node %u tells its heir the lineage %d.%u before it serves", node, (int)l.lineage.number,
+        l.lineage.gifts);
+    send(g, &l);
+}
+
 void game_tells_lineage(struct game *g, unsigned node)
 {
     const struct game_node *n = &g->node[node];
     struct letter l = to_heir(g, node, LETTER_LINEAGE);
 
-    if (!n->tenure.serving || (n->heir.session == 0 && g->mistake != COPIES_TOLD))
+    if (!n->tenure.serving) {
+        tell_will(g, node);
+        return;
+    }
+    if (n->heir.session == 0 && g->mistake != COPIES_TOLD)
         return;
     /* The copy may be older than what other nodes have served since then. */
     if (n->open && n->since != n->tenure.count && g->mistake != COPIES_TOO_EARLY)
@@ -347,7 +385,7 @@ void game_voids(struct game *g, unsigned node)
 void game_strikes(struct game *g, unsigned node)
 {
     struct game_node *n = &g->node[node];
-    bool keeps = n->tenure.keeps && n->tenure.copied.number == 0;
+    bool keeps = has_own_items(n);
 
     tenure_lapse(&n->terms, &n->tenure, clock_now(g, &n->clock));
     if (n->heir.session == 0)
@@ -379,18 +417,37 @@ void game_inherits(struct game *g, unsigned node)
     n->value = 0;
 }
 
+void game_offers(struct game *g, unsigned node, unsigned owner)
+{
+    const struct game_node *n = &g->node[node];
+    struct game_node *o = &g->node[owner];
+
+    if (n->given.lineage.number == 0 || o->tenure.serving)
+        return;
+    SAY("node %u offers %u to node %u", node, n->given.value, owner);
+    o->copy.session = ++g->sessions;
+    o->copy.lineage = n->given.lineage;
+    o->copy.lineage.gifts += g->mistake == OFFER_OF_GIFT;
+    o->copy.value = n->given.value;
+    game_inherits(g, owner);
+}
+
 static void hear_holder(struct game *g, struct letter l)
 {
     struct game_node *h = &g->node[l.node];
 
     if (h->copy.session != l.session)
         return;
+    if ((l.kind == LETTER_LINEAGE || l.kind == LETTER_WILL) && l.number > h->copy.number) {
+        h->copy.number = l.number;
+        h->copy.lineage = l.lineage;
+    }
     switch (l.kind) {
+    case LETTER_WILL:
     case LETTER_COPY:
         if (l.changes >= h->copy.changes || g->mistake == COPIES_LATE)
             h->copy.value = l.value;
         return;
-    case LETTER_LINEAGE: h->copy.lineage = l.lineage; return;
     case LETTER_VOID:
         if (h->tenure.serving && h->tenure.copied.number > 0)
             return;
@@ -499,6 +556,10 @@ void game_gives(struct game *g, unsigned node, unsigned to)
 
     n->serves_on = g->mistake == GIVE_AND_SERVE && serves(g, n);
     copy_ends(n);
+    if (has_own_items(n)) {
+        n->given.lineage = n->tenure.lineage;
+        n->given.value = n->value;
+    }
     l.lineage = tenure_give(&n->tenure);
     if (l.lineage.number == 0)
         return;
@@ -795,9 +856,16 @@ static void move_copies(struct game *g, unsigned node)
     if (g->mistake == COPIES_FORGOTTEN && !serves(g, n))
         n->copied = n->open = false;
     if (!n->tenure.serving) {
-        if (pick(g, 8) == 0)
-            game_strikes(g, node);
-        game_inherits(g, node);
+        switch (pick(g, 8)) {
+        case 0: game_strikes(g, node); break;
+        case 1: game_offers(g, pick(g, g->nodes), node); break;
+        case 2:
+        case 3:
+            game_takes_heir(g, node, pick(g, g->nodes));
+            game_tells_lineage(g, node);
+            break;
+        default: game_inherits(g, node); break;
+        }
         if (n->tenure.copied.number > 0)
             ask_all(g, node);
         return;

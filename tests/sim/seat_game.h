@@ -12,7 +12,9 @@
  *
  * A node can also have an heir, which keeps a copy of its value (cluster/seats/heirs.c). The game checks that
  * no heir serves an old copy. Its rules for copies are those of server/standby: the result of a change is
- * shown only after the heir has deleted its copy, or after the copy has become worthless.
+ * shown only after the heir has deleted its copy, or after the copy has become worthless. A node that has got
+ * a gift can tell its heir the lineage before any voter knows it. And the giver can offer its items to
+ * another node, which then asks like an heir (cluster/HEIRS.md).
  *
  * The game uses the real code without changes. To show that the game finds mistakes, it can also plant one:
  * it then falsifies the input of the code or its memory. */
@@ -70,6 +72,9 @@
     X(COPIES_SWAPPED, "an heir serves copies of another holder than it has named to the voters")             \
     X(COPIES_TOO_EARLY, "a holder tells the lineage although a change from before its tenure is open")       \
     X(COPIES_LAPSED, "a holder whose lease has ended keeps the lineage for which it has struck out an heir") \
+    X(COPIES_OF_GIVER, "a voter vouches for copies from before a gift")                                      \
+    X(COPIES_AT_ONCE, "copies with the voter's lineage need not wait for the end of the grant")              \
+    X(OFFER_OF_GIFT, "a giver offers its items to another node with the lineage of the gift")                \
     X(COPIES_FORGOTTEN, "a holder forgets about the copy when its lease has ended")
 
 enum game_mistake {
@@ -98,6 +103,7 @@ enum letter_kind {
     LETTER_GIFT,
     LETTER_COPY,    /* to the heir: a copy of the value */
     LETTER_LINEAGE, /* to the heir: the lineage of the items */
+    LETTER_WILL,    /* to the heir: both, for items that the node does not serve yet */
     LETTER_VOID,    /* to the heir: delete the copy */
     LETTER_VOIDED   /* its answer */
 };
@@ -110,7 +116,8 @@ struct letter {
     struct seat_answer answer;
     struct lineage lineage;
     unsigned value;
-    uint64_t session; /* of an heir, like the next two */
+    uint64_t session; /* of an heir, like the next three */
+    uint64_t number;  /* rises with each lineage that is told */
     unsigned changes, from;
 };
 
@@ -135,11 +142,15 @@ struct game_node {
     bool struck;      /* that copy is worthless when a majority of the voters knows the present lineage */
     unsigned changes; /* number of changes of which an heir had to be told */
     struct {          /* this node as the heir of another one */
-        uint64_t session;
+        uint64_t session, number;
         struct lineage lineage;
         unsigned value, changes;
         uint64_t named; /* the session of the copies with which this node has asked the voters */
     } copy;
+    struct { /* the items that this node gave away last, with the lineage that they had here */
+        struct lineage lineage;
+        unsigned value;
+    } given;
     uint64_t boot[GAME_PLACES]; /* the starts of the voters that this node knows about */
     struct {                    /* a request that was executed, but not answered yet */
         bool waits, writes;
@@ -171,7 +182,7 @@ struct game {
     struct letter letter[GAME_LETTERS_MAX]; /* messages that will arrive late */
     unsigned letters;
     unsigned written, acknowledged;
-    uint64_t sessions;
+    uint64_t sessions, wills;
     unsigned inherited;  /* how often an heir has served its copy */
     unsigned operations; /* number of reads and writes that were answered by a serving node */
     unsigned late, lost; /* in percent of all messages */
@@ -215,6 +226,8 @@ void game_tells_lineage(struct game *, unsigned node);
 void game_voids(struct game *, unsigned node);
 void game_strikes(struct game *, unsigned node);
 void game_inherits(struct game *, unsigned node);
+/* The next owner asks the voters with the items that the node has given away. */
+void game_offers(struct game *, unsigned node, unsigned owner);
 void game_passes(struct game *, int64_t us);
 /* Checks the two rules. */
 void game_judges(struct game *);
