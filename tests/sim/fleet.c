@@ -6,6 +6,7 @@
 #include "cluster/cluster_inside.h"
 #include "cluster/members/member_inside.h"
 #include "server/base/check.h"
+#include "tests/sim/fleet_heirs.h"
 
 bool fleet_strict = true;
 
@@ -64,6 +65,8 @@ static void on_publish(void *owner, const struct cluster_state *state, enum clus
             n->serves_until[g] = now + takes;
         if (f->saves && serves && !n->serves[g])
             find_value(n, state, g);
+        if (n->standby != NULL && serves && !n->serves[g])
+            fleet_heirs_open(n, g, state->items != NULL ? state->items[g] : 0);
         n->serves[g] = serves;
         if (state->source[g] == NOBODY) {
             f->cut_short += n->pulls_until[g] > now;
@@ -146,43 +149,6 @@ static void on_change(void *owner, enum member_event event, const struct record 
                record->id.bytes[0], record->id.bytes[1], record->weight, member_event_name(event));
 }
 
-static uint64_t on_session(void *owner, const struct holder *holder)
-{
-    (void)owner, (void)holder;
-    return 1;
-}
-
-static bool on_has_heir(void *owner, const struct node_id *heir, uint64_t session)
-{
-    (void)owner, (void)heir;
-    return session == 1;
-}
-
-static void on_heir_knows(void *owner, const struct node_id *heir, const bool *granules)
-{
-    struct fleet_node *n = owner;
-
-    for (unsigned g = 0; g < n->fleet->options.rules.granules; g++) {
-        if (granules != NULL && granules[g])
-            n->known_at[g] = *heir;
-        else if (node_id_equals(&n->known_at[g], heir))
-            n->known_at[g] = (struct node_id){0};
-    }
-}
-
-static void on_known(void *owner, const struct holder *holder)
-{
-    (void)owner, (void)holder;
-}
-
-static void on_inherits(void *owner, unsigned granule, const struct holder *holder)
-{
-    const struct fleet_node *n = owner;
-
-    (void)granule, (void)holder;
-    n->fleet->inherited++;
-}
-
 struct fleet *fleet_new(unsigned nodes, uint64_t seed)
 {
     struct fleet *f = calloc(1, sizeof *f);
@@ -214,7 +180,6 @@ struct fleet *fleet_new(unsigned nodes, uint64_t seed)
                                           .serves = calloc(GRANULES_MAX, sizeof(bool)),
                                           .serves_until = calloc(GRANULES_MAX, sizeof(int64_t)),
                                           .lease_until = calloc(GRANULES_MAX, sizeof(int64_t)),
-                                          .known_at = calloc(GRANULES_MAX, sizeof(struct node_id)),
                                           .pulls_until = calloc(GRANULES_MAX, sizeof(int64_t)),
                                           .value = calloc(GRANULES_MAX, sizeof(unsigned)),
                                           .items = calloc(GRANULES_MAX, sizeof(uint32_t))};
@@ -232,7 +197,7 @@ void fleet_free(struct fleet **f)
         free((*f)->nodes[i].serves_until);
         free((*f)->nodes[i].lease_until);
         free((*f)->nodes[i].pulls_until);
-        free((*f)->nodes[i].known_at);
+        fleet_heirs_end(&(*f)->nodes[i]);
         free((*f)->nodes[i].value);
         free((*f)->nodes[i].items);
         free((*f)->nodes[i].file);
@@ -266,19 +231,14 @@ void fleet_start(struct fleet *f, unsigned node)
     struct cluster_options options = f->options;
     struct address seeds[3] = {world_address(0), world_address(1), world_address(2)};
 
-    CHECK(n->cluster == NULL);
+    CHECK(n->cluster == NULL && !(f->standby && f->saves));
     if (f->forgets) {
         hooks.remember = NULL;
         fleet_wipe(f, node);
         self.id = world_id(f->world, node);
     }
-    if (f->standby) {
-        hooks.session = on_session;
-        hooks.has_heir = on_has_heir;
-        hooks.heir_knows = on_heir_knows;
-        hooks.known = on_known;
-        hooks.inherits = on_inherits;
-    }
+    if (f->standby)
+        fleet_heirs_start(n, &hooks);
     seam = world_transport(f->world, node);
     self.zone[0] = (char)('a' + node % 3);
     options.memory = n->disk;
@@ -352,6 +312,7 @@ void fleet_kill(struct fleet *f, unsigned node)
 
     world_end(f->world, node);
     cluster_free(&n->cluster);
+    fleet_heirs_end(n);
     n->pulls = 0;
     n->writes_us = 0;
     for (unsigned g = 0; g < granules_of(f); g++) {
@@ -473,7 +434,9 @@ void fleet_run(struct fleet *f, int64_t us)
                 write_file(&f->nodes[i]);
                 if (f->saves)
                     write_values(f, i);
-                if (f->nodes[i].pulls > 0)
+                if (f->nodes[i].standby != NULL)
+                    fleet_heirs_step(&f->nodes[i]);
+                else if (f->nodes[i].pulls > 0)
                     pull(f, &f->nodes[i]);
             }
     }

@@ -34,9 +34,9 @@ struct fleet_node {
     int64_t writes_us;
     bool disk_fails;      /* nothing is written until this is false again */
     int64_t *pulls_until; /* when the node will have pulled all items of the granule; 0: it has no source */
-    struct node_id *known_at; /* for each granule: the heir that has confirmed its lineage */
-    /* Only if `saves`: the number of the last value in each granule, and the number that identifies its items
-     * (see cluster_state). `file` is what the node has saved. */
+    struct fleet_standby *standby; /* NULL: the node has no heir, and is none */
+    /* Only with `saves` or `standby`: the number of the last value in each granule, and the number that
+     * identifies its items (see cluster_state). `file` is what the node has saved. */
     unsigned *value;
     uint32_t *items;
     struct cluster_kept *file;
@@ -65,9 +65,10 @@ struct fleet {
     uint64_t epoch_fell;
     uint64_t events[MEMBER_CONFLICT + 1];
     bool forgets; /* nodes that start from now on have no state file, and another id each time */
-    bool standby; /* in nodes that start from now on, all second copies are always complete and current */
-    unsigned inherited; /* how often a node began to serve a granule with its copies */
-    bool seedless;      /* nodes that start from now on have no seeds */
+    bool standby; /* nodes that start from now on have heirs; see fleet_heirs.h */
+    unsigned
+        legacies[LEGACY_OFFERED + 1]; /* how often an heir has used an estate for a granule in each way */
+    bool seedless;                    /* nodes that start from now on have no seeds */
     bool saves; /* nodes have a save-file, and write a new value into each of their granules all the time */
     unsigned *written; /* the last value of each granule */
     unsigned lost,

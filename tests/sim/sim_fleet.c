@@ -593,6 +593,7 @@ static bool swarm(uint64_t seed, unsigned nodes, unsigned rounds, bool mixed, in
         EXPECT(us >= 0);
         EXPECT(fleet_unserved(f) == 0);
         EXPECT(f->epoch_fell == 0);
+        EXPECT(f->olds == 0 || mixed || !f->options.strict);
         EXPECT(f->doubled_worst_us <= FLEET_SECOND);
         *agreed = us > *agreed ? us : *agreed;
         fleet_check(f);

@@ -710,12 +710,18 @@ void world_cut(struct world *w, unsigned from, unsigned to, bool cut)
     w->cuts[w->cut_count++] = (struct cut){from, to};
 }
 
-bool world_reaches(const struct world *w, unsigned from, unsigned to)
+bool world_connects(const struct world *w, unsigned from, unsigned to)
 {
     const struct node *a = &w->nodes[from], *b = &w->nodes[to];
 
     return a->running && b->running && a->stalled_until_us <= w->now_us && b->stalled_until_us <= w->now_us &&
-           !is_cut(w, from, to) && w->weather.loss <= 0 && a->loss_out <= 0 && b->loss_in <= 0;
+           (from == to || !is_cut(w, from, to));
+}
+
+bool world_reaches(const struct world *w, unsigned from, unsigned to)
+{
+    return world_connects(w, from, to) && w->weather.loss <= 0 && w->nodes[from].loss_out <= 0 &&
+           w->nodes[to].loss_in <= 0;
 }
 
 void world_run(struct world *w, int64_t for_us)

@@ -65,6 +65,8 @@ void world_cut(struct world *, unsigned from, unsigned to, bool cut);
 
 /* Returns true if packets of node `from` now reach node `to`, and if both nodes run. */
 bool world_reaches(const struct world *, unsigned from, unsigned to);
+/* The same, but some packets may be lost. So a stream gets through. */
+bool world_connects(const struct world *, unsigned from, unsigned to);
 
 void world_run(struct world *, int64_t for_us);
 int64_t world_now_us(const struct world *);

@@ -1,4 +1,4 @@
-/* test_heir.c - which node has the copies of a granule: usually the one that gets it if the holder dies */
+/* test_heir.c - which node has the replica of another one */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -35,64 +35,71 @@ static const struct view *view_of(unsigned count)
     return view;
 }
 
-static void it_is_the_next_owner(void **state)
+static bool is_not_in(void *arg, uint16_t member)
 {
-    const struct view *before = view_of(NODES), *after;
-    unsigned same = 0, all = 0;
+    return !(*(const unsigned *)arg >> member & 1);
+}
+
+/* `unable` has one bit for each member. */
+static uint16_t heir_of(uint16_t holder, unsigned count, unsigned unable)
+{
+    const struct view *view = view_of(count);
+    uint16_t heir = view_heir(view, holder, is_not_in, &unable);
+
+    view_unpin(&view);
+    return heir;
+}
+
+static void it_is_the_next_node(void **state)
+{
+    (void)state;
+    for (uint16_t i = 0; i < NODES; i++)
+        assert_int_equal(heir_of(i, NODES, 0), (i + 1) % NODES);
+    assert_int_equal(heir_of(4, NODES, 1U << 5 | 1U << 0), 1);
+    assert_int_equal(heir_of(0, 2, 1U << 1), NOBODY);
+}
+
+static void with_zones_of_one_size_each_node_is_one_heir(void **state)
+{
+    static const char *const zones[NODES] = {"b", "b", "a", "c", "c", "a"};
+    static const uint16_t heirs[NODES] = {3, 4, 0, 2, 5, 1};
 
     (void)state;
-    members[2].state = VIEW_FAILED;
-    after = view_of(NODES);
-    for (unsigned g = 0; g < GRANULES_DEFAULT; g++) {
-        uint16_t heir = view_heir(before, g);
-
-        assert_true(heir < NODES && heir != before->holder[g]);
-        if (before->holder[g] != 2)
-            continue;
-        all++;
-        same += heir == after->owner[g];
-    }
-    assert_true(all > 100 && same * 10 > all * 8);
-    view_unpin(&before);
-    view_unpin(&after);
+    for (unsigned i = 0; i < NODES; i++)
+        members[i].zone = zones[i];
+    for (uint16_t i = 0; i < NODES; i++)
+        assert_int_equal(heir_of(i, NODES, 0), heirs[i]);
 }
 
 static void another_zone_comes_first(void **state)
 {
-    const struct view *view;
-
     (void)state;
     members[1].zone = members[4].zone = "b";
-    view = view_of(NODES);
-    for (unsigned g = 0; g < GRANULES_DEFAULT; g++) {
-        uint16_t heir = view_heir(view, g), holder = view->holder[g];
-        bool in_b = holder == 1 || holder == 4;
-
-        assert_int_equal(heir == 1 || heir == 4, !in_b);
-    }
-    view_unpin(&view);
+    for (uint16_t i = 0; i < NODES; i++)
+        assert_string_not_equal(members[heir_of(i, NODES, 0)].zone, members[i].zone);
+    assert_int_equal(heir_of(0, NODES, 1U << 1), 4);
+    assert_int_equal(heir_of(0, NODES, 1U << 1 | 1U << 4), 2);
 }
 
-static void nodes_without_keys_have_no_copies(void **state)
+static void a_node_without_keys_is_no_heir(void **state)
 {
-    const struct view *view = view_of(1);
-
     (void)state;
-    assert_int_equal(view_heir(view, 0), NOBODY);
-    view_unpin(&view);
+    assert_int_equal(heir_of(0, 1, 0), NOBODY);
     members[1].weight = 0;
     members[2].state = VIEW_LEAVING;
     members[3].state = VIEW_FAILED;
-    view = view_of(4);
-    assert_int_equal(view_heir(view, 0), NOBODY);
-    view_unpin(&view);
+    assert_int_equal(heir_of(0, 4, 0), NOBODY);
+    assert_int_equal(heir_of(0, 5, 0), 4);
+    members[2].zone = "b"; /* a node that leaves still needs an heir, also as the last one of its zone */
+    assert_int_equal(heir_of(2, 4, 0), 0);
 }
 
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
-    const struct CMUnitTest tests[] = {TEST(it_is_the_next_owner), TEST(another_zone_comes_first),
-                                       TEST(nodes_without_keys_have_no_copies)};
+    const struct CMUnitTest tests[] = {TEST(it_is_the_next_node),
+                                       TEST(with_zones_of_one_size_each_node_is_one_heir),
+                                       TEST(another_zone_comes_first), TEST(a_node_without_keys_is_no_heir)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

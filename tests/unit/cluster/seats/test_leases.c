@@ -9,7 +9,6 @@
 #include <cmocka.h>
 
 #include "cluster/cluster_inside.h"
-#include "cluster/heir.h"
 #include "tests/sim/fleet.h"
 
 enum { NODES = 3 };
@@ -352,93 +351,6 @@ static void a_leaving_node_waits_for_a_restarted_voter(void **state)
     fleet_free(&f);
 }
 
-enum { WITH_COPIES = 6, SEEDS = 6 };
-
-/* The heir of a granule is in another zone than its holder, so it is often not the next owner. */
-static struct fleet *with_copies(unsigned seed)
-{
-    struct fleet *f;
-
-    fleet_strict = true;
-    f = fleet_new(WITH_COPIES, seed);
-    f->options.rules.granules = GRANULES_MIN;
-    f->options.lease_us *= 1 + seed % 3;
-    f->standby = true;
-    fleet_start_acquainted(f);
-    fleet_run(f, 2 * f->options.lease_us);
-    return f;
-}
-
-/* The heir and the owner both ask the voters while the leases of the dead node still last. */
-static void heirs_get_all_granules_of_a_dead_node(void **state)
-{
-    (void)state;
-    for (unsigned seed = 1; seed <= SEEDS; seed++) {
-        struct fleet *f = with_copies(seed);
-        unsigned victim = seed % WITH_COPIES, share = fleet_share(f, victim);
-
-        fleet_kill(f, victim);
-        assert_true(fleet_until_agreed(f, 10 * FLEET_MS, 60 * FLEET_SECOND) >= 0);
-        assert_int_equal(f->inherited, share);
-        fleet_free(&f);
-    }
-}
-
-/* Returns true if heir_knows() has reported all granules of the node. */
-static bool is_safe(const struct fleet *f, unsigned node)
-{
-    const struct view *view = f->nodes[node].cluster->state.view;
-
-    for (unsigned g = 0; g < f->options.rules.granules; g++) {
-        if (fleet_serves(f, node, g) &&
-            !node_id_equals(&f->nodes[node].known_at[g], &view->members[view_heir(view, g)].id))
-            return false;
-    }
-    return true;
-}
-
-/* The heirs of node 4 already know the lineages of its own granules. Those that it gets from node 3 are safe
- * only when the heirs have asked again. */
-static void a_node_knows_when_its_new_granules_are_safe(void **state)
-{
-    (void)state;
-    for (unsigned seed = 1; seed <= SEEDS; seed++) {
-        struct fleet *f = with_copies(seed);
-        unsigned share;
-
-        fleet_kill(f, 3);
-        assert_true(fleet_until_agreed(f, FLEET_MS, 60 * FLEET_SECOND) >= 0);
-        for (int64_t waited = 0; !is_safe(f, 4); waited += FLEET_MS) {
-            assert_true(waited < f->options.lease_us);
-            fleet_run(f, FLEET_MS);
-        }
-        share = fleet_share(f, 4);
-        f->inherited = 0;
-        fleet_kill(f, 4);
-        assert_true(fleet_until_agreed(f, 10 * FLEET_MS, 60 * FLEET_SECOND) >= 0);
-        assert_int_equal(f->inherited, share);
-        fleet_free(&f);
-    }
-}
-
-/* Voter 1 is dead, and node 3, which is an heir, does not reach voter 2 for a while. So the owner may get
- * one vote, and the heir the other. Then the heir must give up. */
-static void heir_and_owner_do_not_outbid_each_other(void **state)
-{
-    (void)state;
-    for (unsigned seed = 1; seed <= SEEDS; seed++) {
-        struct fleet *f = with_copies(seed);
-
-        fleet_kill(f, 1);
-        world_cut(f->world, 3, 2, true);
-        fleet_run(f, f->options.lease_us * 3 / 2);
-        world_cut(f->world, 3, 2, false);
-        assert_true(fleet_until_agreed(f, 10 * FLEET_MS, 60 * FLEET_SECOND) >= 0);
-        assert_int_equal(fleet_unserved(f), 0);
-        fleet_free(&f);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_node_that_is_cut_off_stops_serving),
@@ -450,10 +362,7 @@ int main(void)
                                        cmocka_unit_test(one_available_node_makes_all_available),
                                        cmocka_unit_test(cluster_opens_avoids_the_wait_of_a_new_cluster),
                                        cmocka_unit_test(a_node_with_another_list_of_seeds_gets_no_lease),
-                                       cmocka_unit_test(a_leaving_node_waits_for_a_restarted_voter),
-                                       cmocka_unit_test(heirs_get_all_granules_of_a_dead_node),
-                                       cmocka_unit_test(a_node_knows_when_its_new_granules_are_safe),
-                                       cmocka_unit_test(heir_and_owner_do_not_outbid_each_other)};
+                                       cmocka_unit_test(a_leaving_node_waits_for_a_restarted_voter)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

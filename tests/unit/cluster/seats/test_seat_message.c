@@ -52,6 +52,28 @@ static void a_renewal_is_short(void **state)
     assert_int_equal(w.len, HEAD);
 }
 
+static bool is_read(enum seat_message_type type, const struct seat_item *item)
+{
+    struct seat_message sent = {.type = type, .asker = 5, .list = 6}, got;
+    uint8_t room[HEAD + ITEM];
+    struct seat_writer w;
+
+    seat_write(&w, room, sizeof room, GRANULES, &sent);
+    assert_true(item == NULL || seat_write_item(&w, item));
+    return seat_message_read(seat_written(&w), GRANULES, &got) && got.type == type && got.list == 6;
+}
+
+static void an_offer_has_a_lineage_and_a_count_of_strikes(void **state)
+{
+    (void)state;
+    assert_true(is_read(SEAT_OFFER, &(struct seat_item){3, 0, {1, 2, 3}, UINT32_MAX}));
+    assert_true(is_read(SEAT_OFFER, &(struct seat_item){3, SEAT_UNUSED, {1, 2, 0}, 0}));
+    assert_false(is_read(SEAT_OFFER, NULL));
+    assert_false(is_read(SEAT_OFFER, &(struct seat_item){3, 0, {0, 0, 0}, 0}));
+    assert_false(is_read(SEAT_OFFER, &(struct seat_item){3, SEAT_UNUSED + 1, {1, 2, 3}, 0}));
+    assert_false(is_read(SEAT_OFFER, &(struct seat_item){3, 0, {1, 2, 3}, UINT64_C(1) << 32}));
+}
+
 static void invalid_messages_are_refused(void **state)
 {
     enum {
@@ -106,6 +128,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(messages_are_read_as_written),
                                        cmocka_unit_test(a_renewal_is_short),
+                                       cmocka_unit_test(an_offer_has_a_lineage_and_a_count_of_strikes),
                                        cmocka_unit_test(invalid_messages_are_refused)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -84,17 +84,39 @@ static void copies_count_with_the_present_lineage_only(void **state)
     mark = ask(ALICE, its, false, 0).mark;
     assert_true(ask(ALICE, its, true, mark).vouches);
     assert_false(seat_ask(&seats[0], BOB, &with_copies, now).granted); /* Alice may still serve */
-    mark = ask(ALICE, next, true, mark).mark;                          /* the copies are worthless now */
+    assert_true(ask(ALICE, next, true, mark).vouches);                 /* the copies are worthless now */
     now += T;
-    assert_true(seat_ask(&seats[0], BOB, &with_copies, now).granted);
-    assert_false(seat_ask(&seats[0], BOB, &with_copies, now).vouches);
+    assert_false(seat_ask(&seats[0], BOB, &with_copies, now).granted); /* so the real heir keeps its chance */
+    with_copies.copied = next;
+    assert_true(seat_ask(&seats[0], BOB, &with_copies, now).vouches);
+    assert_true(seat_ask(&seats[0], BOB, &with_copies, now).vouches); /* the question may be repeated */
+}
 
+/* A voter that has restarted is needed for a majority of grants. */
+static void a_voter_that_does_not_vouch_grants_to_any_heir(void **state)
+{
+    struct seat_question with_copies = {1, lineage(3, BOB, 0), false, 0, lineage(2, ALICE, 0)};
+    struct seat_answer a;
+
+    (void)state;
+    assert_false(ask(ALICE, lineage(1, ALICE, 0), false, 0).vouches);
     now += T;
-    mark = ask(ALICE, lineage(4, ALICE, 0), false, 0).mark;
-    assert_true(ask(ALICE, lineage(4, ALICE, 0), true, mark).vouches);
+    a = seat_ask(&seats[0], BOB, &with_copies, now);
+    assert_true(a.granted && !a.vouches);
+}
+
+/* Alice has given the items away, so she has stopped. The voter has not heard from the takers. */
+static void copies_with_more_gifts_count_at_once(void **state)
+{
+    struct lineage its = lineage(1, ALICE, 1);
+    struct seat_question with_copies = {1, lineage(2, BOB, 0), false, 0, lineage(1, ALICE, 0)};
+
+    (void)state;
+    assert_true(ask(ALICE, its, true, ask(ALICE, its, false, 0).mark).vouches);
     now += T;
-    with_copies.lineage = lineage(5, BOB, 0);
-    with_copies.copied = lineage(4, ALICE, 0);
+    assert_false(seat_ask(&seats[0], BOB, &with_copies, now).granted); /* from before a gift */
+    assert_true(ask(ALICE, its, false, 0).vouches);
+    with_copies.copied.gifts = 3;
     assert_true(seat_ask(&seats[0], BOB, &with_copies, now).vouches);
 }
 
@@ -392,6 +414,8 @@ int main(void)
     const struct CMUnitTest tests[] = {TEST(it_is_silent_until_old_grants_are_over),
                                        TEST(it_grants_to_one_at_a_time),
                                        TEST(copies_count_with_the_present_lineage_only),
+                                       TEST(a_voter_that_does_not_vouch_grants_to_any_heir),
+                                       TEST(copies_with_more_gifts_count_at_once),
                                        TEST(it_never_goes_back),
                                        TEST(a_gift_need_not_wait),
                                        TEST(it_vouches_for_what_it_has_seen),
