@@ -9,12 +9,12 @@ import os
 import steps
 from history import OK, Operation
 from machine import Thread, now, sleep
-from protection_history import PROTECTED, RETURNS, SOON, STAYS, VICTIM
+from protection_history import ALLOWED, HICCUP, JOIN, PROTECTED, RETURNS, SOON, VICTIM
 from steps import AFTERMATH, HEIRS, between, change_routes_by, set_frozen, step
 
 ENOUGH = 3     # nodes, so that a majority of the voters survives a crash
 TAKEOVER = 12  # seconds for which a victim stays away at most
-HICCUP = 0.5   # seconds for which an heir may freeze
+SHORT = 0.5    # seconds for which an heir may freeze
 SETTLING = 1   # seconds after the nodes agree in which requests may still fail
 GLANCE = 0.02  # seconds between two looks at a node whose answer is about to change
 WAYS = ["is killed"] * 4 + ["loses its power", "loses its power", "freezes", "is cut off"]
@@ -206,10 +206,10 @@ def crash_in_move(w):
         crash_in_join(w, w.random.choice(absent(w)))
 
 
-def watch(w, some, is_over):
+def watch(w, kind, some, is_over):
     """These nodes must stay protected."""
     limit = now() + steps.PATIENCE
-    while all(look(w, STAYS, k) == PROTECTED for k in some) and not is_over() and now() < limit:
+    while all(look(w, kind, k) in ALLOWED[kind] for k in some) and not is_over() and now() < limit:
         sleep(w.random.uniform(0, 0.15))
 
 
@@ -220,7 +220,7 @@ def calm_move(w):
     else:
         old, new = w.nodes.running(), w.random.choice(absent(w))
         w.start(new)
-        watch(w, old, lambda: w.nodes.figures(new).get("granules_held", "0") != "0" and w.nodes.is_settled())
+        watch(w, JOIN, old, lambda: w.nodes.figures(new).get("granules_held", "0") != "0" and w.nodes.is_settled())
     if w.random.random() < 0.5:
         w.settle()
         crash_when_protected(w, w.one())
@@ -231,11 +231,11 @@ def calm_move(w):
 @heir_step
 def hiccup(w):
     holder = w.one()
-    heir, thaw = heir_of(w, holder), now() + HICCUP
-    w.say("  node %d, the heir of node %d, is frozen for %g s" % (heir, holder, HICCUP))
+    heir, thaw = heir_of(w, holder), now() + SHORT
+    w.say("  node %d, the heir of node %d, is frozen for %g s" % (heir, holder, SHORT))
     with trouble(w, True):
         set_frozen(w, heir, 1)
-        watcher = Thread(lambda: watch(w, [holder], lambda: now() > thaw + 1))
+        watcher = Thread(lambda: watch(w, HICCUP, [holder], lambda: now() > thaw + 1))
         watcher.start()
         sleep(thaw - now())
         set_frozen(w, heir, -1)

@@ -23,7 +23,7 @@ from fate_history import DROP, TTL, WHY, Times  # noqa: E402
 from herd_history import FILL, QUERY  # noqa: E402
 from history import DEL, GET, MISS, OK, REFUSED, SET, UNKNOWN, Operation  # noqa: E402
 from lock_history import PROLONG, RELEASE, TAKE  # noqa: E402
-from protection_history import PROTECTED, RETURNS, STAYS, VICTIM  # noqa: E402
+from protection_history import HICCUP, JOIN, PROTECTED, RETURNS, VICTIM  # noqa: E402
 from session_history import ADD, REMOVE  # noqa: E402
 
 
@@ -326,8 +326,9 @@ class Locks(Judge):
 
 class Protection(Judge):
     def test_it_stays(self):
-        self.finds(None, protection_history.check([op(STAYS, 1, PROTECTED), op(VICTIM, 2, "copying")]))
-        self.finds("the protection has ended without a crash", protection_history.check([op(STAYS, 1, "copying")]))
+        self.finds(None, protection_history.check([op(JOIN, 1, PROTECTED), op(HICCUP, 2, "voters"), op(VICTIM, 3, "copying")]))
+        for look in op(JOIN, 1, "voters"), op(HICCUP, 1, "copying"):
+            self.finds("the protection has ended without a crash", protection_history.check([look]))
 
     def test_it_returns(self):
         self.finds(None, protection_history.check([op(RETURNS, 1, PROTECTED, length=4)]))

@@ -19,10 +19,12 @@ def play(s):
         later = s.some_keys_of(4, 10, "kept:")
         s.store(2, later, "new")
         heirs.crash(s, 4)
-        assert s.read(1, heirs.KEYS) == ["new" if key in later else None for key in heirs.KEYS], drop
+        found = {key: value for key, value in zip(heirs.KEYS, s.read(1, heirs.KEYS)) if value}
+        assert found == dict.fromkeys(later, "new"), (drop, found)
 
         prepare(s)
         heirs.kill(s, 4)
-        s.until(lambda: s.nodes.ask(1, *drop, patience=10) is not None)
+        client = s.client(1)  # an INVALIDATE that has failed stays open until its connection repeats it
+        s.until(lambda: client.send(drop) or client.reply() == "OK")
         s.until_agreed()
         assert set(s.read(1, heirs.KEYS)) == {None}, drop

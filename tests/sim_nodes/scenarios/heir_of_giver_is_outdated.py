@@ -8,9 +8,9 @@ def play(s):
     keys = heirs.join_slowly(s).at(4)[:40]
     giver = next(k for k in (1, 2, 3) if s.nodes.heir_of(k) != 4)
     with s.cut([giver], [s.nodes.heir_of(giver)]):
-        for key in keys:
-            s.until(lambda: s.nodes.ask(4, "DEL", key, patience=10) is not None)
-        assert s.info(giver, "cluster_standby_struck_out") > 0
+        assert s.ask(4, "DEL", *keys[:20]) == 20
+        s.until(lambda: s.info(giver, "cluster_standby_struck_out") > 0)
+        assert s.ask(4, "DEL", *keys[20:]) == 20
         s.nodes.kill(giver)
     heirs.hurry(s)
     s.until_agreed()

@@ -10,5 +10,6 @@ def play(s):
     assert s.cluster_client(4)("FLUSHALL") == "OK"
     queues.jobs.update({key: [] for key in keys})
     queues.push(4, keys[:10])
-    heirs.crash(s, 4)
+    s.nodes.kill(4)
+    s.until_agreed()
     queues.check()

@@ -1,4 +1,4 @@
-"""A frozen node keeps no writer waiting, and the copies that it has become invalid."""
+"""A frozen heir keeps writers waiting only for a second, and the copies that it has become invalid."""
 from scenarios.common import copies
 
 SETUP = copies.SETUP
@@ -6,11 +6,14 @@ SETUP = copies.SETUP
 
 def play(s):
     copies.store_keys(s)
-    keys = {k: s.some_keys_of(k, 500, "k:") for k in (1, 2)}
-    with s.frozen(3), s.within(1):  # some of these keys have their copies there
-        for k in keys:
-            s.store(k, keys[k], "second")
-    assert not s.logged("event=member_failed")
+    heir = s.nodes.heir_of(2)
+    other = 4 - heir
+    keys = {k: s.some_keys_of(k, 500, "k:") for k in (other, 2)}
+    with s.frozen(heir):
+        for k, seconds in (other, 0.1), (2, 1.3):
+            with s.within(seconds):
+                s.store(k, keys[k], "second")
+    assert s.info(2, "cluster_standby_struck_out") == 1
     copies.crash(s, 2)
-    assert set(s.read(1, keys[1])) == {"second"}
-    assert set(s.read(1, keys[2])) <= {"second", None}
+    assert set(s.read(other, keys[other])) == {"second"}
+    assert set(s.read(other, keys[2])) <= {"second", None}

@@ -9,7 +9,7 @@ SCHEDULES = 1
 def play(s):
     copies.store_keys(s, voters=5)
     s.nodes.kill(2)
-    s.until(lambda: all(s.logged("standby_lost", k) for k in s.nodes.running()))  # they have noticed the death
+    s.until(lambda: all(s.logged("member_failed", k) for k in s.nodes.running()))
     copies.until_copied(s)
     assert s.total("cluster_granules_held") > 900  # the percentage stays low until the granules of the dead node are served
     s.until_agreed()  # no granule is on its way from an heir to its owner

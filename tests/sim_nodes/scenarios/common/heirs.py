@@ -106,6 +106,7 @@ def at_joint_node(script, *keys):
 def unconfirmed(s, joint, home, request):
     """The joint node executes a request with keys of this home, but the home never learns that they have arrived."""
     client = s.client(joint)
+    client("EXISTS", s.key_of(home))  # connects the two nodes
     with s.routes([(home, joint)], latency=DELAY):
         client.send(request)
         sleep(DELAY / 2)
