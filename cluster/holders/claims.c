@@ -250,7 +250,8 @@ static void claimed(struct cluster *c, unsigned g, const struct holder *by, bool
 }
 
 /* Tells the asker which of these granules this node no longer pulls from it. If this node has not yet heard
- * that it holds a granule, it still has to pull the items, so it says nothing. */
+ * that it holds a granule, it still has to pull the items, so it says nothing. The asker may also be the
+ * heir of a giver of whose death this node has yet to hear. */
 static void answer_given(struct cluster *c, const struct origin *from, const struct holder_message *m)
 {
     const struct record *asker = membership_find(c->members, &from->id, NULL);
@@ -263,8 +264,7 @@ static void answer_given(struct cluster *c, const struct origin *from, const str
     for (unsigned i = 0; i < m->count; i++) {
         unsigned g = holder_message_granule(m, i);
         if (is_self(c, &holders_at(c->table, g)->holder) &&
-            (c->pull[g].boots == 0 ||
-             (!node_id_equals(&c->pull[g].id, &from->id) && cluster_life(c, &c->pull[g]) == HOLDER_LIVES)))
+            (c->pull[g].boots == 0 || (!node_id_equals(&c->pull[g].id, &from->id) && !heirs_exist(c))))
             holder_write_granule(&w, g);
     }
     if (w.count > 0)

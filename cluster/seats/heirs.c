@@ -13,6 +13,10 @@ enum {
     GIVER_WAITS = 24, /* for the successor of its taker */
 };
 
+/* How much longer than a lease a taker waits for the lineage. Its giver may have to strike an heir out first, or
+ * be dead without anybody knowing. Neither takes less time if the leases are short. */
+enum { LINEAGE_WAITS_US = 8 * 1000 * 1000 };
+
 static const struct holder nobody;
 
 static bool have_passed(const struct cluster *c, int64_t since_us, int quarters)
@@ -111,6 +115,8 @@ bool heirs_decide(struct cluster *c, unsigned g)
     }
     if (c->leases->heritage[g].awaits_us != 0)
         return true;
+    if (leases_giver(c, g)->boots > 0)
+        return cluster_now(c) - since_us < c->options.lease_us + LINEAGE_WAITS_US;
     if (!is_dead(c, &held->holder))
         return false;
     if (!have_passed(c, since_us, OTHERS_WAIT))
