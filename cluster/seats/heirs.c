@@ -13,8 +13,8 @@ enum {
     GIVER_WAITS = 24, /* for the successor of its taker */
 };
 
-/* How much longer than a lease a taker waits for the lineage. Its giver may have to strike an heir out first, or
- * be dead without anybody knowing. Neither takes less time if the leases are short. */
+/* How much longer than a lease a taker waits for the lineage. Its giver may have to strike an heir out first,
+ * or be dead without anybody knowing. Neither takes less time if the leases are short. */
 enum { LINEAGE_WAITS_US = 8 * 1000 * 1000 };
 
 static const struct holder nobody;
@@ -77,7 +77,7 @@ static bool find_estate(const struct cluster *c, unsigned g, struct claim *claim
         if (!has_bequest(c, g, &held->source, &claim->bequest) || claim->bequest.taker.boots > 0)
             return false;
     }
-    return !holder_equals(&h->refused, &claim->dead);
+    return lineage_compare(&h->refused, &claim->bequest.lineage) != 0;
 }
 
 bool leases_may_inherit(const struct cluster *c, unsigned g)
@@ -123,7 +123,7 @@ bool heirs_decide(struct cluster *c, unsigned g)
         return true;
     claim = c->leases->heritage[g].offer;
     if (!holder_equals(&claim.dead, &held->holder) ||
-        holder_equals(&claim.dead, &c->leases->heritage[g].refused_offer))
+        lineage_compare(&claim.bequest.lineage, &c->leases->heritage[g].refused_offer) == 0)
         return false;
     begin(c, g, &claim);
     return true;
@@ -142,7 +142,7 @@ bool heirs_give_up(struct cluster *c, unsigned g, enum tenure_advice advice)
         h->claim_us = cluster_now(c);
     if (advice == TENURE_GO_ON && !have_passed(c, h->claim_us, CLAIM_LASTS))
         return false;
-    *(h->claim.has_estate ? &h->refused : &h->refused_offer) = h->claim.dead;
+    *(h->claim.has_estate ? &h->refused : &h->refused_offer) = t->copied;
     since_us = h->claim.has_estate ? h->claim_us : 1; /* the others have had their turn before an offer */
     c->leases->released[g] = t->lineage;
     tenure_drop(t);
@@ -165,7 +165,8 @@ void heirs_won(struct cluster *c, unsigned g)
     h->gift = (struct lineage){0};
     h->awaits_us = 0;
     h->pulls_estate = false;
-    set_legacy(c, g, &h->claim.dead, LEGACY_SERVED);
+    /* After an offer, this node may still have an outdated estate of the dead node. */
+    set_legacy(c, g, &h->claim.dead, h->claim.has_estate ? LEGACY_SERVED : LEGACY_NONE);
 }
 
 bool heirs_bring(const struct cluster *c, unsigned g)
@@ -275,26 +276,36 @@ void heirs_message(struct cluster *c, const struct origin *from, const struct se
     }
 }
 
-/* Returns true if this node has the estate of a giver whose taker lives. It then counts as the giver. */
-static bool offers_estate(struct cluster *c, unsigned g, struct seat_item *item)
+/* An estate is offered only once, and not while the taker may use an earlier one. Returns true if the offer
+ * runs. This node then counts as the giver. */
+static bool stands_in(struct cluster *c, unsigned g, const struct bequest *b)
 {
     const struct held *held = holders_at(c->table, g);
     struct heritage *h = &c->leases->heritage[g];
-    bool begins = h->legacy != LEGACY_OFFERED && !is_self(c, &held->holder);
+
+    if (lineage_compare(&h->offered, &b->lineage) == 0 && h->offered_strikes == b->strikes)
+        return h->legacy == LEGACY_OFFERED;
+    if (h->legacy == LEGACY_OFFERED)
+        return false;
+    h->offered = b->lineage;
+    h->offered_strikes = b->strikes;
+    c->given[g] = held->holder;
+    c->leases->yielded[g] = (struct yielded){0};
+    set_legacy(c, g, &held->source, LEGACY_OFFERED);
+    claims_seen(c);
+    return true;
+}
+
+/* Returns true if this node has the estate of a giver whose taker lives. */
+static bool offers_estate(struct cluster *c, unsigned g, struct seat_item *item)
+{
+    const struct held *held = holders_at(c->table, g);
     struct bequest b;
 
-    if (cluster_life(c, &held->holder) != HOLDER_LIVES ||
-        (begins && holder_equals(&h->offered, &held->source)) ||
-        (is_self(c, &held->holder) && h->awaits_us == 0) || !has_bequest(c, g, &held->source, &b) ||
-        !holder_equals(&b.taker, &held->holder))
+    if (cluster_life(c, &held->holder) != HOLDER_LIVES || !has_bequest(c, g, &held->source, &b) ||
+        !holder_equals(&b.taker, &held->holder) ||
+        (is_self(c, &held->holder) ? c->leases->heritage[g].awaits_us == 0 : !stands_in(c, g, &b)))
         return false;
-    if (begins) {
-        h->offered = held->source;
-        c->given[g] = held->holder;
-        c->leases->yielded[g] = (struct yielded){0};
-        set_legacy(c, g, &held->source, LEGACY_OFFERED);
-        claims_seen(c);
-    }
     *item = (struct seat_item){.granule = g, .lineage = b.lineage, .mark = b.strikes};
     item->lineage.gifts++;
     return true;

@@ -33,9 +33,11 @@ struct heritage {
     struct claim claim;       /* valid while the tenure has `copied` */
     int64_t claim_us;
     struct claim offer; /* of the node that had given the granule to the dead one */
-    /* The voters do not accept the estate of this process, and the offer for its granule. */
-    struct holder refused, refused_offer;
-    struct holder offered; /* this node has offered the estate of this process */
+    /* The voters do not accept an estate with this lineage, and such an offer. A node that was wrongly
+     * declared dead may leave a better one later. */
+    struct lineage refused, refused_offer;
+    struct lineage offered; /* with the next field, identifies the estate that this node has offered last */
+    uint32_t offered_strikes;
     enum legacy legacy;
     struct holder legator; /* whose estate `legacy` is about */
     uint32_t items;        /* of the tenure to which it belongs */
