@@ -110,7 +110,9 @@ static void on_inherits(void *owner, unsigned g, const struct holder *dead, enum
     struct fleet_node *n = owner;
     const struct fleet_estate *e = find_estate(n, dead);
 
-    n->standby->legacies[g] = (struct fleet_legacy){kind, e != NULL && e->is_closed ? e : NULL};
+    /* The claim must have come from this estate. Any other one may be outdated. */
+    CHECK(kind == LEGACY_NONE || (e != NULL && e->is_closed && e->will[g].lineage.number > 0));
+    n->standby->legacies[g] = (struct fleet_legacy){kind, kind != LEGACY_NONE ? e : NULL};
     n->fleet->legacies[kind]++;
 }
 

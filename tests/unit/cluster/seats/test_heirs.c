@@ -1,0 +1,432 @@
+/* test_heirs.c - tests that the items of a dead node go on, also while granules move, in a simulated network
+ *
+ * tests/sim/fleet_heirs.h plays the feeds and the items. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "cluster/seats/leases_inside.h"
+#include "tests/sim/fleet_heirs.h"
+
+enum { MANY = 6, SEEDS = 5 };
+
+/* With some seeds, a lease is shorter than the time in which a death is noticed. */
+static struct fleet *with_heirs(unsigned nodes, unsigned seed)
+{
+    struct fleet *f;
+
+    fleet_strict = true;
+    f = fleet_new(nodes, seed);
+    f->options.rules.granules = GRANULES_MIN;
+    f->options.lease_us /= seed % 5 == 4 ? 4 : 1;
+    f->standby = true;
+    fleet_start_acquainted(f);
+    fleet_run(f, 2 * f->options.lease_us);
+    for (unsigned i = 0; i < nodes; i++)
+        assert_true(fleet_is_protected(f, i));
+    return f;
+}
+
+/* Runs until all granules are served by their owners, which have read their keys. */
+static void calm_down(struct fleet *f)
+{
+    for (int64_t us = 0; !fleet_agrees(f) || fleet_unserved(f) > 0; us += 100 * FLEET_MS) {
+        assert_true(us < 60 * FLEET_SECOND);
+        fleet_run(f, 100 * FLEET_MS);
+    }
+    fleet_run(f, 2 * FLEET_SECOND);
+    fleet_check(f);
+    assert_int_equal(f->olds, 0);
+}
+
+static void ends_without_loss(struct fleet *f)
+{
+    calm_down(f);
+    assert_int_equal(f->lost, 0);
+    fleet_free(&f);
+}
+
+/* Without an answer from the machine, the others need much longer to declare the node dead. */
+static void crash(struct fleet *f, unsigned node, bool is_silent)
+{
+    world_unplug(f->world, node, is_silent);
+    fleet_kill(f, node);
+}
+
+/* ---- a holder dies ---- */
+
+static void the_heir_gets_all_granules_of_a_dead_node(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < 2 * MANY; seed++) {
+        struct fleet *f = with_heirs(MANY, seed);
+        unsigned victim = seed % MANY, share = fleet_share(f, victim);
+
+        crash(f, victim, seed >= MANY);
+        calm_down(f);
+        assert_int_equal(f->legacies[LEGACY_SERVED], share);
+        ends_without_loss(f);
+    }
+}
+
+static void a_node_knows_when_it_is_protected_again(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < SEEDS; seed++) {
+        struct fleet *f = with_heirs(MANY, seed);
+        unsigned heir = fleet_heir_of(f, 3 + seed % 3);
+
+        crash(f, 3 + seed % 3, false);
+        for (int64_t us = 0; f->legacies[LEGACY_SERVED] == 0; us += FLEET_MS) {
+            assert_true(us < 2 * f->options.lease_us);
+            fleet_run(f, FLEET_MS);
+        }
+        assert_false(fleet_is_protected(f, heir));
+        for (int64_t us = 0; !fleet_is_protected(f, heir); us += FLEET_MS) {
+            assert_true(us < f->options.lease_us);
+            fleet_run(f, FLEET_MS);
+        }
+        crash(f, heir, false);
+        ends_without_loss(f);
+    }
+}
+
+/* Each of the two other voters would have to vouch for the heir. */
+static void a_voter_is_not_protected_while_it_cannot_reach_another_one(void **state)
+{
+    struct fleet *f = with_heirs(MANY, 1);
+
+    (void)state;
+    world_cut(f->world, 1, 0, true);
+    fleet_run(f, 2 * f->options.lease_us);
+    assert_false(cluster_will_counts(f->nodes[0].cluster));
+    assert_true(cluster_will_counts(f->nodes[2].cluster));
+    ends_without_loss(f);
+}
+
+static unsigned another_than(unsigned a, unsigned b)
+{
+    unsigned node = MANY - 1;
+
+    while (node == a || node == b)
+        node--;
+    return node;
+}
+
+/* The holder is a voter, so the two heirs could get one vote each. */
+static void a_second_heir_waits_for_the_first(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < 2 * SEEDS; seed++) {
+        struct fleet *f = with_heirs(MANY, seed);
+        unsigned victim = seed % 3, first = fleet_heir_of(f, victim), second = another_than(first, victim);
+        unsigned share = fleet_share(f, victim);
+        const struct cluster_counters *counters =
+            cluster_counters(f->nodes[seed < SEEDS ? first : second].cluster);
+        uint64_t before = counters->takeovers;
+
+        fleet_add_second_heir(f, victim, second);
+        if (seed >= SEEDS)
+            fleet_drop_estate(f, victim);
+        crash(f, victim, seed % 2 == 1);
+        calm_down(f);
+        assert_int_equal(counters->takeovers - before, share);
+        ends_without_loss(f);
+    }
+}
+
+static void an_heir_that_was_struck_out_does_not_harm_the_next_one(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < SEEDS; seed++) {
+        struct fleet *f = with_heirs(MANY, seed);
+        unsigned victim = seed % 3, first = fleet_heir_of(f, victim);
+
+        world_stall(f->world, first, 1100 * FLEET_MS);
+        fleet_run(f, 3 * f->options.lease_us);
+        assert_true(fleet_is_protected(f, victim) && fleet_heir_of(f, victim) != first);
+        crash(f, victim, seed % 2 == 1);
+        ends_without_loss(f);
+    }
+}
+
+/* The heir is cut off, and takes all others for dead. When it is back, the voters refuse its estate. Later,
+ * it becomes the heir of the same process again. */
+static void an_heir_that_was_refused_can_inherit_later(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < SEEDS; seed++) {
+        struct fleet *f = with_heirs(3, seed);
+        unsigned victim = seed % 3, heir = fleet_heir_of(f, victim);
+
+        world_side(f->world, heir, 1);
+        fleet_run(f, 20 * FLEET_SECOND);
+        world_side(f->world, heir, 0);
+        world_cut(f->world, heir, victim, true);
+        fleet_run(f, FLEET_SECOND);
+        world_cut(f->world, heir, victim, false);
+        calm_down(f);
+        fleet_drop_estate(f, victim);
+        fleet_run(f, f->options.lease_us);
+        assert_true(fleet_is_protected(f, victim) && fleet_heir_of(f, victim) == heir);
+        crash(f, victim, false);
+        ends_without_loss(f);
+    }
+}
+
+/* The heir does not reach a voter for so long that the owners ask, too. Then it must give up. */
+static void heir_and_owner_do_not_outbid_each_other(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < SEEDS; seed++) {
+        struct fleet *f = with_heirs(MANY, seed);
+        unsigned heir = fleet_heir_of(f, 1), voter = heir == 2 ? 0 : 2;
+
+        crash(f, 1, false);
+        world_cut(f->world, heir, voter, true);
+        fleet_run(f, f->options.lease_us * 3);
+        world_cut(f->world, heir, voter, false);
+        calm_down(f);
+        fleet_free(&f);
+    }
+}
+
+/* ---- a giver or a taker dies ---- */
+
+struct gift {
+    unsigned granule, giver, taker;
+};
+
+static const struct tenure *tenure_at(const struct fleet *f, unsigned node, unsigned granule)
+{
+    return &f->nodes[node].cluster->leases->tenures[granule];
+}
+
+/* Raises the weight of the taker, and runs until some node has given it a granule. Pulls take long. */
+static struct gift begin_gift(struct fleet *f, unsigned taker)
+{
+    f->pull_us = 20 * FLEET_SECOND;
+    membership_set_weight(cluster_membership(f->nodes[taker].cluster), 300);
+    for (int64_t us = 0; us < 5 * FLEET_SECOND; us += FLEET_MS) {
+        for (unsigned i = 0; i < f->count; i++) {
+            for (unsigned g = 0; g < GRANULES_MIN; g++) {
+                if (node_id_equals(&f->nodes[i].cluster->given[g].id, &f->nodes[taker].cluster->self))
+                    return (struct gift){g, i, taker};
+            }
+        }
+        fleet_run(f, FLEET_MS);
+    }
+    fail_msg("no granule moves");
+    return (struct gift){0};
+}
+
+static void until_taker_serves(struct fleet *f, struct gift gift)
+{
+    for (int64_t us = 0; !fleet_serves(f, gift.taker, gift.granule); us += FLEET_MS) {
+        assert_true(us < 2 * f->options.lease_us);
+        fleet_run(f, FLEET_MS);
+    }
+}
+
+/* The crashes come closer together at the beginning, where the nodes exchange the lineage. */
+static void crash_at_each_moment(bool of_giver, unsigned legacies[])
+{
+    static const int64_t moments_ms[] = {0, 1, 2, 4, 7, 11, 16, 25, 60, 130, 260, 1000};
+
+    for (unsigned i = 0; i < SEEDS * sizeof moments_ms / sizeof *moments_ms; i++) {
+        unsigned nodes = i % 2 == 0 ? 3 : 5;
+        struct fleet *f = with_heirs(nodes, i);
+        struct gift gift = begin_gift(f, (unsigned)(world_random(f->world) % nodes));
+
+        if (i % 3 == 2)
+            world_set_weather(
+                f->world,
+                (struct world_weather){
+                    .delay_us = 100, .jitter_us = 200, .loss = 0.03, .late = 0.1, .late_us = 20 * FLEET_MS});
+        for (int64_t ms = 0; ms < moments_ms[i / SEEDS]; ms++)
+            fleet_run(f, FLEET_MS);
+        crash(f, of_giver ? gift.giver : gift.taker, i / 2 % 2 == 1);
+        f->pull_us = 500 * FLEET_MS;
+        calm_down(f);
+        if (f->lost > 0)
+            fail_msg("%u keys are lost with seed %u", f->lost, i);
+        for (unsigned kind = LEGACY_SERVED; kind <= LEGACY_OFFERED; kind++)
+            legacies[kind] += f->legacies[kind];
+        fleet_free(&f);
+    }
+}
+
+static void a_giver_may_crash_at_any_moment(void **state)
+{
+    unsigned legacies[LEGACY_OFFERED + 1] = {0};
+
+    (void)state;
+    crash_at_each_moment(true, legacies);
+    assert_true(legacies[LEGACY_PULLED] > 0 && legacies[LEGACY_OFFERED] > 0);
+}
+
+static void a_taker_may_crash_at_any_moment(void **state)
+{
+    unsigned legacies[LEGACY_OFFERED + 1] = {0};
+
+    (void)state;
+    crash_at_each_moment(false, legacies);
+    assert_true(legacies[LEGACY_SERVED] > 0);
+}
+
+/* Returns a fleet with a gift whose giver and taker have other heirs than each other. */
+static struct fleet *with_gift(unsigned *seed, struct gift *gift)
+{
+    for (;;) {
+        struct fleet *f = with_heirs(MANY, (*seed)++);
+
+        *gift = begin_gift(f, 3 + *seed % 3);
+        if (fleet_heir_of(f, gift->giver) != gift->taker && fleet_heir_of(f, gift->taker) != gift->giver)
+            return f;
+        fleet_free(&f);
+    }
+}
+
+/* The feed from a node to its heir stops for less than a second, so there is no strike. */
+static void cut_feed(struct fleet *f, unsigned node, bool cut)
+{
+    world_cut(f->world, node, fleet_heir_of(f, node), cut);
+}
+
+static void the_taker_gets_the_lineage_only_when_the_givers_heir_knows(void **state)
+{
+    struct gift gift;
+    struct fleet *f = with_gift(&(unsigned){0}, &gift);
+
+    (void)state;
+    cut_feed(f, gift.giver, true);
+    fleet_run(f, 800 * FLEET_MS);
+    assert_int_equal(tenure_at(f, gift.taker, gift.granule)->lineage.number, 0);
+    cut_feed(f, gift.giver, false);
+    until_taker_serves(f, gift);
+    ends_without_loss(f);
+}
+
+static void the_taker_asks_the_voters_only_when_its_heir_knows(void **state)
+{
+    struct gift gift;
+    struct fleet *f = with_gift(&(unsigned){0}, &gift);
+    const struct lineage *lineage = &tenure_at(f, gift.taker, gift.granule)->lineage;
+
+    (void)state;
+    cut_feed(f, gift.taker, true);
+    fleet_run(f, 800 * FLEET_MS);
+    assert_true(lineage->number > 0);
+    for (unsigned voter = 0; voter < 3; voter++)
+        assert_true(
+            lineage_compare(&f->nodes[voter].cluster->leases->entries[gift.granule].lineage, lineage) < 0);
+    cut_feed(f, gift.taker, false);
+    until_taker_serves(f, gift);
+    ends_without_loss(f);
+}
+
+static void the_next_owner_gets_the_givers_items_if_the_taker_has_not_served(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < SEEDS;) {
+        struct gift gift;
+        struct fleet *f = with_gift(&seed, &gift);
+
+        cut_feed(f, gift.taker, true);
+        fleet_run(f, 300 * FLEET_MS);
+        crash(f, gift.taker, seed % 2 == 1);
+        ends_without_loss(f);
+    }
+}
+
+/* The giver's heir has not confirmed the gift, so the taker has to wait for a strike. */
+static void a_gift_survives_the_crash_of_the_givers_heir(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < SEEDS;) {
+        struct gift gift;
+        struct fleet *f = with_gift(&seed, &gift);
+
+        crash(f, fleet_heir_of(f, gift.giver), seed % 2 == 1);
+        ends_without_loss(f);
+    }
+}
+
+/* The heir has declared the giver dead before the taker, and asks whether the taker still needs the items. */
+static void an_offer_lasts_until_the_taker_knows_of_the_death(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < SEEDS;) {
+        struct gift gift;
+        struct fleet *f = with_gift(&seed, &gift);
+        unsigned heir = fleet_heir_of(f, gift.giver);
+        struct cluster *taker = f->nodes[gift.taker].cluster;
+        struct origin from = {.id = world_id(f->world, heir), .address = world_address(heir)};
+        struct holder_message question;
+        struct holder_writer w;
+        uint8_t room[DATAGRAM_MAX];
+
+        until_taker_serves(f, gift);
+        f->nodes[gift.taker].pulls_until[gift.granule] += 10 * FLEET_SECOND;
+        f->nodes[heir].cluster->given[gift.granule] = cluster_self(taker);
+        holder_write_list(&w, room, sizeof room, HOLDER_GIVEN, GRANULES_MIN, cluster_self(taker).boots);
+        assert_true(holder_write_granule(&w, gift.granule));
+        assert_true(holder_message_read(holder_write_end(&w, 0), GRANULES_MIN, &question));
+        claims_message(taker, &from, &question);
+        fleet_run(f, 100 * FLEET_MS);
+        assert_true(f->nodes[heir].cluster->given[gift.granule].boots > 0);
+        ends_without_loss(f);
+    }
+}
+
+/* The giver's next heir has deleted its estate, so only the outdated one makes an offer. */
+static void the_taker_refuses_an_estate_with_fewer_strikes(void **state)
+{
+    struct gift gift;
+    struct fleet *f = with_gift(&(unsigned){0}, &gift);
+    unsigned first = fleet_heir_of(f, gift.giver);
+    const struct cluster *taker = f->nodes[gift.taker].cluster;
+    struct holder giver = cluster_self(f->nodes[gift.giver].cluster);
+
+    (void)state;
+    until_taker_serves(f, gift);
+    f->nodes[gift.taker].pulls_until[gift.granule] += 10 * FLEET_SECOND;
+    world_cut(f->world, gift.giver, first, true);
+    fleet_run(f, 1500 * FLEET_MS);
+    assert_true(fleet_heir_of(f, gift.giver) != first);
+    fleet_drop_estate(f, gift.giver);
+    crash(f, gift.giver, false);
+    for (int64_t us = 0; holder_equals(&taker->pull[gift.granule], &giver); us += FLEET_MS) {
+        assert_true(us < 2 * f->options.lease_us);
+        fleet_run(f, FLEET_MS);
+    }
+    assert_true(f->legacies[LEGACY_OFFERED] > 0);
+    assert_int_equal(taker->pull[gift.granule].boots, 0);
+    calm_down(f);
+    fleet_free(&f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_heir_gets_all_granules_of_a_dead_node),
+        cmocka_unit_test(a_node_knows_when_it_is_protected_again),
+        cmocka_unit_test(a_voter_is_not_protected_while_it_cannot_reach_another_one),
+        cmocka_unit_test(a_second_heir_waits_for_the_first),
+        cmocka_unit_test(an_heir_that_was_struck_out_does_not_harm_the_next_one),
+        cmocka_unit_test(an_heir_that_was_refused_can_inherit_later),
+        cmocka_unit_test(heir_and_owner_do_not_outbid_each_other),
+        cmocka_unit_test(a_giver_may_crash_at_any_moment),
+        cmocka_unit_test(a_taker_may_crash_at_any_moment),
+        cmocka_unit_test(the_taker_gets_the_lineage_only_when_the_givers_heir_knows),
+        cmocka_unit_test(the_taker_asks_the_voters_only_when_its_heir_knows),
+        cmocka_unit_test(the_next_owner_gets_the_givers_items_if_the_taker_has_not_served),
+        cmocka_unit_test(a_gift_survives_the_crash_of_the_givers_heir),
+        cmocka_unit_test(an_offer_lasts_until_the_taker_knows_of_the_death),
+        cmocka_unit_test(the_taker_refuses_an_estate_with_fewer_strikes)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
