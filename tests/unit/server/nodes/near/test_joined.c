@@ -70,7 +70,7 @@ static void lose(struct game *g, struct message *m)
     if (m->what == CALLS_BACK || m->what == RETURNS)
         joined_is_not_back(g->home, 0, name_of(m->key), false, steady(g));
     else if (m->what != NOTHING && m->key >= 0)
-        (void)joined_arrives(g->joint, 0, name_of(m->key), &home_id, 0, false, steady(g));
+        (void)joined_arrives(g->joint, 0, name_of(m->key), &home_id, 0, false, 0, steady(g));
     m->what = NOTHING;
 }
 
@@ -107,7 +107,7 @@ static void give(struct game *g, struct message m)
     if (!m.refused && m.key >= 0) {
         place = joined_place(g->home, 0, name_of(m.key), &taker);
         m.refused = place == JOINED_COMES_BACK ||
-                    !joined_leaves(g->home, 0, name_of(m.key), &joint_id, m.grant.number, 0, KEYS);
+                    !joined_leaves(g->home, 0, name_of(m.key), &joint_id, m.grant.number, 0, KEYS, 0);
     }
     send(g, m);
 }
@@ -117,7 +117,7 @@ static void take(struct game *g, const struct message *m)
     bool fresh = !m->refused && joined_heard(g->joint, &home_id, &m->grant, &m->sent);
 
     if (m->key >= 0)
-        (void)joined_arrives(g->joint, 0, name_of(m->key), &home_id, m->grant.number, fresh, steady(g));
+        (void)joined_arrives(g->joint, 0, name_of(m->key), &home_id, m->grant.number, fresh, 0, steady(g));
 }
 
 struct calling {
