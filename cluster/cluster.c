@@ -552,7 +552,8 @@ struct cluster *cluster_new(const struct cluster_options *options, const struct 
     c->weight = self->weight;
     unlearned.weight = 0;
     c->member_us = c->publish_us = c->alarm_us = NEVER_US;
-    c->news_us = c->session_us = c->digest_us = c->ask_us = c->claim_us = c->given_us = NEVER_US;
+    c->news_us = c->session_us = c->digest_us = c->ask_us = c->claim_us = c->given_us = c->retry_us =
+        NEVER_US;
     c->epoch = options->epoch;
     seam = (struct transport){c,
                               member_send_datagram,

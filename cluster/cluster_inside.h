@@ -66,6 +66,9 @@ struct cluster {
     bool to_tell;
     unsigned wanting; /* number of granules that this node owns, but does not hold */
     int64_t claim_us, claimed_us, given_us;
+    /* A claim for granule 0 that had to wait is tried again at retry_us, until it is repeated. */
+    struct holder claimer;
+    int64_t retry_us, retry_until_us;
     struct leases *leases; /* leases.c; NULL: there are no voters */
 };
 
@@ -161,6 +164,8 @@ bool leases_reach_most(const struct cluster *);
 bool leases_lost_most(const struct cluster *);
 /* Returns true if this node may serve the granule, provided that it is the holder. */
 bool leases_allow(const struct cluster *, unsigned granule);
+/* Like leases_allow() while leases rule, but reads the clock. After a pause, messages come before timers. */
+bool leases_runs(const struct cluster *, unsigned granule);
 /* Returns true if the granule can be given away now. If not, this will soon be possible, and the other node
  * will repeat its claim. */
 bool leases_may_yield(const struct cluster *, unsigned granule);

@@ -14,7 +14,7 @@
 
 #include "server/base/check.h"
 
-enum { ANSWER_US = 5 * 1000 * 1000 };
+enum { ANSWER_US = 5 * 1000 * 1000, RETRY_US = 20 * 1000 };
 static const struct holder nobody;
 
 static unsigned granules_of(const struct cluster *c)
@@ -134,7 +134,7 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
     /* This entry comes from a node that was dead for this side of a partition. Its messages arrive again,
      * but its return is not known yet. With a lease, this node can be certain that no other node serves the
      * granule. */
-    if (is_self(c, &was->holder) && (leases_rule(c) ? leases_allow(c, g) : wrong)) {
+    if (is_self(c, &was->holder) && (leases_rule(c) ? leases_runs(c, g) : wrong)) {
         insist(c, g);
         return;
     }
@@ -198,13 +198,12 @@ static bool may_yield(const struct cluster *c, unsigned g, uint16_t to)
 
 /* Selects the granules of a claim that can be given away. When the function returns, no thread of this node
  * serves them any more. Returns false if there must be no reply. */
-static bool lets_go(struct cluster *c, const struct holder_message *m, uint16_t to, bool *granules)
+static bool lets_go(struct cluster *c, const bool *wanted, uint16_t to, bool *granules)
 {
     bool some = false;
 
-    for (unsigned i = 0; i < m->count; i++) {
-        unsigned g = holder_message_granule(m, i);
-        granules[g] = is_self(c, &holders_at(c->table, g)->holder) && may_yield(c, g, to);
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        granules[g] = wanted[g] && is_self(c, &holders_at(c->table, g)->holder) && may_yield(c, g, to);
         some = some || granules[g];
     }
     if (!some || c->hooks.let_go == NULL || c->hooks.let_go(c->hooks.owner, granules))
@@ -249,6 +248,29 @@ static void claimed(struct cluster *c, unsigned g, const struct holder *by, bool
     cluster_changed(c, CLUSTER_YIELDED, &by->id);
 }
 
+/* With heirs, granule 0 can leave only when its guests have gone home, and requests for them wait until it
+ * has left (HEIRS.md). That takes much less time than the claimer waits before it asks again. */
+static void answer_claim(struct cluster *c, const struct holder *by, const bool *wanted)
+{
+    uint16_t member = view_find(c->state.view, &by->id);
+    bool going[GRANULES_MAX] = {false}, answers;
+
+    if (member == NOBODY || cluster_life(c, by) != HOLDER_LIVES || c->left)
+        return;
+    answers = lets_go(c, wanted, member, going);
+    if (wanted[0] && !(answers && going[0]) && heirs_exist(c) &&
+        is_self(c, &holders_at(c->table, 0)->holder) && may_yield(c, 0, member)) {
+        c->claimer = *by;
+        c->retry_us = cluster_now(c) + RETRY_US;
+    }
+    for (unsigned g = 0; answers && g < granules_of(c); g++) {
+        if (wanted[g])
+            claimed(c, g, by, going[g]);
+    }
+    if (answers && cluster_settled(c))
+        claims_tell(c); /* at once, because no node serves these granules until the other one knows */
+}
+
 /* Tells the asker which of these granules this node no longer pulls from it. If this node has not yet heard
  * that it holds a granule, it still has to pull the items, so it says nothing. The asker may also be the
  * heir of a giver of whose death this node has yet to hear. */
@@ -275,21 +297,15 @@ void claims_message(struct cluster *c, const struct origin *from, const struct h
 {
     struct holder sender = {from->id, m->boots};
     bool meant = m->boots == cluster_self(c).boots;
-    uint16_t member = view_find(c->state.view, &from->id);
-    bool going[GRANULES_MAX] = {false};
+    bool wanted[GRANULES_MAX] = {false};
 
     switch (m->type) {
     case HOLDER_CLAIM:
-        if (member == NOBODY || cluster_life(c, &sender) != HOLDER_LIVES || c->left ||
-            !lets_go(c, m, member, going))
-            return;
-        for (unsigned i = 0; i < m->count; i++) {
-            unsigned g = holder_message_granule(m, i);
-
-            claimed(c, g, &sender, going[g]);
-        }
-        if (cluster_settled(c))
-            claims_tell(c); /* at once, because no node serves these granules until the other one knows */
+        for (unsigned i = 0; i < m->count; i++)
+            wanted[holder_message_granule(m, i)] = true;
+        if (wanted[0])
+            c->retry_until_us = cluster_now(c) + c->options.claim_patience_us;
+        answer_claim(c, &sender, wanted);
         return;
     case HOLDER_GIVEN:
         if (meant)
@@ -500,6 +516,14 @@ void claims_decide(struct cluster *c, int64_t now)
         cluster_changed(c, CLUSTER_MEMBERS, NULL); /* granules without a holder may now be taken */
         arm_claims(c);
     }
+    if (now >= c->retry_us) {
+        static const bool first[GRANULES_MAX] = {true};
+        struct holder claimer = c->claimer;
+
+        c->retry_us = NEVER_US;
+        if (now < c->retry_until_us)
+            answer_claim(c, &claimer, first);
+    }
     if (now >= c->given_us) {
         send_lists(c, c->given, HOLDER_GIVEN);
         c->given_us = cluster_pulled_from(c) > 0 ? now + c->options.claim_patience_us : NEVER_US;
@@ -519,5 +543,7 @@ void claims_tell(struct cluster *c)
 
 int64_t claims_next_us(const struct cluster *c)
 {
-    return c->claim_us < c->given_us ? c->claim_us : c->given_us;
+    int64_t at = c->claim_us < c->given_us ? c->claim_us : c->given_us;
+
+    return at < c->retry_us ? at : c->retry_us;
 }

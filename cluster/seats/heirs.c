@@ -129,6 +129,23 @@ bool heirs_decide(struct cluster *c, unsigned g)
     return true;
 }
 
+/* This node may have asked for a higher lineage before, when it competed with the giver for the granule of a
+ * dead node. It must never ask for a lower one, so it claims the gift as the heir of a taker would. */
+bool heirs_receive(struct cluster *c, unsigned g, const struct lineage *gift)
+{
+    struct tenure *t = &c->leases->tenures[g];
+
+    if (tenure_receive(t, gift)) {
+        if (c->leases->heritage != NULL)
+            c->leases->heritage[g].gift = *gift;
+        return true;
+    }
+    if (!heirs_exist(c) || t->serving || c->pull[g].boots == 0)
+        return false;
+    begin(c, g, &(struct claim){.bequest = {.lineage = *gift, .source = c->pull[g]}, .is_gift = true});
+    return true;
+}
+
 bool heirs_give_up(struct cluster *c, unsigned g, enum tenure_advice advice)
 {
     struct tenure *t = &c->leases->tenures[g];
@@ -162,7 +179,7 @@ void heirs_won(struct cluster *c, unsigned g)
     if (is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)
         source = nobody;
     claims_won(c, g, &source);
-    h->gift = (struct lineage){0};
+    h->gift = h->claim.is_gift ? h->claim.bequest.lineage : (struct lineage){0};
     h->awaits_us = 0;
     h->pulls_estate = false;
     /* After an offer, this node may still have an outdated estate of the dead node. */

@@ -110,6 +110,7 @@ void leases_start(struct cluster *c)
     if (l == NULL)
         return;
     seat_start(&l->seat, l->entries, granules_of(c), l->list, c->options.lease_us, random_name(c), now);
+    l->seat.heirs_us = l->heritage != NULL ? c->options.lease_us : 0;
     seat_adopt(&l->seat, l->list, voters_are_joint(&l->record));
     seat_opens(&l->seat, c->options.opens_us);
     leases_recall_seat(c);
@@ -196,6 +197,11 @@ bool heirs_exist(const struct cluster *c)
 bool leases_allow(const struct cluster *c, unsigned granule)
 {
     return !leases_rule(c) || c->leases->tenures[granule].serving;
+}
+
+bool leases_runs(const struct cluster *c, unsigned granule)
+{
+    return cluster_now(c) < tenure_until(&c->leases->terms, &c->leases->tenures[granule]);
 }
 
 const uint32_t *leases_items(struct cluster *c)

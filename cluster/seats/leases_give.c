@@ -102,14 +102,11 @@ void leases_take_lineages(struct cluster *c, const struct origin *from, const st
 {
     for (unsigned i = 0; i < m->count; i++) {
         struct seat_item item = seat_message_item(m, i);
-        struct tenure *t = &c->leases->tenures[item.granule];
         const struct holder *giver = leases_giver(c, item.granule);
         if (giver->boots == 0 || !node_id_equals(&giver->id, &from->id))
             continue;
-        if (item.lineage.number == 0 || !tenure_receive(t, &item.lineage))
+        if (item.lineage.number == 0 || !heirs_receive(c, item.granule, &item.lineage))
             leases_begin_empty(c, item.granule);
-        else if (c->leases->heritage != NULL)
-            c->leases->heritage[item.granule].gift = item.lineage;
     }
     c->leases->round_us = cluster_now(c);
 }

@@ -24,6 +24,7 @@ struct claim {
     struct holder dead;
     struct bequest bequest;
     bool has_estate; /* false: the node that had given it the granule still has all items */
+    bool is_gift;    /* no node has died; see heirs_receive() */
 };
 
 /* What heirs.c and will.c know about one granule. Times are 0 while nothing waits. */
@@ -235,6 +236,8 @@ bool heirs_decide(struct cluster *, unsigned granule);
 bool heirs_give_up(struct cluster *, unsigned granule, enum tenure_advice);
 /* The voters have accepted it. */
 void heirs_won(struct cluster *, unsigned granule);
+/* Like tenure_receive(), for the answer of a living giver. */
+bool heirs_receive(struct cluster *, unsigned granule, const struct lineage *);
 /* Sends the offers. Returns true if the next round should follow soon. */
 bool heirs_round(struct cluster *);
 void heirs_message(struct cluster *, const struct origin *from, const struct seat_message *);

@@ -177,6 +177,7 @@ static void start_over(struct cluster *c)
         tenure_drop(&l->tenures[g]);
     seat_start(&l->seat, l->entries, granules_of(c), l->seat.list, c->options.lease_us,
                c->out.random(c->out.ctx), cluster_now(c));
+    l->seat.heirs_us = l->heritage != NULL ? c->options.lease_us : 0;
 }
 
 void leases_adopt(struct cluster *c, const struct voters_record *next)

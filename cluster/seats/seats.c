@@ -114,6 +114,12 @@ static bool has_copies(const struct seat_entry *e, const struct seat_question *q
     return q->copied.number > 0 && lineage_covers(&q->copied, &e->lineage);
 }
 
+static bool is_reserved(const struct seat *s, const struct seat_entry *e, int64_t now)
+{
+    return now < e->reserved_us ||
+           (e->vouches && e->until_us > e->before_us && now < e->until_us + s->heirs_us);
+}
+
 /* Only the last holder of the items can have given them away, and it has stopped serving them before. So the
  * new holder need not wait until the old grant expires, and the old holder need not release it. */
 static bool is_free(const struct seat *s, const struct seat_entry *e, uint64_t asker,
@@ -121,7 +127,8 @@ static bool is_free(const struct seat *s, const struct seat_entry *e, uint64_t a
 {
     return e->holder == asker || lineage_continues(&e->lineage, &q->lineage) ||
            (has_copies(e, q) && q->copied.gifts > e->lineage.gifts) ||
-           (now >= (e->held ? s->held_until_us : e->until_us) && (now >= e->reserved_us || has_copies(e, q)));
+           (now >= (e->held ? s->held_until_us : e->until_us) &&
+            (!is_reserved(s, e, now) || has_copies(e, q)));
 }
 
 struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_question *q, int64_t now)

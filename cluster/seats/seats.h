@@ -108,6 +108,9 @@ struct seat {
     bool joint;
     int64_t lease_us, silent_until_us, latest_us;
     int64_t held_until_us; /* until then, granules that are `held` are not granted to other nodes */
+    /* When a grant runs out, only a node with copies gets the granule for so long, because an heir may learn
+     * of the death later than others. The caller sets this after seat_start(). */
+    int64_t heirs_us;
     uint64_t mark, first_mark;
 };
 
