@@ -239,6 +239,7 @@ const struct hooks hooks = {
     .key_event = events_changed,
     .before_flush = handover_flush,
     .after_flush = standby_flushed,
+    .before_drop = standby_drops,
     .after_drop = standby_dropped,
     .bring_copy = standby_bring,
     .freeze_copy = standby_freeze,

@@ -137,7 +137,9 @@ struct hooks {
      * store's number, or CHANGES_ALL_DATABASES. */
     void (*before_flush)(struct server *server, int db);
     void (*after_flush)(struct server *server, int db);
-    void (*after_drop)(struct server *server, const struct group_drop *drop); /* of groups of keys */
+    /* The same for groups of keys. The first returns false if the store cannot note more groups. */
+    bool (*before_drop)(struct server *server, const struct group_drop *drop);
+    void (*after_drop)(struct server *server, const struct group_drop *drop);
     /* Sends a PUBLISH to the other nodes. */
     void (*tell_others)(struct exec *x, const struct request *rq);
     /* For WAIT, only with standby. `waits`: the request will wait if the result is WRITES_UNKNOWN. */

@@ -168,7 +168,7 @@ bool group_drop(struct exec *x, const struct group_drop *drop)
 
     say_who(x, drop, who);
     with_who.who = who;
-    dropped = store_drop_groups(x->store, &with_who);
+    dropped = hooks.before_drop(x->server, drop) && store_drop_groups(x->store, &with_who);
     if (dropped) {
         hooks.after_drop(x->server, drop);
         journal_dropped(x, drop);

@@ -86,12 +86,17 @@ void hosting_put_away(struct server *server, struct store_local *local, const st
     freezer_take(server, &e, PEER_BACK);
 }
 
-bool hosting_holds_on(struct server *server)
+bool hosting_must_stay(struct server *server)
 {
     struct joined_host host = joined_host(server->joined);
 
-    return host.questions > 0 || notes_count(server->notes, NOTE_GUEST) > 0 || host.is_adopting ||
-           clock_ticks_ms() < host.stays_until_ms;
+    return host.is_adopting || clock_ticks_ms() < host.stays_until_ms;
+}
+
+bool hosting_holds_on(struct server *server)
+{
+    return joined_host(server->joined).questions > 0 || notes_count(server->notes, NOTE_GUEST) > 0 ||
+           hosting_must_stay(server);
 }
 
 /* ---- going home ---- */

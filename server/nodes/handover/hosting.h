@@ -37,5 +37,7 @@ void hosting_tick(struct worker *w);
 
 /* Returns true if granule 0 has to stay at this node. */
 bool hosting_holds_on(struct server *server);
+/* The same for a reason that does not end when the guests have gone. */
+bool hosting_must_stay(struct server *server);
 
 #endif

@@ -296,7 +296,7 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
     uint8_t db;
 
     /* The home may have died with the item frozen, and its heir will ask this host. */
-    if (q->host != 0 && answer->end != CALL_ANSWERED && answer->end != CALL_UNSENT)
+    if (q->host != 0 && (answer->end == CALL_LOST || answer->end == CALL_BUSY))
         joined_host_stays(j, w->ticks_ms + HOST_STAYS_LEASES * w->exec.options->cluster_lease_ms);
     grant.lists = sound && home != NOBODY && link_knows(links_find(w->links, home), PEER_KNOWS_SCANS);
     sound = joined_heard(j, &q->to, sound ? &grant : NULL, &q->sent);

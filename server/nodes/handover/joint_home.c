@@ -488,6 +488,7 @@ bool joint_lets_go(struct server *server, bool *granules)
 
     if (going.routes == NULL)
         return true;
+    granules[0] = granules[0] && !hosting_must_stay(server);
     for (unsigned g = 0; g < going.routes->view->rules.granules; g++) {
         if (granules[g])
             joined_close(j, g, until);

@@ -40,6 +40,16 @@ struct tally {
     uint64_t all, copies;
 };
 
+/* The items that one call of the store has found. `names.sent` bytes are done. */
+struct step {
+    enum { STEP_NONE, STEP_NEW, STEP_SEARCH } kind;
+    struct worker *worker;
+    bool copies_all, is_last;
+    struct out names;
+    struct tally tally;
+    uint64_t stored; /* items_total of the store before */
+};
+
 struct copier {
     pthread_mutex_t lock; /* for the fields up to `group`; no other lock is taken while it is held */
     struct out changed;   /* the names of items whose copies were deleted */
@@ -51,8 +61,9 @@ struct copier {
     uint64_t group;    /* the journal's group of the last copy */
 
     uint64_t session, term; /* of the heir, and of this node's leases */
-    bool may_copy, has_new;
+    bool may_copy, has_new, was_new;
     struct store_place *newest;
+    struct step step;
     struct out due; /* changed items that are being copied again; `sent` bytes are done */
     bool searches, copies_all;
     uint64_t cursor, steps, lacked;
@@ -104,18 +115,12 @@ void copier_free(struct copier **copier)
     pthread_mutex_destroy(&c->lock);
     out_free(&c->changed);
     out_free(&c->due);
+    out_free(&c->step.names);
     free(c->newest);
     free(c);
 }
 
 /* ---- one step ---- */
-
-struct step {
-    struct worker *worker;
-    bool copies_all;
-    struct out names;
-    struct tally tally;
-};
 
 static bool is_named(const struct server *server, struct slice name)
 {
@@ -170,14 +175,22 @@ static bool copy(struct worker *w, uint8_t db, struct slice name, bool even_if_m
     return copied;
 }
 
-static void copy_chosen(struct step *s)
+static bool may_go_on(const struct worker *w, const struct copier *c)
 {
-    struct slice name;
+    return c->allowed_bytes > 0 && journal_backlog(w->server->journal) <= BACKLOG_BYTES;
+}
+
+/* Copies the next items of a list. Returns their number. */
+static unsigned copy_listed(struct worker *w, struct copier *c, struct out *names, bool even_if_marked)
+{
+    struct slice list = {out_pending(names) > 0 ? names->data + names->sent : NULL, out_pending(names)}, name;
+    unsigned copies = 0;
     uint8_t db;
 
-    for (struct slice list = {s->names.data, out_pending(&s->names)}; key_name_cut(&list, &db, &name);)
-        s->tally.copies += copy(s->worker, db, name, true);
-    out_free(&s->names);
+    for (unsigned i = 0; i < LOOK && may_go_on(w, c) && key_name_cut(&list, &db, &name); i++)
+        copies += is_own(w, db, name) && copy(w, db, name, even_if_marked);
+    names->sent = names->len - list.len;
+    return copies;
 }
 
 static uint64_t items_total(struct server *server)
@@ -188,68 +201,74 @@ static uint64_t items_total(struct server *server)
     return stats.items_total;
 }
 
-static void copy_new(struct worker *w, struct copier *c)
+/* New items and the search take turns. */
+static void begin_step(struct worker *w, struct copier *c)
 {
-    struct step s = {.worker = w};
-    uint64_t stored = items_total(w->server);
+    struct step *s = &c->step;
 
-    c->has_new = store_scan_new(w->server->store, c->newest, LOOK, w->now, choose, &s);
-    copy_chosen(&s);
-    LOCKED(&c->lock);
-    c->tally.all += s.tally.all;
-    c->tally.copies += s.tally.copies;
-    c->stored = c->has_new ? c->stored : stored;
-}
-
-static void copy_changed(struct worker *w, struct copier *c)
-{
-    struct slice list = {c->due.data + c->due.sent, out_pending(&c->due)}, name;
-    uint8_t db;
-
-    for (unsigned i = 0; i < LOOK && key_name_cut(&list, &db, &name); i++) {
-        if (is_own(w, db, name))
-            (void)copy(w, db, name, false);
+    if (c->has_new && !(c->searches && c->was_new)) {
+        *s = (struct step){.kind = STEP_NEW, .worker = w, .stored = items_total(w->server)};
+        c->has_new = store_scan_new(w->server->store, c->newest, LOOK, w->now, choose, s);
+    } else if (c->searches) {
+        *s = (struct step){.kind = STEP_SEARCH, .worker = w, .copies_all = c->copies_all};
+        c->cursor = store_scan(w->server->store, STORE_ALL_DATABASES, c->cursor, LOOK, w->now, choose, s);
     }
-    c->due.sent = c->due.len - list.len;
+    c->was_new = s->kind == STEP_NEW;
+    s->is_last = s->kind == STEP_NEW ? !c->has_new : c->cursor == 0;
 }
 
-static void search(struct worker *w, struct copier *c)
+static void end_search(const struct worker *w, struct copier *c)
 {
-    struct step s = {.worker = w, .copies_all = c->copies_all};
-    int64_t pause_ms = (int64_t)++c->steps * LOOK_PAUSE_MS;
+    int64_t pause_ms = (int64_t)c->steps * LOOK_PAUSE_MS;
 
-    c->cursor = store_scan(w->server->store, STORE_ALL_DATABASES, c->cursor, LOOK, w->now, choose, &s);
-    copy_chosen(&s);
-    c->found.all += s.tally.all;
-    c->found.copies += s.tally.copies;
-    if (c->cursor != 0)
-        return;
     c->search_ms = w->ticks_ms + (pause_ms > SEARCH_MS ? pause_ms : SEARCH_MS);
-    LOCKED(&c->lock);
     c->tally = c->found;
     c->is_counted = true;
     c->forgiven = c->copies_all ? c->lacked : c->forgiven;
     c->searches = c->copies_all = false;
 }
 
+static void forget_step(struct copier *c)
+{
+    out_free(&c->step.names);
+    c->step = (struct step){0};
+}
+
+/* The caller holds the lock. */
+static void end_step(const struct worker *w, struct copier *c)
+{
+    const struct step *s = &c->step;
+    struct tally *sum = s->kind == STEP_NEW ? &c->tally : &c->found;
+
+    sum->all += s->tally.all;
+    sum->copies += s->tally.copies;
+    c->steps += s->kind == STEP_SEARCH;
+    if (s->is_last && s->kind == STEP_NEW)
+        c->stored = s->stored;
+    else if (s->is_last)
+        end_search(w, c);
+    forget_step(c);
+}
+
 bool copier_turn(struct worker *w)
 {
     struct copier *c = w->server->standby->copier;
 
-    if (c == NULL || !c->may_copy || !(c->has_new || c->searches || out_pending(&c->due) > 0) ||
-        c->allowed_bytes <= 0 || journal_backlog(w->server->journal) > BACKLOG_BYTES)
+    if (c == NULL || !c->may_copy ||
+        !(c->has_new || c->searches || c->step.kind != STEP_NONE || out_pending(&c->due) > 0) ||
+        !may_go_on(w, c))
         return false;
     (void)gate_enter(w->server->gate, w->index);
     routes_enter(w->server, &w->routes);
-    if (c->has_new)
-        copy_new(w, c);
-    if (out_pending(&c->due) > 0)
-        copy_changed(w, c);
-    if (c->searches)
-        search(w, c);
+    if (c->step.kind == STEP_NONE)
+        begin_step(w, c);
+    c->step.tally.copies += copy_listed(w, c, &c->step.names, true);
+    (void)copy_listed(w, c, &c->due, false);
     routes_leave(&w->routes);
     gate_leave(w->server->gate, w->index);
     LOCKED(&c->lock);
+    if (c->step.kind != STEP_NONE && out_pending(&c->step.names) == 0)
+        end_step(w, c);
     c->group = journal_last(w->server->journal);
     return true;
 }
@@ -258,6 +277,8 @@ bool copier_turn(struct worker *w)
 
 static void begin_search(struct copier *c, bool copies_all, uint64_t lacks)
 {
+    if (c->step.kind == STEP_SEARCH)
+        forget_step(c);
     c->searches = true;
     c->copies_all = copies_all;
     c->lacked = lacks;
@@ -300,10 +321,10 @@ void copier_tick(struct worker *w)
     c->allowed_bytes = (c->allowed_bytes < 0 ? c->allowed_bytes : 0) +
                        per_ms * (w->ticks_ms - c->refilled_ms < 1000 ? w->ticks_ms - c->refilled_ms : 1000);
     c->refilled_ms = w->ticks_ms;
+    c->has_new |= items_total(w->server) != c->stored;
     LOCKED(&s->lock);
     heir = s->successor == NULL ? succession_heir(s) : NULL;
     c->may_copy = heir != NULL && !heir->is_full;
-    c->has_new = true;
     pthread_mutex_lock(&c->lock);
     if (heir != NULL)
         plan_search(w, c, heir);

@@ -39,12 +39,13 @@ static uint64_t hash_of(unsigned db, const struct group_drop *drop)
     return hash;
 }
 
-/* If the store cannot note more groups, the whole database goes, because a miss is better than an old value.
- */
-static void apply(struct server *server, unsigned owner, unsigned db, const struct group_drop *drop)
+/* Returns false if the store cannot note more groups at the moment. */
+static bool apply(struct server *server, unsigned owner, unsigned db, const struct group_drop *drop)
 {
-    if (drop == NULL || !hidden_drop(server, owner, drop))
-        hidden_flush(server, owner, db);
+    if (drop != NULL)
+        return hidden_drop(server, owner, drop);
+    hidden_flush(server, owner, db);
+    return true;
 }
 
 static void forget(struct estate *e, struct doubtful_drop *d)
@@ -54,13 +55,18 @@ static void forget(struct estate *e, struct doubtful_drop *d)
     free(d);
 }
 
-void drops_end(struct estate *e, bool applies)
+bool drops_apply(struct estate *e)
 {
-    while (e->drops != NULL) {
-        if (applies)
-            apply(e->server, e->owner, e->drops->db, e->drops->drop.len > 0 ? &e->drops->drop : NULL);
+    while (e->drops != NULL &&
+           apply(e->server, e->owner, e->drops->db, e->drops->drop.len > 0 ? &e->drops->drop : NULL))
         forget(e, e->drops);
-    }
+    return e->drops == NULL;
+}
+
+void drops_forget(struct estate *e)
+{
+    while (e->drops != NULL)
+        forget(e, e->drops);
 }
 
 void drops_came(struct estate *e, unsigned db, const struct group_drop *drop)
@@ -132,17 +138,33 @@ static bool remember(struct estate *e, unsigned db, const struct group_drop *dro
     return true;
 }
 
-static void reach_all(struct server *server, unsigned db, const struct group_drop *drop)
+/* Returns false if the store cannot note more groups at the moment. */
+static bool reach_closed(struct server *server, unsigned db, const struct group_drop *drop)
+{
+    struct estates *all = server->standby->estates;
+    bool fits = apply(server, HIDDEN_FREEZER, db, drop);
+    LOCKED(&all->lock);
+
+    for (struct estate *e = all->all; fits && e < all->all + HIDDEN_ESTATES; e++) {
+        e->has_last_drop = e->state == ESTATE_CLOSED;
+        fits = !e->has_last_drop || apply(server, e->owner, db, drop);
+    }
+    return fits;
+}
+
+/* An estate may have been closed since reach_closed(). No item has left it yet, because that needs the gate.
+ */
+static void reach_open(struct server *server, unsigned db, const struct group_drop *drop)
 {
     struct estates *all = server->standby->estates;
     uint64_t hash = hash_of(db, drop);
     int64_t now_ms = clock_items().ms;
-
-    apply(server, HIDDEN_FREEZER, db, drop);
     LOCKED(&all->lock);
+
     for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
-        if (e->state == ESTATE_CLOSED) {
-            apply(server, e->owner, db, drop);
+        if (e->state == ESTATE_CLOSED && (drop == NULL || !e->has_last_drop) &&
+            !apply(server, e->owner, db, drop)) {
+            hidden_flush(server, e->owner, db); /* a miss is better than an old value */
         } else if (e->state == ESTATE_OPEN && !has_come(e, hash, now_ms) &&
                    !remember(e, db, drop, hash, now_ms)) {
             e->state = ESTATE_VOID;
@@ -153,14 +175,22 @@ static void reach_all(struct server *server, unsigned db, const struct group_dro
 
 void standby_flushed(struct server *server, int db)
 {
+    unsigned number = db == CHANGES_ALL_DATABASES ? STORE_ALL_DATABASES : (unsigned)db;
+
     if (server->standby == NULL)
         return;
     standby_spoils_source(server, GRANULES_MAX); /* this node pulls nothing more of the database */
-    reach_all(server, db == CHANGES_ALL_DATABASES ? STORE_ALL_DATABASES : (unsigned)db, NULL);
+    hidden_flush(server, HIDDEN_FREEZER, number);
+    reach_open(server, number, NULL);
+}
+
+bool standby_drops(struct server *server, const struct group_drop *drop)
+{
+    return server->standby == NULL || drop->len == 0 || reach_closed(server, drop->db, drop);
 }
 
 void standby_dropped(struct server *server, const struct group_drop *drop)
 {
     if (server->standby != NULL && drop->len > 0)
-        reach_all(server, drop->db, drop);
+        reach_open(server, drop->db, drop);
 }

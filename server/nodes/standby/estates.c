@@ -20,6 +20,7 @@
 enum {
     TICK_MS = 100,
     MEASURE_MS = 1000,
+    FREEING_MS = 2000,
     CLAIM_LEASES = 6,       /* after a holder's death, its granules are claimed within this time */
     UNCONNECTED_MS = 10000, /* a holder that lives has struck this heir out by then */
     SILENT_MS = 120000,     /* the same if its end of the connection may have gone unnoticed */
@@ -50,6 +51,11 @@ static uint64_t most_kept_bytes(const struct server *server, const struct store_
     uint64_t most = stats->capacity_bytes / 8 * 7;
 
     return limit > most && limit < stats->capacity_bytes ? limit : most;
+}
+
+static bool is_freeing(const struct estates *all)
+{
+    return all->freed_ms != 0 && clock_ticks_ms() - all->freed_ms < FREEING_MS;
 }
 
 static bool has_room_for(struct server *server, uint64_t bytes)
@@ -89,7 +95,8 @@ static void measure(struct estates *all, bool must_shed)
     store_stats(server->store, &stats);
     all->is_full = stats.value_bytes >= stats.capacity_bytes / 10 * 9 &&
                    hidden_count(server, false) * FULL_PART > stats.items;
-    if (kept <= most_kept_bytes(server, &stats) && !(must_shed && hidden > stats.capacity_bytes / 64))
+    if (is_freeing(all) ||
+        (kept <= most_kept_bytes(server, &stats) && !(must_shed && hidden > stats.capacity_bytes / 64)))
         return;
     LOCKED(&all->lock);
     for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
@@ -197,11 +204,13 @@ static void free_estate(struct estates *all, struct estate *e)
 {
     if (e->inlet != NULL)
         refuse(e->inlet, e->end);
+    if (has_kept_items(e))
+        all->freed_ms = clock_ticks_ms();
     hidden_release(all->server, e->owner);
     replay_end(&e->replay);
     notes_clear(e->notes);
     LOCKED(&all->lock);
-    drops_end(e, false);
+    drops_forget(e);
     free(e->will);
     e->will = NULL;
     e->state = ESTATE_FREE;
@@ -273,7 +282,7 @@ static void greet(struct estates *all, struct inlet *in)
         refuse(in, is_new ? FEED_DELETED : FEED_OVER);
         return;
     }
-    if (e == NULL && (!has_room_for(all->server, number_get(in->question + 16, 8)) ||
+    if (e == NULL && (!(is_freeing(all) || has_room_for(all->server, number_get(in->question + 16, 8))) ||
                       (e = begin_estate(all, &holder, session)) == NULL)) {
         refuse(in, FEED_NO_ROOM);
         return;
@@ -583,7 +592,7 @@ void estates_free(struct estates **estates)
     if (all == NULL)
         return;
     for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
-        drops_end(e, false);
+        drops_forget(e);
         replay_end(&e->replay);
         notes_free(&e->notes);
         free(e->will);

@@ -26,9 +26,9 @@ struct estate {
     struct will *will; /* NULL: none has come yet */
     struct notes *notes;
     struct replay *replay;
-    struct inlet *inlet;         /* its connection, or NULL */
-    int64_t heard_ms, needed_ms; /* on the steady clock */
-    unsigned uses;               /* granules with a legacy */
+    struct inlet *_Atomic inlet;         /* its connection, or NULL */
+    _Atomic int64_t heard_ms, needed_ms; /* on the steady clock */
+    unsigned uses;                       /* granules with a legacy */
     bool has_guests_to_adopt;
 
     /* ---- drops.c ---- */
@@ -39,6 +39,7 @@ struct estate {
         int64_t ms;
     } recent[RECENT_DROPS];
     unsigned recent_next;
+    bool has_last_drop; /* it was closed before this node began its last drop */
 
     /* ---- only for worker 0: the search for items that have not been brought yet ---- */
     bool brings;
@@ -69,6 +70,7 @@ struct estates {
     struct inlet *arrived, *inlets;
     uint64_t demands;
     int64_t ticked_ms, measured_ms;
+    int64_t freed_ms; /* when the last estate was freed. The store counts its bytes a little longer */
 };
 
 /* ---- estates.c ---- */
@@ -86,8 +88,9 @@ void estates_free(struct estates **estates);
 void drops_came(struct estate *estate, unsigned db, const struct group_drop *drop);
 /* The holder has sent a message at this time of this node's clock of items. */
 void drops_heard(struct estate *estate, int64_t sent_ms);
-/* Applies the drops that the holder may have missed, or only forgets them. */
-void drops_end(struct estate *estate, bool applies);
+/* Applies the drops that the holder may have missed. Returns false if some have to wait for room. */
+bool drops_apply(struct estate *estate);
+void drops_forget(struct estate *estate);
 
 /* ---- legacy.c ---- */
 

@@ -337,13 +337,15 @@ bool feed_receive(struct feed *f, struct worker *w)
 
     if (f->wire.loop == NULL)
         return false;
-    read = feed_wire_receive(&f->wire);
-    while (f->failure == NULL && feed_wire_next(&f->wire, &m)) {
-        if (m.body.len > 0 && m.body.data[0] != FEED_GOES_ON)
-            hear_end(f, m.body.data[0]);
-        else
-            hear(f, &m);
-    }
+    do {
+        read = feed_wire_receive(&f->wire);
+        while (f->failure == NULL && feed_wire_next(&f->wire, &m)) {
+            if (m.body.len > 0 && m.body.data[0] != FEED_GOES_ON)
+                hear_end(f, m.body.data[0]);
+            else
+                hear(f, &m);
+        }
+    } while (read == FEED_READ_SOME && f->failure == NULL && feed_wire_has_more(&f->wire));
     if (read == FEED_READ_FAILED && !f->is_greeted)
         note_failure(f, "it has closed the connection");
     if (f->failure != NULL)

@@ -135,10 +135,15 @@ static bool would_block(void)
     return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
 }
 
+bool feed_wire_has_more(const struct feed_wire *w)
+{
+    return w->tls != NULL && tls_has_more(w->tls);
+}
+
 /* The loop reports LOOP_WRITE at once, but not the bytes that TLS has taken out of the socket. */
 static bool listen_as_needed(struct feed_wire *w)
 {
-    bool writes = out_pending(&w->out) > 0 || (w->tls != NULL && tls_has_more(w->tls));
+    bool writes = out_pending(&w->out) > 0 || feed_wire_has_more(w);
     unsigned before = w->listens_to;
 
     w->listens_to = writes ? LOOP_READ | LOOP_WRITE : LOOP_READ;

@@ -71,6 +71,8 @@ bool feed_wire_send(struct feed_wire *wire);
 enum feed_read { FEED_READ_NOTHING, FEED_READ_SOME, FEED_READ_FAILED };
 /* Reads once. The messages of earlier calls become invalid. */
 enum feed_read feed_wire_receive(struct feed_wire *wire);
+/* Returns true if TLS has taken more bytes out of the socket, which the loop does not report. */
+bool feed_wire_has_more(const struct feed_wire *wire);
 /* Removes the first message from `bytes`. Returns false if it is not complete. */
 bool feed_cut(struct slice *bytes, struct feed_message *m);
 bool feed_wire_next(struct feed_wire *wire, struct feed_message *m);

@@ -56,8 +56,9 @@ bool standby_bequest(struct server *server, const struct holder *dead, unsigned 
     if (e->state == ESTATE_OPEN) {
         e->state = ESTATE_CLOSED;
         e->needed_ms = clock_ticks_ms();
-        drops_end(e, true);
     }
+    if (!drops_apply(e))
+        return false;
     *out = e->will->granules[granule];
     return true;
 }
@@ -404,6 +405,26 @@ static void follow_routes(struct worker *w, struct estate *e)
         e->bring_db = (unsigned)(e->bring_cursor = 0);
 }
 
+/* Returns true if there was something to do. The gate may make this worker wait, and the feeds with it. */
+static bool use(struct worker *w, struct estate *e, bool adopts)
+{
+    routes_enter(w->server, &w->routes);
+    follow_routes(w, e);
+    routes_leave(&w->routes);
+    if (!adopts && !e->brings)
+        return false;
+    (void)gate_enter(w->server->gate, w->index);
+    routes_enter(w->server, &w->routes);
+    if (adopts)
+        adopt_some(w, e);
+    follow_routes(w, e);
+    if (e->brings)
+        bring_some(w, e);
+    routes_leave(&w->routes);
+    gate_leave(w->server->gate, w->index);
+    return true;
+}
+
 bool legacy_turn(struct worker *w)
 {
     struct estates *all = w->server->standby->estates;
@@ -417,21 +438,9 @@ bool legacy_turn(struct worker *w)
     all->has_legacies = more;
     pthread_mutex_unlock(&all->lock);
     more = false;
-    (void)gate_enter(w->server->gate, w->index);
-    routes_enter(w->server, &w->routes);
     for (unsigned i = 0; i < HIDDEN_ESTATES; i++) {
-        struct estate *e = &all->all[i];
-
-        if (!is_used[i] && !e->brings)
-            continue;
-        if (adopts[i])
-            adopt_some(w, e);
-        follow_routes(w, e);
-        more |= adopts[i] || e->brings;
-        if (e->brings)
-            bring_some(w, e);
+        if (is_used[i] || all->all[i].brings)
+            more |= use(w, &all->all[i], adopts[i]);
     }
-    routes_leave(&w->routes);
-    gate_leave(w->server->gate, w->index);
     return more;
 }

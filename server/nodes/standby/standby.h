@@ -46,6 +46,7 @@ void standby_adopt(struct conn *link, const struct handshake *handshake, struct 
 /* ---- the functions of client/hooks.h ---- */
 
 void standby_flushed(struct server *server, int db);
+bool standby_drops(struct server *server, const struct group_drop *drop);
 void standby_dropped(struct server *server, const struct group_drop *drop);
 void standby_bring(struct worker *worker, const struct key *key);
 void standby_freeze(struct worker *worker, const struct key *key);

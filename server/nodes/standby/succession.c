@@ -17,6 +17,7 @@ enum {
     NO_ROOM_DOUBLINGS = 4,
     FROZEN_MS = 2000, /* how long a new heir waits for items that were frozen before it came */
     PAUSED_MS = 500,
+    WINDOW = 64, /* unconfirmed messages. Later changes gather in the journal, where they need less memory */
 };
 
 static struct feed *other_than(struct standby *s, const struct feed *f)
@@ -317,10 +318,12 @@ static void look_at_feeds(struct worker *w)
     struct standby *s = w->server->standby;
 
     for (struct feed *f = s->feeds; f < s->feeds + FEEDS; f++) {
-        if (works(f)) {
+        if (works(f) && f->numbered - f->confirmed < WINDOW)
             feed_collect(f);
+        else if (works(f))
+            f->failure = journal_failure(f->reader);
+        if (works(f))
             feed_send(f, w);
-        }
         end_if_over(w, f);
     }
     if (s->strike == STRIKE_DONE && s->feeds[0].state != FEED_STRUCK && s->feeds[1].state != FEED_STRUCK)
@@ -351,13 +354,14 @@ void succession_hear(struct server *server, struct feed *f)
     struct standby *s = server->standby;
     LOCKED(&s->lock);
     uint64_t will = f->will_confirmed;
+    bool was_full = f->numbered - f->confirmed >= WINDOW;
 
     if (feed_receive(f, server->workers[0]))
         standby_settled(server);
     if (f->will_confirmed != will)
         control_wake(server->control);
     if (f->state != FEED_TOLD || s->successor != NULL || f->failure != NULL || f->unsent != NULL ||
-        f->will_confirmed != will || f->wire.listens_to != LOOP_READ || s->gap != GAP_NONE)
+        was_full || f->will_confirmed != will || f->wire.listens_to != LOOP_READ || s->gap != GAP_NONE)
         s->has_news = true;
 }
 
