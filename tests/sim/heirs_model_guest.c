@@ -1,7 +1,7 @@
 /* heirs_model_guest.c - a kept key that goes to the joint node and back
  *
  * The key can leave its home three times. Questions and confirmations of all its stays arrive at any later
- * time, also repeatedly, or never. The joint node can always freeze its guest, or give granule 0 away.
+ * time, also repeatedly, or never. The joint node can always freeze its guest.
  *
  * A fault is the end of the home or of the joint node, with or without an heir, or a home that gives the key
  * up. An heir takes the place of its holder, and has an heir of its own. As long as each fault has an heir,
@@ -9,7 +9,8 @@
  *
  * Assumed: only one node serves a granule, and an outdated heir cannot inherit (heirs_model_claim.c). A grant
  * ends before another node serves the key's slot (near/joined.h). A node that is wrongly declared dead
- * sends nothing that its heir has not confirmed, so it is like one that has crashed. */
+ * sends nothing that its heir has not confirmed, so it is like one that has crashed. After a crash or a
+ * failed move, the joint node keeps granule 0 for so long that the home has got the key back. */
 #include "tests/sim/heirs_model.h"
 
 #include <stdint.h>
@@ -30,7 +31,7 @@
     X(ALWAYS_THAWS, "the home serves its frozen item again if the host has gone")                            \
     X(SAME_HOST, "the joint node keeps its host number when its items become invalid")                       \
     X(HEIR_NEW_HOST, "the heir of the joint node does not answer for the dead host")                         \
-    X(GIFT_NEW_HOST, "the host number does not move with granule 0")                                         \
+    X(GIVES_IN_DOUBT, "the joint node gives granule 0 away soon after a crash or a failed move")             \
     X(GIVES_GUESTS, "the joint node gives granule 0 away while it has the note of a guest")                  \
     X(DROPS_ORPHAN, "the joint node drops a guest whose grant is void")                                      \
     X(SERVES_ORPHAN, "the joint node serves a frozen guest again when it gets a new grant")
@@ -265,11 +266,13 @@ static void change_joint(struct visit *v, struct share share, bool new_host)
 static bool joint_gives(void *state, unsigned variant)
 {
     struct visit *v = state;
+    bool is_in_doubt = v->question != NO_QUESTION || v->home.stay != 0 || v->homes_heir.stay != 0;
 
     (void)variant;
-    if (v->joint.stay != 0 && v->mistake != GIVES_GUESTS)
+    if (v->waits ||
+        (v->joint.stay != 0 ? v->mistake != GIVES_GUESTS : is_in_doubt && v->mistake != GIVES_IN_DOUBT))
         return false;
-    change_joint(v, (struct share){0}, v->mistake == GIFT_NEW_HOST);
+    change_joint(v, (struct share){0}, true);
     return true;
 }
 

@@ -9,6 +9,9 @@
  * the taker. The taker's heir then takes its place, and has an heir of its own. A kept item must arrive
  * unless the giver has ended without an heir, or the taker has given up.
  *
+ * The server is stricter than this model. It has one move for a key at a time, keeps its notes until the pull
+ * has ended, and accepts no offer for a pull that it has inherited.
+ *
  * Assumed: only one node serves the granule, and an outdated heir of the taker cannot inherit
  * (heirs_model_claim.c). INVALIDATE also reaches the items that are on the way. An item that is not kept is
  * in only one move at a time. */
