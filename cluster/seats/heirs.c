@@ -140,7 +140,8 @@ bool heirs_receive(struct cluster *c, unsigned g, const struct lineage *gift)
             c->leases->heritage[g].gift = *gift;
         return true;
     }
-    if (!heirs_exist(c) || t->serving || c->pull[g].boots == 0)
+    if (!heirs_exist(c) || t->serving || c->pull[g].boots == 0 ||
+        lineage_compare(gift, &c->leases->heritage[g].refused_offer) == 0)
         return false;
     begin(c, g, &(struct claim){.bequest = {.lineage = *gift, .source = c->pull[g]}, .is_gift = true});
     return true;

@@ -342,6 +342,38 @@ static void the_next_owner_gets_the_givers_items_if_the_taker_has_not_served(voi
     }
 }
 
+/* The taker has once asked for a higher lineage, so it has to claim the gift like an heir. If the voters do
+ * not vouch for it, it must begin without items. */
+static void a_gift_may_be_lower_than_an_earlier_lineage_of_the_taker(void **state)
+{
+    (void)state;
+    for (unsigned vouches = 0; vouches < 2; vouches++) {
+        struct gift gift;
+        struct fleet *f = with_gift(&(unsigned){0}, &gift);
+        unsigned given = 0;
+
+        cut_feed(f, gift.giver, true); /* so the gifts of other nodes have arrived before */
+        fleet_run(f, 800 * FLEET_MS);
+        for (unsigned g = 0; g < GRANULES_MIN; g++) {
+            struct tenure *t = &f->nodes[gift.taker].cluster->leases->tenures[g];
+
+            if (!node_id_equals(&f->nodes[gift.giver].cluster->given[g].id,
+                                &f->nodes[gift.taker].cluster->self))
+                continue;
+            given++;
+            t->had = t->highest = (struct lineage){100, 1, 0};
+            for (unsigned voter = 0; voter < 3; voter++)
+                f->nodes[voter].cluster->leases->entries[g].vouches = vouches;
+        }
+        cut_feed(f, gift.giver, false);
+        fleet_run(f, 500 * FLEET_MS);
+        assert_true(fleet_serves(f, gift.taker, gift.granule));
+        calm_down(f);
+        assert_int_equal(f->lost, vouches ? 0 : given);
+        fleet_free(&f);
+    }
+}
+
 /* The giver's heir has not confirmed the gift, so the taker has to wait for a strike. */
 static void a_gift_survives_the_crash_of_the_givers_heir(void **state)
 {
@@ -424,6 +456,7 @@ int main(void)
         cmocka_unit_test(the_taker_gets_the_lineage_only_when_the_givers_heir_knows),
         cmocka_unit_test(the_taker_asks_the_voters_only_when_its_heir_knows),
         cmocka_unit_test(the_next_owner_gets_the_givers_items_if_the_taker_has_not_served),
+        cmocka_unit_test(a_gift_may_be_lower_than_an_earlier_lineage_of_the_taker),
         cmocka_unit_test(a_gift_survives_the_crash_of_the_givers_heir),
         cmocka_unit_test(an_offer_lasts_until_the_taker_knows_of_the_death),
         cmocka_unit_test(the_taker_refuses_an_estate_with_fewer_strikes)};
