@@ -92,6 +92,21 @@ static void copies_count_with_the_present_lineage_only(void **state)
     assert_true(seat_ask(&seats[0], BOB, &with_copies, now).vouches); /* the question may be repeated */
 }
 
+static void a_grant_that_runs_out_is_reserved_for_heirs(void **state)
+{
+    struct lineage its = lineage(1, ALICE, 0);
+    struct seat_question with_copies = {1, lineage(2, BOB, 0), false, 0, its};
+
+    (void)state;
+    seats[0].heirs_us = T;
+    assert_true(ask(ALICE, its, true, ask(ALICE, its, false, 0).mark).vouches);
+    now += 2 * T - 1;
+    assert_false(ask(BOB, lineage(2, BOB, 0), false, 0).granted);
+    assert_true(seat_ask(&seats[0], BOB, &with_copies, now).vouches);
+    now += 2 * T;
+    assert_true(ask(ALICE, lineage(3, ALICE, 0), false, 0).granted);
+}
+
 /* A voter that has restarted is needed for a majority of grants. */
 static void a_voter_that_does_not_vouch_grants_to_any_heir(void **state)
 {
@@ -414,6 +429,7 @@ int main(void)
     const struct CMUnitTest tests[] = {TEST(it_is_silent_until_old_grants_are_over),
                                        TEST(it_grants_to_one_at_a_time),
                                        TEST(copies_count_with_the_present_lineage_only),
+                                       TEST(a_grant_that_runs_out_is_reserved_for_heirs),
                                        TEST(a_voter_that_does_not_vouch_grants_to_any_heir),
                                        TEST(copies_with_more_gifts_count_at_once),
                                        TEST(it_never_goes_back),
