@@ -152,7 +152,13 @@ static bool needs_no_pull(struct worker *w, const struct key *key, uint16_t sour
     if (w->server->notes == NULL)
         return false;
     hooks.bring_copy(w, key);
-    return source == w->routes.routes->self || is_here(&w->exec, key) || has_arrived(w, key);
+    if (source == w->routes.routes->self || is_here(&w->exec, key))
+        return true;
+    if (!has_arrived(w, key))
+        return false;
+    /* The note comes before the item. This waits for the lock under which another worker stores both. */
+    (void)pulls_is_settled(w->server->handover->pulls, pull_id(w, key));
+    return true;
 }
 
 /* From now on, this node serves the key without its item. The heir must not pull that either. */
@@ -259,6 +265,7 @@ static void store_unpacked(struct worker *w, struct unpacked *p)
     }
     pulls_end(w->server->handover->pulls, w->server, p->id, true, sound ? store_arrival : NULL, &arrival);
     memory_are_values(w);
+    unpacker_stored(w->server->handover->unpacker, p);
     unpacked_free(&p);
 }
 

@@ -17,6 +17,7 @@
 #include "server/nodes/handover/freezer.h"
 #include "server/nodes/handover/hosting.h"
 #include "server/base/check.h"
+#include "server/nodes/handover/handover_inside.h"
 
 enum {
     GRANT_PART = 8, /* a grant lasts for this part of cluster-lease-ms */
@@ -26,6 +27,7 @@ enum {
     /* For so long, no keys of a granule are sent away that should go to another node. This is longer than the
      * time until that node claims it again (claim_patience_us). */
     CLOSED_MS = 1500,
+    NOTED_BACKS = 16, /* questions at a time. The joint node searches its unconfirmed items for each one */
 };
 
 uint16_t joint_place_of_away(struct worker *w, uint8_t db, struct slice name)
@@ -167,6 +169,19 @@ static void end_back(void *arg)
     question_free(q);
 }
 
+static void end_noted_back(void *arg)
+{
+    struct worker *w = ((struct question *)arg)->worker;
+    bool was_full = atomic_fetch_sub(&w->server->handover->noted_backs, 1) >= NOTED_BACKS;
+
+    end_back(arg);
+    if (!was_full || w->finishing || w->exec.alone || w->links == NULL)
+        return;
+    routes_enter(w->server, &w->routes);
+    joint_call_back(w);
+    routes_leave(&w->routes);
+}
+
 /* While granules move or a node stops, the keys cannot stay away. */
 static enum move_urge urge_to_return(const struct worker *w)
 {
@@ -179,17 +194,22 @@ static enum move_urge urge_to_return(const struct worker *w)
 static void call_back(struct worker *w, bool is_noted)
 {
     struct collecting c = {.back = {.is_noted = is_noted, .visit = collect}, .worker = w};
-    struct move_options options = {.kind = PEER_BACK, .store = take_back, .done = end_back};
+    struct move_options options = {
+        .kind = PEER_BACK, .store = take_back, .done = is_noted ? end_noted_back : end_back};
+    _Atomic unsigned *under_way = &w->server->handover->noted_backs;
 
-    while (joined_next_back(w->server->joined, &c.back, BACKS) > 0) {
+    while ((!is_noted || *under_way < NOTED_BACKS || w->exec.alone) &&
+           joined_next_back(w->server->joined, &c.back, BACKS) > 0) {
         struct question *q = c.question;
 
         c.question = NULL;
         if (q == NULL)
             return;
         options.urge = urge_to_return(w);
+        *under_way += is_noted;
         if (question_send(q, options) != 0)
             continue;
+        *under_way -= is_noted;
         take_back(w, q, &(struct call_answer){.end = CALL_UNSENT});
         question_free(q);
         return;

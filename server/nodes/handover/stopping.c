@@ -44,15 +44,33 @@ static void count_item(void *arg, const struct scan_item *item)
                !is_saved(c, item->key);
 }
 
+static bool is_guest(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    (void)arg;
+    (void)db;
+    (void)name;
+    return note->party == PEER_BACK;
+}
+
+/* Their homes have not confirmed them, so this node may have the only items. */
+static size_t frozen_guests(struct server *server)
+{
+    struct out names = {0};
+    size_t count = notes_select(server->notes, NOTE_FROZEN, is_guest, NULL, SIZE_MAX, &names);
+
+    out_free(&names);
+    return count;
+}
+
 uint64_t stopping_count_lost(struct server *server, bool saves)
 {
-    struct count c = {server, atomic_load(&server->routes), saves, 0};
+    struct count c = {server, atomic_load(&server->routes), saves, frozen_guests(server)};
     instant now = clock_items();
     uint64_t cursor = 0;
 
     if (c.routes == NULL || !store_may_be_full(server->store) ||
         (saves && server->handover->leftovers_len == 0 && joined_sizes(server->joined).guests == 0))
-        return 0;
+        return c.lost;
     do
         cursor = store_scan(server->store, STORE_ALL_DATABASES, cursor, LOOK, now, count_item, &c);
     while (cursor != 0);

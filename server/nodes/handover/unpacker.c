@@ -127,14 +127,17 @@ struct unpacked *unpacker_next(struct unpacker *u)
     if ((p = u->ready) != NULL)
         u->ready = p->next;
     pthread_mutex_unlock(&u->lock);
-    if (p != NULL)
-        atomic_fetch_sub_explicit(&u->bytes, p->size, memory_order_relaxed);
     return p;
+}
+
+void unpacker_stored(struct unpacker *u, const struct unpacked *p)
+{
+    atomic_fetch_sub_explicit(&u->bytes, p->size, memory_order_release);
 }
 
 size_t unpacker_bytes(const struct unpacker *u)
 {
-    return atomic_load_explicit(&u->bytes, memory_order_relaxed);
+    return atomic_load_explicit(&u->bytes, memory_order_acquire);
 }
 
 bool unpacker_has_some(const struct unpacker *u)

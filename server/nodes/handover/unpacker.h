@@ -27,12 +27,13 @@ void unpacker_free(struct unpacker **unpacker);
  * now. The caller then stores it directly. */
 bool unpacker_take(struct unpacker *unpacker, const struct parcel *parcel, instant now, uint64_t id,
                    uint64_t settled);
-/* Returns a finished collection, or NULL. The caller frees it with unpacked_free(). */
+/* Returns a finished collection, or NULL. The caller stores it, and then calls the next two functions. */
 struct unpacked *unpacker_next(struct unpacker *unpacker);
+void unpacker_stored(struct unpacker *unpacker, const struct unpacked *unpacked);
 void unpacked_free(struct unpacked **unpacked);
-/* Returns the size of the items that unpacker_next() will return. */
+/* Returns the size of the items that are not stored yet. */
 size_t unpacker_bytes(const struct unpacker *unpacker);
-/* Returns true if unpacker_next() will return another item, now or later. */
+/* Returns true if some item is not stored yet. */
 bool unpacker_has_some(const struct unpacker *unpacker);
 /* Returns true if the thread has enough work, so that the background work should not ask for more items. */
 bool unpacker_is_busy(const struct unpacker *unpacker);

@@ -122,6 +122,9 @@ static uint8_t on_database(void *arg, unsigned number, bool is_kept, bool create
 
     if (db != 0 || !creates)
         return db;
+    if (is_kept &&
+        hidden_create(e->server, HIDDEN_FREEZER, number, true) == 0) /* guests and offers need it */
+        return 0;
     db = hidden_create(e->server, e->owner, number, is_kept);
     if (is_kept && store_keep_version(e->server->store) == 0) {
         LOCKED(&e->server->options_lock);

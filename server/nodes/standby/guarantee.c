@@ -33,13 +33,22 @@ static enum protection_gap lasting_gap(struct server *server)
     return s->is_recovering || s->spoilt > 0 || s->lacks_frozen ? GAP_RECOVERING : GAP_NONE;
 }
 
+static bool has_bequests(const struct standby *s)
+{
+    unsigned g = 0;
+
+    while (g < GRANULES_MAX && s->will.granules[g].lineage.number == 0)
+        g++;
+    return g < GRANULES_MAX;
+}
+
 /* The gaps that other threads can open at any moment. */
 static enum protection_gap passing_gap(struct server *server)
 {
     const struct standby *s = server->standby;
     struct joined_sizes joined = joined_sizes(server->joined);
 
-    if (serving_left_ms(&server->serving) <= 0 || serving_is_cut_off(&server->serving))
+    if (serving_left_ms(&server->serving) <= 0 || (serving_is_cut_off(&server->serving) && has_bequests(s)))
         return GAP_VOTERS;
     if (store_has_moves(server->store))
         return GAP_COPYING; /* the option keep has changed */
