@@ -87,6 +87,8 @@ void leases_tell_lineages(struct cluster *c, const struct origin *from, const st
         struct yielded *y = &c->leases->yielded[item.granule];
         if (y->lineage.number > 0 && !y->is_announced && heirs_exist(c))
             continue; /* the other node asks again */
+        if (c->leases->heritage != NULL && !node_id_equals(&y->to, &from->id))
+            continue; /* it means an earlier process of this node, whose heir has the items */
         if (node_id_equals(&y->to, &from->id) && (y->process == 0 || y->process == m->asker)) {
             y->process = m->asker;
             item.lineage = y->lineage;
