@@ -158,6 +158,34 @@ static void forget_away(struct change *c)
     notes_remove_some(server, server->standby->local, NOTE_AWAY, is_of_other_items, c);
 }
 
+static bool is_guest_at_home(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const struct change *c = arg;
+
+    (void)db;
+    return note->party == PEER_BACK && routes_holder(c->next, slot_of_key(name)) == ROUTE_HERE;
+}
+
+/* This node is about to be the home of some of its frozen guests. Unless such a key is away, its next item
+ * would count as a guest. */
+static void forget_orphans(struct change *c)
+{
+    struct server *server = c->server;
+    struct out names = {0};
+    struct slice name;
+    uint8_t db;
+
+    (void)notes_select(server->notes, NOTE_FROZEN, is_guest_at_home, c, SIZE_MAX, &names);
+    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
+        struct key key = store_key_in(server->store, db, name);
+        LOCKED(freezer_lock(server, &key));
+
+        if (freezer_has(server, &key, PEER_BACK) && !notes_get(server->notes, NOTE_AWAY, &key, NULL))
+            freezer_drop(server, server->standby->local, &key);
+    }
+    out_free(&names);
+}
+
 static void follow_sources(struct change *c)
 {
     struct standby *s = c->server->standby;
@@ -184,6 +212,7 @@ void standby_before_routes(struct server *server, const struct routes *next)
     forget_away(&c);
     joined_follow_host(server->joined, next->items[0], next->holders[0] == ROUTE_HERE);
     legacy_take_notes(server, next);
+    forget_orphans(&c);
 }
 
 void standby_opens(struct server *server, const struct routes *next)

@@ -259,12 +259,13 @@ static void adopt(struct worker *w, struct estate *e, const struct key *key)
 {
     struct server *server = w->server;
     LOCKED(freezer_lock(server, key));
+    bool is_home = routes_holder(w->routes.routes, slot_of_key(key_slice(key))) == ROUTE_HERE;
     struct note guest, away;
 
     if (!notes_get(e->notes, NOTE_GUEST, key, &guest))
         return;
     if (guest.party == e->will->host && !notes_get(server->notes, NOTE_GUEST, key, NULL) &&
-        !(notes_get(server->notes, NOTE_AWAY, key, &away) && away.number != guest.number) &&
+        (notes_get(server->notes, NOTE_AWAY, key, &away) ? away.number == guest.number : !is_home) &&
         notes_set(server->notes, NOTE_GUEST, key, &guest))
         freeze(w, e->owner, key, PEER_BACK);
     else
