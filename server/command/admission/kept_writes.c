@@ -136,7 +136,8 @@ void heir_update_mode(struct server *server, instant steady)
 {
     bool is_set;
 
-    if (steady.ms <= atomic_load_explicit(&server->heir_looked_ms, memory_order_relaxed))
+    if (steady.ms <= atomic_load_explicit(&server->heir_looked_ms, memory_order_relaxed) &&
+        !heir_is_behind(server))
         return;
     atomic_store_explicit(&server->heir_looked_ms, steady.ms, memory_order_relaxed);
     is_set = (atomic_load_explicit(&server->modes, memory_order_relaxed) & SERVER_HEIR) != 0;

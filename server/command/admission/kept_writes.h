@@ -22,8 +22,8 @@ typedef bool key_counts(const struct exec *x, struct slice name);
 bool disk_admits(struct exec *x, const struct command *command, const struct request *rq);
 bool heir_admits(struct exec *x, const struct command *command, const struct request *rq,
                  key_counts *is_kept_here);
-/* Sets or clears SERVER_HEIR. With standby, each worker calls it before each turn. It looks at most once per
- * millisecond. */
+/* Sets or clears SERVER_HEIR. With standby, each worker calls it before each turn. It notices a backlog at
+ * once, and other changes within a millisecond. */
 void heir_update_mode(struct server *server, instant steady);
 
 #endif
