@@ -292,7 +292,7 @@ CASES = list(itertools.product(["SET", "GET"], [1, 16]))
 
 
 def count_instructions(programs: str, standby: str) -> list[float]:
-    """The worker is the thread with the most instructions."""
+    """The only worker is the first thread."""
     count = 8000
     options = ["--standby", standby, "--keep", "kept:*", "--pack", "no", "--hz", "1", "--slowlog-log-slower-than", "-1",
                "--io-uring", "no", "--worker-pauses", "no"]
@@ -316,12 +316,8 @@ def count_instructions(programs: str, standby: str) -> list[float]:
             control("-z")
             play(command, pipeline)
             control("-d")
-            sums = []
-            for path in glob.glob(cluster.folder.name + "/counts.*"):
-                with open(path) as dump:
-                    sums += [int(line.split()[1]) for line in dump if line.startswith("summary:")]
-                os.remove(path)
-            return max(sums) / count
+            with open(max(glob.glob(cluster.folder.name + "/counts.*-01"), key=os.path.getmtime)) as dump:
+                return next(int(line.split()[1]) for line in dump if line.startswith("summary:")) / count
 
         play("SET", 16)
         return [min(counted(*case) for _ in range(2)) for case in CASES]
