@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # How a node tells clients and operators whether its kept keys would survive a crash: server/client/protection.h.
-# The scenarios wait_* and min_replicas_* of the simulator test what depends on time.
+# The scenarios wait_* and heir_slows_writes of the simulator test what depends on time.
 
 setup() { load helper; }
 teardown() { stop_restarted; }
@@ -54,4 +54,53 @@ memcached() { printf '%s\r\n' "$@" quit | nc 127.0.0.1 "$MC_PORT" | tr -d '\r'; 
     get /metrics | grep -q '^corral_kept_unprotected_seconds{reason="no-heir"} '
     status_says '^replicas  a crash of .* would lose kept keys, because no other node can keep a replica'
     not status_says '^copies'
+}
+
+all_are_protected() { status_says '^replicas  the kept keys would survive the crash of any one node'; }
+
+@test "corral status does not wait for a node that is paused" {
+    start_cluster 2 "${KEPT[@]}"
+    is OK at 1 CLIENT PAUSE 60000
+    run -0 "$CORRAL_BIN/corral" -p "$PORT" status
+    [[ $output == *"The others could not all be asked"*requests* ]]
+    kill -KILL "${PIDS[@]}"
+}
+
+@test "corral restart ends only when all nodes are protected again" {
+    local i
+
+    start_cluster 3 "${KEPT[@]}" --cluster-forward-timeout 60000 --cluster-hold-ms 60000
+    eventually all_are_protected
+    seq -f 'SET kept:%.0f value' 1000 | redis-cli -p "$PORT" --pipe | grep -q 'errors: 0'
+    run -0 "$CORRAL_BIN/corral" -p "$PORT" restart "127.0.0.1:${PORTS[1]}"
+    [[ $output != *crash* ]]
+    for i in 0 1 2; do
+        is yes info_at "$i" kept_protected
+    done
+}
+
+@test "corral restart goes on, and says why, if the nodes cannot be protected" {
+    start_cluster 2 "${KEPT[@]}" --cluster-forward-timeout 60000 --cluster-hold-ms 60000
+    fill() { seq -f 'SET kept:%.0f value' 100 | redis-cli -p "$PORT" --pipe | grep -q 'errors: 0'; }
+    eventually fill
+    run -0 "$CORRAL_BIN/corral" -p "$PORT" restart "127.0.0.1:${PORTS[1]}"
+    is 1 grep -c 'would lose kept keys, because too few other voters' <<<"$output"
+}
+
+@test "a node becomes ready only when it is protected, but then stays ready" {
+    needs_web
+    start_cluster 3 "${KEPT[@]}"
+    stop_node "${PIDS[0]}" # it keeps its vote, as no other node can take it
+    start_member 0 "${KEPT[@]}" --http-port "$HTTP_PORT"
+    start_member 3 "${KEPT[@]}"
+    eventually together 4
+    eventually all_are_protected
+    kill -KILL "${PIDS[1]}" # a voter
+    eventually is voters info_at 0 kept_unprotected_reason
+    eventually is "the kept keys of the node have no replica yet" get /readyz
+    start_member 1 "${KEPT[@]}"
+    eventually is ok get /readyz
+    kill -KILL "${PIDS[1]}"
+    eventually is voters info_at 0 kept_unprotected_reason
+    is ok get /readyz
 }
