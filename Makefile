@@ -319,7 +319,7 @@ $(FUZZ_TARGETS): $(OBJ)/fuzz/%: $(OBJ)/tests/fuzz/fuzz_%.o $(LIB) $(filter %.o,$
 	$(call SAY,link)$(CC) $(LDFLAGS) $(TEST_LDFLAGS) -o $@ $(filter-out $(LIB) $(FUZZER),$^) $(FUZZER) $(LIB) $(LIBS)
 
 SIMULATOR = $(filter-out $(OBJ)/bench/sim/main.o,$(SIM_OBJECTS))
-$(OBJ)/fuzz/script $(OBJ)/fuzz/parcel $(OBJ)/fuzz/journal: LIBS := $(HIREDIS_LIBS) $(LIBS)
+$(addprefix $(OBJ)/fuzz/,script parcel journal estate feed notes move): LIBS := $(HIREDIS_LIBS) $(LIBS)
 $(OBJ)/fuzz/trace: LIBS := $(ZLIB_LIBS) $(ZSTD_LIBS) $(LIBS)
 $(OBJ)/fuzz/trace: $(SIMULATOR)
 
