@@ -197,6 +197,98 @@ static void policies_with_an_order_change(void **state)
     rig_free(&r);
 }
 
+enum { HIDDEN = 200, REPLICAS = 201, COPIES = 202 };
+
+static struct rig rig_with_hidden(const char *words, uint64_t bytes)
+{
+    struct rig r = rig_with(EVICT_ALLKEYS, "lru");
+
+    store_hide_databases(r.store, HIDDEN);
+    store_keep_always(r.store, REPLICAS, true);
+    assert_int_equal(store_keep_version(r.store), 0);
+    set_keep(&r, words, bytes);
+    assert_int_not_equal(store_keep_version(r.store), 0);
+    return r;
+}
+
+static void a_hidden_database_is_kept_without_any_rule(void **state)
+{
+    struct rig r = rig_with_hidden("", MIB);
+    uint64_t version = store_keep_version(r.store), hidden;
+
+    (void)state;
+    for (unsigned n = 0; n < SESSIONS; n++) { /* much more than keep-memory */
+        assert_int_equal(put(&r, REPLICAS, "session", n, VALUE), STORE_OK);
+        assert_int_equal(put(&r, COPIES, "page", n, VALUE), STORE_OK);
+    }
+    fill(&r, 0);
+    assert_int_equal(count(&r, REPLICAS, "session", SESSIONS), SESSIONS);
+    assert_in_range(count(&r, COPIES, "page", SESSIONS), 0, SESSIONS / 2);
+    set_keep(&r, "other:*", MIB);
+    assert_int_not_equal(store_keep_version(r.store), version);
+    tick(&r);
+    assert_int_equal(stats_of(&r).kept, SESSIONS);
+
+    /* The next owner of the database may use it for copies. */
+    store_flush_db(r.store, REPLICAS, r.now);
+    store_keep_always(r.store, REPLICAS, false);
+    assert_int_equal(put(&r, REPLICAS, "page", 0, VALUE), STORE_OK);
+    tick(&r);
+    assert_int_equal(store_kept_bytes(r.store, &hidden), 0);
+    rig_free(&r);
+}
+
+static void hidden_items_take_at_most_half_of_keep_memory(void **state)
+{
+    static const unsigned replicas[] = {0, MIB / VALUE / 4, 4 * MIB / VALUE};
+    static const uint64_t left[] = {MIB, MIB / 4 * 3, MIB / 2};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof left / sizeof *left; i++) {
+        struct rig r = rig_with_hidden("session:*", MIB);
+        uint64_t all, hidden;
+
+        for (unsigned n = 0; n < replicas[i]; n++)
+            assert_int_equal(put(&r, REPLICAS, "job", n, VALUE), STORE_OK);
+        for (unsigned n = 0; put(&r, 0, "session", n, VALUE) == STORE_OK;)
+            n++;
+        all = store_kept_bytes(r.store, &hidden);
+        assert_in_range(all - hidden, left[i] - MIB / 20, left[i]);
+        rig_free(&r);
+    }
+}
+
+static void hidden_bytes_follow_their_items(void **state)
+{
+    enum { LARGE = MIB / 2 };
+    struct rig r = rig_with_hidden("session:*", MEMORY / 2);
+    uint64_t own, hidden;
+    struct store_edit e;
+
+    (void)state;
+    assert_int_equal(put(&r, 0, "session", 0, VALUE), STORE_OK);
+    own = store_kept_bytes(r.store, &hidden);
+    assert_true(own >= VALUE && hidden == 0);
+    for (unsigned step = 0; step < 2000; step++) {
+        unsigned n = roll(&r, 4);
+
+        assert_int_equal(put(&r, REPLICAS, "job", n, roll(&r, 20) == 0 ? LARGE : roll(&r, VALUE)), STORE_OK);
+        e = open_at(&r, REPLICAS, "job", n);
+        if (roll(&r, 3) == 0)
+            store_edit_drop(&e);
+        else if (roll(&r, 2) == 0)
+            assert_int_equal(
+                store_edit_write(&e, store_edit_value(&e).len + roll(&r, 20000), slice_of("end")), STORE_OK);
+        store_edit_end(&e);
+        uint64_t all = store_kept_bytes(r.store, &hidden);
+        assert_int_equal(all - hidden, own);
+    }
+    assert_int_equal(put(&r, REPLICAS, "job", 0, VALUE), STORE_OK);
+    store_flush(r.store);
+    assert_int_equal(store_kept_bytes(r.store, &hidden), 0);
+    rig_free(&r);
+}
+
 static void words_are_checked(void **state)
 {
     static const char *const good[] = {"", "*", "db:0", "db:255 a*", "  user:7:*  b*", "db:*"};
@@ -216,6 +308,9 @@ int main(void)
         cmocka_unit_test(more_than_keep_memory_is_refused),
         cmocka_unit_test(rules_and_policies_change),
         cmocka_unit_test(policies_with_an_order_change),
+        cmocka_unit_test(a_hidden_database_is_kept_without_any_rule),
+        cmocka_unit_test(hidden_items_take_at_most_half_of_keep_memory),
+        cmocka_unit_test(hidden_bytes_follow_their_items),
         cmocka_unit_test(words_are_checked),
     };
 
