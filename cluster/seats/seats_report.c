@@ -93,7 +93,7 @@ bool cluster_will_counts(const struct cluster *c)
         others &= ~((uint32_t)leases_seat_is_self(c, s) << s);
     vouch = others;
     for (unsigned g = 0; g < granules_of(c); g++)
-        if (l->tenures[g].keeps)
+        if (l->tenures[g].keeps && l->tenures[g].copied.number == 0) /* a claim is not in the will */
             vouch &= vouch_for_heir(l, &l->tenures[g], now);
     return voters_are_enough(&l->terms.sets, others) &&
            voters_are_most(l->terms.sets.old != 0 ? l->terms.sets.old : l->terms.sets.now, vouch);
