@@ -331,6 +331,13 @@ static bool may_leave(struct worker *w, const struct node_id *asker, const struc
            handover_is_settled(w, key) && lend_is_over(w, key);
 }
 
+/* A question may arrive long after its sender has lost granule 0, for example after a partition. The present
+ * joint node would not know its host, so the key would be lost. */
+static bool is_from_joint_node(const struct routes *r, const struct node_question *q)
+{
+    return r->holders[0] < ROUTE_HERE && node_id_equals(&r->view->members[r->holders[0]].id, q->from);
+}
+
 /* Gives a key to the joint node. If it cannot leave now, the joint node has to ask again. */
 static void serve_join_key(struct worker *w, const struct node_question *q, const struct key *key,
                            uint64_t number, struct out *out, size_t begun)
@@ -342,7 +349,8 @@ static void serve_join_key(struct worker *w, const struct node_question *q, cons
 
     joint_begin_alone(w, key);
     /* The item may still be at the previous node, because this one has no room for it. */
-    if (joint_is_busy(w) || !may_leave(w, q->from, key))
+    if (joint_is_busy(w) || (host != 0 && !is_from_joint_node(w->routes.routes, q)) ||
+        !may_leave(w, q->from, key))
         move_give_no_item(q, out, move_lacks_room(w, key->hash) ? TAKEN_NO_ROOM : TAKEN_LATER);
     else if (!joined_leaves(j, key->db, name, q->from, number, store_scan_place(w->server->store, key), most,
                             host))

@@ -508,10 +508,12 @@ static void fail(struct move *m)
     finish(m, &(struct call_answer){.end = CALL_LOST, .written = m->worker->now});
 }
 
-/* Returns true if the giver may still have an answer for this move. */
+/* Returns true if the giver may still have an answer for this move. A kept key that left for a former host
+ * would be lost. */
 static bool is_worth_repeating(const struct move *m)
 {
     return m->in_doubt && !m->is_stored && m->worker->links != NULL &&
+           (m->options.host == 0 || m->options.host == joined_host(m->worker->server->joined).own) &&
            member_of(m->worker, m->giver) != NOBODY;
 }
 
