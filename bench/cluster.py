@@ -834,7 +834,7 @@ def without_heir(folder):
     trials = (TRIALS + 1) // 2
     say("### Writes while the node with the copies fails")
     say()
-    say("A client changes the keys of one node, one after the other. Half of them have their second copy at the node that fails. The "
+    say("A client changes the keys of one node, one after the other. The node that fails is its heir. The "
         "table has the longest `SET` in the half second after the failure, in %d trials." % trials)
     say()
     say("| the other node is | median, ms | worst, ms |")
@@ -847,13 +847,15 @@ def without_heir(folder):
             mine = keys_of(local, 0, 10000)
             call_with("\n".join("SET %s x" % key for key in mine), "redis-cli", "-p", str(port))
             until_copied(local, [0])
+            heir_port = int(re.search(r"^kept_heir:.*:(\d+)", local.cli(0, "INFO"), re.M).group(1))
+            heir = next(process for process, ports in local.nodes if ports["resp"] == heir_port)
             client = subprocess.Popen([sys.executable, "-c", CHANGES, str(port)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
             started.append(client)
-            threading.Timer(0.3, lambda: (failed.append(time.monotonic()), local.nodes[2][0].send_signal(how))).start()
+            threading.Timer(0.3, lambda: (failed.append(time.monotonic()), heir.send_signal(how))).start()
             times = [tuple(map(float, line.split())) for line in client.communicate("\n".join(mine))[0].splitlines()]
             longest.append(max(end - begin for begin, end in times if end > failed[-1] and begin < failed[-1] + 0.5) * 1000)
             started.remove(client)
-            local.nodes[2][0].send_signal(signal.SIGCONT)
+            heir.send_signal(signal.SIGCONT)
             local.close()
         say("| %s | %.0f | %.0f |" % (what, statistics.median(longest), max(longest)))
     say()
