@@ -348,6 +348,8 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
     uint8_t *to;
 
     o->kind = PEER_MOVE;
+    if (m->options.host != 0) /* later, this node may have lost granule 0, and have it again */
+        o->doubt_ms = (uint32_t)w->exec.options->cluster_lease_ms;
     call = call_room(w, member, MOVE_HEAD + (freezes ? MOVE_DOUBT + MOVE_HOST : 0U) + m->len, o, &to);
     if (to == NULL)
         return call;
@@ -508,12 +510,16 @@ static void fail(struct move *m)
     finish(m, &(struct call_answer){.end = CALL_LOST, .written = m->worker->now});
 }
 
-/* Returns true if the giver may still have an answer for this move. A kept key that left for a former host
- * would be lost. */
+/* A kept key that leaves its home for a former host is lost. */
+static bool has_lost_its_host(const struct move *m)
+{
+    return m->options.host != 0 && m->options.host != joined_host(m->worker->server->joined).own;
+}
+
+/* Returns true if the giver may still have an answer for this move. */
 static bool is_worth_repeating(const struct move *m)
 {
-    return m->in_doubt && !m->is_stored && m->worker->links != NULL &&
-           (m->options.host == 0 || m->options.host == joined_host(m->worker->server->joined).own) &&
+    return m->in_doubt && !m->is_stored && m->worker->links != NULL && !has_lost_its_host(m) &&
            member_of(m->worker, m->giver) != NOBODY;
 }
 
@@ -542,7 +548,8 @@ static void on_ping(void *arg, struct call *call, const struct call_answer *answ
     m->call = NULL;
     enter(w);
     m->has_pinged = answer->end == CALL_ANSWERED;
-    if (m->has_pinged && !m->is_stored && (member = member_of(w, m->giver)) != NOBODY) {
+    if (m->has_pinged && !m->is_stored && !has_lost_its_host(m) &&
+        (member = member_of(w, m->giver)) != NOBODY) {
         ask(m, member);
     } else if (!is_worth_repeating(m)) {
         fail(m);
