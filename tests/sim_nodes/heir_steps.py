@@ -206,6 +206,15 @@ def crash_in_move(w):
         crash_in_join(w, w.random.choice(absent(w)))
 
 
+@contextlib.contextmanager
+def declared_keys(w):
+    """If a script fetches an undeclared key to another node than the joint one, both are unprotected for a moment."""
+    w.declares_keys = True
+    sleep(SETTLING)
+    yield
+    w.declares_keys = False
+
+
 def watch(w, kind, some, is_over):
     """These nodes must stay protected."""
     limit = now() + steps.PATIENCE
@@ -219,8 +228,9 @@ def calm_move(w):
         w.stop([w.one()])
     else:
         old, new = w.nodes.running(), w.random.choice(absent(w))
-        w.start(new)
-        watch(w, JOIN, old, lambda: w.nodes.figures(new).get("granules_held", "0") != "0" and w.nodes.is_settled())
+        with declared_keys(w):
+            w.start(new)
+            watch(w, JOIN, old, lambda: w.nodes.figures(new).get("granules_held", "0") != "0" and w.nodes.is_settled())
     if w.random.random() < 0.5:
         w.settle()
         crash_when_protected(w, w.one())
@@ -231,9 +241,9 @@ def calm_move(w):
 @heir_step
 def hiccup(w):
     holder = w.one()
-    heir, thaw = heir_of(w, holder), now() + SHORT
-    w.say("  node %d, the heir of node %d, is frozen for %g s" % (heir, holder, SHORT))
-    with trouble(w, True):
+    with declared_keys(w), trouble(w, True):
+        heir, thaw = heir_of(w, holder), now() + SHORT
+        w.say("  node %d, the heir of node %d, is frozen for %g s" % (heir, holder, SHORT))
         set_frozen(w, heir, 1)
         watcher = Thread(lambda: watch(w, HICCUP, [holder], lambda: now() > thaw + 1))
         watcher.start()

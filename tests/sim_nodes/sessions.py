@@ -84,6 +84,8 @@ class Sessions(Callers):
         live, deleted = [new() for _ in range(KEYS)], collections.deque(maxlen=DELETED)
         while not self.over.wait(dice.uniform(0, PAUSE)):
             way = dice.choice([declared, undeclared, transaction] if dice.random() < travels else [plain, plain, script])
+            if way is undeclared and self.weather.declares_keys:
+                way = declared
             session, other = dice.sample(live, 2)
             kind = dice.choices([ADD, REMOVE, READ, "EXPIRE", DEL], [24, 6, 12, 2, 1])[0]
             if kind == READ:

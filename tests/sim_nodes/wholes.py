@@ -66,6 +66,8 @@ class Wholes(Callers):
                 o = call(GET, name, ["EVAL", READ, 3, *keys])
                 self.history.append(o._replace(value=tuple(n and int(n) for n in o.value)) if o.outcome == OK else o)
                 continue
+            if write is undeclared and self.weather.declares_keys:
+                continue
             number = next(self.numbers)
             o = call(SET, name, *write(keys, ("%d:" % number).ljust(call.dice.choice(SIZES), "x")))
             if write is undeclared and o.outcome != OK and (o.value is None or "CLUSTERDOWN" in o.value):
