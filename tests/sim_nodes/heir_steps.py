@@ -16,6 +16,7 @@ ENOUGH = 3     # nodes, so that a majority of the voters survives a crash
 TAKEOVER = 12  # seconds for which a victim stays away at most
 SHORT = 0.5    # seconds for which an heir may freeze
 SETTLING = 1   # seconds after the nodes agree in which requests may still fail
+CONFUSED = 4   # further seconds in which a node that has returned may claim granules in vain
 GLANCE = 0.02  # seconds between two looks at a node whose answer is about to change
 WAYS = ["is killed"] * 4 + ["loses its power", "loses its power", "freezes", "is cut off"]
 
@@ -207,10 +208,11 @@ def crash_in_move(w):
 
 
 @contextlib.contextmanager
-def declared_keys(w):
-    """If a script fetches an undeclared key to another node than the joint one, both are unprotected for a moment."""
+def undisturbed(w):
+    """Avoids two things after which a node is unprotected for a moment: a script fetches an undeclared key to another node
+    than the joint one, or a node that was frozen or cut off still takes others for dead."""
     w.declares_keys = True
-    sleep(SETTLING)
+    sleep(max([SETTLING] + [end + CONFUSED - now() for _, end in w.delays]))
     yield
     w.declares_keys = False
 
@@ -228,7 +230,7 @@ def calm_move(w):
         w.stop([w.one()])
     else:
         old, new = w.nodes.running(), w.random.choice(absent(w))
-        with declared_keys(w):
+        with undisturbed(w):
             w.start(new)
             watch(w, JOIN, old, lambda: w.nodes.figures(new).get("granules_held", "0") != "0" and w.nodes.is_settled())
     if w.random.random() < 0.5:
@@ -241,7 +243,7 @@ def calm_move(w):
 @heir_step
 def hiccup(w):
     holder = w.one()
-    with declared_keys(w), trouble(w, True):
+    with undisturbed(w), trouble(w, True):
         heir, thaw = heir_of(w, holder), now() + SHORT
         w.say("  node %d, the heir of node %d, is frozen for %g s" % (heir, holder, SHORT))
         set_frozen(w, heir, 1)
