@@ -78,12 +78,12 @@ kill_node()
     # The copies become ordinary items, which are copied again.
     eventually is 0 info_at 0 cluster_granules_pulling
     eventually copied 0 2
-    [ "$(info_at 0 cluster_standby_inherited)" -gt 0 ]
+    [ $(($(info_at 0 cluster_standby_inherited) + $(info_at 2 cluster_standby_inherited))) -gt 0 ] # one is the heir
 }
 
-all_copied()
+all_protected()
 {
-    is 300 sum_of cluster_standby_percent
+    is yes info_at 0 kept_protected && is yes info_at 1 kept_protected && is yes info_at 2 kept_protected
 }
 
 # jobs_and_sessions COMMAND...: sends these commands for 1,000 sessions, and for as many queues in database 1
@@ -96,16 +96,50 @@ jobs_and_sessions()
     OUT=$BATS_TEST_TMPDIR/out
     start_voting 3 --standby kept --keep 'db:1 session:*' --maxmemory 64mb --pack no
     jobs_and_sessions 'SET session:%.0f user EX 200' 'LPUSH queue:%.0f job'
-    eventually all_copied
-    jobs_and_sessions 'EXPIRE session:%.0f 3600' 'EXISTS queue:%.0f'
+    eventually all_protected
     "$CORRAL_BIN/corral-load" --port "$PORT" --keys 300000 --value-size 1000 --ratio 0:1 --requests 300000 \
         --distribution sequential --pipeline 64 >/dev/null
     eventually has_reached evicted_keys 50000
-    eventually all_copied # again, if a node has answered too late
+    eventually all_protected # again, if a node has answered too late
+    jobs_and_sessions 'EXPIRE session:%.0f 3600' 'LPUSH queue:%.0f last'
     kill_node 1
     jobs_and_sessions 'TTL session:%.0f' 'LRANGE queue:%.0f 0 -1'
     is 1000 grep -c '^3[0-9][0-9][0-9]$' "$OUT"
     is 1000 grep -c '^job$' "$OUT"
+    is 1000 grep -c '^last$' "$OUT"
+}
+
+# holder_of_slot_0: prints the index of the joint node
+holder_of_slot_0()
+{
+    local port i
+
+    port=$(redis-cli -p "${PORTS[0]}" --json CLUSTER SLOTS | python3 -c \
+        'import json, sys; print(next(node[1] for first, _, node, *_ in json.load(sys.stdin) if first == 0))')
+    for i in 0 1 2; do
+        [ "$(redis-cli -p "$port" CLUSTER MYID)" != "$(redis-cli -p "${PORTS[$i]}" CLUSTER MYID)" ] || echo "$i"
+    done
+}
+
+all_jobs() # PORT
+{
+    printf 'LRANGE jobs:%s 0 -1\n' 0 1 2 3 4 5 6 7 '{06S}' | redis-cli -p "$1" | sort -n
+}
+
+@test "with standby kept, a queue that is in use at the joint node survives the crash of that node" {
+    local joint port
+
+    start_voting 3 --standby kept --keep 'jobs:*' --threads 2
+    joint=$(holder_of_slot_0)
+    port=${PORTS[(joint + 1) % 3]}
+    eventually all_protected
+    # {06S} is in slot 0, and the eight queues are in other slots.
+    seq 800 | awk '{ print "RPUSH jobs:" $1 % 8, $1 } $1 > 400 { print "LMOVE jobs:" $1 % 8, "jobs:{06S} LEFT RIGHT" }' |
+        redis-cli -p "$port" >/dev/null
+    [ "$(info_at "$joint" cluster_joint_requests)" -gt 0 ]
+    kill -KILL "${PIDS[$joint]}"
+    eventually is 400 redis-cli -p "$port" LLEN 'jobs:{06S}'
+    eventually is "$(seq 800)" all_jobs "$port"
 }
 
 @test "a node that is killed and starts again at once gets its keys back" {
