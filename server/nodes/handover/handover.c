@@ -221,6 +221,9 @@ static void store_arrival(void *arg)
         counter_add(&w->counters, handover_taken, 1);
     else
         counter_add(&w->counters, handover_lost, 1);
+    if (a->parcel->trip.is_noted &&
+        routes_holder(w->routes.routes, slot_of_key(a->parcel->key)) != ROUTE_HERE)
+        move_doubt_all(w->server); /* this node's heir may pull the item */
     journal_end_notes(w->server->journal, w->exec.local);
 }
 

@@ -317,10 +317,14 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
         else if (sound ? what == TAKEN_PARCEL : answer->end == CALL_BUSY)
             joint_note_lost(w, &key);
         counter_add(&w->counters, joined_keys_taken, here);
-        if (!joined_arrives(j, db, name, &q->to, here ? grant.number : 0, here, host, w->steady) && here)
+        if (!joined_arrives(j, db, name, &q->to, here ? grant.number : 0, here, host, w->steady) && here) {
             (void)hosting_store(w, &key, NULL, 0, 0, 0); /* the slot has moved at this moment */
-        else if (here && host == 0)
+            here = false;
+        }
+        if (here && host == 0)
             hooks.may_lack_notes(w->server, &key);
+        if (!here && q->host != 0 && answer->end == CALL_ANSWERED && (!sound || what <= TAKEN_PARCEL))
+            move_doubt_all(w->server); /* so the home keeps the item */
     }
 }
 

@@ -119,6 +119,7 @@ static void take_noted(const struct question *q, const struct key *key, uint64_t
                                                                         : COMES_BACK;
 
     if (routes_holder(w->routes.routes, slot_of_key(key_slice(key))) != ROUTE_HERE) {
+        move_doubt_all(w->server); /* so the joint node keeps the item */
         joined_is_not_back(j, key->db, key_slice(key), false, w->steady);
     } else if (joined_awaits(j, key->db, key_slice(key), number)) {
         end_noted_stay(w, key, how, what == TAKEN_PARCEL ? parcel : NULL, q->settled);
