@@ -144,6 +144,24 @@ void freezer_drop(struct server *server, struct store_local *local, const struct
     journal_end_notes(server->journal, local);
 }
 
+void freezer_drop_some(struct server *server, struct store_local *local, notes_filter *wanted, void *arg)
+{
+    struct out names = {0};
+    struct slice name;
+    uint8_t db;
+
+    (void)notes_select(server->notes, NOTE_FROZEN, wanted, arg, SIZE_MAX, &names);
+    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
+        struct key key = store_key_in(server->store, db, name);
+        LOCKED(freezer_lock(server, &key));
+        struct note note;
+
+        if (notes_get(server->notes, NOTE_FROZEN, &key, &note) && wanted(arg, db, name, &note))
+            freezer_drop(server, local, &key);
+    }
+    out_free(&names);
+}
+
 void freezer_make_way(struct server *server, struct store_local *local, const struct key *key)
 {
     if (notes_count(server->notes, NOTE_FROZEN) == 0)

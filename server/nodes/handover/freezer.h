@@ -49,4 +49,7 @@ void freezer_confirm(struct worker *w, uint64_t process, uint64_t floor, uint64_
 /* Returns true if some item was frozen before this group of the journal. */
 bool freezer_has_older(struct server *server, uint64_t group);
 
+/* Calls freezer_drop() for the items whose NOTE_FROZEN `wanted` selects. Takes their locks itself. */
+void freezer_drop_some(struct server *server, struct store_local *local, notes_filter *wanted, void *arg);
+
 #endif

@@ -342,24 +342,12 @@ static bool is_swept(void *arg, uint8_t db, struct slice name, const struct note
 /* Drops the frozen items that no taker has confirmed. Returns false if it has to be called again. */
 static bool drop_frozen(struct server *server, struct store_local *local)
 {
-    struct out names = {0};
-    struct slice name;
-    uint8_t db;
-
     if (notes_count(server->notes, NOTE_FROZEN) == 0)
         return true;
     if (!gate_visit_soon(server->gate))
         return false;
-    (void)notes_select(server->notes, NOTE_FROZEN, is_swept, server->handover, SIZE_MAX, &names);
-    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
-        struct key key = store_key_in(server->store, db, name);
-        LOCKED(freezer_lock(server, &key));
-
-        if (freezer_has(server, &key, PEER_TAKE))
-            freezer_drop(server, local, &key);
-    }
+    freezer_drop_some(server, local, is_swept, server->handover);
     gate_depart(server->gate);
-    out_free(&names);
     return true;
 }
 

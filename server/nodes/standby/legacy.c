@@ -63,7 +63,7 @@ bool standby_bequest(struct server *server, const struct holder *dead, unsigned 
     return true;
 }
 
-void standby_inherits(struct server *server, unsigned g, const struct holder *dead, enum legacy legacy)
+static void set_legacy(struct server *server, unsigned g, const struct holder *dead, enum legacy legacy)
 {
     struct estates *all = server->standby->estates;
     _Atomic uint8_t *offered = &hidden_of(server)->offered[g];
@@ -90,6 +90,37 @@ void standby_inherits(struct server *server, unsigned g, const struct holder *de
                                       (e->will->granules[g].has_items ? HAS_ITEMS : 0));
     all->has_notes_to_take[g] = legacy == LEGACY_SERVED && e->will->granules[g].has_items;
     all->has_legacies = true;
+}
+
+struct offer {
+    const struct routes *routes;
+    unsigned granule;
+};
+
+static bool is_of_offer(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const struct offer *o = arg;
+
+    (void)db;
+    return note->party == PEER_TAKE && routes_granule(o->routes, slot_of_key(name)) == o->granule;
+}
+
+/* The taker has not confirmed all items. No sweep would find them, because this node has never served them.
+ */
+static void end_offer(struct server *server, unsigned g)
+{
+    struct offer offer = {atomic_load(&server->routes), g}; /* only this thread replaces the routes */
+
+    freezer_drop_some(server, server->standby->local, is_of_offer, &offer);
+}
+
+void standby_inherits(struct server *server, unsigned g, const struct holder *dead, enum legacy legacy)
+{
+    bool was_offered = hidden_of(server)->offered[g] != HIDDEN_NOBODY;
+
+    set_legacy(server, g, dead, legacy);
+    if (was_offered)
+        end_offer(server, g);
 }
 
 struct taking {
