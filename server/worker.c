@@ -474,11 +474,10 @@ static void turn(struct worker *w, int n)
     speak_unasked(w);
     close_killed(w);
     shed_if_told(w);
-    if (__builtin_expect(w->server->standby != NULL, 0)) {
+    if (atomic_load_explicit(&w->inbox.holds, memory_order_relaxed)) {
         withheld_release(w);
-    } else if (atomic_load_explicit(&w->inbox.holds, memory_order_relaxed)) {
-        withheld_release(w);
-        aof_note_waiting(w->server->aof, withheld_are_many(w));
+        if (w->server->standby == NULL)
+            aof_note_waiting(w->server->aof, withheld_are_many(w));
     }
     if (w->links != NULL) {
         links_turn(w->links);

@@ -254,7 +254,7 @@ bool copier_turn(struct worker *w)
 {
     struct copier *c = w->server->standby->copier;
 
-    if (c == NULL || !c->may_copy ||
+    if (!c->may_copy ||
         !(c->has_new || c->searches || c->step.kind != STEP_NONE || out_pending(&c->due) > 0) ||
         !may_go_on(w, c))
         return false;

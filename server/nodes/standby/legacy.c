@@ -72,7 +72,8 @@ static void set_legacy(struct server *server, unsigned g, const struct holder *d
     unsigned before = (all->inherited[g] & OWNER) | *offered;
 
     all->inherited[g] = *offered = 0;
-    all->has_notes_to_take[g] = all->is_brought[g] = false;
+    all->has_notes_to_take[g] = false;
+    all->is_brought[g] = false;
     if (before != HIDDEN_NOBODY)
         estate_of(all, before)->uses--;
     if (legacy == LEGACY_NONE)
@@ -462,8 +463,6 @@ bool legacy_turn(struct worker *w)
     struct estates *all = w->server->standby->estates;
     bool is_used[HIDDEN_ESTATES], adopts[HIDDEN_ESTATES], more = false;
 
-    if (!all->has_legacies)
-        return false;
     pthread_mutex_lock(&all->lock);
     for (unsigned i = 0; i < HIDDEN_ESTATES; i++)
         more |= is_used[i] = (adopts[i] = all->all[i].has_guests_to_adopt) || all->all[i].uses > 0;

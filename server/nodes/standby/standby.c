@@ -69,15 +69,22 @@ void standby_settled(struct server *server)
     server_wake_holders(server, server->workers[0]);
 }
 
+/* Worker 0 calls this after each batch, so it must be quick if there is nothing to do. */
 bool standby_turn(struct worker *w)
 {
-    bool more;
+    const struct standby *s = w->server->standby;
+    bool more = false;
 
     if (w->index != 0)
         return false;
-    more = legacy_turn(w);
-    more |= copier_turn(w);
-    return succession_turn(w) || more;
+    if (s->estates->has_legacies)
+        more |= legacy_turn(w);
+    if (s->copier != NULL)
+        more |= copier_turn(w);
+    if (s->has_news || s->feeds[0].connects || s->feeds[1].connects ||
+        journal_last(w->server->journal) != s->collected)
+        more |= succession_turn(w);
+    return more;
 }
 
 void standby_tick(struct worker *w)

@@ -334,12 +334,9 @@ static void look_at_feeds(struct worker *w)
 bool succession_turn(struct worker *w)
 {
     struct standby *s = w->server->standby;
-    uint64_t last = journal_last(w->server->journal);
 
-    if (last == s->collected && !s->has_news && !s->feeds[0].connects && !s->feeds[1].connects)
-        return false;
     s->has_news = false;
-    s->collected = last;
+    s->collected = journal_last(w->server->journal);
     for (struct feed *f = s->feeds; f < s->feeds + FEEDS; f++)
         advance(w, f);
     LOCKED(&s->lock);
