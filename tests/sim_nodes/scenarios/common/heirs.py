@@ -107,9 +107,9 @@ def unconfirmed(s, joint, home, request):
     """The joint node executes a request with keys of this home, but the home never learns that they have arrived."""
     client = s.client(joint)
     client("EXISTS", s.key_of(home))  # connects the two nodes
-    with s.routes([(home, joint)], latency=DELAY):
+    with s.routes([(home, joint)], latency=0.1):  # the grant that comes with the keys lasts for 0.25 s
         client.send(request)
-        sleep(DELAY / 2)
+        sleep(0.05)
     with s.routes([(joint, home)], cuts=1):
         client.receive()
         yield
