@@ -9,6 +9,7 @@
 #include "server/nodes/handover/freezer.h"
 #include "server/nodes/remote/ask/rule_news.h"
 #include "server/nodes/standby/standby_inside.h"
+#include "server/journal/core/heir_records.h"
 
 enum {
     STEADY_MS = 500,  /* a working heir is replaced only if another one has been better for so long */
@@ -172,6 +173,7 @@ static void bind_heir(struct worker *w, struct feed *f)
     LOCKED(&s->lock);
     f->state = FEED_BOUND;
     f->bound_at = journal_last(w->server->journal) + 1;
+    journal_fence(w->server->journal); /* so items that are frozen from now on have that group at least */
     f->bound_ms = w->ticks_ms;
 }
 
