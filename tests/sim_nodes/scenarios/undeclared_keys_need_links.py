@@ -7,4 +7,5 @@ def play(s):
     home = next(k for k in s.nodes.places if k != joint)
     clients, own, abroad = [s.client(home) for _ in range(4)], s.some_keys_of(home, 4), s.some_keys_of(joint, 4)
     for n, client in enumerate(clients):  # each script is new to the node
-        assert client("EVAL", "redis.call('INCR', KEYS[1]) return redis.call('INCRBY', ARGV[1], %d)" % n, 1, own[n], abroad[n]) == n
+        script = "redis.call('INCR', KEYS[1]) return redis.call('INCRBY', ARGV[1], %d)" % n
+        assert client("EVAL", script, 1, own[n], abroad[n]) == n
