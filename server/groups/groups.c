@@ -24,8 +24,8 @@ struct groups {
     /* The lock protects the following fields. */
     pthread_mutex_t lock;
     _Atomic uint64_t last_number; /* written under the lock */
-    unsigned len;
-    struct noted noted[GROUPS_MOST];
+    unsigned len, hidden_len;
+    struct noted noted[GROUPS_MOST + GROUPS_HIDDEN_MOST];
     struct begun begun;
     _Atomic bool wants_room; /* written under the lock */
 };
@@ -167,6 +167,8 @@ static bool fit(struct groups *g, const struct group_drop *drop)
 {
     const struct noted_table *t = current(g);
     struct noted_lengths lengths = {.len = LOAD(t->lengths_len)};
+    unsigned room =
+        drop->is_hidden ? GROUPS_HIDDEN_MOST - g->hidden_len : GROUPS_MOST - (g->len - g->hidden_len);
     unsigned more = 0;
 
     for (uint32_t i = 0; i < lengths.len; i++)
@@ -175,7 +177,7 @@ static bool fit(struct groups *g, const struct group_drop *drop)
         struct noted group = group_of(g, drop, i);
 
         more += !noted_has(t, group.name);
-        if (g->len + more > GROUPS_MOST || (group.len != NOTED_TAG && !noted_add_length(&lengths, group.len)))
+        if (more > room || (group.len != NOTED_TAG && !noted_add_length(&lengths, group.len)))
             return false;
     }
     return true;
@@ -189,7 +191,7 @@ static struct noted *place_of(struct groups *g, const struct noted *group)
 
     while (i < g->len && (g->noted[i].name != group->name || g->noted[i].len != group->len))
         i++;
-    return i < GROUPS_MOST ? &g->noted[i] : NULL;
+    return i < GROUPS_MOST + GROUPS_HIDDEN_MOST ? &g->noted[i] : NULL;
 }
 
 static uint64_t settled_now(struct groups *g, const struct noted *group, uint64_t begun_by)
@@ -227,7 +229,9 @@ static void note(struct groups *g, const struct group_drop *drop, struct noted g
     if (before != NULL && before->settled == NOTED_FOR_GOOD)
         group.settled = NOTED_FOR_GOOD;
     keep_stale(before, drop, &group);
+    group.is_hidden = before != NULL ? before->is_hidden : drop->is_hidden;
     g->len += before == NULL;
+    g->hidden_len += before == NULL && group.is_hidden;
     *at = group;
 }
 
@@ -249,7 +253,8 @@ uint64_t groups_drop(struct groups *g, const struct group_drop *drop)
         }
         publish(g);
     }
-    STORE(g->wants_room, number == 0 || g->len >= GROUPS_MOST / 2 ||
+    STORE(g->wants_room, number == 0 || g->len - g->hidden_len >= GROUPS_MOST / 2 ||
+                             g->hidden_len >= GROUPS_HIDDEN_MOST / 2 ||
                              LOAD(current(g)->lengths_len) >= GROUPS_LENGTHS_MOST / 2);
     return number;
 }
@@ -300,6 +305,8 @@ unsigned groups_forget(struct groups *g, uint64_t number, instant now)
         if (n->number > number || is_before(now, n->keep) ||
             (!groups_want_room(g) && is_before(now, n->keep_if_room)))
             g->noted[left++] = g->noted[i];
+        else
+            g->hidden_len -= n->is_hidden;
     }
     if (left < g->len) {
         g->len = left;

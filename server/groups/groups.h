@@ -26,7 +26,9 @@
 #include "server/base/clock.h"
 
 enum {
-    GROUPS_MOST = 4096,       /* groups that can be noted at the same time */
+    GROUPS_MOST = 4096, /* groups that can be noted at the same time */
+    /* The same for hidden databases. A replica has two, and repeats each drop of the clients in both. */
+    GROUPS_HIDDEN_MOST = 2 * GROUPS_MOST,
     GROUPS_LENGTHS_MOST = 24, /* different lengths of prefixes. A key is hashed at most this often */
 };
 
@@ -37,6 +39,7 @@ struct groups;
 struct group_drop {
     enum group_kind kind;
     uint8_t db;
+    bool is_hidden; /* no client can select `db` */
     const struct slice *names;
     unsigned len;
     instant keep;         /* keep the notes at least until then */

@@ -42,7 +42,7 @@ void noted_fill(struct noted_table *t, const struct noted *groups, unsigned len)
     struct noted_lengths lengths = {0};
     uint32_t slots = NOTED_MIN;
 
-    while (slots < len * NOTED_PER_GROUP)
+    while (slots < len * NOTED_PER_GROUP && slots < NOTED_MAX)
         slots *= 2;
     for (uint32_t i = 0; i < slots; i++)
         STORE(t->slots[i].name, 0);

@@ -15,16 +15,18 @@
 
 enum { NOTED_TAG = UINT32_MAX };
 struct noted {
-    uint64_t name;              /* hash of the group */
-    uint64_t number;            /* number of its last drop */
-    uint64_t settled;           /* when this drop and all earlier ones were settled, see above */
-    uint64_t stale_from;        /* items that are newer than drop `stale_from` and older than the last drop */
-    instant stale_until;        /* are available as stale values until `stale_until` */
-    uint32_t len;               /* length of the prefix, or NOTED_TAG for a tag */
+    uint64_t name;       /* hash of the group */
+    uint64_t number;     /* number of its last drop */
+    uint64_t settled;    /* when this drop and all earlier ones were settled, see above */
+    uint64_t stale_from; /* items that are newer than drop `stale_from` and older than the last drop */
+    instant stale_until; /* are available as stale values until `stale_until` */
+    uint32_t len;        /* length of the prefix, or NOTED_TAG for a tag */
+    bool is_hidden;
     instant keep, keep_if_room; /* see struct group_drop */
 };
 
 enum { NOTED_PER_GROUP = 4, NOTED_MIN = 16, NOTED_MAX = GROUPS_MOST * NOTED_PER_GROUP };
+_Static_assert(GROUPS_MOST + GROUPS_HIDDEN_MOST <= NOTED_MAX / 4 * 3, "a table always has free slots");
 struct noted_slot {
     _Atomic uint64_t name, number, settled, stale_from; /* name 0: the slot is free */
     _Atomic int64_t stale_until_ms;

@@ -46,7 +46,7 @@ void hidden_flush(struct server *server, unsigned owner, unsigned db)
 bool hidden_drop(struct server *server, unsigned owner, const struct group_drop *drop)
 {
     struct group_drop here = {
-        .kind = drop->kind, .names = drop->names, .len = drop->len, .now = clock_items()};
+        .kind = drop->kind, .is_hidden = true, .names = drop->names, .len = drop->len, .now = clock_items()};
     bool ok = true;
 
     for (unsigned is_kept = 0; is_kept <= 1 && ok; is_kept++) {
