@@ -366,7 +366,7 @@ static bool put_guests_away(struct server *server, struct store_local *local)
     struct slice name;
     uint8_t db;
 
-    if (memchr(h->has_guests, true, h->granules) == NULL || !gate_visit_soon(server->gate))
+    if (memchr(h->has_guests, 1, h->granules) == NULL || !gate_visit_soon(server->gate))
         return false;
     joined_dismiss(server->joined, is_in_the_way, h, &names);
     for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
@@ -436,7 +436,7 @@ enum sweep_result handover_sweep(struct server *server, struct store_local *loca
     if (h->swept_len == 0 && h->leftovers_len > 0)
         begin_sweep(server, all);
     if (h->swept_len == 0)
-        return memchr(h->has_guests, true, h->granules) != NULL ? SWEEP_MORE : SWEEP_IDLE;
+        return memchr(h->has_guests, 1, h->granules) != NULL ? SWEEP_MORE : SWEEP_IDLE;
     for (unsigned i = 0; i < SWEEP_STEPS && part == PART_MORE; i++)
         part = drop_some(server, local, h->swept, &h->sweep_at, &h->sweep_dropped);
     if (part != PART_LAST || !drop_frozen(server, local))
@@ -522,7 +522,7 @@ static void close_for_guests(struct server *server, struct routes *next)
     struct handover *h = server->handover;
 
     joined_dismiss(server->joined, note_if_here, &(struct arriving){next, h->has_guests}, NULL);
-    if (memchr(h->has_guests, true, h->granules) != NULL)
+    if (memchr(h->has_guests, 1, h->granules) != NULL)
         routes_close(next, h->has_guests);
 }
 

@@ -445,10 +445,10 @@ static void forget_old(struct estates *all, int64_t now_ms)
 static void tend_inlets(struct estates *all, int64_t now_ms)
 {
     uint64_t demands = link_demands(all->server);
-    struct inlet *in, *next;
+    struct inlet *next;
 
-    LL_FOREACH_SAFE(all->inlets, in, next)
-    {
+    for (struct inlet *in = all->inlets; in != NULL; in = next) {
+        next = in->next;
         if ((demands != all->demands && !link_may_stay(all->server, &in->handshake)) ||
             (in->estate == NULL && now_ms - in->refused_ms >= UNCONNECTED_MS))
             close_inlet(in);
@@ -524,15 +524,15 @@ void standby_adopt(struct conn *link, const struct handshake *handshake, struct 
 /* A holder that learns of the end needs no strike. */
 static void give_up_all(struct estates *all)
 {
-    struct inlet *in, *next;
+    struct inlet *next;
 
     on_wake(&all->source, 0);
     pthread_mutex_lock(&all->lock);
     for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++)
         make_void(e, FEED_DELETED);
     pthread_mutex_unlock(&all->lock);
-    LL_FOREACH_SAFE(all->inlets, in, next)
-    {
+    for (struct inlet *in = all->inlets; in != NULL; in = next) {
+        next = in->next;
         if (in->estate != NULL)
             refuse(in, in->estate->state == ESTATE_VOID ? in->estate->end : FEED_OVER);
         close_inlet(in);

@@ -105,11 +105,6 @@ void notices_turn(struct links *links)
 
 void notices_free(struct links *links)
 {
-    struct notice *n, *next;
-
-    DL_FOREACH_SAFE(links->notices, n, next)
-    {
-        free(n);
-    }
-    links->notices = NULL;
+    for (struct notice *n; (n = links->notices) != NULL; free(n))
+        links->notices = n->next;
 }
