@@ -266,7 +266,7 @@ def many_tags():
     store(others)
     store(tagged, "TAGS", "stays")
     node.all(("SET", key, "old", "TAGS", tag) for key, tag in dropped.items())
-    set_forward_timeout(300)  # a node remembers each group three times as long
+    set_forward_timeout(2000)  # a node remembers each group three times as long
     drop_tags(range(4200))
     crash()
     drop_tags(range(4200, 5000))
