@@ -137,6 +137,9 @@ static const char *type_of(struct exec *x, struct lookup *l)
 
     if (l->type[0] != '\0')
         return l->type;
+    /* With the option standby, a key stays away while this node has no lease, and nobody serves it. */
+    if (l->call == NULL && routes_holder(x->worker->routes.routes, slot_of_key(l->name)) == ROUTE_NOBODY)
+        return "none";
     if (l->call != NULL || is_before(x->steady, l->again))
         return NULL;
     if ((node = keys_holder(x->worker, x->db, l->name)) == ROUTE_HERE) {
