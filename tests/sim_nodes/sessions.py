@@ -123,7 +123,8 @@ class Sessions(Callers):
         drops = self.dice.sample([["FLUSHDB"], ["INVALIDATE", "PREFIX", "page:"], ["INVALIDATE", "TAG", "pages"]], 2)
         while not self.over.wait(call.dice.uniform(0, SWEEP_PAUSE)):
             call("SET", "page:*", *(["SET", "page:%d" % n, "text", "TAGS", "pages"] for n in range(5)))
-            call("DROP", "page:*", call.dice.choice(drops))
+            if (drop := call.dice.choice(drops)) != ["FLUSHDB"] or not self.weather.declares_keys:
+                call("DROP", "page:*", drop)
 
     def wrong(self, upsets):
         for call, every in self.owners:

@@ -59,7 +59,7 @@ class Weather:
         self.blackouts = []   # the parts of `survived` in which a read may be a miss, because a node does not answer
         self.power_cuts = []  # their moments
         self.looks, self.away = [], set()  # for heir_steps.py: what nodes have said about their protection, and its victims
-        self.declares_keys = False         # scripts must not use undeclared keys now
+        self.declares_keys = False         # no undeclared keys and no flushes now
         self.threads, self.frozen = [], {}
         self.random, self.length = None, 0  # of the current step
 
