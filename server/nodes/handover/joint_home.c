@@ -109,7 +109,7 @@ static void end_noted_stay(struct worker *w, const struct key *key, enum homecom
 }
 
 /* Handles the answer for a noted key. `parcel` has only its `trip` if there is no item. */
-static void take_noted(const struct question *q, const struct key *key, uint64_t number, bool is_gone,
+static void take_noted(struct question *q, const struct key *key, uint64_t number, bool is_gone,
                        enum taken_what what, const struct parcel *parcel)
 {
     struct worker *w = q->worker;
@@ -122,6 +122,7 @@ static void take_noted(const struct question *q, const struct key *key, uint64_t
         move_doubt_all(w->server); /* so the joint node keeps the item */
         joined_is_not_back(j, key->db, key_slice(key), false, w->steady);
     } else if (joined_awaits(j, key->db, key_slice(key), number)) {
+        q->ends_stays = true;
         end_noted_stay(w, key, how, what == TAKEN_PARCEL ? parcel : NULL, q->settled);
         (is_gone ? joined_is_lost : joined_is_back)(j, key->db, key_slice(key), number);
     }
@@ -170,13 +171,16 @@ static void end_back(void *arg)
     question_free(q);
 }
 
+/* After an answer that only says "later", the next tick asks again. */
 static void end_noted_back(void *arg)
 {
-    struct worker *w = ((struct question *)arg)->worker;
+    const struct question *q = arg;
+    struct worker *w = q->worker;
+    bool goes_on = q->ends_stays;
     bool was_full = atomic_fetch_sub(&w->server->handover->noted_backs, 1) >= NOTED_BACKS;
 
     end_back(arg);
-    if (!was_full || w->finishing || w->exec.alone || w->links == NULL)
+    if (!was_full || !goes_on || w->finishing || w->exec.alone || w->links == NULL)
         return;
     routes_enter(w->server, &w->routes);
     joint_call_back(w);

@@ -35,6 +35,7 @@ struct question {
     struct node_id to;
     uint16_t member;
     uint64_t settled; /* for parcel_store() */
+    bool ends_stays;  /* the answer to a BACK has ended the stay of some noted key */
     uint64_t host;    /* for a JOIN with kept keys: see hosting_for() */
     struct borrowed_moment sent;
     bool failed; /* memory was short */
