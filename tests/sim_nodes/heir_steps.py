@@ -209,8 +209,8 @@ def crash_in_move(w):
 
 @contextlib.contextmanager
 def undisturbed(w):
-    """Avoids two things after which a node is unprotected for a moment: a script fetches an undeclared key to another node
-    than the joint one, or a node that was frozen or cut off still takes others for dead."""
+    """Avoids what leaves a node unprotected for a moment: a flush while it pulls keys, a script that fetches an undeclared
+    key to another node than the joint one, or a node that was frozen or cut off and still takes others for dead."""
     w.declares_keys = True
     sleep(max([SETTLING] + [end + CONFUSED - now() for _, end in w.delays]))
     yield

@@ -34,7 +34,7 @@ survive()
 @test "thousands of dropped tags around a crash do not remove other kept keys" {
     start_cluster 3 --standby kept --keep 'kept:*' --maxmemory 64mb
     survive many_tags
-    ! grep 'it has no room' "${LOGS[@]}"
+    [ "$(cat "${LOGS[@]}" | grep -c 'it has no room')" = 0 ]
 }
 
 @test "kept keys survive a crash if they were written when all nodes were full" {
