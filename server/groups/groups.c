@@ -25,7 +25,8 @@ struct groups {
     pthread_mutex_t lock;
     _Atomic uint64_t last_number; /* written under the lock */
     unsigned len, hidden_len;
-    struct noted noted[GROUPS_MOST + GROUPS_HIDDEN_MOST];
+    struct noted *noted; /* `usual`, until the first drop in a hidden database needs more room */
+    struct noted usual[GROUPS_MOST];
     struct begun begun;
     _Atomic bool wants_room; /* written under the lock */
 };
@@ -40,6 +41,7 @@ struct groups *groups_new(uint64_t seed)
     if (g == NULL)
         return NULL;
     g->seed = seed;
+    g->noted = g->usual;
     pthread_mutex_init(&g->lock, NULL);
     noted_fill(&g->tables[0], NULL, 0);
     return g;
@@ -53,6 +55,8 @@ void groups_free(struct groups **groups)
     if (g == NULL)
         return;
     pthread_mutex_destroy(&g->lock);
+    if (g->noted != g->usual)
+        free(g->noted);
     free(g);
 }
 
@@ -191,7 +195,7 @@ static struct noted *place_of(struct groups *g, const struct noted *group)
 
     while (i < g->len && (g->noted[i].name != group->name || g->noted[i].len != group->len))
         i++;
-    return i < GROUPS_MOST + GROUPS_HIDDEN_MOST ? &g->noted[i] : NULL;
+    return i < GROUPS_MOST + (g->noted != g->usual ? GROUPS_HIDDEN_MOST : 0U) ? &g->noted[i] : NULL;
 }
 
 static uint64_t settled_now(struct groups *g, const struct noted *group, uint64_t begun_by)
@@ -235,12 +239,25 @@ static void note(struct groups *g, const struct group_drop *drop, struct noted g
     *at = group;
 }
 
+/* Returns false if memory is short. */
+static bool make_room_for_hidden(struct groups *g)
+{
+    struct noted *more;
+
+    if (g->noted != g->usual)
+        return true;
+    if ((more = malloc((GROUPS_MOST + GROUPS_HIDDEN_MOST) * sizeof *more)) == NULL)
+        return false;
+    g->noted = memcpy(more, g->usual, g->len * sizeof *more);
+    return true;
+}
+
 uint64_t groups_drop(struct groups *g, const struct group_drop *drop)
 {
     uint64_t number = 0;
     LOCKED(&g->lock);
 
-    if (fit(g, drop)) {
+    if ((!drop->is_hidden || make_room_for_hidden(g)) && fit(g, drop)) {
         number = LOAD(g->last_number) + 1;
         STORE(g->last_number, number);
         if (drop->begun_by == 0)
