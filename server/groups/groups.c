@@ -248,7 +248,8 @@ static bool make_room_for_hidden(struct groups *g)
         return true;
     if ((more = malloc((GROUPS_MOST + GROUPS_HIDDEN_MOST) * sizeof *more)) == NULL)
         return false;
-    g->noted = memcpy(more, g->usual, g->len * sizeof *more);
+    memcpy(more, g->usual, g->len * sizeof *more);
+    g->noted = more;
     return true;
 }
 
