@@ -41,3 +41,14 @@ survive()
     start_cluster 3 --standby yes --keep 'kept:*' --maxmemory 32mb --pack no --threads 2
     survive full_nodes
 }
+
+@test "full, busy nodes with several workers lose no job while a node joins, nor in a crash afterwards" {
+    local options=(--standby yes --keep 'kept:*' --maxmemory 64mb --pack no --threads 4) story
+
+    start_cluster 3 "${options[@]}"
+    survive busy_join >"$BATS_TEST_TMPDIR/story" 3>&- &
+    story=$!
+    eventually grep -q busy "$BATS_TEST_TMPDIR/story"
+    start_member 3 "${options[@]}"
+    wait "$story"
+}

@@ -1,17 +1,20 @@
 """survive.py STORY PID MEMCACHE_PORT CLIENT_PORT PORT... - writes kept keys, kills a node, and reads them again.
 
 PID and CLIENT_PORT (its cluster-client-port) belong to the victim. Requests go to MEMCACHE_PORT and the first PORT."""
+import concurrent.futures
 import itertools
 import os
 import random
 import signal
 import socket
 import sys
+import threading
 import time
 
 PATIENCE = 120
 HOUR_MS = 3600 * 1000
 MEMBERS = 100000
+QUEUE_LENGTH = 2000
 
 
 class Refused(Exception):
@@ -293,9 +296,47 @@ def full_nodes():
     expect_values(sessions)
 
 
+def fill_nodes():
+    page, pages = random.randbytes(4000), itertools.count()
+    while not all(int(each.info("evicted_keys")) for each in nodes):
+        store({f"page:{next(pages)}": page for _ in range(1000)})
+
+
+def push_until(over, port, queues):
+    """Adds one job to each queue in each round, and returns the number of rounds. Each reply must be exact."""
+    client, listener = Client(port), Client(port)
+    client.ask("CLIENT", "TRACKING", "ON", "REDIRECT", listener.ask("CLIENT", "ID"))
+    push_both = "redis.call('RPUSH', KEYS[1], 'job') return redis.call('RPUSH', KEYS[2], 'job')"
+    for turn in itertools.count(1):
+        commands = [("EVAL", push_both, 2, *queues[:2]), *(("RPUSH", queue, "job") for queue in queues[2:])]
+        expect(f"the lengths of the queues in round {turn}", set(client.all(commands)), {QUEUE_LENGTH + turn})
+        client.all([("GET", f"page:{turn}"), ("SET", f"page:{turn}", "x" * 4000)])
+        if over.is_set():
+            return turn
+
+
+def busy_join():
+    """Prints a line when a fourth node should join. Requests then meet the queues at the moment of their arrival."""
+    shares, over = [[f"kept:{writer}:{i}" for i in range(300)] for writer in range(6)], threading.Event()
+    node.all(("RPUSH", queue, *["job"] * QUEUE_LENGTH) for share in shares for queue in share)
+    fill_nodes()
+    with concurrent.futures.ThreadPoolExecutor(len(shares)) as pool:
+        writers = [pool.submit(push_until, over, ports[i % len(ports)], share) for i, share in enumerate(shares)]
+        print("busy", flush=True)
+        try:
+            eventually("the new node has its keys",
+                       lambda: total("cluster_granules_held") <= 800 and total("cluster_granules_moving") == 0)
+        finally:
+            over.set()
+    crash()
+    for share, writer in zip(shares, writers):
+        lengths = node.all(("LLEN", queue) for queue in share)
+        expect("the lengths of the queues after the crash", set(lengths), {QUEUE_LENGTH + writer.result()})
+
+
 victim_pid, memcache_port, victim_port, *ports = map(int, sys.argv[2:])
 nodes = [Client(port) for port in ports]
 node, victim = nodes[0], Client(victim_port)
 random.seed(1)
 wait_for_protection()
-{story.__name__: story for story in (all_types, large_copies, many_tags, full_nodes)}[sys.argv[1]]()
+{story.__name__: story for story in (all_types, large_copies, many_tags, full_nodes, busy_join)}[sys.argv[1]]()
