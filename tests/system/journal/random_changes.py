@@ -266,9 +266,11 @@ def main():
         players[0].join(0.2)
     time.sleep(0.1)  # the short lives end
     checks = node.info("journal_self_checks")
-    node.many([["CONFIG", "SET", "keep", "k:* db:1"], ["SET", "k:last", 1]])
+    # The players may have filled keep-memory. A refused write has no record, so no check would follow it.
+    node.many([["CONFIG", "SET", "keep-memory", "50%"], ["CONFIG", "SET", "keep", "k:* db:1"], ["SET", "k:last", 1]])
     while node.info("journal_self_checks") == checks:
-        node("INCR", "k:last")
+        reply = node("INCR", "k:last")
+        assert not (isinstance(reply, bytes) and reply.startswith(b"-")), reply
         time.sleep(0.02)
     back_up(node, copy)
     print("seed %d: %s groups, %s self-checks, %d backups, %d equal keys" %
