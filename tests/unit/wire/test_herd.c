@@ -439,8 +439,10 @@ static void test_a_client_without_a_miss_is_never_late(void **state)
     nothing_is_left();
 }
 
-/* Returns how many bytes of replies the client has not read yet. */
-static int64_t unread(int64_t id)
+enum { BIG = 65536, BIG_REPLY = BIG + sizeof "$65536\r\n\r\n" - 1 };
+
+/* Returns a number from the client's line in CLIENT LIST. */
+static int64_t client_field(int64_t id, const char *name)
 {
     char text[TEXT_MAX], request[64];
     const char *at;
@@ -448,54 +450,72 @@ static int64_t unread(int64_t id)
     snprintf(request, sizeof request, "CLIENT LIST ID %lld\r\n", (long long)id);
     say(control, request);
     hear(control, "\n\r\n", text);
-    at = strstr(text, " omem=");
+    at = strstr(text, name);
     assert_non_null(at);
-    return atoll(at + 6);
+    return atoll(at + strlen(name));
 }
 
-/* Reads the large value until this client has about so many bytes of unread replies, and until the system has
- * taken all that it can take. On a busy machine, this may be a moment later. */
+/* Returns how many bytes of replies the system has not taken yet. */
+static int64_t unread(int64_t id)
+{
+    return client_field(id, " omem=");
+}
+
+/* Returns the size of all replies so far. */
+static int64_t produced(int64_t id)
+{
+    return client_field(id, " tot-net-out=") + unread(id);
+}
+
+/* Asks for the large value until this client has more than so many bytes of unread replies, and the system
+ * has taken all that it can take. Each reply is awaited, so that `bytes` is exceeded by one reply at most. */
 static void leave_unread(int fd, int64_t id, int64_t bytes)
 {
     enum { CERTAIN = 20 };
-    int64_t last = -1;
+    int64_t until = now_ms() + PATIENCE_MS, expected = produced(id), last = -1;
 
     for (unsigned same = 0; same < CERTAIN; nap()) {
-        int64_t now = unread(id);
+        int64_t now;
 
+        assert_true(now_ms() < until);
+        if (produced(id) != expected)
+            continue;
+        now = unread(id);
         same = now == last ? same + 1 : 0;
         last = now;
         if (now > bytes)
             continue;
         say(fd, "GET big\r\n");
+        expected += BIG_REPLY;
         same = 0;
     }
 }
 
 /* The first waiting client has more unread replies than allowed. So the node does not execute its read, and
- * continues with the next client. */
+ * continues with the next client. The allowance soon grows to NEARLY, and then stays for 10 s: see
+ * backlog.h. */
 static void test_a_client_that_does_not_read_delays_no_other(void **state)
 {
-    enum { VALUE = 65536, LIMIT = 1 << 20 };
-    static char value[VALUE + 64];
+    enum { LIMIT = 4 << 20, NEARLY = LIMIT - LIMIT / 8 };
+    static char value[BIG + 64];
     int holder = client(node.port), first = client(node.port), second = client(node.port);
     char text[TEXT_MAX];
     int64_t id;
 
     (void)state;
     rule("h:* park 600000 lease 600000");
-    ask("CONFIG SET client-output-buffer-limit 1mb\r\n", "+OK\r\n");
-    snprintf(value, sizeof value, "*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$%d\r\n%0*d\r\n", VALUE, VALUE, 0);
+    ask("CONFIG SET client-output-buffer-limit 4mb\r\n", "+OK\r\n");
+    snprintf(value, sizeof value, "*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$%d\r\n%0*d\r\n", BIG, BIG, 0);
     ask(value, "+OK\r\n");
     say(holder, "GET h:20\r\n");
     expect(holder, "$-1\r\n");
     say(first, "CLIENT ID\r\n");
     hear(first, "\r\n", text);
     id = atoll(text + 1);
-    leave_unread(first, id, LIMIT / 2 - VALUE);
+    leave_unread(first, id, NEARLY - BIG_REPLY);
     say(first, "GET big\r\nGET big\r\nGET h:20\r\n");
     await("herd_parked_now", 1);
-    assert_true(unread(id) > LIMIT / 2);
+    assert_true(unread(id) > NEARLY);
     say(second, "GET h:20\r\n");
     await("herd_parked_now", 2);
     close(holder);
