@@ -11,39 +11,53 @@ static bool is_giver(const struct cluster *c, unsigned g)
     return c->given[g].boots > 0 && c->leases->yielded[g].lineage.number > 0;
 }
 
-static struct bequest bequest_of(const struct cluster *c, unsigned g)
+/* The control thread looks at all granules in each turn, so the loops of this file ask for this only once. */
+static unsigned granules_in_will(const struct cluster *c)
+{
+    return heirs_exist(c) ? granules_of(c) : 0;
+}
+
+static void fill_bequest(const struct cluster *c, unsigned g, struct bequest *b)
 {
     const struct leases *l = c->leases;
     const struct tenure *t = &l->tenures[g];
-    struct bequest b = {0};
 
     if (t->keeps && t->copied.number == 0) {
-        b.lineage = t->lineage;
-        b.items = t->items;
+        b->lineage = t->lineage;
+        b->items = t->items;
         if (c->pull[g].boots > 0 && !l->heritage[g].pulls_estate && l->heritage[g].awaits_us == 0)
-            b.source = c->pull[g];
+            b->source = c->pull[g];
     } else if (is_giver(c, g)) {
-        b.lineage = lineage_before_gift(&l->yielded[g].lineage);
-        b.items = l->yielded[g].items;
-        b.taker = c->given[g];
+        b->lineage = lineage_before_gift(&l->yielded[g].lineage);
+        b->items = l->yielded[g].items;
+        b->taker = c->given[g];
     }
-    return b;
 }
 
 void cluster_will(const struct cluster *c, struct bequest *will)
 {
-    for (unsigned g = 0; g < granules_of(c); g++)
-        will[g] = heirs_exist(c) ? bequest_of(c, g) : (struct bequest){0};
+    memset(will, 0, granules_of(c) * sizeof *will);
+    for (unsigned g = 0, count = granules_in_will(c); g < count; g++)
+        fill_bequest(c, g, &will[g]);
+}
+
+static bool is_unannounced(const struct leases *l, unsigned g)
+{
+    const struct tenure *t = &l->tenures[g];
+
+    return t->keeps && !t->serving && t->copied.number == 0 &&
+           lineage_compare(&t->lineage, &l->heritage[g].announced) != 0;
 }
 
 void cluster_will_is_known(struct cluster *c)
 {
+    struct leases *l = c->leases;
     bool has_waited = false;
 
-    for (unsigned g = 0; heirs_exist(c) && g < granules_of(c); g++) {
-        has_waited |= will_holds_back(c, g);
-        c->leases->heritage[g].announced = c->leases->tenures[g].lineage;
-        c->leases->yielded[g].is_announced = true;
+    for (unsigned g = 0, count = granules_in_will(c); g < count; g++) {
+        has_waited |= is_unannounced(l, g);
+        l->heritage[g].announced = l->tenures[g].lineage;
+        l->yielded[g].is_announced = true;
     }
     if (has_waited)
         leases_now(c);
@@ -51,15 +65,12 @@ void cluster_will_is_known(struct cluster *c)
 
 bool will_holds_back(const struct cluster *c, unsigned g)
 {
-    const struct tenure *t = &c->leases->tenures[g];
-
-    return heirs_exist(c) && t->keeps && !t->serving && t->copied.number == 0 &&
-           lineage_compare(&t->lineage, &c->leases->heritage[g].announced) != 0;
+    return heirs_exist(c) && is_unannounced(c->leases, g);
 }
 
 bool cluster_is_recovering(const struct cluster *c)
 {
-    for (unsigned g = 0; heirs_exist(c) && g < granules_of(c); g++) {
+    for (unsigned g = 0, count = granules_in_will(c); g < count; g++) {
         const struct leases *l = c->leases;
         const struct heritage *h = &l->heritage[g];
 

@@ -42,6 +42,11 @@ static bool is_same(const struct bequest *a, const struct bequest *b)
            holder_equals(&a->source, &b->source) && holder_equals(&a->taker, &b->taker);
 }
 
+static bool is_empty(const struct bequest *b)
+{
+    return b->lineage.number == 0 && b->source.boots == 0 && b->taker.boots == 0;
+}
+
 static void revise(struct server *server, const struct will_news *news)
 {
     struct standby *s = server->standby;
@@ -50,8 +55,11 @@ static void revise(struct server *server, const struct will_news *news)
 
     s->will.host = host;
     for (unsigned g = 0; g < news->granules; g++) {
-        struct bequest b = news->will[g], *was = &s->will.granules[g];
+        struct bequest b, *was = &s->will.granules[g];
 
+        if (is_empty(&news->will[g]) && is_empty(was)) /* most granules belong to other nodes */
+            continue;
+        b = news->will[g];
         b.has_items = b.lineage.number > 0 && b.items == s->opened[g];
         if (s->is_spoilt[g])
             b.source = nobody;
