@@ -172,6 +172,7 @@ static void drain(struct control *c)
     if (c->drain_until_ms != 0 || c->left)
         return;
     c->drain_until_ms = now_ms() + (int64_t)seconds * 1000;
+    c->state_due_ms = 0; /* the last chance to remember the members that this node has just met */
     log_event(LOG_LEVEL_NOTICE, "cluster_draining", "limit_s=%d", seconds);
     cluster_drain(c->cluster);
 }
