@@ -658,6 +658,7 @@ void cluster_leave(struct cluster *c)
         return;
     leases_leave(c);
     c->left = true;
+    c->digest_us = cluster_now(c) + MEMBER_FOLLOW_US;
     cluster_changed(c, CLUSTER_MEMBERS, &c->self);
 }
 

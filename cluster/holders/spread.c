@@ -385,8 +385,9 @@ static void digest_decide(struct cluster *c, int64_t now)
 
     if (now < c->digest_us)
         return;
-    c->digest_us = now + cluster_jitter(c, c->options.membership.exchange_period_us);
-    if (!c->learned || c->left || !cluster_settled(c) || (all = others(c, &count)) == NULL)
+    c->digest_us =
+        now + cluster_jitter(c, c->left ? MEMBER_FOLLOW_US : c->options.membership.exchange_period_us);
+    if (!c->learned || !cluster_settled(c) || (all = others(c, &count)) == NULL)
         return;
     if (count > 0)
         r = all[c->out.random(c->out.ctx) % count];

@@ -436,6 +436,11 @@ static int64_t reconnect_span(struct membership *m)
     return member_jitter(m, us < most ? us : most);
 }
 
+static int64_t exchange_span(const struct membership *m)
+{
+    return m->leaving ? MEMBER_FOLLOW_US : m->options.exchange_period_us / (m->age < YOUNG ? HURRY : 1);
+}
+
 void exchange_decide(struct membership *m, int64_t now)
 {
     uint32_t peer;
@@ -444,9 +449,9 @@ void exchange_decide(struct membership *m, int64_t now)
     if (roster_live(m->roster) > 0)
         m->lonely = 0;
     if (now >= m->exchange_us) {
-        m->exchange_us = now + member_jitter(m, m->options.exchange_period_us / (m->age < YOUNG ? HURRY : 1));
+        m->exchange_us = now + member_jitter(m, exchange_span(m));
         m->age += m->age < YOUNG;
-        if (!m->leaving && (peer = member_pick(m, NO_MEMBER)) != NO_MEMBER)
+        if ((peer = member_pick(m, NO_MEMBER)) != NO_MEMBER)
             send_digest(m, &roster_at(m->roster, peer)->record.address);
     }
     if (now >= m->reconnect_us) {

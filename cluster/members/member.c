@@ -413,6 +413,7 @@ void membership_leave(struct membership *m)
     roster_set(m->roster, SELF, &self);
     records_announce(m);
     m->gossip_us = member_now(m);
+    m->exchange_us = m->gossip_us + MEMBER_FOLLOW_US;
     member_arm(m);
 }
 

@@ -132,6 +132,9 @@ bool membership_seeks(const struct membership *);
 /* Tells the other nodes that this one leaves. When membership_gone() returns true, the process can end. */
 void membership_leave(struct membership *);
 bool membership_gone(const struct membership *);
+/* Nobody sends news to a node that has left, but it still forwards the last requests of its clients. So it
+ * compares what it knows with another node this often. */
+enum { MEMBER_FOLLOW_US = 200 * 1000 };
 
 /* Sets the values that are sent with each probe. */
 void membership_tell_vitals(struct membership *, struct vitals);
