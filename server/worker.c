@@ -464,12 +464,12 @@ static void check_all(const struct worker *w)
 static void turn(struct worker *w, int n)
 {
     withheld_note_seen(&w->exec, NULL);
-    if (__builtin_expect(w->server->standby != NULL, 0))
+    if (heir_may_delay(w->server))
         heir_update_mode(w->server, w->steady);
     loop_run(w->loop, n);
     if (w->shaking != NULL)
         handshakes_run(w);
-    if (__builtin_expect(w->server->standby != NULL, 0))
+    if (w->awaits_replicas)
         protection_news_turn(w);
     speak_unasked(w);
     close_killed(w);

@@ -292,12 +292,13 @@ CASES = list(itertools.product(["SET", "GET"], [1, 16]))
 
 
 def count_instructions(programs: str, standby: str) -> list[float]:
-    """The only worker is the first thread."""
+    """The only worker is the first thread. The allocator's statistics, which it reads once a second, do not count."""
     count = 8000
     options = ["--standby", standby, "--keep", "kept:*", "--pack", "no", "--hz", "1", "--slowlog-log-slower-than", "-1",
                "--io-uring", "no", "--worker-pauses", "no"]
     with contextlib.closing(Cluster(options)) as cluster:
-        cluster.start(0, programs, ["valgrind", "--tool=callgrind", "--separate-threads=yes", "--callgrind-out-file=counts"])
+        cluster.start(0, programs, ["valgrind", "--tool=callgrind", "--separate-threads=yes", "--callgrind-out-file=counts",
+                                    "--toggle-collect=memory_measure", "--collect-atstart=yes"])
         until("valgrind has started", lambda: ask(PORT, "PING") != "")
         for k in 1, 2:
             cluster.start(k, programs)
@@ -320,7 +321,7 @@ def count_instructions(programs: str, standby: str) -> list[float]:
                 return next(int(line.split()[1]) for line in dump if line.startswith("summary:")) / count
 
         play("SET", 16)
-        return [min(counted(*case) for _ in range(2)) for case in CASES]
+        return [min(counted(*case) for _ in range(3)) for case in CASES]
 
 
 def instructions() -> None:

@@ -2,6 +2,7 @@
 
 #include <time.h>
 
+#include "server/base/clock.h"
 #include "server/base/ticks.h"
 
 int64_t serving_clock_us(enum serving_clock clock)
@@ -22,6 +23,7 @@ void serving_extend(struct serving *serving, int64_t left_us)
 
 void serving_lapsed(struct serving *serving)
 {
+    atomic_store(&serving->lapsed_ms, clock_steady().ms);
     atomic_fetch_add_explicit(&serving->terms, 1, memory_order_release);
 }
 

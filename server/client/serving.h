@@ -25,6 +25,7 @@ struct serving {
     _Atomic bool strict; /* false: the node may serve without a time limit, and workers read no clock */
     _Atomic int64_t until_us[SERVING_CLOCKS]; /* the end of the lease, on each clock */
     _Atomic uint64_t terms;                   /* how many terms have ended */
+    _Atomic int64_t lapsed_ms;                /* when the last one ended, on the steady clock; 0: none has */
     _Atomic bool cut_off;                     /* this node had keys, but now gets no majority of the voters */
 };
 

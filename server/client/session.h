@@ -220,6 +220,7 @@ struct session {
     struct unconfirmed_writes {
         uint64_t nodes;    /* a bit for each of these nodes; several nodes may share one */
         instant since;     /* when the first of these writes was sent */
+        instant own_since; /* when the client first used a kept key of this node; ms 0: it has not */
         uint64_t question; /* while WAIT waits: the number of the last question before it began */
         uint64_t doubted;  /* journal_seen + 1 when the last WAIT found writes in doubt; otherwise 0 */
     } unconfirmed;

@@ -331,13 +331,14 @@ struct worker {
     uint64_t becoming_values; /* this worker's part of server->becoming_values */
     /* The node stops: each client's connection closes with the reply to its next request. */
     bool last_call;
-    bool finishing;      /* the last part of the shutdown: new connections are closed as soon as possible */
-    bool copies_wait;    /* standby_turn() has more to do */
-    bool journal_busy;   /* journal_turn() has more to do */
-    bool blob_fades;     /* blob_fade() has more to do */
-    bool store_busy;     /* store_tick() has more to do, and wants to be called again soon */
-    bool store_packs;    /* store_pack() has more to do */
-    bool has_dictionary; /* the store had one at the last tick */
+    bool finishing;       /* the last part of the shutdown: new connections are closed as soon as possible */
+    bool copies_wait;     /* standby_turn() has more to do */
+    bool awaits_replicas; /* some clients are in WAIT: see protection_news_turn() */
+    bool journal_busy;    /* journal_turn() has more to do */
+    bool blob_fades;      /* blob_fade() has more to do */
+    bool store_busy;      /* store_tick() has more to do, and wants to be called again soon */
+    bool store_packs;     /* store_pack() has more to do */
+    bool has_dictionary;  /* the store had one at the last tick */
     struct worker_inbox inbox;
     /* The version of the users' rights that all sessions of this worker already use. */
     _Atomic uint64_t users_seen;

@@ -46,8 +46,11 @@ static inline void withheld_note_seen(struct exec *x, struct session *s)
 {
     uint64_t seen = withheld_take_seen(x);
 
-    if (s != NULL && seen > s->journal_seen)
-        s->journal_seen = seen;
+    if (s == NULL || seen <= s->journal_seen)
+        return;
+    s->journal_seen = seen;
+    if (s->unconfirmed.own_since.ms == 0)
+        s->unconfirmed.own_since = x->steady;
 }
 
 /* Moves everything behind this mark from the worker's `out` to the held replies. `pins` is the value of

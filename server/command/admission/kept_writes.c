@@ -125,23 +125,15 @@ static bool lacks_replica(struct server *server)
     return p.gap != GAP_NONE;
 }
 
-static bool heir_is_behind(const struct server *server)
-{
-    uint64_t backlog = journal_backlog(server->journal);
-
-    return backlog > JOURNAL_FRAME_BYTES && backlog > journal_backlog_max(server->journal);
-}
-
 void heir_update_mode(struct server *server, instant steady)
 {
     bool is_set;
 
-    if (steady.ms <= atomic_load_explicit(&server->heir_looked_ms, memory_order_relaxed) &&
-        !heir_is_behind(server))
+    if (steady.ms <= atomic_load_explicit(&server->heir_looked_ms, memory_order_relaxed))
         return;
     atomic_store_explicit(&server->heir_looked_ms, steady.ms, memory_order_relaxed);
     is_set = (atomic_load_explicit(&server->modes, memory_order_relaxed) & SERVER_HEIR) != 0;
-    if (is_set == (heir_is_behind(server) || lacks_replica(server)))
+    if (is_set == (journal_is_behind(server->journal) || lacks_replica(server)))
         return;
     if (is_set)
         atomic_fetch_and_explicit(&server->modes, ~(unsigned)SERVER_HEIR, memory_order_relaxed);
@@ -166,7 +158,7 @@ bool heir_admits(struct exec *x, const struct command *c, const struct request *
     if (!writes(x, c, rq, is_kept_here))
         return true;
     if (!lacks_replica(x->server)) {
-        if (!heir_is_behind(x->server) || x->worker->finishing)
+        if (!journal_is_behind(x->server->journal) || x->worker->finishing)
             return true;
         if (waits_for_heir(x))
             return false;

@@ -11,6 +11,7 @@
 #define CORRAL_KEPT_WRITES_H
 
 #include "server/client/command.h"
+#include "server/client/state.h"
 
 /* Returns true if one of the keys of the request is kept. */
 bool request_names_kept_key(const struct exec *x, const struct command *command, const struct request *rq);
@@ -22,8 +23,14 @@ typedef bool key_counts(const struct exec *x, struct slice name);
 bool disk_admits(struct exec *x, const struct command *command, const struct request *rq);
 bool heir_admits(struct exec *x, const struct command *command, const struct request *rq,
                  key_counts *is_kept_here);
-/* Sets or clears SERVER_HEIR. With standby, each worker calls it before each turn. It notices a backlog at
- * once, and other changes within a millisecond. */
+/* The journal sets SERVER_HEIR when its backlog becomes too long. heir_update_mode() clears it again, and
+ * follows the protection within a millisecond. Each worker calls it before each turn in which
+ * heir_may_delay() returns true. */
+static inline bool heir_may_delay(const struct server *server)
+{
+    return (atomic_load_explicit(&server->modes, memory_order_relaxed) & SERVER_HEIR) != 0 ||
+           option_live(&server->options, min_replicas_to_write) != 0;
+}
 void heir_update_mode(struct server *server, instant steady);
 
 #endif

@@ -206,6 +206,13 @@ uint64_t journal_backlog_max(const struct journal *j)
     return most > JOURNAL_FRAME_BYTES ? most : JOURNAL_FRAME_BYTES;
 }
 
+bool journal_is_behind(const struct journal *j)
+{
+    uint64_t backlog = journal_backlog(j);
+
+    return backlog > JOURNAL_FRAME_BYTES && backlog > journal_backlog_max(j);
+}
+
 uint64_t journal_take_seen(struct exec *x)
 {
     struct keep_notes *notes = store_keep_notes(x->local);
@@ -297,6 +304,8 @@ static void give_group(struct journal_reader *r, const struct journal_writer *w)
         fail(r, "the keys change faster than their changes can be written");
     if (has_backlog(r) && r->group_bytes > journal_backlog(r->journal))
         atomic_store_explicit(&r->journal->backlog, r->group_bytes, memory_order_relaxed);
+    if (r->wish.is_heir && journal_is_behind(r->journal))
+        atomic_fetch_or_explicit(&r->journal->server->modes, SERVER_HEIR, memory_order_relaxed);
 }
 
 /* Returns the number of the group. The journal is locked. */

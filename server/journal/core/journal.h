@@ -101,6 +101,7 @@ uint64_t journal_taken(const struct journal *journal); /* the last group that an
 uint64_t journal_backlog(const struct journal *journal);
 /* Returns the backlog above which writes of kept keys wait. It takes no lock, either. */
 uint64_t journal_backlog_max(const struct journal *journal);
+bool journal_is_behind(const struct journal *journal); /* the backlog is above that */
 
 /* Returns the number of the last group that this worker has made, or whose keys it has read, since it last
  * called this function. Replies must not be sent before that group is settled. Returns 0 if there is none. A

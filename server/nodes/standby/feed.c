@@ -170,6 +170,7 @@ static void connect_again(struct feed *f, struct worker *w)
         return;
     }
     f->connects = true;
+    w->server->standby->has_news = true;
     expect_answer(f);
     link_connect_apart(&f->link, w->links, &view->members[member], on_connected, f);
 }

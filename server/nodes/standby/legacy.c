@@ -91,6 +91,7 @@ static void set_legacy(struct server *server, unsigned g, const struct holder *d
                                       (e->will->granules[g].has_items ? HAS_ITEMS : 0));
     all->has_notes_to_take[g] = legacy == LEGACY_SERVED && e->will->granules[g].has_items;
     all->has_legacies = true;
+    server->standby->has_news = true;
 }
 
 struct offer {

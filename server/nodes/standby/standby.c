@@ -69,22 +69,32 @@ void standby_settled(struct server *server)
     server_wake_holders(server, server->workers[0]);
 }
 
-/* Worker 0 calls this after each batch, so it must be quick if there is nothing to do. */
-bool standby_turn(struct worker *w)
+static bool connects(const struct standby *s)
 {
-    const struct standby *s = w->server->standby;
+    return s->feeds[0].connects || s->feeds[1].connects;
+}
+
+static bool __attribute__((noinline)) work(struct worker *w)
+{
+    struct standby *s = w->server->standby;
     bool more = false;
 
-    if (w->index != 0)
-        return false;
     if (s->estates->has_legacies)
         more |= legacy_turn(w);
     if (s->copier != NULL)
         more |= copier_turn(w);
-    if (s->has_news || s->feeds[0].connects || s->feeds[1].connects ||
-        journal_last(w->server->journal) != s->collected)
+    if (connects(s) || s->has_news)
         more |= succession_turn(w);
+    s->is_busy = s->estates->has_legacies || s->copier != NULL || connects(s);
     return more;
+}
+
+/* This runs after each batch, so it must be quick if there is nothing to do. */
+bool standby_turn(struct worker *w)
+{
+    const struct standby *s = w->server->standby;
+
+    return w->index == 0 && (s->is_busy || s->has_news) && work(w);
 }
 
 void standby_tick(struct worker *w)

@@ -20,7 +20,7 @@ struct shunned {
 struct standby {
     pthread_mutex_t lock;
     _Atomic bool has_news; /* worker 0 has to look at the feeds */
-    uint64_t collected;    /* only for worker 0: journal_last() at its last look */
+    bool is_busy;          /* only for worker 0: it has work even without news */
 
     /* ---- succession.c ---- */
     struct feed feeds[FEEDS];

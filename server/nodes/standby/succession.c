@@ -338,7 +338,6 @@ bool succession_turn(struct worker *w)
     struct standby *s = w->server->standby;
 
     s->has_news = false;
-    s->collected = journal_last(w->server->journal);
     for (struct feed *f = s->feeds; f < s->feeds + FEEDS; f++)
         advance(w, f);
     LOCKED(&s->lock);

@@ -9,15 +9,16 @@
 #include "server/nodes/remote/link/link.h"
 
 enum {
-    RECENT_MS = 250,    /* for so long after its question, an answer counts for nodes without writes */
-    REFRESH_MS = 100,   /* then a WAIT asks again, without waiting for the answer */
-    AGAIN_MS = 50,      /* the pause between questions to a node that is not protected */
-    PATIENCE_MS = 1000, /* for an answer */
-    /* Writes at this node are not tracked. A program sends its WAIT directly behind them. */
-    OWN_WRITES_MS = 1000,
+    RECENT_MS = 250,     /* for so long after its question, an answer counts for nodes without writes */
+    REFRESH_MS = 100,    /* then a WAIT asks again, without waiting for the answer */
+    CLOCKS_MS = 2,       /* by so much, times that were computed from another node's clock may be too early */
+    AGAIN_MS = 50,       /* the pause between questions to a node that is not protected */
+    PATIENCE_MS = 1000,  /* for an answer */
     WAITERS_MAX = 65536, /* more clients have to look by themselves */
-    /* An answer is 1 if the node is protected, and the milliseconds since it has last lost a lease. */
-    ANSWER_BYTES = 1 + 4,
+    /* An answer is 1 if the node is protected, then the milliseconds since it last lost a lease, and since it
+     * last passed a write on to a third node. */
+    AGE_BYTES = 4,
+    ANSWER_BYTES = 1 + 2 * AGE_BYTES,
 };
 
 struct peer {
@@ -43,16 +44,15 @@ struct knowledge {
     uint64_t version;    /* of the routes for which `peers` and `is_whole` are right */
     bool is_whole;       /* living nodes serve all slots */
     uint64_t questions;
-    uint64_t term;         /* see client/serving.h */
-    instant lapsed;        /* when this node last lost a lease; ms 0: never */
-    instant others_lapsed; /* the same for all other nodes, as far as they have answered */
-    bool has_answers;      /* since the waiting clients were woken */
+    instant others_lapsed, others_passed; /* the latest of these two times in all answers; ms 0: none */
+    bool has_answers;                     /* since the waiting clients were woken */
     struct waiting_client *waiting;
     size_t waiting_len, waiting_cap;
 };
 
 struct protection_news {
-    _Atomic int64_t crash_ms; /* when this node last noticed a crash, on the steady clock; 0: never */
+    _Atomic int64_t crash_ms;  /* when this node last noticed a crash, on the steady clock; 0: never */
+    _Atomic int64_t passed_ms; /* when it last passed a write of another node's client on */
     unsigned workers;
     struct knowledge *of;
 };
@@ -120,27 +120,18 @@ void protection_news_follow(struct server *server, const struct routes *before, 
     }
 }
 
-static void notice_lapse(struct knowledge *k, const struct worker *w)
-{
-    uint64_t term = serving_term(&w->server->serving);
-
-    if (term != k->term)
-        k->lapsed = w->steady;
-    k->term = term;
-}
-
 static bool is_in_doubt(const struct exec *x, const struct knowledge *k)
 {
     const struct session *s = x->session;
     const struct unconfirmed_writes *u = &s->unconfirmed;
-    instant began = s->outcome == PARK_FRESH ? x->steady : s->parked_first;
+    int64_t lapsed_ms = atomic_load(&x->server->serving.lapsed_ms);
 
     if (u->nodes == 0 && u->doubted == s->journal_seen + 1)
         return true;
-    if (k->lapsed.ms != 0 && since(began, k->lapsed).ms <= OWN_WRITES_MS && !is_before(k->lapsed, s->created))
+    if (u->own_since.ms != 0 && lapsed_ms >= u->own_since.ms)
         return true;
     return u->nodes != 0 && (atomic_load(&x->server->protection_news->crash_ms) >= u->since.ms ||
-                             !is_before(k->others_lapsed, u->since) || !is_before(k->lapsed, u->since));
+                             k->others_lapsed.ms + CLOCKS_MS >= u->since.ms || lapsed_ms >= u->since.ms);
 }
 
 /* ---- asking ---- */
@@ -153,16 +144,37 @@ static bool is_protected(struct server *server)
     return p.gap == GAP_NONE;
 }
 
+/* UINT32_MAX means never. Another thread may have read the clock later than this one. */
+static void put_age(uint8_t *to, instant steady, int64_t then_ms)
+{
+    int64_t ms = steady.ms > then_ms ? steady.ms - then_ms : 0;
+
+    number_put(to, then_ms != 0 && ms < UINT32_MAX ? (uint64_t)ms : UINT32_MAX, AGE_BYTES);
+}
+
+static void note_age(const uint8_t *from, instant steady, instant *latest)
+{
+    int64_t ms = (int64_t)number_get(from, AGE_BYTES);
+
+    if (ms != UINT32_MAX && steady.ms - ms > latest->ms)
+        latest->ms = steady.ms - ms;
+}
+
+void protection_news_note_passing(const struct exec *x)
+{
+    _Atomic int64_t *passed_ms = &x->server->protection_news->passed_ms;
+
+    if (atomic_load(passed_ms) < x->steady.ms)
+        atomic_store(passed_ms, x->steady.ms);
+}
+
 enum peer_status protection_news_serve(struct worker *w, const struct node_question *q, struct out *out)
 {
-    struct knowledge *k = knowledge_of(w);
     uint8_t answer[ANSWER_BYTES] = {is_protected(w->server)};
-    int64_t ms;
 
     (void)q;
-    notice_lapse(k, w);
-    ms = since(w->steady, k->lapsed).ms;
-    number_put(answer + 1, k->lapsed.ms != 0 && ms < UINT32_MAX ? (uint64_t)ms : UINT32_MAX, 4);
+    put_age(answer + 1, w->steady, atomic_load(&w->server->serving.lapsed_ms));
+    put_age(answer + 1 + AGE_BYTES, w->steady, atomic_load(&w->server->protection_news->passed_ms));
     out_append(out, answer, sizeof answer);
     return PEER_OK;
 }
@@ -179,12 +191,13 @@ static void note_answer(const struct question *q, const struct call *call, const
 {
     struct knowledge *k = knowledge_of(q->worker);
     bool is_valid = !q->probes && answer->end == CALL_ANSWERED && answer->bytes.len >= ANSWER_BYTES;
-    uint32_t ms = is_valid ? (uint32_t)number_get(answer->bytes.data + 1, 4) : UINT32_MAX;
     struct peer *p;
 
     k->has_answers = true;
-    if (ms != UINT32_MAX && q->worker->steady.ms - ms > k->others_lapsed.ms)
-        k->others_lapsed.ms = q->worker->steady.ms - ms;
+    if (is_valid) {
+        note_age(answer->bytes.data + 1, q->worker->steady, &k->others_lapsed);
+        note_age(answer->bytes.data + 1 + AGE_BYTES, q->worker->steady, &k->others_passed);
+    }
     if (q->generation != k->generation)
         return;
     p = &k->peers[q->member];
@@ -262,7 +275,8 @@ static bool has_confirmed(struct exec *x, struct knowledge *k, const struct view
     const struct unconfirmed_writes *u = &x->session->unconfirmed;
     const struct peer *p = &k->peers[member];
     int64_t age_ms = since(x->steady, p->asked).ms;
-    bool has_writes = (u->nodes & protection_news_bit(&view->members[member])) != 0;
+    bool has_writes = (u->nodes & protection_news_bit(&view->members[member])) != 0 ||
+                      (u->nodes != 0 && k->others_passed.ms + CLOCKS_MS >= u->since.ms);
     bool has = p->is_protected && (p->question > u->question || (!has_writes && age_ms < RECENT_MS));
 
     if (!p->is_asked && age_ms >= (has ? REFRESH_MS : p->is_protected ? 0 : AGAIN_MS))
@@ -283,8 +297,10 @@ static bool others_have_confirmed(struct exec *x, struct knowledge *k, const str
 
 /* ---- waiting clients ---- */
 
-static void wake_later(struct knowledge *k, const struct session *s, uint64_t group)
+static void wake_later(struct worker *w, const struct session *s, uint64_t group)
 {
+    struct knowledge *k = knowledge_of(w);
+
     if (k->waiting_len == k->waiting_cap) {
         size_t cap = k->waiting_cap > 0 ? 2 * k->waiting_cap : 16;
         struct waiting_client *more = cap <= WAITERS_MAX ? realloc(k->waiting, cap * sizeof *more) : NULL;
@@ -295,18 +311,15 @@ static void wake_later(struct knowledge *k, const struct session *s, uint64_t gr
         k->waiting_cap = cap;
     }
     k->waiting[k->waiting_len++] = (struct waiting_client){address_of(s), group};
+    w->awaits_replicas = true;
 }
 
 void protection_news_turn(struct worker *w)
 {
     struct knowledge *k = knowledge_of(w);
-    uint64_t settled;
+    uint64_t settled = journal_settled(w->server->journal);
     size_t left = 0;
 
-    notice_lapse(k, w);
-    if (k->waiting_len == 0)
-        return;
-    settled = journal_settled(w->server->journal);
     for (size_t i = 0; i < k->waiting_len; i++) {
         const struct waiting_client *c = &k->waiting[i];
 
@@ -316,6 +329,7 @@ void protection_news_turn(struct worker *w)
             k->waiting[left++] = *c;
     }
     k->waiting_len = left;
+    w->awaits_replicas = left > 0;
     k->has_answers = false;
 }
 
@@ -337,7 +351,7 @@ static enum writes_state state_now(struct exec *x, struct knowledge *k, bool wai
     if (is_settled && have_others)
         return WRITES_PROTECTED;
     if (waits)
-        wake_later(k, s, is_settled ? 0 : s->journal_seen);
+        wake_later(x->worker, s, is_settled ? 0 : s->journal_seen);
     return WRITES_UNKNOWN;
 }
 
@@ -351,6 +365,5 @@ enum writes_state protection_news_state(struct exec *x, bool waits)
     if (s->outcome == PARK_FRESH)
         s->unconfirmed.question = k->questions;
     withheld_note_seen(x, s);
-    notice_lapse(k, x->worker);
     return state_now(x, k, waits);
 }
