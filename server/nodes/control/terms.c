@@ -29,6 +29,12 @@ static bool has_changed(struct control *c, const struct routes *r)
     return changed;
 }
 
+/* A node on probation gets no new lease, although its requests find their holders again. */
+static bool needs_no_lease(const struct control *c, const struct routes *r)
+{
+    return r->self != NOBODY && r->view->members[r->self].weight == 0 && cluster_hears_voters(c->cluster);
+}
+
 void terms_look(struct control *c)
 {
     struct serving *serving = &c->server->serving;
@@ -55,6 +61,8 @@ void terms_look(struct control *c)
     }
     if (changed || runs)
         atomic_store_explicit(&serving->cut_off, !runs, memory_order_relaxed);
+    else if (serving_is_cut_off(serving) && needs_no_lease(c, r))
+        atomic_store_explicit(&serving->cut_off, false, memory_order_relaxed);
     serving_extend(serving, least > now ? least - now : 0);
     /* a thread that reads `strict` as true then also sees the end of the leases */
     atomic_store_explicit(&serving->strict, true, memory_order_release);
