@@ -99,7 +99,8 @@ bool everywhere_ask(struct exec *x, struct gather *g, const struct request *rq)
 
         if (p->state != ASK_OPEN && p->state != ASK_GONE) /* a node that had gone may be back */
             continue;
-        g->has_missed |= p->state == ASK_OPEN && !view_lives(view, to);
+        g->has_missed |=
+            p->state == ASK_OPEN && (!view_lives(view, to) || (p->tries > 0 && p->end != CALL_ANSWERED));
         p->state = view_lives(view, to) ? ASK_OPEN : ASK_GONE;
         if (p->state == ASK_OPEN)
             gather_ask(x, p, rq, PEER_LOCAL);
@@ -112,17 +113,21 @@ bool everywhere_serves(const struct exec *x)
 {
     const struct routes *r = routes_of(x);
 
-    for (unsigned slot = 0; slot < SLOTS; slot++) {
-        if (routes_holder(r, slot) != ROUTE_HERE && !view_lives(r->view, routes_holder(r, slot)))
+    for (unsigned g = 0; g < r->view->rules.granules; g++) {
+        if (r->holders[g] != ROUTE_HERE && !view_lives(r->view, r->holders[g]))
             return false;
     }
     return true;
 }
 
-/* The heir of a node that has gone may have replied while it still expected that node to do it. */
+/* The heir of a node that has gone may have replied while it still expected that node to do it. Its next
+ * process may have answered in its place, or it may have gone before this request began. */
 bool everywhere_ask_to_delete(struct exec *x, struct gather *g, const struct request *rq)
 {
-    if (everywhere_ask(x, g, rq) || !everywhere_serves(x))
+    bool serves = everywhere_serves(x);
+
+    g->has_missed |= !serves;
+    if (everywhere_ask(x, g, rq) || !serves)
         return true;
     if (!g->has_missed || g->under_way > 0 || x->server->standby == NULL)
         return false;

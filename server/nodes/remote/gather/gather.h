@@ -37,7 +37,7 @@ struct gather {
     bool abandoned;      /* another node cannot reply yet, and the request must not wait any longer */
     bool by_dump;    /* for expected.c: a node of an older version has refused WATCH, so it is asked for the
                         value */
-    bool has_missed; /* for everywhere.c: a node has gone before it has replied */
+    bool has_missed; /* for everywhere.c: a node may have gone before it has replied */
     bool settles;    /* for invalidate_all.c: all nodes have executed it, and are being told so */
     /* the handler has already run for the keys on this node, perhaps without success */
     bool here_begun;
