@@ -702,10 +702,32 @@ static void round_took(struct round *r, const struct taking *t)
         round_go_on(w, r);
 }
 
+static bool ask_for_page(struct worker *w, struct round *r, uint16_t source)
+{
+    const struct routes *routes = w->routes.routes;
+    struct paging *p = malloc(sizeof *p);
+    uint8_t body[PAGE_ASK + PAGE_EXPECTS];
+    bool expects = rule_news_standby_of(w->server, &routes->view->members[source]) == PEER_HAS_STANDBY;
+    struct call_options options = {.kind = PEER_BATCH,
+                                   .patience_ms =
+                                       (uint32_t)option_live(w->exec.options, cluster_forward_timeout),
+                                   .done = on_page,
+                                   .arg = p};
+
+    if (p == NULL)
+        return false;
+    *p = (struct paging){w, r};
+    page_ask(body, r->cursor, r->pass, TAKE_KEYS);
+    page_expect(body + PAGE_ASK, r, routes, source);
+    if (call_message(w, source, (struct slice){body, expects ? sizeof body : PAGE_ASK}, &options) != NULL)
+        return true;
+    free(p);
+    return false;
+}
+
 /* Continues a round: asks for the next page, begins the next pass, or ends the round. */
 static void round_go_on(struct worker *w, struct round *r)
 {
-    struct paging *p;
     uint16_t source;
     bool over = false;
 
@@ -722,20 +744,8 @@ static void round_go_on(struct worker *w, struct round *r)
         round_end(w, r, source);
     if (source == NOBODY)
         r->running = false;
-    if (r->running && (p = malloc(sizeof *p)) != NULL) {
-        uint8_t body[PAGE_ASK];
-        struct call_options options = {.kind = PEER_BATCH,
-                                       .patience_ms =
-                                           (uint32_t)option_live(w->exec.options, cluster_forward_timeout),
-                                       .done = on_page,
-                                       .arg = p};
-
-        *p = (struct paging){w, r};
-        page_ask(body, r->cursor, r->pass, TAKE_KEYS);
-        r->asking = call_message(w, source, (struct slice){body, sizeof body}, &options) != NULL;
-        if (!r->asking)
-            free(p);
-    }
+    if (r->running)
+        r->asking = ask_for_page(w, r, source);
     routes_leave(&w->routes);
 }
 

@@ -43,6 +43,15 @@ void page_ask(uint8_t body[PAGE_ASK], uint64_t cursor, enum pass pass, unsigned 
     number_put(body + 9, keys, 2);
 }
 
+void page_expect(uint8_t to[PAGE_EXPECTS], const struct round *round, const struct routes *r, uint16_t source)
+{
+    uint8_t *bits = number_put(to, routes_boots(&r->view->members[source]), 8);
+
+    memset(bits, 0, GRANULES_MAX / 8);
+    for (unsigned g = 0; g < r->view->rules.granules; g++)
+        bits[g / 8] |= (uint8_t)((round->gained[g] != 0 && r->source[g] == source) << g % 8);
+}
+
 bool page_open(struct slice *page, uint64_t *cursor, unsigned *keys)
 {
     if (page->len < PAGE_HEAD)
@@ -55,6 +64,24 @@ bool page_open(struct slice *page, uint64_t *cursor, unsigned *keys)
 }
 
 /* ---- giving items away ---- */
+
+/* The asking node may not know yet that this one was restarted. The items are then at its heir. */
+static bool is_meant(const struct routes *r, uint64_t boots)
+{
+    return r->self == NOBODY || routes_boots(&r->view->members[r->self]) == boots;
+}
+
+/* If the asking node has inherited a granule, it may know this earlier than this one. The list would lack the
+ * keys of that granule. */
+static bool is_as_expected(const struct routes *r, uint16_t asker, const uint8_t expected[PAGE_EXPECTS])
+{
+    const uint8_t *bits = expected + 8;
+    unsigned g = 0;
+
+    while (g < r->view->rules.granules && (!(bits[g / 8] >> g % 8 & 1) || r->holders[g] == asker))
+        g++;
+    return g == r->view->rules.granules && is_meant(r, number_get(expected, 8));
+}
 
 /* Returns true if the body contains only keys that the asking node serves by this node's routes. If not, the
  * asking node has newer routes, and this node still serves the key. */
@@ -101,7 +128,7 @@ enum peer_status handover_serve_take(struct worker *w, const struct node_questio
     size_t begun = out->len;
     unsigned keys;
 
-    if (body.len < 2)
+    if (body.len < 2 || (q->terms != NULL && q->terms->freezes && !is_meant(r, q->terms->host)))
         return PEER_NOT_MINE;
     keys = (unsigned)number_get(body.data, 2);
     body.data += 2;
@@ -176,7 +203,8 @@ enum peer_status handover_serve_list(struct worker *w, const struct node_questio
     uint64_t cursor;
     unsigned looked = 0;
 
-    if (body.len != PAGE_ASK)
+    if (body.len != PAGE_ASK &&
+        (body.len != PAGE_ASK + PAGE_EXPECTS || !is_as_expected(l.routes, l.asker, body.data + PAGE_ASK)))
         return PEER_NOT_MINE;
     cursor = number_get(body.data, 8);
     l.pass = (enum pass)body.data[8];

@@ -95,8 +95,11 @@ bool handover_settle_now(struct worker *w, const struct key *key, int64_t most_m
 
 /* ---- bodies of BATCH ---- */
 
-enum { PAGE_ASK = 11, PAGE_HEAD = 10 };
+enum { PAGE_ASK = 11, PAGE_EXPECTS = 8 + GRANULES_MAX / 8, PAGE_HEAD = 10 };
 void page_ask(uint8_t body[PAGE_ASK], uint64_t cursor, enum pass pass, unsigned keys);
+/* Writes the optional end of the question: which process it is for, and which granules the round pulls. */
+void page_expect(uint8_t to[PAGE_EXPECTS], const struct round *round, const struct routes *routes,
+                 uint16_t source);
 /* Reads the answer: removes the part in front of the names of the keys. Returns false if it is malformed. */
 bool page_open(struct slice *page, uint64_t *cursor, unsigned *keys);
 

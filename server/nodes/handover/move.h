@@ -19,7 +19,7 @@
  *
  * Numbers are little-endian, and the number in front of each field is its length in bytes:
  *   MOVE   8 process of the taker   8 floor   8 number   8 bytes of room   1 kind   [8 doubt   8 host]
- *          the body of that kind
+ *          the body of that kind. A TAKE has the boots of the giver in place of the host
  *          answer: 4 milliseconds since it was first written   1 enum move_flags   [4 strikes]
  *          the answer of that kind
  *   A MOVE that only confirms earlier answers: 8 process   8 floor   [8 doubt]      answer: [4 strikes]

@@ -358,7 +358,8 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
     to = number_put(number_put(put_receipt(w->server, m->giver, to, &floor), m->number, 8), room, 8);
     to = number_put(to, m->options.kind | (freezes ? MOVE_KIND_FREEZES : 0), 1);
     if (freezes)
-        to = number_put(number_put(to, moves_of(w->server)->doubt, MOVE_DOUBT), m->options.host, MOVE_HOST);
+        to = number_put(number_put(to, moves_of(w->server)->doubt, MOVE_DOUBT),
+                        m->options.kind == PEER_TAKE ? m->giver->boots : m->options.host, MOVE_HOST);
     memcpy(to, m->body, m->len);
     m->giver->freezes |= freezes;
     if (m->worker == w && m->floor == 0) /* whichever question is answered, it had this floor at least */
