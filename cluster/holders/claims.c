@@ -372,7 +372,7 @@ bool claims_are_open(const struct cluster *c)
 {
     unsigned g = 0;
 
-    while (g < granules_of(c) && c->pull[g].boots == 0)
+    while (g < granules_of(c) && c->pull[g].boots == 0 && !heirs_will_claim(c, g))
         g++;
     return g < granules_of(c) || cluster_pulled_from(c) > 0 || awaits_answer(c);
 }

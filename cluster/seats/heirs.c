@@ -87,6 +87,12 @@ bool leases_may_inherit(const struct cluster *c, unsigned g)
     return heirs_exist(c) && find_estate(c, g, &claim);
 }
 
+bool heirs_will_claim(const struct cluster *c, unsigned g)
+{
+    return heirs_exist(c) && (c->leases->tenures[g].copied.number > 0 ||
+                              (!c->leases->tenures[g].serving && leases_may_inherit(c, g)));
+}
+
 /* All threads must know that the old items are invalid, like in leases_begin_empty(). */
 static void begin(struct cluster *c, unsigned g, const struct claim *claim)
 {
