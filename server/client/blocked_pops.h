@@ -27,6 +27,7 @@ struct blocked_pop {
     bool answered;    /* true if `answer` contains the reply */
     struct out answer;
     unsigned errors; /* number of errors in `answer` */
+    uint64_t term;   /* in which the request was executed; see serving.h */
     /* Set if the request could not be executed, because it first has to get one of its keys from another
      * node. The element is then for the next request. */
     bool lacks_key;

@@ -125,6 +125,9 @@ void take_or_wait(struct exec *x, const struct request *rq, const struct waiting
     if (pop != NULL && pop->answered) {
         out_move(x->out, &x->session->pop->answer);
         x->errors += pop->errors;
+        if (pop->term <
+            x->worker->routes.term) /* the reply is as void as those of the batch that has served it */
+            x->worker->routes.term = pop->term;
         if (request_names_kept_key(x, pop->command, &pop->request))
             journal_see_all(x);
     } else if (exec_outcome(x) == PARK_UNBLOCKED)
@@ -185,6 +188,7 @@ static bool serve(const struct exec *by, struct blocked_pop *pop)
     else
         admission_call(&x, pop->command, &pop->request);
     pop->errors = x.errors;
+    pop->term = x.worker->routes.term;
     return out_pending(&pop->answer) > 0;
 }
 
