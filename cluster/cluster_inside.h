@@ -175,10 +175,13 @@ bool leases_agree(const struct cluster *, const struct node_id *other);
 /* Returns true if the other nodes would lose their leases if this node left now, but not if it leaves a
  * moment later. */
 bool leases_need_us(struct cluster *);
-/* Returns true if this node needs leases, and the option standby is on. The next six are in heirs.c. */
+/* Returns true if this node needs leases, and the option standby is on. The next seven are in heirs.c. */
 bool heirs_exist(const struct cluster *);
 /* Returns true if this node is claiming the granule with the items of a dead node, or is about to. */
 bool heirs_will_claim(const struct cluster *, unsigned granule);
+/* Returns true if a pull outlasts the lapse of its lease. The workers then remember which keys have arrived
+ * or were deleted, and go on if the voters confirm the same items. */
+bool heirs_keep_source(const struct cluster *, unsigned granule);
 /* Returns true if this node still has to move items of the granule out of an estate. */
 bool heirs_bring(const struct cluster *, unsigned granule);
 /* These two return true if `pull` or `given` must stay for now, although that node is dead. */

@@ -344,7 +344,7 @@ void claims_sources(struct cluster *c, const struct view *view)
         heirs_follow(c, g);
         /* Items are pulled only after this node may serve the granule. Before that, they may turn out to be
          * invalid. */
-        c->next_source[g] = leases_allow(c, g) ? source_of(c, view, g) : NOBODY;
+        c->next_source[g] = leases_allow(c, g) || heirs_keep_source(c, g) ? source_of(c, view, g) : NOBODY;
     }
 }
 

@@ -115,7 +115,11 @@ bool heirs_decide(struct cluster *c, unsigned g)
     if (!heirs_exist(c))
         return false;
     if (find_estate(c, g, &claim)) {
-        if (!claim.bequest.is_second || have_passed(c, since_us, SECOND_WAITS))
+        struct heritage *h = &c->leases->heritage[g];
+
+        if (h->found_us < since_us) /* as a taker, this node may have wanted the granule before the death */
+            h->found_us = cluster_now(c);
+        if (!claim.bequest.is_second || have_passed(c, h->found_us, SECOND_WAITS))
             begin(c, g, &claim);
         return true;
     }
@@ -197,6 +201,11 @@ bool heirs_bring(const struct cluster *c, unsigned g)
 {
     return heirs_exist(c) &&
            (c->leases->heritage[g].legacy == LEGACY_SERVED || c->leases->heritage[g].legacy == LEGACY_PULLED);
+}
+
+bool heirs_keep_source(const struct cluster *c, unsigned g)
+{
+    return heirs_exist(c) && c->source[g] != NOBODY && c->leases->tenures[g].items == c->leases->items[g];
 }
 
 void cluster_brought(struct cluster *c, uint16_t granule)

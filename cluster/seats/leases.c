@@ -177,7 +177,7 @@ static void look(struct cluster *c)
                 claims_won(c, g, NULL);
             t->copied = (struct lineage){0};
         }
-        if (!t->serving && l->bound && c->pull[g].boots > 0)
+        if (!t->serving && l->bound && c->pull[g].boots > 0 && !heirs_exist(c))
             /* The items that have arrived stay; the others might be older than these when they arrive. */
             cluster_pulled(c, (uint16_t)g);
         cluster_changed(c, t->serving ? CLUSTER_CLAIMED : CLUSTER_LAPSED, NULL);

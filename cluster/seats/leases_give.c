@@ -13,7 +13,7 @@ void leases_yield(struct cluster *c, unsigned g, const struct holder *to)
     if (!leases_kept(c))
         return;
     l->yielded[g] =
-        (struct yielded){.to = to->id, .items = l->tenures[g].items, .is_announced = !heirs_exist(c)};
+        (struct yielded){.to = *to, .items = l->tenures[g].items, .is_announced = !heirs_exist(c)};
     l->yielded[g].lineage = tenure_give(&l->tenures[g]);
     l->served[g] = false;
 }
@@ -87,9 +87,9 @@ void leases_tell_lineages(struct cluster *c, const struct origin *from, const st
         struct yielded *y = &c->leases->yielded[item.granule];
         if (y->lineage.number > 0 && !y->is_announced && heirs_exist(c))
             continue; /* the other node asks again */
-        if (c->leases->heritage != NULL && !node_id_equals(&y->to, &from->id))
+        if (c->leases->heritage != NULL && !node_id_equals(&y->to.id, &from->id))
             continue; /* it means an earlier process of this node, whose heir has the items */
-        if (node_id_equals(&y->to, &from->id) && (y->process == 0 || y->process == m->asker)) {
+        if (node_id_equals(&y->to.id, &from->id) && (y->process == 0 || y->process == m->asker)) {
             y->process = m->asker;
             item.lineage = y->lineage;
         }

@@ -12,7 +12,7 @@
 
 /* A granule that this node gave away, with the first process that asked for its lineage. */
 struct yielded {
-    struct node_id to;
+    struct holder to;
     uint64_t process;
     struct lineage lineage;
     uint32_t items;    /* of the tenure that has ended */
@@ -42,6 +42,7 @@ struct heritage {
     enum legacy legacy;
     struct holder legator; /* whose estate `legacy` is about */
     uint32_t items;        /* of the tenure to which it belongs */
+    int64_t found_us;      /* since when it could claim the granule with an estate */
     int64_t awaits_us;     /* since when this node waits for an offer, because its giver is dead */
     int64_t lost_taker_us; /* since when it keeps the items for the successor of its dead taker */
     bool pulls_estate;     /* the source of the granule is the heir of its giver */
@@ -61,8 +62,9 @@ struct leading {
     int64_t look_us, repeat_us;  /* times of the next look at the voters, and of the next questions */
     int64_t until_us;            /* then this node gives the proposal up */
     int64_t gone_us[VOTERS_MAX]; /* for each voter: since when it is missing; 0: it is there */
-    int64_t many_us; /* since when enough nodes are ready to join a single voter; 0: they are not */
-    uint32_t polled; /* number of nodes that were asked in this turn */
+    int64_t many_us;  /* since when enough nodes are ready to join a single voter; 0: they are not */
+    int64_t upset_us; /* when this node last saw that some items may need a new holder */
+    uint32_t polled;  /* number of nodes that were asked in this turn */
 };
 
 struct leases {
@@ -208,6 +210,8 @@ bool leading_hands_over(struct cluster *);
 bool leading_is_needed(const struct cluster *);
 /* Returns true if this is so, and no other node can take over its vote. */
 bool leading_is_stuck(const struct cluster *);
+/* Returns true if this voter stops, and will leave without handing its vote over. */
+bool leading_just_leaves(const struct cluster *, unsigned seat);
 /* Returns true if this node has lost contact with others, and they would have no majority without it. */
 bool leading_may_be_needed(const struct cluster *);
 

@@ -3,16 +3,15 @@
  * A node is *ready* if it lives, does not stop, is not on probation, and answers as a voter. The ready voter
  * with the lowest id leads. If two nodes lead at once, the ballots decide (choice.h). So a mistake here can
  * cost keys, but never leads to old values. Rules:
- * (1) A joint record is followed by its new set when all leases from before have expired.
- * (2) A voter is replaced if it stops, has left, was forgotten, is missing for GONE_US, or cannot write its
- * state file. If a majority could not write theirs, the voters could not change any more.
- * (3) If no other node is ready, nothing changes while the remaining voters are a majority. Otherwise, one of
- * them votes alone.
- * (4) A single voter is joined by two others when three nodes have been ready for GROW_US.
- * (5) A new leader first finishes a change that a former one has begun. Later, its voters may be gone.
- * (6) If a disk keeps a stopping voter from handing over, and the others need its vote, it does not leave.
- * Only nodes that answer, and that can write a state file, become voters. Nothing changes while
- * a node lives that does not know records, because its version is too old. */
+ * (1) A joint record is followed by its new set when all leases from before have expired, and heirs have
+ * claimed. (2) A voter is replaced if it stops, has left, was forgotten, is missing for GONE_US, or cannot
+ * write its state file. If a majority could not write theirs, the voters could not change any more. (3) If no
+ * other node is ready, nothing changes while the remaining voters are a majority. Otherwise, one of them
+ * votes alone. (4) A single voter is joined by two others when three nodes have been ready for GROW_US. (5) A
+ * new leader first finishes a change that a former one has begun. Later, its voters may be gone. (6) If a
+ * disk keeps a stopping voter from handing over, and the others need its vote, it does not leave. Only nodes
+ * that answer, and that can write a state file, become voters. Nothing changes while a node lives that does
+ * not know records, because its version is too old. */
 #include "cluster/seats/leases_inside.h"
 
 enum {
@@ -21,6 +20,7 @@ enum {
     GONE_US = 60 * SECOND,
     GROW_US = 10 * SECOND,
     SEARCH_US = 60 * SECOND,   /* between two searches for the change of a former leader */
+    HEIRS_LEASES = 6,          /* the longest time for which a joint record waits for heirs */
     ANSWER_US = 3 * SECOND,    /* the longest time to wait for nodes that have not said anything yet */
     HAND_OVER_US = 20 * SECOND /* how long a stopping voter that is not needed waits for a successor */
 };
@@ -303,6 +303,34 @@ static bool name_voters(const struct cluster *c, struct voters_record *present)
     return voters_are_enough(&sets, known);
 }
 
+/* A suspected giver may have no granules any more, while its takers still wait for the lineages. */
+static bool heirs_may_be_needed(const struct cluster *c)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+    unsigned g = 0;
+
+    while ((r = membership_next(c->members, &cursor)) != NULL)
+        if (r->state == MEMBER_SUSPECT)
+            return true;
+    while (g < granules_of(c) && cluster_life(c, &holders_at(c->table, g)->holder) == HOLDER_LIVES)
+        g++;
+    return g < granules_of(c);
+}
+
+/* The new voters vouch only for items that were served under the joint record. So that record stays until the
+ * heirs of failed nodes have served for a lease. */
+static bool waits_for_heirs(struct cluster *c, int64_t now)
+{
+    struct leases *l = c->leases;
+
+    if (!heirs_exist(c) || now - l->terms.adopted_us >= HEIRS_LEASES * c->options.lease_us)
+        return false;
+    if (heirs_may_be_needed(c))
+        l->leading.upset_us = now;
+    return l->leading.upset_us != 0 && now - l->leading.upset_us < c->options.lease_us;
+}
+
 /* If this node leads the voters, proposes the next record when one is needed. It first asks the voters
  * whether a record was already proposed, and then continues that one. */
 static void look_at_voters(struct cluster *c, int64_t now)
@@ -320,7 +348,8 @@ static void look_at_voters(struct cluster *c, int64_t now)
         lead->search_us = 0;
         return;
     }
-    if (leases_wait_for_items(c) || now < leases_gone_us(c, c->leases->terms.adopted_us))
+    if ((voters_are_joint(&present) && waits_for_heirs(c, now)) || leases_wait_for_items(c) ||
+        now < leases_gone_us(c, c->leases->terms.adopted_us))
         return;
     lead->searches = false;
     if (voters_are_joint(&present)) {
@@ -375,6 +404,17 @@ static bool has_successor(const struct cluster *c, const struct voters_record *p
             !notes_say(c, r, NODE_FORGETS) && voters_find(present, &r->id) == present->count)
             return true;
     return false;
+}
+
+bool leading_just_leaves(const struct cluster *c, unsigned seat)
+{
+    const struct record *r = leases_who_has(c, seat);
+    struct voters_record present;
+
+    if (r == NULL || r->weight > 0 || !notes_say(c, r, NODE_STOPS))
+        return false;
+    present = leases_record(c);
+    return !voters_are_joint(&present) && !has_successor(c, &present);
 }
 
 /* A suspected node cannot become a voter, but this changes soon: it objects, or is declared dead. */

@@ -90,7 +90,7 @@ bool cluster_will_counts(const struct cluster *c)
         return false;
     others = working(c);
     for (unsigned s = 0; s < l->record.count; s++)
-        others &= ~((uint32_t)leases_seat_is_self(c, s) << s);
+        others &= ~((uint32_t)(leases_seat_is_self(c, s) || leading_just_leaves(c, s)) << s);
     vouch = others;
     for (unsigned g = 0; g < granules_of(c); g++)
         if (l->tenures[g].keeps && l->tenures[g].copied.number == 0) /* a claim is not in the will */

@@ -76,7 +76,7 @@ bool cluster_is_recovering(const struct cluster *c)
 
         if (h->legacy != LEGACY_NONE || h->awaits_us != 0 || h->lost_taker_us != 0 ||
             l->tenures[g].copied.number > 0 || (c->pull[g].boots > 0 && h->pulls_estate) ||
-            (c->given[g].boots > 0 && !node_id_equals(&c->given[g].id, &l->yielded[g].to)))
+            (c->given[g].boots > 0 && !holder_equals(&c->given[g], &l->yielded[g].to)))
             return true;
     }
     return false;

@@ -89,14 +89,19 @@ void handover_free(struct server *server)
     free(h);
 }
 
+/* With the option standby, a granule keeps its source while its lease has lapsed. Items that are on their way
+ * are still stored then, but no more are asked for. */
+static bool has_source(const struct handover *h, const struct routes *r, uint8_t db, unsigned granule)
+{
+    return r->source[granule] != NOBODY &&
+           !atomic_load_explicit(&h->void_source[db][granule], memory_order_relaxed);
+}
+
 static uint16_t source_of(const struct handover *h, const struct routes *r, uint8_t db, struct slice name)
 {
-    unsigned slot = slot_of_key(name), granule = routes_granule(r, slot);
+    unsigned granule = routes_granule(r, slot_of_key(name));
 
-    if (routes_holder(r, slot) != ROUTE_HERE || r->source[granule] == NOBODY ||
-        atomic_load_explicit(&h->void_source[db][granule], memory_order_relaxed))
-        return NOBODY;
-    return r->source[granule];
+    return r->holders[granule] == ROUTE_HERE && has_source(h, r, db, granule) ? r->source[granule] : NOBODY;
 }
 
 /* Arriving items check `void_source` while their shard is locked. The flush also locks the shard, after
@@ -215,7 +220,7 @@ static void store_arrival(void *arg)
     struct key key = store_key_in(w->server->store, a->parcel->db, a->parcel->key);
     unsigned granule = routes_granule(w->routes.routes, slot_of_key(a->parcel->key));
 
-    if (source_of(h, w->routes.routes, key.db, a->parcel->key) != NOBODY && pull_id(w, &key) == a->id &&
+    if (has_source(h, w->routes.routes, key.db, granule) && pull_id(w, &key) == a->id &&
         note_arrival(w, &key, a) &&
         move_store_item(w, a->parcel, a->settled, &h->void_source[key.db][granule]))
         counter_add(&w->counters, handover_taken, 1);
@@ -535,21 +540,34 @@ static void round_begin(struct handover *h, struct round *r, const struct routes
     r->pass = store_has_both_kinds(r->worker->server->store) ? PASS_LASTING : PASS_USED;
 }
 
+/* The TAKE of a request may be slower than the whole round, and after the granule is closed, its item would
+ * be thrown away. And the source then drops its frozen items, so the heir must have them. */
+static bool has_all_items(struct worker *w, struct round *r)
+{
+    if (!pulls_ended_until(w->server->handover->pulls, r->last_pull))
+        return false;
+    if (w->server->notes == NULL)
+        return true;
+    if (r->last_move == UINT64_MAX)
+        r->last_move = move_last_number(w->server);
+    return move_has_settled(w->server, &r->source, r->last_move) && !routes_are_void(w->server, &w->routes);
+}
+
 /* Closes the granules that had this source during the whole round, because the source has no more items of
- * them. This has to wait for the pulls that are still under way. The TAKE of a request may be slower than
- * the whole round, and after the granule is closed, its item would be thrown away. */
+ * them. */
 static void round_close(struct worker *w, struct round *r, uint16_t source)
 {
     const struct routes *routes = w->routes.routes;
     struct handover *h = w->server->handover;
 
-    if (!pulls_ended_until(h->pulls, r->last_pull))
+    if (!has_all_items(w, r))
         return; /* handover_tick() tries again */
     r->closing = false;
     for (unsigned g = 0; g < routes->view->rules.granules; g++) {
         uint32_t gained = atomic_load_explicit(&h->gained[g], memory_order_relaxed);
 
-        if (routes->source[g] != source || (r->gained[g] != gained && atomic_load(&h->pulled[g]) != gained))
+        if (routes->source[g] != source || routes->holders[g] != ROUTE_HERE ||
+            (r->gained[g] != gained && atomic_load(&h->pulled[g]) != gained))
             continue;
         atomic_store(&h->pulled[g], gained);
         control_pulled(w->server->control, (uint16_t)g);
@@ -571,6 +589,7 @@ static void round_end(struct worker *w, struct round *r, uint16_t source)
         return; /* another round will follow */
     r->closing = true;
     r->last_pull = pulls_serial(w->server->handover->pulls);
+    r->last_move = UINT64_MAX;
     round_close(w, r, source);
 }
 
@@ -623,14 +642,17 @@ static bool take_page(struct worker *w, struct round *r, uint16_t source, struct
         struct slice name;
         struct key key;
         uint64_t id;
+        unsigned g;
         enum pulls_answer pull;
 
         if (!key_name_cut(&page, &db, &name))
             break;
         key = store_key_in(w->server->store, db, name);
         id = pull_id(w, &key);
+        g = routes_granule(w->routes.routes, slot_of_key(name));
+        r->left_some |= r->gained[g] != 0 && w->routes.routes->holders[g] != ROUTE_HERE;
         if (source_of(h, w->routes.routes, db, name) != source || needs_no_pull(w, &key, source) ||
-            (r->is_narrow && r->gained[routes_granule(w->routes.routes, slot_of_key(name))] == 0))
+            (r->is_narrow && r->gained[g] == 0))
             continue;
         pull = pulls_begin(h->pulls, id, 0);
         r->left_some |= pull == PULLS_UNDER_WAY || pull == PULLS_NO_MEMORY;

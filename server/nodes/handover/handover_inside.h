@@ -30,6 +30,7 @@ struct round {
      * still be under way. */
     bool closing;
     uint64_t last_pull; /* pulls_serial() at that time */
+    uint64_t last_move; /* move_last_number() when those pulls had ended; UINT64_MAX: they have not */
     uint64_t cursor;
     /* copy of handover->gained when the round began, for the granules with this source; 0 for all others */
     uint32_t gained[GRANULES_MAX];

@@ -86,6 +86,10 @@ void move_tick(struct worker *w);
 /* Returns the highest count of strikes that this giver has sent, since this node last had nothing to pull. */
 uint32_t move_strikes_of(struct server *server, const struct holder *giver);
 void move_forget_strikes(struct server *server);
+/* The second function returns true if this node's heir has the items of all TAKEs to this giver, up to the
+ * number that the first one has returned. */
+uint64_t move_last_number(struct server *server);
+bool move_has_settled(struct server *server, const struct node_id *giver, uint64_t last);
 /* No move so far is confirmed any more, so their notes of arrival stay. */
 void move_doubt_all(struct server *server);
 /* Ends the moves of a worker that has no links any more. */

@@ -238,6 +238,29 @@ static void remove_settled(struct server *server, struct giver *g)
     }
 }
 
+uint64_t move_last_number(struct server *server)
+{
+    LOCKED(&moves_of(server)->lock);
+
+    return moves_of(server)->last;
+}
+
+bool move_has_settled(struct server *server, const struct node_id *giver, uint64_t last)
+{
+    uint64_t settled = journal_settled(server->journal);
+    LOCKED(&moves_of(server)->lock);
+
+    for (const struct giver *g = moves_of(server)->givers; g != NULL; g = g->next) {
+        if (!g->freezes || !node_id_equals(&g->id, giver))
+            continue;
+        for (const struct move *m = g->moves; m != NULL && m->number <= last; m = m->next) {
+            if (m->options.kind == PEER_TAKE && (!m->is_finished || m->group > settled))
+                return false;
+        }
+    }
+    return true;
+}
+
 static struct struck *struck_of(const struct moves *ms, const struct holder *giver)
 {
     struct struck *s = ms->struck;

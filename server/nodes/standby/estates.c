@@ -273,6 +273,18 @@ static struct estate *find_session(struct estates *all, const struct holder *hol
     return found;
 }
 
+/* The holder was taken for dead. A second estate of it could not be offered while the first one is. */
+static bool uses_estate_of(struct estates *all, const struct holder *holder)
+{
+    LOCKED(&all->lock);
+    const struct estate *e = all->all;
+
+    while (e < all->all + HIDDEN_ESTATES &&
+           !(e->state == ESTATE_CLOSED && e->uses > 0 && holder_equals(&e->holder, holder)))
+        e++;
+    return e < all->all + HIDDEN_ESTATES;
+}
+
 static void greet(struct estates *all, struct inlet *in)
 {
     struct holder holder = {in->handshake.other, number_get(in->question + 8, 8)};
@@ -281,7 +293,7 @@ static void greet(struct estates *all, struct inlet *in)
     struct estate *e = find_session(all, &holder, session, is_new);
 
     free_void(all);
-    if (e == NULL && (!is_new || server_is_stopping(all->server))) {
+    if (e == NULL && (!is_new || server_is_stopping(all->server) || uses_estate_of(all, &holder))) {
         refuse(in, is_new ? FEED_DELETED : FEED_OVER);
         return;
     }

@@ -70,7 +70,7 @@ class Queues:
 def join_slowly(s, voters=3):
     """Starts the spare node, and returns while most of its lists are still at the other nodes."""
     begin(s, voters)
-    queues = Queues(s, ["kept:%d" % n for n in range(400)], padding=20000)
+    queues = Queues(s, ["kept:%d" % n for n in range(3000)], padding=1000)  # several pages for each giver
     s.start(s.nodes.places[-1])
     s.until_agreed(moving=True)
     until_protected(s)

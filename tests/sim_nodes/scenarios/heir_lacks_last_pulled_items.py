@@ -1,0 +1,18 @@
+"""A taker has pulled the last lists, and loses its power before its heir has them. The givers must still have them."""
+from machine import sleep
+from scenarios.common import heirs
+
+SETUP = heirs.SLOW_JOIN
+SCHEDULES = 1
+
+
+def play(s):
+    queues = heirs.join_slowly(s)
+    with s.routes([(4, s.nodes.heir_of(4))], latency=0.6):  # too short for a strike
+        heirs.hurry(s)
+        sleep(0.4)
+        with s.cut([4]):
+            s.nodes.kill(4)
+            assert not s.logged("kept_unprotected", 4)  # a reply to INFO would wait for the heir
+            s.until_agreed()
+    queues.check()
