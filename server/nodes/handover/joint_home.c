@@ -555,6 +555,9 @@ void joint_follow(struct server *server, const struct routes *before, const stru
 
     if (joined_sizes(server->joined).away > 0)
         joined_lose_all(server->joined, has_moved, &move);
+    /* The heir of a joint node answers for it only for a while, even if its next process is back at once. */
+    if (server->notes != NULL && now->moved[0] != before->moved[0])
+        (void)joined_want_all_back(server->joined, joint_any_key, NULL);
 }
 
 static bool is_here_now(void *arg, struct slice name)

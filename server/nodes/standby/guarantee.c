@@ -4,6 +4,7 @@
 #include "server/base/lock.h"
 #include "server/base/log.h"
 #include "server/nodes/handover/freezer.h"
+#include "server/nodes/handover/hosting.h"
 #include "server/nodes/near/joined.h"
 #include "server/nodes/standby/standby_inside.h"
 #include "server/store/eviction/keep_watch.h"
@@ -42,6 +43,12 @@ static bool has_bequests(const struct standby *s)
     return g < GRANULES_MAX;
 }
 
+/* No will names the host of a dead joint node, and no heir gets its guests. */
+static bool answers_for_dead_host(struct server *server)
+{
+    return joined_host(server->joined).adopted != 0 && hosting_must_stay(server);
+}
+
 /* The gaps that other threads can open at any moment. */
 static enum protection_gap passing_gap(struct server *server)
 {
@@ -55,7 +62,7 @@ static enum protection_gap passing_gap(struct server *server)
     if (joined.away + joined.guests > 0 &&
         (s->may_lack_notes || s->keep_version != store_keep_version(server->store)))
         return GAP_COPYING;
-    return GAP_NONE;
+    return answers_for_dead_host(server) ? GAP_RECOVERING : GAP_NONE;
 }
 
 static void note_gap(struct server *server, enum protection_gap gap)

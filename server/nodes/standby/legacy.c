@@ -240,6 +240,16 @@ static void thaw(struct worker *w, const struct key *key)
         freezer_thaw(w->server, w->exec.local, key);
 }
 
+/* The dead home had not dropped its item yet, but this node has got the key as the joint node. */
+static bool has_been_guest(const struct server *server, const struct key *key)
+{
+    struct note guest, away;
+
+    return notes_get(server->notes, NOTE_GUEST, key, &guest) &&
+           notes_get(server->notes, NOTE_AWAY, key, &away) && guest.party == away.party &&
+           guest.number == away.number;
+}
+
 void standby_bring(struct worker *w, const struct key *key)
 {
     struct estates *all = w->server->standby != NULL ? w->server->standby->estates : NULL;
@@ -250,7 +260,7 @@ void standby_bring(struct worker *w, const struct key *key)
 
     if (how == 0 || w->routes.routes->holders[g] != ROUTE_HERE)
         return;
-    is_outdated = (how & IS_SOURCE) && handover_has_had(w, key);
+    is_outdated = how & IS_SOURCE ? handover_has_had(w, key) : has_been_guest(w->server, key);
     LOCKED(freezer_lock(w->server, key));
     if (!(how & IS_SOURCE))
         thaw(w, key);
