@@ -168,8 +168,8 @@ struct fleet *fleet_new(unsigned nodes, uint64_t seed)
     f->watches = true;
     f->apart_us = calloc((size_t)nodes * nodes, sizeof *f->apart_us);
     f->unserved_us = calloc(GRANULES_MAX, sizeof *f->unserved_us);
-    f->doubled_us = calloc(GRANULES_MAX, sizeof *f->doubled_us);
-    CHECK(f->doubled_us != NULL && f->apart_us != NULL && f->unserved_us != NULL);
+    f->doublings = calloc((size_t)f->count * GRANULES_MAX, sizeof *f->doublings);
+    CHECK(f->doublings != NULL && f->apart_us != NULL && f->unserved_us != NULL);
     f->nodes = calloc(nodes, sizeof *f->nodes);
     f->written = calloc(GRANULES_MAX, sizeof *f->written);
     CHECK(f->nodes != NULL && f->written != NULL);
@@ -205,7 +205,7 @@ void fleet_free(struct fleet **f)
     world_free(&(*f)->world);
     free((*f)->nodes);
     free((*f)->apart_us);
-    free((*f)->doubled_us);
+    free((*f)->doublings);
     free((*f)->unserved_us);
     free((*f)->written);
     free(*f);
@@ -370,15 +370,26 @@ static void watch_pairs(struct fleet *f, int64_t now)
                 f->apart_us[a * f->count + b] = now;
 }
 
+/* Two other nodes, which do not hear each other, may have served the granule for much longer. */
+static int64_t doubled_since(struct fleet *f, int64_t now, unsigned node, unsigned g)
+{
+    struct doubling *d = &f->doublings[node * GRANULES_MAX + g];
+
+    if (d->until_us == 0 || d->until_us < now - f->step_us)
+        d->from_us = now;
+    d->until_us = now;
+    return d->from_us;
+}
+
 static void watch_pair(struct fleet *f, int64_t now, unsigned a, unsigned b, unsigned g)
 {
     int64_t apart_us = f->apart_us[a * f->count + b], together;
+    int64_t from_us = doubled_since(f, now, a, g), other_us = doubled_since(f, now, b, g);
 
     f->doubled++;
     f->doubled_ever++;
-    if (f->doubled_us[g] == 0)
-        f->doubled_us[g] = now;
-    together = now - (f->doubled_us[g] > apart_us ? f->doubled_us[g] : apart_us);
+    from_us = from_us > other_us ? from_us : other_us;
+    together = now - (from_us > apart_us ? from_us : apart_us);
     if (together <= f->doubled_worst_us)
         return;
     f->doubled_worst_us = together;
@@ -393,17 +404,14 @@ static void watch(struct fleet *f)
 
     watch_pairs(f, now);
     for (unsigned g = 0; g < granules_of(f); g++) {
-        unsigned first = f->count, servers = 0;
+        unsigned first = f->count;
         for (unsigned i = 0; i < f->count; i++) {
             if (!fleet_serves(f, i, g))
                 continue;
-            servers++;
             if (first < f->count)
                 watch_pair(f, now, first, i, g);
             first = i;
         }
-        if (servers < 2)
-            f->doubled_us[g] = 0;
         if (first < f->count)
             f->unserved_us[g] = 0;
         else if (f->unserved_us[g] == 0)

@@ -49,12 +49,14 @@ struct fleet {
     struct cluster_options options;
     unsigned count;
     struct fleet_node *nodes;
-    int64_t publish_us;   /* the longest time to publish a view */
-    int64_t pull_us;      /* the longest time to pull a granule */
-    int64_t disk_us;      /* the longest time to write a state file */
-    int64_t step_us;      /* the time between two checks of which nodes serve which granules */
-    int64_t *apart_us;    /* for each pair of nodes: when they were last unable to reach each other */
-    int64_t *doubled_us;  /* for each granule: since when two nodes serve it; 0: at most one does */
+    int64_t publish_us; /* the longest time to publish a view */
+    int64_t pull_us;    /* the longest time to pull a granule */
+    int64_t disk_us;    /* the longest time to write a state file */
+    int64_t step_us;    /* the time between two checks of which nodes serve which granules */
+    int64_t *apart_us;  /* for each pair of nodes: when they were last unable to reach each other */
+    struct doubling {
+        int64_t from_us, until_us;
+    } * doublings;        /* for each node and granule: the last time in which another node served it, too */
     int64_t *unserved_us; /* for each granule: since when no node serves it; 0: some node does */
     uint64_t doubled;     /* how often a granule was found with two or more nodes that served it */
     /* The longest time in which two nodes could reach each other, and both served the same granule. */
