@@ -662,6 +662,11 @@ void cluster_leave(struct cluster *c)
     cluster_changed(c, CLUSTER_MEMBERS, &c->self);
 }
 
+bool cluster_is_published(const struct cluster *c)
+{
+    return !c->dirty;
+}
+
 bool cluster_gone(const struct cluster *c)
 {
     return c->left && !c->dirty && membership_gone(c->members);

@@ -255,6 +255,8 @@ bool cluster_hears_voters(const struct cluster *);
 bool cluster_is_bound(const struct cluster *);
 
 const struct cluster_counters *cluster_counters(const struct cluster *);
+/* Returns false while a change waits for the next view. */
+bool cluster_is_published(const struct cluster *);
 /* Returns true if this node has got the table of holders. Before that its weight is 0, so it owns nothing. */
 bool cluster_learned(const struct cluster *);
 

@@ -271,6 +271,12 @@ static void answer_claim(struct cluster *c, const struct holder *by, const bool 
         claims_tell(c); /* at once, because no node serves these granules until the other one knows */
 }
 
+/* A taker without a lease may have been taken for dead. Its successor then needs the items of the giver. */
+static bool may_end_gift(const struct cluster *c, unsigned g)
+{
+    return !heirs_exist(c) || leases_allow(c, g);
+}
+
 /* Tells the asker which of these granules this node no longer pulls from it. If this node has not yet heard
  * that it holds a granule, it still has to pull the items, so it says nothing. The asker may also be the
  * heir of a giver of whose death this node has yet to hear. */
@@ -285,7 +291,7 @@ static void answer_given(struct cluster *c, const struct origin *from, const str
     holder_write_list(&w, room, sizeof room, HOLDER_PULLED, granules_of(c), asker->incarnation >> 16);
     for (unsigned i = 0; i < m->count; i++) {
         unsigned g = holder_message_granule(m, i);
-        if (is_self(c, &holders_at(c->table, g)->holder) &&
+        if (is_self(c, &holders_at(c->table, g)->holder) && may_end_gift(c, g) &&
             (c->pull[g].boots == 0 || (!node_id_equals(&c->pull[g].id, &from->id) && !heirs_exist(c))))
             holder_write_granule(&w, g);
     }
@@ -343,7 +349,7 @@ void claims_sources(struct cluster *c, const struct view *view)
             c->given[g] = nobody;
         heirs_follow(c, g);
         /* Items are pulled only after this node may serve the granule. Before that, they may turn out to be
-         * invalid. */
+         * invalid. A pull that has begun may outlast a lapse. */
         c->next_source[g] = leases_allow(c, g) || heirs_keep_source(c, g) ? source_of(c, view, g) : NOBODY;
     }
 }
@@ -353,7 +359,8 @@ void cluster_pulled(struct cluster *c, uint16_t granule)
     CHECK(granule < granules_of(c));
     if (c->pull[granule].boots == 0)
         return;
-    c->done[granule] = c->pull[granule];
+    if (may_end_gift(c, granule))
+        c->done[granule] = c->pull[granule];
     c->pull[granule] = nobody;
     c->to_tell = true;
     cluster_publish_soon(c);

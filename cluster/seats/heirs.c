@@ -139,8 +139,8 @@ bool heirs_decide(struct cluster *c, unsigned g)
     return true;
 }
 
-/* This node may have asked for a higher lineage before, when it competed with the giver for the granule of a
- * dead node. It must never ask for a lower one, so it claims the gift as the heir of a taker would. */
+/* This node may have had items with a higher lineage, which no majority has learnt. It must not use a lower
+ * one, so it claims the gift as the heir of a taker would. */
 bool heirs_receive(struct cluster *c, unsigned g, const struct lineage *gift)
 {
     struct tenure *t = &c->leases->tenures[g];
@@ -170,7 +170,8 @@ bool heirs_give_up(struct cluster *c, unsigned g, enum tenure_advice advice)
         h->claim_us = cluster_now(c);
     if (advice == TENURE_GO_ON && !have_passed(c, h->claim_us, CLAIM_LASTS))
         return false;
-    *(h->claim.has_estate ? &h->refused : &h->refused_offer) = t->copied;
+    if (h->claim.is_gift || is_dead(c, &h->claim.dead)) /* a holder that is back may fail again */
+        *(h->claim.has_estate ? &h->refused : &h->refused_offer) = t->copied;
     since_us = h->claim.has_estate ? h->claim_us : 1; /* the others have had their turn before an offer */
     c->leases->released[g] = t->lineage;
     tenure_drop(t);

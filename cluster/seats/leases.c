@@ -280,7 +280,14 @@ bool leases_may_yield(const struct cluster *c, unsigned g)
 
     if (!leases_kept(c))
         return true;
-    return l->bound ? !l->tenures[g].serving || leases_vouched(c, g) : !l->first;
+    if (!l->bound)
+        return !l->first;
+    if (!l->tenures[g].serving)
+        return l->tenures[g].former.number == 0; /* only this node can show that it has renamed the items */
+    /* If this node and its voter crash during the gift, the heir needs the others. */
+    return leases_vouched(c, g) &&
+           (!heirs_exist(c) ||
+            (leases_answering(c) & ~tenure_vouched(&l->terms, &l->tenures[g], cluster_now(c))) == 0);
 }
 
 /* After the whole cluster was stopped, this node has items from its save-file. It may serve them if a
@@ -317,7 +324,8 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
             tenure_rename(&l->terms, t);
         return;
     }
-    if (!claims_wants(c, g, calm)) {
+    /* The voters may have granted a claim of an heir already, even if the holder is back. */
+    if (!claims_wants(c, g, calm) && (t->copied.number == 0 || c->left)) {
         l->released[g] = t->lineage;
         l->from_file[g] = false;
         tenure_drop(t);
@@ -358,6 +366,7 @@ static void round_of_questions(struct cluster *c, int64_t now)
     int64_t pause_us;
 
     heirs_rename(c);
+    urgent = urgent || l->must_rename;
     for (unsigned g = 0; g < granules_of(c); g++) {
         review(c, g, calm, now);
         urgent = urgent || (l->tenures[g].lineage.number > 0 && !leases_vouched(c, g)) ||

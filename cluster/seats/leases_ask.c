@@ -20,6 +20,57 @@ uint32_t leases_answering(const struct cluster *c)
     return seats;
 }
 
+bool leases_most_have_answered(const struct cluster *c, int64_t asked_us)
+{
+    uint32_t seats = 0;
+
+    for (unsigned s = 0; s < c->leases->record.count; s++)
+        seats |= (uint32_t)(c->leases->heard[s].last_us > 0 && c->leases->heard[s].last_us >= asked_us) << s;
+    return voters_are_enough(&c->leases->terms.sets, seats);
+}
+
+/* ---- after a loss of the majority ---- */
+
+/* A voter stops vouching for a holder when it grants the granule to another node. So a node that reaches no
+ * majority asks for no new lease: it could not get one, and after a network outage, no items would be left.
+ * When the majority is back, the holders ask first, then the heirs, and then all others. */
+enum turn { TURN_NOBODY, TURN_HOLDERS, TURN_HEIRS, TURN_ALL };
+
+static bool most_answer_for(const struct cluster *c, int64_t span_us)
+{
+    uint32_t seats = leases_answering(c);
+
+    for (unsigned s = 0; s < c->leases->record.count; s++)
+        seats &= ~((uint32_t)(c->leases->heard[s].last_us - c->leases->heard[s].since_us < span_us) << s);
+    return voters_are_enough(&c->leases->terms.sets, seats);
+}
+
+static enum turn whose_turn(const struct cluster *c)
+{
+    int64_t quarter = c->options.lease_us / 4;
+
+    if (!leases_rule(c) || !c->leases->had_most)
+        return TURN_ALL;
+    if (!leases_most_have_answered(c, cluster_now(c) - 3 * quarter))
+        return TURN_NOBODY;
+    return !most_answer_for(c, quarter)       ? TURN_HOLDERS
+           : !most_answer_for(c, 2 * quarter) ? TURN_HEIRS
+                                              : TURN_ALL;
+}
+
+static bool has_turn(const struct cluster *c, unsigned g, enum turn turn)
+{
+    const struct tenure *t = &c->leases->tenures[g];
+
+    if (turn == TURN_ALL || t->serving || c->leases->from_file[g])
+        return true;
+    if (cluster_life(c, &holders_at(c->table, g)->holder) != HOLDER_DEAD)
+        return turn >= TURN_HOLDERS;
+    return t->copied.number > 0 && turn >= TURN_HEIRS;
+}
+
+/* ---- questions and answers ---- */
+
 static uint64_t marks_of(const struct cluster *c, unsigned seat)
 {
     const struct leases *l = c->leases;
@@ -38,6 +89,7 @@ void leases_hear(struct cluster *c, unsigned seat, const struct seat_message *m)
     struct leases *l = c->leases;
     int64_t now = cluster_now(c);
     const struct record *r = leases_who_has(c, seat);
+    bool rename_waits;
 
     if (!leases_kept(c) || m->asker != l->terms.self)
         return;
@@ -51,7 +103,10 @@ void leases_hear(struct cluster *c, unsigned seat, const struct seat_message *m)
     }
     if (!seat_answers(&l->heard[seat], now, c->options.lease_us))
         leases_soon(c); /* this node has not asked the voter for any granule yet */
+    rename_waits = l->must_rename && !leases_most_have_answered(c, l->rename_us);
     seat_heard(&l->heard[seat], r != NULL ? r->incarnation >> 16 : 0, m->asked_us, c->options.lease_us);
+    if (rename_waits && leases_most_have_answered(c, l->rename_us))
+        leases_now(c);
     if (m->type == SEAT_RENEWED && m->marks == 0 && marks_of(c, seat) != 0) {
         l->ask_all[seat] = true;
         leases_soon(c);
@@ -144,6 +199,7 @@ void leases_ask_seat(struct cluster *c, unsigned seat)
     uint8_t room[DATAGRAM_MAX];
     struct seat_writer w = {0};
     bool all = l->ask_all[seat];
+    enum turn turn;
 
     /* Do this before sending: if the voter is this node, it answers at once and may set ask_all again. */
     l->ask_all[seat] = false;
@@ -159,11 +215,13 @@ void leases_ask_seat(struct cluster *c, unsigned seat)
         if (l->released[g].number > 0)
             put(c, seat, &w, room, SEAT_ASK, &(struct seat_item){g, SEAT_RELEASED, l->released[g], 0});
     put(c, seat, &w, room, SEAT_ASK, NULL);
+    turn = whose_turn(c);
     for (unsigned g = 0; g < granules_of(c); g++) {
         struct tenure *t = &l->tenures[g];
         struct seat_question q;
         if (t->lineage.number == 0 || t->copied.number > 0 || will_holds_back(c, g) || !c->learned ||
-            renewal.asked_us < l->rest_us[g] || (!all && tenure_mark(&l->terms, t, seat) != 0))
+            renewal.asked_us < l->rest_us[g] || (!all && tenure_mark(&l->terms, t, seat) != 0) ||
+            !has_turn(c, g, turn))
             continue;
         q = tenure_question(&l->terms, t, g, seat, cluster_now(c));
         put(c, seat, &w, room, SEAT_ASK,
@@ -172,7 +230,7 @@ void leases_ask_seat(struct cluster *c, unsigned seat)
     put(c, seat, &w, room, SEAT_ASK, NULL);
     for (unsigned g = 0; l->heritage != NULL && g < granules_of(c); g++) {
         const struct tenure *t = &l->tenures[g];
-        if (t->copied.number > 0 && t->lineage.gifts == 0)
+        if (t->copied.number > 0 && t->lineage.gifts == 0 && has_turn(c, g, turn))
             put(c, seat, &w, room, SEAT_INHERIT, &(struct seat_item){g, 0, t->copied, t->lineage.number});
     }
     put(c, seat, &w, room, SEAT_INHERIT, NULL);

@@ -62,9 +62,9 @@ struct leading {
     int64_t look_us, repeat_us;  /* times of the next look at the voters, and of the next questions */
     int64_t until_us;            /* then this node gives the proposal up */
     int64_t gone_us[VOTERS_MAX]; /* for each voter: since when it is missing; 0: it is there */
-    int64_t many_us;  /* since when enough nodes are ready to join a single voter; 0: they are not */
-    int64_t upset_us; /* when this node last saw that some items may need a new holder */
-    uint32_t polled;  /* number of nodes that were asked in this turn */
+    int64_t many_us; /* since when enough nodes are ready to join a single voter; 0: they are not */
+    int64_t calm_us; /* since when no heir is needed; NEVER_US: one may be; 0: none ever was */
+    uint32_t polled; /* number of nodes that were asked in this turn */
 };
 
 struct leases {
@@ -104,6 +104,7 @@ struct leases {
     struct cluster_kept *kept; /* what this voter has read from the file, until its place is known */
     struct heritage *heritage; /* for each granule; NULL: the option standby is off */
     bool must_rename;          /* cluster_rename() was called, and heirs_rename() has not done it yet */
+    int64_t rename_us;         /* when it was called */
     struct seat_heard heard[VOTERS_MAX];
     bool ask_all[VOTERS_MAX];     /* this voter's marks differ, so all granules need a new question */
     int64_t other_us[VOTERS_MAX]; /* when the voter last reported another list of voters; 0: never */
@@ -220,6 +221,8 @@ bool leading_may_be_needed(const struct cluster *);
 bool leases_seat_stays(const struct cluster *, unsigned seat);
 /* Returns the voters that have answered recently, with one bit for each. */
 uint32_t leases_answering(const struct cluster *);
+/* Returns true if a majority has answered questions that were sent at this time or later. */
+bool leases_most_have_answered(const struct cluster *, int64_t asked_us);
 void leases_ask_seat(struct cluster *, unsigned seat);
 /* Returns the voters that need no question in this round, with one bit for each. */
 unsigned leases_rest(const struct cluster *, unsigned round);

@@ -3,15 +3,17 @@
  * A node is *ready* if it lives, does not stop, is not on probation, and answers as a voter. The ready voter
  * with the lowest id leads. If two nodes lead at once, the ballots decide (choice.h). So a mistake here can
  * cost keys, but never leads to old values. Rules:
- * (1) A joint record is followed by its new set when all leases from before have expired, and heirs have
- * claimed. (2) A voter is replaced if it stops, has left, was forgotten, is missing for GONE_US, or cannot
- * write its state file. If a majority could not write theirs, the voters could not change any more. (3) If no
- * other node is ready, nothing changes while the remaining voters are a majority. Otherwise, one of them
- * votes alone. (4) A single voter is joined by two others when three nodes have been ready for GROW_US. (5) A
- * new leader first finishes a change that a former one has begun. Later, its voters may be gone. (6) If a
- * disk keeps a stopping voter from handing over, and the others need its vote, it does not leave. Only nodes
- * that answer, and that can write a state file, become voters. Nothing changes while a node lives that does
- * not know records, because its version is too old. */
+ * (1) A joint record is followed by its new set when all leases from before have expired.
+ *     After a failure, it also waits for the heirs.
+ * (2) A voter is replaced if it stops, has left, was forgotten, is missing for GONE_US, or cannot write its
+ * state file. If a majority could not write theirs, the voters could not change any more.
+ * (3) If no other node is ready, nothing changes while the remaining voters are a majority. Otherwise, one of
+ * them votes alone.
+ * (4) A single voter is joined by two others when three nodes have been ready for GROW_US.
+ * (5) A new leader first finishes a change that a former one has begun. Later, its voters may be gone.
+ * (6) If a disk keeps a stopping voter from handing over, and the others need its vote, it does not leave.
+ * Only nodes that answer, and that can write a state file, become voters. Nothing changes while
+ * a node lives that does not know records, because its version is too old. */
 #include "cluster/seats/leases_inside.h"
 
 enum {
@@ -327,8 +329,10 @@ static bool waits_for_heirs(struct cluster *c, int64_t now)
     if (!heirs_exist(c) || now - l->terms.adopted_us >= HEIRS_LEASES * c->options.lease_us)
         return false;
     if (heirs_may_be_needed(c))
-        l->leading.upset_us = now;
-    return l->leading.upset_us != 0 && now - l->leading.upset_us < c->options.lease_us;
+        l->leading.calm_us = NEVER_US;
+    else if (l->leading.calm_us == NEVER_US)
+        l->leading.calm_us = now;
+    return l->leading.calm_us != 0 && l->leading.calm_us > now - c->options.lease_us;
 }
 
 /* If this node leads the voters, proposes the next record when one is needed. It first asks the voters

@@ -116,7 +116,8 @@ void tenure_begin(const struct tenure_terms *terms, struct tenure *t)
 void tenure_inherit(const struct tenure_terms *terms, struct tenure *t, const struct lineage *copied)
 {
     rise(&t->highest, copied);
-    ask_for(t, (struct lineage){.number = t->highest.number + 1, .founder = terms->self}, true);
+    tenure_begin(terms, t); /* so a claim in vain does not count for `had` */
+    t->keeps = true;
     t->copied = *copied;
 }
 
@@ -179,10 +180,15 @@ struct lineage tenure_release(struct tenure *t)
 {
     struct lineage released = t->lineage, next = released, former = t->former;
     uint32_t items = t->items;
+    struct tenure_word words[VOTERS_MAX] = {{0}};
 
     CHECK(released.number > 0);
+    for (unsigned s = 0; s < VOTERS_MAX && former.number > 0; s++)
+        words[s].mark =
+            t->words[s].mark; /* for voters that have missed the rename, only these show the items */
     next.gifts++;
     ask_for(t, next, t->keeps);
+    memcpy(t->words, words, sizeof words);
     t->items = items;
     t->former = former;
     return released;

@@ -11,7 +11,7 @@ static bool is_giver(const struct cluster *c, unsigned g)
     return c->given[g].boots > 0 && c->leases->yielded[g].lineage.number > 0;
 }
 
-/* The control thread looks at all granules in each turn, so the loops of this file ask for this only once. */
+/* The control thread looks at all granules in each turn, so its loops call heirs_exist() only once. */
 static unsigned granules_in_will(const struct cluster *c)
 {
     return heirs_exist(c) ? granules_of(c) : 0;
@@ -84,9 +84,10 @@ bool cluster_is_recovering(const struct cluster *c)
 
 /* ---- strikes ------------------------------------------------------------ */
 
-/* If the whole cluster stops, each voter saves the last lineage that it has granted. A new one that only a
- * minority gets could leave none on which a majority agrees. So a stopping node waits until its leases end.
- */
+/* If this node is the one that hears nothing, its heir is healthy and needs the will. So it waits until it
+ * hears a majority, or until its leases end. A stopping node also waits if the voters stop, because each
+ * saves the last lineage that it has granted. A new one that only a minority gets could leave none on which a
+ * majority agrees. */
 static bool may_rename(const struct cluster *c)
 {
     const struct leases *l = c->leases;
@@ -100,7 +101,8 @@ static bool may_rename(const struct cluster *c)
     }
     while (g < granules_of(c) && !l->tenures[g].serving)
         g++;
-    return !c->draining || voters_are_enough(&l->terms.sets, alive) || g == granules_of(c);
+    return g == granules_of(c) || (leases_most_have_answered(c, l->rename_us) &&
+                                   (!c->draining || voters_are_enough(&l->terms.sets, alive)));
 }
 
 void heirs_rename(struct cluster *c)
@@ -124,6 +126,7 @@ void cluster_rename(struct cluster *c)
     if (!leases_kept(c))
         return;
     c->leases->must_rename = true;
+    c->leases->rename_us = cluster_now(c);
     heirs_rename(c);
     leases_now(c);
 }

@@ -150,6 +150,8 @@ static bool may_go_on(struct conn *c)
 /* Answers the received requests, and moves `in` to the bytes behind them. */
 static enum dispatch_status answer(struct conn *c, struct dispatch_input *in)
 {
+    const struct serving *serving = &c->worker->server->serving;
+    uint64_t term = serving_term(serving), seen = c->session.journal_seen;
     enum dispatch_status status;
 
     in->consumed = 0;
@@ -161,6 +163,9 @@ static enum dispatch_status answer(struct conn *c, struct dispatch_input *in)
     status = conn_is_link(c) ? hooks.link_dispatch(c->worker, in) : hooks.dispatch(c->worker, in);
     c->worker->serving = NULL;
     withheld_note_seen(&c->worker->exec, &c->session);
+    /* The replies of all these batches would be withheld together, as if they belonged to the last term. */
+    if (c->session.journal_seen != seen && serving_term(serving) != term && !conn_is_link(c))
+        c->worker->out.failed = true;
     in->data += in->consumed;
     in->len -= in->consumed;
     return status;

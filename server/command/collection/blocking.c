@@ -125,8 +125,8 @@ void take_or_wait(struct exec *x, const struct request *rq, const struct waiting
     if (pop != NULL && pop->answered) {
         out_move(x->out, &x->session->pop->answer);
         x->errors += pop->errors;
-        if (pop->term <
-            x->worker->routes.term) /* the reply is as void as those of the batch that has served it */
+        /* The reply is void if the batch that has served it was. */
+        if (pop->term < x->worker->routes.term)
             x->worker->routes.term = pop->term;
         if (request_names_kept_key(x, pop->command, &pop->request))
             journal_see_all(x);

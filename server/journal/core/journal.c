@@ -342,7 +342,8 @@ void journal_append(struct journal *j, struct keep_notes *notes)
     number = append(j, notes->writer);
     pthread_mutex_unlock(&j->lock);
     writer_clear(notes->writer);
-    if (number > atomic_load_explicit(&j->settled, memory_order_relaxed))
+    /* Without a bound heir, nothing waits. But WAIT must know about just these changes. */
+    if (number > atomic_load_explicit(&j->settled, memory_order_relaxed) || j->server->standby != NULL)
         notes->seen = number;
 }
 

@@ -429,8 +429,9 @@ static void say_goodbye(struct control *c)
 static bool sweep(struct control *c)
 {
     /* If no other node still pulls keys from this one, all leftover keys can be dropped. A node that stops
-     * keeps them, so that it can count what it loses. */
-    bool all = cluster_pulled_from(c->cluster) == 0 && c->drain_until_ms == 0;
+     * keeps them, so that it can count what it loses. And the next routes may give it some of them back. */
+    bool all =
+        cluster_pulled_from(c->cluster) == 0 && c->drain_until_ms == 0 && cluster_is_published(c->cluster);
 
     publish_follow(c);
     if (c->straggles) /* a worker with older routes might add these items again */

@@ -29,7 +29,8 @@ struct routes {
     /* For each granule: an index in view->members, ROUTE_HERE or ROUTE_NOBODY. Each request reads this, and a
      * table for each slot would not stay in the processor's cache. */
     uint16_t holders[GRANULES_MAX];
-    /* For each granule that this node serves: the node that still has some of its items, or NOBODY. */
+    /* For each granule that this node serves: the node that still has some of its items, or NOBODY. With the
+     * option standby, it stays while the lease has lapsed. */
     uint16_t source[GRANULES_MAX];
     /* identifies its items, like in cluster_state; 0: old items must not be used */
     uint32_t items[GRANULES_MAX];

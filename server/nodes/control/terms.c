@@ -29,7 +29,7 @@ static bool has_changed(struct control *c, const struct routes *r)
     return changed;
 }
 
-/* A node on probation gets no new lease, although its requests find their holders again. */
+/* A node without weight, for example on probation, gets no new lease even if it is back in contact. */
 static bool needs_no_lease(const struct control *c, const struct routes *r)
 {
     return r->self != NOBODY && r->view->members[r->self].weight == 0 && cluster_hears_voters(c->cluster);

@@ -800,7 +800,8 @@ void handover_tick(struct worker *w)
         store_keep_drops(w->server->store, (span){KEEP_DROPS_MS});
     for (unsigned g = 0; routes != NULL && routes->pulls && g < routes->view->rules.granules; g++) {
         uint16_t source = routes->source[g];
-        struct round *r = source == NOBODY || source == SOURCE_AWAITED || source == routes->self
+        struct round *r = source == NOBODY || source == SOURCE_AWAITED || source == routes->self ||
+                                  routes->holders[g] != ROUTE_HERE
                               ? NULL
                               : round_of(h, &routes->view->members[source].id);
 

@@ -17,10 +17,11 @@
  * each field is its length in bytes:
  *   TAKE   2 keys   each: 1 database   2 length of the key   key
  *          answer, for each key: as in move.h
- *   BATCH  8 cursor   1 enum pass   2 maximum number of keys   [8 boots of the source   128 a bit for each
- * granule] answer: 8 next cursor, 0 at the end   2 keys   each as above Only a source with standby gets the
- * part in brackets. It refuses the BATCH if it is another process, or does not know yet that the asking node
- * has these granules. */
+ *   BATCH  8 cursor   1 enum pass   2 maximum number of keys   [8 boots   128 a bit for each granule]
+ *          answer: 8 next cursor, 0 at the end   2 keys   each as above
+ *
+ * Only a source with standby gets the part in brackets. It refuses the BATCH if these are not its boots, or
+ * if it does not know yet that the asking node has these granules. */
 #ifndef CORRAL_HANDOVER_H
 #define CORRAL_HANDOVER_H
 

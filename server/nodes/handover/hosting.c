@@ -86,11 +86,16 @@ void hosting_put_away(struct server *server, struct store_local *local, const st
     freezer_take(server, &e, PEER_BACK);
 }
 
-bool hosting_must_stay(struct server *server)
+bool hosting_answers_for_dead(struct server *server)
 {
     struct joined_host host = joined_host(server->joined);
 
-    return host.is_adopting || clock_ticks_ms() < host.stays_until_ms;
+    return host.is_adopting || (host.adopted != 0 && clock_ticks_ms() < host.adopted_until_ms);
+}
+
+bool hosting_must_stay(struct server *server)
+{
+    return hosting_answers_for_dead(server) || clock_ticks_ms() < joined_host(server->joined).stays_until_ms;
 }
 
 bool hosting_holds_on(struct server *server)

@@ -216,10 +216,11 @@ size_t joined_forget_some(struct joined *joined, bool (*lost)(void *arg, struct 
 
 struct joined_host {
     uint64_t own;
-    uint64_t adopted;       /* the dead host whose guests this node has inherited; 0: none */
-    bool is_adopting;       /* they are not all in the freezer yet */
-    int64_t stays_until_ms; /* homes may ask for them until then */
-    unsigned questions;     /* the JOINs under way that name a host */
+    uint64_t adopted;         /* the dead host whose guests this node has inherited; 0: none */
+    bool is_adopting;         /* they are not all in the freezer yet */
+    int64_t adopted_until_ms; /* their homes ask for them until then */
+    int64_t stays_until_ms;   /* the same for the heirs of homes, after a question has failed */
+    unsigned questions;       /* the JOINs under way that name a host */
 };
 struct joined_host joined_host(struct joined *joined);
 void joined_count_question(struct joined *joined, int more);
@@ -228,7 +229,7 @@ void joined_count_question(struct joined *joined, int more);
 void joined_follow_host(struct joined *joined, uint32_t items, bool serves);
 void joined_host_stays(struct joined *joined, int64_t until_ms);
 void joined_adopts(struct joined *joined, uint64_t host);
-void joined_has_adopted(struct joined *joined, uint64_t host, int64_t stays_until_ms);
+void joined_has_adopted(struct joined *joined, uint64_t host, int64_t until_ms);
 
 /* Returns true if some key is away or a guest without notes, although `is_kept` selects it. With
  * `calls_back`, such keys of this node are asked back. */

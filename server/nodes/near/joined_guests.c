@@ -416,14 +416,14 @@ void joined_adopts(struct joined *j, uint64_t host)
     j->host.is_adopting = true;
 }
 
-void joined_has_adopted(struct joined *j, uint64_t host, int64_t stays_until_ms)
+void joined_has_adopted(struct joined *j, uint64_t host, int64_t until_ms)
 {
     LOCKED(&j->lock);
 
     if (j->host.adopted != host)
         return;
     j->host.is_adopting = false;
-    j->host.stays_until_ms = stays_until_ms;
+    j->host.adopted_until_ms = until_ms;
 }
 
 bool joined_has_kept_guest(struct joined *j, bool (*is_kept)(void *arg, uint8_t db, struct slice name),

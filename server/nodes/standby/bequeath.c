@@ -87,6 +87,10 @@ bool standby_bequeath(struct server *server, const struct will_news *news)
 
     revise(server, news);
     s->will_counts = news->counts;
+    if (s->is_recovering && !news->is_recovering) {
+        s->recovered_version = s->version;
+        s->recovered_group = journal_last(server->journal);
+    }
     s->is_recovering = news->is_recovering;
     guarantee_update(server);
     for (const struct feed *f = s->feeds; f < s->feeds + FEEDS; f++)

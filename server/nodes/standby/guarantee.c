@@ -19,19 +19,29 @@ static enum protection_gap gap_without_heir(const struct standby *s)
     return succession_lacks_room(s) ? GAP_NO_ROOM : s->is_mixed ? GAP_OTHER_NODE : GAP_NO_HEIR;
 }
 
+/* Clients got their replies for inherited items long ago, so nothing else waits until the heir has them. */
+static bool is_recovering(const struct server *server, const struct feed *heir)
+{
+    const struct standby *s = server->standby;
+
+    return s->is_recovering || heir->will_confirmed < s->recovered_version ||
+           journal_settled(server->journal) < s->recovered_group;
+}
+
 static enum protection_gap lasting_gap(struct server *server)
 {
     struct standby *s = server->standby;
+    const struct feed *heir = succession_heir(s);
 
     if (!serving_is_strict(&server->serving))
         return control_is_strict(server->control) && !s->is_mixed ? GAP_NO_HEIR : GAP_NOT_STRICT;
-    if (succession_heir(s) == NULL)
+    if (heir == NULL)
         return gap_without_heir(s);
     if (s->is_mixed)
         return GAP_OTHER_NODE;
     if (!s->will_counts)
         return GAP_VOTERS;
-    return s->is_recovering || s->spoilt > 0 || s->lacks_frozen ? GAP_RECOVERING : GAP_NONE;
+    return is_recovering(server, heir) || s->spoilt > 0 || s->lacks_frozen ? GAP_RECOVERING : GAP_NONE;
 }
 
 static bool has_bequests(const struct standby *s)
@@ -41,12 +51,6 @@ static bool has_bequests(const struct standby *s)
     while (g < GRANULES_MAX && s->will.granules[g].lineage.number == 0)
         g++;
     return g < GRANULES_MAX;
-}
-
-/* No will names the host of a dead joint node, and no heir gets its guests. */
-static bool answers_for_dead_host(struct server *server)
-{
-    return joined_host(server->joined).adopted != 0 && hosting_must_stay(server);
 }
 
 /* The gaps that other threads can open at any moment. */
@@ -62,7 +66,7 @@ static enum protection_gap passing_gap(struct server *server)
     if (joined.away + joined.guests > 0 &&
         (s->may_lack_notes || s->keep_version != store_keep_version(server->store)))
         return GAP_COPYING;
-    return answers_for_dead_host(server) ? GAP_RECOVERING : GAP_NONE;
+    return hosting_answers_for_dead(server) ? GAP_RECOVERING : GAP_NONE;
 }
 
 static void note_gap(struct server *server, enum protection_gap gap)

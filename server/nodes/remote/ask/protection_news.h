@@ -8,8 +8,7 @@
  * 1. This node must be protected now, the client's changes must be settled, and all slots must be served.
  * 2. Each other node must have said that it is protected. If the client has sent a write to that node since
  *    its last WAIT, or to a node that has passed writes on since then, only a question after the beginning of
- *    this WAIT counts. Otherwise, a recent one is enough, so a WAIT for the keys of this node needs no
- * message.
+ *    this WAIT counts. Otherwise, a recent one is enough, so a WAIT for local keys needs no message.
  * 3. A node that does not know the message is not protected.
  * 4. If the client has written at other nodes, and any node has crashed or lost a serving lease since then,
  *    the writes are in doubt. So are its writes at this node, if this one has lost a lease since.

@@ -120,8 +120,8 @@ bool everywhere_serves(const struct exec *x)
     return true;
 }
 
-/* The heir of a node that has gone may have replied while it still expected that node to do it. Its next
- * process may have answered in its place, or it may have gone before this request began. */
+/* The heir of a node that has gone may have replied while it still expected that node to do it. That node may
+ * also have gone before this request began, or its next process may have answered. */
 bool everywhere_ask_to_delete(struct exec *x, struct gather *g, const struct request *rq)
 {
     bool serves = everywhere_serves(x);

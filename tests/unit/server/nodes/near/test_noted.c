@@ -207,7 +207,7 @@ static void only_the_latest_adoption_ends(void **state)
     joined_has_adopted(joint, OTHER_HOST, later.ms);
     assert_false(joined_host(joint).is_adopting);
     assert_int_equal(joined_host(joint).adopted, OTHER_HOST);
-    assert_int_equal(joined_host(joint).stays_until_ms, later.ms);
+    assert_int_equal(joined_host(joint).adopted_until_ms, later.ms);
 }
 
 static bool is_not_s(void *arg, struct slice name)
