@@ -1,5 +1,5 @@
 """A node on probation has lost its leases, and gets no new ones. Its requests still wait while keys have no holder."""
-SETUP = {"nodes": 5}
+SETUP = {"nodes": 5, "options": {"cluster-forward-timeout": 5000}}
 
 
 def play(s):
