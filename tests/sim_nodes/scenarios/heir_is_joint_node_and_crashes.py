@@ -1,5 +1,4 @@
 """The joint node inherits from a home that still had a frozen item. It dies as soon as it says that it is protected."""
-from machine import sleep
 from scenarios.common import heirs
 
 SETUP = heirs.FIVE_VOTERS

@@ -1,4 +1,4 @@
-"""A node reaches neither the voters nor its heir. It strikes the heir out in vain, and its leases end. Its gift must still count."""
+"""A node strikes its heir out, but no voter hears this. Then a new node claims granules from it."""
 from machine import sleep
 from scenarios.common import heirs
 
