@@ -3,6 +3,7 @@
 These steps do not overlap. Each one ends when the nodes agree and are protected again. If a victim says that it is not
 protected, its failure is an upset, and the step lasts until this is over, so that it excuses nothing else."""
 import contextlib
+import itertools
 import math
 import os
 
@@ -18,7 +19,7 @@ SHORT = 0.5    # seconds for which an heir may freeze
 SETTLING = 1   # seconds after the nodes agree in which requests may still fail
 CONFUSED = 4   # further seconds in which a node that has returned may claim granules in vain
 GLANCE = 0.02  # seconds between two looks at a node whose answer is about to change
-WAYS = ["is killed"] * 4 + ["loses its power", "loses its power", "freezes", "is cut off"]
+WAYS = ["is killed"] * 4 + ["loses its power", "loses its power", "freezes", "is cut off", "goes deaf"]
 
 
 def reason_of(w, k):
@@ -76,12 +77,12 @@ def trouble(w, is_survived, *lists):
 @contextlib.contextmanager
 def failed(w, k, how):
     """A machine without power does not reset its connections to other nodes."""
-    is_silent = how in ("loses its power", "is cut off")
-    routes = between([k], w.nodes.places) * is_silent
+    is_silent = how in ("loses its power", "is cut off", "goes deaf")
+    routes = [route for route in between([k], w.nodes.places) * is_silent if route[1] == k or how != "goes deaf"]
     change_routes_by(1, routes, cuts=1)
     if how == "freezes":
         set_frozen(w, k, 1)
-    elif how != "is cut off":
+    elif how in ("is killed", "loses its power"):
         w.nodes.kill(k)
     w.away.add(k)
     yield
@@ -141,6 +142,17 @@ def crash_of_heir(w):
     crash(w, heir_of(w, holder))
     if w.random.random() < 0.5 and all(end < now() for _, end in w.upsets):
         crash_when_protected(w, holder)
+
+
+@heir_step
+def outage(w):
+    """No node reaches another one. All processes go on, so nothing may be lost."""
+    routes, seconds = list(itertools.permutations(w.nodes.places, 2)), w.random.uniform(0.5, 6)
+    w.say("  the whole network fails for %.3f s" % seconds)
+    with trouble(w, True, w.delays):
+        change_routes_by(1, routes, cuts=1)
+        sleep(seconds)
+        change_routes_by(-1, routes, cuts=1)
 
 
 # ---- moves ----
