@@ -68,13 +68,22 @@ bool will_holds_back(const struct cluster *c, unsigned g)
     return heirs_exist(c) && is_unannounced(c->leases, g);
 }
 
+/* An heir looks for an estate of the holder in its table. After a takeover, only this node can tell it the
+ * new one. */
+static bool is_untold(const struct cluster *c, unsigned g)
+{
+    const struct tenure *t = &c->leases->tenures[g];
+
+    return c->news_us != NEVER_US && t->serving && t->lineage.gifts == 0 && rumours_has(c->news, g);
+}
+
 bool cluster_is_recovering(const struct cluster *c)
 {
     for (unsigned g = 0, count = granules_in_will(c); g < count; g++) {
         const struct leases *l = c->leases;
         const struct heritage *h = &l->heritage[g];
 
-        if (h->legacy != LEGACY_NONE || h->awaits_us != 0 || h->lost_taker_us != 0 ||
+        if (h->legacy != LEGACY_NONE || h->awaits_us != 0 || h->lost_taker_us != 0 || is_untold(c, g) ||
             l->tenures[g].copied.number > 0 || (c->pull[g].boots > 0 && h->pulls_estate) ||
             (c->given[g].boots > 0 && !holder_equals(&c->given[g], &l->yielded[g].to)))
             return true;
