@@ -323,6 +323,17 @@ static void look_around(struct cluster *c, int64_t now)
         c->cut_off = false;
 }
 
+/* A suspicion does not change the view. But its record, or the refutation, may be the first with a new
+ * weight. */
+static bool has_other_weight(const struct cluster *c, const struct record *r)
+{
+    uint16_t at = view_find(c->state.view, &r->id);
+    struct view_member now = member_of(r);
+
+    return at != NOBODY &&
+           (c->state.view->members[at].weight != now.weight || c->state.view->members[at].state != now.state);
+}
+
 /* The list of members has changed, so granules may need other holders. */
 static void on_member(void *owner, enum member_event event, const struct record *record)
 {
@@ -344,7 +355,10 @@ static void on_member(void *owner, enum member_event event, const struct record 
     case MEMBER_CONFLICT: break;
     case MEMBER_REMOVED: leases_forgot(c, record); return;
     case MEMBER_SUSPECTED:
-    case MEMBER_REFUTED: return;
+    case MEMBER_REFUTED:
+        if (has_other_weight(c, record))
+            cluster_changed(c, CLUSTER_MEMBERS, &record->id);
+        return;
     }
     if (event != MEMBER_UPDATED)
         c->members_us = cluster_now(c);
