@@ -183,9 +183,9 @@ struct lineage tenure_release(struct tenure *t)
     struct tenure_word words[VOTERS_MAX] = {{0}};
 
     CHECK(released.number > 0);
+    /* A voter that has missed the rename recognizes the items only by its mark. */
     for (unsigned s = 0; s < VOTERS_MAX && former.number > 0; s++)
-        words[s].mark =
-            t->words[s].mark; /* for voters that have missed the rename, only these show the items */
+        words[s].mark = t->words[s].mark;
     next.gifts++;
     ask_for(t, next, t->keeps);
     memcpy(t->words, words, sizeof words);

@@ -30,7 +30,7 @@ struct routes {
      * table for each slot would not stay in the processor's cache. */
     uint16_t holders[GRANULES_MAX];
     /* For each granule that this node serves: the node that still has some of its items, or NOBODY. With the
-     * option standby, it stays while the lease has lapsed. */
+     * option standby, a lapse of the lease does not clear this entry. */
     uint16_t source[GRANULES_MAX];
     /* identifies its items, like in cluster_state; 0: old items must not be used */
     uint32_t items[GRANULES_MAX];

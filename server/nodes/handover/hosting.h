@@ -37,10 +37,10 @@ void hosting_tick(struct worker *w);
 
 /* Returns true if granule 0 has to stay at this node. */
 bool hosting_holds_on(struct server *server);
+/* The same for a reason that does not end when the guests have gone. */
+bool hosting_must_stay(struct server *server);
 /* Returns true while homes may ask this node for the guests of a dead joint node. No will names that host,
  * and no heir gets these items. */
 bool hosting_answers_for_dead(struct server *server);
-/* The same for a reason that does not end when the guests have gone. */
-bool hosting_must_stay(struct server *server);
 
 #endif

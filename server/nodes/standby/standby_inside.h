@@ -38,9 +38,9 @@ struct standby {
     uint64_t renamed;                /* the last version with a lineage that no earlier will covers */
     uint64_t yielded;                /* the last version in which a granule was given away */
     bool will_counts, is_recovering; /* see struct will_news */
-    uint64_t recovered_version,
-        recovered_group;           /* of the will and the journal, when the last recovery ended */
-    uint32_t opened[GRANULES_MAX]; /* the `items` with which this node has last served each granule */
+    uint64_t recovered_version;      /* of the will, when the last recovery ended */
+    uint64_t recovered_group;        /* of the journal, at the same moment */
+    uint32_t opened[GRANULES_MAX];   /* the `items` with which this node has last served each granule */
     bool has_source[GRANULES_MAX];
     bool is_spoilt[GRANULES_MAX]; /* the heir must not pull from the source */
     unsigned spoilt;              /* how many are */
