@@ -30,8 +30,8 @@ clusterKey:
 
 # Keys that are never evicted, for example ["session:*", "db:1"].
 keep: []
-# Keys that have a replica at another node: no, kept, yes for all, or a list of patterns. The crash of
-# one pod then loses no acknowledged change of a kept key. Other keys are copied in the background.
+# Keys that have a replica at another node: no, kept, yes for all, or a list of patterns. Kept keys are
+# then replicated synchronously, to survive the crash of one pod. Other keys are copied in the background.
 standby: "no"
 # A single node writes each change of a kept key to its volume. This needs replicas: 1, keep and persistence.
 appendonly: false
