@@ -121,14 +121,15 @@ static bool is_reserved(const struct seat *s, const struct seat_entry *e, int64_
 }
 
 /* Only the last holder of the items can have given them away, and it has stopped serving them before. So the
- * new holder need not wait until the old grant expires, and the old holder need not release it. */
+ * new holder need not wait until the old grant expires, and the old holder need not release it. A node that
+ * serves has won already, perhaps as the heir for which the granule is reserved. */
 static bool is_free(const struct seat *s, const struct seat_entry *e, uint64_t asker,
                     const struct seat_question *q, int64_t now)
 {
     return e->holder == asker || lineage_continues(&e->lineage, &q->lineage) ||
            (has_copies(e, q) && q->copied.gifts > e->lineage.gifts) ||
            (now >= (e->held ? s->held_until_us : e->until_us) &&
-            (!is_reserved(s, e, now) || has_copies(e, q)));
+            (!is_reserved(s, e, now) || has_copies(e, q) || q->serving));
 }
 
 struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_question *q, int64_t now)

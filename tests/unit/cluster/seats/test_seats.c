@@ -107,6 +107,20 @@ static void a_grant_that_runs_out_is_reserved_for_heirs(void **state)
     assert_true(ask(ALICE, lineage(3, ALICE, 0), false, 0).granted);
 }
 
+/* Bob has won with the other voters, so he does not ask as an heir any more. One of them may stop soon. */
+static void a_node_that_serves_need_not_wait_for_heirs(void **state)
+{
+    struct lineage its = lineage(1, ALICE, 0);
+
+    (void)state;
+    seats[0].heirs_us = T;
+    assert_true(ask(ALICE, its, true, ask(ALICE, its, false, 0).mark).vouches);
+    now += T - 1;
+    assert_false(ask(BOB, lineage(2, BOB, 0), true, 0).granted);
+    now += 1;
+    assert_true(ask(BOB, lineage(2, BOB, 0), true, 0).granted);
+}
+
 /* A voter that has restarted is needed for a majority of grants. */
 static void a_voter_that_does_not_vouch_grants_to_any_heir(void **state)
 {
@@ -430,6 +444,7 @@ int main(void)
                                        TEST(it_grants_to_one_at_a_time),
                                        TEST(copies_count_with_the_present_lineage_only),
                                        TEST(a_grant_that_runs_out_is_reserved_for_heirs),
+                                       TEST(a_node_that_serves_need_not_wait_for_heirs),
                                        TEST(a_voter_that_does_not_vouch_grants_to_any_heir),
                                        TEST(copies_with_more_gifts_count_at_once),
                                        TEST(it_never_goes_back),
