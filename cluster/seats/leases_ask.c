@@ -51,7 +51,8 @@ static enum turn whose_turn(const struct cluster *c)
 
     if (!leases_rule(c) || !c->leases->had_most)
         return TURN_ALL;
-    if (!leases_most_have_answered(c, cluster_now(c) - 3 * quarter))
+    if (!leases_most_have_answered(c, cluster_now(c) - 3 * quarter) ||
+        !leases_most_have_answered(c, c->leases->rename_us))
         return TURN_NOBODY;
     return !most_answer_for(c, quarter)       ? TURN_HOLDERS
            : !most_answer_for(c, 2 * quarter) ? TURN_HEIRS
@@ -103,7 +104,7 @@ void leases_hear(struct cluster *c, unsigned seat, const struct seat_message *m)
     }
     if (!seat_answers(&l->heard[seat], now, c->options.lease_us))
         leases_soon(c); /* this node has not asked the voter for any granule yet */
-    rename_waits = l->must_rename && !leases_most_have_answered(c, l->rename_us);
+    rename_waits = l->rename_us != 0 && !leases_most_have_answered(c, l->rename_us);
     seat_heard(&l->heard[seat], r != NULL ? r->incarnation >> 16 : 0, m->asked_us, c->options.lease_us);
     if (rename_waits && leases_most_have_answered(c, l->rename_us))
         leases_now(c);

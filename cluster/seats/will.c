@@ -94,7 +94,8 @@ bool cluster_is_recovering(const struct cluster *c)
 /* ---- strikes ------------------------------------------------------------ */
 
 /* If this node is the one that hears nothing, its heir is healthy and needs the will. So it waits until it
- * hears a majority, or until its leases end. A stopping node also waits if the voters stop, because each
+ * hears a majority, or until its leases end. In the second case, it does not ask for the new lineages before
+ * it hears a majority again (whose_turn()). A stopping node also waits if the voters stop, because each
  * saves the last lineage that it has granted. A new one that only a minority gets could leave none on which a
  * majority agrees. */
 static bool may_rename(const struct cluster *c)
@@ -126,7 +127,7 @@ void heirs_rename(struct cluster *c)
         if (l->tenures[g].serving)
             tenure_rename(&l->terms, &l->tenures[g]);
         else if (l->tenures[g].keeps && l->tenures[g].copied.number == 0)
-            l->released[g] = tenure_release(&l->tenures[g]); /* never asks for the present lineage again */
+            (void)tenure_release(&l->tenures[g]); /* the grants stay, so the heir has no head start */
     }
 }
 
