@@ -227,11 +227,14 @@ static uint64_t group_of_items(const struct worker *w)
 static void remove_settled(struct server *server, struct giver *g)
 {
     uint64_t settled = journal_settled(server->journal);
+    uint64_t valid = UINT64_MAX; /* after a strike, thousands of moves are settled at once */
     struct move *m;
 
     while ((m = g->moves) != NULL && m->is_finished && m->group <= settled) {
-        if (serving_is_over(&server->serving, m->term))
+        if (m->term != valid && serving_is_over(&server->serving, m->term))
             doubt(moves_of(server), m->number);
+        else
+            valid = m->term;
         DL_DELETE(g->moves, m);
         free(m);
         g->is_owed = g->may_keep = true;
