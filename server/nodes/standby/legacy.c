@@ -297,12 +297,28 @@ void standby_freeze(struct worker *w, const struct key *key)
 
 /* ---- the guests of a dead joint node ---- */
 
+/* Returns true if this node is the home of the key. It also counts as such for the items that it still has of
+ * a granule that it has just given away, or whose lease has lapsed. */
+static bool is_home_of(struct worker *w, const struct key *key)
+{
+    struct standby *s = w->server->standby;
+    unsigned g = routes_granule(w->routes.routes, slot_of_key(key_slice(key)));
+    struct store_peek peek;
+
+    if (w->routes.routes->holders[g] == ROUTE_HERE)
+        return true;
+    if (store_look(w->server->store, w->exec.local, key, w->now, false, &peek) == PEEK_MISS)
+        return false;
+    LOCKED(&s->lock);
+    return s->will.granules[g].has_items;
+}
+
 /* The key may have gone home and come here since, or this node may have it frozen for a later stay. */
 static void adopt(struct worker *w, struct estate *e, const struct key *key)
 {
     struct server *server = w->server;
+    bool is_home = is_home_of(w, key);
     LOCKED(freezer_lock(server, key));
-    bool is_home = routes_holder(w->routes.routes, slot_of_key(key_slice(key))) == ROUTE_HERE;
     struct note guest, away;
 
     if (!notes_get(e->notes, NOTE_GUEST, key, &guest))
