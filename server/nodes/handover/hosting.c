@@ -114,7 +114,7 @@ static void give_back(struct worker *w, const struct node_question *q, const str
 
     if (!notes_get(w->server->notes, NOTE_GUEST, key, &note) || note.party != asked->party ||
         note.number != asked->number) {
-        if (asked->party == joined_host(j).own && joined_is_coming(j, key->db, key_slice(key)))
+        if (asked->party == joined_host(j).own && joined_may_come(j, key->db, key_slice(key), asked->number))
             move_give_no_item(q, out, TAKEN_LATER);
         else
             move_give_never(out);

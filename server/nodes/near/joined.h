@@ -160,7 +160,8 @@ enum guest_state joined_guest(struct joined *joined, uint8_t db, struct slice na
 bool joined_is_guest(struct joined *joined, uint8_t db, struct slice name);
 /* The same, or the guest is noted, and its item has not been put away yet. */
 bool joined_has_item(struct joined *joined, uint8_t db, struct slice name);
-bool joined_is_coming(struct joined *joined, uint8_t db, struct slice name);
+/* The home asks the key of this stay back. Returns true if the answer with it may still be on its way. */
+bool joined_may_come(struct joined *joined, uint8_t db, struct slice name, uint64_t number);
 /* Returns true if the request that needs this guest should have a moment to use it. */
 bool joined_has_just_arrived(struct joined *joined, uint8_t db, struct slice name, instant now);
 /* Returns true for a guest that SCAN finds at its home. The caller may hold the lock of a shard. */

@@ -92,12 +92,24 @@ bool joined_has_item(struct joined *j, uint8_t db, struct slice name)
     return g != NULL && (g->state == GUEST_HERE || g->is_noted);
 }
 
-bool joined_is_coming(struct joined *j, uint8_t db, struct slice name)
+/* A question cannot bring a stay that was asked back before the question was sent. If such questions counted,
+ * both nodes could answer "later" to each other for ever. */
+static bool may_bring(struct joined *j, const struct guest *g, uint64_t number)
+{
+    struct recall *r = &j->recalls[number % RECALLS];
+
+    if (g == NULL || g->state != GUEST_COMES)
+        return false;
+    if (r->number != number || r->asks == 0)
+        *r = (struct recall){number, j->asks};
+    return g->ask <= r->asks;
+}
+
+bool joined_may_come(struct joined *j, uint8_t db, struct slice name, uint64_t number)
 {
     LOCKED(&j->lock);
-    const struct guest *g = find_guest(j, db, name);
 
-    return g != NULL && g->state == GUEST_COMES;
+    return may_bring(j, find_guest(j, db, name), number);
 }
 
 static bool has_just_arrived(const struct guest *g, instant now)
@@ -171,6 +183,7 @@ bool joined_asks(struct joined *j, uint8_t db, struct slice name, const struct n
     if (h != NULL && !j->is_shut && (g == NULL || g->state == GUEST_NOT || g->home != h) &&
         (g != NULL || (g = new_guest(j, db, name)) != NULL)) {
         g->home = h;
+        g->ask = ++j->asks;
         j->coming += g->state != GUEST_COMES;
         g->state = GUEST_COMES;
         CHECK(j->coming <= HASH_COUNT(j->guests));
@@ -290,7 +303,7 @@ enum joined_return joined_return(struct joined *j, uint8_t db, struct slice name
     if ((g = find_guest(j, db, name)) == NULL || g->state == GUEST_NOT)
         answer = RETURN_NONE;
     else if (g->state == GUEST_COMES)
-        answer = RETURN_LATER;
+        answer = may_bring(j, g, number) ? RETURN_LATER : RETURN_NONE;
     else if (g->number == number)
         answer = has_just_arrived(g, now) ? RETURN_LATER : RETURN_NOW;
     return answer;

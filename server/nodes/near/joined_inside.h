@@ -11,6 +11,7 @@
 enum {
     TAKERS_MAX = 8, /* joint nodes that may have keys of this node at the same time */
     SCRIPTS = 512,
+    RECALLS = 256,
     STRETCHES = 4096, /* lists of the keys that are away, by the first bits of their place in a scan */
     STRETCH_BITS = STORE_CURSOR_BITS - 12, /* the other bits */
 };
@@ -52,12 +53,19 @@ struct guest {
     UT_hash_handle hh;
     struct home *home;
     uint64_t number;
+    uint64_t ask;           /* the value of `asks` for the last question about it */
     enum guest_state state; /* GUEST_NOT: the home has given the key up, and the item must be deleted */
     bool has_item;          /* the key has arrived before, so the store may have an item of it */
     bool is_noted;
     instant arrived, needed;
     size_t len;
     uint8_t id[];
+};
+
+/* A stay that was asked back while this node was asking for one of its keys. */
+struct recall {
+    uint64_t number;
+    uint64_t asks; /* at that time */
 };
 
 struct joined {
@@ -80,8 +88,10 @@ struct joined {
     bool host_serves;
     struct home *homes;
     struct guest *guests;
-    size_t coming;      /* number of guests in the state GUEST_COMES */
-    struct guest *next; /* where joined_look_through() goes on */
+    size_t coming;                  /* number of guests in the state GUEST_COMES */
+    uint64_t asks;                  /* how often a key was asked for */
+    struct recall recalls[RECALLS]; /* by the last bits of their number */
+    struct guest *next;             /* where joined_look_through() goes on */
 };
 
 /* Writes the id of a key into its table, and returns the length. */

@@ -233,8 +233,23 @@ static void a_dismissed_guest_is_remembered_until_its_item_has_left(void **state
     assert_true(joined_has_item(joint, 0, slice_of("n")));
     joined_item_left(joint, 0, slice_of("n"));
     assert_false(joined_has_item(joint, 0, slice_of("n")));
-    assert_true(joined_is_coming(joint, 0, slice_of("n")));
+    assert_true(joined_may_come(joint, 0, slice_of("n"), 1));
     out_free(&names);
+}
+
+static void a_later_question_cannot_bring_a_stay_that_was_asked_back(void **state)
+{
+    struct slice name = slice_of("n");
+
+    (void)state;
+    assert_true(joined_asks(joint, 0, name, &home_id));
+    assert_true(joined_may_come(joint, 0, name, 7));
+    assert_int_equal(joined_return(joint, 0, name, 7, (instant){0}), RETURN_LATER);
+    assert_false(joined_arrives(joint, 0, name, &home_id, 0, false, 0, (instant){0}));
+    assert_true(joined_asks(joint, 0, name, &home_id));
+    assert_false(joined_may_come(joint, 0, name, 7));
+    assert_int_equal(joined_return(joint, 0, name, 7, (instant){0}), RETURN_NONE);
+    assert_true(joined_may_come(joint, 0, name, 8));
 }
 
 /* ---- at both ---- */
@@ -274,6 +289,7 @@ int main(void)
         TEST(other_items_of_granule_0_make_a_new_host),
         TEST(only_the_latest_adoption_ends),
         TEST(a_dismissed_guest_is_remembered_until_its_item_has_left),
+        TEST(a_later_question_cannot_bring_a_stay_that_was_asked_back),
         TEST(kept_keys_without_notes_are_found),
     };
 
