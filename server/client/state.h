@@ -157,12 +157,13 @@ struct server {
      * Both are NULL if the option standby is off. */
     struct notes *notes;
     struct standby *standby;
-    _Atomic uint64_t fence;        /* all replies wait for this group of the journal; 0: there is none */
-    _Atomic uint32_t strikes;      /* how many heirs this node has struck out */
-    struct journal *journal;       /* the changes of kept keys; journal/core/journal.h */
-    struct aof *aof;               /* the option appendonly; aof/aof.h */
-    struct backup *backup;         /* journal/backup.h */
-    struct copy_check *copy_check; /* journal/copy_check.h */
+    _Atomic uint64_t fence;          /* all replies wait for this group of the journal; 0: there is none */
+    _Atomic uint32_t strikes;        /* how many heirs this node has struck out */
+    _Atomic uint32_t withheld_moves; /* how many answers with items wait for the heir; net/withheld.h */
+    struct journal *journal;         /* the changes of kept keys; journal/core/journal.h */
+    struct aof *aof;                 /* the option appendonly; aof/aof.h */
+    struct backup *backup;           /* journal/backup.h */
+    struct copy_check *copy_check;   /* journal/copy_check.h */
     struct server_backups backups;
     _Atomic uint64_t copy_checks; /* how often copy_check has found its copy equal */
     struct origins *origins;      /* servers from which missing keys are loaded; origin/origins.h */

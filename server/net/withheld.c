@@ -51,6 +51,8 @@ static struct withheld *place_for_heirs(struct conn *c, uint64_t until, uint32_t
         h = add(c, h, until);
     if (h != NULL) {
         h->until = until > h->until ? until : h->until;
+        if (h->strikes == 0 && strikes != 0)
+            w->server->withheld_moves++;
         h->strikes = strikes;
     }
     return h;
@@ -123,6 +125,8 @@ static void drop_first(struct conn *c)
     struct withheld *h = c->withheld;
 
     c->withheld = h->next;
+    if (h->strikes != 0)
+        c->worker->server->withheld_moves--;
     out_free(&h->out);
     out_free(&h->instead);
     free(h);

@@ -47,7 +47,8 @@ struct handover {
     struct unpacker *unpacker;
     struct freezer *freezer; /* these two exist only with the option standby */
     struct hidden *hidden;
-    _Atomic unsigned noted_backs; /* questions for noted keys that are under way */
+    _Atomic unsigned noted_backs;          /* questions for noted keys that are under way */
+    _Atomic int64_t script_first_until_ms; /* see joint_script_has_priority() */
     struct round *rounds;
     uint64_t bytes_ahead; /* how many bytes arrived too early for cluster-handover-rate; only for worker 0 */
     int64_t refilled_ms;

@@ -483,8 +483,11 @@ bool joint_still_here(struct exec *x)
     struct joined *j = x->server->joined;
     struct check check = {x, true};
 
-    if (links == NULL || links->placed.command == NULL || x->worker->routes.routes == NULL ||
-        (joined_version(j) == links->placed.version && joined_sizes(j).guests == 0))
+    if (links == NULL || links->placed.command == NULL || x->worker->routes.routes == NULL)
+        return true;
+    if (joint_script_lets_items_go(x, links->placed.command, links->placed.request))
+        return false;
+    if (joined_version(j) == links->placed.version && joined_sizes(j).guests == 0)
         return true;
     if (x->session->gather != NULL && links->placed.command->asks == ASK_BY_QUEUE)
         check.all = split_is_here(x, x->session->transaction);

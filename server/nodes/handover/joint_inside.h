@@ -113,5 +113,10 @@ bool joint_has_time(const struct exec *x);
 /* A running script cannot get a key whose slot is changing its node. So a late script (near/joined.h) does
  * not begin while slots move. Returns true if the request waits for this reason. */
 bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq);
+/* Nor can it get a key from an answer that waits for the heir, because no worker would send that answer. Call
+ * this when the request has become alone. Returns true if it waits for this reason. */
+bool joint_script_lets_items_go(struct exec *x, const struct command *c, const struct request *rq);
+/* Returns true if such a script has waited for a while, so no more guests should leave before it has run. */
+bool joint_script_has_priority(const struct worker *w);
 
 #endif

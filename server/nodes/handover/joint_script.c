@@ -4,6 +4,7 @@
 #include "server/client/state.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/joint_inside.h"
 #include "server/nodes/near/joined.h"
 #include "server/push/park.h"
@@ -17,6 +18,7 @@ enum { BRING_MS = 300 };
 /* Slots usually change their node within MOVES_WAIT_MS. If it takes longer, scripts wait only once in
  * MOVES_AGAIN_MS. */
 enum { MOVES_WAIT_MS = 2500, MOVES_AGAIN_MS = 15 * 1000 };
+enum { PRIORITY_MS = 10 /* see joint_script_has_priority() */ };
 enum { STATUS_AGE_MS = 100 /* how old the result of control_status() may be */ };
 
 static int64_t bring_ms(const struct exec *x)
@@ -162,6 +164,31 @@ static bool gives_items(const struct exec *x)
     return status.pulled_from > 0;
 }
 
+static bool is_late_script(const struct exec *x, const struct command *c, const struct request *rq)
+{
+    return command_is_script(c) && rq->argc > 1 && joined_is_late_script(x->server->joined, rq->argv[1]);
+}
+
+bool joint_script_lets_items_go(struct exec *x, const struct command *c, const struct request *rq)
+{
+    bool waits;
+
+    if (x->server->withheld_moves == 0 || !is_late_script(x, c, rq) || !joint_has_time(x))
+        return false;
+    if (exec_outcome(x) != PARK_FRESH && since(x->steady, x->session->parked_first).ms >= PRIORITY_MS)
+        x->server->handover->script_first_until_ms = x->steady.ms + PRIORITY_MS;
+    x->alone = false; /* so that the request may wait */
+    waits = exec_park_early(x, (span){option_live(x->options, cluster_forward_timeout)},
+                            after(x->steady, (span){JOINT_LOOK_MS}), "another-node");
+    x->alone = true;
+    return waits && x->session->parked != PARK_NOT;
+}
+
+bool joint_script_has_priority(const struct worker *w)
+{
+    return w->steady.ms < w->server->handover->script_first_until_ms;
+}
+
 bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq)
 {
     instant *began = &x->worker->links->moves_began;
@@ -172,7 +199,7 @@ bool joint_script_waits(struct exec *x, const struct command *c, const struct re
         *began = (instant){0};
     if (!slots_move && began->ms == 0)
         return false;
-    if (!command_is_script(c) || rq->argc < 2 || !joined_is_late_script(x->server->joined, rq->argv[1]))
+    if (!is_late_script(x, c, rq))
         return false;
     if (began->ms == 0 || since(x->steady, *began).ms > MOVES_AGAIN_MS)
         *began = x->steady;
