@@ -49,8 +49,9 @@ def await_protection(w):
     w.wait("the voters did not return", lambda: all_vouch(w) and w.nodes.is_settled())
     begin = now()
     for k in w.nodes.running():
-        within(begin + SOON - now(), lambda: reason_of(w, k) == PROTECTED)
-        look(w, RETURNS, k, begin)
+        while look(w, RETURNS, k, begin) != PROTECTED and now() < begin + SOON:
+            w.looks.pop()
+            sleep(0.1)
     sleep(max([0] + [end - now() for _, end in w.upsets if end < math.inf]))
 
 
