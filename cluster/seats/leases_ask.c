@@ -65,9 +65,9 @@ static bool has_turn(const struct cluster *c, unsigned g, enum turn turn)
 
     if (turn == TURN_ALL || t->serving || c->leases->from_file[g])
         return true;
-    if (cluster_life(c, &holders_at(c->table, g)->holder) != HOLDER_DEAD)
-        return turn >= TURN_HOLDERS;
-    return t->copied.number > 0 && turn >= TURN_HEIRS;
+    if (t->copied.number > 0 && !c->leases->heritage[g].claim.is_gift) /* also if the holder is back */
+        return turn >= TURN_HEIRS;
+    return cluster_life(c, &holders_at(c->table, g)->holder) != HOLDER_DEAD && turn >= TURN_HOLDERS;
 }
 
 /* ---- questions and answers ---- */

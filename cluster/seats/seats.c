@@ -132,6 +132,39 @@ static bool is_free(const struct seat *s, const struct seat_entry *e, uint64_t a
             (!is_reserved(s, e, now) || has_copies(e, q) || q->serving));
 }
 
+static bool is_vouched_for(const struct seat_entry *e, uint64_t holder)
+{
+    return e->holder == holder && e->vouches && e->until_us > e->before_us;
+}
+
+/* A giver whose taker has died lives, and its other grants have not run out. */
+static void side_with_heir(struct seat *s, uint64_t holder, int64_t now)
+{
+    for (struct seat_entry *e = s->entries; e < s->entries + s->granules; e++)
+        if (is_vouched_for(e, holder) && now >= e->until_us)
+            e->ceded_us = now + s->lease_us;
+}
+
+static void side_with_holder(struct seat *s, uint64_t holder, int64_t now)
+{
+    for (struct seat_entry *e = s->entries; e < s->entries + s->granules; e++)
+        if (is_vouched_for(e, holder) && now >= e->ceded_us)
+            e->until_us = now + s->lease_us;
+}
+
+/* Returns false if the asker has lost its lease, and this voter has sided with its heir. */
+static bool may_return(struct seat *s, const struct seat_entry *e, uint64_t asker,
+                       const struct seat_question *q, int64_t now)
+{
+    if (s->heirs_us == 0 || q->serving || !is_vouched_for(e, asker))
+        return true;
+    if (now < e->ceded_us)
+        return false;
+    if (e->until_us - now < s->lease_us / 2) /* so only the first of its questions does this */
+        side_with_holder(s, asker, now);
+    return true;
+}
+
 struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_question *q, int64_t now)
 {
     struct seat_entry *e;
@@ -141,6 +174,8 @@ struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_qu
     CHECK(q->granule < s->granules && q->lineage.number > 0);
     look_at_clock(s, now);
     e = &s->entries[q->granule];
+    if (!may_return(s, e, asker, q, now))
+        return (struct seat_answer){.lineage = e->lineage};
     order = lineage_compare(&q->lineage, &e->lineage);
     unchanged = e->holder == asker && e->mark != 0 && q->mark == e->mark;
     serves = q->serving && unchanged;
@@ -154,6 +189,8 @@ struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_qu
         return (struct seat_answer){.lineage = e->lineage};
     } else {
         same = unchanged || lineage_continues(&e->lineage, &q->lineage) || has_copies(e, q);
+        if (has_copies(e, q) && e->holder != asker && now >= e->until_us)
+            side_with_heir(s, e->holder, now);
         if (e->holder != asker)
             e->before_us = 0;
         else if (!lineage_continues(&e->lineage, &q->lineage))
@@ -165,6 +202,7 @@ struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_qu
         e->mark = next_mark(s);
     }
     e->until_us = now + s->lease_us;
+    e->ceded_us = 0;
     e->held = false;
     return (struct seat_answer){true, e->vouches, e->anew, e->lineage, e->mark};
 }

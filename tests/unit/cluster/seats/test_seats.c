@@ -121,6 +121,32 @@ static void a_node_that_serves_need_not_wait_for_heirs(void **state)
     assert_true(ask(BOB, lineage(2, BOB, 0), true, 0).granted);
 }
 
+static bool grants(uint64_t who, unsigned granule, struct lineage l, struct lineage copied)
+{
+    return seat_ask(&seats[0], who, &(struct seat_question){granule, l, false, 0, copied}, now).granted;
+}
+
+static void a_voter_sides_with_the_holder_or_its_heir_for_all_granules(void **state)
+{
+    struct lineage its = lineage(1, ALICE, 0), heirs = lineage(2, BOB, 0), none = {0};
+
+    for (int heir_is_first = 0; heir_is_first < 2; heir_is_first++) {
+        set_up(state);
+        seats[0].heirs_us = T;
+        for (unsigned g = 0; g < 2; g++) {
+            struct seat_question q = {g, its, true, 0, none};
+
+            q.mark = seat_ask(&seats[0], ALICE, &q, now).mark;
+            assert_true(seat_ask(&seats[0], ALICE, &q, now).vouches);
+        }
+        now += T;
+        assert_true(heir_is_first ? grants(BOB, 0, heirs, its) : grants(ALICE, 0, its, none));
+        assert_false(heir_is_first ? grants(ALICE, 1, its, none) : grants(BOB, 1, heirs, its));
+        now += T; /* the first one has not asked for the rest */
+        assert_true(heir_is_first ? grants(ALICE, 1, its, none) : grants(BOB, 1, heirs, its));
+    }
+}
+
 /* A voter that has restarted is needed for a majority of grants. */
 static void a_voter_that_does_not_vouch_grants_to_any_heir(void **state)
 {
@@ -445,6 +471,7 @@ int main(void)
                                        TEST(copies_count_with_the_present_lineage_only),
                                        TEST(a_grant_that_runs_out_is_reserved_for_heirs),
                                        TEST(a_node_that_serves_need_not_wait_for_heirs),
+                                       TEST(a_voter_sides_with_the_holder_or_its_heir_for_all_granules),
                                        TEST(a_voter_that_does_not_vouch_grants_to_any_heir),
                                        TEST(copies_with_more_gifts_count_at_once),
                                        TEST(it_never_goes_back),
