@@ -159,7 +159,7 @@ struct server {
     struct standby *standby;
     _Atomic uint64_t fence;          /* all replies wait for this group of the journal; 0: there is none */
     _Atomic uint32_t strikes;        /* how many heirs this node has struck out */
-    _Atomic uint32_t withheld_moves; /* how many answers with items wait for the heir; net/withheld.h */
+    _Atomic uint32_t withheld_moves; /* answers to MOVE that are being written, or wait for the heir */
     struct journal *journal;         /* the changes of kept keys; journal/core/journal.h */
     struct aof *aof;                 /* the option appendonly; aof/aof.h */
     struct backup *backup;           /* journal/backup.h */

@@ -74,7 +74,8 @@ bool joint_may_run(struct exec *x, const struct command *command, const struct r
 /* Call it after the request was executed. */
 void joint_done(struct exec *x);
 /* Call it when a request has become alone (gate.h). Returns false if one of its keys has left this node
- * meanwhile. The request then waits, and is executed again. */
+ * meanwhile, or if it is a script that may need a key that is just leaving. The request then waits, and is
+ * executed again. */
 bool joint_still_here(struct exec *x);
 /* Like joint_still_here(), for a waiting request that another one executes now. Returns false if the waiting
  * request has to look for its keys itself. */

@@ -133,12 +133,14 @@ bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct
                                      .header = header,
                                      .body = body,
                                      .strikes = atomic_load(&w->server->strikes)};
-    bool alive = true;
+    bool alive = true, may_withhold_move = header->kind == PEER_MOVE && w->server->standby != NULL;
     enum peer_status status;
     struct peer_header head;
     struct out *out = &w->out;
     size_t mark = out_mark(out), pins = out->pins_len, pinned = out->pinned_bytes, limit = out->limit;
 
+    if (may_withhold_move) /* a script may begin between the batch and hold() */
+        w->server->withheld_moves++;
     out->limit = 0;
     inbound_begin_answer(out);
     status = kind->in_batch ? answer_in_batch(w, &question, out) : kind->serve(w, &question, out);
@@ -151,5 +153,7 @@ bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct
     out->limit = limit;
     if (kind->waits_for_changes && w->server->standby != NULL)
         alive = hold(w, h, header, mark, pins, header->kind == PEER_MOVE ? question.strikes + 1 : 0);
+    if (may_withhold_move)
+        w->server->withheld_moves--;
     return alive;
 }

@@ -23,7 +23,7 @@ struct joined *joined_new(void)
         j->process = (uint64_t)(uintptr_t)j;
     j->process |= 1;
     j->host.own = joined_new_host(j);
-    j->number = j->process >> 2; /* so the stays of different homes have different numbers */
+    j->number = j->first_number = j->process >> 2; /* so the stays of different homes differ */
     pthread_mutex_init(&j->lock, NULL);
     return j;
 }
@@ -148,4 +148,11 @@ bool joined_is_late_script(const struct joined *j, struct slice script)
 struct joined_sizes joined_sizes(const struct joined *j)
 {
     return (struct joined_sizes){atomic_load(&j->away_len), atomic_load(&j->guests_len)};
+}
+
+bool joined_has_granted(struct joined *j, uint64_t number)
+{
+    LOCKED(&j->lock);
+
+    return number > j->first_number && number <= j->number;
 }

@@ -78,6 +78,9 @@ struct joined_grant {
 bool joined_give_grant(struct joined *joined, const struct node_id *taker, uint64_t process, instant now,
                        uint32_t ms, struct joined_grant *grant);
 
+/* Returns true if a grant of this process had this number. */
+bool joined_has_granted(struct joined *joined, uint64_t number);
+
 enum joined_place {
     JOINED_HOME,      /* the key is not away */
     JOINED_AWAY,      /* the joint node serves it */

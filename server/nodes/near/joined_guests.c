@@ -100,7 +100,9 @@ static bool may_bring(struct joined *j, const struct guest *g, uint64_t number)
 
     if (g == NULL || g->state != GUEST_COMES)
         return false;
-    if (r->number != number || r->asks == 0)
+    if (number <= UINT32_MAX) /* each home of version 0.1.0 counts from 1, so this names no single stay */
+        return true;
+    if (r->number != number)
         *r = (struct recall){number, j->asks};
     return g->ask <= r->asks;
 }

@@ -76,7 +76,7 @@ struct joined {
     _Atomic bool some_scripts;
     _Atomic uint64_t scripts[SCRIPTS], late_scripts[SCRIPTS];
     pthread_mutex_t lock;
-    uint64_t process, number;
+    uint64_t process, number, first_number;
     struct taker takers[TAKERS_MAX];
     struct taker no_taker;  /* has the noted keys whose joint node has gone */
     struct away *wanted[2]; /* by whether they are noted */

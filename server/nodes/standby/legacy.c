@@ -298,8 +298,9 @@ void standby_freeze(struct worker *w, const struct key *key)
 /* ---- the guests of a dead joint node ---- */
 
 /* Returns true if this node is the home of the key. It also counts as such for the items that it still has of
- * a granule that it has just given away, or whose lease has lapsed. */
-static bool is_home_of(struct worker *w, const struct key *key)
+ * a granule that it has just given away, or whose lease has lapsed. If it has sent such an item on, only the
+ * stay tells whether the guest is older or newer. */
+static bool is_home_of(struct worker *w, const struct key *key, uint64_t stay)
 {
     struct standby *s = w->server->standby;
     unsigned g = routes_granule(w->routes.routes, slot_of_key(key_slice(key)));
@@ -307,7 +308,8 @@ static bool is_home_of(struct worker *w, const struct key *key)
 
     if (w->routes.routes->holders[g] == ROUTE_HERE)
         return true;
-    if (store_look(w->server->store, w->exec.local, key, w->now, false, &peek) == PEEK_MISS)
+    if (!joined_has_granted(w->server->joined, stay) &&
+        store_look(w->server->store, w->exec.local, key, w->now, false, &peek) == PEEK_MISS)
         return false;
     LOCKED(&s->lock);
     return s->will.granules[g].has_items;
@@ -317,12 +319,13 @@ static bool is_home_of(struct worker *w, const struct key *key)
 static void adopt(struct worker *w, struct estate *e, const struct key *key)
 {
     struct server *server = w->server;
-    bool is_home = is_home_of(w, key);
-    LOCKED(freezer_lock(server, key));
     struct note guest, away;
+    bool is_home;
 
     if (!notes_get(e->notes, NOTE_GUEST, key, &guest))
         return;
+    is_home = is_home_of(w, key, guest.number);
+    LOCKED(freezer_lock(server, key));
     if (guest.party == e->will->host && !notes_get(server->notes, NOTE_GUEST, key, NULL) &&
         (notes_get(server->notes, NOTE_AWAY, key, &away) ? away.number == guest.number : !is_home) &&
         notes_set(server->notes, NOTE_GUEST, key, &guest))

@@ -240,16 +240,19 @@ static void a_dismissed_guest_is_remembered_until_its_item_has_left(void **state
 static void a_later_question_cannot_bring_a_stay_that_was_asked_back(void **state)
 {
     struct slice name = slice_of("n");
+    uint64_t stay = UINT64_MAX / 4, of_old_version = 1;
 
     (void)state;
     assert_true(joined_asks(joint, 0, name, &home_id));
-    assert_true(joined_may_come(joint, 0, name, 7));
-    assert_int_equal(joined_return(joint, 0, name, 7, (instant){0}), RETURN_LATER);
+    assert_true(joined_may_come(joint, 0, name, of_old_version));
+    assert_true(joined_may_come(joint, 0, name, stay));
+    assert_int_equal(joined_return(joint, 0, name, stay, (instant){0}), RETURN_LATER);
     assert_false(joined_arrives(joint, 0, name, &home_id, 0, false, 0, (instant){0}));
     assert_true(joined_asks(joint, 0, name, &home_id));
-    assert_false(joined_may_come(joint, 0, name, 7));
-    assert_int_equal(joined_return(joint, 0, name, 7, (instant){0}), RETURN_NONE);
-    assert_true(joined_may_come(joint, 0, name, 8));
+    assert_false(joined_may_come(joint, 0, name, stay));
+    assert_int_equal(joined_return(joint, 0, name, stay, (instant){0}), RETURN_NONE);
+    assert_true(joined_may_come(joint, 0, name, stay + 1));
+    assert_true(joined_may_come(joint, 0, name, of_old_version));
 }
 
 /* ---- at both ---- */
