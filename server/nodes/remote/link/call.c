@@ -488,14 +488,15 @@ static struct call *end_soon(struct links *links, struct call *c, bool refused)
     return c;
 }
 
-static bool is_full(const struct links *links, const struct link *l, size_t more)
+static bool is_full(const struct links *links, const struct link *l, size_t more, bool overfills)
 {
     const struct options *o = links->worker->exec.options;
     size_t pending = out_pending(&l->out);
 
     /* a request that is longer than the limit is sent alone */
     return links->calls >= (uint32_t)option_live(o, cluster_calls_max) ||
-           (pending > 0 && pending + more > option_live(o, cluster_link_buffer));
+           (!overfills &&
+            (l->refuses || (pending > 0 && pending + more > option_live(o, cluster_link_buffer))));
 }
 
 struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct call_options *o,
@@ -524,7 +525,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
     c->stays = o->stays;
     if (l->state == LINK_DOWN)
         return end_soon(links, c, false);
-    if (l->refuses || size > PEER_BODY_MAX || is_full(links, l, size)) {
+    if (size > PEER_BODY_MAX || is_full(links, l, size, o->overfills)) {
         l->refuses = true;
         counter_add(w->exec.counters, call_refused, 1);
         return end_soon(links, c, true);

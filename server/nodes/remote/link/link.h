@@ -184,6 +184,7 @@ struct links {
     instant homeless_until;
     instant moves_began; /* for joint_script.c: since when scripts wait for moving slots; ms 0: they do not */
     struct notice *notices; /* for notice.c: those that wait for the next link */
+    size_t notice_bytes;    /* of all that have no answer yet */
     uint32_t old;           /* number of links that are up, to nodes that do not understand all flags */
     struct taken *taken;    /* for put_back.c */
     struct near *near;      /* for near.c; NULL until it is needed */
