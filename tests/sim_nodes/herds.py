@@ -75,7 +75,14 @@ class Herds(Callers):
             for thread in self.threads[-len(tasks):]:
                 thread.join()
             herd.read(readers[0], READERS + 1)
+            if self.plan.is_full and not is_slow and sum(o.kind == QUERY for o in herd.operations) > 1:
+                herd.lacks_room |= any(map(self.has_only_kept_keys, self.weather.nodes.running()))
             self.herds.append(herd)
+
+    def has_only_kept_keys(self, k):
+        """Such a node has nothing but leases to evict."""
+        kept, store = (self.weather.nodes.fields(k, "memory", prefix) for prefix in ("kept_", "store_"))
+        return int(kept.get("bytes", 0)) > 0.99 * int(store.get("live", 0)) > 0
 
     def wrong(self, upsets):
         found, too_slow = [], set()
