@@ -252,6 +252,9 @@ struct cluster_voters {
 void cluster_voters(const struct cluster *, struct cluster_voters *);
 /* Returns true if a majority of the voters answers this node. */
 bool cluster_hears_voters(const struct cluster *);
+/* Returns true if this node is the holder of some granule, but reaches no majority of the voters. It may have
+ * lost them before its first lease. */
+bool cluster_is_stranded(const struct cluster *);
 bool cluster_is_bound(const struct cluster *);
 
 const struct cluster_counters *cluster_counters(const struct cluster *);

@@ -500,6 +500,11 @@ static bool holds_something(const struct cluster *c)
     return false;
 }
 
+bool cluster_is_stranded(const struct cluster *c)
+{
+    return !leases_reach_most(c) && holds_something(c);
+}
+
 static void drain_decide(struct cluster *c)
 {
     if (!c->draining || c->left)

@@ -59,7 +59,7 @@ void terms_look(struct control *c)
             least = c->until_us[g];
         runs |= c->terms[g] == TERM_RUNS;
     }
-    if (changed || runs)
+    if (changed || runs || cluster_is_stranded(c->cluster))
         atomic_store_explicit(&serving->cut_off, !runs, memory_order_relaxed);
     else if (serving_is_cut_off(serving) && needs_no_lease(c, r))
         atomic_store_explicit(&serving->cut_off, false, memory_order_relaxed);

@@ -103,6 +103,7 @@ bool joint_is_out_of_reach(struct worker *w)
 /* ---- the keys of a request ---- */
 
 struct moves {
+    struct exec *x;
     const struct routes *routes;
     bool some;
 };
@@ -112,13 +113,15 @@ static bool is_moving(const struct view *view, unsigned g)
     return view->holder[g] != NOBODY && view->owner[g] != NOBODY && view->holder[g] != view->owner[g];
 }
 
+/* The move of a key that is here delays nothing, and may be stuck for as long as two nodes have no contact.
+ */
 static void note_move(void *arg, struct slice name)
 {
     struct moves *m = arg;
     const struct view *view = m->routes->view;
     unsigned g = routes_granule(m->routes, slot_of_key(name));
 
-    m->some |= is_moving(view, g);
+    m->some |= is_moving(view, g) && keys_holder(m->x->worker, m->x->db, name) != ROUTE_HERE;
 }
 
 struct homes {
@@ -159,7 +162,7 @@ static bool is_hopeless(struct exec *x, const struct command *c, const struct re
 static span patience_of(struct exec *x, const struct command *c, const struct request *rq)
 {
     const struct session *s = x->session;
-    struct moves moves = {.routes = x->worker->routes.routes};
+    struct moves moves = {.x = x, .routes = x->worker->routes.routes};
     int64_t usual = option_live(x->options, cluster_forward_timeout), ms;
 
     if (s->outcome != PARK_WOKEN)

@@ -207,6 +207,21 @@ bool joint_script_waits(struct exec *x, const struct command *c, const struct re
            exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node");
 }
 
+/* The last attempt of a script that has written nothing, and has waited for as long as it may. It stops the
+ * whole node. So if it fails, the next scripts that have waited in vain do not make it. */
+static bool bring_at_last(struct exec *x, const struct command *c, const struct request *rq)
+{
+    enum { REST = 10 /* times as long as an attempt */ };
+    struct links *links = x->worker->links;
+
+    if (is_before(x->steady, links->brings_none_until))
+        return false;
+    if (bring_now(x, c, rq))
+        return true;
+    links->brings_none_until = after(x->steady, (span){REST * bring_ms(x)});
+    return false;
+}
+
 enum joint_bring joint_bring(struct exec *x, const struct command *c, const struct request *rq, bool restarts)
 {
     uint16_t node;
@@ -223,6 +238,8 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
         (void)joint_look_for_all(x, c, rq); /* the keys arrive meanwhile, and other requests can go on */
         return JOINT_STARTS_AGAIN;
     }
+    if (restarts && session_waits_no_more(x->session))
+        return bring_at_last(x, c, rq) ? JOINT_BROUGHT : JOINT_FAILED;
     return bring_now(x, c, rq) ? JOINT_BROUGHT : JOINT_FAILED;
 }
 

@@ -182,6 +182,7 @@ struct links {
     /* For joint.c: a request has just waited in vain for a key that no node serves. Those that begin before
      * this time do not wait for such keys. */
     instant homeless_until;
+    instant brings_none_until; /* see bring_at_last() in joint_script.c */
     instant moves_began; /* for joint_script.c: since when scripts wait for moving slots; ms 0: they do not */
     struct notice *notices; /* for notice.c: those that wait for the next link */
     size_t notice_bytes;    /* of all that have no answer yet */
