@@ -18,7 +18,7 @@ def play(s):
         client.send(*(["LMOVE", *pair, "LEFT", "RIGHT"] for pair in pairs))
         sleep(0.01)
         with s.frozen(holder), s.routes([(4, holder % 3 + 1)], loss=50):
-            s.until(lambda: int(s.nodes.figures(4)["granules_held"]) > before, look=0.001)
+            s.until(lambda: int(s.nodes.figures(4).get("granules_held", 0)) > before, look=0.001)
     s.until_agreed()
     jobs = [s.ask(4, "LLEN", source) + s.ask(4, "LLEN", target) for source, target in pairs]
     assert set(jobs) == {1}, "%d jobs are lost, and %d are there twice" % (jobs.count(0), jobs.count(2))
