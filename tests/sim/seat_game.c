@@ -68,6 +68,7 @@ static void start_seat(struct game *g, unsigned place, uint64_t list)
     p->adopted_us = clock_now(g, &p->clock);
     seat_start(&p->seat, &p->entry, 1, list, GAME_LEASE_US, roll(g), p->adopted_us);
     seat_adopt(&p->seat, list, g->record[list].old != 0);
+    p->seat.heirs_us = p->boot % 4 == 0 ? GAME_LEASE_US : 0;
     if (g->mistake == NO_SILENCE)
         p->seat.silent_until_us = p->seat.latest_us;
 }
