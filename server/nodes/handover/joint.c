@@ -225,7 +225,7 @@ static void ask_for(struct search *s, uint16_t home, struct slice name)
     struct question *q;
 
     if ((host != 0 && !s->now && joined_is_closed(j, 0, x->steady)) || (q = question_to(s, home)) == NULL ||
-        !joined_asks(j, x->db, name, &q->to))
+        !joined_asks(j, x->db, name, &q->to, x->worker->routes.routes->version))
         return;
     if (!question_key(q, x->db, name))
         (void)joined_arrives(j, x->db, name, &q->to, 0, false, 0, x->steady);

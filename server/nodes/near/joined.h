@@ -176,8 +176,10 @@ enum guest_state joined_needs(struct joined *joined, uint8_t db, struct slice na
  * must ask then, and call joined_heard(). */
 bool joined_should_renew(struct joined *joined, const struct node_id *home,
                          const struct borrowed_moment *now);
-/* Notes that this node asks the home for a key. Returns false if it already has, or if there is no memory. */
-bool joined_asks(struct joined *joined, uint8_t db, struct slice name, const struct node_id *home);
+/* Notes that this node asks the home for a key. Returns false if it already has, or if there is no memory.
+ * `routes` is the version of the routes that name this home. */
+bool joined_asks(struct joined *joined, uint8_t db, struct slice name, const struct node_id *home,
+                 uint64_t routes);
 /* An answer of a home has arrived; `grant` is NULL if the question was lost. `sent` is the time of the
  * question, or earlier. Returns false if the answer is too old to be used. */
 bool joined_heard(struct joined *joined, const struct node_id *home, const struct joined_grant *grant,

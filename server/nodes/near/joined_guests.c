@@ -174,18 +174,26 @@ static struct guest *new_guest(struct joined *j, uint8_t db, struct slice name)
     return g;
 }
 
-bool joined_asks(struct joined *j, uint8_t db, struct slice name, const struct node_id *home)
+/* A key of another home was left over when the slot moved. But a worker with older routes must not replace a
+ * guest of the new home. The next worker would ask that home again, which takes a second question for proof
+ * that the item was lost. */
+static bool may_ask(const struct guest *g, const struct home *h, uint64_t routes)
+{
+    return g == NULL || g->state == GUEST_NOT || (g->home != h && routes > g->routes);
+}
+
+bool joined_asks(struct joined *j, uint8_t db, struct slice name, const struct node_id *home, uint64_t routes)
 {
     bool asks = false;
     LOCKED(&j->lock);
     struct home *h = home_of(j, home);
     struct guest *g = find_guest(j, db, name);
 
-    /* A key of another home was left over when the slot moved. */
-    if (h != NULL && !j->is_shut && (g == NULL || g->state == GUEST_NOT || g->home != h) &&
+    if (h != NULL && !j->is_shut && may_ask(g, h, routes) &&
         (g != NULL || (g = new_guest(j, db, name)) != NULL)) {
         g->home = h;
         g->ask = ++j->asks;
+        g->routes = routes;
         j->coming += g->state != GUEST_COMES;
         g->state = GUEST_COMES;
         CHECK(j->coming <= HASH_COUNT(j->guests));

@@ -54,6 +54,7 @@ struct guest {
     struct home *home;
     uint64_t number;
     uint64_t ask;           /* the value of `asks` for the last question about it */
+    uint64_t routes;        /* the version of the routes for that question */
     enum guest_state state; /* GUEST_NOT: the home has given the key up, and the item must be deleted */
     bool has_item;          /* the key has arrived before, so the store may have an item of it */
     bool is_noted;

@@ -92,7 +92,7 @@ static void ask(struct game *g)
 {
     int key = (int)roll(g, KEYS + 1) - 1;
 
-    if (key < 0 || joined_asks(g->joint, 0, name_of(key), &home_id))
+    if (key < 0 || joined_asks(g->joint, 0, name_of(key), &home_id, 1))
         send(g, (struct message){.what = ASKS, .key = key, .sent = moment(g)});
 }
 

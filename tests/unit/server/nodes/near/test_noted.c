@@ -151,7 +151,7 @@ static void inherited_keys_are_asked_back_host_by_host(void **state)
 
 static bool arrives(const char *name, uint64_t host)
 {
-    assert_true(joined_asks(joint, 0, slice_of(name), &home_id));
+    assert_true(joined_asks(joint, 0, slice_of(name), &home_id, 1));
     return joined_arrives(joint, 0, slice_of(name), &home_id, grant.number, true, host, now);
 }
 
@@ -222,14 +222,14 @@ static void a_dismissed_guest_is_remembered_until_its_item_has_left(void **state
 
     (void)state;
     assert_true(arrives("n", joined_host(joint).own) && arrives("s", 0));
-    assert_true(joined_asks(joint, 0, slice_of("c"), &home_id));
+    assert_true(joined_asks(joint, 0, slice_of("c"), &home_id, 1));
     joined_dismiss(joint, is_not_s, NULL, &names);
     assert_int_equal(names.len, KEY_NAME_HEAD + 1);
     assert_int_equal(names.data[KEY_NAME_HEAD], 'n');
     assert_int_equal(joined_coming(joint), 0);
     assert_int_equal(state_of("n"), GUEST_NOT);
     assert_int_equal(state_of("s"), GUEST_HERE);
-    assert_true(joined_asks(joint, 0, slice_of("n"), &home_id));
+    assert_true(joined_asks(joint, 0, slice_of("n"), &home_id, 1));
     assert_true(joined_has_item(joint, 0, slice_of("n")));
     joined_item_left(joint, 0, slice_of("n"));
     assert_false(joined_has_item(joint, 0, slice_of("n")));
@@ -243,16 +243,29 @@ static void a_later_question_cannot_bring_a_stay_that_was_asked_back(void **stat
     uint64_t stay = UINT64_MAX / 4, of_old_version = 1;
 
     (void)state;
-    assert_true(joined_asks(joint, 0, name, &home_id));
+    assert_true(joined_asks(joint, 0, name, &home_id, 1));
     assert_true(joined_may_come(joint, 0, name, of_old_version));
     assert_true(joined_may_come(joint, 0, name, stay));
     assert_int_equal(joined_return(joint, 0, name, stay, (instant){0}), RETURN_LATER);
     assert_false(joined_arrives(joint, 0, name, &home_id, 0, false, 0, (instant){0}));
-    assert_true(joined_asks(joint, 0, name, &home_id));
+    assert_true(joined_asks(joint, 0, name, &home_id, 1));
     assert_false(joined_may_come(joint, 0, name, stay));
     assert_int_equal(joined_return(joint, 0, name, stay, (instant){0}), RETURN_NONE);
     assert_true(joined_may_come(joint, 0, name, stay + 1));
     assert_true(joined_may_come(joint, 0, name, of_old_version));
+}
+
+static void a_worker_with_older_routes_does_not_ask_the_previous_home(void **state)
+{
+    const struct node_id next_home = {{0x77}};
+    struct slice name = slice_of("n");
+
+    (void)state;
+    assert_true(joined_asks(joint, 0, name, &home_id, 1));
+    assert_true(joined_asks(joint, 0, name, &next_home, 2));
+    assert_false(joined_asks(joint, 0, name, &home_id, 1));
+    assert_false(joined_asks(joint, 0, name, &next_home, 2));
+    assert_true(joined_asks(joint, 0, name, &home_id, 3));
 }
 
 /* ---- at both ---- */
@@ -292,6 +305,7 @@ int main(void)
         TEST(other_items_of_granule_0_make_a_new_host),
         TEST(only_the_latest_adoption_ends),
         TEST(a_dismissed_guest_is_remembered_until_its_item_has_left),
+        TEST(a_worker_with_older_routes_does_not_ask_the_previous_home),
         TEST(a_later_question_cannot_bring_a_stay_that_was_asked_back),
         TEST(kept_keys_without_notes_are_found),
     };
