@@ -47,4 +47,4 @@ class Locks(Callers):
                 return
 
     def wrong(self, upsets):
-        return [violation for history in self.histories.values() for violation in check(history, upsets)]
+        return [violation for history in self.histories.values() for violation in check(history, upsets, self.plan.latency)]

@@ -304,8 +304,8 @@ class Sessions(Judge):
 
 
 class Locks(Judge):
-    def check(self, *operations, upsets=()):
-        return lock_history.check([op(TAKE, 0, length=0), op(PROLONG, 2, 6, length=0), *operations], upsets)
+    def check(self, *operations, upsets=(), latency=0):
+        return lock_history.check([op(TAKE, 0, length=0), op(PROLONG, 2, 6, length=0), *operations], upsets, latency)
 
     def test_a_lock_is_there_until_its_end(self):
         self.finds("a lock was lost before its end", self.check(op(PROLONG, 9)))
@@ -318,6 +318,11 @@ class Locks(Judge):
         self.finds("a lock lives too long", self.check(op(RELEASE, 5, 7)))
         self.finds("a lock lives too long", self.check(op(RELEASE, 5, -0.001)))
         self.finds(None, self.check(op(PROLONG, 4, outcome=UNKNOWN), op(RELEASE, 5, 7)))
+
+    def test_a_slow_network_shortens_it_a_little(self):
+        self.finds("a lock has lost a prolongation", self.check(op(RELEASE, 5, 4.7, length=0)))
+        self.finds(None, self.check(op(RELEASE, 5, 4.7, length=0), latency=0.01))
+        self.finds("a lock has lost a prolongation", self.check(op(RELEASE, 5, 4.5, length=0), latency=0.01))
 
     def test_a_release_is_final(self):
         self.finds("a lock is back after its release", self.check(op(RELEASE, 5, 5), op(TAKE, 6, 0, connection=1)))
