@@ -1,4 +1,5 @@
 """story.py - plays one plan in a new world, and judges it."""
+import contextlib
 import gc
 import os
 import traceback
@@ -20,7 +21,10 @@ def say(text):
 
 
 def stay_on_one_core():
-    """Only one thread runs at a time, and waking one on another core takes much longer."""
+    """Only one thread runs at a time, and waking one on another core takes much longer. With SCHED_BATCH, the thread that
+    hands over goes to sleep before the next one runs, which saves a switch."""
+    with contextlib.suppress(OSError):
+        os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
     with open("/proc/self/stat") as stat:
         os.sched_setaffinity(0, [int(stat.read().rpartition(")")[2].split()[36])])
 
