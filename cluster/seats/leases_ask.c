@@ -117,8 +117,12 @@ void leases_hear(struct cluster *c, unsigned seat, const struct seat_message *m)
     }
     for (unsigned i = 0; m->type == SEAT_ANSWERS && i < m->count; i++) {
         struct seat_item item = seat_message_item(m, i);
-        struct seat_answer a = {item.flags & SEAT_GRANTED, item.flags & SEAT_VOUCHES, item.flags & SEAT_ANEW,
-                                item.lineage, item.mark};
+        struct seat_answer a = {item.flags & SEAT_GRANTED,
+                                item.flags & SEAT_VOUCHES,
+                                item.flags & SEAT_ANEW,
+                                item.lineage,
+                                item.mark,
+                                false};
         tenure_answered(&l->terms, &l->tenures[item.granule], seat, m->asked_us, &a, now);
     }
 }

@@ -6,9 +6,9 @@
 
 #include "cluster/seats/leases_inside.h"
 
-/* For a voter: decides about one granule, and returns the answer in the form of the message. */
-static struct seat_item answer_item(struct cluster *c, const struct seat_message *m, struct seat_item item,
-                                    int64_t now)
+/* For a voter: decides about one granule, and adds the answer to the message. */
+static void answer_item(struct cluster *c, const struct seat_message *m, struct seat_item item,
+                        struct seat_writer *w, int64_t now)
 {
     struct seat_question q = {item.granule, item.lineage, item.flags & SEAT_SERVING, item.mark, {0}};
     struct seat_answer a;
@@ -18,10 +18,11 @@ static struct seat_item answer_item(struct cluster *c, const struct seat_message
     if (cluster_life(c, &holders_at(c->table, item.granule)->holder) == HOLDER_LIVES)
         seat_is_served(&c->leases->seat, item.granule);
     a = seat_ask(&c->leases->seat, m->asker, &q, now);
-
+    if (a.is_withheld)
+        return;
     item.flags =
         (a.granted ? SEAT_GRANTED : 0U) | (a.vouches ? SEAT_VOUCHES : 0U) | (a.anew ? SEAT_ANEW : 0U);
-    return (struct seat_item){item.granule, item.flags, a.lineage, a.mark};
+    CHECK(seat_write_item(w, &(struct seat_item){item.granule, item.flags, a.lineage, a.mark}));
 }
 
 bool leases_answer(struct cluster *c, const struct seat_message *m, struct seat_writer *w, uint8_t *room)
@@ -55,8 +56,7 @@ bool leases_answer(struct cluster *c, const struct seat_message *m, struct seat_
             seat_release(&l->seat, m->asker, item.granule, &item.lineage);
             continue;
         }
-        item = answer_item(c, m, item, now);
-        CHECK(seat_write_item(w, &item));
+        answer_item(c, m, item, w, now);
     }
     return reply.type != SEAT_ANSWERS || w->count > 0;
 }

@@ -137,11 +137,12 @@ static bool is_vouched_for(const struct seat_entry *e, uint64_t holder)
     return e->holder == holder && e->vouches && e->until_us > e->before_us;
 }
 
-/* A giver whose taker has died lives, and its other grants have not run out. */
+/* The grants of one holder may end a round apart. But the holder may also be a living giver, whose other
+ * grants are still being renewed. */
 static void side_with_heir(struct seat *s, uint64_t holder, int64_t now)
 {
     for (struct seat_entry *e = s->entries; e < s->entries + s->granules; e++)
-        if (is_vouched_for(e, holder) && now >= e->until_us)
+        if (is_vouched_for(e, holder) && e->until_us - now < s->lease_us / 2)
             e->ceded_us = now + s->lease_us;
 }
 
@@ -175,7 +176,7 @@ struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_qu
     look_at_clock(s, now);
     e = &s->entries[q->granule];
     if (!may_return(s, e, asker, q, now))
-        return (struct seat_answer){.lineage = e->lineage};
+        return (struct seat_answer){.lineage = e->lineage, .is_withheld = true};
     order = lineage_compare(&q->lineage, &e->lineage);
     unchanged = e->holder == asker && e->mark != 0 && q->mark == e->mark;
     serves = q->serving && unchanged;
@@ -204,7 +205,7 @@ struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_qu
     e->until_us = now + s->lease_us;
     e->ceded_us = 0;
     e->held = false;
-    return (struct seat_answer){true, e->vouches, e->anew, e->lineage, e->mark};
+    return (struct seat_answer){true, e->vouches, e->anew, e->lineage, e->mark, false};
 }
 
 /* A renewal does not say whether the node serves. So while the record is joint, the node must ask until the

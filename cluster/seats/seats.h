@@ -88,6 +88,7 @@ struct seat_answer {
     bool anew;              /* the asker has also served it under the present, joint record of voters */
     struct lineage lineage; /* the granted lineage; if none was granted, the one that prevents it */
     uint64_t mark;          /* the mark of the granted entry */
+    bool is_withheld;       /* by rule (8). Send no answer, because a refusal makes a node drop its items */
 };
 
 struct seat_entry {

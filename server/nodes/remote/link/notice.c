@@ -14,17 +14,10 @@ struct notice {
     uint8_t body[];
 };
 
-static void forget(struct notice *n)
-{
-    n->links->notice_bytes -= n->len;
-    free(n);
-}
-
 static void lose(struct worker *w, struct notice *n)
 {
     counter_add(w->exec.counters, gather_publish_lost, 1);
-    if (n != NULL)
-        forget(n);
+    free(n);
 }
 
 static void on_done(void *arg, struct call *call, const struct call_answer *answer)
@@ -32,7 +25,7 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
     struct notice *n = arg;
 
     if (answer->end == CALL_ANSWERED)
-        forget(n);
+        free(n);
     else if (call->link != NULL && call->link->ends &&
              (answer->end == CALL_UNSENT || answer->end == CALL_NOT_MINE))
         DL_APPEND(n->links->notices, n);
@@ -40,7 +33,6 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
         lose(n->links->worker, n);
 }
 
-/* A few large values can fill a link. So the notices of a worker have as much room again for themselves. */
 static void send_to(struct notice *n, uint16_t to)
 {
     struct worker *w = n->links->worker;
@@ -48,8 +40,6 @@ static void send_to(struct notice *n, uint16_t to)
                              .dialect = PEER_RESP2,
                              .flags = n->kind == PEER_REQUEST ? PEER_LOCAL : 0,
                              .patience_ms = (uint32_t)option_live(w->exec.options, cluster_forward_timeout),
-                             .overfills =
-                                 n->links->notice_bytes <= option_live(w->exec.options, cluster_link_buffer),
                              .done = on_done,
                              .arg = n};
     uint8_t *body;
@@ -65,13 +55,11 @@ static struct notice *notice_new(struct worker *w, uint16_t to, enum peer_kind k
 {
     struct notice *n = malloc(sizeof *n + len);
 
-    if (n == NULL) {
+    if (n == NULL)
         lose(w, NULL);
-        return NULL;
-    }
-    *n = (struct notice){
-        .links = w->links, .node = w->routes.routes->view->members[to].id, .kind = kind, .len = len};
-    w->links->notice_bytes += len;
+    else
+        *n = (struct notice){
+            .links = w->links, .node = w->routes.routes->view->members[to].id, .kind = kind, .len = len};
     return n;
 }
 

@@ -142,6 +142,9 @@ static void a_voter_sides_with_the_holder_or_its_heir_for_all_granules(void **st
         now += T;
         assert_true(heir_is_first ? grants(BOB, 0, heirs, its) : grants(ALICE, 0, its, none));
         assert_false(heir_is_first ? grants(ALICE, 1, its, none) : grants(BOB, 1, heirs, its));
+        if (heir_is_first)
+            assert_true(
+                seat_ask(&seats[0], ALICE, &(struct seat_question){1, its, false, 0, none}, now).is_withheld);
         now += T; /* the first one has not asked for the rest */
         assert_true(heir_is_first ? grants(ALICE, 1, its, none) : grants(BOB, 1, heirs, its));
     }
