@@ -212,13 +212,13 @@ bool joint_script_waits(struct exec *x, const struct command *c, const struct re
 static bool bring_at_last(struct exec *x, const struct command *c, const struct request *rq)
 {
     enum { REST = 10 /* times as long as an attempt */ };
-    struct links *links = x->worker->links;
+    struct handover *h = x->server->handover;
 
-    if (is_before(x->steady, links->brings_none_until))
+    if (clock_ticks_ms() < h->brings_none_until_ms)
         return false;
     if (bring_now(x, c, rq))
         return true;
-    links->brings_none_until = after(x->steady, (span){REST * bring_ms(x)});
+    h->brings_none_until_ms = clock_ticks_ms() + REST * bring_ms(x);
     return false;
 }
 
