@@ -1,4 +1,5 @@
-"""Large values fill the link to a node. A message for a subscriber at that node is not lost."""
+"""Large values fill the link to a node. A message for a subscriber at that node is not lost, but the room for
+messages has a limit, too."""
 from machine import sleep
 
 SETUP = {"nodes": 2, "options": {"cluster-link-buffer": "64kb"}}
@@ -17,3 +18,11 @@ def play(s):
     assert s.info(1, "cluster_call_refused") > 0
     assert s.info(1, "cluster_gather_publish_lost") == 0
     assert subscriber.receive() == ["message", "news", "hello"]
+    s.configure(1, "cluster-forward-timeout", 50)  # messages that have timed out are still in the buffer
+    with s.frozen(2):
+        for _ in range(8):
+            s.pipeline(1, [["PUBLISH", "news", "x" * 10000]] * 40)
+            sleep(0.06)
+            refused = s.info(1, "cluster_call_refused")
+        s.ask(1, "PUBLISH", "news", "x" * 10000)
+        assert s.info(1, "cluster_call_refused") > refused

@@ -488,15 +488,23 @@ static struct call *end_soon(struct links *links, struct call *c, bool refused)
     return c;
 }
 
-static bool is_full(const struct links *links, const struct link *l, size_t more, bool overfills)
+/* Returns false if the call has to be refused. */
+static bool make_room(const struct links *links, struct link *l, size_t more, bool overfills)
 {
     const struct options *o = links->worker->exec.options;
-    size_t pending = out_pending(&l->out);
+    size_t pending = out_pending(&l->out), most = option_live(o, cluster_link_buffer);
 
+    if (links->calls >= (uint32_t)option_live(o, cluster_calls_max))
+        return false;
+    if (pending <= most)
+        l->overfilled = 0;
     /* a request that is longer than the limit is sent alone */
-    return links->calls >= (uint32_t)option_live(o, cluster_calls_max) ||
-           (!overfills &&
-            (l->refuses || (pending > 0 && pending + more > option_live(o, cluster_link_buffer))));
+    if (!l->refuses && (pending == 0 || pending + more <= most))
+        return true;
+    if (!overfills || l->overfilled + PEER_HEADER + more > most)
+        return false;
+    l->overfilled += PEER_HEADER + more;
+    return true;
 }
 
 struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct call_options *o,
@@ -525,7 +533,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
     c->stays = o->stays;
     if (l->state == LINK_DOWN)
         return end_soon(links, c, false);
-    if (size > PEER_BODY_MAX || is_full(links, l, size, o->overfills)) {
+    if (size > PEER_BODY_MAX || !make_room(links, l, size, o->overfills)) {
         l->refuses = true;
         counter_add(w->exec.counters, call_refused, 1);
         return end_soon(links, c, true);

@@ -80,7 +80,8 @@ struct call_options {
     /* The request must not be sent again. So if the other node is declared dead, the call still waits for its
      * answer for the rest of the time: the node may only be cut off for a moment. */
     bool stays;
-    /* The call cannot wait for room, so it is queued even if the buffer of the link is full. */
+    /* The call cannot wait for room, and a few large values can fill a link. So if the buffer is full, such
+     * calls have as much room again for themselves. */
     bool overfills;
     /* A number for the client, so that the other node can tell clients apart; 0: no particular client. */
     uint64_t asker;

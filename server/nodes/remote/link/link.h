@@ -115,6 +115,7 @@ struct link {
     /* A call was refused in this turn. So the later ones are refused, too. Otherwise a short GET could
      * overtake a long SET for the same key. */
     bool refuses;
+    size_t overfilled;  /* bytes that were queued although the buffer was full; see call_options */
     bool has_hung_up;   /* the other node has closed this connection, so it reads no more frames */
     bool had_error;     /* a script has got an error from this connection; link_now.c */
     struct timer timer; /* for the calls; during the handshake, for the handshake */
@@ -182,10 +183,8 @@ struct links {
     /* For joint.c: a request has just waited in vain for a key that no node serves. Those that begin before
      * this time do not wait for such keys. */
     instant homeless_until;
-    instant brings_none_until; /* see bring_at_last() in joint_script.c */
     instant moves_began; /* for joint_script.c: since when scripts wait for moving slots; ms 0: they do not */
     struct notice *notices; /* for notice.c: those that wait for the next link */
-    size_t notice_bytes;    /* of all that have no answer yet */
     uint32_t old;           /* number of links that are up, to nodes that do not understand all flags */
     struct taken *taken;    /* for put_back.c */
     struct near *near;      /* for near.c; NULL until it is needed */
