@@ -153,11 +153,12 @@ static void side_with_holder(struct seat *s, uint64_t holder, int64_t now)
             e->until_us = now + s->lease_us;
 }
 
-/* Returns false if the asker has lost its lease, and this voter has sided with its heir. */
+/* Returns false if the asker has lost its lease, and this voter has sided with its heir. A giver that claims
+ * a granule back from its dead taker has lost nothing. */
 static bool may_return(struct seat *s, const struct seat_entry *e, uint64_t asker,
                        const struct seat_question *q, int64_t now)
 {
-    if (s->heirs_us == 0 || q->serving || !is_vouched_for(e, asker))
+    if (s->heirs_us == 0 || q->serving || q->copied.number > 0 || !is_vouched_for(e, asker))
         return true;
     if (now < e->ceded_us)
         return false;
