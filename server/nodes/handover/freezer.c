@@ -162,9 +162,11 @@ void freezer_drop_some(struct server *server, struct store_local *local, notes_f
     out_free(&names);
 }
 
+/* This needs the lock even if nothing is frozen. Another worker may be in the middle of freezer_drop(), and
+ * would then remove the note of the new guest. */
 void freezer_make_way(struct server *server, struct store_local *local, const struct key *key)
 {
-    if (notes_count(server->notes, NOTE_FROZEN) == 0)
+    if (server->notes == NULL)
         return;
     LOCKED(freezer_lock(server, key));
     freezer_drop(server, local, key);
