@@ -137,8 +137,8 @@ static bool is_vouched_for(const struct seat_entry *e, uint64_t holder)
     return e->holder == holder && e->vouches && e->until_us > e->before_us;
 }
 
-/* The grants of one holder may end a round apart. But the holder may also be a living giver, whose other
- * grants are still being renewed. */
+/* Includes grants that end soon, because those of one holder may end a round apart. Leaves out fresh grants,
+ * because the holder may be a giver that is still alive. */
 static void side_with_heir(struct seat *s, uint64_t holder, int64_t now)
 {
     for (struct seat_entry *e = s->entries; e < s->entries + s->granules; e++)

@@ -29,9 +29,9 @@
  * next record comes, all other vouches end.
  * (7) A voter that stops as planned can keep its entries in a file. If it uses them once after its next
  * start, it was only paused for the others.
- * (8) If a holder returns while its heir asks, a voter sides with the first one for all of its granules. So
- * the same node gets a majority for each. The holder may have changes that the heir lacks, and half of an
- * atomic request must not survive.
+ * (8) If a holder returns while its heir asks, a voter sides with whichever asks first, for all granules of
+ * that holder. So the same node gets a majority for each. The holder may have changes that the heir lacks,
+ * and half of an atomic request must not survive.
  *
  * The functions are pure: the caller passes the memory and the time. The clock may run too fast or too slow
  * by one part in SEAT_DRIFT at most. */

@@ -113,8 +113,7 @@ static bool is_moving(const struct view *view, unsigned g)
     return view->holder[g] != NOBODY && view->owner[g] != NOBODY && view->holder[g] != view->owner[g];
 }
 
-/* The move of a key that is here delays nothing, and may be stuck for as long as two nodes have no contact.
- */
+/* Ignores keys that are here: they do not delay the request, and their move may be stuck for a long time. */
 static void note_move(void *arg, struct slice name)
 {
     struct moves *m = arg;

@@ -207,8 +207,8 @@ bool joint_script_waits(struct exec *x, const struct command *c, const struct re
            exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node");
 }
 
-/* The last attempt of a script that has written nothing, and has waited for as long as it may. It stops the
- * whole node. So if it fails, the next scripts that have waited in vain do not make it. */
+/* Makes the last attempt for a script that has written nothing and has timed out. An attempt stops the whole
+ * node. So after one has failed, such scripts fail at once for a while. */
 static bool bring_at_last(struct exec *x, const struct command *c, const struct request *rq)
 {
     enum { REST = 10 /* times as long as an attempt */ };

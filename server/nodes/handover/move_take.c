@@ -227,7 +227,7 @@ static uint64_t group_of_items(const struct worker *w)
 static void remove_settled(struct server *server, struct giver *g)
 {
     uint64_t settled = journal_settled(server->journal);
-    uint64_t valid = UINT64_MAX; /* after a strike, thousands of moves are settled at once */
+    uint64_t valid = UINT64_MAX; /* a term that was checked; this saves reading the clocks for each move */
     struct move *m;
 
     while ((m = g->moves) != NULL && m->is_finished && m->group <= settled) {

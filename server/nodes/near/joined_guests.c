@@ -174,9 +174,9 @@ static struct guest *new_guest(struct joined *j, uint8_t db, struct slice name)
     return g;
 }
 
-/* A key of another home was left over when the slot moved. But a worker with older routes must not replace a
- * guest of the new home. The next worker would ask that home again, which takes a second question for proof
- * that the item was lost. */
+/* A guest of another home is left over from before the slot moved, and is replaced. A worker with older
+ * routes must not do this. The next worker would then ask the new home a second time, and that home would
+ * conclude that the item was lost. */
 static bool may_ask(const struct guest *g, const struct home *h, uint64_t routes)
 {
     return g == NULL || g->state == GUEST_NOT || (g->home != h && routes > g->routes);

@@ -297,9 +297,8 @@ void standby_freeze(struct worker *w, const struct key *key)
 
 /* ---- the guests of a dead joint node ---- */
 
-/* Returns true if this node is the home of the key. It also counts as such for the items that it still has of
- * a granule that it has just given away, or whose lease has lapsed. If it has sent such an item on, only the
- * stay tells whether the guest is older or newer. */
+/* Returns true if this node is the home of the key. After a gift or a lapse of the lease, this is still true
+ * if the node has the key's item, or has granted this stay itself. */
 static bool is_home_of(struct worker *w, const struct key *key, uint64_t stay)
 {
     struct standby *s = w->server->standby;

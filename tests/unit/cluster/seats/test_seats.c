@@ -107,7 +107,7 @@ static void a_grant_that_runs_out_is_reserved_for_heirs(void **state)
     assert_true(ask(ALICE, lineage(3, ALICE, 0), false, 0).granted);
 }
 
-/* Bob has won with the other voters, so he does not ask as an heir any more. One of them may stop soon. */
+/* The heir has won with the other voters, so it asks like any holder. One of those voters may stop soon. */
 static void a_node_that_serves_need_not_wait_for_heirs(void **state)
 {
     struct lineage its = lineage(1, ALICE, 0);
