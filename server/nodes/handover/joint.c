@@ -436,8 +436,7 @@ bool joint_may_run(struct exec *x, const struct command *c, const struct request
         return true;
     if (!empties(c) || joined_sizes(j).away == 0)
         return true;
-    for (unsigned g = 0; g < r->view->rules.granules; g++)
-        joined_close(j, g, after(x->steady, (span){10 * JOINT_LOOK_MS}));
+    joined_flush_waits(j, after(x->steady, (span){10 * JOINT_LOOK_MS}));
     joined_want_all_back(j, joint_any_key, NULL);
     joint_call_back(x->worker);
     joint_wait(x, c, rq);

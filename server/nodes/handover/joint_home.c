@@ -319,9 +319,17 @@ static uint32_t grant_ms(const struct worker *w)
     return ms >= GRANT_LEAST_MS && !routes_are_void(server, &w->routes) ? (uint32_t)ms : 0;
 }
 
-/* Returns true if the key may leave now. The caller is alone with it. */
-static bool may_leave(struct worker *w, const struct node_id *asker, const struct key *key)
+/* A flush holds keys back so that it gets its turn. But the joint node returns none while a script runs
+ * there, so the flush would only make that script fail. */
+static bool is_held_for_flush(const struct worker *w, const struct node_question *q)
 {
+    return !(q->header->flags & PEER_AWAITED) && joined_is_flushing(w->server->joined, w->steady);
+}
+
+/* Returns true if the key may leave now. The caller is alone with it. */
+static bool may_leave(struct worker *w, const struct node_question *q, const struct key *key)
+{
+    const struct node_id *asker = q->from;
     struct joined *j = w->server->joined;
     struct slice name = {key->data, key->len};
     const struct routes *r = w->routes.routes;
@@ -333,7 +341,7 @@ static bool may_leave(struct worker *w, const struct node_id *asker, const struc
     if (place != JOINED_HOME)
         return place == JOINED_AWAY && node_id_equals(&taker, asker);
     return !joined_is_closed(j, routes_granule(r, slot_of_key(name)), w->steady) &&
-           handover_is_settled(w, key) && lend_is_over(w, key);
+           !is_held_for_flush(w, q) && handover_is_settled(w, key) && lend_is_over(w, key);
 }
 
 /* A question may arrive long after its sender has lost granule 0, for example after a partition. The present
@@ -354,8 +362,7 @@ static void serve_join_key(struct worker *w, const struct node_question *q, cons
 
     joint_begin_alone(w, key);
     /* The item may still be at the previous node, because this one has no room for it. */
-    if (joint_is_busy(w) || (host != 0 && !is_from_joint_node(w->routes.routes, q)) ||
-        !may_leave(w, q->from, key))
+    if (joint_is_busy(w) || (host != 0 && !is_from_joint_node(w->routes.routes, q)) || !may_leave(w, q, key))
         move_give_no_item(q, out, move_lacks_room(w, key->hash) ? TAKEN_NO_ROOM : TAKEN_LATER);
     else if (!joined_leaves(j, key->db, name, q->from, number, store_scan_place(w->server->store, key), most,
                             host))

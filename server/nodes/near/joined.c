@@ -97,6 +97,16 @@ bool joined_is_closed(const struct joined *j, unsigned granule, instant now)
     return now.ms < atomic_load(&j->closed_until_ms[granule]);
 }
 
+void joined_flush_waits(struct joined *j, instant until)
+{
+    atomic_store(&j->flush_until_ms, until.ms);
+}
+
+bool joined_is_flushing(const struct joined *j, instant now)
+{
+    return now.ms < atomic_load(&j->flush_until_ms);
+}
+
 void joined_shut(struct joined *j)
 {
     LOCKED(&j->lock);

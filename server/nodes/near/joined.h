@@ -46,6 +46,10 @@ uint64_t joined_process(const struct joined *joined);
 void joined_close(struct joined *joined, unsigned granule, instant until);
 bool joined_is_closed(const struct joined *joined, unsigned granule, instant now);
 
+/* A flush waits until all keys are at home, and will look again before then. */
+void joined_flush_waits(struct joined *joined, instant until);
+bool joined_is_flushing(const struct joined *joined, instant now);
+
 /* The node is about to stop. From now on, no key leaves for the joint node, and none is asked for. */
 void joined_shut(struct joined *joined);
 
