@@ -20,6 +20,18 @@ static void check_source(void *arg, struct slice name)
     s->work = s->work && handover_source_works(s->worker, name);
 }
 
+/* A request may have waited at the joint node until the granule came here. What is left of that time is left
+ * for the pull, too. */
+static int64_t granted_ms(const struct exec *x, span usual)
+{
+    const struct session *s = x->session;
+    instant until = after(x->steady, usual);
+
+    if (s->outcome != PARK_WOKEN || s->park_until.ms == 0)
+        return 0;
+    return since(is_before(s->park_until, until) ? s->park_until : until, s->parked_first).ms;
+}
+
 /* Returns how long the request may wait for its keys. The time counts from its first wait, which is long ago
  * if a BLPOP has followed its key to this node. That must not end before its own timeout.
  *
@@ -29,11 +41,13 @@ static span patience(struct exec *x, const struct command *c, const struct reque
 {
     span usual = {option_live(x->options, cluster_forward_timeout)};
     struct sources sources = {x->worker, true};
+    int64_t ms, granted = granted_ms(x, usual);
 
     if (wait_is_wanted(c, rq))
         return wait_for_keys(c, rq, usual);
     keys_each(x, c, rq, check_source, &sources);
-    return (span){usual.ms + (sources.work ? option_live(x->options, cluster_busy_timeout) : 0)};
+    ms = usual.ms + (sources.work ? option_live(x->options, cluster_busy_timeout) : 0);
+    return (span){ms > granted ? ms : granted};
 }
 
 static enum handover_key worse(enum handover_key a, enum handover_key b)
@@ -41,13 +55,24 @@ static enum handover_key worse(enum handover_key a, enum handover_key b)
     return a > b ? a : b;
 }
 
+/* Returns true for a read whose reply says for each key whether it was found. A script, or SINTER, would
+ * combine a missing item with those that are here. */
+static bool may_miss(const struct command *c, struct key_words keys)
+{
+    if (c->asks == ASK_HERE_ONLY)
+        return true;
+    return (c->flags & CMD_READONLY) && !command_is_script(c) &&
+           (c->asks != ASK_BY_KEYS || keys_count(keys) == 1);
+}
+
 /* Asks for all missing keys at once, so that the request has to wait only once. */
-static enum handover_key look_for_keys(struct exec *x, const struct command *c, const struct request *rq)
+static enum handover_key look_for_keys(struct exec *x, const struct command *c, const struct request *rq,
+                                       bool is_queued)
 {
     struct key_words keys = command_keys(c, rq);
     uint8_t room[COMMAND_KEY_ROOM], db = x->db;
     struct key target;
-    bool reads = (c->flags & CMD_READONLY) != 0 || c->asks == ASK_HERE_ONLY;
+    bool reads = !is_queued && may_miss(c, keys);
     enum handover_key worst = HANDOVER_HERE;
 
     if (c->flags & CMD_PUBSUB)
@@ -78,7 +103,7 @@ static enum handover_key look_for_queued(struct exec *x, const struct command *e
         return HANDOVER_HERE;
     s->modes &= ~(unsigned)SESSION_MULTI;
     for (const struct queued *q = s->transaction->first; q != NULL; q = q->next)
-        worst = worse(worst, look_for_keys(x, q->command, &q->request));
+        worst = worse(worst, look_for_keys(x, q->command, &q->request, true));
     for (const struct expected *e = s->transaction->expected; e != NULL; e = e->next)
         worst = worse(worst, handover_look_for(x, (struct slice){e->name, e->len}, true));
     if (worst == HANDOVER_COMES)
@@ -99,7 +124,7 @@ bool handover_ready(struct exec *x, const struct command *command, const struct 
         return true;
     if (command->asks == ASK_BY_QUEUE)
         worst = look_for_queued(x, command, rq);
-    else if ((worst = look_for_keys(x, command, rq)) == HANDOVER_COMES)
+    else if ((worst = look_for_keys(x, command, rq, false)) == HANDOVER_COMES)
         handover_park(x, patience(x, command, rq));
     if (worst == HANDOVER_NO_ROOM)
         move_refuse(x, rq);
