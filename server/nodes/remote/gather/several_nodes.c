@@ -13,6 +13,7 @@
 #include "server/nodes/remote/ask/remote_misses.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/gather/gather.h"
+#include "server/store/eviction/moved.h"
 
 bool several_nodes_knows(const struct command *command)
 {
@@ -313,6 +314,20 @@ static bool is_refused(struct exec *x, const struct gather *g, struct key_words 
     return true;
 }
 
+/* A repeated MSET could replace a newer value of another client. A repeated DEL only causes a miss, unless
+ * the item is lasting: a frozen node may pass on the first attempt long after the reply. */
+static bool must_not_repeat(const struct exec *x, const struct command *command, const struct request *rq)
+{
+    struct key_words keys = command_keys(command, rq);
+    bool does_harm = command->asks == ASK_HOLDERS_OK;
+
+    if (forward_repeats(x, command_flags(command, rq)))
+        return false;
+    for (uint32_t k = 0; !does_harm && k < keys_count(keys); k++)
+        does_harm = store_is_lasting(x->store, x->db, rq->argv[keys_word(keys, k)], false);
+    return does_harm;
+}
+
 bool several_nodes_ready(struct exec *x, const struct command *command, struct request **rq)
 {
     bool shows = command->asks == ASK_HOLDERS_LIST || command->asks == ASK_HOLDERS_HITS;
@@ -323,9 +338,7 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
         if ((g = gather_new(x, keys_count(keys), (*rq)->argc)) == NULL)
             return false;
         g->plain = command->flags & CMD_ASKS_LATE;
-        /* A repeated MSET could replace a newer value of another client. A repeated DEL only causes a miss.
-         */
-        g->once = command->asks == ASK_HOLDERS_OK && !forward_repeats(x, command_flags(command, *rq));
+        g->once = must_not_repeat(x, command, *rq);
         counter_add(x->counters, gather_requests, 1);
     }
     if (gather_waits(x, g, ask(x, g, command, *rq)) || gather_is_too_long(x, g))
