@@ -424,6 +424,7 @@ bool joint_may_run(struct exec *x, const struct command *c, const struct request
 
     links->placed.command = c;
     links->placed.request = rq;
+    links->placed.db = x->db;
     links->placed.version = joined_version(j);
     if (joint_script_waits(x, c, rq))
         return false;

@@ -199,6 +199,7 @@ struct links {
         const struct command *command;
         const struct request *request;
         uint64_t version;
+        uint8_t db;
     } placed;
     /* For tracked.c. */
     uint64_t heard;                 /* number of INVALID frames so far */
