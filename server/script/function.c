@@ -16,7 +16,7 @@ static void call(struct exec *x, struct request *rq, bool read_only)
     int64_t n;
 
     if (interpreter_is_at_it(x))
-        interpreter_go_on(x);
+        interpreter_go_on(x, rq);
     else if (!slice_to_i64(rq->argv[2], &n))
         reply_error(x, "ERR Bad number of keys provided");
     else if (script_keys_fit(x, rq, n, &c.keys)) {

@@ -33,7 +33,7 @@ static void run(struct exec *x, struct request *rq, bool by_sha, bool read_only)
     int64_t n;
 
     if (interpreter_is_at_it(x)) {
-        interpreter_go_on(x);
+        interpreter_go_on(x, rq);
         return;
     }
     if (!slice_to_i64(rq->argv[2], &n)) {

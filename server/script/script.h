@@ -29,7 +29,7 @@ void interpreter_call_function(struct exec *x, const struct script_call *call);
 /* interpreter_is_at_it() returns true if the session has a paused script, so that this is its request again.
  * interpreter_go_on() continues the script. */
 bool interpreter_is_at_it(const struct exec *x);
-void interpreter_go_on(struct exec *x);
+void interpreter_go_on(struct exec *x, const struct request *rq);
 /* Call this when the session ends. It also ends the paused script of the session. */
 void interpreter_leave(struct worker *worker, struct session *session);
 

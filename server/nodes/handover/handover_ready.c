@@ -20,9 +20,9 @@ static void check_source(void *arg, struct slice name)
     s->work = s->work && handover_source_works(s->worker, name);
 }
 
-/* A request may have waited at the joint node until the granule came here. What is left of that time is left
- * for the pull, too. */
-static int64_t granted_ms(const struct exec *x, span usual)
+/* A request may have waited at the joint node until the granule came here. Returns the limit of that wait,
+ * but at most `usual` from now on. */
+static int64_t earlier_limit_ms(const struct exec *x, span usual)
 {
     const struct session *s = x->session;
     instant until = after(x->steady, usual);
@@ -41,13 +41,13 @@ static span patience(struct exec *x, const struct command *c, const struct reque
 {
     span usual = {option_live(x->options, cluster_forward_timeout)};
     struct sources sources = {x->worker, true};
-    int64_t ms, granted = granted_ms(x, usual);
+    int64_t ms, earlier = earlier_limit_ms(x, usual);
 
     if (wait_is_wanted(c, rq))
         return wait_for_keys(c, rq, usual);
     keys_each(x, c, rq, check_source, &sources);
     ms = usual.ms + (sources.work ? option_live(x->options, cluster_busy_timeout) : 0);
-    return (span){ms > granted ? ms : granted};
+    return (span){ms > earlier ? ms : earlier};
 }
 
 static enum handover_key worse(enum handover_key a, enum handover_key b)
@@ -55,8 +55,8 @@ static enum handover_key worse(enum handover_key a, enum handover_key b)
     return a > b ? a : b;
 }
 
-/* Returns true for a read whose reply says for each key whether it was found. A script, or SINTER, would
- * combine a missing item with those that are here. */
+/* Returns true for a read that looks at each key on its own. A script, or SINTER, would combine a missing
+ * item with those that are here. */
 static bool may_miss(const struct command *c, struct key_words keys)
 {
     if (c->asks == ASK_HERE_ONLY)
@@ -67,12 +67,12 @@ static bool may_miss(const struct command *c, struct key_words keys)
 
 /* Asks for all missing keys at once, so that the request has to wait only once. */
 static enum handover_key look_for_keys(struct exec *x, const struct command *c, const struct request *rq,
-                                       bool is_queued)
+                                       bool is_atomic)
 {
     struct key_words keys = command_keys(c, rq);
     uint8_t room[COMMAND_KEY_ROOM], db = x->db;
     struct key target;
-    bool reads = !is_queued && may_miss(c, keys);
+    bool reads = !is_atomic && may_miss(c, keys);
     enum handover_key worst = HANDOVER_HERE;
 
     if (c->flags & CMD_PUBSUB)
@@ -92,7 +92,8 @@ static enum handover_key look_for_keys(struct exec *x, const struct command *c, 
     return worst;
 }
 
-/* EXEC may wait, because none of its commands has been executed yet. */
+/* EXEC may wait, because none of its commands has been executed yet. If it is split between nodes, it is not
+ * atomic. */
 static enum handover_key look_for_queued(struct exec *x, const struct command *exec, const struct request *rq)
 {
     struct session *s = x->session;
@@ -103,7 +104,7 @@ static enum handover_key look_for_queued(struct exec *x, const struct command *e
         return HANDOVER_HERE;
     s->modes &= ~(unsigned)SESSION_MULTI;
     for (const struct queued *q = s->transaction->first; q != NULL; q = q->next)
-        worst = worse(worst, look_for_keys(x, q->command, &q->request, true));
+        worst = worse(worst, look_for_keys(x, q->command, &q->request, s->gather == NULL));
     for (const struct expected *e = s->transaction->expected; e != NULL; e = e->next)
         worst = worse(worst, handover_look_for(x, (struct slice){e->name, e->len}, true));
     if (worst == HANDOVER_COMES)

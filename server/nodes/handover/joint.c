@@ -346,8 +346,11 @@ static void end_join(void *arg)
 
 uint64_t joint_ask(struct question *q, enum move_urge urge)
 {
-    uint64_t move = question_send(
-        q, (struct move_options){.kind = PEER_JOIN, .urge = urge, .store = take_in, .done = end_join});
+    uint64_t move = question_send(q, (struct move_options){.kind = PEER_JOIN,
+                                                           .urge = urge,
+                                                           .is_awaited = urge == URGE_UTMOST,
+                                                           .store = take_in,
+                                                           .done = end_join});
 
     if (move == 0) {
         take_in(q->worker, q, &(struct call_answer){.end = CALL_UNSENT});
@@ -424,7 +427,6 @@ bool joint_may_run(struct exec *x, const struct command *c, const struct request
 
     links->placed.command = c;
     links->placed.request = rq;
-    links->placed.db = x->db;
     links->placed.version = joined_version(j);
     if (joint_script_waits(x, c, rq))
         return false;
@@ -437,7 +439,7 @@ bool joint_may_run(struct exec *x, const struct command *c, const struct request
         return true;
     if (!empties(c) || joined_sizes(j).away == 0)
         return true;
-    joined_flush_waits(j, after(x->steady, (span){10 * JOINT_LOOK_MS}));
+    joined_flush_waits(j, after(x->steady, (span){JOINT_FLUSH_MS}));
     joined_want_all_back(j, joint_any_key, NULL);
     joint_call_back(x->worker);
     joint_wait(x, c, rq);
@@ -491,7 +493,9 @@ bool joint_still_here(struct exec *x)
         return false;
     if (joined_version(j) == links->placed.version && joined_sizes(j).guests == 0)
         return true;
-    if (x->session->gather != NULL && links->placed.command->asks == ASK_BY_QUEUE)
+    if (empties(links->placed.command))
+        check.all = joined_sizes(j).away == 0;
+    else if (x->session->gather != NULL && links->placed.command->asks == ASK_BY_QUEUE)
         check.all = split_is_here(x, x->session->transaction);
     else if (!executes_nothing(x, links->placed.command))
         keys_each(x, links->placed.command, links->placed.request, check_key, &check);

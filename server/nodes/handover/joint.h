@@ -23,7 +23,8 @@
  *    (joint_still_here).
  * 3. A home gives no granule away while one of its keys is away, and empties no database. It takes the keys
  * back first.
- * 4. The keys of a joint request must be at the joint node all at the same time, and each grant must run.
+ * 4. The keys of a joint request must be at the joint node all at the same time, and each grant must run
+ *    when the request begins.
  * 5. JOIN and BACK are moves (move.h). If the joint node has no room for a key, the request gets an error. If
  * its home has none, the joint node goes on serving it. */
 #ifndef CORRAL_JOINT_H
@@ -52,6 +53,9 @@ void joint_doubt(struct exec *x, struct slice name);
 /* At the joint node: returns true if all keys of the request are here. Otherwise the request waits for them,
  * or was refused. For EXEC, the keys are those of the queued requests. */
 bool joint_ready(struct exec *x, const struct command *command, const struct request *rq);
+/* A script that cannot start again is about to use keys that it has declared, but the grant for some has
+ * ended. Returns true if it may go on: their items are still here, and were valid when it began. */
+bool joint_keeps_declared(struct exec *x, const struct command *command, const struct request *rq);
 /* A script runs alone, and is about to use keys that it has not declared and that are not here. Implements
  * hooks.bring_keys. `restarts`: the script has not written anything yet. */
 enum joint_bring joint_bring(struct exec *x, const struct command *command, const struct request *rq,
@@ -68,7 +72,7 @@ enum joint_bring joint_await_items(struct exec *x, const struct command *command
 bool joint_fetches(struct exec *x, struct slice name);
 /* Call it before a request is executed. Returns false if the request has to wait, or was refused:
  * - it may need all nodes while it runs, and this node is still connecting to one;
- * - it may need undeclared keys after it has written something, and slots are moving;
+ * - it may need undeclared keys after it has written something, and slots are moving or a flush waits;
  * - it empties databases while the joint node has keys of this node. */
 bool joint_may_run(struct exec *x, const struct command *command, const struct request *rq);
 /* Call it after the request was executed. */

@@ -211,6 +211,7 @@ static void call_back(struct worker *w, bool is_noted)
         if (q == NULL)
             return;
         options.urge = urge_to_return(w);
+        options.is_awaited = joined_is_flushing(w->server->joined, w->steady);
         *under_way += is_noted;
         if (question_send(q, options) != 0)
             continue;
@@ -443,6 +444,8 @@ enum peer_status joint_serve_back(struct worker *w, const struct node_question *
 
     if (!joint_cut_number(&body, JOINT_PROCESS_BYTES, &process))
         return PEER_NOT_MINE;
+    if (q->header->flags & PEER_AWAITED) /* so that no script takes more keys meanwhile */
+        joined_flush_waits(w->server->joined, after(w->steady, (span){JOINT_FLUSH_MS}));
     if (is_host(process) && w->server->notes != NULL) {
         hosting_give_back(w, q, process, body, out);
         return PEER_OK;

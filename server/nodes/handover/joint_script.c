@@ -26,51 +26,6 @@ static int64_t bring_ms(const struct exec *x)
     return BRING_MS + option_live(x->options, cluster_lease_ms) / LEND_PART;
 }
 
-/* ---- declared keys ---- */
-
-struct comparing {
-    struct slice name;
-    bool is_found;
-};
-
-static void compare_name(void *arg, struct slice name)
-{
-    struct comparing *c = arg;
-
-    c->is_found |= slice_equals(name, c->name);
-}
-
-/* Returns true if the request that runs has waited for this key before it began. */
-static bool is_declared(struct exec *x, struct slice name)
-{
-    const struct links *links = x->worker->links;
-    struct comparing c = {.name = name};
-
-    if (links->placed.command != NULL)
-        keys_each(x, links->placed.command, links->placed.request, compare_name, &c);
-    return c.is_found;
-}
-
-/* A grant may end while a script runs. The script takes effect at its beginning, when the grant was valid, so
- * it goes on. Otherwise, it would stop half way whenever a home fails at that moment. */
-static void check_usable(void *arg, struct slice name)
-{
-    struct search *s = arg;
-    struct exec *x = s->x;
-
-    if (s->all && keys_holder(x->worker, x->db, name) != ROUTE_HERE)
-        s->all = joined_is_guest(x->server->joined, x->db, name) && x->db == x->worker->links->placed.db &&
-                 is_declared(x, name);
-}
-
-static bool are_usable(struct exec *x, const struct command *c, const struct request *rq)
-{
-    struct search s = {.x = x, .all = true};
-
-    keys_each(x, c, rq, check_usable, &s);
-    return s.all;
-}
-
 /* ---- keys that a script has not declared ---- */
 
 /* The wait of a script for its keys. */
@@ -118,6 +73,34 @@ static bool bring_now(struct exec *x, const struct command *c, const struct requ
         keys_each(x, c, rq, await_key, &b);
     }
     return false;
+}
+
+static void check_guest(void *arg, struct slice name)
+{
+    struct search *s = arg;
+    struct exec *x = s->x;
+
+    s->all = s->all && (keys_holder(x->worker, x->db, name) == ROUTE_HERE ||
+                        joined_is_guest(x->server->joined, x->db, name));
+}
+
+static bool are_guests(struct exec *x, const struct command *c, const struct request *rq)
+{
+    struct search s = {.x = x, .all = true};
+
+    keys_each(x, c, rq, check_guest, &s);
+    return s.all;
+}
+
+/* A healthy home gives its keys up if it hears nothing for long, so the script asks for a new grant. But it
+ * does not wait for a silent home with each call. */
+bool joint_keeps_declared(struct exec *x, const struct command *c, const struct request *rq)
+{
+    struct links *links = x->worker->links;
+
+    if (clock_ticks_ms() >= links->renews_none_until_ms && are_guests(x, c, rq) && !bring_now(x, c, rq))
+        links->renews_none_until_ms = clock_ticks_ms() + option_live(x->options, cluster_lease_ms);
+    return are_guests(x, c, rq);
 }
 
 /* Returns true if this worker has been connecting to some new node for less than this time. A script cannot
@@ -240,6 +223,8 @@ bool joint_script_waits(struct exec *x, const struct command *c, const struct re
     span most = {MOVES_WAIT_MS + option_live(x->options, cluster_forward_timeout)};
     bool slots_move = x->worker->routes.routes->view->moving > 0;
 
+    if (joined_is_flushing(x->server->joined, x->steady) && is_late_script(x, c, rq) && joint_has_time(x))
+        return exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node");
     if (!slots_move && began->ms != 0 && (since(x->steady, *began).ms >= MOVES_WAIT_MS || !gives_items(x)))
         *began = (instant){0};
     if (!slots_move && began->ms == 0)
@@ -274,8 +259,6 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
     if (x->session->redirects || !joint_node(x->worker, &node) ||
         (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_ORIGINS))
         return JOINT_REFUSED;
-    if (are_usable(x, c, rq))
-        return JOINT_BROUGHT;
     note_script(x, restarts);
     if (node != ROUTE_HERE && restarts)
         return go_to_joint_node(x, restarts);
@@ -294,19 +277,32 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
 
 struct awaiting {
     struct exec *x;
-    bool now, all;
+    struct slice name;
+    bool now, all, declared;
 };
+
+static void compare_name(void *arg, struct slice name)
+{
+    struct awaiting *a = arg;
+
+    a->declared |= slice_equals(name, a->name);
+}
 
 static void await_item(void *arg, struct slice name)
 {
     struct awaiting *a = arg;
     struct exec *x = a->x;
+    const struct links *links = x->worker->links;
     struct key key = store_key_in(x->store, x->db, name);
 
     if (handover_is_settled(x->worker, &key))
         return;
     /* The request has waited for its declared keys before it began, and may have deleted them since. */
-    if (!is_declared(x, name))
+    a->name = name;
+    a->declared = false;
+    if (links->placed.command != NULL)
+        keys_each(x, links->placed.command, links->placed.request, compare_name, a);
+    if (!a->declared)
         a->all = a->all && a->now && handover_settle_now(x->worker, &key, bring_ms(x));
 }
 

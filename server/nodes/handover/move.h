@@ -67,8 +67,9 @@ enum move_urge {
 struct move_options {
     enum peer_kind kind;
     enum move_urge urge;
-    uint64_t host; /* for a JOIN: see hosting_for() */
-    bool bare;     /* the answer has no items, so it may be lost */
+    uint64_t host;   /* for a JOIN: see hosting_for() */
+    bool is_awaited; /* see PEER_AWAITED */
+    bool bare;       /* the answer has no items, so it may be lost */
     /* Stores the items. It is called exactly once, also if the move fails, and within a batch. The worker
      * need not be the one that has begun the move. CALL_BUSY: the giver lives, but its answer is lost. */
     void (*store)(struct worker *worker, void *arg, const struct call_answer *answer);

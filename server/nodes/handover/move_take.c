@@ -374,7 +374,7 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
     uint8_t *to;
 
     o->kind = PEER_MOVE;
-    o->flags = m->options.kind == PEER_JOIN && urge == URGE_UTMOST ? PEER_AWAITED : 0;
+    o->flags = m->options.is_awaited ? PEER_AWAITED : 0;
     if (m->options.host != 0) /* later, this node may have lost granule 0, and have it again */
         o->doubt_ms = (uint32_t)w->exec.options->cluster_lease_ms;
     call = call_room(w, member, MOVE_HEAD + (freezes ? MOVE_DOUBT + MOVE_HOST : 0U) + m->len, o, &to);

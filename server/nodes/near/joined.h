@@ -11,7 +11,7 @@
  * Rules:
  * (1) The joint node may serve guests only during a *grant* of their home. The grant begins before the joint
  * node asks for it, and is measured by the clock on which most time has passed. The home waits longer than it
- * has said. So the joint node always stops first.
+ * has said. So the joint node stops first; only a script that has begun goes on with its declared keys.
  * (2) The home gives up a key that is away only if the grant is over and the joint node has gone. The key is
  * then a miss. Everything that the joint node got before is void. The joint node learns this from `since` in
  * the next answer of the home, and ignores older answers.
@@ -46,7 +46,8 @@ uint64_t joined_process(const struct joined *joined);
 void joined_close(struct joined *joined, unsigned granule, instant until);
 bool joined_is_closed(const struct joined *joined, unsigned granule, instant now);
 
-/* A flush waits until all keys are at home, and will look again before then. */
+/* Notes that a flush, here or at another node, waits for keys to go home. joined_is_flushing() returns true
+ * until then. */
 void joined_flush_waits(struct joined *joined, instant until);
 bool joined_is_flushing(const struct joined *joined, instant now);
 

@@ -115,6 +115,31 @@ static const char *result_of(enum joint_bring bring)
     return "ERR Script attempted to access a non local key in a cluster node";
 }
 
+struct declaring {
+    const struct run *run;
+    bool all;
+};
+
+static void check_declared(void *arg, struct slice name)
+{
+    enum { FIRST_KEY = 3 };
+    struct declaring *d = arg;
+    const struct run *run = d->run;
+    uint32_t n = 0;
+
+    while (n < run->keys && !slice_equals(name, run->rq->argv[FIRST_KEY + n]))
+        n++;
+    d->all = d->all && n < run->keys && run->x->db == server_db(run->x->server, run->db);
+}
+
+static bool uses_only_declared_keys(const struct run *run, const struct command *c, const struct request *rq)
+{
+    struct declaring d = {run, true};
+
+    keys_each(run->x, c, rq, check_declared, &d);
+    return d.all;
+}
+
 /* Brings the keys if other nodes serve them. Returns why the script cannot use them, or NULL. */
 static const char *refused_in_cluster(struct interpreter *i, const struct command **command,
                                       struct request *rq)
@@ -122,6 +147,7 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
     const struct command *c = *command;
     struct exec *x = i->run.x;
     const struct routes *routes = x->worker->routes.routes;
+    bool restarts = i->run.restarts && !i->run.has_written;
     struct key_place place = {0};
 
     if (routes_all_here(x->server, routes))
@@ -134,13 +160,15 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
                "node alone";
     if (i->run.everywhere != EVERYWHERE_REFUSED) {
         everywhere_now_begin(i->run.everywhere, command, rq);
-        return result_of(hooks.connect(x, i->run.restarts && !i->run.has_written));
+        return result_of(hooks.connect(x, restarts));
     }
     if (!(c->flags & CMD_PUBSUB))
         keys_place(x, c, rq, &place);
     if (!place.some || (!place.many_holders && place.holder == ROUTE_HERE))
         return NULL;
-    return result_of(hooks.bring_keys(x, c, rq, i->run.restarts && !i->run.has_written));
+    if (!restarts && uses_only_declared_keys(&i->run, c, rq) && joint_keeps_declared(x, c, rq))
+        return NULL;
+    return result_of(hooks.bring_keys(x, c, rq, restarts));
 }
 
 /* Like refused_in_cluster(), but also waits for items that are still moving to this node. */

@@ -38,6 +38,8 @@ struct run {
     struct exec *x;
     const struct session *session; /* the session of a paused script, otherwise NULL */
     const char *name;              /* the SHA-1 of the script, or the name of the function */
+    const struct request *rq;      /* the request that has started it */
+    uint32_t keys;                 /* how many keys it has declared */
     int args;                      /* number of arguments on the Lua stack at the start */
     bool read_only, has_written;
     bool declares; /* it has flags, so it is refused at once if memory is full and they do not allow this */

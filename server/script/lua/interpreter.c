@@ -701,6 +701,8 @@ void interpreter_start(struct interpreter *i, struct exec *x, const struct scrip
                        const struct run *run)
 {
     i->run = *run;
+    i->run.rq = call->rq;
+    i->run.keys = call->keys;
     i->run.read_only |= call->read_only;
     if (!i->run.read_only && !admission_begin_script(x, &i->run.admission, call->rq, call->keys) &&
         run->declares && !run->admission.allows_oom) {
@@ -758,8 +760,9 @@ const char *interpreter_runs(const struct worker *w)
     return w->interpreter != NULL ? w->interpreter->run.name : NULL;
 }
 
-void interpreter_go_on(struct exec *x)
+void interpreter_go_on(struct exec *x, const struct request *rq)
 {
+    x->worker->interpreter->run.rq = rq; /* the request has been parsed again */
     go_on(x->worker->interpreter, x, NULL);
 }
 

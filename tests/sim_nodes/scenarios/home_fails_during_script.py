@@ -1,4 +1,5 @@
-"""The home of a declared key fails while a script runs at the joint node. The script does not stop half way."""
+"""The home of a declared key fails while a script runs at the joint node. The script does not stop half way, also within
+a transaction, and after a pause."""
 import steps
 from machine import sleep
 
@@ -7,10 +8,15 @@ SLOW = "redis.call('INCR', KEYS[1])\n" + steps.BUSY.replace("return 1", "return 
 
 
 def play(s):
-    joint = s.joint_node()
-    home = joint % 3 + 1
-    client = s.client(joint)
-    client.send(["EVAL", SLOW, 2, s.key_of(joint), s.key_of(home), 0.5])
-    sleep(0.1)
-    with s.frozen(home):
-        assert client.receive() == 1
+    for kind in "plain", "transaction", "paused":
+        joint = s.joint_node()
+        home = joint % 3 + 1
+        client = s.client(joint)
+        request = ["EVAL", SLOW, 2, s.key_of(joint, kind), s.key_of(home, kind), 0.3]
+        s.configure(joint, "busy-reply-threshold", 150 if kind == "paused" else 5000)
+        requests = [["MULTI"], request, ["EXEC"]] if kind == "transaction" else [request]
+        client.send(*requests)
+        sleep(0.05)
+        with s.frozen(home):
+            assert [client.receive() for _ in requests][-1] in (1, [1]), kind
+        s.until_agreed()

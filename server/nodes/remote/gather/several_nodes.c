@@ -319,11 +319,11 @@ static bool is_refused(struct exec *x, const struct gather *g, struct key_words 
 static bool must_not_repeat(const struct exec *x, const struct command *command, const struct request *rq)
 {
     struct key_words keys = command_keys(command, rq);
-    bool does_harm = command->asks == ASK_HOLDERS_OK;
+    bool does_harm = command->asks == ASK_HOLDERS_OK, deletes = command->asks == ASK_HOLDERS_SUM;
 
     if (forward_repeats(x, command_flags(command, rq)))
         return false;
-    for (uint32_t k = 0; !does_harm && k < keys_count(keys); k++)
+    for (uint32_t k = 0; deletes && !does_harm && k < keys_count(keys); k++)
         does_harm = store_is_lasting(x->store, x->db, rq->argv[keys_word(keys, k)], false);
     return does_harm;
 }

@@ -199,8 +199,8 @@ struct links {
         const struct command *command;
         const struct request *request;
         uint64_t version;
-        uint8_t db;
     } placed;
+    int64_t renews_none_until_ms; /* see joint_keeps_declared() */
     /* For tracked.c. */
     uint64_t heard;                 /* number of INVALID frames so far */
     uint64_t prefixes, followed_by; /* versions of the prefixes and of the routes at the last check */
