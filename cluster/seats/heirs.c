@@ -173,7 +173,7 @@ bool heirs_give_up(struct cluster *c, unsigned g, enum tenure_advice advice)
     if (h->claim.is_gift || is_dead(c, &h->claim.dead)) /* a holder that is back may fail again */
         *(h->claim.has_estate ? &h->refused : &h->refused_offer) = t->copied;
     since_us = h->claim.has_estate ? h->claim_us : 1; /* the others have had their turn before an offer */
-    c->leases->released[g] = t->lineage;
+    c->leases->released[g] = h->withdrawn = t->lineage;
     tenure_drop(t);
     t->since_us = since_us;
     leases_soon(c);

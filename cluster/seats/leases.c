@@ -437,6 +437,7 @@ bool leases_message(struct cluster *c, const struct origin *from, struct slice p
     case SEAT_RENEW:
     case SEAT_ASK:
     case SEAT_INHERIT:
+    case SEAT_WITHDRAW:
         if (leases_answer(c, &m, &w, room))
             c->out.send_datagram(c->out.ctx, &from->address, seat_written(&w));
         if (m.list != c->leases->list)

@@ -216,6 +216,10 @@ void leases_ask_seat(struct cluster *c, unsigned seat)
         if (!seat_answers(&l->heard[seat], renewal.asked_us, c->options.lease_us))
             return; /* this node will ask for more when the voter answers */
     }
+    for (unsigned g = 0; l->heritage != NULL && g < granules_of(c); g++) /* older voters ignore this */
+        if (l->released[g].number > 0 && lineage_compare(&l->released[g], &l->heritage[g].withdrawn) == 0)
+            put(c, seat, &w, room, SEAT_WITHDRAW, &(struct seat_item){g, 0, l->released[g], 0});
+    put(c, seat, &w, room, SEAT_WITHDRAW, NULL);
     for (unsigned g = 0; g < granules_of(c); g++)
         if (l->released[g].number > 0)
             put(c, seat, &w, room, SEAT_ASK, &(struct seat_item){g, SEAT_RELEASED, l->released[g], 0});

@@ -33,7 +33,8 @@ struct heritage {
     struct lineage gift;      /* with which this node has got the granule */
     struct claim claim;       /* valid while the tenure has `copied` */
     int64_t claim_us;
-    struct claim offer; /* of the node that had given the granule to the dead one */
+    struct lineage withdrawn; /* of the last claim that this node has given up */
+    struct claim offer;       /* of the node that had given the granule to the dead one */
     /* The voters do not accept an estate with this lineage, and such an offer. A node that was wrongly
      * declared dead may leave a better one later. */
     struct lineage refused, refused_offer;

@@ -52,11 +52,12 @@ bool leases_answer(struct cluster *c, const struct seat_message *m, struct seat_
     seat_write(w, room, DATAGRAM_MAX, granules_of(c), &reply);
     for (unsigned i = 0; reply.type == SEAT_ANSWERS && i < m->count; i++) {
         struct seat_item item = seat_message_item(m, i);
-        if (item.flags & SEAT_RELEASED) {
+        if (item.flags & SEAT_RELEASED)
             seat_release(&l->seat, m->asker, item.granule, &item.lineage);
-            continue;
-        }
-        answer_item(c, m, item, w, now);
+        else if (m->type == SEAT_WITHDRAW)
+            seat_withdraw(&l->seat, m->asker, item.granule, &item.lineage);
+        else
+            answer_item(c, m, item, w, now);
     }
     return reply.type != SEAT_ANSWERS || w->count > 0;
 }

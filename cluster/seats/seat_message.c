@@ -88,6 +88,7 @@ static bool item_fits(enum seat_message_type type, const struct seat_item *item)
                marked == (item->flags != 0);
     case SEAT_INHERIT: return lineage_fits(l) && item->flags == 0 && marked && item->mark <= INT64_MAX;
     case SEAT_OFFER: return lineage_fits(l) && item->flags <= SEAT_UNUSED && item->mark <= UINT32_MAX;
+    case SEAT_WITHDRAW: return lineage_fits(l) && item->flags == 0 && !marked;
     case SEAT_FETCH: return none && item->flags == 0 && !marked;
     case SEAT_GIVEN: return (none || lineage_fits(l)) && item->flags == 0 && !marked;
     case SEAT_RENEW:
@@ -108,7 +109,7 @@ static bool head_fits(const struct seat_message *m)
     bool items = m->type == SEAT_ASK || m->type == SEAT_FETCH || m->type == SEAT_ANSWERS ||
                  m->type == SEAT_GIVEN || m->type == SEAT_INHERIT;
 
-    if (m->type == SEAT_OFFER)
+    if (m->type == SEAT_OFFER || m->type == SEAT_WITHDRAW)
         lists = items = true;
     return (lists || m->list == 0) && (marks || m->marks == 0) && items == (m->count > 0) && m->asker != 0;
 }
@@ -123,7 +124,7 @@ bool seat_message_read(struct slice packet, unsigned granules, struct seat_messa
     const uint8_t *at = packet.data + 3;
 
     if (packet.len < HEAD || !seat_message_is(packet) ||
-        (packet.data[1] > SEAT_STAND && packet.data[1] != SEAT_OFFER) ||
+        (packet.data[1] > SEAT_STAND && packet.data[1] != SEAT_OFFER && packet.data[1] != SEAT_WITHDRAW) ||
         packet.data[2] != (unsigned)__builtin_ctz(granules) || (packet.len - HEAD) % ITEM != 0)
         return false;
     m->type = (enum seat_message_type)packet.data[1];

@@ -18,6 +18,7 @@
  *   inherit  71  list item    "May I serve these granules? I have copies of the items with this lineage."
  *   stand    72  list marks   version 0.1.0 asks for copies in this way, and gets no answer
  *   offer    96  list item    "I have the items that a dead node has left of these granules."
+ *   withdraw 97  list item    "I have asked for these lineages as an heir, but never served them."
  *
  * The mark in `inherit` is the number of the new lineage, whose founder is the asker. In `offer`, `list` is
  * the boots of the sender, and the mark is the count of strikes in the will (HEIRS.md).
@@ -41,7 +42,8 @@ enum seat_message_type {
     SEAT_OTHERS,
     SEAT_INHERIT,
     SEAT_STAND,
-    SEAT_OFFER = 96
+    SEAT_OFFER = 96,
+    SEAT_WITHDRAW
 };
 
 enum {

@@ -6,6 +6,7 @@
 
 /* A reservation lasts a quarter of a lease. A node that waits for a granule asks four times in this time. */
 enum { RESERVED_PART = 4 };
+enum { CLAIM_LEASES = 2 }; /* an heir wins or gives up within this time */
 
 int lineage_compare(const struct lineage *a, const struct lineage *b)
 {
@@ -40,6 +41,7 @@ void seat_adopt(struct seat *s, uint64_t list, bool joint)
 
         e->vouches = e->vouches && (joint || e->anew);
         e->anew = false;
+        e->claim_us = 0;
     }
 }
 
@@ -167,6 +169,23 @@ static bool may_return(struct seat *s, const struct seat_entry *e, uint64_t aske
     return true;
 }
 
+/* Returns true if the asker had the granule before an heir whose claim may still fail. */
+static bool awaits_claim(const struct seat_entry *e, uint64_t asker, const struct seat_question *q,
+                         int64_t now)
+{
+    return now < e->claim_us && e->until_us > e->before_us && !q->serving && q->copied.number == 0 &&
+           (asker == e->former.holder || lineage_continues(&q->lineage, &e->former.lineage));
+}
+
+/* Call it before the entry gets a new lineage. An heir gets it only if the former holder has stopped. */
+static void note_claim(const struct seat *s, struct seat_entry *e, bool is_heir, int64_t now)
+{
+    int64_t ended_us = e->until_us <= e->before_us ? 0 : e->until_us < now ? e->until_us : now;
+
+    e->claim_us = is_heir ? now + CLAIM_LEASES * s->lease_us : 0;
+    e->former = (struct seat_former){e->lineage, e->holder, e->mark, ended_us, e->vouches, e->anew};
+}
+
 struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_question *q, int64_t now)
 {
     struct seat_entry *e;
@@ -184,15 +203,17 @@ struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_qu
     if (order == 0 && e->holder == asker) {
         e->vouches = e->vouches || serves;
         e->anew = e->anew || (s->joint && serves);
+        e->claim_us = q->serving ? 0 : e->claim_us;
     } else if (order <= 0 || !is_free(s, e, asker, q, now) ||
                (q->copied.number > 0 && e->vouches && !has_copies(e, q))) {
         if (has_copies(e, q))
             e->reserved_us = now + s->lease_us / RESERVED_PART;
-        return (struct seat_answer){.lineage = e->lineage};
+        return (struct seat_answer){.lineage = e->lineage, .is_withheld = awaits_claim(e, asker, q, now)};
     } else {
         same = unchanged || lineage_continues(&e->lineage, &q->lineage) || has_copies(e, q);
         if (has_copies(e, q) && e->holder != asker && now >= e->until_us)
             side_with_heir(s, e->holder, now);
+        note_claim(s, e, q->copied.number > 0 && e->holder != asker, now);
         if (e->holder != asker)
             e->before_us = 0;
         else if (!lineage_continues(&e->lineage, &q->lineage))
@@ -245,6 +266,22 @@ void seat_release(struct seat *s, uint64_t asker, unsigned granule, const struct
         e->until_us = e->before_us;
         e->held = false;
     }
+}
+
+void seat_withdraw(struct seat *s, uint64_t asker, unsigned granule, const struct lineage *lineage)
+{
+    struct seat_entry *e;
+
+    CHECK(granule < s->granules);
+    e = &s->entries[granule];
+    if (e->claim_us != 0 && e->holder == asker && lineage_compare(&e->lineage, lineage) == 0)
+        *e = (struct seat_entry){.lineage = e->former.lineage,
+                                 .holder = e->former.holder,
+                                 .mark = e->former.mark,
+                                 .until_us = e->former.until_us,
+
+                                 .vouches = e->former.vouches,
+                                 .anew = e->former.anew};
 }
 
 /* The marks of one voter are close together, so they are spread over all bits first, with the last step of

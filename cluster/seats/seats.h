@@ -32,6 +32,9 @@
  * (8) If a holder returns while its heir asks, a voter sides with whichever asks first, for all granules of
  * that holder. So the same node gets a majority for each. The holder may have changes that the heir lacks,
  * and half of an atomic request must not survive.
+ * (9) The voters may be split so that neither gets a majority. An heir that gives up without having served
+ * *withdraws* its claim, and the voter restores its former entry, as if the questions of the heir had been
+ * lost. Until then, it does not refuse the holder, because that would drop its items.
  *
  * The functions are pure: the caller passes the memory and the time. The clock may run too fast or too slow
  * by one part in SEAT_DRIFT at most. */
@@ -88,7 +91,15 @@ struct seat_answer {
     bool anew;              /* the asker has also served it under the present, joint record of voters */
     struct lineage lineage; /* the granted lineage; if none was granted, the one that prevents it */
     uint64_t mark;          /* the mark of the granted entry */
-    bool is_withheld;       /* by rule (8). Send no answer, because a refusal makes a node drop its items */
+    bool is_withheld; /* by rule (8) or (9). Send no answer, because a refusal makes a node drop its items */
+};
+
+/* What an entry was before an heir got the granule. */
+struct seat_former {
+    struct lineage lineage;
+    uint64_t holder, mark;
+    int64_t until_us; /* when its grant ended; 0: it was released */
+    bool vouches, anew;
 };
 
 struct seat_entry {
@@ -104,6 +115,9 @@ struct seat_entry {
     int64_t ceded_us;    /* until this time, the holder does not get the granule back; see rule (8) */
     bool vouches, anew;
     bool held; /* see seat_recall() */
+    /* Not 0: the holder is an heir that has not said that it serves. Its claim is decided by this time. */
+    int64_t claim_us;
+    struct seat_former former; /* valid if `claim_us` is not 0; see rule (9) */
 };
 
 struct seat {
@@ -169,6 +183,8 @@ bool seat_renew(struct seat *, uint64_t asker, uint64_t marks, int64_t now_us);
 /* Reports that the asker does not need this lineage any more. The asker must never ask for it again, because
  * this message may arrive late. */
 void seat_release(struct seat *, uint64_t asker, unsigned granule, const struct lineage *);
+/* Reports that the asker has never served under this lineage, and never will. See rule (9). */
+void seat_withdraw(struct seat *, uint64_t asker, unsigned granule, const struct lineage *);
 /* Adds a mark to a sum of marks. The order of the marks makes no difference. */
 uint64_t seat_add_mark(uint64_t marks, uint64_t mark);
 /* Ends the process if the data is inconsistent. */

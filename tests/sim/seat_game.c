@@ -186,6 +186,12 @@ static bool answer(struct game *g, struct letter *l)
         seat_release(&p->seat, l->process, 0, g->mistake == ANY_RELEASE ? &p->entry.lineage : &l->lineage);
         return false;
     }
+    if (l->kind == LETTER_WITHDRAWAL) {
+        seat_withdraw(&p->seat, l->process, 0,
+                      g->mistake == ANY_WITHDRAWAL ? &p->entry.lineage : &l->lineage);
+        seat_check(&p->seat);
+        return false;
+    }
     if (l->kind == LETTER_RENEWAL) {
         if (!seat_renew(&p->seat, l->process, l->marks, now) && g->mistake != RENEW_ANY)
             return false;
@@ -579,6 +585,24 @@ void game_releases(struct game *g, unsigned node)
         send(g, &l);
 }
 
+void game_withdraws(struct game *g, unsigned node)
+{
+    struct game_node *n = &g->node[node];
+    struct letter l = {.kind = LETTER_WITHDRAWAL,
+                       .node = node,
+                       .process = n->terms.self,
+                       .list = n->list,
+                       .lineage = n->tenure.lineage};
+
+    tenure_lapse(&n->terms, &n->tenure, clock_now(g, &n->clock));
+    if (n->tenure.serving || (n->tenure.copied.number == 0 && g->mistake != SERVED_WITHDRAWS))
+        return;
+    SAY("node %u withdraws %d", node, (int)l.lineage.number);
+    tenure_drop(&n->tenure);
+    for (l.place = 0; l.place < GAME_PLACES; l.place++)
+        send(g, &l);
+}
+
 void game_renames(struct game *g, unsigned node)
 {
     struct game_node *n = &g->node[node];
@@ -598,7 +622,9 @@ static void give_up(struct game *g, unsigned node)
     tenure_lapse(&n->terms, &n->tenure, now);
     if (n->tenure.serving || n->tenure.lineage.number == 0)
         return;
-    if (tenure_advice(&n->terms, &n->tenure, now) == TENURE_BEGIN || pick(g, 2) == 0)
+    if (n->tenure.copied.number > 0 && pick(g, 4) > 0)
+        game_withdraws(g, node);
+    else if (tenure_advice(&n->terms, &n->tenure, now) == TENURE_BEGIN || pick(g, 2) == 0)
         begin(g, n);
     else
         game_releases(g, node);

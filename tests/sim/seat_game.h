@@ -75,6 +75,8 @@
     X(COPIES_OF_GIVER, "a voter vouches for copies from before a gift")                                      \
     X(COPIES_AT_ONCE, "copies with the voter's lineage need not wait for the end of the grant")              \
     X(OFFER_OF_GIFT, "a giver offers its items to another node with the lineage of the gift")                \
+    X(SERVED_WITHDRAWS, "an heir withdraws a claim under which it has served")                               \
+    X(ANY_WITHDRAWAL, "a withdrawal also undoes a later claim")                                              \
     X(COPIES_FORGOTTEN, "a holder forgets about the copy when its lease has ended")
 
 enum game_mistake {
@@ -97,6 +99,7 @@ enum {
 enum letter_kind {
     LETTER_QUESTION,
     LETTER_RENEWAL,
+    LETTER_WITHDRAWAL,
     LETTER_RELEASE,
     LETTER_ANSWER,
     LETTER_RENEWED,
@@ -202,6 +205,8 @@ const char *game_play(struct game *);
 void game_asks(struct game *, unsigned node, unsigned seat);
 void game_gives(struct game *, unsigned node, unsigned to);
 void game_releases(struct game *, unsigned node);
+/* An heir gives up its claim. */
+void game_withdraws(struct game *, unsigned node);
 void game_renames(struct game *, unsigned node); /* only if the node serves */
 void game_writes(struct game *, unsigned node);  /* only if the node serves; the write is acknowledged */
 void game_requests(struct game *, unsigned node, bool writes);

@@ -336,6 +336,49 @@ static void one_seat_knows(struct game *g)
     asks(g, B, "12");
 }
 
+static void heir_asks(struct game *g)
+{
+    serves_and_writes(g, A, "012");
+    game_takes_heir(g, A, B);
+    game_copies(g, A);
+    game_tells_lineage(g, A);
+    lease_ends(g);
+    game_inherits(g, B);
+    asks(g, B, "0");
+}
+
+static void heir_writes(struct game *g)
+{
+    game_writes(g, B);
+    assert_int_equal(g->acknowledged, g->written);
+    lease_ends(g);
+}
+
+/* B serves, but no voter has heard this. */
+static void withdrawal_after_a_write(struct game *g)
+{
+    heir_asks(g);
+    asks(g, B, "1");
+    heir_writes(g);
+    game_withdraws(g, B);
+    asks(g, A, "012");
+}
+
+/* B withdraws its claim, and wins the next one. Then the withdrawal arrives again. */
+static void withdrawal_comes_twice(struct game *g)
+{
+    heir_asks(g);
+    g->late = 100;
+    game_withdraws(g, B);
+    g->late = 0;
+    game_delivers(g, 0, true);
+    game_inherits(g, B);
+    asks(g, B, "01");
+    heir_writes(g);
+    game_delivers(g, 0, true);
+    asks(g, A, "02");
+}
+
 /* ---- stories in which the vote moves from voter 0 to voter 1 ---------------- */
 
 static void voters_get(struct game *g, const char *seats, unsigned record)
@@ -456,6 +499,8 @@ static const struct {
                                  [COPIES_TOO_EARLY] = {copy_from_an_earlier_time, true, false},
                                  [COPIES_SWAPPED] = {heir_of_a_frozen_node, false, false},
                                  [COPIES_LAPSED] = {strikes_without_a_lease, true, false},
+                                 [SERVED_WITHDRAWS] = {withdrawal_after_a_write, true, false},
+                                 [ANY_WITHDRAWAL] = {withdrawal_comes_twice, true, false},
                                  [COPIES_LATE] = {copy_overtaken_by_a_change, true, false}};
 
 static const char *ends(unsigned story, enum game_mistake mistake)

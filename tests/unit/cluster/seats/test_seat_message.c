@@ -68,6 +68,9 @@ static void an_offer_has_a_lineage_and_a_count_of_strikes(void **state)
     (void)state;
     assert_true(is_read(SEAT_OFFER, &(struct seat_item){3, 0, {1, 2, 3}, UINT32_MAX}));
     assert_true(is_read(SEAT_OFFER, &(struct seat_item){3, SEAT_UNUSED, {1, 2, 0}, 0}));
+    assert_true(is_read(SEAT_WITHDRAW, &(struct seat_item){3, 0, {1, 2, 0}, 0}));
+    assert_false(is_read(SEAT_WITHDRAW, &(struct seat_item){3, 0, {1, 2, 0}, 1}));
+    assert_false(is_read(SEAT_WITHDRAW, NULL));
     assert_false(is_read(SEAT_OFFER, NULL));
     assert_false(is_read(SEAT_OFFER, &(struct seat_item){3, 0, {0, 0, 0}, 0}));
     assert_false(is_read(SEAT_OFFER, &(struct seat_item){3, SEAT_UNUSED + 1, {1, 2, 3}, 0}));
