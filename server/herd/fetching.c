@@ -668,7 +668,7 @@ static void measure(struct row *r, const struct fetching_by *by, bool twice, str
         is_exception = (is_exception || r->in_vain) && !v->unsure && v->took.ms > by->brief.ms;
         r->slow_ms = !is_exception ? 0 : v->took.ms < NO_VALUE_MS ? (uint16_t)v->took.ms : NO_VALUE_MS;
     }
-    if (v->refused || (uint32_t)by->now.ms - r->came_ms <= by->late.ms)
+    if (v->old || (uint32_t)by->now.ms - r->came_ms <= by->late.ms)
         v->answers = answers < r->owed ? answers : r->owed;
     r->owed = (r->owed - v->answers) & 7;
     v->teaches = r->teaches || v->answers > 0 || r->in_vain || r->asked_again || v->gains;

@@ -152,6 +152,21 @@ static void a_value_that_comes_much_later_than_the_first_answers_no_miss(void **
     assert_false(stores(9, 7).answers);
 }
 
+/* Otherwise, the node would learn that clients do not store such keys, and let the next herd through. */
+static void a_value_answers_its_miss_although_a_delete_came_between(void **state)
+{
+    (void)state;
+    by.copies = false;
+    by.first = 3;
+    for (uint64_t client = 1; client <= 3; client++)
+        misses(client);
+    later(10);
+    deletes(9);
+    later(20);
+    for (uint64_t client = 1; client <= 3; client++)
+        assert_int_equal(stores(client, 5).answers, 1);
+}
+
 /* Some programs read a key twice before they load it. But if the same connection asks again and again, it
  * belongs to a pool, and other threads use it. */
 static void only_a_few_threads_can_pass_for_one_that_looks_twice(void **state)
@@ -697,6 +712,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(only_the_first_value_is_the_one_that_others_wait_for, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_value_that_comes_much_later_than_the_first_answers_no_miss, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_value_answers_its_miss_although_a_delete_came_between, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(only_a_few_threads_can_pass_for_one_that_looks_twice, setup,
                                         teardown),
