@@ -194,8 +194,8 @@ static void put(struct cluster *c, unsigned seat, struct seat_writer *w, uint8_t
 }
 
 /* Renews all leases of this voter with one message. If more is needed, further messages name the granules
- * that this node has released, those for which it has no lease, and those of which it has only standby
- * copies. */
+ * that this node has withdrawn from or released, those for which it has no lease, and those of which it has
+ * only standby copies. */
 void leases_ask_seat(struct cluster *c, unsigned seat)
 {
     struct leases *l = c->leases;
@@ -216,7 +216,7 @@ void leases_ask_seat(struct cluster *c, unsigned seat)
         if (!seat_answers(&l->heard[seat], renewal.asked_us, c->options.lease_us))
             return; /* this node will ask for more when the voter answers */
     }
-    for (unsigned g = 0; l->heritage != NULL && g < granules_of(c); g++) /* older voters ignore this */
+    for (unsigned g = 0; l->heritage != NULL && g < granules_of(c); g++)
         if (l->released[g].number > 0 && lineage_compare(&l->released[g], &l->heritage[g].withdrawn) == 0)
             put(c, seat, &w, room, SEAT_WITHDRAW, &(struct seat_item){g, 0, l->released[g], 0});
     put(c, seat, &w, room, SEAT_WITHDRAW, NULL);

@@ -55,7 +55,7 @@ bool leases_answer(struct cluster *c, const struct seat_message *m, struct seat_
         if (item.flags & SEAT_RELEASED)
             seat_release(&l->seat, m->asker, item.granule, &item.lineage);
         else if (m->type == SEAT_WITHDRAW)
-            seat_withdraw(&l->seat, m->asker, item.granule, &item.lineage);
+            seat_withdraw(&l->seat, m->asker, item.granule, &item.lineage, now);
         else
             answer_item(c, m, item, w, now);
     }

@@ -6,7 +6,7 @@
 
 /* A reservation lasts a quarter of a lease. A node that waits for a granule asks four times in this time. */
 enum { RESERVED_PART = 4 };
-enum { CLAIM_LEASES = 2 }; /* an heir wins or gives up within this time */
+enum { CLAIM_LEASES = 3 }; /* an heir gives up after two, and its withdrawal may take a while */
 
 int lineage_compare(const struct lineage *a, const struct lineage *b)
 {
@@ -41,7 +41,8 @@ void seat_adopt(struct seat *s, uint64_t list, bool joint)
 
         e->vouches = e->vouches && (joint || e->anew);
         e->anew = false;
-        e->claim_us = 0;
+        e->former.vouches = e->former.vouches && (joint || e->former.anew);
+        e->former.anew = false;
     }
 }
 
@@ -169,15 +170,18 @@ static bool may_return(struct seat *s, const struct seat_entry *e, uint64_t aske
     return true;
 }
 
-/* Returns true if the asker had the granule before an heir whose claim may still fail. */
+/* Returns true if the asker may have had the granule before an heir whose claim may still fail. A voter that
+ * did not vouch cannot tell who that was. */
 static bool awaits_claim(const struct seat_entry *e, uint64_t asker, const struct seat_question *q,
                          int64_t now)
 {
     return now < e->claim_us && e->until_us > e->before_us && !q->serving && q->copied.number == 0 &&
-           (asker == e->former.holder || lineage_continues(&q->lineage, &e->former.lineage));
+           (!e->former.vouches || asker == e->former.holder ||
+            lineage_continues(&q->lineage, &e->former.lineage));
 }
 
-/* Call it before the entry gets a new lineage. An heir gets it only if the former holder has stopped. */
+/* Call it before the entry gets a new lineage. A voter grants a claim only if the former holder has stopped
+ * serving, so the former grant ends now at the latest. */
 static void note_claim(const struct seat *s, struct seat_entry *e, bool is_heir, int64_t now)
 {
     int64_t ended_us = e->until_us <= e->before_us ? 0 : e->until_us < now ? e->until_us : now;
@@ -268,7 +272,9 @@ void seat_release(struct seat *s, uint64_t asker, unsigned granule, const struct
     }
 }
 
-void seat_withdraw(struct seat *s, uint64_t asker, unsigned granule, const struct lineage *lineage)
+/* The holder gets a moment to ask before a node without items. */
+void seat_withdraw(struct seat *s, uint64_t asker, unsigned granule, const struct lineage *lineage,
+                   int64_t now)
 {
     struct seat_entry *e;
 
@@ -279,7 +285,7 @@ void seat_withdraw(struct seat *s, uint64_t asker, unsigned granule, const struc
                                  .holder = e->former.holder,
                                  .mark = e->former.mark,
                                  .until_us = e->former.until_us,
-
+                                 .reserved_us = e->former.vouches ? now + s->lease_us / RESERVED_PART : 0,
                                  .vouches = e->former.vouches,
                                  .anew = e->former.anew};
 }

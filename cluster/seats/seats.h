@@ -14,7 +14,7 @@
  * (1) While a grant is valid, no other node gets the granule. The only exception is the node to which the
  * holder itself has given it.
  * (2) A voter refuses a lineage for ever if it has already granted a later one, or the same one to another
- * node.
+ * node, unless that node withdraws its claim.
  * (3) A voter can vouch for a node only if its entry has not changed since the node served the granule.
  * Therefore, the node sends the mark that it got from the voter. The voter also vouches if the node gives
  * the same items a new lineage. This is necessary if another voter has granted a later lineage.
@@ -34,7 +34,8 @@
  * and half of an atomic request must not survive.
  * (9) The voters may be split so that neither gets a majority. An heir that gives up without having served
  * *withdraws* its claim, and the voter restores its former entry, as if the questions of the heir had been
- * lost. Until then, it does not refuse the holder, because that would drop its items.
+ * lost. While the claim may be open, the voter gives the former holder no answer, because a refusal would
+ * make that node drop its items.
  *
  * The functions are pure: the caller passes the memory and the time. The clock may run too fast or too slow
  * by one part in SEAT_DRIFT at most. */
@@ -184,7 +185,7 @@ bool seat_renew(struct seat *, uint64_t asker, uint64_t marks, int64_t now_us);
  * this message may arrive late. */
 void seat_release(struct seat *, uint64_t asker, unsigned granule, const struct lineage *);
 /* Reports that the asker has never served under this lineage, and never will. See rule (9). */
-void seat_withdraw(struct seat *, uint64_t asker, unsigned granule, const struct lineage *);
+void seat_withdraw(struct seat *, uint64_t asker, unsigned granule, const struct lineage *, int64_t now_us);
 /* Adds a mark to a sum of marks. The order of the marks makes no difference. */
 uint64_t seat_add_mark(uint64_t marks, uint64_t mark);
 /* Ends the process if the data is inconsistent. */

@@ -187,8 +187,8 @@ static bool answer(struct game *g, struct letter *l)
         return false;
     }
     if (l->kind == LETTER_WITHDRAWAL) {
-        seat_withdraw(&p->seat, l->process, 0,
-                      g->mistake == ANY_WITHDRAWAL ? &p->entry.lineage : &l->lineage);
+        seat_withdraw(&p->seat, l->process, 0, g->mistake == ANY_WITHDRAWAL ? &p->entry.lineage : &l->lineage,
+                      now);
         seat_check(&p->seat);
         return false;
     }

@@ -439,7 +439,7 @@ bool joint_may_run(struct exec *x, const struct command *c, const struct request
         return true;
     if (!empties(c) || joined_sizes(j).away == 0)
         return true;
-    joined_flush_waits(j, after(x->steady, (span){JOINT_FLUSH_MS}));
+    joined_flush_waits(j, FLUSH_HERE, after(x->steady, (span){JOINT_FLUSH_MS}));
     joined_want_all_back(j, joint_any_key, NULL);
     joint_call_back(x->worker);
     joint_wait(x, c, rq);

@@ -211,7 +211,7 @@ static void call_back(struct worker *w, bool is_noted)
         if (q == NULL)
             return;
         options.urge = urge_to_return(w);
-        options.is_awaited = joined_is_flushing(w->server->joined, w->steady);
+        options.is_awaited = joined_is_flushing(w->server->joined, FLUSH_HERE, w->steady);
         *under_way += is_noted;
         if (question_send(q, options) != 0)
             continue;
@@ -324,7 +324,7 @@ static uint32_t grant_ms(const struct worker *w)
  * there, so the flush would only make that script fail. */
 static bool is_held_for_flush(const struct worker *w, const struct node_question *q)
 {
-    return !(q->header->flags & PEER_AWAITED) && joined_is_flushing(w->server->joined, w->steady);
+    return !(q->header->flags & PEER_AWAITED) && joined_is_flushing(w->server->joined, FLUSH_HERE, w->steady);
 }
 
 /* Returns true if the key may leave now. The caller is alone with it. */
@@ -445,7 +445,7 @@ enum peer_status joint_serve_back(struct worker *w, const struct node_question *
     if (!joint_cut_number(&body, JOINT_PROCESS_BYTES, &process))
         return PEER_NOT_MINE;
     if (q->header->flags & PEER_AWAITED) /* so that no script takes more keys meanwhile */
-        joined_flush_waits(w->server->joined, after(w->steady, (span){JOINT_FLUSH_MS}));
+        joined_flush_waits(w->server->joined, FLUSH_ELSEWHERE, after(w->steady, (span){JOINT_FLUSH_MS}));
     if (is_host(process) && w->server->notes != NULL) {
         hosting_give_back(w, q, process, body, out);
         return PEER_OK;

@@ -223,7 +223,8 @@ bool joint_script_waits(struct exec *x, const struct command *c, const struct re
     span most = {MOVES_WAIT_MS + option_live(x->options, cluster_forward_timeout)};
     bool slots_move = x->worker->routes.routes->view->moving > 0;
 
-    if (joined_is_flushing(x->server->joined, x->steady) && is_late_script(x, c, rq) && joint_has_time(x))
+    if (joined_is_flushing(x->server->joined, FLUSH_ELSEWHERE, x->steady) && is_late_script(x, c, rq) &&
+        joint_has_time(x))
         return exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node");
     if (!slots_move && began->ms != 0 && (since(x->steady, *began).ms >= MOVES_WAIT_MS || !gives_items(x)))
         *began = (instant){0};

@@ -97,14 +97,14 @@ bool joined_is_closed(const struct joined *j, unsigned granule, instant now)
     return now.ms < atomic_load(&j->closed_until_ms[granule]);
 }
 
-void joined_flush_waits(struct joined *j, instant until)
+void joined_flush_waits(struct joined *j, enum joined_flush where, instant until)
 {
-    atomic_store(&j->flush_until_ms, until.ms);
+    atomic_store(&j->flush_until_ms[where], until.ms);
 }
 
-bool joined_is_flushing(const struct joined *j, instant now)
+bool joined_is_flushing(const struct joined *j, enum joined_flush where, instant now)
 {
-    return now.ms < atomic_load(&j->flush_until_ms);
+    return now.ms < atomic_load(&j->flush_until_ms[where]);
 }
 
 void joined_shut(struct joined *j)

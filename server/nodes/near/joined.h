@@ -46,10 +46,11 @@ uint64_t joined_process(const struct joined *joined);
 void joined_close(struct joined *joined, unsigned granule, instant until);
 bool joined_is_closed(const struct joined *joined, unsigned granule, instant now);
 
-/* Notes that a flush, here or at another node, waits for keys to go home. joined_is_flushing() returns true
- * until then. */
-void joined_flush_waits(struct joined *joined, instant until);
-bool joined_is_flushing(const struct joined *joined, instant now);
+/* A flush waits for keys to go home: one at this node, or one at the home of some guests. */
+enum joined_flush { FLUSH_HERE, FLUSH_ELSEWHERE, JOINED_FLUSHES };
+/* joined_is_flushing() returns true until then. */
+void joined_flush_waits(struct joined *joined, enum joined_flush where, instant until);
+bool joined_is_flushing(const struct joined *joined, enum joined_flush where, instant now);
 
 /* The node is about to stop. From now on, no key leaves for the joint node, and none is asked for. */
 void joined_shut(struct joined *joined);

@@ -74,7 +74,7 @@ struct joined {
     _Atomic uint32_t in_slot[SLOTS];
     _Atomic uint64_t version, returns;
     _Atomic int64_t closed_until_ms[GRANULES_MAX];
-    _Atomic int64_t flush_until_ms;
+    _Atomic int64_t flush_until_ms[JOINED_FLUSHES];
     _Atomic bool some_scripts;
     _Atomic uint64_t scripts[SCRIPTS], late_scripts[SCRIPTS];
     pthread_mutex_t lock;

@@ -150,6 +150,30 @@ static void a_voter_sides_with_the_holder_or_its_heir_for_all_granules(void **st
     }
 }
 
+/* Alice has served, or the voter is new. Then Bob claims the granule, and the voters may begin to change. */
+static void a_withdrawn_claim_leaves_no_trace(void **state)
+{
+    struct lineage its = lineage(1, ALICE, 0), heirs = lineage(2, BOB, 0);
+
+    for (int kind = 0; kind < 4; kind++) {
+        bool is_new = kind & 1;
+        struct seat_answer a;
+
+        set_up(state);
+        if (!is_new)
+            assert_true(ask(ALICE, its, true, ask(ALICE, its, false, 0).mark).vouches);
+        now += T;
+        assert_true(grants(BOB, 1, heirs, its));
+        if (kind & 2)
+            seat_adopt(&seats[0], LIST + 1, true);
+        assert_true(ask(ALICE, its, false, 0).is_withheld);
+        seat_withdraw(&seats[0], BOB, 1, &heirs, now);
+        assert_true(is_new || !grants(BOB, 1, lineage(3, BOB, 0), (struct lineage){0}));
+        a = ask(ALICE, its, false, 0);
+        assert_true(a.granted && a.vouches == !is_new);
+    }
+}
+
 /* A voter that has restarted is needed for a majority of grants. */
 static void a_voter_that_does_not_vouch_grants_to_any_heir(void **state)
 {
@@ -475,6 +499,7 @@ int main(void)
                                        TEST(a_grant_that_runs_out_is_reserved_for_heirs),
                                        TEST(a_node_that_serves_need_not_wait_for_heirs),
                                        TEST(a_voter_sides_with_the_holder_or_its_heir_for_all_granules),
+                                       TEST(a_withdrawn_claim_leaves_no_trace),
                                        TEST(a_voter_that_does_not_vouch_grants_to_any_heir),
                                        TEST(copies_with_more_gifts_count_at_once),
                                        TEST(it_never_goes_back),
