@@ -40,9 +40,10 @@ bool interpreter_is_at_it(const struct exec *x)
     return false;
 }
 
-void interpreter_go_on(struct exec *x)
+void interpreter_go_on(struct exec *x, const struct request *rq)
 {
     (void)x;
+    (void)rq;
 }
 
 const char *interpreter_runs(const struct worker *worker)
