@@ -6,7 +6,7 @@
 
 /* A reservation lasts a quarter of a lease. A node that waits for a granule asks four times in this time. */
 enum { RESERVED_PART = 4 };
-enum { CLAIM_LEASES = 3 }; /* an heir gives up after two, and its withdrawal may take a while */
+enum { CLAIM_LEASES = 3 }; /* an heir gives up after two leases, and its withdrawal may be late */
 
 int lineage_compare(const struct lineage *a, const struct lineage *b)
 {
@@ -170,8 +170,8 @@ static bool may_return(struct seat *s, const struct seat_entry *e, uint64_t aske
     return true;
 }
 
-/* Returns true if the asker may have had the granule before an heir whose claim may still fail. A voter that
- * did not vouch cannot tell who that was. */
+/* Returns true if an heir's claim is still open, and the question may come from the former holder. If the
+ * former entry had no vouch, any node may be that holder. */
 static bool awaits_claim(const struct seat_entry *e, uint64_t asker, const struct seat_question *q,
                          int64_t now)
 {
@@ -272,7 +272,7 @@ void seat_release(struct seat *s, uint64_t asker, unsigned granule, const struct
     }
 }
 
-/* The holder gets a moment to ask before a node without items. */
+/* Reserves the entry for a moment, so that a node without items cannot get it before the former holder. */
 void seat_withdraw(struct seat *s, uint64_t asker, unsigned granule, const struct lineage *lineage,
                    int64_t now)
 {

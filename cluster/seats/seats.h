@@ -116,7 +116,7 @@ struct seat_entry {
     int64_t ceded_us;    /* until this time, the holder does not get the granule back; see rule (8) */
     bool vouches, anew;
     bool held; /* see seat_recall() */
-    /* Not 0: the holder is an heir that has not said that it serves. Its claim is decided by this time. */
+    /* Not 0: the holder is an heir that has not said that it serves. Its claim is open until then. */
     int64_t claim_us;
     struct seat_former former; /* valid if `claim_us` is not 0; see rule (9) */
 };

@@ -15,10 +15,9 @@
  * (4) A process accepts a gift only if it was meant for this process, and if it is higher than all lineages
  * whose items this process ever had. The reason is that the message may arrive late or twice. A lineage that
  * this process asked for but never got does not count, because other nodes had these items.
- * (5) A voter that has granted a later lineage refuses this one for ever, unless that was a claim
- * that is withdrawn. So if a node serves a granule, and
- * a majority vouches for its items, it renames them: it asks for a lineage that is higher than all those it
- * has received.
+ * (5) A voter that has granted a later lineage refuses this one for ever, unless an heir withdraws that
+ * lineage. So if a node serves a granule, and a majority vouches for its items, it renames them: it asks for
+ * a lineage that is higher than all those it has received.
  * (6) If the voters change (voter_record.h), a tenure continues until its last lease ends. Meanwhile, this
  * node asks the voters of the new record. It says that it serves the granule only if these have granted it,
  * too. Otherwise, a voter could vouch because of a lease that nobody has prolonged.

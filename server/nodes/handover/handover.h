@@ -53,8 +53,8 @@ enum handover_key {
     HANDOVER_LATE,  /* the request has waited in vain for a lasting item */
     HANDOVER_NO_ROOM /* the item stays at the previous node */
 };
-/* Like handover_ready(), but for one key. Set `reads` if the request only reports what it finds there. If
- * such a request has waited in vain, it misses the key, which may still arrive. */
+/* Like handover_ready(), but for one key. Set `reads` for a plain read, such as GET. If it has waited in
+ * vain, it misses the key, which may still arrive. */
 enum handover_key handover_look_for(struct exec *x, struct slice name, bool reads);
 void handover_park(struct exec *x, span most);
 /* Returns false if the key may have to come from a node that is suspected, or that cannot be reached. */

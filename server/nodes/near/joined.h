@@ -48,7 +48,7 @@ bool joined_is_closed(const struct joined *joined, unsigned granule, instant now
 
 /* A flush waits for keys to go home: one at this node, or one at the home of some guests. */
 enum joined_flush { FLUSH_HERE, FLUSH_ELSEWHERE, JOINED_FLUSHES };
-/* joined_is_flushing() returns true until then. */
+/* Notes such a flush. joined_is_flushing() returns true for it until `until`. */
 void joined_flush_waits(struct joined *joined, enum joined_flush where, instant until);
 bool joined_is_flushing(const struct joined *joined, enum joined_flush where, instant now);
 
