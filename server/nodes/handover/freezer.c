@@ -162,6 +162,26 @@ void freezer_drop_some(struct server *server, struct store_local *local, notes_f
     out_free(&names);
 }
 
+void freezer_forget_stays(struct server *server, struct store_local *local, notes_filter *wanted, void *arg)
+{
+    struct out names = {0};
+    struct slice name;
+    uint8_t db;
+
+    if (notes_select(server->notes, NOTE_AWAY, wanted, arg, SIZE_MAX, &names) == 0)
+        return;
+    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
+        struct key key = store_key_in(server->store, db, name);
+        LOCKED(freezer_lock(server, &key));
+
+        joined_stays(server->joined, db, name);
+        if (freezer_has(server, &key, PEER_JOIN))
+            freezer_drop(server, local, &key);
+    }
+    out_free(&names);
+    notes_remove_some(server, local, NOTE_AWAY, wanted, arg);
+}
+
 /* This needs the lock even if nothing is frozen. Another worker may be in the middle of freezer_drop(), and
  * would then remove the note of the new guest. */
 void freezer_make_way(struct server *server, struct store_local *local, const struct key *key)

@@ -7,7 +7,7 @@
  * 2. This node's heir keeps its copy until the item leaves the freezer.
  * 3. Before a key arrives here again, its frozen item is dropped.
  *
- * Call these functions inside the gate, and with the lock of the key, except for the last three. */
+ * Call these functions inside the gate. Those up to freezer_drop() also need the lock of the key. */
 #ifndef CORRAL_FREEZER_H
 #define CORRAL_FREEZER_H
 
@@ -51,5 +51,7 @@ bool freezer_has_older(struct server *server, uint64_t group);
 
 /* Calls freezer_drop() for the items whose NOTE_FROZEN `wanted` selects. Takes their locks itself. */
 void freezer_drop_some(struct server *server, struct store_local *local, notes_filter *wanted, void *arg);
+/* The same for the keys whose NOTE_AWAY it selects. They no longer count as away. */
+void freezer_forget_stays(struct server *server, struct store_local *local, notes_filter *wanted, void *arg);
 
 #endif

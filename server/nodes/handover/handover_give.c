@@ -367,14 +367,27 @@ static bool is_swept(void *arg, uint8_t db, struct slice name, const struct note
     return note->party == PEER_TAKE && h->swept[slot_of_key(name) / (SLOTS / h->granules)];
 }
 
-/* Drops the frozen items that no taker has confirmed. Returns false if it has to be called again. */
+/* Another node has inherited the key while it was at the joint node. If the granule returns to this node, its
+ * new routes decide which notes still count. */
+static bool has_other_home(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const struct handover *h = arg;
+    unsigned g = slot_of_key(name) / (SLOTS / h->granules);
+
+    (void)db;
+    (void)note;
+    return h->swept[g] && !h->closed[g];
+}
+
+/* Drops the frozen items that no other node has confirmed. Returns false if it has to be called again. */
 static bool drop_frozen(struct server *server, struct store_local *local)
 {
-    if (notes_count(server->notes, NOTE_FROZEN) == 0)
+    if (notes_count(server->notes, NOTE_FROZEN) + notes_count(server->notes, NOTE_AWAY) == 0)
         return true;
     if (!gate_visit_soon(server->gate))
         return false;
     freezer_drop_some(server, local, is_swept, server->handover);
+    freezer_forget_stays(server, local, has_other_home, server->handover);
     gate_depart(server->gate);
     return true;
 }

@@ -149,27 +149,6 @@ static bool is_of_other_items(void *arg, uint8_t db, struct slice name, const st
     return note->local != c->next->items[routes_granule(c->next, slot_of_key(name))];
 }
 
-static void forget_away(struct change *c)
-{
-    struct server *server = c->server;
-    struct out names = {0};
-    struct slice name;
-    uint8_t db;
-
-    if (notes_select(server->notes, NOTE_AWAY, is_of_other_items, c, SIZE_MAX, &names) == 0)
-        return;
-    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
-        struct key key = store_key_in(server->store, db, name);
-        LOCKED(freezer_lock(server, &key));
-
-        joined_stays(server->joined, db, name);
-        if (freezer_has(server, &key, PEER_JOIN))
-            freezer_drop(server, server->standby->local, &key);
-    }
-    out_free(&names);
-    notes_remove_some(server, server->standby->local, NOTE_AWAY, is_of_other_items, c);
-}
-
 static bool is_guest_at_home(void *arg, uint8_t db, struct slice name, const struct note *note)
 {
     const struct change *c = arg;
@@ -221,7 +200,7 @@ void standby_before_routes(struct server *server, const struct routes *next)
         return;
     follow_sources(&c);
     notes_remove_some(server, server->standby->local, NOTE_ARRIVED, is_of_other_pull, &c);
-    forget_away(&c);
+    freezer_forget_stays(server, server->standby->local, is_of_other_items, &c);
     joined_follow_host(server->joined, next->items[0], next->holders[0] == ROUTE_HERE);
     legacy_take_notes(server, next);
     forget_orphans(&c);
