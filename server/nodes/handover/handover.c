@@ -29,7 +29,10 @@
 #include "cluster/cluster.h"
 
 enum {
-    TAKE_KEYS = 128,      /* maximum number of keys in a TAKE of the background work */
+    PAGE_KEYS = 128,     /* a page of the background work has about so many names */
+    FIRST_TAKE_KEYS = 8, /* see pace() for these three */
+    TAKE_MS = 40,
+    SMALL_TAKE_BYTES = 16 * 1024,
     PAGE_REST_MS = 100,   /* pause after a page whose keys have found no room */
     ROUND_REST_MS = 500,  /* pause after a round with such a page */
     NARROW_FIRST = 16,    /* granules, see narrow() */
@@ -78,6 +81,7 @@ void handover_free(struct server *server)
         struct round *r = h->rounds;
 
         h->rounds = r->next;
+        out_free(&r->page);
         free(r);
     }
     free(h->void_source);
@@ -182,8 +186,9 @@ struct taking {
     struct round *round; /* the background work to which it belongs, or NULL */
     /* number of the latest drop of a group that all nodes knew before the TAKE was sent */
     uint64_t settled;
-    struct note note;            /* for the keys that the source has frozen */
-    size_t bytes;                /* of its answer */
+    struct note note; /* for the keys that the source has frozen */
+    size_t bytes;     /* of its answer */
+    instant began;
     bool left_some, lacked_room; /* like in struct round */
     uint16_t len;
     struct taken {
@@ -501,6 +506,7 @@ static struct round *round_of(struct handover *h, const struct node_id *id)
     if ((r = calloc(1, sizeof *r)) == NULL)
         return NULL;
     r->source = *id;
+    r->take_keys = FIRST_TAKE_KEYS;
     r->next = h->rounds;
     h->rounds = r;
     return r;
@@ -530,6 +536,8 @@ static void round_begin(struct handover *h, struct round *r, const struct routes
     r->running = true;
     r->left_some = r->lacked_room = false;
     r->cursor = 0;
+    out_free(&r->page);
+    r->page_done = 0;
     for (unsigned g = 0; g < routes->view->rules.granules; g++) {
         uint32_t gained = atomic_load_explicit(&h->gained[g], memory_order_relaxed);
 
@@ -621,11 +629,13 @@ static bool send_page(struct taking *t, uint16_t source, struct take_body *body)
     return false;
 }
 
-/* Pulls the keys of a page that are still missing here. Returns true if a TAKE was sent. */
-static bool take_page(struct worker *w, struct round *r, uint16_t source, struct slice page, unsigned keys)
+/* Pulls the next keys of the page that are still missing here. Returns true if a TAKE was sent. Otherwise the
+ * page is finished. */
+static bool take_part(struct worker *w, struct round *r, uint16_t source)
 {
     struct handover *h = w->server->handover;
-    struct taking *t = malloc(sizeof *t + keys * sizeof t->keys[0]);
+    struct slice page = {r->page.data + r->page_done, r->page.len - r->page_done};
+    struct taking *t = malloc(sizeof *t + r->take_keys * sizeof t->keys[0]);
     uint8_t *bytes = malloc(BODY_MAX);
     struct take_body body = {bytes, 2, BODY_MAX};
     bool sent = false;
@@ -636,8 +646,8 @@ static bool take_page(struct worker *w, struct round *r, uint16_t source, struct
         r->left_some = true;
         return false;
     }
-    *t = (struct taking){.worker = w, .round = r};
-    for (unsigned i = 0; i < keys; i++) {
+    *t = (struct taking){.worker = w, .round = r, .began = w->steady};
+    while (t->len < r->take_keys) {
         uint8_t db;
         struct slice name;
         struct key key;
@@ -666,12 +676,32 @@ static bool take_page(struct worker *w, struct round *r, uint16_t source, struct
             break;
         }
     }
+    r->page_done = r->page.len - page.len;
     if (t->len == 0)
         free(t);
     else
         sent = send_page(t, source, &body);
     free(bytes);
     return sent;
+}
+
+static void take_page(struct worker *w, struct round *r)
+{
+    uint16_t source;
+
+    gate_enter(w->server->gate, w->index);
+    routes_enter(w->server, &w->routes);
+    source = view_find(w->routes.routes->view, &r->source);
+    if (source == NOBODY)
+        r->running = false;
+    else
+        r->asking = take_part(w, r, source);
+    routes_leave(&w->routes);
+    gate_leave(w->server->gate, w->index);
+    if (!r->asking || r->page_done == r->page.len) {
+        out_free(&r->page);
+        r->page_done = 0;
+    }
 }
 
 /* Handles a page with the names of keys that are still at another node, and asks for these items. */
@@ -681,7 +711,6 @@ static void on_page(void *arg, struct call *call, const struct call_answer *answ
     struct worker *w = p->worker;
     struct round *r = p->round;
     struct slice page = answer->bytes;
-    uint16_t source;
     unsigned keys;
 
     free(p);
@@ -694,18 +723,31 @@ static void on_page(void *arg, struct call *call, const struct call_answer *answ
         r->cursor = 0;
         keys = 0;
     }
+    r->round_trip_ms = since(w->steady, call->began).ms;
     r->page_last = r->cursor == 0;
-    gate_enter(w->server->gate, w->index);
-    routes_enter(w->server, &w->routes);
-    source = view_find(w->routes.routes->view, &r->source);
-    if (source == NOBODY)
-        r->running = false;
-    else
-        r->asking = take_page(w, r, source, page, keys);
-    routes_leave(&w->routes);
-    gate_leave(w->server->gate, w->index);
+    if (keys > 0)
+        out_append(&r->page, page.data, page.len);
+    if (r->page.failed) {
+        r->left_some = true;
+        out_free(&r->page);
+    }
+    if (r->page.len > 0)
+        take_page(w, r);
     if (!r->asking && r->running)
         round_go_on(w, r);
+}
+
+/* All other answers on the link wait behind that of a TAKE, also the grants of a joint node. So it should
+ * need only TAKE_MS more than two round trips, one of which is for the source's heir. */
+static void pace(struct round *r, const struct taking *t)
+{
+    int64_t took_ms = since(r->worker->steady, t->began).ms, most_ms = TAKE_MS + 2 * r->round_trip_ms;
+    bool is_small = t->bytes <= SMALL_TAKE_BYTES;
+
+    if (!is_small && took_ms > most_ms)
+        r->take_keys = 1 + (unsigned)((t->len - 1) * most_ms / took_ms);
+    else if (t->len == r->take_keys)
+        r->take_keys += is_small || 2 * took_ms <= most_ms ? t->len : 1;
 }
 
 /* A TAKE of the background work has ended. */
@@ -716,6 +758,7 @@ static void round_took(struct round *r, const struct taking *t)
 
     r->asking = false;
     r->left_some |= t->left_some;
+    pace(r, t);
     if (t->lacked_room)
         round_rest(r);
     h->bytes_ahead += t->bytes;
@@ -739,7 +782,7 @@ static bool ask_for_page(struct worker *w, struct round *r, uint16_t source)
     if (p == NULL)
         return false;
     *p = (struct paging){w, r};
-    page_ask(body, r->cursor, r->pass, TAKE_KEYS);
+    page_ask(body, r->cursor, r->pass, PAGE_KEYS);
     page_expect(body + PAGE_ASK, r, routes, source);
     if (call_message(w, source, (struct slice){body, expects ? sizeof body : PAGE_ASK}, &options) != NULL)
         return true;
@@ -747,13 +790,18 @@ static bool ask_for_page(struct worker *w, struct round *r, uint16_t source)
     return false;
 }
 
-/* Continues a round: asks for the next page, begins the next pass, or ends the round. */
+/* Continues a round: pulls more keys of its page, asks for the next page, begins the next pass, or ends the
+ * round. */
 static void round_go_on(struct worker *w, struct round *r)
 {
     uint16_t source;
     bool over = false;
 
     if (w->links == NULL || w->ticks_ms < r->rests_until_ms) /* no links: the worker is ending */
+        return;
+    if (r->page.len > 0)
+        take_page(w, r);
+    if (r->asking || !r->running || w->ticks_ms < r->rests_until_ms)
         return;
     routes_enter(w->server, &w->routes);
     source = view_find(w->routes.routes->view, &r->source);
