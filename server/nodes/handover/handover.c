@@ -507,6 +507,7 @@ static struct round *round_of(struct handover *h, const struct node_id *id)
         return NULL;
     r->source = *id;
     r->take_keys = FIRST_TAKE_KEYS;
+    r->least_ms = INT64_MAX;
     r->next = h->rounds;
     h->rounds = r;
     return r;
@@ -723,7 +724,6 @@ static void on_page(void *arg, struct call *call, const struct call_answer *answ
         r->cursor = 0;
         keys = 0;
     }
-    r->round_trip_ms = since(w->steady, call->began).ms;
     r->page_last = r->cursor == 0;
     if (keys > 0)
         out_append(&r->page, page.data, page.len);
@@ -737,17 +737,19 @@ static void on_page(void *arg, struct call *call, const struct call_answer *answ
         round_go_on(w, r);
 }
 
-/* All other answers on the link wait behind that of a TAKE, also the grants of a joint node. So it should
- * need only TAKE_MS more than two round trips, one of which is for the source's heir. */
+/* All other answers on the link wait behind that of a TAKE, also the grants of a joint node. So a TAKE should
+ * need only TAKE_MS longer than the smallest one, whose time is that of the network and the source's heir. */
 static void pace(struct round *r, const struct taking *t)
 {
-    int64_t took_ms = since(r->worker->steady, t->began).ms, most_ms = TAKE_MS + 2 * r->round_trip_ms;
-    bool is_small = t->bytes <= SMALL_TAKE_BYTES;
+    int64_t took_ms = since(r->worker->steady, t->began).ms, more_ms;
 
-    if (!is_small && took_ms > most_ms)
-        r->take_keys = 1 + (unsigned)((t->len - 1) * most_ms / took_ms);
+    if (t->bytes <= SMALL_TAKE_BYTES || r->take_keys == 1 || took_ms < r->least_ms)
+        r->least_ms = took_ms;
+    more_ms = took_ms - r->least_ms;
+    if (more_ms > TAKE_MS)
+        r->take_keys = 1 + (unsigned)((t->len - 1) * TAKE_MS / more_ms);
     else if (t->len == r->take_keys)
-        r->take_keys += is_small || 2 * took_ms <= most_ms ? t->len : 1;
+        r->take_keys += more_ms <= TAKE_MS / 2 ? t->len : 1;
 }
 
 /* A TAKE of the background work has ended. */

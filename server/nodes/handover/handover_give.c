@@ -367,16 +367,16 @@ static bool is_swept(void *arg, uint8_t db, struct slice name, const struct note
     return note->party == PEER_TAKE && h->swept[slot_of_key(name) / (SLOTS / h->granules)];
 }
 
-/* Another node has inherited the key while it was at the joint node. If the granule returns to this node, its
- * new routes decide which notes still count. */
+/* Another node has inherited the key while it was at the joint node. */
 static bool has_other_home(void *arg, uint8_t db, struct slice name, const struct note *note)
 {
-    const struct handover *h = arg;
-    unsigned g = slot_of_key(name) / (SLOTS / h->granules);
+    struct server *server = arg;
+    const struct routes *r = atomic_load(&server->routes); /* only this thread replaces the routes */
+    unsigned g = routes_granule(r, slot_of_key(name));
 
     (void)db;
     (void)note;
-    return h->swept[g] && !h->closed[g];
+    return server->handover->swept[g] && r->view->holder[g] != NOBODY && r->view->holder[g] != r->self;
 }
 
 /* Drops the frozen items that no other node has confirmed. Returns false if it has to be called again. */
@@ -387,7 +387,7 @@ static bool drop_frozen(struct server *server, struct store_local *local)
     if (!gate_visit_soon(server->gate))
         return false;
     freezer_drop_some(server, local, is_swept, server->handover);
-    freezer_forget_stays(server, local, has_other_home, server->handover);
+    freezer_forget_stays(server, local, has_other_home, server);
     gate_depart(server->gate);
     return true;
 }

@@ -11,6 +11,7 @@ def play(s):
     queues = heirs.Queues(s, ["kept:%d" % n for n in range(3000)], padding=4000)  # more than one page for each giver
     s.start(4)
     s.until_agreed(moving=True)
+    s.until(lambda: s.info(4, "cluster_handover_taken") > 250, 60, look=0.1)  # long pauses follow, so no item is in doubt
     sleep(1)
     giver = next(k for k in (1, 2, 3) if s.nodes.heir_of(k) != 4 and s.nodes.heir_of(4) != k)
     heir = s.nodes.heir_of(giver)
