@@ -168,6 +168,7 @@ static void last_of(struct cluster *c, struct table_session *s, const struct hol
 static void take_entries(struct cluster *c, const struct origin *from, const struct holder_message *m)
 {
     struct held told, was;
+    bool has_missed_member = false;
 
     for (unsigned i = 0; i < m->count; i++) {
         unsigned g = holder_message_entry(m, i, &told);
@@ -179,7 +180,10 @@ static void take_entries(struct cluster *c, const struct origin *from, const str
         c->counters.entries_news++;
         spread_news(c, g);
         claims_told(c, g, &was);
+        has_missed_member |= cluster_life(c, &told.holder) == HOLDER_UNKNOWN;
     }
+    if (has_missed_member)
+        membership_catch_up(c->members, &from->address);
 }
 
 static void compare(struct cluster *c, const struct origin *from, const struct holder_message *m)

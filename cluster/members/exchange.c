@@ -314,6 +314,12 @@ static void send_digest(struct membership *m, const struct address *to)
     member_send(m, &packet, to);
 }
 
+void membership_catch_up(struct membership *m, const struct address *with)
+{
+    if (m->started && !m->leaving)
+        send_digest(m, with);
+}
+
 /* Sends a digest and the seeds to a node that may belong to this cluster. It may have forgotten all other
  * nodes, for example because it was restarted. The seeds show that both belong together, see belongs.c. */
 static void send_contact(struct membership *m, const struct address *to)

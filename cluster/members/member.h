@@ -127,6 +127,8 @@ void membership_start(struct membership *);
 void membership_seeds(struct membership *, const struct address *, size_t count, size_t likely);
 /* Joins the cluster of the node at this address, even if that node has other seeds. */
 void membership_meet(struct membership *, const struct address *);
+/* The node at this address knows a member that this one has missed. Compares the records with it at once. */
+void membership_catch_up(struct membership *, const struct address *);
 /* Returns true if there are seeds other than this node. */
 bool membership_seeks(const struct membership *);
 /* Tells the other nodes that this one leaves. When membership_gone() returns true, the process can end. */

@@ -298,6 +298,8 @@ void probe_pinged(struct membership *m, const struct origin *from, const struct 
         m->counters.strangers++;
         answer = (struct message){.type = MESSAGE_STRANGER, .seq = ping_->seq, .target = ping_->target};
     }
+    if (meant && sender == NO_MEMBER)
+        membership_catch_up(m, &from->address);
     note_vitals(m, sender, &ping_->vitals);
     note_time(m, ping_->time_us);
     if (stream == 0) {
