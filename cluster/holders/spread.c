@@ -175,14 +175,15 @@ static void take_entries(struct cluster *c, const struct origin *from, const str
         was = *holders_at(c->table, g);
         if (node_id_equals(&told.holder.id, &from->id))
             claims_refused(c, g);
+        has_missed_member |= told.version >= was.version && cluster_life(c, &told.holder) == HOLDER_UNKNOWN;
         if (!holders_merge(c->table, g, &told))
             continue;
         c->counters.entries_news++;
         spread_news(c, g);
         claims_told(c, g, &was);
-        has_missed_member |= cluster_life(c, &told.holder) == HOLDER_UNKNOWN;
     }
-    if (has_missed_member)
+    /* An unknown sender may belong to another cluster (belongs.c). */
+    if (has_missed_member && membership_find(c->members, &from->id, NULL) != NULL)
         membership_catch_up(c->members, &from->address);
 }
 
