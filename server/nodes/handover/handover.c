@@ -29,9 +29,8 @@
 #include "cluster/cluster.h"
 
 enum {
-    PAGE_KEYS = 128,     /* a page of the background work has about so many names */
-    FIRST_TAKE_KEYS = 8, /* see pace() for these three */
-    TAKE_MS = 40,
+    PAGE_KEYS = 128, /* a page of the background work has about this many names */
+    TAKE_MS = 40,    /* see pace() for these two */
     SMALL_TAKE_BYTES = 16 * 1024,
     PAGE_REST_MS = 100,   /* pause after a page whose keys have found no room */
     ROUND_REST_MS = 500,  /* pause after a round with such a page */
@@ -506,8 +505,7 @@ static struct round *round_of(struct handover *h, const struct node_id *id)
     if ((r = calloc(1, sizeof *r)) == NULL)
         return NULL;
     r->source = *id;
-    r->take_keys = FIRST_TAKE_KEYS;
-    r->least_ms = INT64_MAX;
+    r->take_keys = 1;
     r->next = h->rounds;
     h->rounds = r;
     return r;
@@ -760,7 +758,8 @@ static void round_took(struct round *r, const struct taking *t)
 
     r->asking = false;
     r->left_some |= t->left_some;
-    pace(r, t);
+    if (t->bytes > 0)
+        pace(r, t);
     if (t->lacked_room)
         round_rest(r);
     h->bytes_ahead += t->bytes;

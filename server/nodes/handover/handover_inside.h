@@ -33,7 +33,7 @@ struct round {
     uint64_t last_move; /* move_last_number() when those pulls had ended; UINT64_MAX: they have not */
     uint64_t cursor;
     struct out page;    /* the names of the last page */
-    size_t page_done;   /* so many of its bytes were dealt with */
+    size_t page_done;   /* bytes of it that were dealt with */
     unsigned take_keys; /* most keys in the next TAKE, see pace() */
     int64_t least_ms;   /* how long a small TAKE needs */
     /* copy of handover->gained when the round began, for the granules with this source; 0 for all others */
