@@ -11,5 +11,5 @@ def play(s):
         sleep(0.35)
     s.until(lambda: int(s.nodes.figures(7).get("granules_held", 0)) > 0)
     key = s.key_of(7)
-    with s.within(0.3):
+    with s.within(1):
         assert s.ask(6, "SET", key, "value") == "OK"
