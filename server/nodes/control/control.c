@@ -16,6 +16,7 @@
 #include "server/client/hooks.h"
 #include "server/nodes/control/control_inside.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/near/borrowed.h"
 #include "server/nodes/near/joined.h"
 #include "server/nodes/near/loans.h"
 
@@ -161,6 +162,7 @@ static void leave(struct control *c)
     if (c->left)
         return;
     c->left = true;
+    (void)borrowed_close(c->server->borrowed);
     wait_for_loans(c);
     cluster_leave(c->cluster);
 }
@@ -179,17 +181,18 @@ static void drain(struct control *c)
 
 /* Call it when nothing else keeps the node. Returns false while it still has keys of others as the joint
  * node, or others have some of this one. No more keys move in this way from now on, because they would be in
- * no save-file. */
+ * no save-file. Its copies of hot keys must end first, too, because nobody could call them in afterwards. */
 static bool may_leave(void *owner)
 {
     struct control *c = owner;
+    bool has_no_loans = borrowed_close(c->server->borrowed);
     enum departure leaving;
 
     joined_shut(c->server->joined);
     leaving = hooks.departure(c->server);
     if (c->joined_until_ms == 0 || leaving >= DEPARTURE_IS_HEIR)
         c->joined_until_ms = now_ms() + JOINED_MS;
-    return leaving == DEPARTURE_FREE || now_ms() >= c->joined_until_ms;
+    return (leaving == DEPARTURE_FREE && has_no_loans) || now_ms() >= c->joined_until_ms;
 }
 
 static bool on_saves(void *owner)

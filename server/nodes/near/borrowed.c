@@ -27,6 +27,9 @@ struct place {
 struct borrowed {
     pthread_mutex_t lock;
     uint64_t tickets, seed;
+    unsigned asking;       /* places with `asked` */
+    int64_t lent_until_us; /* by SERVING_TICKS: until then, another node may assume that a loan runs */
+    bool closed;
     /* The keys of the places. They lie together, because each forwarded read looks at WAYS of them. The last
      * bit is cleared while the key has no loan, so that keys which change all the time cost no more than
      * others. */
@@ -186,7 +189,7 @@ static struct place *find_or_clear(struct borrowed *b, uint64_t key, unsigned mo
 /* Returns the ticket with which to ask for a loan, or 0 if it is not time to ask. */
 static uint64_t ask(struct borrowed *b, uint64_t key, unsigned most, bool *renews)
 {
-    struct place *p = find_or_clear(b, key, most);
+    struct place *p = b->closed ? NULL : find_or_clear(b, key, most);
 
     if (p == NULL || p->asked || serving_clock_us(SERVING_TICKS) < p->ask_at_us)
         return 0;
@@ -194,6 +197,7 @@ static uint64_t ask(struct borrowed *b, uint64_t key, unsigned most, bool *renew
     if (!*renews)
         new_ticket(b, p);
     p->asked = true;
+    b->asking++;
     return atomic_load_explicit(&p->ticket, memory_order_relaxed);
 }
 
@@ -211,10 +215,13 @@ static void answered(struct borrowed *b, struct place *p, const struct borrowed_
 {
     /* Use only three quarters of the time. This is safe even if the clock of this node is too slow and
      * that of the other node too fast, each by one twelfth. */
-    int64_t us = a->ms * 1000 / 4 * 3;
+    int64_t us = a->ms * 1000 / 4 * 3, lent_until_us = serving_clock_us(SERVING_TICKS) + a->ms * 1000;
 
-    CHECK(p->asked);
+    CHECK(p->asked && b->asking > 0);
     p->asked = false;
+    b->asking--;
+    if (lent_until_us > b->lent_until_us)
+        b->lent_until_us = lent_until_us;
     if (atomic_load_explicit(&p->ticket, memory_order_relaxed) != a->ticket)
         return; /* the other node has ended the loan before this answer arrived */
     if (a->ms == 0) {
@@ -245,4 +252,12 @@ void borrowed_return(struct borrowed *b, uint64_t ticket)
 
     if (atomic_load_explicit(&p->ticket, memory_order_relaxed) == ticket)
         new_ticket(b, p);
+}
+
+bool borrowed_close(struct borrowed *b)
+{
+    LOCKED(&b->lock);
+
+    b->closed = true;
+    return b->asking == 0 && serving_clock_us(SERVING_TICKS) >= b->lent_until_us;
 }

@@ -127,6 +127,23 @@ static void refused_loans_and_a_full_table(void **state)
     borrowed_free(&b);
 }
 
+static void closing_waits_for_answers_and_loans(void **state)
+{
+    for (int lends = 0; lends <= 1; lends++) {
+        struct borrowed *b = borrowed_new();
+        struct borrowed_answer a = ask(b, 7, 0);
+
+        assert_false(borrowed_close(b));
+        a.ms = lends ? LONG_MS : 0;
+        borrowed_answered(b, &a);
+        assert_int_equal(borrowed_close(b), !lends);
+        assert_int_equal(ask(b, 7, 0).ticket, 0);
+        assert_int_equal(ask(b, 9, 0).ticket, 0);
+        borrowed_free(&b);
+    }
+    (void)state;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -135,6 +152,7 @@ int main(void)
         cmocka_unit_test(a_loan_begins_when_the_copy_is_requested),
         cmocka_unit_test(a_loan_can_be_extended_only_before_it_ends),
         cmocka_unit_test(refused_loans_and_a_full_table),
+        cmocka_unit_test(closing_waits_for_answers_and_loans),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
