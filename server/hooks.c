@@ -273,6 +273,7 @@ const struct hooks hooks = {
     .scan_with_joined = joint_scan,
     .joint_node = joint_node,
     .joint_ready = joint_ready,
+    .joint_is_out_of_reach = joint_is_out_of_reach,
     .joint_doubt = joint_doubt,
     .keys_are_still_here = joint_still_here,
     .has_become_late = inbound_has_become_late,

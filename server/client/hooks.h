@@ -175,6 +175,7 @@ struct hooks {
     /* ---- remote/, command/: requests with keys of several nodes; handover/joint.h ---- */
     uint16_t (*place_of_joined)(struct worker *worker, uint8_t db, struct slice name, uint16_t holder);
     bool (*joint_node)(struct worker *worker, uint16_t *node);
+    bool (*joint_is_out_of_reach)(struct worker *worker);
     bool (*joint_ready)(struct exec *x, const struct command *command, const struct request *rq);
     void (*joint_doubt)(struct exec *x, struct slice name);
     bool (*keys_are_still_here)(struct exec *x);

@@ -51,6 +51,7 @@ struct gather {
     uint8_t text[20];     /* a number as text, used as a word of the request */
     /* For several_nodes.c and everywhere.c. */
     bool lost;                   /* for some keys, no node has replied */
+    bool is_cut_off;             /* ... because the joint node is out of reach */
     bool plain;                  /* the session remembers the misses of this request: remote_misses.h */
     bool insists;                /* a key has a rule of herd-protect, so the request waits for its value */
     size_t mark;                 /* where the reply to this request begins in the client's output */

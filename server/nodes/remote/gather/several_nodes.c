@@ -48,6 +48,24 @@ void several_nodes_write(const struct gather *g, const struct command *command, 
     }
 }
 
+/* Returns true if the holder has said that asking again is useless. */
+static bool is_given_up(const struct exec *x, const struct gather *g, uint16_t from)
+{
+    return from < g->parts_len && g->parts[from]->state == ASK_OPEN && g->parts[from]->cut_off &&
+           !is_before(x->steady, g->parts[from]->deadline);
+}
+
+/* Returns true if another node asks for keys that this one cannot get back from the joint node. */
+static bool is_cut_off(struct exec *x, const struct command *command, const struct request *rq)
+{
+    struct key_place place = {0};
+
+    if (x->asked == NULL || !hooks.joint_is_out_of_reach(x->worker))
+        return false;
+    keys_place(x, command, rq, &place);
+    return place.joined;
+}
+
 /* Finds the holder of each key, and sends the parts that were not sent yet. Returns true if some keys have
  * no holder or could not be sent. */
 static bool ask(struct exec *x, struct gather *g, const struct command *command, const struct request *rq)
@@ -59,7 +77,7 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
     for (uint32_t k = 0; k < g->keys; k++) {
         struct slice key = rq->argv[keys_word(keys, k)];
 
-        if (gather_is_settled(g, g->from[k]))
+        if (gather_is_settled(g, g->from[k]) || is_given_up(x, g, g->from[k]))
             continue;
         if (round > 0)
             hooks.joint_doubt(x, key);
@@ -306,7 +324,7 @@ static bool is_refused(struct exec *x, const struct gather *g, struct key_words 
     else if (g->lost && (g->abandoned || server_stops(x->server)))
         refuse_request(x, rq, "CLUSTERDOWN", "not all nodes that have the keys could answer in time");
     else if (g->lost && x->asked != NULL)
-        x->asked->status = PEER_LOST;
+        x->asked->status = g->is_cut_off ? PEER_NOT_MINE : PEER_LOST;
     else if (g->lost && !may_be_missing(x, keys, rq, g))
         refuse_request(x, rq, "TRYAGAIN", PROTECT_TURNED_AWAY);
     else
@@ -333,6 +351,7 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
     bool shows = command->asks == ASK_HOLDERS_LIST || command->asks == ASK_HOLDERS_HITS;
     struct key_words keys = command_keys(command, *rq);
     struct gather *g = gather_of(x);
+    bool open;
 
     if (g == NULL) {
         if ((g = gather_new(x, keys_count(keys), (*rq)->argc)) == NULL)
@@ -341,7 +360,9 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
         g->once = must_not_repeat(x, command, *rq);
         counter_add(x->counters, gather_requests, 1);
     }
-    if (gather_waits(x, g, ask(x, g, command, *rq)) || gather_is_too_long(x, g))
+    open = ask(x, g, command, *rq);
+    g->is_cut_off = open && is_cut_off(x, command, *rq);
+    if (gather_waits(x, g, open && !g->is_cut_off) || gather_is_too_long(x, g))
         return false;
     g->lost = several_nodes_begin(g, g->keys, command->asks == ASK_HOLDERS_LIST);
     if ((shows || !(command->flags & CMD_WRITE)) && is_refused(x, g, keys, *rq))
