@@ -413,6 +413,18 @@ static void reconnect(struct membership *m)
     begin(m, seed, (uint32_t)ALL_BUCKETS);
 }
 
+/* Does this once, when the node has found the first others. They may have just started, too, while the rest
+ * of their cluster has stopped looking for them. */
+static void contact_other_seeds(struct membership *m)
+{
+    if (m->has_contacted_seeds || m->seed_count == 0 || roster_live(m->roster) == 0 || m->leaving)
+        return;
+    m->has_contacted_seeds = true;
+    for (size_t i = 0; i < m->seed_count; i++)
+        if (!is_known_address(m, &m->seeds[i]))
+            send_contact(m, &m->seeds[i]);
+}
+
 static void sessions_decide(struct membership *m, int64_t now)
 {
     if (now < m->session_us)
@@ -454,6 +466,7 @@ void exchange_decide(struct membership *m, int64_t now)
     sessions_decide(m, now);
     if (roster_live(m->roster) > 0)
         m->lonely = 0;
+    contact_other_seeds(m);
     if (now >= m->exchange_us) {
         m->exchange_us = now + member_jitter(m, exchange_span(m));
         m->age += m->age < YOUNG;
