@@ -29,10 +29,21 @@ static bool has_changed(struct control *c, const struct routes *r)
     return changed;
 }
 
-/* A node without weight, for example on probation, gets no new lease even if it is back in contact. */
+static bool is_holder(const struct routes *r)
+{
+    for (unsigned g = 0; g < r->view->rules.granules; g++) {
+        if (r->view->holder[g] == r->self)
+            return true;
+    }
+    return false;
+}
+
+/* A node that is back in contact may get no new lease for a long time: if it has no weight, for example on
+ * probation, or if it has to wait for its granules. */
 static bool needs_no_lease(const struct control *c, const struct routes *r)
 {
-    return r->self != NOBODY && r->view->members[r->self].weight == 0 && cluster_hears_voters(c->cluster);
+    return r->self != NOBODY && (r->view->members[r->self].weight == 0 || !is_holder(r)) &&
+           cluster_hears_voters(c->cluster);
 }
 
 void terms_look(struct control *c)
