@@ -146,7 +146,7 @@ static struct homes homes_of(struct exec *x, const struct command *c, const stru
 }
 
 /* Returns true if some key has been unavailable for as long as a request waits. */
-static bool is_hopeless(struct exec *x, const struct command *c, const struct request *rq)
+bool joint_is_hopeless(struct exec *x, const struct command *c, const struct request *rq)
 {
     struct homes homes = homes_of(x, c, rq);
 
@@ -166,7 +166,7 @@ static span patience_of(struct exec *x, const struct command *c, const struct re
 
     if (s->outcome != PARK_WOKEN)
         return (span){usual};
-    if (is_hopeless(x, c, rq))
+    if (joint_is_hopeless(x, c, rq))
         return (span){JOINT_CONNECT_MS};
     if (moves.routes->view->moving > 0 && control_has_majority(x->server->control)) {
         moves.some =

@@ -111,6 +111,7 @@ bool joint_any_key(void *arg, uint8_t db, struct slice name);
 /* Returns true if this worker has just begun to connect to some node. */
 bool joint_is_connecting(struct worker *w, int64_t most_ms);
 bool joint_has_time(const struct exec *x);
+bool joint_is_hopeless(struct exec *x, const struct command *c, const struct request *rq);
 /* A running script cannot get a key whose slot is changing its node. So a late script (near/joined.h) does
  * not begin while slots move. Returns true if the request waits for this reason. */
 bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq);

@@ -253,6 +253,15 @@ static bool bring_at_last(struct exec *x, const struct command *c, const struct 
     return false;
 }
 
+/* In a hopeless case, a script waits only for one attempt to connect. Otherwise, each script of a pipeline
+ * would wait for the whole time. */
+static bool has_waited_enough(struct exec *x, const struct command *c, const struct request *rq)
+{
+    return session_waits_no_more(x->session) ||
+           (exec_outcome(x) == PARK_WOKEN &&
+            since(x->steady, x->session->parked_first).ms >= JOINT_CONNECT_MS && joint_is_hopeless(x, c, rq));
+}
+
 enum joint_bring joint_bring(struct exec *x, const struct command *c, const struct request *rq, bool restarts)
 {
     uint16_t node;
@@ -264,13 +273,13 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
     if (node != ROUTE_HERE && restarts)
         return go_to_joint_node(x, restarts);
     counter_add(x->counters, joint_undeclared, 1);
+    if (restarts && has_waited_enough(x, c, rq))
+        return bring_at_last(x, c, rq) ? JOINT_BROUGHT : JOINT_FAILED;
     /* If the script has written something, it cannot move to the joint node, so this node gets the key. */
     if (restarts && start_again(x, (span){JOINT_LOOK_MS})) {
         (void)joint_look_for_all(x, c, rq); /* the keys arrive meanwhile, and other requests can go on */
         return JOINT_STARTS_AGAIN;
     }
-    if (restarts && session_waits_no_more(x->session))
-        return bring_at_last(x, c, rq) ? JOINT_BROUGHT : JOINT_FAILED;
     return bring_now(x, c, rq) ? JOINT_BROUGHT : JOINT_FAILED;
 }
 
