@@ -488,20 +488,27 @@ static struct call *end_soon(struct links *links, struct call *c, bool refused)
     return c;
 }
 
+/* Requests that wait at other nodes may fill all places, and wait for just these messages. */
+static bool moves_keys(enum peer_kind kind)
+{
+    return kind == PEER_TAKE || kind == PEER_BATCH || kind == PEER_JOIN || kind == PEER_BACK ||
+           kind == PEER_SPARED || kind == PEER_MOVE;
+}
+
 /* Returns false if the call has to be refused. */
-static bool make_room(const struct links *links, struct link *l, size_t more, bool overfills)
+static bool make_room(const struct links *links, struct link *l, size_t more, const struct call_options *call)
 {
     const struct options *o = links->worker->exec.options;
     size_t pending = out_pending(&l->out), most = option_live(o, cluster_link_buffer);
 
-    if (links->calls >= (uint32_t)option_live(o, cluster_calls_max))
+    if (links->calls >= (uint32_t)option_live(o, cluster_calls_max) * (moves_keys(call->kind) ? 2 : 1))
         return false;
     if (pending <= most)
         l->overfilled = 0;
     /* a request that is longer than the limit is sent alone */
     if (!l->refuses && (pending == 0 || pending + more <= most))
         return true;
-    if (!overfills || l->overfilled + PEER_HEADER + more > most)
+    if (!call->overfills || l->overfilled + PEER_HEADER + more > most)
         return false;
     l->overfilled += PEER_HEADER + more;
     return true;
@@ -533,7 +540,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
     c->stays = o->stays;
     if (l->state == LINK_DOWN)
         return end_soon(links, c, false);
-    if (size > PEER_BODY_MAX || !make_room(links, l, size, o->overfills)) {
+    if (size > PEER_BODY_MAX || !make_room(links, l, size, o)) {
         l->refuses = true;
         counter_add(w->exec.counters, call_refused, 1);
         return end_soon(links, c, true);
