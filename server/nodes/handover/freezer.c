@@ -80,6 +80,14 @@ static bool take_out(struct server *server, struct store_local *local, const str
     return found;
 }
 
+/* A frozen guest has been at its home if the key is frozen for another reason now. Nothing else would remove
+ * its note, and the note keeps granule 0 from moving. */
+static void forget_guest(struct server *server, struct store_local *local, const struct key *key)
+{
+    (void)notes_record(server, local, NOTE_GUEST, key, NULL, false);
+    journal_end_notes(server->journal, local);
+}
+
 /* If memory is short, the item is only in the answer, like those that are not kept. */
 static void put(struct server *server, struct store_local *local, const struct key *key,
                 const struct parcel *parcel, enum peer_kind kind, uint64_t group)
@@ -87,6 +95,8 @@ static void put(struct server *server, struct store_local *local, const struct k
     struct note note = {.party = kind, .number = group, .local = (uint64_t)clock_ticks_ms()};
     uint8_t db = hidden_create(server, HIDDEN_FREEZER, key->db, true);
 
+    if (kind != PEER_BACK && freezer_has(server, key, PEER_BACK))
+        forget_guest(server, local, key);
     if (notes_get(server->notes, NOTE_FROZEN, key, NULL))
         (void)take_out(server, local, key, NULL);
     if (notes_set(server->notes, NOTE_FROZEN, key, &note) && parcel != NULL && db != 0)
