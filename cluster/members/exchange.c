@@ -409,12 +409,15 @@ static void reconnect(struct membership *m)
         send_contact(m, seed);
         return;
     }
-    m->counters.reconnects++;
+    if (roster_count(m->roster) > 1) /* it names former members, so a new seed takes it for a stranger */
+        send_contact(m, seed);
+    else
+        m->counters.reconnects++;
     begin(m, seed, (uint32_t)ALL_BUCKETS);
 }
 
-/* Does this once, when the node has found the first others. They may have just started, too, while the rest
- * of their cluster has stopped looking for them. */
+/* Contacts all unknown seeds once, when the node has found its first peers. These may have just started, too,
+ * and the rest of their cluster may have stopped looking for them. */
 static void contact_other_seeds(struct membership *m)
 {
     if (m->has_contacted_seeds || m->seed_count == 0 || roster_live(m->roster) == 0 || m->leaving)
@@ -466,6 +469,8 @@ void exchange_decide(struct membership *m, int64_t now)
     sessions_decide(m, now);
     if (roster_live(m->roster) > 0)
         m->lonely = 0;
+    else if (m->lonely == 0 && m->reconnect_us > now + m->options.reconnect_period_us / JOIN_PACE)
+        m->reconnect_us = now + reconnect_span(m); /* the last other node has just gone */
     contact_other_seeds(m);
     if (now >= m->exchange_us) {
         m->exchange_us = now + member_jitter(m, exchange_span(m));

@@ -368,6 +368,8 @@ void membership_start(struct membership *m)
 
 void membership_seeds(struct membership *m, const struct address *seeds, size_t count, size_t likely)
 {
+    if (m->likely == 0 && likely > 0) /* their names have just been resolved */
+        m->has_contacted_seeds = false;
     m->seed_count = count < m->options.seeds_max ? count : m->options.seeds_max;
     if (m->seed_count > 0)
         memcpy(m->seeds, seeds, m->seed_count * sizeof *seeds);

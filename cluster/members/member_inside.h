@@ -91,7 +91,7 @@ struct membership {
     size_t likely_turn, other_turn;
     size_t likely_first;          /* so many likely seeds come before all others */
     bool likely_last;             /* the last seed was a likely one */
-    bool has_contacted_seeds;     /* all of them, after it has found another node */
+    bool has_contacted_seeds;     /* see contact_other_seeds() */
     size_t refusals;              /* number of seeds in a row that did not answer while this node was alone */
     struct address met[MET_MOST]; /* the nodes from membership_meet() whose clusters this node has to join */
     unsigned met_count;
