@@ -417,6 +417,7 @@ static void ask(struct move *m, uint16_t member)
     } else {
         o.kind = PEER_REQUEST;
         o.flags = PEER_LOCAL;
+        o.prepares_move = true;
         o.done = on_ping;
         m->call = call_begin(w, member, &(struct request){.argv = &word, .argc = 1}, &o);
     }

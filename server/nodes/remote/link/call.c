@@ -488,11 +488,13 @@ static struct call *end_soon(struct links *links, struct call *c, bool refused)
     return c;
 }
 
-/* Requests that wait at other nodes may fill all places, and wait for just these messages. */
-static bool moves_keys(enum peer_kind kind)
+/* Requests that wait for a key at another node can use up cluster-calls-max. So the messages that move the
+ * key need a reserve. They may also overtake a refused request. */
+static bool moves_keys(const struct call_options *call)
 {
-    return kind == PEER_TAKE || kind == PEER_BATCH || kind == PEER_JOIN || kind == PEER_BACK ||
-           kind == PEER_SPARED || kind == PEER_MOVE;
+    return call->kind == PEER_TAKE || call->kind == PEER_BATCH || call->kind == PEER_JOIN ||
+           call->kind == PEER_BACK || call->kind == PEER_SPARED || call->kind == PEER_MOVE ||
+           call->prepares_move;
 }
 
 /* Returns false if the call has to be refused. */
@@ -501,12 +503,12 @@ static bool make_room(const struct links *links, struct link *l, size_t more, co
     const struct options *o = links->worker->exec.options;
     size_t pending = out_pending(&l->out), most = option_live(o, cluster_link_buffer);
 
-    if (links->calls >= (uint32_t)option_live(o, cluster_calls_max) * (moves_keys(call->kind) ? 2 : 1))
+    if (links->calls >= (uint32_t)option_live(o, cluster_calls_max) * (moves_keys(call) ? 2 : 1))
         return false;
     if (pending <= most)
         l->overfilled = 0;
     /* a request that is longer than the limit is sent alone */
-    if (!l->refuses && (pending == 0 || pending + more <= most))
+    if ((!l->refuses || moves_keys(call)) && (pending == 0 || pending + more <= most))
         return true;
     if (!call->overfills || l->overfilled + PEER_HEADER + more > most)
         return false;

@@ -9,7 +9,8 @@
  *    reports that the request has to wait there, or while that node is busy.
  * 4. `done` is called from the worker's event loop, never from within call_begin().
  * 5. The memory of unfinished calls is limited for each link (cluster-link-buffer, in bytes), and their
- *    number for the whole worker (cluster-calls-max). A call beyond these limits ends with CALL_REFUSED. */
+ *    number for the whole worker (cluster-calls-max). A call beyond these limits ends with CALL_REFUSED.
+ *    For messages that move keys, the second limit is twice as high. */
 #ifndef CORRAL_CALL_H
 #define CORRAL_CALL_H
 
@@ -83,6 +84,7 @@ struct call_options {
     /* The call cannot wait for room, and a few large values can fill a link. So if the buffer is full, such
      * calls have as much room again for themselves. */
     bool overfills;
+    bool prepares_move; /* it is the PING before a message that moves keys, see rule 5 */
     /* A number for the client, so that the other node can tell clients apart; 0: no particular client. */
     uint64_t asker;
     /* Called exactly once, unless the caller uses call_forget(). It may take notes and wake connections,
