@@ -19,6 +19,7 @@ struct miss {
     uint64_t when;   /* fetching_time() */
     instant at;
     uint32_t moved; /* how often the key had moved to another node, as far as this node knew */
+    uint32_t link;  /* links_serial() of the read, if another node has answered it */
     uint8_t db;
     uint16_t awaited_s; /* for how many seconds at most other clients wait for this one */
 };

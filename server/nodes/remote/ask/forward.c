@@ -107,7 +107,7 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
     if (a->through && !f->of_one_key)
         o.hops = HOPS_BY_ANOTHER;
     if (f->notes != NULL && f->notes->has_miss)
-        o.flags |= remote_miss_flag(x->worker, &f->notes->miss, f->notes->reads, key_slice(key));
+        o.flags |= remote_miss_flag(x->worker, &f->notes->miss, f->notes->reads, key_slice(key), node);
     if (a->with_text)
         rq = script_text_begin(&text, x->server, e->command, rq);
     if (blocks)

@@ -4,6 +4,8 @@
 #include "protocol/cut.h"
 #include "server/client/batch.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/remote/ask/ask.h"
+#include "server/nodes/remote/link/link.h"
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
 
@@ -34,17 +36,20 @@ bool remote_miss_begin(struct worker *w, struct session *s, const struct asked *
     return (c->flags & CMD_ASKS_LATE) && protect_has_rule(&w->exec, key);
 }
 
-static bool is_late(const struct worker *w, const struct miss *miss, struct slice key)
+static bool is_late(const struct worker *w, const struct miss *miss, struct slice key, uint16_t member)
 {
-    return miss->moved != misses_moved(w, key) &&
+    return (miss->moved != misses_moved(w, key) || miss->link != links_serial(w->links, member)) &&
            is_before(w->steady, after(miss->at, (span){option_live(w->exec.options, lease_max_ms)}));
 }
 
-uint8_t remote_miss_flag(const struct worker *w, struct remote_miss *missed, bool reads, struct slice key)
+uint8_t remote_miss_flag(const struct worker *w, struct remote_miss *missed, bool reads, struct slice key,
+                         uint16_t member)
 {
-    if (reads)
-        missed->miss.moved = misses_moved(w, key);
-    return !reads && is_late(w, &missed->miss, key) ? PEER_MISSED : 0;
+    if (!reads)
+        return is_late(w, &missed->miss, key, member) ? PEER_MISSED : 0;
+    missed->miss.moved = misses_moved(w, key);
+    missed->miss.link = links_serial(w->links, member);
+    return 0;
 }
 
 void remote_miss_end(struct worker *w, const struct session *s, const struct remote_miss *missed, bool reads,
@@ -64,7 +69,7 @@ static struct miss *find(struct exec *x, struct slice key)
     return misses_find(x->session, store_key_in(x->store, x->db, key).hash, places_owner(x));
 }
 
-void remote_misses_add(struct exec *x, struct slice key, const struct node_id *by)
+void remote_misses_add(struct exec *x, struct slice key, const struct ask *part)
 {
     const struct routes *r = x->worker->routes.routes;
     uint16_t holder = r->view->slot_holder[slot_of_key(key)];
@@ -72,23 +77,25 @@ void remote_misses_add(struct exec *x, struct slice key, const struct node_id *b
                         .client = places_owner(x),
                         .at = x->steady,
                         .moved = misses_moved(x->worker, key),
+                        .link = part->link,
                         .db = x->db};
 
     if (!protect_on(x) || !protect_has_rule(x, key))
         return;
-    if (holder == NOBODY || !node_id_equals(&r->view->members[holder].id, by))
+    if (holder == NOBODY || !node_id_equals(&r->view->members[holder].id, &part->to))
         miss.moved--; /* the key has moved to another node since then */
     misses_add(x->session, &miss);
 }
 
-uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t first, uint32_t step)
+uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t first, uint32_t step,
+                           uint16_t member)
 {
     uint8_t flag = 0;
 
     for (uint32_t i = first; i < rq->argc && x->session->misses != NULL; i += step) {
         const struct miss *miss = find(x, rq->argv[i]);
 
-        if (miss != NULL && is_late(x->worker, miss, rq->argv[i]))
+        if (miss != NULL && is_late(x->worker, miss, rq->argv[i], member))
             flag = PEER_MISSED;
     }
     return flag;

@@ -4,15 +4,17 @@
  * When a plain read misses a key with a rule, the client's session remembers the key, and how often the key
  * had moved to another node by then. If the client later stores the key, and the key has moved since, the
  * request gets the flag PEER_MISSED. The new holder does not know about the miss, so it must treat the value
- * as a late fill.
+ * as a late fill. The same goes for a store that takes another connection than the read, because the holder
+ * remembers misses for each connection.
  *
  * If a request stores several keys at one node and one of them is late, all of them count as late. */
 #ifndef CORRAL_REMOTE_MISSES_H
 #define CORRAL_REMOTE_MISSES_H
 
-#include "cluster/node_id.h"
 #include "server/client/command.h"
 #include "server/herd/misses.h"
+
+struct ask;
 
 /* ---- requests with one key ---- */
 
@@ -24,8 +26,9 @@ struct remote_miss {
  * other functions must then not be called for this request. */
 bool remote_miss_begin(struct worker *w, struct session *s, const struct asked *asked,
                        const struct command *command, struct slice key, struct remote_miss *missed);
-/* Call it when the request is sent to another node. Returns the flag to send with it: PEER_MISSED or 0. */
-uint8_t remote_miss_flag(const struct worker *w, struct remote_miss *missed, bool reads, struct slice key);
+/* Call it when the request is sent to this member. Returns the flag to send with it: PEER_MISSED or 0. */
+uint8_t remote_miss_flag(const struct worker *w, struct remote_miss *missed, bool reads, struct slice key,
+                         uint16_t member);
 /* Call it when the request has ended. `answer` is the reply of the other node; its data
  * is NULL if the node has not executed the request. */
 void remote_miss_end(struct worker *w, const struct session *s, const struct remote_miss *missed, bool reads,
@@ -34,10 +37,11 @@ void remote_miss_end(struct worker *w, const struct session *s, const struct rem
 /* ---- requests with several keys; only for requests of clients. The words first, first + step ... are the
  * keys ---- */
 
-/* Notes that the node `by` has no item with this key. */
-void remote_misses_add(struct exec *x, struct slice key, const struct node_id *by);
-/* Returns the flag for a request that stores these keys at another node: PEER_MISSED or 0. */
-uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t first, uint32_t step);
+/* Notes that the reply to this part has no item with this key. */
+void remote_misses_add(struct exec *x, struct slice key, const struct ask *part);
+/* Returns the flag for a request that stores these keys, and is sent to this member: PEER_MISSED or 0. */
+uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t first, uint32_t step,
+                           uint16_t member);
 /* Forgets these keys after they were stored. */
 void remote_misses_forget(struct exec *x, const struct request *rq, uint32_t first, uint32_t step);
 

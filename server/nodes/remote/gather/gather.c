@@ -8,6 +8,7 @@
 #include "server/client/state.h"
 #include "server/net/conn.h"
 #include "server/push/park.h"
+#include "server/nodes/remote/ask/remote_misses.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
 
@@ -217,16 +218,18 @@ static void is_asked(struct exec *x, struct ask *p, uint16_t node, struct call *
 
 void gather_ask(struct exec *x, struct ask *p, const struct request *rq, uint8_t flags)
 {
+    const struct gather *g = gather_of(x);
     uint16_t to = whom_to_ask(x, p), by = to;
     struct call_options options;
 
     if (to == NOBODY)
         return;
     if (x->asked == NULL && !(flags & PEER_LOCAL))
-        by = detour_to(x->worker, to, gather_of(x)->parts_len);
+        by = detour_to(x->worker, to, g->parts_len);
     p->through = by != to;
     options = options_of(x, p, PEER_REQUEST);
-    options.flags |= flags;
+    p->link = links_serial(x->worker->links, by);
+    options.flags |= flags | (g->stores ? remote_misses_flag(x, rq, g->first_key, g->step, by) : 0);
     options.marks |= PEER_PART;
     if (p->through)
         options.hops = HOPS_BY_ANOTHER;

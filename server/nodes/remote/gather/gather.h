@@ -53,6 +53,7 @@ struct gather {
     bool lost;                   /* for some keys, no node has replied */
     bool is_cut_off;             /* ... because the joint node is out of reach */
     bool plain;                  /* the session remembers the misses of this request: remote_misses.h */
+    bool stores;                 /* it may fill keys that the session has missed */
     bool insists;                /* a key has a rule of herd-protect, so the request waits for its value */
     size_t mark;                 /* where the reply to this request begins in the client's output */
     const struct request *whole; /* set while the handler runs; NULL in a transaction */

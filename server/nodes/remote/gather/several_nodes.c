@@ -48,11 +48,13 @@ void several_nodes_write(const struct gather *g, const struct command *command, 
     }
 }
 
-/* Returns true if the holder has said that asking again is useless. */
-static bool is_given_up(const struct exec *x, const struct gather *g, uint16_t from)
+/* Returns true if the present holder of the key has said that asking again is useless. */
+static bool is_given_up(const struct exec *x, const struct gather *g, uint16_t from, struct slice key)
 {
-    return from < g->parts_len && g->parts[from]->state == ASK_OPEN && g->parts[from]->cut_off &&
-           !is_before(x->steady, g->parts[from]->deadline);
+    const struct ask *p = from < g->parts_len ? g->parts[from] : NULL;
+
+    return p != NULL && p->state == ASK_OPEN && p->cut_off && !is_before(x->steady, p->deadline) &&
+           keys_holder(x->worker, x->db, key) == view_find(x->worker->routes.routes->view, &p->to);
 }
 
 /* Returns true if another node asks for keys that this one cannot get back from the joint node. */
@@ -77,7 +79,7 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
     for (uint32_t k = 0; k < g->keys; k++) {
         struct slice key = rq->argv[keys_word(keys, k)];
 
-        if (gather_is_settled(g, g->from[k]) || is_given_up(x, g, g->from[k]))
+        if (gather_is_settled(g, g->from[k]) || is_given_up(x, g, g->from[k], key))
             continue;
         if (round > 0)
             hooks.joint_doubt(x, key);
@@ -86,12 +88,8 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
         open |= g->from[k] == FROM_OPEN;
     }
     for (uint32_t i = round; i < g->parts_len; i++) {
-        uint8_t flags = 0;
-
         several_nodes_write(g, command, rq, 0, (uint16_t)i, &g->words);
-        if (command->asks == ASK_HOLDERS_OK)
-            flags = remote_misses_flag(x, &g->words, keys.first, keys.step);
-        gather_ask(x, g->parts[i], &g->words, flags);
+        gather_ask(x, g->parts[i], &g->words, 0);
         open |= g->parts[i]->state == ASK_OPEN;
     }
     return open;
@@ -156,7 +154,7 @@ static void put_value(struct exec *x, struct ask *p, struct slice key)
     }
     ask_put(p, reply, x->out);
     if (x->gathered->plain && cut_is_miss(reply, false))
-        remote_misses_add(x, key, &p->to);
+        remote_misses_add(x, key, p);
 }
 
 /* memcached omits keys that are missing. */
@@ -169,7 +167,7 @@ static void put_hit(struct exec *x, struct ask *p, struct slice wanted)
     left = p->left;
     if (!cut_value(&left, &key, &hit) || !slice_equals(key, wanted)) {
         if (x->gathered->plain)
-            remote_misses_add(x, wanted, &p->to);
+            remote_misses_add(x, wanted, p);
         return;
     }
     ask_put(p, hit, x->out);
@@ -357,6 +355,9 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
         if ((g = gather_new(x, keys_count(keys), (*rq)->argc)) == NULL)
             return false;
         g->plain = command->flags & CMD_ASKS_LATE;
+        g->stores = command->asks == ASK_HOLDERS_OK;
+        g->first_key = keys.first;
+        g->step = keys.step;
         g->once = must_not_repeat(x, command, *rq);
         counter_add(x->counters, gather_requests, 1);
     }
@@ -371,8 +372,6 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
         tracked_unanswered(x, command, *rq);
     gather_use(x, g);
     g->whole = *rq;
-    g->first_key = keys.first;
-    g->step = keys.step;
     several_nodes_write(g, command, *rq, 0, FROM_HERE, &g->words);
     if (g->words.argc == 0) {
         answer_without(x, command);

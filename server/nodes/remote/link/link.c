@@ -54,6 +54,8 @@ void link_take_down(struct link *l)
     l->links->gone -= l->gone;
     l->gone = false;
     l->links->old -= l->state == LINK_UP && !link_knows(l, PEER_KNOWS_FLAGS);
+    if (l->state == LINK_UP && !l->ends)
+        l->serial = ++l->links->serial;
     tracked_lost(l);
 
     tls_free(&l->seal);
@@ -632,6 +634,7 @@ void link_end(struct link *l)
     if (l->ends || l->state != LINK_UP)
         return;
     l->ends = true;
+    l->serial = ++l->links->serial;
     l->ends_at = l->out_base + l->out.len;
     l->ends_by = after(l->links->worker->steady, (span){LINK_ENDING_MS / 2});
     l->links->ending++;

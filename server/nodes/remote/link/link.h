@@ -93,6 +93,7 @@ struct link {
     void (*hand_over)(void *arg, int fd, struct tls_channel *seal);
     void *hand_over_arg;
     bool met;          /* the link was up once */
+    uint32_t serial;   /* see links_serial() */
     uint16_t knows;    /* enum peer_knows, from the handshake and the last answer */
     struct out out;    /* frames to send, without those of the handshake */
     uint64_t out_base; /* position of the first byte of `out` in all bytes that were ever queued */
@@ -169,6 +170,7 @@ struct links {
     struct call *free;
     uint32_t calls;     /* number of unfinished calls */
     struct call *ended; /* calls that ended without a frame: `done` is called in the next turn */
+    uint32_t serial;    /* the last one that a link has got */
     uint32_t ending;    /* number of links with `ends` */
     uint32_t gone;      /* number of links with `gone` */
     uint64_t keys;      /* value of link_demands() at the last check */
@@ -243,6 +245,10 @@ int64_t links_unreachable_ms(struct links *links, uint16_t member);
 
 /* Returns link_works() of the link to that member, and false if there is no link. */
 bool links_work(struct links *links, uint16_t member);
+
+/* Returns a number for the connection that will carry the next frame to that member. What the other node
+ * remembers about this node's clients belongs to one connection. */
+uint32_t links_serial(struct links *links, uint16_t member);
 
 /* For tests: aborts if the states of links and calls contradict each other. */
 void links_check(const struct links *links);
