@@ -181,7 +181,8 @@ static void drain(struct control *c)
 
 /* Call it when nothing else keeps the node. Returns false while it still has keys of others as the joint
  * node, or others have some of this one. No more keys move in this way from now on, because they would be in
- * no save-file. Its copies of hot keys must end first, too, because nobody could call them in afterwards. */
+ * no save-file. The node also stops borrowing hot keys, and waits until its copies have expired, because
+ * nobody could recall them afterwards. */
 static bool may_leave(void *owner)
 {
     struct control *c = owner;

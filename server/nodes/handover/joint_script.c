@@ -253,8 +253,8 @@ static bool bring_at_last(struct exec *x, const struct command *c, const struct 
     return false;
 }
 
-/* In a hopeless case, a script waits only for one attempt to connect. Otherwise, each script of a pipeline
- * would wait for the whole time. */
+/* If a key's home is out of reach, a script waits only for one attempt to connect. Otherwise, each script of
+ * a pipeline would wait for the whole time. */
 static bool has_waited_enough(struct exec *x, const struct command *c, const struct request *rq)
 {
     return session_waits_no_more(x->session) ||

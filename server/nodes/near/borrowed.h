@@ -65,7 +65,7 @@ void borrowed_answered(struct borrowed *borrowed, const struct borrowed_answer *
 /* Ends a loan because the other node wants to change the key. When this function returns, the ticket is
  * not valid any more. */
 void borrowed_return(struct borrowed *borrowed, uint64_t ticket);
-/* From now on, this node asks for no loans. Returns true if all have ended for the other nodes, too. */
+/* From now on, this node asks for no loans. Returns true once the lenders consider all its loans expired. */
 bool borrowed_close(struct borrowed *borrowed);
 
 #endif
