@@ -847,6 +847,12 @@ void handover_tick(struct worker *w)
     h->gives_up |= routes != NULL && routes->pulls;
     if (routes != NULL && routes->pulls)
         store_keep_drops(w->server->store, (span){KEEP_DROPS_MS});
+    for (struct round *r = h->rounds; routes != NULL && routes->pulls && r != NULL; r = r->next) {
+        uint16_t source = view_find(routes->view, &r->source);
+
+        if (r->closing && source != NOBODY)
+            round_close(w, r, source);
+    }
     for (unsigned g = 0; routes != NULL && routes->pulls && g < routes->view->rules.granules; g++) {
         uint16_t source = routes->source[g];
         struct round *r = source == NOBODY || source == SOURCE_AWAITED || source == routes->self ||
@@ -857,10 +863,8 @@ void handover_tick(struct worker *w)
         if (r == NULL)
             continue;
         r->worker = w;
-        if (r->closing)
-            round_close(w, r, source);
-        else if (!r->running && !r->asking && w->ticks_ms >= r->rests_until_ms &&
-                 rule_news_has_compared(w->server, &routes->view->members[source]))
+        if (!r->closing && !r->running && !r->asking && w->ticks_ms >= r->rests_until_ms &&
+            rule_news_has_compared(w->server, &routes->view->members[source]))
             round_begin(h, r, routes, source);
     }
     routes_leave(&w->routes);
