@@ -12,9 +12,11 @@
 #include "tests/sim_nodes/layer/wrap.h"
 
 enum {
-    READING_NS = 100,     /* what a look at the clock takes */
-    BUSY_READINGS = 2000, /* after so many without a wait, a thread is taken to be in a long loop */
-    FAKE_PIDS = 1 << 23,  /* beyond all real ones */
+    READING_NS = 100, /* what a look at the clock takes */
+    /* After so many without a wait, a thread is taken to be in a long loop. One round of questions to the
+     * voters may need two for each granule and voter. */
+    BUSY_READINGS = 25000,
+    FAKE_PIDS = 1 << 23, /* beyond all real ones */
     CORES = 4,
 };
 
