@@ -7,7 +7,8 @@ SETUP = {"nodes": 1, "preempt_one_in": 0, "options": {"pack": "yes"}}
 SCHEDULES = 1
 KEYS = ["page:%d" % n for n in range(1000)]
 HOT = 100
-READS = "for i = 0, 13999 do redis.call('GET', 'page:' .. math.random(0, %d)) end" % (HOT - 1)
+LONG_LOOP = "for i = 1, 23000 do os.clock() end "  # almost BUSY_READINGS, see layer/wrap_threads.c
+READS = LONG_LOOP + "for i = 0, 1399 do redis.call('GET', 'page:' .. math.random(0, %d)) end" % (HOT - 1)
 
 
 def page(key):
