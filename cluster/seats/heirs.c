@@ -127,9 +127,10 @@ bool heirs_decide(struct cluster *c, unsigned g)
         return true;
     if (leases_giver(c, g)->boots > 0)
         return cluster_now(c) - since_us < c->options.lease_us + LINEAGE_WAITS_US;
-    if (!is_dead(c, &held->holder))
+    /* A new node may never hear of the dead holder. It has waited before it wanted the granule. */
+    if (cluster_life(c, &held->holder) == HOLDER_LIVES || held->holder.boots == 0)
         return false;
-    if (!have_passed(c, since_us, OTHERS_WAIT))
+    if (is_dead(c, &held->holder) && !have_passed(c, since_us, OTHERS_WAIT))
         return true;
     claim = c->leases->heritage[g].offer;
     if (!holder_equals(&claim.dead, &held->holder) ||
@@ -170,7 +171,8 @@ bool heirs_give_up(struct cluster *c, unsigned g, enum tenure_advice advice)
         h->claim_us = cluster_now(c);
     if (advice == TENURE_GO_ON && !have_passed(c, h->claim_us, CLAIM_LASTS))
         return false;
-    if (h->claim.is_gift || is_dead(c, &h->claim.dead)) /* a holder that is back may fail again */
+    if (h->claim.is_gift ||
+        cluster_life(c, &h->claim.dead) != HOLDER_LIVES) /* a holder that is back may fail again */
         *(h->claim.has_estate ? &h->refused : &h->refused_offer) = t->copied;
     since_us = h->claim.has_estate ? h->claim_us : 1; /* the others have had their turn before an offer */
     c->leases->released[g] = h->withdrawn = t->lineage;
