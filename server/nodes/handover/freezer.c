@@ -80,10 +80,15 @@ static bool take_out(struct server *server, struct store_local *local, const str
     return found;
 }
 
-/* A frozen guest has been at its home if the key is frozen for another reason now. Nothing else would remove
- * its note, and the note keeps granule 0 from moving. */
-static void forget_guest(struct server *server, struct store_local *local, const struct key *key)
+/* If a frozen guest is frozen again for another reason, it has been back at its home in between. Its note
+ * would keep granule 0 from moving. `is_replaced`: the heir has a newer item of this key, which must stay. */
+static void forget_guest(struct server *server, struct store_local *local, const struct key *key,
+                         bool is_replaced)
 {
+    if (!is_replaced) {
+        freezer_drop(server, local, key);
+        return;
+    }
     (void)notes_record(server, local, NOTE_GUEST, key, NULL, false);
     journal_end_notes(server->journal, local);
 }
@@ -96,7 +101,7 @@ static void put(struct server *server, struct store_local *local, const struct k
     uint8_t db = hidden_create(server, HIDDEN_FREEZER, key->db, true);
 
     if (kind != PEER_BACK && freezer_has(server, key, PEER_BACK))
-        forget_guest(server, local, key);
+        forget_guest(server, local, key, parcel != NULL && group != 0);
     if (notes_get(server->notes, NOTE_FROZEN, key, NULL))
         (void)take_out(server, local, key, NULL);
     if (notes_set(server->notes, NOTE_FROZEN, key, &note) && parcel != NULL && db != 0)
