@@ -180,6 +180,7 @@ struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_k
                              .patience_ms = left > 0 ? (uint32_t)left : 1,
                              .through = a->through,
                              .stays = !a->repeats,
+                             .probes = true,
                              .asker = call_asker(s),
                              .done = on_done,
                              .told = on_told,

@@ -16,6 +16,7 @@ enum { CALLS_CHUNK = 64, SLOT_BITS = 20, SLOTS_MOST = 1 << SLOT_BITS };
 
 enum {
     LOOK_MS = 100,      /* between two checks whether a busy node still lives */
+    PROBE_MS = 1000,    /* see probe() */
     STRAY_LOOK_MS = 20, /* between two checks of the strays */
     BOOTS_SHIFT = 16,   /* the higher bits of an incarnation change only with a restart */
     /* The first check comes after this fraction of a call's time, before the system gives up on data that
@@ -406,6 +407,18 @@ static void expire(struct link *l, struct call *c, instant now)
     call_end(c, busy ? CALL_BUSY : sent ? CALL_LOST : CALL_UNSENT, (struct slice){0}, NULL);
 }
 
+/* While a request waits at the other node, nothing is sent, so the system would not notice a cut. This sends
+ * a frame without effect: it withdraws the next call in the same slot, which has not been made yet. */
+static void probe(struct link *l, const struct call *waiting)
+{
+    if (l->links->worker->ticks_ms - l->heard_ms < PROBE_MS ||
+        l->links->worker->ticks_ms - l->probed_ms < PROBE_MS / 2)
+        return;
+    l->probed_ms = l->links->worker->ticks_ms;
+    (void)link_works(l); /* this sets how long the system waits for the acknowledgement */
+    say_forget(l, waiting->id + SLOTS_MOST);
+}
+
 void calls_expire(struct link *l)
 {
     instant now = l->links->worker->steady, nearest = {0};
@@ -413,6 +426,10 @@ void calls_expire(struct link *l)
 
     for (struct call *c = l->calls; c != NULL; c = next) {
         next = c->next;
+        if (c->parked && c->probes) {
+            probe(l, c);
+            ring_at(l, after(now, (span){PROBE_MS}));
+        }
         if (c->deadline.ms == 0)
             continue;
         if (is_before(now, c->deadline) || !is_lost(l, c, now)) {
@@ -430,6 +447,7 @@ void calls_end_unsent(struct links *links)
     struct call *c = links->ended;
 
     links->ended = NULL;
+    links->ended_len = 0;
     for (struct link *l = c != NULL ? links->by_node : NULL; l != NULL; l = l->hh.next)
         l->refuses = false;
     while (c != NULL) {
@@ -485,6 +503,7 @@ static struct call *end_soon(struct links *links, struct call *c, bool refused)
     c->parked = refused;
     c->next = links->ended;
     links->ended = c;
+    links->ended_len++;
     return c;
 }
 
@@ -502,8 +521,9 @@ static bool make_room(const struct links *links, struct link *l, size_t more, co
 {
     const struct options *o = links->worker->exec.options;
     size_t pending = out_pending(&l->out), most = option_live(o, cluster_link_buffer);
+    uint32_t calls_most = (uint32_t)option_live(o, cluster_calls_max);
 
-    if (links->calls >= (uint32_t)option_live(o, cluster_calls_max) * (moves_keys(call) ? 2 : 1))
+    if (moves_keys(call) ? links->calls - links->ended_len >= 2 * calls_most : links->calls >= calls_most)
         return false;
     if (pending <= most)
         l->overfilled = 0;
@@ -540,6 +560,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
     c->dated = c->parked = c->yields = c->hurried = c->forgotten = false;
     c->through = o->through;
     c->stays = o->stays;
+    c->probes = o->probes;
     if (l->state == LINK_DOWN)
         return end_soon(links, c, false);
     if (size > PEER_BODY_MAX || !make_room(links, l, size, o)) {

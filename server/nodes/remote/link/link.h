@@ -61,6 +61,7 @@ struct call {
     bool forgotten; /* the answer is not needed any more */
     bool through;   /* the other node has to forward the request */
     bool stays;     /* waits for its answer even if the other node is declared dead */
+    bool probes;    /* see struct call_options */
     void (*done)(void *arg, struct call *call, const struct call_answer *answer);
     void (*told)(void *arg, uint32_t ms);
     void *arg;
@@ -113,8 +114,8 @@ struct link {
     size_t big_len;
     struct link_kept kept;
     struct call *calls; /* the oldest one is the first */
-    /* A call was refused in this turn. So the later ones are refused, too. Otherwise a short GET could
-     * overtake a long SET for the same key. */
+    /* A call was refused in this turn. So later ones are refused, too, unless they move keys. Otherwise a
+     * short GET could overtake a long SET for the same key. */
     bool refuses;
     size_t overfilled;  /* bytes that were queued although the buffer was full; see call_options */
     bool has_hung_up;   /* the other node has closed this connection, so it reads no more frames */
@@ -128,6 +129,7 @@ struct link {
     int64_t vouched_ms;    /* when the membership was last told that the node lives, in ticks */
     int64_t heard_ms;      /* when something last arrived on this link, in ticks */
     int64_t looked_ms;     /* when link_works() last looked, in ticks */
+    int64_t probed_ms;     /* when it was last probed for a waiting request, in ticks */
     bool works;            /* what link_works() found then */
     /* The link is up, but a call timed out, and nothing has arrived since the call began at this time,
      * in ticks. 0: the link is not silent. */
@@ -170,10 +172,11 @@ struct links {
     struct call *free;
     uint32_t calls;     /* number of unfinished calls */
     struct call *ended; /* calls that ended without a frame: `done` is called in the next turn */
-    uint32_t serial;    /* the last one that a link has got */
-    uint32_t ending;    /* number of links with `ends` */
-    uint32_t gone;      /* number of links with `gone` */
-    uint64_t keys;      /* value of link_demands() at the last check */
+    uint32_t ended_len;
+    uint32_t serial; /* the last serial that was given to a link */
+    uint32_t ending; /* number of links with `ends` */
+    uint32_t gone;   /* number of links with `gone` */
+    uint64_t keys;   /* value of link_demands() at the last check */
     /* The writes of broken links (rule 6), and the timer that checks them. */
     struct call *strays;
     struct timer strays_timer;
