@@ -409,7 +409,9 @@ static void reconnect(struct membership *m)
         send_contact(m, seed);
         return;
     }
-    if (roster_count(m->roster) > 1) /* it names former members, so a new seed takes it for a stranger */
+    /* If this node's records name former members, a restarted seed would take it for a node of another
+     * cluster. */
+    if (roster_count(m->roster) > 1)
         send_contact(m, seed);
     else
         m->counters.reconnects++;

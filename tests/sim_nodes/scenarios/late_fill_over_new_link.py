@@ -1,4 +1,5 @@
 """The holder remembers misses for each link. A late fill is also refused if the link was replaced since the miss."""
+import itertools
 import signal
 
 import world
@@ -22,13 +23,15 @@ def play(s):
     s.until_voting()
     client, keys = s.client(1), s.keys_of(2, "page:")
     for replace_link in lambda: change_secret(s), lambda: world.reset(1, 2):
-        single, part, fresh, own = next(keys), next(keys), next(keys), s.key_of(1)
-        assert client("GET", single) is None and client("MGET", part, own) == [None, None]
-        s.ask(2, "DEL", single, part)
+        (single, part, queued, split, fresh), own = itertools.islice(keys, 5), s.key_of(1)
+        assert client("GET", single) is None and client("MGET", part, queued, split, own) == [None] * 4
+        s.ask(2, "DEL", single, part, queued, split)
         replace_link()
         sleep(3)  # longer than the holder recognises fills of other connections
         assert client("SET", single, "old") is None
         assert client("MSET", part, "old", own, "value") == "OK"
+        client.pipeline([["MULTI"], ["SET", queued, "old"], ["EXEC"]])
+        client.pipeline([["MULTI"], ["SET", split, "old"], ["SET", own, "value"], ["EXEC"]])
         assert client("GET", fresh) is None and client("SET", fresh, "new") == "OK"
-        assert s.ask(2, "EXISTS", single, part) == 0 and s.ask(2, "GET", fresh) == "new"
+        assert s.ask(2, "MGET", single, part, queued, split, fresh) == [None] * 4 + ["new"]
         s.ask(1, "DEL", own)

@@ -52,7 +52,7 @@ struct ask {
     instant last;      /* the latest deadline if the other node is busy; ms 0: it was not found busy */
     instant look;      /* when to send it again if the routes stay the same */
     struct node_id to; /* only set by gather.c */
-    uint32_t link;     /* the same: links_serial() when it was last sent */
+    uint32_t link;     /* only set by gather.c: links_serial() when it was last sent */
     uint8_t room[128];
 };
 

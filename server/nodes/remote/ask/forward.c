@@ -104,10 +104,13 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
     o = ask_options(x, a, is_transaction(e) ? PEER_TRANSACTION : PEER_REQUEST);
     o.doubt_ms = doubt_ms;
     o.marks |= marks;
+    o.probes = !blocks;
     if (a->through && !f->of_one_key)
         o.hops = HOPS_BY_ANOTHER;
     if (f->notes != NULL && f->notes->has_miss)
         o.flags |= remote_miss_flag(x->worker, &f->notes->miss, f->notes->reads, key_slice(key), node);
+    if (is_transaction(e))
+        o.flags |= remote_misses_flag_queue(x, node);
     if (a->with_text)
         rq = script_text_begin(&text, x->server, e->command, rq);
     if (blocks)
@@ -337,7 +340,7 @@ static bool send_or_pause(struct exec *x, struct forward *f, const struct entry 
     uint16_t node = plan->node;
 
     if (node != ROUTE_NOBODY && x->asked == NULL && !is_transaction(e))
-        node = detour_to(x->worker, node, plan->slot + a->tries);
+        node = detour_to(x->worker, node, a->tries);
     a->through = node != plan->node;
     if (is_over(x, a, plan->node))
         return false;

@@ -3,6 +3,7 @@
 #include "cluster/slot.h"
 #include "protocol/cut.h"
 #include "server/client/batch.h"
+#include "server/client/transaction.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/ask.h"
 #include "server/nodes/remote/link/link.h"
@@ -64,9 +65,14 @@ void remote_miss_end(struct worker *w, const struct session *s, const struct rem
     misses_add(missed->owner, &miss);
 }
 
+static struct session *owner_of(struct exec *x)
+{
+    return misses_owner(x->session, x->asked);
+}
+
 static struct miss *find(struct exec *x, struct slice key)
 {
-    return misses_find(x->session, store_key_in(x->store, x->db, key).hash, places_owner(x));
+    return misses_find(owner_of(x), store_key_in(x->store, x->db, key).hash, places_owner(x));
 }
 
 void remote_misses_add(struct exec *x, struct slice key, const struct ask *part)
@@ -84,7 +90,7 @@ void remote_misses_add(struct exec *x, struct slice key, const struct ask *part)
         return;
     if (holder == NOBODY || !node_id_equals(&r->view->members[holder].id, &part->to))
         miss.moved--; /* the key has moved to another node since then */
-    misses_add(x->session, &miss);
+    misses_add(owner_of(x), &miss);
 }
 
 uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t first, uint32_t step,
@@ -92,7 +98,7 @@ uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t fi
 {
     uint8_t flag = 0;
 
-    for (uint32_t i = first; i < rq->argc && x->session->misses != NULL; i += step) {
+    for (uint32_t i = first; i < rq->argc && owner_of(x)->misses != NULL; i += step) {
         const struct miss *miss = find(x, rq->argv[i]);
 
         if (miss != NULL && is_late(x->worker, miss, rq->argv[i], member))
@@ -101,9 +107,28 @@ uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t fi
     return flag;
 }
 
+/* Keys of other holders do not count. Otherwise, no transaction at the joint node could fill them. */
+uint8_t remote_misses_flag_queue(struct exec *x, uint16_t member)
+{
+    for (const struct queued *q = x->session->transaction->first; q != NULL && owner_of(x)->misses != NULL;
+         q = q->next) {
+        struct key_words keys = command_keys(q->command, &q->request);
+
+        for (uint32_t k = 0; stores(x->session, q->command) && k < keys_count(keys); k++) {
+            struct slice key = q->request.argv[keys_word(keys, k)];
+            const struct miss *miss = find(x, key);
+
+            if (miss != NULL && routes_holder(x->worker->routes.routes, slot_of_key(key)) == member &&
+                is_late(x->worker, miss, key, member))
+                return PEER_MISSED;
+        }
+    }
+    return 0;
+}
+
 void remote_misses_forget(struct exec *x, const struct request *rq, uint32_t first, uint32_t step)
 {
-    for (uint32_t i = first; i < rq->argc && x->session->misses != NULL; i += step) {
+    for (uint32_t i = first; i < rq->argc && owner_of(x)->misses != NULL; i += step) {
         struct miss *miss = find(x, rq->argv[i]);
 
         if (miss != NULL)

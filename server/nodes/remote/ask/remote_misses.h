@@ -34,7 +34,7 @@ uint8_t remote_miss_flag(const struct worker *w, struct remote_miss *missed, boo
 void remote_miss_end(struct worker *w, const struct session *s, const struct remote_miss *missed, bool reads,
                      struct slice answer);
 
-/* ---- requests with several keys; only for requests of clients. The words first, first + step ... are the
+/* ---- requests with several keys. The words first, first + step ... are the
  * keys ---- */
 
 /* Notes that the reply to this part has no item with this key. */
@@ -42,6 +42,8 @@ void remote_misses_add(struct exec *x, struct slice key, const struct ask *part)
 /* Returns the flag for a request that stores these keys, and is sent to this member: PEER_MISSED or 0. */
 uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t first, uint32_t step,
                            uint16_t member);
+/* The same for the queued requests of a transaction. Its misses stay until they expire or are replaced. */
+uint8_t remote_misses_flag_queue(struct exec *x, uint16_t member);
 /* Forgets these keys after they were stored. */
 void remote_misses_forget(struct exec *x, const struct request *rq, uint32_t first, uint32_t step);
 

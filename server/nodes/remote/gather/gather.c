@@ -216,6 +216,16 @@ static void is_asked(struct exec *x, struct ask *p, uint16_t node, struct call *
     counter_add(x->counters, gather_calls, 1);
 }
 
+/* Some callers repeat a part, and others make a new one for each attempt. */
+static unsigned failures_with(const struct gather *g, const struct ask *p)
+{
+    unsigned failures = 0;
+
+    for (uint32_t i = 0; i < g->parts_len; i++)
+        failures += node_id_equals(&g->parts[i]->to, &p->to) ? g->parts[i]->tries : 0;
+    return failures;
+}
+
 void gather_ask(struct exec *x, struct ask *p, const struct request *rq, uint8_t flags)
 {
     const struct gather *g = gather_of(x);
@@ -225,7 +235,7 @@ void gather_ask(struct exec *x, struct ask *p, const struct request *rq, uint8_t
     if (to == NOBODY)
         return;
     if (x->asked == NULL && !(flags & PEER_LOCAL))
-        by = detour_to(x->worker, to, g->parts_len);
+        by = detour_to(x->worker, to, failures_with(g, p));
     p->through = by != to;
     options = options_of(x, p, PEER_REQUEST);
     p->link = links_serial(x->worker->links, by);
@@ -241,8 +251,10 @@ void gather_ask_body(struct exec *x, struct ask *p, struct slice body)
     struct call_options options = options_of(x, p, PEER_TRANSACTION);
     uint16_t to = whom_to_ask(x, p);
 
-    if (to != NOBODY)
-        is_asked(x, p, to, call_message(x->worker, to, body, &options));
+    if (to == NOBODY)
+        return;
+    options.flags |= remote_misses_flag_queue(x, to);
+    is_asked(x, p, to, call_message(x->worker, to, body, &options));
 }
 
 /* ---- waiting ---- */

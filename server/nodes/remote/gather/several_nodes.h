@@ -11,7 +11,7 @@
  *
  * If the holder of some keys does not reply in time, a read reports these keys as missing, and a write
  * returns an error although a part of it may have been executed. The same goes for all keys of a holder that
- * cannot get one of them back from the joint node. Other clients may change a key while the
+ * cannot get one of these keys back from the joint node. Other clients may change a key while the
  * other keys are handled, as on a single node. */
 #ifndef CORRAL_SEVERAL_NODES_H
 #define CORRAL_SEVERAL_NODES_H

@@ -19,7 +19,7 @@ static bool is_bad(const struct link *l, int64_t now_ms, int64_t patience_ms)
     return l->state != LINK_UP && l->down_since_ms != 0 && now_ms - l->down_since_ms >= patience_ms;
 }
 
-uint16_t detour_to(struct worker *w, uint16_t holder, unsigned choice)
+uint16_t detour_to(struct worker *w, uint16_t holder, unsigned failures)
 {
     const struct routes *routes = w->routes.routes;
     const struct view *view = routes->view;
@@ -28,7 +28,7 @@ uint16_t detour_to(struct worker *w, uint16_t holder, unsigned choice)
     if (l == NULL || !is_bad(l, w->ticks_ms, PATIENCE_MS))
         return holder;
     for (unsigned i = 0; i < TRIES && i < view->member_count; i++) {
-        uint16_t other = (uint16_t)((choice + i) % view->member_count);
+        uint16_t other = (uint16_t)((routes->self + w->index + failures + i) % view->member_count);
 
         if (other == holder || other == routes->self || view->members[other].state == VIEW_FAILED)
             continue;

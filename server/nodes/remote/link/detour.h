@@ -3,8 +3,8 @@
  * Rules:
  * 1. Only the node of the client chooses a detour, and forwarding nodes do not. So a request takes at most
  *    one more hop, and never runs in a circle.
- * 2. The detour depends on the slot. So if no node can reach the holder directly, its requests are spread
- *    over several nodes. */
+ * 2. The detour depends on the node and the worker, so the load is spread. It does not depend on the request,
+ *    because a fill must take the same way as its miss (ask/remote_misses.h). */
 #ifndef CORRAL_DETOUR_H
 #define CORRAL_DETOUR_H
 
@@ -14,8 +14,8 @@
  * ask their holder. */
 enum { HOPS_BY_ANOTHER = 1 };
 
-/* Returns which member to ask for the keys of `holder`: the holder itself, or another node. `choice` selects
- * the detour: pass the slot, plus one for each attempt that failed. */
-uint16_t detour_to(struct worker *w, uint16_t holder, unsigned choice);
+/* Returns which member to ask for the keys of `holder`: the holder itself, or another node. Each failed
+ * attempt changes the detour. */
+uint16_t detour_to(struct worker *w, uint16_t holder, unsigned failures);
 
 #endif
