@@ -6,15 +6,19 @@ waiting pop has been TOLD. SYNCED is a WAITAOF behind a step. A READ of all keys
 (1) All keys of an account have the same number.
 (2) A client that reads gets at least each number that any client has learnt before, unless a power cut came in between
     and appendfsync is lazy.
-(3) Such a power cut never takes back what was SYNCED. With everysec, it takes back the steps of two seconds at most."""
+(3) Such a power cut never takes back what was SYNCED. With everysec, it takes back the steps of two seconds at most.
+(4) A node that cannot sync its file after a crash may show changes that it has never acknowledged. The next crash may
+    take them back."""
 import bisect
 import collections
+import math
 from collections.abc import Iterator, Sequence
 
 from history import OK, Operation, Violation
 
 STEP, READ, TOLD, SYNCED = "STEP", "READ", "TOLD", "SYNCED"
 EVERYSEC = 2.2  # seconds, with some time for the replies
+START = 0.1     # seconds until a node has synced the file that it has read
 
 
 def check(history: list[Operation], appendfsync: str, power_cuts: Sequence[float] = ()) -> list[Violation]:
@@ -26,6 +30,13 @@ def check(history: list[Operation], appendfsync: str, power_cuts: Sequence[float
             accounts[o.key].append(o._replace(value=o.value[0]) if isinstance(o.value, tuple) else o)
     cuts = [] if appendfsync == "always" else sorted(power_cuts)
     return found + [violation for known in accounts.values() for violation in losses(known, appendfsync, cuts)]
+
+
+def without_unsynced(history: list[Operation], crashes: Sequence[float], failing: Sequence[Sequence[float]]) -> list[Operation]:
+    """Rule 4: leaves out the reads of each process that has started while syncs failed."""
+    spans = [(begin, end) for begin, end in zip(crashes, [*crashes[1:], math.inf])
+             if end < math.inf and any(first <= begin + START and begin <= last for first, last in failing)]
+    return [o for o in history if o.kind != READ or not any(begin <= o.begin < end for begin, end in spans)]
 
 
 def number_before(o: Operation) -> int:

@@ -44,6 +44,7 @@ def crash(w: Weather, cuts_power: bool) -> None:
                 w.power_cuts.append(now())
             else:
                 w.nodes.kill(NODE)
+            w.crashes.append(now())
             if is_slow:
                 set_disk(w)
             w.start(NODE)
@@ -90,4 +91,5 @@ def slow_disk(w: Weather) -> None:
 @step(SINGLE)
 def broken_disk(w: Weather) -> None:
     """Only for appendfsync always. Otherwise, a failed sync has lost changes that were acknowledged."""
-    w.fault("syncs fail", lambda: world.let_syncs_fail(NODE, 1), lambda: world.let_syncs_fail(NODE, 0), *survived(w), w.delays)
+    w.fault("syncs fail", lambda: world.let_syncs_fail(NODE, 1), lambda: world.let_syncs_fail(NODE, 0),
+            *survived(w), w.delays, w.failing_syncs)

@@ -258,6 +258,13 @@ class Durables(Judge):
         for kind in READ, TOLD:
             self.finds("a change that a client had seen was lost", durable_history.check([op(kind, 1, 5), op(READ, 3, 4)], "no"))
 
+    def test_reads_after_a_start_with_a_broken_disk(self):
+        def check(first, failing):
+            return durable_history.check(durable_history.without_unsynced([first, op(READ, 5, 4)], [1, 4], failing), "always")
+        self.finds(None, check(op(READ, 2, 5), [(0, 9)]))
+        self.finds("a change that a client had seen was lost", check(op(READ, 2, 5), [(3, 9)]))
+        self.finds("an acknowledged change was lost", check(op(STEP, 2, 5), [(0, 9)]))
+
     def test_a_step_is_whole(self):
         self.finds(None, durable_history.check([op(READ, 1, (5, 5))], "no"))
         self.finds("a part of an atomic request was lost", durable_history.check([op(READ, 1, (5, 4))], "no", [0]))
