@@ -169,7 +169,7 @@ struct session {
     /* Another client sent CLIENT KILL: the session's worker closes the connection. */
     _Atomic bool killed;
     int db;
-    int fd;                              /* only for CLIENT LIST */
+    int fd;
     unsigned worker;                     /* the index of the worker that owns the session */
     char *name, *lib_name, *lib_version; /* NULL until set; owned */
     char *address, *local_address;       /* "127.0.0.1:1234", or "/path:0"; owned */

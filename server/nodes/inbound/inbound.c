@@ -252,6 +252,7 @@ bool inbound_open(struct conn *link)
     }
     h->link = link;
     link->inbound = h;
+    link_limit_backoff(link->session.fd);
     list_stranger(w->links, h);
     link->session.authenticated = false;
     /* messages from other threads need this address: push/nodes.h */

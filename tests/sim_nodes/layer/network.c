@@ -178,6 +178,7 @@ static void die_and_tell(struct file *s, int error)
 static void try_later(struct file *s)
 {
     int64_t end = s->unacked_since + (s->user_timeout != 0 ? s->user_timeout : PATIENCE);
+    int64_t longest = s->longest_pause != 0 ? s->longest_pause : LONGEST_PAUSE;
 
     if (s->is_dead) { /* a reset is sent only once */
         packets_drop(&s->out);
@@ -185,7 +186,7 @@ static void try_later(struct file *s)
         die(s, ETIMEDOUT);
     } else {
         s->pause = s->pause == 0 ? (s->connects ? FIRST_SYN_PAUSE : FIRST_PAUSE) : 2 * s->pause;
-        s->pause = s->pause < LONGEST_PAUSE ? s->pause : LONGEST_PAUSE;
+        s->pause = s->pause < longest ? s->pause : longest;
         plan(s, world->now + s->pause < end ? world->now + s->pause : end);
     }
 }

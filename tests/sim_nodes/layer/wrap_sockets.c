@@ -101,7 +101,11 @@ WRAP(int, shutdown, int fd, int how)
 /* Other options change nothing that a node could notice here. */
 WRAP(int, setsockopt, int fd, int level, int name, const void *value, socklen_t len)
 {
+    enum { RTO_MAX_MS = 44 };
+
     (void)len;
+    if (level == IPPROTO_TCP && name == RTO_MAX_MS)
+        socket_of(fd)->longest_pause = *(const unsigned *)value * MS;
     if (level == IPPROTO_TCP && name == TCP_USER_TIMEOUT)
         socket_of(fd)->user_timeout = *(const unsigned *)value * MS;
     if (level == SOL_SOCKET && name == SO_LINGER)

@@ -261,6 +261,17 @@ bool links_work(struct links *links, uint16_t member)
     return l != NULL && link_works(l);
 }
 
+/* A lower limit would also end the connection sooner, so the time that Linux allows by default is set, too.
+ */
+void link_limit_backoff(int fd)
+{
+    enum { RTO_MAX_MS = 44 /* TCP_RTO_MAX_MS, since Linux 6.15 */ };
+    int pause_ms = 1000, end_ms = 15 * 60 * 1000;
+
+    if (setsockopt(fd, IPPROTO_TCP, RTO_MAX_MS, &pause_ms, sizeof pause_ms) == 0)
+        setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &end_ms, sizeof end_ms);
+}
+
 static bool open_socket(struct link *l, const struct sockaddr_storage *to, socklen_t len)
 {
     int on = 1;
@@ -269,6 +280,7 @@ static bool open_socket(struct link *l, const struct sockaddr_storage *to, sockl
     if (l->fd < 0)
         return false;
     setsockopt(l->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    link_limit_backoff(l->fd);
     forget_in_time(l, option_live(l->links->worker->exec.options, cluster_forward_timeout));
     l->works = false;
     l->looked_ms = 0;

@@ -219,6 +219,10 @@ uint64_t link_demands(const struct server *server);
 /* Returns true if a link with this handshake still meets the demands of link_demands(). */
 bool link_may_stay(const struct server *server, const struct handshake *handshake);
 
+/* For the sockets at both ends of a link: makes TCP retransmit at least once a second. Otherwise, its pauses
+ * double during a cut, and the link may stay silent for as long again afterwards. */
+void link_limit_backoff(int fd);
+
 /* Makes an authenticated connection for another purpose. `hand_over` gets its socket, and the link is down
  * from then on. If it is down without that call, the attempt has failed. Call link_free_apart() in both
  * cases, or to give up. */
