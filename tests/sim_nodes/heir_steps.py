@@ -3,6 +3,7 @@
 These steps do not overlap. Each one ends when the nodes agree and are protected again. If a victim says that it is not
 protected, its failure is an upset, and the step lasts until this is over, so that it excuses nothing else."""
 import contextlib
+import glob
 import itertools
 import math
 import os
@@ -93,7 +94,17 @@ def failed(w, k, how):
     if how == "freezes":
         set_frozen(w, k, -1)
     w.wait("node %d did not stop" % k, lambda: not w.nodes.still_stop([k]))
+    if k not in w.nodes.running() and not w.has_replaced and w.random.random() < 0.3:
+        replace(w, k)
     w.start(k)
+
+
+def replace(w, k):
+    """Only one node of a seed, because a majority of the voters must keep its state files."""
+    w.say("  node %d has lost its state file" % k)
+    w.has_replaced = True
+    for path in glob.glob(os.path.join(w.nodes.folder, "state.%d*" % k)):
+        os.remove(path)
 
 
 def crash(w, k):

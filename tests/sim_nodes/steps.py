@@ -58,8 +58,9 @@ class Weather:
         self.survived = []    # the parts of `faulty` that lose no kept key, thanks to appendonly or an heir
         self.blackouts = []   # the parts of `survived` in which a read may be a miss, because a node does not answer
         self.power_cuts = []  # their moments
-        self.crashes = []  # the moments of all crashes of a single node
+        self.restarts = []  # the moments at which a single node was started again
         self.failing_syncs = []
+        self.has_replaced = False  # a node has come back without its state file
         self.looks, self.away = [], set()  # for heir_steps.py: what nodes have said about their protection, and its victims
         self.declares_keys = False         # no undeclared keys and no flushes now
         self.threads, self.frozen = [], {}
