@@ -7,11 +7,10 @@ waiting pop has been TOLD. SYNCED is a WAITAOF behind a step. A READ of all keys
 (2) A client that reads gets at least each number that any client has learnt before, unless a power cut came in between
     and appendfsync is lazy.
 (3) Such a power cut never takes back what was SYNCED. With everysec, it takes back the steps of two seconds at most.
-(4) A node that cannot sync its file after a crash may show changes that it has never acknowledged. The next crash may
-    take them back."""
+(4) A node that cannot sync its file after a crash may show changes that it has never acknowledged. They may be gone
+    after the next start."""
 import bisect
 import collections
-import math
 from collections.abc import Iterator, Sequence
 
 from history import OK, Operation, Violation
@@ -32,10 +31,10 @@ def check(history: list[Operation], appendfsync: str, power_cuts: Sequence[float
     return found + [violation for known in accounts.values() for violation in losses(known, appendfsync, cuts)]
 
 
-def without_unsynced(history: list[Operation], crashes: Sequence[float], failing: Sequence[Sequence[float]]) -> list[Operation]:
+def without_unsynced(history: list[Operation], starts: Sequence[float], failing: Sequence[Sequence[float]]) -> list[Operation]:
     """Rule 4: leaves out the reads of each process that has started while syncs failed."""
-    spans = [(begin, end) for begin, end in zip(crashes, [*crashes[1:], math.inf])
-             if end < math.inf and any(first <= begin + START and begin <= last for first, last in failing)]
+    spans = [(begin, end) for begin, end in zip(starts, starts[1:])
+             if any(first <= begin + START and begin <= last for first, last in failing)]
     return [o for o in history if o.kind != READ or not any(begin <= o.begin < end for begin, end in spans)]
 
 

@@ -44,7 +44,7 @@ def crash(w: Weather, cuts_power: bool) -> None:
                 w.power_cuts.append(now())
             else:
                 w.nodes.kill(NODE)
-            w.crashes.append(now())
+            w.restarts.append(now())
             if is_slow:
                 set_disk(w)
             w.start(NODE)
@@ -74,6 +74,7 @@ def stop_and_start(w: Weather) -> None:
         if w.random.random() < 0.5:
             w.say("  the power is switched off")
             w.nodes.cut_power(NODE, w.random)
+        w.restarts.append(now())
         w.start(NODE)
 
 
