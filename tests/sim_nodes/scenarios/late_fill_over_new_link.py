@@ -35,3 +35,11 @@ def play(s):
         assert client("GET", fresh) is None and client("SET", fresh, "new") == "OK"
         assert s.ask(2, "MGET", single, part, queued, split, fresh) == [None] * 4 + ["new"]
         s.ask(1, "DEL", own)
+    whole, share, own = next(keys), next(keys), s.key_of(1)
+    assert client("MGET", whole, share) == [None, None]
+    for value in "fill", "later write":  # only the first store after a miss is a fill
+        client.pipeline([["MULTI"], ["SET", whole, value], ["EXEC"]])
+        client.pipeline([["MULTI"], ["SET", share, value], ["SET", own, value], ["EXEC"]])
+        assert s.ask(2, "MGET", whole, share) == [value] * 2
+        world.reset(1, 2)
+        sleep(1)

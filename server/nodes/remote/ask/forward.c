@@ -354,6 +354,17 @@ static bool send_or_pause(struct exec *x, struct forward *f, const struct entry 
     return true;
 }
 
+static enum forward_verdict give_reply(struct exec *x, struct entry *e)
+{
+    if (!queue_give(x))
+        return fail(x, e);
+    if (is_transaction(e)) {
+        for (const struct queued *q = x->session->transaction->first; q != NULL; q = q->next)
+            remote_misses_forget_queued(x, q->command, &q->request);
+    }
+    return FORWARD_DONE;
+}
+
 enum forward_verdict forward_request(struct exec *x, struct entry *e, const struct plan *plan)
 {
     uint8_t room[COMMAND_KEY_ROOM];
@@ -364,7 +375,7 @@ enum forward_verdict forward_request(struct exec *x, struct entry *e, const stru
 
     if (!is_new && !is_open(x, f, e)) {
         if (f->ask->state != ASK_SENT)
-            return queue_give(x) ? FORWARD_DONE : fail(x, e);
+            return give_reply(x, e);
         if (f->ask->waits_there && queue_is_in_a_hurry(x->worker, x->session, e->command))
             call_hurry(f->ask->call); /* the other node may have taken an element for it at this moment */
         queue_wait(x);

@@ -6,6 +6,7 @@
 #include "server/client/transaction.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/ask.h"
+#include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
@@ -132,6 +133,20 @@ void remote_misses_forget(struct exec *x, const struct request *rq, uint32_t fir
         struct miss *miss = find(x, rq->argv[i]);
 
         if (miss != NULL)
+            miss->key = 0;
+    }
+}
+
+void remote_misses_forget_queued(struct exec *x, const struct command *command, const struct request *rq)
+{
+    struct key_words keys = command_keys(command, rq);
+
+    for (uint32_t k = 0; owner_of(x)->misses != NULL && stores(x->session, command) && k < keys_count(keys);
+         k++) {
+        struct slice key = rq->argv[keys_word(keys, k)];
+        struct miss *miss = find(x, key);
+
+        if (miss != NULL && keys_holder(x->worker, x->db, key) != ROUTE_HERE) /* else the handler needs it */
             miss->key = 0;
     }
 }

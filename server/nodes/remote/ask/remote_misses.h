@@ -4,8 +4,8 @@
  * When a plain read misses a key with a rule, the client's session remembers the key, and how often the key
  * had moved to another node by then. If the client later stores the key, and the key has moved since, the
  * request gets the flag PEER_MISSED. The new holder does not know about the miss, so it must treat the value
- * as a late fill. The same goes for a store that takes another connection than the read, because the holder
- * remembers misses for each connection.
+ * as a late fill. A store also gets the flag if it uses a different link connection from the read, because
+ * the holder remembers misses for each connection.
  *
  * If a request stores several keys at one node and one of them is late, all of them count as late. */
 #ifndef CORRAL_REMOTE_MISSES_H
@@ -34,17 +34,18 @@ uint8_t remote_miss_flag(const struct worker *w, struct remote_miss *missed, boo
 void remote_miss_end(struct worker *w, const struct session *s, const struct remote_miss *missed, bool reads,
                      struct slice answer);
 
-/* ---- requests with several keys. The words first, first + step ... are the
- * keys ---- */
+/* ---- requests with several keys. The words first, first + step ... are the keys ---- */
 
 /* Notes that the reply to this part has no item with this key. */
 void remote_misses_add(struct exec *x, struct slice key, const struct ask *part);
 /* Returns the flag for a request that stores these keys, and is sent to this member: PEER_MISSED or 0. */
 uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t first, uint32_t step,
                            uint16_t member);
-/* The same for the queued requests of a transaction. Its misses stay until they expire or are replaced. */
+/* The same for the queued requests of a transaction. */
 uint8_t remote_misses_flag_queue(struct exec *x, uint16_t member);
 /* Forgets these keys after they were stored. */
 void remote_misses_forget(struct exec *x, const struct request *rq, uint32_t first, uint32_t step);
+/* The same for one request of a transaction that other nodes have executed. */
+void remote_misses_forget_queued(struct exec *x, const struct command *command, const struct request *rq);
 
 #endif

@@ -8,6 +8,7 @@
 #include "server/client/state.h"
 #include "server/client/transaction.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/remote_misses.h"
 #include "server/nodes/remote/ask/script_text.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/gather/gather.h"
@@ -208,6 +209,8 @@ bool split_begin(struct exec *x, const struct command *command, struct request *
     g->mark = out_mark(x->out);
     if (several_nodes_has(g, FROM_NOBODY))
         tracked_unanswered(x, command, rq);
+    else
+        remote_misses_forget_queued(x, command, rq);
     g->is_cut_up = several_nodes_divide(command, rq) && several_nodes_replied(x) > 0;
     if (g->is_cut_up && command->asks == ASK_HOLDERS_LIST)
         open_lists(g);
