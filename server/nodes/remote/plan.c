@@ -16,10 +16,9 @@
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/redirect.h"
 
-struct plan plan_at(uint16_t node, const struct key_place *place)
+struct plan plan_at(uint16_t node)
 {
-    return (struct plan){
-        .where = node == ROUTE_HERE ? PLAN_HERE : PLAN_NODE, .node = node, .slot = place->slot};
+    return (struct plan){.where = node == ROUTE_HERE ? PLAN_HERE : PLAN_NODE, .node = node};
 }
 
 struct plan plan_refuse(struct exec *x, const char *why)
@@ -79,9 +78,9 @@ static struct plan plan_of_keys(struct exec *x, const struct command *command, c
     if (several_nodes_knows(command))
         return (struct plan){.where = PLAN_PARTS};
     if (!place->many_holders && !joint)
-        return plan_at(place->holder, place);
+        return plan_at(place->holder);
     if (hooks.joint_node(x->worker, &node) && !has_origins(x))
-        return node != ROUTE_HERE ? plan_at(node, place) : (struct plan){.where = PLAN_JOINT};
+        return node != ROUTE_HERE ? plan_at(node) : (struct plan){.where = PLAN_JOINT};
     counter_add(x->counters, redirect_crossslot, 1);
     return plan_refuse(x, "CROSSSLOT the keys of the request are on several nodes; give those that belong "
                           "together a common part in braces, as {user1}.name");
@@ -195,8 +194,7 @@ static struct plan plan_of(struct exec *x, struct entry *e, bool was_sent)
         return plan_of_transaction(x);
     joint = plan_needs_joint_node(x, command, &e->request);
     if (!joint && !in_multi(x) && (key = entry_key(x, e, room)).data != NULL) {
-        struct key_place place = {.slot = entry_key_slot(e, &key)};
-        struct plan plan = plan_at(key_holder(x->worker, &key, place.slot), &place);
+        struct plan plan = plan_at(key_holder(x->worker, &key, entry_key_slot(e, &key)));
 
         plan.of_one_key = true;
         return plan;

@@ -20,7 +20,6 @@ struct plan {
     } where;
     /* For PLAN_NODE: */
     uint16_t node; /* a member, or ROUTE_NOBODY if no node serves the keys at the moment */
-    unsigned slot; /* of the first key */
     /* The request needs exactly one key. So a near copy may answer it, and a read without a reply is a miss.
      */
     bool of_one_key;
@@ -46,7 +45,7 @@ bool plan_needs_joint_node(const struct exec *x, const struct command *command, 
 struct key_place;
 
 /* Returns the plan for a request that the given node executes alone. `node` may also be ROUTE_HERE. */
-struct plan plan_at(uint16_t node, const struct key_place *place);
+struct plan plan_at(uint16_t node);
 /* Replies with an error. Between MULTI and EXEC, this also makes the transaction fail. */
 struct plan plan_refuse(struct exec *x, const char *why);
 /* Tells the asking node that this one does not have the keys. */

@@ -100,11 +100,10 @@ static bool may_be_joint(struct exec *x, const struct transaction *t, const stru
 
 /* Another node cannot see the keys that the client watches here, so the transaction takes their numbers
  * along. */
-static struct plan send_to(struct exec *x, struct transaction *t, uint16_t node,
-                           const struct key_place *place)
+static struct plan send_to(struct exec *x, struct transaction *t, uint16_t node)
 {
     if (expected_leave(x, t))
-        return plan_at(node, place);
+        return plan_at(node);
     if (watch_is_broken(x, &t->watched))
         return (struct plan){.where = PLAN_HERE}; /* the handler finds the change, too */
     return plan_refuse(x, "EXECABORT too many watched keys (client-watch-limit)");
@@ -125,11 +124,11 @@ struct plan plan_of_transaction(struct exec *x)
     if (keys_are_here(&place))
         return (struct plan){.where = place.joined ? PLAN_JOINT : PLAN_HERE};
     if (may_be_joint(x, t, &place, &node))
-        return node != ROUTE_HERE ? send_to(x, t, node, &place) : (struct plan){.where = PLAN_JOINT};
+        return node != ROUTE_HERE ? send_to(x, t, node) : (struct plan){.where = PLAN_JOINT};
     if (x->asked != NULL)
         return plan_hand_back(x);
     if ((why = refusal(x, t, &place)) == NULL)
-        return send_to(x, t, place.holder, &place);
+        return send_to(x, t, place.holder);
     if (may_be_split(x, t))
         return (struct plan){.where = PLAN_SPLIT};
     counter_add(x->counters, transactions_aborted, 1);

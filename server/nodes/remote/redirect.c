@@ -104,7 +104,7 @@ static struct plan plan_of_exec(struct exec *x)
     for (const struct queued *q = t->first; q != NULL; q = q->next)
         take_home(x, q->command, &q->request, &place);
     if (is_here(&place) || is_on_the_way(x, &place))
-        return plan_at(place.some ? place.holder : ROUTE_HERE, &place);
+        return plan_at(place.some ? place.holder : ROUTE_HERE);
     counter_add(x->counters, transactions_aborted, 1);
     return refuse(x, &place);
 }
@@ -136,10 +136,10 @@ struct plan redirect_plan(struct exec *x, struct entry *e, bool was_sent)
     if (is_here(&place) || (in_multi(x) && !(command->flags & CMD_NOT_QUEUED) && is_on_the_way(x, &place)))
         return (struct plan){.where = PLAN_HERE}; /* EXEC checks the keys again */
     if (was_sent || (is_on_the_way(x, &place) && may_pass_on(x, command)))
-        return plan_at(place.holder, &place);
+        return plan_at(place.holder);
     if (place.many_slots || place.holder == ROUTE_NOBODY || !may_pass_on(x, command) ||
         redirect_tells(&x->session->moved, x->session->created, x->worker->routes.routes->since, x->steady))
         return refuse(x, &place);
     counter_add(x->counters, redirect_passed_on, 1);
-    return plan_at(place.holder, &place);
+    return plan_at(place.holder);
 }

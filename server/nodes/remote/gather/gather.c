@@ -163,8 +163,10 @@ static void on_changed(struct ask *p)
     g->abandoned |= p->hurried && p->state == ASK_OPEN && is_in_a_hurry(p->session);
     set_time(c->worker, g, p);
     check_length(g, p);
-    if (p->state == ASK_OPEN)
+    if (p->state == ASK_OPEN) {
         g->again = after(c->worker->steady, (span){LOOK_AGAIN_MS});
+        g->failures++;
+    }
     CHECK(g->under_way > 0);
     if (--g->under_way == 0)
         conn_wake_later(c, PARK_WOKEN);
@@ -216,16 +218,6 @@ static void is_asked(struct exec *x, struct ask *p, uint16_t node, struct call *
     counter_add(x->counters, gather_calls, 1);
 }
 
-/* Some callers repeat a part, and others make a new one for each attempt. */
-static unsigned failures_with(const struct gather *g, const struct ask *p)
-{
-    unsigned failures = 0;
-
-    for (uint32_t i = 0; i < g->parts_len; i++)
-        failures += node_id_equals(&g->parts[i]->to, &p->to) ? g->parts[i]->tries : 0;
-    return failures;
-}
-
 void gather_ask(struct exec *x, struct ask *p, const struct request *rq, uint8_t flags)
 {
     const struct gather *g = gather_of(x);
@@ -235,7 +227,7 @@ void gather_ask(struct exec *x, struct ask *p, const struct request *rq, uint8_t
     if (to == NOBODY)
         return;
     if (x->asked == NULL && !(flags & PEER_LOCAL))
-        by = detour_to(x->worker, to, failures_with(g, p));
+        by = detour_to(x->worker, to, g->failures);
     p->through = by != to;
     options = options_of(x, p, PEER_REQUEST);
     p->link = links_serial(x->worker->links, by);

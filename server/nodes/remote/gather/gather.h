@@ -45,6 +45,7 @@ struct gather {
     bool is_split;  /* for split_transaction.c: this gather belongs to a transaction, ... */
     bool is_cut_up; /* ... and several nodes, including this one, answer its current request */
     uint32_t under_way;
+    uint32_t failures; /* how many calls have ended without a reply */
     struct ask **parts;
     uint32_t parts_len, parts_cap;
     struct request words; /* room for the words of the request that one part needs */

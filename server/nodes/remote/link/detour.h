@@ -14,8 +14,8 @@
  * ask their holder. */
 enum { HOPS_BY_ANOTHER = 1 };
 
-/* Returns which member to ask for the keys of `holder`: the holder itself, or another node. Each failed
- * attempt changes the detour. */
+/* Returns which member to ask for the keys of `holder`: the holder itself, or another node. `failures`
+ * counts the failed attempts, so that repeated ones try other nodes. */
 uint16_t detour_to(struct worker *w, uint16_t holder, unsigned failures);
 
 #endif
