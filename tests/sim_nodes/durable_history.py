@@ -11,6 +11,7 @@ waiting pop has been TOLD. SYNCED is a WAITAOF behind a step. A READ of all keys
     after the next start."""
 import bisect
 import collections
+import math
 from collections.abc import Iterator, Sequence
 
 from history import OK, Operation, Violation
@@ -31,11 +32,22 @@ def check(history: list[Operation], appendfsync: str, power_cuts: Sequence[float
     return found + [violation for known in accounts.values() for violation in losses(known, appendfsync, cuts)]
 
 
-def without_unsynced(history: list[Operation], starts: Sequence[float], failing: Sequence[Sequence[float]]) -> list[Operation]:
-    """Rule 4: leaves out the reads of each process that has started while syncs failed."""
-    spans = [(begin, end) for begin, end in zip(starts, starts[1:])
-             if any(first <= begin + START and begin <= last for first, last in failing)]
-    return [o for o in history if o.kind != READ or not any(begin <= o.begin < end for begin, end in spans)]
+def unsynced_spans(starts: Sequence[float], failing: Sequence[Sequence[float]]) -> list[tuple[float, float]]:
+    """Returns the lifetimes of the processes that started while syncs failed, and were followed by another one."""
+    return [(begin, end) for begin, end in zip(starts, starts[1:])
+            if any(first <= begin + START and begin <= last for first, last in failing)]
+
+
+def check_unsynced(history: list[Operation], spans: Sequence[tuple[float, float]]) -> list[Violation]:
+    """Rule 4, for appendfsync always: a READ of such a process binds only that process."""
+    def without_reads_before(moment: float) -> list[Operation]:
+        return [o for o in history if o.kind != READ or not any(begin <= o.begin < end <= moment for begin, end in spans)]
+
+    for end in [end for _, end in spans] + [math.inf]:
+        earlier = max((other for _, other in spans if other < end), default=0)
+        if found := check([o for o in without_reads_before(earlier) if o.begin < end], "always"):
+            return found
+    return []
 
 
 def number_before(o: Operation) -> int:

@@ -95,5 +95,6 @@ class Durables(Callers):
 
     def wrong(self, upsets: Any) -> list[Violation]:
         history = [o for o in self.history if not is_upset(upsets, o.begin, o.end)]
-        history = durable_history.without_unsynced(history, self.weather.restarts, self.weather.failing_syncs)
+        if spans := durable_history.unsynced_spans(self.weather.restarts, self.weather.failing_syncs):
+            return durable_history.check_unsynced(history, spans)
         return durable_history.check(history, self.plan.options.get("appendfsync", "always"), self.weather.power_cuts)

@@ -92,5 +92,5 @@ def slow_disk(w: Weather) -> None:
 @step(SINGLE)
 def broken_disk(w: Weather) -> None:
     """Only for appendfsync always. Otherwise, a failed sync has lost changes that were acknowledged."""
-    w.fault("syncs fail", lambda: world.let_syncs_fail(NODE, 1), lambda: world.let_syncs_fail(NODE, 0),
-            *survived(w), w.delays, w.failing_syncs)
+    w.failing_syncs.append((now(), now() + w.length))
+    w.fault("syncs fail", lambda: world.let_syncs_fail(NODE, 1), lambda: world.let_syncs_fail(NODE, 0), *survived(w), w.delays)

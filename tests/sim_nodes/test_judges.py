@@ -259,11 +259,15 @@ class Durables(Judge):
             self.finds("a change that a client had seen was lost", durable_history.check([op(kind, 1, 5), op(READ, 3, 4)], "no"))
 
     def test_reads_after_a_start_with_a_broken_disk(self):
-        def check(first, failing):
-            return durable_history.check(durable_history.without_unsynced([first, op(READ, 5, 4)], [1, 4], failing), "always")
-        self.finds(None, check(op(READ, 2, 5), [(0, 9)]))
-        self.finds("a change that a client had seen was lost", check(op(READ, 2, 5), [(3, 9)]))
-        self.finds("an acknowledged change was lost", check(op(STEP, 2, 5), [(0, 9)]))
+        def check(*history, failing=(0, 9)):
+            return durable_history.check_unsynced(list(history), durable_history.unsynced_spans([1, 4], [failing]))
+        seen, acknowledged = "a change that a client had seen was lost", "an acknowledged change was lost"
+        self.finds(None, check(op(READ, 2, 5), op(READ, 5, 4)))
+        self.finds(seen, check(op(READ, 2, 5), op(READ, 5, 4), failing=(3, 9)))
+        self.finds(seen, check(op(READ, 2, 5), op(READ, 3, 4)))
+        self.finds(acknowledged, check(op(STEP, 0, 5), op(READ, 2, 4)))
+        self.finds(acknowledged, check(op(STEP, 0, 5), op(READ, 2, 6), op(READ, 5, 4)))
+        self.finds("a part of an atomic request was lost", check(op(READ, 2, (5, 4))))
 
     def test_a_step_is_whole(self):
         self.finds(None, durable_history.check([op(READ, 1, (5, 5))], "no"))
