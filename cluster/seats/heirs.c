@@ -127,7 +127,8 @@ bool heirs_decide(struct cluster *c, unsigned g)
         return true;
     if (leases_giver(c, g)->boots > 0)
         return cluster_now(c) - since_us < c->options.lease_us + LINEAGE_WAITS_US;
-    /* A new node may never hear of the dead holder. It has waited before it wanted the granule. */
+    /* A new node may have no record of the dead holder. It need not wait for its turn, because claims_wants()
+     * has already waited until the members were calm. */
     if (cluster_life(c, &held->holder) == HOLDER_LIVES || held->holder.boots == 0)
         return false;
     if (is_dead(c, &held->holder) && !have_passed(c, since_us, OTHERS_WAIT))

@@ -100,7 +100,7 @@ def failed(w, k, how):
 
 
 def replace(w, k):
-    """Only one node of a seed, because a majority of the voters must keep its state files."""
+    """Deletes the state files of node K. A seed does this only once, because a majority of the voters must keep theirs."""
     w.say("  node %d has lost its state file" % k)
     w.has_replaced = True
     for path in glob.glob(os.path.join(w.nodes.folder, "state.%d*" % k)):

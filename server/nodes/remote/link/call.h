@@ -84,8 +84,8 @@ struct call_options {
     /* The call cannot wait for room, and a few large values can fill a link. So if the buffer is full, such
      * calls have as much room again for themselves. */
     bool overfills;
-    /* While the request waits at the other node, a cut must end the link. Not for a blocking pop: it may wait
-     * for hours, and the end of a link could lose its element. */
+    /* The link is probed while the request waits at the other node, so that a cut ends it. Blocking commands
+     * do not set this, because a popped element could be lost with the link. */
     bool probes;
     bool prepares_move; /* it is the PING before a message that moves keys, see rule 5 */
     /* A number for the client, so that the other node can tell clients apart; 0: no particular client. */

@@ -261,8 +261,7 @@ bool links_work(struct links *links, uint16_t member)
     return l != NULL && link_works(l);
 }
 
-/* A lower limit would also end the connection sooner, so the time that Linux allows by default is set, too.
- */
+/* With shorter pauses, Linux would give up the connection sooner. So this also sets the usual 15 minutes. */
 void link_limit_backoff(int fd)
 {
     enum { RTO_MAX_MS = 44 /* TCP_RTO_MAX_MS, since Linux 6.15 */ };
