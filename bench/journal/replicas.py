@@ -7,12 +7,12 @@
     BENCH_BEFORE   the same for an earlier version; `upgrade` needs it           (none)
     BENCH_REDIS    the folder with redis-server                                  (that of PATH)
     BENCH_PORT     the first of 100 ports                                        (20000)
-    BENCH_ROUNDS   each figure of `writes` is the median of so many rounds       (3)
+    BENCH_ROUNDS   each figure of `writes` is the median of so many rounds       (15)
 
 Each table takes a minute or two. All servers run on 127.0.0.1, with one worker.
 
 writes:       LPUSH with 100 bytes to a kept list, in three nodes and in redis with a replica. Latency is the median of one
-              client, and CPU time that of all servers with 50 clients.
+              client, and CPU time that of all servers with 50 clients. Ratios are to redis with WAIT in the same pipeline.
 far:          the same while a proxy delays the data between the servers by 10 ms in each direction. Gossip has no delay.
 instructions: of the worker, for keys that it serves and does not keep. Needs valgrind.
 crash:        one of ten full nodes with `standby yes` is killed, while an application reads, fills and changes keys.
@@ -39,9 +39,11 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 
 os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../.."))
 BIN, BEFORE = os.path.abspath(os.environ.get("BENCH_BIN", "bin")), os.environ.get("BENCH_BEFORE")
-PORT, ROUNDS = int(os.environ.get("BENCH_PORT", "20000")), int(os.environ.get("BENCH_ROUNDS", "3"))
+PORT, ROUNDS = int(os.environ.get("BENCH_PORT", "20000")), int(os.environ.get("BENCH_ROUNDS", "15"))
 GOSSIP, LINK, CLIENT, PROXY = PORT + 20, PORT + 40, PORT + 60, PORT + 80
 HOST, JOB, ONE_WAY_S = "127.0.0.1", "j" * 100, 0.01
+REDIS = 10  # the number of the primary among the servers
+PIPELINED = "`WAIT 1` in the same pipeline"
 KEPT = ["--standby", "kept", "--keep", "kept:*"]
 Process = subprocess.Popen[bytes]
 
@@ -210,10 +212,10 @@ def proxy(targets: dict[int, int]) -> Iterator[None]:
 
 # ---- writes ----
 
-def latency_us(steps: list[list[bytes]], seconds: float) -> float:
+def latency_us(port: int, steps: list[list[bytes]], seconds: float) -> float:
     """The client sends the requests of each step together, and waits for their replies."""
     took, end = [], time.monotonic() + seconds
-    with contextlib.closing(Client(PORT)) as client:
+    with contextlib.closing(Client(port)) as client:
         while (began := time.monotonic()) < end:
             last = [client.send(step) for step in steps][-1]
             took.append(time.monotonic() - began)
@@ -221,10 +223,10 @@ def latency_us(steps: list[list[bytes]], seconds: float) -> float:
     return statistics.median(took) * 1e6
 
 
-def cpu_us(servers: Servers, steps: list[list[bytes]], seconds: float) -> float:
+def cpu_us(servers: Servers, port: int, steps: list[list[bytes]], seconds: float) -> float:
     """Each reply is one line."""
     selector, messages, writes = selectors.DefaultSelector(), [b"".join(step) for step in steps], 0
-    clients = [Client(PORT) for _ in range(50)]
+    clients = [Client(port) for _ in range(50)]
     before, end = servers.cpu_seconds(), time.monotonic() + seconds
     for client in clients:
         selector.register(client.socket, selectors.EVENT_READ, [client.socket, 0, len(steps[0])])
@@ -249,41 +251,42 @@ def cpu_us(servers: Servers, steps: list[list[bytes]], seconds: float) -> float:
     return used / writes * 1e6
 
 
-def measure_writes(servers: Servers, name: str, key: str, alone: str) -> Iterator[list[str]]:
-    push = encode("LPUSH", key, JOB)
-    ways = {alone: [[push]], "`WAIT 1` in the same pipeline": [[push, WAIT]], "`WAIT 1` as a second request": [[push], [WAIT]]}
-    figures = collections.defaultdict(list)
-    for _, (way, steps) in itertools.product(range(ROUNDS), ways.items()):
-        figures[way].append((latency_us(steps, 0.4), cpu_us(servers, steps, 0.8)))
-        ask(PORT, "DEL", key)
-    for way, rounds in figures.items():
-        latencies, times = zip(*rounds)
-        yield [name, way, "%.0f" % statistics.median(latencies), "%.1f" % statistics.median(times)]
-
-
-def writes_of_corral(is_far: bool) -> Iterator[list[str]]:
-    with contextlib.closing(Cluster(KEPT, is_far)) as cluster, proxy({PROXY + k: LINK + k for k in range(3)}):
-        for k in range(3):
-            cluster.start(k)
-        cluster.until_protected()
-        for k, name in enumerate(["Corral", "Corral, key of another node"]):
-            yield from measure_writes(cluster, name, next(cluster.keys_of(k, "kept:")), "without `WAIT`")
-
-
-def writes_of_redis(is_far: bool) -> Iterator[list[str]]:
+def start_redis(servers: Servers, is_far: bool) -> None:
     command = [os.path.join(os.environ.get("BENCH_REDIS", ""), "redis-server"), "--save", "", "--repl-diskless-sync-delay", "0"]
-    with contextlib.closing(Servers()) as servers, proxy({PROXY: PORT}):
-        servers.run(0, command)
-        servers.run(1, [*command, "--replicaof", HOST, str(PROXY if is_far else PORT)])
-        until("redis has its replica", lambda: "state=online" in info(PORT).get("slave0", ""))
-        ask(PORT, "SET", "first", "write")
-        until("the replica has a write", lambda: ask(PORT + 1, "EXISTS", "first") == ":1\r\n")
-        yield from measure_writes(servers, "redis", "kept:1", "without `WAIT`, so not safe")
+    primary, replica = PORT + REDIS, PORT + REDIS + 1
+    servers.run(REDIS, command)
+    servers.run(REDIS + 1, [*command, "--replicaof", HOST, str(PROXY + REDIS if is_far else primary)])
+    until("redis has its replica", lambda: "state=online" in info(primary).get("slave0", ""))
+    ask(primary, "SET", "first", "write")
+    until("the replica has a write", lambda: ask(replica, "EXISTS", "first") == ":1\r\n")
+
+
+def measure_writes(targets: dict[str, tuple[Servers, int, str]]) -> Iterator[list[str]]:
+    """Each round measures all rows, so that a machine whose speed drifts affects them alike."""
+    figures = collections.defaultdict(list)
+    for _, (name, (servers, port, key)) in itertools.product(range(ROUNDS), targets.items()):
+        push = encode("LPUSH", key, JOB)
+        ways = {"without `WAIT`": [[push]], PIPELINED: [[push, WAIT]], "`WAIT 1` as a second request": [[push], [WAIT]]}
+        for way, steps in ways.items():
+            figures[name, way].append((latency_us(port, steps, 0.15), cpu_us(servers, port, steps, 0.3)))
+            ask(port, "DEL", key)
+    for row, rounds in figures.items():
+        ratios = [(latency / peer[0], cpu / peer[1]) for (latency, cpu), peer in zip(rounds, figures["redis", PIPELINED])]
+        latency, cpu, latency_ratio, cpu_ratio = map(statistics.median, [*zip(*rounds), *zip(*ratios)])
+        yield [*row, "%.0f" % latency, "%.2f" % latency_ratio, "%.1f" % cpu, "%.2f" % cpu_ratio]
 
 
 def writes(is_far: bool = False) -> None:
-    print_table(["Server", "Write", "Latency, µs", "CPU time, µs"],
-                itertools.chain(writes_of_corral(is_far), writes_of_redis(is_far)))
+    proxies = {PROXY + REDIS: PORT + REDIS} | {PROXY + k: LINK + k for k in range(3)}
+    with contextlib.closing(Cluster(KEPT, is_far)) as cluster, contextlib.closing(Servers()) as redis, proxy(proxies):
+        for k in range(3):
+            cluster.start(k)
+        start_redis(redis, is_far)
+        cluster.until_protected()
+        print_table(["Server", "Write", "Latency, µs", "Ratio", "CPU time, µs", "Ratio"], measure_writes({
+            "Corral": (cluster, PORT, next(cluster.keys_of(0, "kept:"))),
+            "redis": (redis, PORT + REDIS, "kept:1"),
+            "Corral, key of another node": (cluster, PORT, next(cluster.keys_of(1, "kept:")))}))
 
 
 # ---- instructions ----
