@@ -107,14 +107,21 @@ def replace(w, k):
         os.remove(path)
 
 
-def crash(w, k):
-    """Node K fails. It returns early, or when the others have taken over. Then one of them may fail, too."""
+@contextlib.contextmanager
+def crashed(w, k):
+    """Yields whether node K has said that it is protected."""
     how, reason = w.random.choice(WAYS), look(w, VICTIM, k)
     w.say("  node %d %s (%s)" % (k, how, reason))
     with trouble(w, reason == PROTECTED, *[w.delays] * (how != "is killed")), failed(w, k, how):
+        yield reason == PROTECTED
+
+
+def crash(w, k):
+    """Node K fails. It returns early, or when the others have taken over. Then one of them may fail, too."""
+    with crashed(w, k) as was_protected:
         if w.random.random() < 0.4:
             sleep(w.random.choice([0.05, 3, 3]) * w.random.random())
-        elif within(TAKEOVER, lambda: w.nodes.is_settled(w.away)) and reason == PROTECTED:
+        elif within(TAKEOVER, lambda: w.nodes.is_settled(w.away)) and was_protected:
             if len(w.away) == 1 and len(present(w)) > ENOUGH and w.random.random() < 0.4:
                 crash_when_protected(w, w.random.choice(present(w)))
 
@@ -123,9 +130,9 @@ def present(w):
     return [k for k in w.nodes.serving() if k not in w.away]
 
 
-def crash_when_protected(w, k):
+def crash_when_protected(w, k, pause=GLANCE):
     """Takes the node at its word at the first moment."""
-    if within(SOON / 2, lambda: reason_of(w, k) == PROTECTED, GLANCE):
+    if within(SOON / 2, lambda: reason_of(w, k) == PROTECTED, pause):
         crash(w, k)
 
 
@@ -154,6 +161,20 @@ def crash_of_heir(w):
     crash(w, heir_of(w, holder))
     if w.random.random() < 0.5 and all(end < now() for _, end in w.upsets):
         crash_when_protected(w, holder)
+
+
+@heir_step
+def crash_in_takeover(w):
+    """The heir of a failed node fails, too, as soon as it serves inherited keys and says that it is protected."""
+    def held():
+        return int(w.nodes.figures(heir).get("granules_held", 0))
+
+    k = w.random.choice([joint_node(w), w.one()])
+    heir, pause = heir_of(w, k), 0.002 + w.plan.latency
+    own = held()
+    with crashed(w, k) as was_protected:
+        if was_protected and len(present(w)) >= ENOUGH and within(TAKEOVER, lambda: held() > own, pause):
+            crash_when_protected(w, heir, pause)
 
 
 @heir_step
