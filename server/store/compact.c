@@ -149,6 +149,7 @@ static uint32_t work(struct shard *s)
         compact_forget(s, 0); /* the segment was freed in the meantime, and maybe its neighbours, too */
         return 0;
     }
+    segment_note_compaction(&s->log, c->source);
     const struct segment *g = &s->log.segments[c->source];
     uint32_t next = g->newer;
     while (n < BATCH && c->source_at < g->used) {

@@ -46,6 +46,7 @@ static void start_afresh(struct segment_log *log, uint32_t number, instant now)
     g->visit_ms = g->due_ms = INT64_MAX;
     g->visit_gap_ms = 0;
     g->pack_at = PACK_AT_NONE;
+    g->is_compacted = false;
     log->last_base = base_for(log, now);
     __atomic_store_n(&log->bases[number], log->last_base, __ATOMIC_RELAXED);
 }
@@ -152,7 +153,8 @@ void segment_join_queues(struct segment_log *log)
     }
     a->newest = b->newest;
     a->unpacked += b->unpacked;
-    *b = (struct segment_queue){0};
+    a->changes += b->changes;
+    *b = (struct segment_queue){.changes = b->changes};
 }
 
 /* ---- filling ---- */
@@ -218,6 +220,7 @@ item_ref segment_append(struct segment_log *log, unsigned queue, uint32_t size, 
         else
             q->oldest = number, q->oldest_at = 0;
         q->newest = number;
+        q->changes++;
     }
     return segment_append_to(log, q->newest, size);
 }
@@ -236,11 +239,20 @@ uint32_t segment_insert_before(struct segment_log *log, uint32_t newer, instant 
     g->older = after_it->older;
     g->newer = newer;
     after_it->older = number;
+    q->changes++;
     if (g->older != 0)
         log->segments[g->older].newer = number;
     else
         q->oldest = number, q->oldest_at = 0;
     return number;
+}
+
+void segment_note_compaction(struct segment_log *log, uint32_t number)
+{
+    struct segment *g = &log->segments[number];
+
+    log->queues[g->queue].changes += !g->is_compacted;
+    g->is_compacted = true;
 }
 
 void segment_died(struct segment_log *log, item_ref ref, uint32_t size)

@@ -29,6 +29,7 @@ struct segment {
     uint8_t queue, state;
     uint16_t visit_gap_ms; /* how long expiry waits between two walks through the segment, see expiry.c */
     uint32_t pack_at;      /* the items from this offset on wait for packing, see packing.h */
+    bool is_compacted;     /* compaction has begun to move its items to older segments */
     int64_t visit_ms;      /* no item of the segment expires before this time. INT64_MAX: no item expires */
     int64_t due_ms;        /* the same, but without the pause between two walks */
 };
@@ -37,6 +38,7 @@ struct segment_queue {
     uint32_t oldest, newest; /* 0: empty */
     uint32_t oldest_at;      /* the policy has looked at the oldest segment up to this offset */
     uint32_t unpacked;       /* number of segments with items that wait for packing */
+    uint32_t changes;        /* counts the segments that were added to it, and those that were compacted */
 };
 
 struct segment_log {
@@ -94,6 +96,8 @@ int64_t segment_next_base(const struct segment_log *log, unsigned queue, uint32_
 /* Inserts an empty segment into the queue, directly before `newer` (on its older side), even if this
  * exceeds the limit. Returns 0 if the arena is full. */
 uint32_t segment_insert_before(struct segment_log *log, uint32_t newer, instant now);
+/* Call it before compaction moves items out of this segment. */
+void segment_note_compaction(struct segment_log *log, uint32_t number);
 /* Reserves room in exactly this segment. Returns 0 if it is full. */
 item_ref segment_append_to(struct segment_log *log, uint32_t number, uint32_t size);
 /* Marks the `size` bytes at `ref` as dead. If a segment has no live items left, it is freed. If it is

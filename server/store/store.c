@@ -342,40 +342,55 @@ uint64_t store_scan(struct store *store, unsigned db, uint64_t cursor, size_t co
     return number < store->shards_len ? number << bits | at >> (32 - bits) : 0;
 }
 
+/* If the place is lost, the oldest items may be about to be evicted, so the walk goes on with the newest
+ * ones. Returns true if the walk may miss items, for this reason or because compaction moves them behind it.
+ */
+static bool find_place(const struct segment_log *log, struct store_place *p, unsigned queue)
+{
+    const struct segment_queue *q = &log->queues[queue];
+    const struct segment *g = &log->segments[p->segment];
+    bool is_in_queue = p->segment != 0 && g->state != SEGMENT_FREE && g->queue == queue;
+    bool is_far_behind = q->changes - p->changes > 1;
+
+    if (is_in_queue && g->generation == p->generation)
+        return g->is_compacted;
+    if (p->segment == 0)
+        p->segment = q->oldest;
+    else if (is_far_behind || !is_in_queue) /* otherwise the segment was emptied and is used again */
+        p->segment = q->newest;
+    p->generation = log->segments[p->segment].generation;
+    p->at = 0;
+    return is_far_behind && p->segment != q->oldest;
+}
+
 /* Returns false if there are no more items in this queue. Items may grow over dead ones behind them. So the
- * walk always begins with the first item of the segment, which takes a few us. */
+ * walk always begins with the first item of the segment, which takes a few us. It handles only one segment,
+ * so that the shard is not locked for long. */
 static bool scan_new(struct scan *scan, struct store_place *p, unsigned queue, size_t count)
 {
     struct shard *s = scan->shard;
     const struct segment *g = &s->log.segments[p->segment];
+    uint32_t at = p->at == g->used ? g->used : 0;
 
-    if (p->segment == 0 || g->state == SEGMENT_FREE || g->queue != queue || g->generation != p->generation) {
-        p->segment = s->log.queues[queue].newest;
-        p->generation = s->log.segments[p->segment].generation;
-        p->at = 0;
+    while (at < g->used && (at < p->at || scan->items < count)) {
+        item_ref ref = segment_ref(&s->log, p->segment, at);
+        bool is_new = at >= p->at;
+        struct item_shape shape;
+
+        item_read(segment_item(&s->log, ref), &shape);
+        at += shape.size;
+        if (is_new && !(word0_flags(shape.word0) & (ITEM_DEAD | ITEM_COPIED)))
+            scan_slot(scan, index_find_ref(&s->index, shard_hash_of(s, ref), ref).id);
     }
-    while (p->segment != 0) {
-        uint32_t at = 0;
-
-        g = &s->log.segments[p->segment];
-        while (at < g->used && (at < p->at || scan->items < count)) {
-            item_ref ref = segment_ref(&s->log, p->segment, at);
-            bool is_new = at >= p->at;
-            struct item_shape shape;
-
-            item_read(segment_item(&s->log, ref), &shape);
-            at += shape.size;
-            if (is_new && !(word0_flags(shape.word0) & (ITEM_DEAD | ITEM_COPIED)))
-                scan_slot(scan, index_find_ref(&s->index, shard_hash_of(s, ref), ref).id);
-        }
-        p->at = at;
-        if (at < g->used)
-            return true;
-        if (g->newer == 0)
-            return false;
-        *p = (struct store_place){g->newer, s->log.segments[g->newer].generation, 0};
+    p->at = at;
+    if (at < g->used)
+        return true;
+    if (g->newer == 0) {
+        p->changes = s->log.queues[queue].changes;
+        return false;
     }
-    return false;
+    *p = (struct store_place){g->newer, s->log.segments[g->newer].generation, 0, p->changes};
+    return true;
 }
 
 size_t store_places(const struct store *store)
@@ -383,7 +398,18 @@ size_t store_places(const struct store *store)
     return (size_t)store->shards_len * LOG_QUEUES;
 }
 
-bool store_scan_new(struct store *store, struct store_place *places, size_t count, instant now,
+void store_skip_new(struct store *store, struct store_place *places)
+{
+    for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;) {
+        for (const struct segment_queue *q = s->log.queues; q < s->log.queues + LOG_QUEUES; q++) {
+            const struct segment *g = &s->log.segments[q->newest];
+
+            *places++ = (struct store_place){q->newest, g->generation, g->used, q->changes};
+        }
+    }
+}
+
+bool store_scan_new(struct store *store, struct store_place *places, size_t count, instant now, bool *skips,
                     void (*visit)(void *arg, const struct scan_item *item), void *arg)
 {
     struct scan scan = {.db = STORE_ALL_DATABASES, .now = now, .visit = visit, .arg = arg};
@@ -392,8 +418,12 @@ bool store_scan_new(struct store *store, struct store_place *places, size_t coun
     for (uint32_t i = 0; i < store->shards_len && !more; i++) {
         scan.shard = &store->shards[i];
         LOCKED(&scan.shard->lock);
-        for (unsigned queue = 0; queue < LOG_QUEUES; queue++)
-            more |= scan_new(&scan, places++, queue, count);
+        for (unsigned queue = 0; queue < LOG_QUEUES; queue++, places++) {
+            if (queue == QUEUE_KEPT)
+                continue;
+            *skips |= find_place(&scan.shard->log, places, queue);
+            more |= places->segment != 0 && scan_new(&scan, places, queue, count);
+        }
     }
     return more;
 }

@@ -551,15 +551,18 @@ bool store_edit_copied(struct store_edit *edit);
 bool store_edit_is_copied(struct store_edit *edit);
 /* Reports a copied item as if it changed now. Afterwards, it can be copied again. */
 void store_edit_end_copies(struct store_edit *edit);
-/* Visits the items without a copy that were stored since the last call, as store_scan() does. This takes much
- * less time than a scan. The caller keeps store_places() places for the next call. They are 0 at first. Then
- * it visits only the newest items, and also when it has lost its place. Stops after `count` items, and
- * returns true if there are more. */
+/* Visits the items that were stored since the last call, as store_scan() does, unless they are kept or have a
+ * copy. This takes much less time than a scan. The caller keeps store_places() places for the next call. They
+ * are 0 at first. Stops after `count` items at most, and returns true if there may be more. Sets *skips if it
+ * may have missed items, because eviction or compaction has overtaken it. */
 struct store_place {
     uint32_t segment, generation, at;
+    uint32_t changes; /* of the queue, when its end was last reached */
 };
 size_t store_places(const struct store *store);
-bool store_scan_new(struct store *store, struct store_place *places, size_t count, instant now,
+/* Moves the places behind all items that exist now. */
+void store_skip_new(struct store *store, struct store_place *places);
+bool store_scan_new(struct store *store, struct store_place *places, size_t count, instant now, bool *skips,
                     void (*visit)(void *arg, const struct scan_item *item), void *arg);
 /* Call this after reading a pinned value that may change in place meanwhile. */
 void store_look_again(const struct store *store, struct store_local *local, const struct key *key);

@@ -6,6 +6,7 @@
  * 3. A search through all items finds the rest, and counts the copies. It takes 2 % of the time at most.
  * 4. A mark does not say who has the copy. So the first search for an heir copies marked items, too, and so
  *    does a later one if the heir has had no room for some.
+ * 5. If rule 2 may have overlooked items, the percentage is 99 at most until a later search has ended.
  *
  * Only worker 0 uses this, except where a comment says otherwise. */
 #include <stdlib.h>
@@ -44,7 +45,7 @@ struct tally {
 struct step {
     enum { STEP_NONE, STEP_NEW, STEP_SEARCH } kind;
     struct worker *worker;
-    bool copies_all, is_last;
+    bool copies_all, is_last, skips;
     struct out names;
     struct tally tally;
     uint64_t stored; /* items_total of the store before */
@@ -56,6 +57,8 @@ struct copier {
     int64_t changed_ms;   /* when the first of them was noted */
     struct tally tally;
     bool is_counted;   /* `tally` is about the present heir */
+    bool has_skipped;  /* new or changed items may have been overlooked since the last search began */
+    bool had_skipped;  /* the same for the time before, until that search ends */
     uint64_t stored;   /* items_total of the store when all new items had been copied */
     uint64_t forgiven; /* of the heir's lacking copies, so many were made again */
     uint64_t group;    /* the journal's group of the last copy */
@@ -66,6 +69,7 @@ struct copier {
     struct step step;
     struct out due; /* changed items that are being copied again; `sent` bytes are done */
     bool searches, copies_all;
+    bool skips_new; /* the search is about to copy all items, so none of them counts as new */
     uint64_t cursor, steps, lacked;
     struct tally found;
     int64_t search_ms, retry_ms;
@@ -80,8 +84,10 @@ static void on_changed(void *arg, const struct key *key)
     struct copier *c = arg;
     LOCKED(&c->lock);
 
-    if (c->changed.len + KEY_NAME_HEAD + key->len > CHANGED_BYTES)
+    if (c->changed.len + KEY_NAME_HEAD + key->len > CHANGED_BYTES) {
+        c->has_skipped = true;
         return;
+    }
     if (c->changed.len == 0)
         c->changed_ms = clock_ticks_ms();
     out_commit(&c->changed,
@@ -206,9 +212,13 @@ static void begin_step(struct worker *w, struct copier *c)
 {
     struct step *s = &c->step;
 
-    if (c->has_new && !(c->searches && c->was_new)) {
+    if (c->skips_new) {
         *s = (struct step){.kind = STEP_NEW, .worker = w, .stored = items_total(w->server)};
-        c->has_new = store_scan_new(w->server->store, c->newest, LOOK, w->now, choose, s);
+        store_skip_new(w->server->store, c->newest);
+        c->has_new = c->skips_new = false;
+    } else if (c->has_new && !(c->searches && c->was_new)) {
+        *s = (struct step){.kind = STEP_NEW, .worker = w, .stored = items_total(w->server)};
+        c->has_new = store_scan_new(w->server->store, c->newest, LOOK, w->now, &s->skips, choose, s);
     } else if (c->searches) {
         *s = (struct step){.kind = STEP_SEARCH, .worker = w, .copies_all = c->copies_all};
         c->cursor = store_scan(w->server->store, STORE_ALL_DATABASES, c->cursor, LOOK, w->now, choose, s);
@@ -224,6 +234,7 @@ static void end_search(const struct worker *w, struct copier *c)
     c->search_ms = w->ticks_ms + (pause_ms > SEARCH_MS ? pause_ms : SEARCH_MS);
     c->tally = c->found;
     c->is_counted = true;
+    c->had_skipped = false;
     c->forgiven = c->copies_all ? c->lacked : c->forgiven;
     c->searches = c->copies_all = false;
 }
@@ -243,6 +254,7 @@ static void end_step(const struct worker *w, struct copier *c)
     sum->all += s->tally.all;
     sum->copies += s->tally.copies;
     c->steps += s->kind == STEP_SEARCH;
+    c->has_skipped |= s->skips;
     if (s->is_last && s->kind == STEP_NEW)
         c->stored = s->stored;
     else if (s->is_last)
@@ -280,7 +292,9 @@ static void begin_search(struct copier *c, bool copies_all, uint64_t lacks)
     if (c->step.kind == STEP_SEARCH)
         forget_step(c);
     c->searches = true;
-    c->copies_all = copies_all;
+    c->copies_all = c->skips_new = copies_all;
+    c->had_skipped |= c->has_skipped;
+    c->has_skipped = false;
     c->lacked = lacks;
     c->cursor = c->steps = 0;
     c->found = (struct tally){0};
@@ -376,6 +390,14 @@ static bool add_copies(struct server *server, const struct feed *heir, uint64_t 
     return c->is_counted && c->session == heir->session;
 }
 
+static bool may_have_skipped(struct copier *c)
+{
+    if (c == NULL)
+        return false;
+    LOCKED(&c->lock);
+    return c->has_skipped || c->had_skipped;
+}
+
 unsigned standby_percent(struct server *server, const struct routes *routes)
 {
     struct standby *s = server->standby;
@@ -392,5 +414,5 @@ unsigned standby_percent(struct server *server, const struct routes *routes)
         (s->copier != NULL && !add_copies(server, heir, stats.items_total, &sum)))
         return 0;
     percent = covered_part(routes) * (sum.all == 0 ? 100 : (double)sum.copies * 100 / (double)sum.all);
-    return percent > 99 && s->gap == GAP_RECOVERING ? 99 : (unsigned)percent;
+    return percent > 99 && (s->gap == GAP_RECOVERING || may_have_skipped(s->copier)) ? 99 : (unsigned)percent;
 }

@@ -267,22 +267,144 @@ static void new_items_are_visited_once(void **state)
     struct store_place *places = calloc(store_places(r.store), sizeof *places);
     struct seen seen = {.db = 0};
     unsigned calls = 1;
+    bool skips = false;
 
     (void)state;
-    while (store_scan_new(r.store, places, COUNT, r.now, note, &seen))
+    while (store_scan_new(r.store, places, COUNT, r.now, &skips, note, &seen))
         calls++;
     fill(&r, 0, 0, FEW / 2);
-    while (store_scan_new(r.store, places, COUNT, r.now, note, &seen))
+    while (store_scan_new(r.store, places, COUNT, r.now, &skips, note, &seen))
         calls++;
     assert_true(calls >= FEW / 2 / COUNT && calls <= FEW);
     fill(&r, 0, FEW / 2, FEW);
     edit(&r, 0, FEW - 1, false);
-    while (store_scan_new(r.store, places, COUNT, r.now, note, &seen))
+    while (store_scan_new(r.store, places, COUNT, r.now, &skips, note, &seen))
         ;
     for (unsigned k = 0; k < FEW; k++)
         assert_int_equal(seen.times[k], k < FEW - 1);
+    assert_false(skips);
     free(places);
     rig_free(&r);
+}
+
+static void count_item(void *arg, const struct scan_item *item)
+{
+    (void)item;
+    ++*(unsigned *)arg;
+}
+
+/* Returns how many items were visited. */
+static unsigned scan_all_new(struct rig *r, struct store_place *places, bool *skips)
+{
+    unsigned visited = 0;
+
+    while (store_scan_new(r->store, places, COUNT, r->now, skips, count_item, &visited))
+        ;
+    return visited;
+}
+
+enum { BURST = 100000 }; /* items that fill several segments */
+
+static void a_burst_into_an_empty_store_is_visited(void **state)
+{
+    struct rig r = rig_new(1);
+    struct store_place *places = calloc(store_places(r.store), sizeof *places);
+    bool skips = false;
+
+    (void)state;
+    fill(&r, 0, 0, BURST);
+    assert_int_equal(scan_all_new(&r, places, &skips), BURST);
+    assert_false(skips);
+    free(places);
+    rig_free(&r);
+}
+
+static void a_lost_place_is_reported_if_items_are_skipped(void **state)
+{
+    struct rig r = rig_new(1);
+    struct store_place *places = calloc(store_places(r.store), sizeof *places);
+    bool skips = false;
+
+    (void)state;
+    fill(&r, 0, 0, FEW);
+    assert_int_equal(scan_all_new(&r, places, &skips), FEW);
+    store_flush(r.store);
+    fill(&r, 0, 0, FEW);
+    assert_int_equal(scan_all_new(&r, places, &skips), FEW);
+    assert_false(skips);
+    store_flush(r.store);
+    fill(&r, 0, 0, BURST);
+    assert_true(scan_all_new(&r, places, &skips) < BURST);
+    assert_true(skips);
+    free(places);
+    rig_free(&r);
+}
+
+static void skipped_items_are_not_new(void **state)
+{
+    struct rig r = rig_new(4);
+    struct store_place *places = calloc(store_places(r.store), sizeof *places);
+    bool skips = false;
+
+    (void)state;
+    fill(&r, 0, 0, BURST);
+    store_skip_new(r.store, places);
+    fill(&r, 0, BURST, BURST + FEW);
+    assert_int_equal(scan_all_new(&r, places, &skips), FEW);
+    assert_false(skips);
+    free(places);
+    rig_free(&r);
+}
+
+/* Stores one item that lives on, among several that are deleted at once. */
+static void put_among_dead(struct rig *r, uint32_t k)
+{
+    enum { DEAD = 3 };
+
+    fill(r, 1, 0, DEAD);
+    edit(r, 0, k, true);
+    for (uint32_t n = 0; n < DEAD; n++)
+        edit(r, 1, n, false);
+}
+
+/* Returns true if the scan has reported a skip. The old items leave no gaps, so compaction begins at the
+ * place. */
+static bool scan_after_writes(unsigned old, unsigned stored)
+{
+    struct store_config config = {.memory_max = MIB / 2,
+                                  .item_max = 1024,
+                                  .shards = 1,
+                                  .workers = 1,
+                                  .segment_bytes = 16 * 1024,
+                                  .scope = EVICT_NOTHING,
+                                  .seed = 11};
+    struct rig r = rig_open(&config);
+    struct store_place *places = calloc(store_places(r.store), sizeof *places);
+    bool skips = false;
+    unsigned visited;
+
+    fill(&r, 2, 0, old);
+    store_skip_new(r.store, places);
+    for (uint32_t k = 0; k < stored; k++)
+        put_among_dead(&r, k);
+    visited = scan_all_new(&r, places, &skips);
+    assert_true(skips || visited == stored);
+    free(places);
+    rig_free(&r);
+    return skips;
+}
+
+static void compaction_hides_no_new_item(void **state)
+{
+    enum { OLD = 10500, MOST = 5000 };
+    unsigned reported = 0;
+
+    (void)state;
+    assert_false(scan_after_writes(OLD, FEW));
+    for (unsigned stored = FEW; stored < MOST; stored += 23 * SLOWNESS)
+        reported += scan_after_writes(OLD, stored);
+    print_message("%u reported\n", reported);
+    assert_true(reported > 0);
 }
 
 int main(void)
@@ -296,6 +418,10 @@ int main(void)
         cmocka_unit_test(a_step_stays_short_when_items_leave_in_the_order_of_the_scan),
         cmocka_unit_test(every_cursor_reaches_the_end),
         cmocka_unit_test(new_items_are_visited_once),
+        cmocka_unit_test(skipped_items_are_not_new),
+        cmocka_unit_test(compaction_hides_no_new_item),
+        cmocka_unit_test(a_burst_into_an_empty_store_is_visited),
+        cmocka_unit_test(a_lost_place_is_reported_if_items_are_skipped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
