@@ -396,15 +396,18 @@ static bool scan_after_writes(unsigned old, unsigned stored)
 
 static void compaction_hides_no_new_item(void **state)
 {
-    enum { OLD = 10500, MOST = 5000 };
-    unsigned reported = 0;
+    enum { OLD = 12000, STEP = 50, MOST = 4000 };
+    unsigned first = FEW;
 
     (void)state;
-    assert_false(scan_after_writes(OLD, FEW));
-    for (unsigned stored = FEW; stored < MOST; stored += 23 * SLOWNESS)
-        reported += scan_after_writes(OLD, stored);
-    print_message("%u reported\n", reported);
-    assert_true(reported > 0);
+    while (!scan_after_writes(OLD, first)) {
+        first += STEP;
+        assert_true(first < MOST);
+    }
+    assert_true(first > FEW);
+    /* Around here, compaction has moved only a part of the place's segment. */
+    for (unsigned stored = first - STEP; stored < first + STEP; stored += SLOWNESS)
+        (void)scan_after_writes(OLD, stored);
 }
 
 int main(void)
