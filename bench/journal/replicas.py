@@ -7,7 +7,7 @@
     BENCH_BEFORE   the same for an earlier version; `upgrade` needs it           (none)
     BENCH_REDIS    the folder with redis-server                                  (that of PATH)
     BENCH_PORT     the first of 100 ports                                        (20000)
-    BENCH_ROUNDS   each figure of `writes` is the median of so many rounds       (15)
+    BENCH_ROUNDS   `writes` and `far` print the medians of so many rounds        (15)
 
 Each table takes a minute or two. All servers run on 127.0.0.1, with one worker.
 
@@ -283,7 +283,7 @@ def writes(is_far: bool = False) -> None:
             cluster.start(k)
         start_redis(redis, is_far)
         cluster.until_protected()
-        print_table(["Server", "Write", "Latency, µs", "Ratio", "CPU time, µs", "Ratio"], measure_writes({
+        print_table(["Server", "Write", "Latency, µs", "Latency ratio", "CPU time, µs", "CPU ratio"], measure_writes({
             "Corral": (cluster, PORT, next(cluster.keys_of(0, "kept:"))),
             "redis": (redis, PORT + REDIS, "kept:1"),
             "Corral, key of another node": (cluster, PORT, next(cluster.keys_of(1, "kept:")))}))
