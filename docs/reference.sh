@@ -188,7 +188,7 @@ Field | Meaning
 `cluster_granules_pulled_from` | Granules that other nodes are still pulling from this one
 `cluster_joined_away` | Keys lent to the [joint node](CLUSTER.md#several-keys)
 `cluster_joined_guests` | Keys borrowed as the joint node
-`cluster_standby_percent` | Percentage of keys with [a replica](CLUSTER.md#a-second-copy-of-each-key). For kept keys, [rely on `kept_protected`](CLUSTER.md#replicas) instead. A dead node's keys have none until failover. At most 99, and perhaps too high, after a burst of writes until all keys have been counted again. 0 while any node is suspected, or if a crash would leave too few vouching voters
+`cluster_standby_percent` | Percentage of keys with [a replica](CLUSTER.md#a-second-copy-of-each-key). For kept keys, [rely on `kept_protected`](CLUSTER.md#replicas) instead. A dead node's keys have none until failover. After a burst of writes, the figure may be too high, but it stays below 100 until the node has counted all keys again. 0 while any node is suspected, or if a crash would leave too few vouching voters
 `cluster_health` | 0 to 7. Above 0, this node may be too overloaded to hear the others
 `cluster_stalls` | Times that this node froze briefly
 `cluster_refutations` | Times that it refuted a report of its death
