@@ -101,6 +101,16 @@ void journal_drop_there(struct journal *j, struct store_edit *e)
     recording_end(j, notes);
 }
 
+void journal_put_for(struct journal_reader *r, const struct key *key, struct store_edit *e)
+{
+    struct records records = {0};
+
+    recording_key(r->journal, &records, RECORD_PUT, key, e->now);
+    recording_item(&records.out, e);
+    journal_append_for(r, &records, false);
+    out_free(&records.out);
+}
+
 void journal_fence(struct journal *j)
 {
     LOCKED(&j->lock);

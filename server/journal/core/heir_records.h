@@ -24,6 +24,9 @@ void journal_drop_here_only(struct store_edit *edit);
 /* Lets them delete this copy, unless the key of the open edit exists again. */
 void journal_drop_there(struct journal *journal, struct store_edit *edit);
 
+/* Gives only this reader the item of an open edit, as an item of `key`. */
+void journal_put_for(struct journal_reader *reader, const struct key *key, struct store_edit *edit);
+
 /* Lets all replies wait until everything so far is settled, whatever their keys are. */
 void journal_fence(struct journal *journal);
 

@@ -363,7 +363,7 @@ void journal_append_for(struct journal_reader *r, struct records *records, bool 
         f->walk_bytes += bytes;
         r->walk_bytes += bytes;
         f->shown.ends_walk = ends_walk;
-        r->walk = ends_walk ? WALK_NONE : WALK_UNDER_WAY;
+        r->walk = ends_walk || r->walk == WALK_NONE ? WALK_NONE : WALK_UNDER_WAY;
     }
     pthread_mutex_unlock(&r->journal->lock);
     records_clear(records);

@@ -106,7 +106,7 @@ static inline void journal_writer_touches(struct journal_writer *w, uint64_t has
 void journal_append(struct journal *j, struct keep_notes *notes);
 /* The same for the group of `at_once`, which no atomic request delays. The caller holds `lock`. */
 void journal_append_at_once(struct journal *j);
-/* Appends records of a walk for one reader, and empties them. */
+/* Appends records for one reader, and empties them. They count as a part of its walk, even after its end. */
 void journal_append_for(struct journal_reader *reader, struct records *records, bool ends_walk);
 /* Calls `wake` of the readers that wait for frames. */
 void journal_wake_readers(struct journal *j);

@@ -95,13 +95,13 @@ static void forget_guest(struct server *server, struct store_local *local, const
 
 /* If memory is short, the item is only in the answer, like those that are not kept. */
 static void put(struct server *server, struct store_local *local, const struct key *key,
-                const struct parcel *parcel, enum peer_kind kind, uint64_t group)
+                const struct parcel *parcel, enum peer_kind kind, bool is_inherited)
 {
-    struct note note = {.party = kind, .number = group, .local = (uint64_t)clock_ticks_ms()};
+    struct note note = {.party = kind, .number = is_inherited, .local = (uint64_t)clock_ticks_ms()};
     uint8_t db = hidden_create(server, HIDDEN_FREEZER, key->db, true);
 
     if (kind != PEER_BACK && freezer_has(server, key, PEER_BACK))
-        forget_guest(server, local, key, parcel != NULL && group != 0);
+        forget_guest(server, local, key, parcel != NULL && !is_inherited);
     if (notes_get(server->notes, NOTE_FROZEN, key, NULL))
         (void)take_out(server, local, key, NULL);
     if (notes_set(server->notes, NOTE_FROZEN, key, &note) && parcel != NULL && db != 0)
@@ -114,10 +114,9 @@ void freezer_take(struct server *server, struct store_edit *e, enum peer_kind ki
     struct key key = e->key;
     struct carried carried;
     bool found = parcel_carry(e, (span){0}, &carried);
-    uint64_t group = journal_last(server->journal);
 
     journal_drop_here_only(e);
-    put(server, local, &key, found ? &carried.parcel : NULL, kind, group);
+    put(server, local, &key, found ? &carried.parcel : NULL, kind, false);
     if (found)
         parcel_release(&carried);
 }
@@ -125,7 +124,7 @@ void freezer_take(struct server *server, struct store_edit *e, enum peer_kind ki
 void freezer_put(struct server *server, struct store_local *local, const struct key *key,
                  const struct parcel *parcel, enum peer_kind kind)
 {
-    put(server, local, key, parcel, kind, 0); /* no heir has it */
+    put(server, local, key, parcel, kind, true);
 }
 
 void freezer_ships(struct server *server, const struct key *key, uint64_t process, uint64_t move)
@@ -261,17 +260,66 @@ void freezer_confirm(struct worker *w, uint64_t process, uint64_t floor, uint64_
         seen->seen = f->last_drop;
 }
 
-static bool is_older(void *arg, uint8_t db, struct slice name, const struct note *note)
+/* ---- the heir's copies ---- */
+
+static bool is_own(void *arg, uint8_t db, struct slice name, const struct note *note)
 {
+    (void)arg;
     (void)db;
     (void)name;
-    return note->number < *(const uint64_t *)arg;
+    return note->number == 0;
 }
 
-bool freezer_has_older(struct server *server, uint64_t group)
+static bool is_from_estate(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    return !is_own(arg, db, name, note);
+}
+
+static bool has_item(const struct store_edit *e)
+{
+    return e->found && state_exists(e->state);
+}
+
+/* If the key exists again, the heir has that item, which is newer. */
+static void record(struct server *server, struct store_local *local, const struct key *key,
+                   struct journal_reader *heir)
+{
+    LOCKED(freezer_lock(server, key));
+    struct key frozen = freezer_key(server, key);
+    struct store_edit e;
+    bool is_replaced;
+
+    store_edit_begin(server->store, local, key, clock_items(), &e);
+    is_replaced = has_item(&e);
+    store_edit_end(&e);
+    store_edit_begin(server->store, local, &frozen, clock_items(), &e);
+    if (has_item(&e) && !is_replaced)
+        journal_put_for(heir, key, &e);
+    store_edit_end(&e);
+}
+
+bool freezer_record_all(struct server *server, struct store_local *local, struct journal_reader *heir)
 {
     struct out names = {0};
-    size_t count = notes_select(server->notes, NOTE_FROZEN, is_older, &group, 1, &names);
+    struct slice name;
+    uint8_t db;
+    bool ok;
+
+    (void)notes_select(server->notes, NOTE_FROZEN, is_own, NULL, SIZE_MAX, &names);
+    ok = !names.failed;
+    for (struct slice list = {names.data, names.len}; ok && key_name_cut(&list, &db, &name);) {
+        struct key key = store_key_in(server->store, db, name);
+
+        record(server, local, &key, heir);
+    }
+    out_free(&names);
+    return ok;
+}
+
+bool freezer_has_inherited(struct server *server)
+{
+    struct out names = {0};
+    size_t count = notes_select(server->notes, NOTE_FROZEN, is_from_estate, NULL, 1, &names);
 
     out_free(&names);
     return count > 0;

@@ -4,7 +4,7 @@
  *
  * Rules:
  * 1. A frozen item is in a hidden database, and has a NOTE_FROZEN. The note may also stand for a missing key.
- * 2. This node's heir keeps its copy until the item leaves the freezer.
+ * 2. This node's heir keeps its copy until the item leaves the freezer. A new heir gets one.
  * 3. Before a key arrives here again, its frozen item is dropped.
  *
  * Call these functions inside the gate. Those up to freezer_drop() also need the lock of the key. */
@@ -16,6 +16,7 @@
 #include "server/nodes/near/notes.h"
 
 struct freezer;
+struct journal_reader;
 
 /* Returns NULL if memory is short. */
 struct freezer *freezer_new(void);
@@ -46,8 +47,12 @@ void freezer_make_way(struct server *server, struct store_local *local, const st
 /* This process has finished all moves below `floor`, but those up to `doubt` may have failed. Drops the items
  * of the others, and lets the worker's answer wait until that is settled. */
 void freezer_confirm(struct worker *w, uint64_t process, uint64_t floor, uint64_t doubt);
-/* Returns true if some item was frozen before this group of the journal. */
-bool freezer_has_older(struct server *server, uint64_t group);
+
+/* Gives the frozen items to a new heir, because its walk has left them out. The gate must be closed. Returns
+ * false if memory is short. */
+bool freezer_record_all(struct server *server, struct store_local *local, struct journal_reader *heir);
+/* Returns true if some frozen item comes from an estate. No heir has such an item. */
+bool freezer_has_inherited(struct server *server);
 
 /* Calls freezer_drop() for the items whose NOTE_FROZEN `wanted` selects. Takes their locks itself. */
 void freezer_drop_some(struct server *server, struct store_local *local, notes_filter *wanted, void *arg);

@@ -12,7 +12,7 @@ enum note_kind {
     NOTE_AWAY,    /* party: the host. number: the stay. local: the items of the granule, see struct routes */
     NOTE_GUEST,   /* party: the host. number: the stay */
     NOTE_ARRIVED, /* party: node_id_mark() of the giver. number: the move; 0: the note stays to the end */
-    NOTE_FROZEN,  /* party: the kind of the move. number: the journal's group then. local: the steady time */
+    NOTE_FROZEN,  /* party: the kind of the move. number: 1 if it is from an estate. local: the steady time */
     NOTE_SHIPPED, /* a frozen item waits for its confirmation. party: the taker's process. number: the move */
     NOTE_KINDS
 };

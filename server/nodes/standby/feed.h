@@ -45,8 +45,6 @@ struct feed {
     uint64_t first_will, will_confirmed; /* versions of the will */
     uint64_t bytes_under_way;
     bool has_walked, was_told;
-    uint64_t bound_at; /* the first group of the journal after it was bound */
-    int64_t bound_ms;
 
     /* On the steady clock. waits_ms 0: no answer is due. */
     int64_t waits_ms, sent_ms, round_trip_ms, aged_ms;

@@ -146,12 +146,10 @@ void guarantee_tick(struct worker *w)
 {
     struct standby *s = w->server->standby;
     struct protection ignored;
-    const struct feed *heir;
 
     look_for_missing_notes(w->server);
     pthread_mutex_lock(&s->lock);
-    if ((heir = succession_heir(s)) != NULL)
-        s->lacks_frozen = freezer_has_older(w->server, heir->bound_at);
+    s->lacks_frozen = freezer_has_inherited(w->server);
     pthread_mutex_unlock(&s->lock);
     standby_protection(w->server, &ignored); /* for the log */
 }

@@ -52,7 +52,7 @@ struct standby {
     int64_t since_ms;
     _Atomic bool may_lack_notes;   /* some kept keys may be away or guests without a note */
     _Atomic uint64_t keep_version; /* for which that was last checked */
-    bool lacks_frozen;             /* the heir has come after some item was frozen */
+    bool lacks_frozen;             /* some frozen item comes from an estate */
 
     struct copier *copier; /* NULL: only kept keys have a replica */
     struct estates *estates;

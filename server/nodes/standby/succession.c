@@ -9,14 +9,12 @@
 #include "server/nodes/handover/freezer.h"
 #include "server/nodes/remote/ask/rule_news.h"
 #include "server/nodes/standby/standby_inside.h"
-#include "server/journal/core/heir_records.h"
 
 enum {
     STEADY_MS = 500,  /* a working heir is replaced only if another one has been better for so long */
     FAILED_MS = 1000, /* until a node that has failed is asked again */
     NO_ROOM_MS = 4000,
     NO_ROOM_DOUBLINGS = 4,
-    FROZEN_MS = 2000, /* how long a new heir waits for items that were frozen before it came */
     PAUSED_MS = 500,
     WINDOW = 64, /* unconfirmed messages. Later changes gather in the journal, where they need less memory */
 };
@@ -161,20 +159,24 @@ static void dismiss(struct feed *f)
 
 /* ---- a new heir ---- */
 
-/* The walk has only the items, so the notes follow now. */
+/* The walk lacks the notes and the frozen items, so they follow now. */
 static void bind_heir(struct worker *w, struct feed *f)
 {
     struct standby *s = w->server->standby;
+    bool ok;
 
     journal_bind(f->reader, true);
     (void)gate_enter(w->server->gate, w->index);
     notes_record_all(w->server, w->exec.local);
+    gate_close(w->server->gate, w->index);
+    ok = freezer_record_all(w->server, w->exec.local, f->reader);
+    gate_open(w->server->gate, w->index);
     gate_leave(w->server->gate, w->index);
     LOCKED(&s->lock);
-    f->state = FEED_BOUND;
-    f->bound_at = journal_last(w->server->journal) + 1;
-    journal_fence(w->server->journal); /* so items that are frozen from now on have that group at least */
-    f->bound_ms = w->ticks_ms;
+    if (ok)
+        f->state = FEED_BOUND;
+    else
+        feed_fail(f, "there is not enough memory");
 }
 
 static void tell_first_will(struct worker *w, struct feed *f, bool is_second)
@@ -184,7 +186,7 @@ static void tell_first_will(struct worker *w, struct feed *f, bool is_second)
 
     feed_tell(f, &s->will, s->version, is_second);
     f->state = FEED_TOLD;
-    s->lacks_frozen = freezer_has_older(w->server, f->bound_at);
+    s->lacks_frozen = freezer_has_inherited(w->server);
     if (n != NULL)
         n->until_ms = 0;
 }
@@ -238,7 +240,7 @@ static void advance(struct worker *w, struct feed *f)
 
         feed_collect(f);
         tell_first_will(w, f, false);
-    } else if (w->ticks_ms - f->bound_ms >= FROZEN_MS || !freezer_has_older(w->server, f->bound_at)) {
+    } else {
         s->has_passed_will = false;
         begin_change(w, old, f);
     }
