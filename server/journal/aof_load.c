@@ -285,6 +285,6 @@ bool aof_load(struct server *server)
         return true;
     }
     (void)aof_stop(server->aof);
-    return !l.has_refused &&
-           refuse(server, "the save-file cannot be removed", "let the node write to its folder");
+    return !l.has_refused && refuse(server, "the save-file cannot be removed",
+                                    "check the disk, and let the node write to its folder");
 }

@@ -85,8 +85,20 @@ def serves(nodes, k):
     return nodes.ask(k, "DEL", *("probe:%d" % n for n in range(PROBES))) is not None
 
 
+def refused_starts(nodes, weather):
+    """With appendonly, a node does not start if a broken disk keeps it from removing its save-file (docs/JOURNAL.md)."""
+    if not weather.failing_syncs:
+        return 0
+    with open(nodes.log(1)) as log:
+        return log.read().count("the save-file cannot be removed")
+
+
 def bad_exits(nodes, weather):
-    """A node ends with 1 if it knows that its stop costs the cluster its majority."""
+    """A node ends with 1 if it knows that its stop costs the cluster its majority, or if it refuses to start."""
     nodes.running()
-    return ["node %d ended with %d%s" % (k, code, "" if was_told else " by itself") for k, code, was_told in nodes.exits
+    exits = list(nodes.exits)
+    for _ in range(refused_starts(nodes, weather)):
+        with contextlib.suppress(ValueError):  # it was killed first
+            exits.remove((1, 1, False))
+    return ["node %d ended with %d%s" % (k, code, "" if was_told else " by itself") for k, code, was_told in exits
             if not was_told or code != 0 and not (code == 1 and weather.faulty)]
