@@ -7,6 +7,7 @@ import hashlib
 import machine
 from caller import Callers
 from dialects import read_resp, resp
+from job_history import is_upset
 from workload import PORT
 
 KEYS = ["errand:%d" % n for n in range(8)]
@@ -65,6 +66,14 @@ class Errands(Callers):
                 file = socket.makefile("rb")
                 while machine.now() < limit:
                     read_resp(file)
+
+    def violations(self, upsets):
+        """A running script or transaction cannot wait for a link that is replaced at this moment (docs/CLUSTER.md)."""
+        def is_excused(o, text):
+            asks_all = "; KEYS " in o.kind or "; EVAL " in o.kind
+            return asks_all and "CLUSTERDOWN" in text and is_upset(self.weather.new_links, o.begin, o.end)
+        self.failed = [failure for failure in self.failed if not is_excused(*failure)]
+        return super().violations(upsets)
 
     def wrong(self, _):
         return []

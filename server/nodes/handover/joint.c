@@ -412,7 +412,7 @@ static bool needs_all_nodes(struct exec *x, const struct command *c)
 {
     if (c->asks == ASK_BY_QUEUE) /* no node would find a key that is on its way here */
         return everywhere_in_queue(x->session->transaction) &&
-               (joint_is_connecting(x->worker, INT64_MAX) || joined_coming(x->server->joined) > 0);
+               (!joint_has_links(x->worker) || joined_coming(x->server->joined) > 0);
     /* A script may need undeclared keys of any node after it has written something, and cannot begin again
      * then. Most scripts do not, so a slow new node delays them only for a moment. */
     return command_is_script(c) && joint_is_connecting(x->worker, JOINT_CONNECT_MS);

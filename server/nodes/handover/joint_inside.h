@@ -110,6 +110,8 @@ bool joint_any_key(void *arg, uint8_t db, struct slice name);
 
 /* Returns true if this worker has just begun to connect to some node. */
 bool joint_is_connecting(struct worker *w, int64_t most_ms);
+/* Returns false while this worker connects to some node, or one of its links is about to be replaced. */
+bool joint_has_links(struct worker *w);
 bool joint_has_time(const struct exec *x);
 bool joint_is_hopeless(struct exec *x, const struct command *c, const struct request *rq);
 /* A running script cannot get a key whose slot is changing its node. So a late script (near/joined.h) does

@@ -103,8 +103,8 @@ bool joint_keeps_declared(struct exec *x, const struct command *c, const struct 
     return are_guests(x, c, rq);
 }
 
-/* Returns true if this worker has been connecting to some new node for less than this time. A script cannot
- * wait for that while it runs. */
+/* Returns true if this worker has been connecting to some node for less than this time, and has not failed
+ * yet. A script cannot wait for that while it runs. */
 bool joint_is_connecting(struct worker *w, int64_t most_ms)
 {
     const struct routes *r = w->routes.routes;
@@ -114,9 +114,15 @@ bool joint_is_connecting(struct worker *w, int64_t most_ms)
         const struct link *l =
             i != r->self && r->view->members[i].state != VIEW_FAILED ? links_to(w->links, i) : NULL;
 
-        some |= l != NULL && !l->met && l->down_since_ms == 0 && since(w->steady, l->connects).ms < most_ms;
+        some |= l != NULL && l->state != LINK_UP && l->down_since_ms == 0 &&
+                since(w->steady, l->connects).ms < most_ms;
     }
     return some;
+}
+
+bool joint_has_links(struct worker *w)
+{
+    return !joint_is_connecting(w, INT64_MAX) && w->links->ending == 0;
 }
 
 /* Lets the script start again from its beginning, after this time. */
@@ -162,15 +168,29 @@ enum joint_bring joint_connect(struct exec *x, bool restarts)
     /* While a key is on its way to this node, neither this node nor the previous one has it. So the script
      * waits until all keys have arrived. But other requests may bring more keys all the time, so it does not
      * wait for ever. */
-    if (!joint_is_connecting(x->worker, INT64_MAX) &&
+    if (joint_has_links(x->worker) &&
         (!restarts || !joint_has_time(x) || joined_coming(x->server->joined) == 0))
         return JOINT_BROUGHT;
     return restarts && start_again(x, (span){JOINT_LOOK_MS}) ? JOINT_STARTS_AGAIN : JOINT_FAILED;
 }
 
-/* Remembers that a script needs undeclared keys of other nodes. From now on, it runs at the joint node from
- * the start. */
-static void note_script(struct exec *x, bool restarts)
+static void find_guest(void *arg, struct slice name)
+{
+    struct search *s = arg;
+
+    s->all = s->all && !joined_is_guest(s->x->server->joined, s->x->db, name);
+}
+
+bool joint_uses_guest(struct exec *x, const struct command *c, const struct request *rq)
+{
+    struct search are_own = {.x = x, .all = true};
+
+    if (joined_sizes(x->server->joined).guests > 0)
+        keys_each(x, c, rq, find_guest, &are_own);
+    return !are_own.all;
+}
+
+void joint_note_script(struct exec *x, bool restarts)
 {
     const struct request *rq = x->worker->links->placed.request;
 
@@ -223,8 +243,8 @@ bool joint_script_waits(struct exec *x, const struct command *c, const struct re
     span most = {MOVES_WAIT_MS + option_live(x->options, cluster_forward_timeout)};
     bool slots_move = x->worker->routes.routes->view->moving > 0;
 
-    if (joined_is_flushing(x->server->joined, FLUSH_ELSEWHERE, x->steady) && is_late_script(x, c, rq) &&
-        joint_has_time(x))
+    if ((x->worker->links->ending > 0 || joined_is_flushing(x->server->joined, FLUSH_ELSEWHERE, x->steady)) &&
+        is_late_script(x, c, rq) && joint_has_time(x))
         return exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node");
     if (!slots_move && began->ms != 0 && (since(x->steady, *began).ms >= MOVES_WAIT_MS || !gives_items(x)))
         *began = (instant){0};
@@ -269,7 +289,7 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
     if (x->session->redirects || !joint_node(x->worker, &node) ||
         (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_ORIGINS))
         return JOINT_REFUSED;
-    note_script(x, restarts);
+    joint_note_script(x, restarts);
     if (node != ROUTE_HERE && restarts)
         return go_to_joint_node(x, restarts);
     counter_add(x->counters, joint_undeclared, 1);

@@ -385,6 +385,8 @@ static void end(struct worker *w, struct inbound *h)
         if (!inbound_is_passed_on(c))
             inbound_withdraw(c);
     }
+    /* Otherwise, a script could be the first to find out, and it cannot wait for a new link. */
+    inbound_put_status(inbound_answers(h->link), w, &(struct peer_header){.id = PEER_NO_CALL}, PEER_CLOSING);
     if (!timers_set(&w->timers, &h->link->timer, after(w->steady, (span){GOODBYE_MS})))
         conn_close(h->link);
 }

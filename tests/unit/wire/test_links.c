@@ -394,6 +394,8 @@ static void reload(const char *keys, const char *said)
 static void a_link_ends_with_its_key(void **state)
 {
     struct peer old = link_by_key('a'), new;
+    struct peer_header header;
+    struct slice body;
     const char *answer;
 
     (void)state;
@@ -402,6 +404,9 @@ static void a_link_ends_with_its_key(void **state)
     new = link_by_key('b');
     assert_string_equal(request(&old, PEER_RESP2, "GET k"), "$1\r\nv\r\n");
     reload("b", "event=link_ended");
+    assert_true(next_frame(&old, &header, &body)); /* although nothing was asked */
+    assert_int_equal(header.id, PEER_NO_CALL);
+    assert_int_equal(body.data[0], PEER_CLOSING);
     answer = request(&old, PEER_RESP2, "GET k");
     assert_true(strcmp(answer, "status 3") == 0 || strcmp(answer, "hung up") == 0); /* PEER_CLOSING */
     while (strcmp(answer, "hung up") != 0)

@@ -31,7 +31,7 @@ static bool more_slots(struct links *links)
     uint32_t chunks = links->slots_len / CALLS_CHUNK;
     struct call **slots, *chunk;
 
-    if (links->slots_len >= SLOTS_MOST ||
+    if (links->slots_len + CALLS_CHUNK >= SLOTS_MOST /* the last slot would get the id PEER_NO_CALL */ ||
         (slots = realloc(links->slots, (chunks + 1) * sizeof(*slots))) == NULL)
         return false;
     links->slots = slots;
@@ -137,14 +137,14 @@ void calls_answered(struct link *l, const struct peer_header *h, struct slice bo
     struct slice reply = {body.data + 1, body.len - 1}, reads = {0};
 
     l->knows = (uint16_t)((l->knows & ~PEER_KNOWS_IN_ANSWER) | h->knows);
+    if (status == PEER_CLOSING)
+        link_end(l);
     if (c == NULL)
         return; /* the call has timed out, or was forgotten */
     /* Some replies to clients also keep the estimate fresh. Reading the clock for each would take too long.
      */
     if (heard || (c->dated && h->time_ms != 0))
         waited = peer_clock_answered(&l->clock, h->time_ms, c->began, clock_steady());
-    if (status == PEER_CLOSING)
-        link_end(l);
     if (status == PEER_OK_READS && peer_cut_reads(&reply, &reads))
         status = PEER_OK;
     end_with(c, &(struct call_answer){.end = call_end_of(status),
