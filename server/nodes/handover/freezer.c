@@ -132,19 +132,30 @@ void freezer_ships(struct server *server, const struct key *key, uint64_t proces
     (void)notes_set(server->notes, NOTE_SHIPPED, key, &(struct note){.party = process, .number = move});
 }
 
+static void drop_copy(struct server *server, struct store_local *local, const struct key *key)
+{
+    struct store_edit e;
+
+    store_edit_begin(server->store, local, key, clock_items(), &e);
+    journal_drop_there(server->journal, &e);
+    store_edit_end(&e);
+}
+
+/* If the key is not kept any more, the heir would miss its next changes. */
 void freezer_thaw(struct server *server, struct store_local *local, const struct key *key)
 {
     struct carried carried;
 
     if (!take_out(server, local, key, &carried))
         return;
+    if (!store_keeps(server->store, key->db, key_slice(key)))
+        drop_copy(server, local, key);
     (void)parcel_put_down(server->store, local, &carried.parcel, key->db);
     parcel_release(&carried);
 }
 
 void freezer_drop(struct server *server, struct store_local *local, const struct key *key)
 {
-    struct store_edit e;
     struct note note;
 
     if (!notes_get(server->notes, NOTE_FROZEN, key, &note))
@@ -152,9 +163,7 @@ void freezer_drop(struct server *server, struct store_local *local, const struct
     (void)take_out(server, local, key, NULL);
     if (note.party == PEER_BACK)
         (void)notes_record(server, local, NOTE_GUEST, key, NULL, false);
-    store_edit_begin(server->store, local, key, clock_items(), &e);
-    journal_drop_there(server->journal, &e);
-    store_edit_end(&e);
+    drop_copy(server, local, key);
     journal_end_notes(server->journal, local);
 }
 
@@ -305,12 +314,12 @@ bool freezer_record_all(struct server *server, struct store_local *local, struct
     uint8_t db;
     bool ok;
 
-    (void)notes_select(server->notes, NOTE_FROZEN, is_own, NULL, SIZE_MAX, &names);
-    ok = !names.failed;
-    for (struct slice list = {names.data, names.len}; ok && key_name_cut(&list, &db, &name);) {
+    ok = notes_select(server->notes, NOTE_FROZEN, is_own, NULL, SIZE_MAX, &names) == 0 || names.len > 0;
+    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
         struct key key = store_key_in(server->store, db, name);
 
-        record(server, local, &key, heir);
+        if (store_keeps(server->store, db, name))
+            record(server, local, &key, heir);
     }
     out_free(&names);
     return ok;

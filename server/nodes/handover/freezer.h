@@ -4,7 +4,8 @@
  *
  * Rules:
  * 1. A frozen item is in a hidden database, and has a NOTE_FROZEN. The note may also stand for a missing key.
- * 2. This node's heir keeps its copy until the item leaves the freezer. A new heir gets one.
+ * 2. This node's heir keeps its copy until the item leaves the freezer. A new heir gets a copy, too,
+ *    unless the item comes from an estate.
  * 3. Before a key arrives here again, its frozen item is dropped.
  *
  * Call these functions inside the gate. Those up to freezer_drop() also need the lock of the key. */
@@ -48,8 +49,8 @@ void freezer_make_way(struct server *server, struct store_local *local, const st
  * of the others, and lets the worker's answer wait until that is settled. */
 void freezer_confirm(struct worker *w, uint64_t process, uint64_t floor, uint64_t doubt);
 
-/* Gives the frozen items to a new heir, because its walk has left them out. The gate must be closed. Returns
- * false if memory is short. */
+/* Gives this node's own frozen items to a new heir, whose walk has left them out. The gate must be closed.
+ * Returns false if memory is short. */
 bool freezer_record_all(struct server *server, struct store_local *local, struct journal_reader *heir);
 /* Returns true if some frozen item comes from an estate. No heir has such an item. */
 bool freezer_has_inherited(struct server *server);

@@ -116,7 +116,7 @@ static const char *result_of(enum joint_bring bring)
 }
 
 struct declaring {
-    struct run *run;
+    const struct run *run;
     bool all;
 };
 
@@ -124,30 +124,20 @@ static void check_declared(void *arg, struct slice name)
 {
     enum { FIRST_KEY = 3 };
     struct declaring *d = arg;
-    struct run *run = d->run;
+    const struct run *run = d->run;
     uint32_t n = 0;
 
-    /* Scripts with many keys usually go through them in their order. */
-    for (; n < run->keys && !slice_equals(name, run->rq->argv[FIRST_KEY + run->last_key]); n++)
-        run->last_key = (run->last_key + 1) % run->keys;
+    while (n < run->keys && !slice_equals(name, run->rq->argv[FIRST_KEY + n]))
+        n++;
     d->all = d->all && n < run->keys && run->x->db == server_db(run->x->server, run->db);
 }
 
-static bool uses_only_declared_keys(struct run *run, const struct command *c, const struct request *rq)
+static bool uses_only_declared_keys(const struct run *run, const struct command *c, const struct request *rq)
 {
     struct declaring d = {run, true};
 
     keys_each(run->x, c, rq, check_declared, &d);
     return d.all;
-}
-
-/* The key is here by chance. The next run may have to wait for it. */
-static void note_undeclared_guest(struct run *run, const struct command *c, const struct request *rq)
-{
-    if (run->is_late || !joint_uses_guest(run->x, c, rq) || uses_only_declared_keys(run, c, rq))
-        return;
-    run->is_late = true;
-    joint_note_script(run->x, false);
 }
 
 /* Brings the keys if other nodes serve them. Returns why the script cannot use them, or NULL. */
@@ -174,13 +164,8 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
     }
     if (!(c->flags & CMD_PUBSUB))
         keys_place(x, c, rq, &place);
-    if (!place.some)
+    if (!place.some || (!place.many_holders && place.holder == ROUTE_HERE))
         return NULL;
-    if (!place.many_holders && place.holder == ROUTE_HERE) {
-        if (!restarts)
-            note_undeclared_guest(&i->run, c, rq);
-        return NULL;
-    }
     if (!restarts && uses_only_declared_keys(&i->run, c, rq) && joint_keeps_declared(x, c, rq))
         return NULL;
     return result_of(hooks.bring_keys(x, c, rq, restarts));

@@ -40,7 +40,6 @@ struct run {
     const char *name;              /* the SHA-1 of the script, or the name of the function */
     const struct request *rq;      /* the request that has started it */
     uint32_t keys;                 /* how many keys it has declared */
-    uint32_t last_key;             /* the declared key that was looked up last */
     int args;                      /* number of arguments on the Lua stack at the start */
     bool read_only, has_written;
     bool declares; /* it has flags, so it is refused at once if memory is full and they do not allow this */
@@ -49,7 +48,6 @@ struct run {
     /* the script may start again from the beginning, because it has not done anything yet that must not
      * happen twice */
     bool restarts;
-    bool is_late;        /* it has used an undeclared guest when it could not start again */
     unsigned everywhere; /* enum everywhere_kind of its current call */
     bool lets_go;        /* the script will pause and continue later */
     const char *ends;    /* the reason why the script must end, even if it catches errors; or NULL */
