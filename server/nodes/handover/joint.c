@@ -414,8 +414,9 @@ static bool needs_all_nodes(struct exec *x, const struct command *c)
         return everywhere_in_queue(x->session->transaction) &&
                (!joint_has_links(x->worker) || joined_coming(x->server->joined) > 0);
     /* A script may need undeclared keys of any node after it has written something, and cannot begin again
-     * then. Most scripts do not, so a slow new node delays them only for a moment. */
-    return command_is_script(c) && joint_is_connecting(x->worker, JOINT_CONNECT_MS);
+     * then. Most scripts do not, so a slow connection delays them only for a moment. */
+    return command_is_script(c) && (joint_is_connecting(x->worker, JOINT_CONNECT_MS) ||
+                                    (x->worker->links->ending > 0 && x->worker->links->scripts_ask_all));
 }
 
 bool joint_may_run(struct exec *x, const struct command *c, const struct request *rq)

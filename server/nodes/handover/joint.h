@@ -56,8 +56,8 @@ bool joint_ready(struct exec *x, const struct command *command, const struct req
 /* A script that cannot start again is about to use keys that it has declared, but the grant for some has
  * ended. Returns true if it may go on: their items are still here, and were valid when it began. */
 bool joint_keeps_declared(struct exec *x, const struct command *command, const struct request *rq);
-/* Returns true if some key of this call of a script belongs to another node, and is here as a guest. */
-bool joint_uses_guest(struct exec *x, const struct command *command, const struct request *rq);
+/* Returns true if the key belongs to another node, but is here. */
+bool joint_is_guest(const struct exec *x, struct slice name);
 /* Remembers that the running script needs undeclared keys of other nodes. From now on, it runs at the joint
  * node from the start. `restarts`: it has not written anything yet. */
 void joint_note_script(struct exec *x, bool restarts);

@@ -20,7 +20,7 @@ enum {
     JOINT_PROCESS_BYTES = 8,
     JOINT_LOOK_MS = 2,      /* between two looks for keys that are on their way */
     JOINT_FLUSH_MS = 50,    /* a flush that still waits for keys says so again within this time */
-    JOINT_CONNECT_MS = 100, /* how long a request waits for the first connections to other nodes */
+    JOINT_CONNECT_MS = 100, /* how long a request waits for new connections to other nodes */
 };
 
 /* ---- joint_question.c ---- */

@@ -165,6 +165,7 @@ enum joint_bring joint_connect(struct exec *x, bool restarts)
         return JOINT_REFUSED;
     if (node != ROUTE_HERE)
         return go_to_joint_node(x, restarts);
+    x->worker->links->scripts_ask_all |= !restarts;
     /* While a key is on its way to this node, neither this node nor the previous one has it. So the script
      * waits until all keys have arrived. But other requests may bring more keys all the time, so it does not
      * wait for ever. */
@@ -174,20 +175,9 @@ enum joint_bring joint_connect(struct exec *x, bool restarts)
     return restarts && start_again(x, (span){JOINT_LOOK_MS}) ? JOINT_STARTS_AGAIN : JOINT_FAILED;
 }
 
-static void find_guest(void *arg, struct slice name)
+bool joint_is_guest(const struct exec *x, struct slice name)
 {
-    struct search *s = arg;
-
-    s->all = s->all && !joined_is_guest(s->x->server->joined, s->x->db, name);
-}
-
-bool joint_uses_guest(struct exec *x, const struct command *c, const struct request *rq)
-{
-    struct search are_own = {.x = x, .all = true};
-
-    if (joined_sizes(x->server->joined).guests > 0)
-        keys_each(x, c, rq, find_guest, &are_own);
-    return !are_own.all;
+    return joined_is_guest(x->server->joined, x->db, name);
 }
 
 void joint_note_script(struct exec *x, bool restarts)

@@ -140,6 +140,25 @@ static bool uses_only_declared_keys(const struct run *run, const struct command 
     return d.all;
 }
 
+/* If a script first uses an undeclared guest after a write, the key is here by chance, and the next run may
+ * have to wait for it. Scripts with many keys are not checked, because each check goes through them all. */
+static void note_guest(void *arg, struct slice name)
+{
+    enum { KEYS_MOST = 64 };
+    struct run *run = arg;
+    struct declaring d = {run, true};
+    uint64_t bit = UINT64_C(1) << store_key_in(run->x->store, run->x->db, name).hash % 64;
+
+    if (run->keys > KEYS_MOST || (run->seen_guests & bit))
+        return;
+    check_declared(&d, name);
+    if (d.all || !joint_is_guest(run->x, name))
+        return;
+    run->seen_guests |= bit;
+    if (!run->restarts || run->has_written)
+        joint_note_script(run->x, false);
+}
+
 /* Brings the keys if other nodes serve them. Returns why the script cannot use them, or NULL. */
 static const char *refused_in_cluster(struct interpreter *i, const struct command **command,
                                       struct request *rq)
@@ -164,6 +183,8 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
     }
     if (!(c->flags & CMD_PUBSUB))
         keys_place(x, c, rq, &place);
+    if (place.joined)
+        keys_each(x, c, rq, note_guest, &i->run);
     if (!place.some || (!place.many_holders && place.holder == ROUTE_HERE))
         return NULL;
     if (!restarts && uses_only_declared_keys(&i->run, c, rq) && joint_keeps_declared(x, c, rq))

@@ -48,16 +48,17 @@ struct run {
     /* the script may start again from the beginning, because it has not done anything yet that must not
      * happen twice */
     bool restarts;
-    unsigned everywhere; /* enum everywhere_kind of its current call */
-    bool lets_go;        /* the script will pause and continue later */
-    const char *ends;    /* the reason why the script must end, even if it catches errors; or NULL */
-    int resp;            /* the RESP version for replies to its calls: redis.setresp() */
-    int db;              /* the database of the session at the start */
-    uint64_t started;    /* when the script started or last continued, in ticks (ticks.h) */
-    int64_t turn_ns;     /* the same by the clock, which is slow; 0: its running time was not checked yet */
-    int64_t looked_ns;   /* when its running time was last checked */
-    int look_every;      /* after how many instructions the time is checked again */
-    bool keeps_to_keys;  /* see key_proof.h */
+    uint64_t seen_guests; /* a bit for the hash of each undeclared guest that it has used */
+    unsigned everywhere;  /* enum everywhere_kind of its current call */
+    bool lets_go;         /* the script will pause and continue later */
+    const char *ends;     /* the reason why the script must end, even if it catches errors; or NULL */
+    int resp;             /* the RESP version for replies to its calls: redis.setresp() */
+    int db;               /* the database of the session at the start */
+    uint64_t started;     /* when the script started or last continued, in ticks (ticks.h) */
+    int64_t turn_ns;      /* the same by the clock, which is slow; 0: its running time was not checked yet */
+    int64_t looked_ns;    /* when its running time was last checked */
+    int look_every;       /* after how many instructions the time is checked again */
+    bool keeps_to_keys;   /* see key_proof.h */
 };
 
 /* A growing text buffer. A function that builds a text remembers `len` at its start, and sets it back at the

@@ -1,4 +1,4 @@
-"""The other node has ended an idle link, because its key was removed. A script and a transaction then need that node."""
+"""The other node has ended a link, because its key was removed. A script and a transaction then need that node."""
 import signal
 
 from cluster import SECRET_FILE
@@ -33,3 +33,11 @@ def play(s):
             assert client.pipeline([["MULTI"], ["INCR", key], ["DBSIZE"], ["EXEC"]])[-1][1] == 2
         load(s, [old + 1], joint)
         sleep(0.3)
+    worker = s.client(joint)
+    worker.send(["BLPOP", s.key_of(other, "queue:"), 0])  # so the link needs long to end
+    for secrets in [10, 11], [11, 10]:
+        load(s, secrets, 1, 2)
+        sleep(0.3)
+    load(s, [11], joint)
+    sleep(0.03)
+    assert client("EVAL", SCRIPT, 1, key) == 2

@@ -189,6 +189,7 @@ struct links {
      * this time do not wait for such keys. */
     instant homeless_until;
     instant moves_began; /* for joint_script.c: since when scripts wait for moving slots; ms 0: they do not */
+    bool scripts_ask_all;   /* some script has asked all nodes when it could not start again */
     struct notice *notices; /* for notice.c: those that wait for the next link */
     uint32_t old;           /* number of links that are up, to nodes that do not understand all flags */
     struct taken *taken;    /* for put_back.c */
