@@ -74,6 +74,10 @@ class Weather:
         return Over(self.pace)
 
     @property
+    def lease(self):
+        return int(self.plan.options.get("cluster-lease-ms", 2000)) / 1000
+
+    @property
     def upsets(self):
         """The times in which keys may be lost."""
         return [time for time in self.faulty if time not in self.survived] + [(0, math.inf)] * self.plan.evicts
@@ -102,7 +106,10 @@ class Weather:
     # ---- for the steps ----
 
     @contextlib.contextmanager
-    def during(self, *lists, aftermath=AFTERMATH):
+    def during(self, *lists, aftermath=None):
+        """New voters and absent heirs can delay the recovery by almost three leases (docs/CLUSTER.md)."""
+        if aftermath is None:
+            aftermath = max(AFTERMATH, 3 * self.lease)
         time = [now(), math.inf]
         for times in lists:
             times.append(time)
@@ -146,7 +153,7 @@ class Weather:
     def await_saved(self):
         """Voters that start from their save-files reserve slots for the nodes that had them. They cannot know whether an
         absent node will bring its items, so its slots are not served until it is back or the reservation ends."""
-        begin, lease = now(), self.plan.options.get("cluster-lease-ms", 2000) / 1000
+        begin, lease = now(), self.lease
         while now() < begin + RESERVED * lease:
             sleep(1)
             has_fault = any(time[1] > begin and time not in self.outages for time in self.faulty)
