@@ -449,9 +449,12 @@ bool leases_message(struct cluster *c, const struct origin *from, struct slice p
     case SEAT_RENEWED:
     case SEAT_ANSWERS:
     case SEAT_OTHERS:
+        /* An earlier process at this address may have asked voters that this one does not know. */
+        if (!leases_kept(c) || m.asker != c->leases->terms.self)
+            break;
         if (leases_seat_of(c, from) < c->leases->record.count)
             leases_hear(c, leases_seat_of(c, from), &m);
-        else if (leases_kept(c) && !c->leases->had_most && c->leases->record.number == 0)
+        else if (!c->leases->had_most && c->leases->record.number == 0)
             /* The address of that seed leads to several nodes, or is a second address of one node. */
             leases_unclear(c);
         break;

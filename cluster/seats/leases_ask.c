@@ -92,8 +92,6 @@ void leases_hear(struct cluster *c, unsigned seat, const struct seat_message *m)
     const struct record *r = leases_who_has(c, seat);
     bool rename_waits;
 
-    if (!leases_kept(c) || m->asker != l->terms.self)
-        return;
     if (m->type == SEAT_OTHERS) {
         struct address at = leases_seat_at(c, seat);
 
