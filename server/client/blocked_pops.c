@@ -274,6 +274,20 @@ bool blocked_pops_is_served(struct server *server, const struct session *session
     return p->being_served || p->answered;
 }
 
+bool blocked_pops_withdraw(struct server *server, struct session *session)
+{
+    struct blocked_pops *t = table_of(server);
+    struct blocked_pop *p = session->pop;
+
+    if (p == NULL)
+        return true;
+    LOCKED(&t->lock);
+    if (p->being_served || p->answered)
+        return false;
+    leave_queues(t, p);
+    return true;
+}
+
 size_t blocked_pops_holds(const struct session *session, size_t *blobs)
 {
     (void)blobs;

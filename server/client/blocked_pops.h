@@ -67,8 +67,11 @@ bool blocked_pops_may_fill(const struct server *server, const struct key *key);
 /* Ends the wait, because the request was answered or its client has disconnected. */
 void blocked_pops_leave(struct server *server, struct session *session);
 /* Returns true if the request has been executed by another worker, or is being executed now. Only the
- * session's own worker may call this. */
+ * session's own worker may call this. Outside the gate, a `false` may be outdated at once. */
 bool blocked_pops_is_served(struct server *server, const struct session *session);
+/* Call this before you end a wait outside the gate. If it returns true, no element was taken for the request,
+ * and none will be. If blocked_pops_is_served() is true, it returns false and changes nothing. */
+bool blocked_pops_withdraw(struct server *server, struct session *session);
 size_t blocked_pops_holds(const struct session *session, size_t *blobs);
 
 /* ---- for a worker that writes to a key ---- */

@@ -486,7 +486,7 @@ static bool wake(struct conn *c, enum park_outcome outcome)
  * caller has to close the connection. */
 static bool drop_waiting(struct conn *c)
 {
-    if (blocked_pops_is_served(c->worker->server, &c->session))
+    if (!blocked_pops_withdraw(c->worker->server, &c->session))
         return true; /* another worker has just taken an element for it, and will wake it */
     conn_unpark(c);
     request_ends(c->worker, &c->session, ENDS_CLOSED);
