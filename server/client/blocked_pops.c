@@ -172,6 +172,7 @@ static struct blocked_pop *pop_new(const struct exec *x, const struct command *c
     p->store_db = x->db;
     p->answer.limit = x->out->limit;
     p->who = address_of(x->session);
+    p->killed = &x->session->killed;
     p->bytes = bytes;
     p->places_len = keys;
     p->request = (struct request){
@@ -347,9 +348,10 @@ void blocked_pops_look_again(struct server *server)
 
 /* ---- serving ---- */
 
+/* A killed client gets no element, because its worker will close the connection without a reply. */
 static bool has_hope(const struct blocked_queue *q, const struct blocked_pop *p)
 {
-    return (q->tried & 1U << kind_of(p)) == 0;
+    return (q->tried & 1U << kind_of(p)) == 0 && !atomic_load_explicit(p->killed, memory_order_relaxed);
 }
 
 /* Returns the next request of a queue that has to be tried, or NULL if the key has nothing for the others. */

@@ -33,6 +33,8 @@ struct blocked_pop {
     bool lacks_key;
     /* only for blocked_pops.c: */
     uint64_t who; /* the session that waits, as a post_address */
+    /* The flag of that session. It is only valid while the request is in a queue. */
+    const _Atomic bool *killed;
     /* The hash of the key to which the request moves the element that it takes; 0: none. */
     uint64_t fills;
     bool being_served, left;
