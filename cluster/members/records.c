@@ -252,17 +252,20 @@ static void enter_state(struct membership *m, uint32_t member, const struct reco
     records_spread(m, member);
 }
 
+static bool is_other_process(const struct record *was, const struct record *is)
+{
+    return was->incarnation >> 16 != is->incarnation >> 16;
+}
+
 static enum member_event event_of(const struct record *was, const struct record *is)
 {
-    bool boots_differ = was->incarnation >> 16 != is->incarnation >> 16;
-
     switch ((enum member_state)is->state) {
     case MEMBER_SUSPECT: return MEMBER_SUSPECTED;
     case MEMBER_DEAD: return MEMBER_FAILED;
     case MEMBER_LEFT: return MEMBER_WENT;
     case MEMBER_ALIVE: break;
     }
-    if (boots_differ)
+    if (is_other_process(was, is))
         return MEMBER_RESTARTED;
     if (was->state == MEMBER_SUSPECT)
         return MEMBER_REFUTED;
@@ -341,6 +344,8 @@ static void change(struct membership *m, uint32_t member, const struct record *t
         suspicion_end(m, suspicion); /* the old suspicion was about an older incarnation */
     if (to->state == MEMBER_SUSPECT && !suspicion_begin(m, member, by))
         return;
+    if (is_other_process(&was, to))
+        roster_at(m->roster, member)->vitals = (struct vitals){0};
     enter_state(m, member, to);
     tell(m, event_of(&was, to), to);
 }

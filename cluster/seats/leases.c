@@ -417,6 +417,15 @@ int64_t leases_next_us(const struct cluster *c)
 
 /* ---- received messages ---------------------------------------------------- */
 
+/* For an answer from a node that is no voter. Returns true if this means that the address of a seed leads to
+ * several nodes, or is a second address of one node. Only a living member's address is certain. */
+static bool shows_unclear_seeds(const struct cluster *c, const struct origin *from)
+{
+    const struct record *r = membership_find(c->members, &from->id, NULL);
+
+    return !c->leases->had_most && c->leases->record.number == 0 && r != NULL && r->state == MEMBER_ALIVE;
+}
+
 bool leases_message(struct cluster *c, const struct origin *from, struct slice packet)
 {
     struct seat_message m;
@@ -454,8 +463,7 @@ bool leases_message(struct cluster *c, const struct origin *from, struct slice p
             break;
         if (leases_seat_of(c, from) < c->leases->record.count)
             leases_hear(c, leases_seat_of(c, from), &m);
-        else if (!c->leases->had_most && c->leases->record.number == 0)
-            /* The address of that seed leads to several nodes, or is a second address of one node. */
+        else if (shows_unclear_seeds(c, from))
             leases_unclear(c);
         break;
     case SEAT_GIVEN:

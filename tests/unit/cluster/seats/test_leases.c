@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/cluster_inside.h"
+#include "cluster/seats/leases_inside.h"
 #include "tests/sim/fleet.h"
 
 enum { NODES = 3 };
@@ -271,6 +271,52 @@ static void one_available_node_makes_all_available(void **state)
     fleet_free(&f);
 }
 
+/* What a process has said about its leases does not hold for the next one. */
+static void the_last_available_node_restarts_as_strict(void **state)
+{
+    struct fleet *f = together(true);
+
+    (void)state;
+    fleet_kill(f, 2);
+    f->options.strict = false;
+    fleet_start(f, 2);
+    assert_true(fleet_until_agreed(f, 10 * FLEET_MS, 30 * FLEET_SECOND) >= 0);
+    fleet_run(f, f->options.lease_us);
+    assert_false(is_bound(f, 0) || is_bound(f, 1));
+    fleet_kill(f, 2);
+    fleet_run(f, 3 * f->options.lease_us);
+    f->options.strict = true;
+    fleet_start(f, 2);
+    for (int64_t us = 0; us < 2 * f->options.lease_us; us += FLEET_MS) {
+        assert_true(is_bound(f, 0) && is_bound(f, 1) && is_bound(f, 2));
+        fleet_run(f, FLEET_MS);
+    }
+    fleet_free(&f);
+}
+
+/* A machine with several addresses may send from one that it does not announce. A new node can tell which
+ * voter this is only when it knows the members. */
+static void a_voter_answers_from_its_other_address(void **state)
+{
+    struct fleet *f = together(true);
+    struct origin from = {.address = world_address(NODES), .id = world_id(f->world, 0)};
+    struct seat_message answer = {.type = SEAT_RENEWED};
+    uint8_t room[DATAGRAM_MAX];
+    struct seat_writer w;
+    struct cluster *c;
+
+    (void)state;
+    fleet_kill(f, 2);
+    fleet_start(f, 2);
+    c = f->nodes[2].cluster;
+    answer.asker = c->leases->terms.self;
+    seat_write(&w, room, sizeof room, granules_of(c), &answer);
+    assert_true(leases_message(c, &from, seat_written(&w)));
+    assert_true(fleet_until_agreed(f, 10 * FLEET_MS, 30 * FLEET_SECOND) >= 0);
+    assert_true(is_bound(f, 0) && is_bound(f, 1) && is_bound(f, 2));
+    fleet_free(&f);
+}
+
 /* The voters do not have to wait at the start if there has never been a cluster before. */
 static void cluster_opens_avoids_the_wait_of_a_new_cluster(void **state)
 {
@@ -360,6 +406,8 @@ int main(void)
                                        cmocka_unit_test(a_cluster_becomes_strict),
                                        cmocka_unit_test(a_node_that_joins_a_single_one_needs_leases),
                                        cmocka_unit_test(one_available_node_makes_all_available),
+                                       cmocka_unit_test(the_last_available_node_restarts_as_strict),
+                                       cmocka_unit_test(a_voter_answers_from_its_other_address),
                                        cmocka_unit_test(cluster_opens_avoids_the_wait_of_a_new_cluster),
                                        cmocka_unit_test(a_node_with_another_list_of_seeds_gets_no_lease),
                                        cmocka_unit_test(a_leaving_node_waits_for_a_restarted_voter)};
