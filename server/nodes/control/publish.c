@@ -48,10 +48,25 @@ static bool is_with_the_same(const struct view *before, const struct view *now, 
            before->members[was].incarnation == now->members[is].incarnation;
 }
 
+static bool holds(const struct routes *r, unsigned granule)
+{
+    return r->self != NOBODY && r->view->holder[granule] == r->self;
+}
+
+/* While this node needs no leases, `items` is 0. Its items are then valid until it loses the granule. */
+static bool has_other_items(const struct routes *before, const struct routes *now, unsigned granule)
+{
+    if (holds(before, granule) && holds(now, granule))
+        return false;
+    return before->items[granule] != now->items[granule] || (now->items[granule] == 0 && holds(now, granule));
+}
+
 static void count_changes(const struct routes *before, struct routes *r)
 {
-    for (unsigned g = 0; before != NULL && g < r->view->rules.granules; g++)
+    for (unsigned g = 0; before != NULL && g < r->view->rules.granules; g++) {
         r->moved[g] = before->moved[g] + !is_with_the_same(before->view, r->view, g);
+        r->generation[g] = before->generation[g] + has_other_items(before, r, g);
+    }
 }
 
 static struct routes *make_routes(const struct cluster_state *state)

@@ -294,7 +294,8 @@ static bool send_noted(struct worker *w, const struct node_question *q, const st
                        uint64_t number, struct out *out, size_t begun)
 {
     const struct routes *r = w->routes.routes;
-    struct note note = {q->terms->host, number, r->items[routes_granule(r, slot_of_key(key_slice(key)))]};
+    struct note note = {q->terms->host, number,
+                        r->generation[routes_granule(r, slot_of_key(key_slice(key)))]};
     bool leaves = notes_set(w->server->notes, NOTE_AWAY, key, &note);
 
     if (!leaves)

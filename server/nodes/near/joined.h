@@ -236,9 +236,9 @@ struct joined_host {
 };
 struct joined_host joined_host(struct joined *joined);
 void joined_count_question(struct joined *joined, int more);
-/* Call it before new routes are published. `items` is their number for granule 0. If it has changed, the
+/* Call it before new routes are published. `generation` is theirs for granule 0. If it has changed, the
  * noted guests are lost, and there is a new host. */
-void joined_follow_host(struct joined *joined, uint32_t items, bool serves);
+void joined_follow_host(struct joined *joined, uint32_t generation, bool serves);
 void joined_host_stays(struct joined *joined, int64_t until_ms);
 void joined_adopts(struct joined *joined, uint64_t host);
 void joined_has_adopted(struct joined *joined, uint64_t host, int64_t until_ms);

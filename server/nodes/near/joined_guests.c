@@ -410,14 +410,14 @@ void joined_count_question(struct joined *j, int more)
     j->host.questions += (unsigned)more;
 }
 
-void joined_follow_host(struct joined *j, uint32_t items, bool serves)
+void joined_follow_host(struct joined *j, uint32_t generation, bool serves)
 {
     LOCKED(&j->lock);
 
     j->host_serves = serves;
-    if (items == j->host_items)
+    if (generation == j->host_generation)
         return;
-    j->host_items = items;
+    j->host_generation = generation;
     j->host = (struct joined_host){.own = joined_new_host(j), .questions = j->host.questions};
     for (struct guest *g = j->guests; g != NULL; g = g->hh.next) {
         if (g->is_noted && g->state == GUEST_HERE)

@@ -86,7 +86,7 @@ struct joined {
     _Atomic(struct away *) lost; /* the keys that were given up, linked by `next` */
     bool is_shut;
     struct joined_host host;
-    uint32_t host_items;
+    uint32_t host_generation;
     bool host_serves;
     struct home *homes;
     struct guest *guests;

@@ -9,7 +9,7 @@
 
 /* The first three are records of the journal, so their numbers must not change. */
 enum note_kind {
-    NOTE_AWAY,    /* party: the host. number: the stay. local: the items of the granule, see struct routes */
+    NOTE_AWAY,    /* party: the host. number: the stay. local: the generation in struct routes */
     NOTE_GUEST,   /* party: the host. number: the stay */
     NOTE_ARRIVED, /* party: node_id_mark() of the giver. number: the move; 0: the note stays to the end */
     NOTE_FROZEN,  /* party: the kind of the move. number: 1 if it is from an estate. local: the steady time */

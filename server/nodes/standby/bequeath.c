@@ -146,7 +146,7 @@ static bool is_of_other_items(void *arg, uint8_t db, struct slice name, const st
     const struct change *c = arg;
 
     (void)db;
-    return note->local != c->next->items[routes_granule(c->next, slot_of_key(name))];
+    return note->local != c->next->generation[routes_granule(c->next, slot_of_key(name))];
 }
 
 static bool is_guest_at_home(void *arg, uint8_t db, struct slice name, const struct note *note)
@@ -201,7 +201,7 @@ void standby_before_routes(struct server *server, const struct routes *next)
     follow_sources(&c);
     notes_remove_some(server, server->standby->local, NOTE_ARRIVED, is_of_other_pull, &c);
     freezer_forget_stays(server, server->standby->local, is_of_other_items, &c);
-    joined_follow_host(server->joined, next->items[0], next->holders[0] == ROUTE_HERE);
+    joined_follow_host(server->joined, next->generation[0], next->holders[0] == ROUTE_HERE);
     legacy_take_notes(server, next);
     forget_orphans(&c);
 }

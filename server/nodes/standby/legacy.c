@@ -161,7 +161,7 @@ static void take_notes(struct server *server, struct estate *e, enum note_kind k
 
         if (!notes_get(e->notes, kind, &key, &note))
             continue;
-        note.local = t->next->items[routes_granule(t->next, slot_of_key(name))];
+        note.local = t->next->generation[routes_granule(t->next, slot_of_key(name))];
         if (kind == NOTE_ARRIVED)
             note.number = 0;
         else
