@@ -56,9 +56,11 @@ static bool holds(const struct routes *r, unsigned granule)
 /* While this node needs no leases, `items` is 0. Its items are then valid until it loses the granule. */
 static bool has_other_items(const struct routes *before, const struct routes *now, unsigned granule)
 {
-    if (holds(before, granule) && holds(now, granule))
+    uint32_t was = before->items[granule], is = now->items[granule];
+
+    if (holds(before, granule) && holds(now, granule) && (was == 0 || is == 0))
         return false;
-    return before->items[granule] != now->items[granule] || (now->items[granule] == 0 && holds(now, granule));
+    return was != is || (is == 0 && holds(now, granule));
 }
 
 static void count_changes(const struct routes *before, struct routes *r)
