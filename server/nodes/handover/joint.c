@@ -13,6 +13,7 @@
 #include "server/nodes/handover/joint_inside.h"
 #include "server/nodes/near/joined.h"
 #include "server/push/park.h"
+#include "server/nodes/remote/ask/ask.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/wait_left.h"
@@ -145,13 +146,22 @@ static struct homes homes_of(struct exec *x, const struct command *c, const stru
     return homes;
 }
 
-/* Returns true if some key has been unavailable for as long as a request waits. */
+/* Returns true if some key has been unavailable for as long as a request waits, or if all nodes stop. Then no
+ * node takes over the keys of one that has gone, and one that is about to go neither sends nor fetches keys
+ * (joined_shut()). */
 bool joint_is_hopeless(struct exec *x, const struct command *c, const struct request *rq)
 {
     struct homes homes = homes_of(x, c, rq);
 
-    return homes.some_out_of_reach ||
+    return homes.some_out_of_reach || ask_all_nodes_stop(x) ||
            (homes.some_missing && is_before(x->session->parked_first, x->worker->links->homeless_until));
+}
+
+/* Reads the clock, because the last attempt of a script may have taken long. */
+void joint_waited_in_vain(struct exec *x, const struct command *c, const struct request *rq)
+{
+    if (homes_of(x, c, rq).some_missing)
+        x->worker->links->homeless_until = after(clock_steady(), (span){JOINT_CONNECT_MS});
 }
 
 /* Returns how long the request may wait in all. A home keeps the keys of a granule that is about to move,
@@ -191,8 +201,8 @@ static void joint_wait(struct exec *x, const struct command *c, const struct req
         counter_add(x->counters, joint_waits, exec_outcome(x) == PARK_FRESH);
         return;
     }
-    if (x->session->outcome != PARK_FRESH && !wait_is_wanted(c, rq) && homes_of(x, c, rq).some_missing)
-        x->worker->links->homeless_until = after(x->steady, (span){JOINT_CONNECT_MS});
+    if (x->session->outcome != PARK_FRESH && !wait_is_wanted(c, rq))
+        joint_waited_in_vain(x, c, rq);
     refuse_request(x, rq, "CLUSTERDOWN",
                    refuse_undone(x, "a node that has keys of the request does not answer; nothing was done"));
 }

@@ -263,8 +263,8 @@ static bool bring_at_last(struct exec *x, const struct command *c, const struct 
     return false;
 }
 
-/* If a key's home is out of reach, a script waits only for one attempt to connect. Otherwise, each script of
- * a pipeline would wait for the whole time. */
+/* In a hopeless case, a script waits only for one attempt to connect. Otherwise, each script of a pipeline
+ * would wait for the whole time. */
 static bool has_waited_enough(struct exec *x, const struct command *c, const struct request *rq)
 {
     return session_waits_no_more(x->session) ||
@@ -283,8 +283,12 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
     if (node != ROUTE_HERE && restarts)
         return go_to_joint_node(x, restarts);
     counter_add(x->counters, joint_undeclared, 1);
-    if (restarts && has_waited_enough(x, c, rq))
-        return bring_at_last(x, c, rq) ? JOINT_BROUGHT : JOINT_FAILED;
+    if (restarts && has_waited_enough(x, c, rq)) {
+        if (bring_at_last(x, c, rq))
+            return JOINT_BROUGHT;
+        joint_waited_in_vain(x, c, rq);
+        return JOINT_FAILED;
+    }
     /* If the script has written something, it cannot move to the joint node, so this node gets the key. */
     if (restarts && start_again(x, (span){JOINT_LOOK_MS})) {
         (void)joint_look_for_all(x, c, rq); /* the keys arrive meanwhile, and other requests can go on */
