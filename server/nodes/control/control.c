@@ -97,6 +97,20 @@ static bool somebody_is_there(struct control *c, unsigned weight)
     return false;
 }
 
+/* Returns true if a node that was lately declared dead may only be cut off. If all such nodes have returned
+ * or have left as planned, there is no other node to find. */
+static bool somebody_may_return(struct control *c)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while ((r = membership_next(cluster_membership(c->cluster), &cursor)) != NULL) {
+        if (r->state == MEMBER_DEAD)
+            return control_may_find_others(c);
+    }
+    return false;
+}
+
 /* Computes the key at the start, and whenever requirepass has changed. Returns false if memory is short. */
 static bool derive_secret(struct control *c, bool alone)
 {
@@ -246,7 +260,7 @@ static void follow_drain(struct control *c, int64_t now)
     /* If a whole cluster is stopped, all nodes want to give their granules away, and none accepts any. But
      * some may still be on their way. */
     if (!gone && now < c->drain_until_ms &&
-        (somebody_is_there(c, 1) || now < c->newcomer_until_ms || control_may_find_others(c) ||
+        (somebody_is_there(c, 1) || now < c->newcomer_until_ms || somebody_may_return(c) ||
          cluster_is_moving(c->cluster) || !may_leave(c))) {
         tell_delay(c, now);
         supervisor_ask_for_time();
