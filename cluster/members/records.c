@@ -344,7 +344,7 @@ static void change(struct membership *m, uint32_t member, const struct record *t
         suspicion_end(m, suspicion); /* the old suspicion was about an older incarnation */
     if (to->state == MEMBER_SUSPECT && !suspicion_begin(m, member, by))
         return;
-    if (is_other_process(&was, to))
+    if (is_other_process(&was, to)) /* the vitals describe the earlier one */
         roster_at(m->roster, member)->vitals = (struct vitals){0};
     enter_state(m, member, to);
     tell(m, event_of(&was, to), to);

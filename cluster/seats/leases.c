@@ -417,8 +417,9 @@ int64_t leases_next_us(const struct cluster *c)
 
 /* ---- received messages ---------------------------------------------------- */
 
-/* For an answer from a node that is no voter. Returns true if this means that the address of a seed leads to
- * several nodes, or is a second address of one node. Only a living member's address is certain. */
+/* A node that is no voter has answered. Returns true if this shows that the address of a seed leads to
+ * several nodes, or is a second address of one node. An unknown sender proves nothing, because it may be a
+ * voter that sends from another address. */
 static bool shows_unclear_seeds(const struct cluster *c, const struct origin *from)
 {
     const struct record *r = membership_find(c->members, &from->id, NULL);

@@ -487,7 +487,7 @@ static bool wake(struct conn *c, enum park_outcome outcome)
 static bool drop_waiting(struct conn *c)
 {
     if (!blocked_pops_withdraw(c->worker->server, &c->session))
-        return true; /* another worker has just taken an element for it, and will wake it */
+        return true; /* another worker is serving it. If that finds nothing, the hang-up is noticed again */
     conn_unpark(c);
     request_ends(c->worker, &c->session, ENDS_CLOSED);
     return end_of_input(c);

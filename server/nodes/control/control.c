@@ -62,7 +62,7 @@ static void note_newcomer(struct control *c, enum member_event event, const stru
 {
     bool may_come = record->weight == 0 && record->state <= MEMBER_SUSPECT;
 
-    if (may_come && (event == MEMBER_JOINED || event == MEMBER_RESTARTED)) {
+    if (may_come && (event == MEMBER_JOINED || event == MEMBER_RESTARTED || event == MEMBER_REVIVED)) {
         c->newcomer = record->id;
         c->newcomer_until_ms = now_ms() + NEWCOMER_MS;
     } else if (!may_come && node_id_equals(&record->id, &c->newcomer)) {
@@ -97,8 +97,7 @@ static bool somebody_is_there(struct control *c, unsigned weight)
     return false;
 }
 
-/* Returns true if a node that was lately declared dead may only be cut off. If all such nodes have returned
- * or have left as planned, there is no other node to find. */
+/* A node that was lately declared dead may only be cut off. If no member is dead now, none can return. */
 static bool somebody_may_return(struct control *c)
 {
     const struct record *r;

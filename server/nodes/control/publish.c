@@ -60,7 +60,7 @@ static bool has_other_items(const struct routes *before, const struct routes *no
 
     if (holds(before, granule) && holds(now, granule) && (was == 0 || is == 0))
         return false;
-    return was != is || (is == 0 && holds(now, granule));
+    return was != is || (is == 0 && holds(before, granule) != holds(now, granule));
 }
 
 static void count_changes(const struct routes *before, struct routes *r)

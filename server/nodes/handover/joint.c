@@ -146,18 +146,20 @@ static struct homes homes_of(struct exec *x, const struct command *c, const stru
     return homes;
 }
 
-/* Returns true if some key has been unavailable for as long as a request waits, or if all nodes stop. Then no
- * node takes over the keys of one that has gone, and one that is about to go neither sends nor fetches keys
- * (joined_shut()). */
+/* Returns true if some key has been unavailable for as long as a request waits, or cannot come at all.
+ * While all nodes stop, none takes over the keys of one that has gone, and one that is about to go fetches no
+ * keys. */
 bool joint_is_hopeless(struct exec *x, const struct command *c, const struct request *rq)
 {
     struct homes homes = homes_of(x, c, rq);
 
-    return homes.some_out_of_reach || ask_all_nodes_stop(x) ||
+    if (ask_all_nodes_stop(x) && (homes.some_missing || joined_is_shut(x->server->joined)))
+        return true;
+    return homes.some_out_of_reach ||
            (homes.some_missing && is_before(x->session->parked_first, x->worker->links->homeless_until));
 }
 
-/* Reads the clock, because the last attempt of a script may have taken long. */
+/* Does not use x->steady, because the last attempt of a script may have taken long. */
 void joint_waited_in_vain(struct exec *x, const struct command *c, const struct request *rq)
 {
     if (homes_of(x, c, rq).some_missing)

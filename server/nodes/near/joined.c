@@ -114,6 +114,13 @@ void joined_shut(struct joined *j)
     j->is_shut = true;
 }
 
+bool joined_is_shut(struct joined *j)
+{
+    LOCKED(&j->lock);
+
+    return j->is_shut;
+}
+
 /* Never 0, which means an unused place. */
 static uint64_t script_mark(struct slice script)
 {

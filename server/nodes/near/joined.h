@@ -54,6 +54,7 @@ bool joined_is_flushing(const struct joined *joined, enum joined_flush where, in
 
 /* The node is about to stop. From now on, no key leaves for the joint node, and none is asked for. */
 void joined_shut(struct joined *joined);
+bool joined_is_shut(struct joined *joined);
 
 /* Remembers the scripts that need undeclared keys of other nodes, by their text, SHA-1 or name. If there are
  * many, some are forgotten. */

@@ -10,7 +10,7 @@
 #include "server/client/out.h"
 #include "server/nodes/near/joined.h"
 
-enum { GRANT_MS = 100, HOST = 42, OTHER_HOST = 44, MOST = 10, ITEMS = 7 };
+enum { GRANT_MS = 100, HOST = 42, OTHER_HOST = 44, MOST = 10, GENERATION = 7 };
 
 static const struct node_id home_id = {{1}}, joint_id = {{2}};
 static const instant now = {1000}, later = {1000 + 10 * GRANT_MS};
@@ -28,7 +28,7 @@ static int open_both(void **state)
         moment.us[c] = now.ms * 1000;
     assert_true(joined_give_grant(home, &joint_id, joined_process(joint), now, GRANT_MS, &grant));
     assert_true(joined_heard(joint, &home_id, &grant, &moment));
-    joined_follow_host(joint, ITEMS, true);
+    joined_follow_host(joint, GENERATION, true);
     return 0;
 }
 
@@ -166,10 +166,10 @@ static void noted_guests_wait_while_granule_0_is_not_served(void **state)
 
     (void)state;
     assert_true(arrives("n", host) && arrives("p", 0));
-    joined_follow_host(joint, ITEMS, false);
+    joined_follow_host(joint, GENERATION, false);
     assert_int_equal(state_of("n"), GUEST_LATE);
     assert_int_equal(state_of("p"), GUEST_HERE);
-    joined_follow_host(joint, ITEMS, true);
+    joined_follow_host(joint, GENERATION, true);
     assert_int_equal(state_of("n"), GUEST_HERE);
     assert_int_equal(joined_host(joint).own, host);
 }
@@ -184,7 +184,7 @@ static void other_items_of_granule_0_make_a_new_host(void **state)
     joined_adopts(joint, HOST);
     joined_host_stays(joint, later.ms);
     joined_count_question(joint, 1);
-    joined_follow_host(joint, ITEMS + 1, true);
+    joined_follow_host(joint, GENERATION + 1, true);
     host = joined_host(joint);
     assert_true(host.own != 0 && host.own != old);
     assert_true(host.adopted == 0 && !host.is_adopting && host.stays_until_ms == 0);
