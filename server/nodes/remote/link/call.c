@@ -426,7 +426,7 @@ void calls_expire(struct link *l)
 
     for (struct call *c = l->calls; c != NULL; c = next) {
         next = c->next;
-        if (c->parked && c->probes) {
+        if (c->parked && (c->probes || c->busy_until.ms != 0)) {
             probe(l, c);
             ring_at(l, after(now, (span){PROBE_MS}));
         }

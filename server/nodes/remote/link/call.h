@@ -85,7 +85,8 @@ struct call_options {
      * calls have as much room again for themselves. */
     bool overfills;
     /* The link is probed while the request waits at the other node, so that a cut ends it. Blocking commands
-     * do not set this, because a popped element could be lost with the link. */
+     * do not set this, because a popped element could be lost with the link. For them, it is probed only when
+     * the answer to their timeout is overdue. */
     bool probes;
     bool prepares_move; /* it is the PING before a message that moves keys, see rule 5 */
     /* A number for the client, so that the other node can tell clients apart; 0: no particular client. */
