@@ -298,7 +298,7 @@ def count_instructions(programs: str, standby: str) -> list[float]:
     """The only worker is the first thread. The allocator's statistics, which it reads once a second, do not count."""
     count = 8000
     options = ["--standby", standby, "--keep", "kept:*", "--pack", "no", "--hz", "1", "--slowlog-log-slower-than", "-1",
-               "--io-uring", "no", "--worker-pauses", "no"]
+               "--io-uring", "no"]
     with contextlib.closing(Cluster(options)) as cluster:
         cluster.start(0, programs, ["valgrind", "--tool=callgrind", "--separate-threads=yes", "--callgrind-out-file=counts",
                                     "--toggle-collect=memory_measure", "--collect-atstart=yes"])
