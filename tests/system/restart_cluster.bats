@@ -97,13 +97,14 @@ store_values()
     for i in 0 1; do
         is OK at "$i" CONFIG SET keep-memory 100%
     done
-    eventually store_values session: 2000
+    # 22 MB are too much even with the sanitizers, which leave more of maxmemory to the items.
+    eventually store_values session: 2200
     run corral restart --all
     [ "$status" = 1 ]
     [[ $output == *"of kept keys, but has room for "*"raise maxmemory"*"add --force"*"0 of 2 nodes"* ]]
     is 1 grep -c event=ready "${LOGS[0]}"
 
-    seq 501 2000 | sed 's/.*/DEL session:&/' | cli >/dev/null
+    seq 501 2200 | sed 's/.*/DEL session:&/' | cli >/dev/null
     eventually store_values page: 3000
     run corral drain "$node"
     [ "$status" = 0 ]
