@@ -348,11 +348,12 @@ def application(*options: object) -> dict[str, float]:
 
 
 def measure_crash(name: str, programs: str) -> list[str]:
-    def phase(seconds: int) -> tuple[str, str]:
+    def phase(seconds: int) -> list[str]:
         before = cluster.cpu_seconds()
         figures = application("--rate", 5000, "--seconds", seconds)
-        return ("%.1f %%" % (100 * figures["hits"] / (figures["hits"] + figures["misses"])),
-                "%.0f" % ((cluster.cpu_seconds() - before) / figures["requests"] * 1e6))
+        return ["%.1f %%" % (100 * figures["hits"] / (figures["hits"] + figures["misses"])),
+                "%.0f" % figures["p50_us"], "%.0f" % figures["p99_us"],
+                "%.0f" % ((cluster.cpu_seconds() - before) / figures["requests"] * 1e6)]
 
     def serve_all() -> bool:
         return all("cluster_state:ok" in ask(PORT + k, "CLUSTER", "INFO") and
@@ -366,19 +367,20 @@ def measure_crash(name: str, programs: str) -> list[str]:
         application("--requests", 600000, "--pipeline", 16)
         assert all(info(PORT + k)["evicted_keys"] != "0" for k in range(10)), "the cache is not full"
         phase(8)  # the copies catch up
-        hits, cpu = phase(6)
+        healthy = phase(6)
         copied = statistics.mean(int(info(PORT + k)["cluster_standby_percent"]) for k in range(10))
         killed = time.monotonic()
         cluster.kill(9)
         until("all keys are served", serve_all)
         took = time.monotonic() - killed
-        return [name, "%.0f %%" % copied, hits, cpu, "%.1f" % took, *phase(3), *phase(6)]
+        return [name, "%.0f %%" % copied, *healthy, "%.1f" % took, *phase(3), *phase(6)]
 
 
 def crash() -> None:
     versions = {**({"before": BEFORE} if BEFORE else {}), "now": BIN}
-    print_table(["Version", "Keys with a replica", "Hits before", "CPU time, µs", "All served after, s", "Hits in the next 3 s",
-                 "CPU time, µs", "Hits in the 6 s after that", "CPU time, µs"],
+    speed = ["Median, µs", "p99, µs", "CPU time, µs"]
+    print_table(["Version", "Keys with a replica", "Hits before", *speed, "All served after, s", "Hits in the next 3 s", *speed,
+                 "Hits in the 6 s after that", *speed],
                 itertools.starmap(measure_crash, versions.items()))
 
 
