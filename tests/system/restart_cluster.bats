@@ -97,7 +97,7 @@ store_values()
     for i in 0 1; do
         is OK at "$i" CONFIG SET keep-memory 100%
     done
-    # 22 MB are too much even with the sanitizers, which leave more of maxmemory to the items.
+    # 22 MB is too much even with the sanitizers, which leave more of maxmemory to the items.
     eventually store_values session: 2200
     run corral restart --all
     [ "$status" = 1 ]
