@@ -15,6 +15,7 @@ PATIENCE = 120
 HOUR_MS = 3600 * 1000
 MEMBERS = 100000
 QUEUE_LENGTH = 2000
+QUOTA_OF_FOUR = 269  # granules: cluster/PLACEMENT.md. The shares depend on the random ids, and only this limit is certain
 
 
 class Refused(Exception):
@@ -76,11 +77,17 @@ def expect(what, got, wanted):
         sys.exit(f"{what}:\n  wanted: {wanted!r:.300}\n  got:    {got!r:.300}")
 
 
+def state_of(client):
+    fields = ("kept_protected", "cluster_members_alive", "cluster_granules_held", "cluster_granules_moving",
+              "cluster_granules_pulling", "cluster_seats_vouching", "cluster_joined_away", "cluster_joined_guests")
+    return " ".join(f"{field.removeprefix('cluster_')}={client.info(field)}" for field in fields)
+
+
 def eventually(what, is_true):
     deadline = time.monotonic() + PATIENCE
     while not is_true():
         if time.monotonic() > deadline:
-            sys.exit(f"never came true: {what}")
+            sys.exit("\n".join([f"never came true: {what}", *map(state_of, nodes)]))
         time.sleep(0.02)
 
 
@@ -315,6 +322,11 @@ def push_until(over, port, queues):
             return turn
 
 
+def has_fourth_node_joined():
+    return (all(int(each.info("cluster_granules_held")) <= QUOTA_OF_FOUR for each in nodes) and
+            total("cluster_granules_moving") == 0)
+
+
 def busy_join():
     """Prints a line when a fourth node should join. Requests then meet the queues at the moment of their arrival."""
     shares, over = [[f"kept:{writer}:{i}" for i in range(300)] for writer in range(6)], threading.Event()
@@ -324,8 +336,7 @@ def busy_join():
         writers = [pool.submit(push_until, over, ports[i % len(ports)], share) for i, share in enumerate(shares)]
         print("busy", flush=True)
         try:
-            eventually("the new node has its keys",
-                       lambda: total("cluster_granules_held") <= 800 and total("cluster_granules_moving") == 0)
+            eventually("the new node has its keys", has_fourth_node_joined)
         finally:
             over.set()
     crash()
