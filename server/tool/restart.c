@@ -324,15 +324,17 @@ static bool hears_seats(const redisReply *info, const struct before *b)
     return seats_vouching(info) >= (seats < b->seats ? seats : b->seats);
 }
 
-/* Returns true if the node has its share of the keys again, or at least most of it. This may be less than
- * before, because other nodes have joined since then, or were still getting their shares. */
+/* Returns true if the node has its share of the keys again. This may be far less than before, for example
+ * with a lower weight or a new id. While granules still move, most of the expected share is enough. */
 static bool has_its_share(const redisReply *info, const struct before *b)
 {
     double alive = figure(info, "cluster_members_alive");
     double even = alive > 0 ? figure(info, "cluster_granules") / alive : b->granules;
+    double held = figure(info, "cluster_granules_held");
+    bool has_all = held > 0 && figure(info, "cluster_granules_moving") == 0;
+    bool has_most = held >= (even < b->granules ? even : b->granules) * 3 / 4;
 
-    return figure(info, "cluster_granules_held") >= (even < b->granules ? even : b->granules) * 3 / 4 &&
-           figure(info, "cluster_granules_pulling") == 0;
+    return (has_all || has_most) && figure(info, "cluster_granules_pulling") == 0;
 }
 
 /* Returns how far the restart has got. */

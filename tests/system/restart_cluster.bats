@@ -145,6 +145,18 @@ restart_as()
     eventually is strict info_at 0 cluster_consistency
 }
 
+@test "corral restart ends when a node has its whole share, even if that is now much smaller" {
+    NODE_FILE=("$BATS_TEST_TMPDIR/conf")
+    echo "weight 100" >"${NODE_FILE[0]}"
+    start_cluster 3
+    echo "weight 20" >"${NODE_FILE[0]}"
+    run "$CORRAL_BIN/corral" -p "${PORTS[0]}" restart "127.0.0.1:${PORTS[1]}" --timeout 60
+    echo "$output"
+    [ "$status" = 0 ]
+    is 0 info_at 1 cluster_granules_moving
+    [ "$(info_at 1 cluster_granules_held)" -le 98 ] # its quota: cluster/PLACEMENT.md
+}
+
 # hear TEXT: reads lines from connection 5 until one contains the text
 hear()
 {
