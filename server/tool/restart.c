@@ -324,14 +324,23 @@ static bool hears_seats(const redisReply *info, const struct before *b)
     return seats_vouching(info) >= (seats < b->seats ? seats : b->seats);
 }
 
-/* Returns true if the node has its share of the keys again. This may be far less than before, for example
- * with a lower weight or a new id. While granules still move, most of the expected share is enough. */
+static bool moves_nothing(const redisReply *info)
+{
+    char moving[VALUE_MAX];
+
+    field(info, "cluster_granules_moving", moving);
+    return strcmp(moving, "0") == 0; /* older versions do not report it */
+}
+
+/* Returns true if the node has its share of the keys again. The share may be much smaller than before, for
+ * example if the node has a lower weight or a new id. While granules still move, most of the expected share
+ * is enough. */
 static bool has_its_share(const redisReply *info, const struct before *b)
 {
     double alive = figure(info, "cluster_members_alive");
     double even = alive > 0 ? figure(info, "cluster_granules") / alive : b->granules;
     double held = figure(info, "cluster_granules_held");
-    bool has_all = held > 0 && figure(info, "cluster_granules_moving") == 0;
+    bool has_all = held > 0 && moves_nothing(info);
     bool has_most = held >= (even < b->granules ? even : b->granules) * 3 / 4;
 
     return (has_all || has_most) && figure(info, "cluster_granules_pulling") == 0;
