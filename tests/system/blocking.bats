@@ -102,7 +102,7 @@ wait_at_third_node()
     local queue had=()
 
     start_cluster 2
-    for queue in {1..40}; do
+    for queue in {1..80}; do
         [ "$(holder_of "$queue")" != 1 ] || had+=("$queue")
     done
     for queue in "${had[@]}"; do

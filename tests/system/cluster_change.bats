@@ -112,7 +112,7 @@ brought()
     for i in $(seq 12); do
         cli -x SET "large:$i" <"$BATS_TEST_TMPDIR/large"
     done >/dev/null
-    start_member 1 --maxmemory 1gb --cluster-forward-timeout 10
+    start_member 1 --maxmemory 1gb --cluster-forward-timeout 10 --weight 300
     eventually brought 2
     [ "$(info_at 1 cluster_handover_taken)" -gt 0 ]
     is 0 info_at 1 cluster_handover_lost

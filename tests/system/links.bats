@@ -112,9 +112,14 @@ logged()
 }
 
 @test "a program between two nodes cannot make them send without encryption" {
+    local key pairs=()
+
     start_watched yes
     logged 0 'event=link_lost .*reason="its proof is wrong'
-    at 0 MSET a "$VALUE" b "$VALUE" c "$VALUE" d "$VALUE" || true # the other node has some of these keys, and cannot be reached
+    for key in {a..t}; do
+        pairs+=("$key" "$VALUE")
+    done
+    at 0 MSET "${pairs[@]}" || true # the other node has some of these keys, and cannot be reached
     is 0 info_at 0 cluster_link_sealed
     heard_no_value
 }

@@ -855,15 +855,15 @@ END
     start_redis
     rule="a:* redis://127.0.0.1:$ORIGIN_PORT write through timeout 60000"
     start_cluster 2 --cluster-forward-timeout 60000 --cluster-hold-ms 60000 --origin "$rule"
-    seq -f 'SET a:%.0f one' 8 | at 0 >/dev/null
-    is 8 origin DBSIZE
+    seq -f 'SET a:%.0f one' 20 | at 0 >/dev/null
+    is 20 origin DBSIZE
     {
-        echo DEL a:{1..8}
+        echo DEL a:{1..20}
         echo MGET x y
         echo EXEC
         echo PING
     } | at 0 >"$BATS_TEST_TMPDIR/told"
-    is "$(printf '8\n\n\nERR EXEC without MULTI\n\nPONG')" cat "$BATS_TEST_TMPDIR/told"
+    is "$(printf '20\n\n\nERR EXEC without MULTI\n\nPONG')" cat "$BATS_TEST_TMPDIR/told"
     is 0 origin DBSIZE
 }
 

@@ -123,7 +123,7 @@ holder_of_slot_0()
 
 all_jobs() # PORT
 {
-    printf 'LRANGE jobs:%s 0 -1\n' 0 1 2 3 4 5 6 7 '{06S}' | redis-cli -p "$1" | sort -n
+    printf 'LRANGE jobs:%s 0 -1\n' {0..15} '{06S}' | redis-cli -p "$1" | sort -n
 }
 
 @test "with standby kept, a queue that is in use at the joint node survives the crash of that node" {
@@ -133,8 +133,8 @@ all_jobs() # PORT
     joint=$(holder_of_slot_0)
     port=${PORTS[(joint + 1) % 3]}
     eventually all_protected
-    # {06S} is in slot 0, and the eight queues are in other slots.
-    seq 800 | awk '{ print "RPUSH jobs:" $1 % 8, $1 } $1 > 400 { print "LMOVE jobs:" $1 % 8, "jobs:{06S} LEFT RIGHT" }' |
+    # {06S} is in slot 0, and the 16 queues are in other slots.
+    seq 800 | awk '{ print "RPUSH jobs:" $1 % 16, $1 } $1 > 400 { print "LMOVE jobs:" $1 % 16, "jobs:{06S} LEFT RIGHT" }' |
         redis-cli -p "$port" >/dev/null
     [ "$(info_at "$joint" cluster_joint_requests)" -gt 0 ]
     kill -KILL "${PIDS[$joint]}"

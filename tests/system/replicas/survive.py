@@ -15,7 +15,8 @@ PATIENCE = 120
 HOUR_MS = 3600 * 1000
 MEMBERS = 100000
 QUEUE_LENGTH = 2000
-QUOTA_OF_FOUR = 269  # granules: cluster/PLACEMENT.md. The shares depend on the random ids, and only this limit is certain
+# The most granules that one of four nodes can own (cluster/PLACEMENT.md). The exact shares depend on the random ids.
+QUOTA_OF_FOUR = 269
 
 
 class Refused(Exception):
@@ -78,7 +79,7 @@ def expect(what, got, wanted):
 
 
 def state_of(client):
-    fields = ("kept_protected", "cluster_members_alive", "cluster_granules_held", "cluster_granules_moving",
+    fields = ("tcp_port", "kept_protected", "cluster_members_alive", "cluster_granules_held", "cluster_granules_moving",
               "cluster_granules_pulling", "cluster_seats_vouching", "cluster_joined_away", "cluster_joined_guests")
     return " ".join(f"{field.removeprefix('cluster_')}={client.info(field)}" for field in fields)
 
