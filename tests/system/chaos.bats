@@ -73,7 +73,8 @@ EOF
 
 # bats test_tags=long
 @test "strict: pipelines, counters, tracking and scans stay right while the cluster shrinks to one node and grows again" {
-    weather 1 --nodes 3 --seed 2 --clients 4 --eager 0 --busy 0 --readers 0 -- --cluster-lease-ms $((2000 * SLOW)) <<'END'
+    weather 1 --nodes 3 --seed 2 --clients 4 --eager 0 --busy 0 --readers 0 -- --cluster-lease-ms $((2000 * SLOW)) \
+        --cluster-drain-timeout $((20 * SLOW)) <<'END'
 0.5  0.2  shrink 1 1,1
 0.5  4.5  calm
 END
