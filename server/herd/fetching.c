@@ -143,11 +143,13 @@ static uint16_t flushes_of(struct fetching *f)
     return (uint16_t)atomic_load_explicit(&f->flushes, memory_order_acquire);
 }
 
-static uint32_t age_of(const struct sent *s, instant now)
+/* Returns the time since `then_ms`, the lower half of a time. A worker reads the clock before it gets the
+ * lock, so another one may have stored a later time. */
+static uint32_t age_of(uint32_t then_ms, instant now)
 {
-    uint32_t ms = (uint32_t)now.ms - s->ms;
+    uint32_t ms = (uint32_t)now.ms - then_ms;
 
-    return ms <= INT32_MAX ? ms : 0; /* the clocks of two workers differ a little */
+    return ms <= INT32_MAX ? ms : 0;
 }
 
 static unsigned fetches(const struct row *r)
@@ -221,7 +223,7 @@ static struct row *find(struct fetching *f, const struct fetching_by *by)
 
     if (r == NULL)
         return NULL;
-    while (r->len > 0 && age_of(&r->sent[0], by->now) >= by->most.ms)
+    while (r->len > 0 && age_of(r->sent[0].ms, by->now) >= by->most.ms)
         remove_at(r, 0);
     if (r->len == 0)
         r->more = 0; /* the other fetches are older */
@@ -236,7 +238,7 @@ static struct row *find(struct fetching *f, const struct fetching_by *by)
         r->dropped = (uint32_t)by->dropped;
     }
     /* All fetches that began before the last delete have ended by now. */
-    if (r->old > 0 && (uint32_t)by->now.ms - r->deleted_ms >= by->most.ms) {
+    if (r->old > 0 && age_of(r->deleted_ms, by->now) >= by->most.ms) {
         r->old = 0;
         r->equal = 0;
         r->mixed = false;
@@ -262,7 +264,7 @@ static unsigned choose_way(struct fetching *f, const struct fetching_by *by)
     }
     for (unsigned i = 0; i < FETCHING_WAYS; i++) {
         const struct row *r = &set->rows[i];
-        uint32_t age = r->len > 0 ? age_of(&r->sent[r->len - 1], by->now) : UINT32_MAX;
+        uint32_t age = r->len > 0 ? age_of(r->sent[r->len - 1].ms, by->now) : UINT32_MAX;
 
         if (age > oldest) {
             best = i;
@@ -433,7 +435,7 @@ static bool asks_again(struct row *r, const struct fetching_by *by)
  * more than this time will probably never come. */
 static bool is_worth_waiting(const struct row *r, const struct fetching_by *by)
 {
-    int64_t age = (int32_t)((uint32_t)by->now.ms - r->missed_ms);
+    int64_t age = age_of(r->missed_ms, by->now);
     int64_t took = r->slow_ms > 0 ? r->slow_ms : by->took.ms;
 
     return by->waits || by->takes_old ||
@@ -445,7 +447,7 @@ static bool is_worth_waiting(const struct row *r, const struct fetching_by *by)
  * copies, it does not wait: perhaps the program has deleted a value that existed only here. */
 static bool awaits_old(const struct row *r, const struct fetching_by *by, instant *until)
 {
-    uint32_t age = (uint32_t)by->now.ms - r->deleted_ms;
+    uint32_t age = age_of(r->deleted_ms, by->now);
 
     *until = after(by->now, (span){by->brief.ms - age});
     return r->old > 0 && !r->mixed && r->copies && age < by->brief.ms && is_worth_waiting(r, by);
@@ -462,7 +464,7 @@ static unsigned allowed(const struct row *r, const struct fetching_by *by)
 /* Returns true if enough clients are loading the key. If no value has come in time, the next round begins. */
 static bool are_enough(struct row *r, const struct fetching_by *by, instant *until)
 {
-    uint32_t age = (uint32_t)by->now.ms - r->round_ms, late = (uint32_t)by->late.ms;
+    uint32_t age = age_of(r->round_ms, by->now), late = (uint32_t)by->late.ms;
 
     if (!by->one && late < r->slow_ms * 2u)
         late = r->slow_ms * 2u;
@@ -568,8 +570,7 @@ bool fetching_is_loaded(struct fetching *f, const struct fetching_by *by)
     bool is = r != NULL && awaits_old(r, by, &until);
 
     is |= r != NULL && r->misses && r->sent_now >= allowed(r, by) && is_worth_waiting(r, by) &&
-          (uint32_t)by->now.ms - r->round_ms < by->late.ms &&
-          (!by->looks_twice || find_sent(r, by->client) < 0);
+          age_of(r->round_ms, by->now) < by->late.ms && (!by->looks_twice || find_sent(r, by->client) < 0);
     return is;
 }
 
@@ -684,12 +685,10 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
     struct row *r = find(f, by);
     int own = r != NULL ? find_sent(r, by->client) : -1;
     struct fetching_value v = {0};
-    uint32_t took;
 
     if (r == NULL || is_independent(r, by))
         return v;
-    took = (uint32_t)by->now.ms - r->missed_ms;
-    v = (struct fetching_value){.fills = true, .strayed = own < 0, .took = {took <= INT32_MAX ? took : 0}};
+    v = (struct fetching_value){.fills = true, .strayed = own < 0, .took = {age_of(r->missed_ms, by->now)}};
     if (!follows_own_miss(f, r, by, own))
         v.old = is_old(r, value);
     v.refused = v.old && r->copies && !(r->mixed && by->limited);

@@ -91,6 +91,32 @@ static void one_client_loads_a_key_and_the_others_wait(void **state)
     assert_false(fetching_knows(fetching, by.key));
 }
 
+/* A worker reads the clock before it gets the lock, so its time may be earlier than the last event. */
+static void a_miss_with_an_earlier_time_does_not_end_the_lease(void **state)
+{
+    (void)state;
+    assert_int_equal(misses(1), FETCH_SENT);
+    later(-1);
+    by.client = 2;
+    assert_true(fetching_is_loaded(fetching, &by));
+    assert_int_equal(misses(2), FETCH_WAIT);
+}
+
+static void a_miss_with_an_earlier_time_does_not_undo_a_delete(void **state)
+{
+    enum fetching_answer answer;
+
+    (void)state;
+    assert_int_equal(misses(1), FETCH_SENT);
+    later(20);
+    deletes(2);
+    later(-1);
+    answer = misses(3);
+    later(10);
+    assert_true(stores(1, 5).refused);
+    assert_int_equal(answer, FETCH_WAIT);
+}
+
 /* Without a rule, the value may exist nowhere else, and two or three requests for the same new session must
  * not wait for each other. */
 static void without_a_rule_more_clients_are_sent(void **state)
@@ -746,6 +772,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_second_look_after_a_drop_is_a_new_fetch, setup, teardown),
         cmocka_unit_test_setup_teardown(a_connection_of_a_pool_vouches_for_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(more_keys_than_the_table_has_places_do_no_harm, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_miss_with_an_earlier_time_does_not_end_the_lease, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_miss_with_an_earlier_time_does_not_undo_a_delete, setup, teardown),
         cmocka_unit_test_setup_teardown(no_old_value_is_stored, setup, teardown),
     };
 
