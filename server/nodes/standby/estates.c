@@ -84,12 +84,28 @@ static bool has_kept_items(const struct estate *e)
     return some;
 }
 
+/* The holder of an estate with a will may have died, and then this is the only copy of its keys. So such an
+ * estate ends only with the holder's next message. The caller holds the lock. */
+static void shed_one(struct estates *all)
+{
+    struct estate *victim = NULL;
+
+    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
+        if (e->state == ESTATE_OPEN && has_kept_items(e) &&
+            (e->will == NULL || (victim == NULL && e->inlet != NULL)))
+            victim = e;
+    }
+    if (victim != NULL && victim->will == NULL)
+        make_void(victim, FEED_NO_ROOM);
+    else if (victim != NULL)
+        victim->is_unwanted = true;
+}
+
 /* The node's own keys go first, so this may give an estate up. */
 static void measure(struct estates *all, bool must_shed)
 {
     struct server *server = all->server;
     uint64_t hidden, kept = store_kept_bytes(server->store, &hidden);
-    struct estate *victim = NULL;
     struct store_stats stats;
 
     store_stats(server->store, &stats);
@@ -99,12 +115,7 @@ static void measure(struct estates *all, bool must_shed)
         (kept <= most_kept_bytes(server, &stats) && !(must_shed && hidden > stats.capacity_bytes / 64)))
         return;
     LOCKED(&all->lock);
-    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
-        if (e->state == ESTATE_OPEN && has_kept_items(e) && (victim == NULL || e->will == NULL))
-            victim = e;
-    }
-    if (victim != NULL)
-        make_void(victim, FEED_NO_ROOM);
+    shed_one(all);
 }
 
 void standby_lacks_room(struct server *server)
@@ -249,7 +260,7 @@ static struct estate *begin_estate(struct estates *all, const struct holder *hol
     e->holder = *holder;
     e->session = session;
     e->applied = 0;
-    e->has_guests_to_adopt = false;
+    e->has_guests_to_adopt = e->is_unwanted = false;
     e->needed_ms = clock_ticks_ms();
     memset(e->recent, 0, sizeof e->recent);
     return e;
@@ -373,6 +384,8 @@ static bool take_all(struct estates *all, struct inlet *in)
     LOCKED(&all->lock);
     e->is_applying = false;
     e->heard_ms = clock_ticks_ms();
+    if (status == FEED_GOES_ON && e->is_unwanted)
+        status = FEED_NO_ROOM;
     if (status != FEED_GOES_ON)
         make_void(e, status);
     else if (m.kind != 0)

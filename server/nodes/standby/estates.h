@@ -23,6 +23,7 @@ struct estate {
     struct holder holder;
     uint64_t session, applied;
     bool is_applying;
+    bool is_unwanted;  /* there is no room for it, see shed_one() */
     struct will *will; /* NULL: none has come yet */
     struct notes *notes;
     struct replay *replay;
