@@ -84,21 +84,26 @@ static bool has_kept_items(const struct estate *e)
     return some;
 }
 
+static bool is_fed(const struct estate *e)
+{
+    return e->inlet != NULL && clock_ticks_ms() - e->heard_ms < RELIED_ON_MS;
+}
+
 /* The holder of an estate with a will may have died, and then this is the only copy of its keys. So such an
- * estate ends only with the holder's next message. The caller holds the lock. */
+ * estate ends only with a message that the holder sends from now on. The caller holds the lock. */
 static void shed_one(struct estates *all)
 {
     struct estate *victim = NULL;
 
     for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
         if (e->state == ESTATE_OPEN && has_kept_items(e) &&
-            (e->will == NULL || (victim == NULL && e->inlet != NULL)))
+            (e->will == NULL || (victim == NULL && is_fed(e))))
             victim = e;
     }
     if (victim != NULL && victim->will == NULL)
         make_void(victim, FEED_NO_ROOM);
-    else if (victim != NULL)
-        victim->is_unwanted = true;
+    else if (victim != NULL && victim->unwanted_ms == 0)
+        victim->unwanted_ms = clock_items().ms;
 }
 
 /* The node's own keys go first, so this may give an estate up. */
@@ -218,8 +223,11 @@ static void free_estate(struct estates *all, struct estate *e)
 {
     if (e->inlet != NULL)
         refuse(e->inlet, e->end);
-    if (has_kept_items(e))
+    if (has_kept_items(e)) {
         all->freed_ms = clock_ticks_ms();
+        for (struct estate *other = all->all; other < all->all + HIDDEN_ESTATES; other++)
+            other->unwanted_ms = 0; /* there may be enough room now */
+    }
     hidden_release(all->server, e->owner);
     replay_end(&e->replay);
     notes_clear(e->notes);
@@ -260,7 +268,8 @@ static struct estate *begin_estate(struct estates *all, const struct holder *hol
     e->holder = *holder;
     e->session = session;
     e->applied = 0;
-    e->has_guests_to_adopt = e->is_unwanted = false;
+    e->has_guests_to_adopt = false;
+    e->unwanted_ms = 0;
     e->needed_ms = clock_ticks_ms();
     memset(e->recent, 0, sizeof e->recent);
     return e;
@@ -384,7 +393,8 @@ static bool take_all(struct estates *all, struct inlet *in)
     LOCKED(&all->lock);
     e->is_applying = false;
     e->heard_ms = clock_ticks_ms();
-    if (status == FEED_GOES_ON && e->is_unwanted)
+    if (status == FEED_GOES_ON && e->unwanted_ms != 0 && m.kind != 0 &&
+        m.time_ms + m.other_ms >= e->unwanted_ms)
         status = FEED_NO_ROOM;
     if (status != FEED_GOES_ON)
         make_void(e, status);

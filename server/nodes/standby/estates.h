@@ -23,8 +23,8 @@ struct estate {
     struct holder holder;
     uint64_t session, applied;
     bool is_applying;
-    bool is_unwanted;  /* there is no room for it, see shed_one() */
-    struct will *will; /* NULL: none has come yet */
+    int64_t unwanted_ms; /* see shed_one(); on the clock of items, or 0. Only for the heir's thread */
+    struct will *will;   /* NULL: none has come yet */
     struct notes *notes;
     struct replay *replay;
     struct inlet *_Atomic inlet;         /* its connection, or NULL */
