@@ -255,33 +255,48 @@ static bool can_decide(const struct cluster *c, const struct voters_record *pres
     return voters_are_enough(&sets, living);
 }
 
-/* Returns true if this voter can lead. One of the first voters may have been started again with other seeds.
- * Then it votes for itself alone, so it cannot lead before it knows the voters of the others. */
-static bool can_lead(const struct cluster *c, const struct voters_record *present, const struct record *r)
+/* Returns true if another living node holds the granule, and has the same voters as this one. */
+static bool is_held_by_peer(const struct cluster *c, unsigned g)
 {
-    return notes_say(c, r, NODE_IS_READY) && (present->number > 0 || notes_of(c, r)->list == c->leases->list);
+    const struct holder *holder = &holders_at(c->table, g)->holder;
+    const struct voter_note *note;
+
+    if (node_id_equals(&holder->id, &c->self) || cluster_life(c, holder) != HOLDER_LIVES)
+        return false;
+    note = notes_of(c, membership_find(c->members, &holder->id, NULL));
+    return note != NULL && note->list == c->leases->list;
 }
 
-/* Returns true if no better node can lead. At first, only a node that serves keys may do so, or that has just
- * given them away. Otherwise, a node that has just found a cluster could begin with other voters. */
+/* Returns true if the voters in this node's cluster-seeds are those of the cluster. The node itself may never
+ * serve a key, for example if it has the weight 0, or stops just after its start. */
+static bool first_voters_are_in_use(const struct cluster *c)
+{
+    for (unsigned g = 0; g < granules_of(c); g++)
+        if (c->leases->tenures[g].serving || is_held_by_peer(c, g))
+            return true;
+    return c->draining && c->counters.yields > 0;
+}
+
+/* Returns true if no better node can lead. With record 0, a node must know that its voters are those of the
+ * cluster, because it may have been started with other seeds. Nobody waits for a voter with other seeds. */
 static bool is_leader(const struct cluster *c, const struct voters_record *present)
 {
     bool ready = notes_self_is_ready(c);
-    bool serves = present->number > 0 || (c->draining && c->counters.yields > 0);
 
-    for (unsigned g = 0; !serves && g < granules_of(c); g++)
-        serves = c->leases->tenures[g].serving;
-    for (unsigned s = 0; serves && s < present->count; s++) {
+    if (present->number == 0 && !first_voters_are_in_use(c))
+        return false;
+    for (unsigned s = 0; s < present->count; s++) {
         const struct record *r = leases_who_has(c, s);
         bool other_is_ready;
 
-        if (r == NULL || node_id_equals(&r->id, &c->self))
+        if (r == NULL || node_id_equals(&r->id, &c->self) ||
+            (present->number == 0 && notes_of(c, r)->list != c->leases->list))
             continue;
-        other_is_ready = can_lead(c, present, r);
+        other_is_ready = notes_say(c, r, NODE_IS_READY);
         if (other_is_ready != ready ? other_is_ready : node_id_compare(&r->id, &c->self) < 0)
             return false;
     }
-    return serves;
+    return true;
 }
 
 /* The first voters are known by their addresses. All later records name them by their ids, also those that
