@@ -83,6 +83,10 @@ class Cluster:
     def serving(self):
         return [k for k in self.running() if k not in self.stopping]
 
+    def takers(self, without):
+        """Returns the nodes that can take the keys of these."""
+        return set(self.serving()) - {*without, self.plan.arbiter}
+
     def still_stop(self, some):
         return any(k in some and k in self.stopping for k in self.running())
 

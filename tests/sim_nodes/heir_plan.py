@@ -27,6 +27,7 @@ class HeirPlan(Plan):
         choose = self.random.choice
         self.nodes, self.spares, self.sizes = choose([3, 3, 3, 4, 4, 5, 6]), 1, {}
         self.threads = {k: choose([1, 2]) for k in range(1, self.nodes + self.spares + 1)}
+        self.choose_arbiter(4)
         self.state_files = self.has_faults = True
         self.save_files = self.has_journal = self.has_drills = self.evicts = False
         if self.happens(0.2):

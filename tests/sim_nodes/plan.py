@@ -29,6 +29,7 @@ OPTIONS = {
     "notify-keyspace-events": (0.1, ["KEA"]),
 }
 KEPT = "plain:* {near}* far* pair:* value:* whole:* fate:kept:* resting:* watched:* listed:* giant:* quit:*"
+ARBITERS = 0.15  # the share of the larger clusters in which a voter has the weight 0
 # With appendonly: the clients whose keys are all kept
 JOURNAL_CLIENTS = ["values", "counters", "wholes", "resting", "watches", "giants"]
 # This share of the seeds with these clients gets more of these steps, because the clients check what happens during them.
@@ -72,6 +73,7 @@ class Plan:
         self.has_journal, self.sync_time = False, 0
         if self.nodes == 1 and self.happens(0.7):
             self.choose_journal()
+        self.choose_arbiter(3)
 
     def happens(self, share):
         return self.random.random() < share
@@ -115,6 +117,14 @@ class Plan:
                 self.sizes[k] = {"weight": self.random.choice([30, 100, 300])}
                 if self.is_full:
                     self.sizes[k]["maxmemory"] = "%dmb" % self.random.choice([3, 4, 6])
+
+    def choose_arbiter(self, nodes_needed):
+        """An arbiter is one of the first voters, and has the weight 0."""
+        dice = random.Random("arbiter: %d" % self.seed)
+        self.arbiter = dice.randint(1, 3) if dice.random() < ARBITERS and self.nodes >= nodes_needed else None
+
+    def sizes_of(self, k):
+        return {**self.sizes.get(k, {}), **({"weight": 0} if k == self.arbiter else {})}
 
     def megabytes(self, k):
         return int(self.options_of(k)["maxmemory"].removesuffix("mb"))
@@ -175,7 +185,7 @@ class Plan:
 
     def options_of(self, k):
         zone = {"zone": "zone%d" % (k % self.zones)} if self.zones else {}
-        return {**self.options, **zone, **self.sizes.get(k, {}), "threads": self.threads[k]}
+        return {**self.options, **zone, **self.sizes_of(k), "threads": self.threads[k]}
 
     def describe(self):
         files = ["state files"] * self.state_files + ["save-files"] * self.save_files + ["full"] * self.is_full
@@ -183,7 +193,7 @@ class Plan:
         return "\n".join([
             "nodes:   %s" % ", ".join(["%d and %d more" % (self.nodes, self.spares), "%d zones" % self.zones, *files, *far]),
             "workers: %s%s" % (" ".join(map(str, self.threads.values())), ", %d shards" % self.shards * (self.shards > 0)),
-            *("node %d:  %s" % size for size in self.sizes.items()),
+            *("node %d:  %s" % (k, self.sizes_of(k)) for k in self.threads if self.sizes_of(k)),
             "options: %s" % " ".join("--%s '%s'" % option for option in self.options.items()),
             "clients: %s" % ",".join(self.clients),
             *("step %2d: after %.3f s, %s (%.3f s)" % (s.number, s.pause, s.kind, s.length) for s in self.steps)])

@@ -30,7 +30,7 @@ class Setup(Plan):
     def __init__(self, seed, options=(), workers=1, **changes):
         super().__init__(seed)
         self.nodes, self.spares, self.zones, self.state_files, self.steps, self.clients = 3, 0, 0, True, [], []
-        self.latency, self.socket_buffer, self.shards = 0, 256 * 1024, 0
+        self.latency, self.socket_buffer, self.shards, self.arbiter = 0, 256 * 1024, 0, None
         for name, value in changes.items():
             assert hasattr(self, name), "a plan has no " + name
             setattr(self, name, value)

@@ -175,10 +175,10 @@ class Weather:
         while not (have_met := self.nodes.have_met()) and now() < limit:
             sleep(LOOK)
         self.say("  nodes %s stop" % some)
-        last = set(some) >= set(self.nodes.serving())
+        last = not self.nodes.takers(some)
         begin = now()
         # A voter hands over its vote before its slots. The last hand-over of all is worth waiting for.
-        self.hurry_until = begin + (3.5 if len(set(self.nodes.serving()) - set(some)) == 1 else 1)
+        self.hurry_until = begin + (3.5 if len(self.nodes.takers(some)) == 1 else 1)
         is_saved = last and have_met and self.plan.save_files
         with self.during(*[self.faulty] * (last or not have_met or self.needs_votes_of(some)), *[self.outages] * is_saved):
             for k in some:
@@ -253,7 +253,7 @@ def visit(w):
             with w.during(w.faulty):
                 w.say("  node %d crashes" % k)
                 w.nodes.kill(k)
-        elif len(w.nodes.serving()) > 1:
+        elif w.nodes.takers([k]):
             w.stop([k])
         if w.plan.has_drills and w.random.random() < 0.7:
             sleep(LATELY)  # a crash may lose the keys that are younger
@@ -264,7 +264,7 @@ def visit(w):
 def drain(w):
     """One node or several at once."""
     some = w.some(w.random.choice([1, len(w.nodes.serving()) - 1]))
-    if len(some) < len(w.nodes.serving()) and not w.needs_votes_of(some):
+    if w.nodes.takers(some) and not w.needs_votes_of(some):
         w.stop(some)
 
 
@@ -277,7 +277,7 @@ def shrink(w):
         order.remove(joint)
         order.insert(-1, joint)
     for k in order[:-1]:
-        if not w.needs_votes_of([k]):
+        if w.nodes.takers([k]) and not w.needs_votes_of([k]):
             w.stop([k])
     sleep(min(w.length, 1))
     for k in before:
