@@ -52,6 +52,7 @@ struct before {
     char run_id[VALUE_MAX], config[VALUE_MAX];
     pid_t pid;
     double granules, seats;
+    bool in_cluster;
     bool must_save;      /* it must not stop if it can neither hand over its keys nor save them */
     double seen_running; /* the last time at which the old process was known to run */
 };
@@ -114,6 +115,7 @@ static void note(const redisReply *info, struct before *b)
     b->pid = (pid_t)figure(info, "process_id");
     b->granules = figure(info, "cluster_granules_held");
     b->seats = seats_vouching(info);
+    b->in_cluster = figure(info, "cluster_enabled") == 1;
 }
 
 /* If only two of three voters know which keys a node serves, the node loses its keys when one of these two
@@ -171,7 +173,10 @@ static void say(const char *what)
 
 static void say_stops(const struct before *b)
 {
-    say(b->granules > 0 ? " hands over," : " saves its keys,");
+    if (b->granules > 0)
+        say(" hands over,");
+    else if (!b->in_cluster)
+        say(" saves its keys,");
 }
 
 static bool refuse(const struct member *m, const char *why)
@@ -346,6 +351,19 @@ static bool has_its_share(const redisReply *info, const struct before *b)
     return (has_all || has_most) && figure(info, "cluster_granules_pulling") == 0;
 }
 
+/* Returns true if the node has the weight 0, and so will get no keys. */
+static bool only_votes(const struct member *m, const char *password)
+{
+    struct node node = member_node(m, password);
+    redisReply *reply = try_link(&node) ? redisCommand(node.link, "CONFIG GET weight") : NULL;
+    bool does = reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 &&
+                reply->element[1]->type == REDIS_REPLY_STRING && strcmp(reply->element[1]->str, "0") == 0;
+
+    freeReplyObject(reply);
+    redisFree(node.link);
+    return does;
+}
+
 /* Returns how far the restart has got. */
 enum way { WAY_GONE, WAY_UNCHANGED, WAY_RUNS, WAY_BACK };
 
@@ -361,7 +379,8 @@ static enum way look_again(const struct member *m, const char *password, const s
     field(info, "cluster_state", state);
     if (strcmp(run_id, b->run_id) == 0)
         way = WAY_UNCHANGED;
-    else if ((state[0] == '\0' || strcmp(state, "ok") == 0) && has_its_share(info, b) && hears_seats(info, b))
+    else if ((state[0] == '\0' || strcmp(state, "ok") == 0) && hears_seats(info, b) &&
+             (has_its_share(info, b) || only_votes(m, password)))
         way = WAY_BACK;
     freeReplyObject(info);
     return way;
@@ -450,7 +469,9 @@ static enum outcome restart(const struct members *members, const struct member *
     if (share_foresee(&held, m, false, stderr) >= COST_TIME && !plan->force) {
         complain(m, "is not restarted. To accept this loss, add --force");
     } else if (stop_and_start(m, password, plan, &before)) {
-        printf(" %s: %.1f s\n", before.granules > 0 ? "has its share again" : "is back", seconds() - began);
+        bool has_share = before.granules > 0 && !only_votes(m, password);
+
+        printf(" %s: %.1f s\n", has_share ? "has its share again" : "is back", seconds() - began);
         fflush(stdout);
         back = holdings_ask(members, password);
         outcome =

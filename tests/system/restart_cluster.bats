@@ -157,6 +157,22 @@ restart_as()
     [ "$(info_at 1 cluster_granules_held)" -le 98 ] # its quota: cluster/PLACEMENT.md
 }
 
+@test "corral restart can turn a node into one that only votes, and does not claim that such a node saves keys" {
+    NODE_FILE=("$BATS_TEST_TMPDIR/conf")
+    echo "weight 100" >"${NODE_FILE[0]}"
+    start_cluster 3
+    echo "weight 0" >"${NODE_FILE[0]}"
+    run "$CORRAL_BIN/corral" -p "${PORTS[0]}" restart "127.0.0.1:${PORTS[1]}" --timeout 60
+    echo "$output"
+    [ "$status" = 0 ]
+    [[ $output == *"hands over, has stopped,"*" is back: "* ]]
+    is 0 info_at 1 cluster_granules_held
+    run "$CORRAL_BIN/corral" -p "${PORTS[0]}" restart "127.0.0.1:${PORTS[1]}" --timeout 60
+    echo "$output"
+    [ "$status" = 0 ]
+    [[ $output == *":${CLIENT_PORTS[1]}  has stopped,"*" is back: "* ]]
+}
+
 # hear TEXT: reads lines from connection 5 until one contains the text
 hear()
 {
