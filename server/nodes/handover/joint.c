@@ -126,15 +126,18 @@ static void note_move(void *arg, struct slice name)
 
 struct homes {
     struct worker *worker;
-    bool some_out_of_reach, some_missing;
+    bool some_out_of_reach, some_missing, some_refuse;
 };
 
 static void note_home(void *arg, struct slice name)
 {
     struct homes *h = arg;
     uint16_t holder = routes_holder(h->worker->routes.routes, slot_of_key(name));
+    const struct link *l =
+        holder < ROUTE_HERE && h->worker->links != NULL ? links_find(h->worker->links, holder) : NULL;
 
     h->some_out_of_reach |= is_out_of_reach(h->worker, holder);
+    h->some_refuse |= l != NULL && is_before(h->worker->steady, l->refuses_guests_until);
     h->some_missing |= holder == ROUTE_NOBODY;
 }
 
@@ -155,14 +158,16 @@ bool joint_is_hopeless(struct exec *x, const struct command *c, const struct req
 
     if (ask_all_nodes_stop(x) && (homes.some_missing || joined_is_shut(x->server->joined)))
         return true;
-    return homes.some_out_of_reach ||
-           (homes.some_missing && is_before(x->session->parked_first, x->worker->links->homeless_until));
+    return homes.some_out_of_reach || ((homes.some_missing || homes.some_refuse) &&
+                                       is_before(x->session->parked_first, x->worker->links->homeless_until));
 }
 
 /* Does not use x->steady, because the last attempt of a script may have taken long. */
 void joint_waited_in_vain(struct exec *x, const struct command *c, const struct request *rq)
 {
-    if (homes_of(x, c, rq).some_missing)
+    struct homes homes = homes_of(x, c, rq);
+
+    if (homes.some_missing || homes.some_refuse)
         x->worker->links->homeless_until = after(clock_steady(), (span){JOINT_CONNECT_MS});
 }
 
@@ -307,8 +312,11 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
     struct joined_grant grant;
     bool sound = cut_grant(&bytes, &grant);
     uint16_t home = view_find(r->view, &q->to);
+    struct link *l;
     uint8_t db;
 
+    if (answer->end == CALL_NOT_MINE && home != NOBODY && (l = links_find(w->links, home)) != NULL)
+        l->refuses_guests_until = after(w->steady, (span){JOINT_CONNECT_MS});
     /* The home may have died with the item frozen, and its heir will ask this host. */
     if (q->host != 0 && (answer->end == CALL_LOST || answer->end == CALL_BUSY))
         joined_host_stays(j, w->ticks_ms + HOST_STAYS_LEASES * w->exec.options->cluster_lease_ms);

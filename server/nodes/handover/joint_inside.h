@@ -114,7 +114,8 @@ bool joint_is_connecting(struct worker *w, int64_t most_ms);
 bool joint_has_links(struct worker *w);
 bool joint_has_time(const struct exec *x);
 bool joint_is_hopeless(struct exec *x, const struct command *c, const struct request *rq);
-/* Call it when a request gives up. If one of its keys has no node, the next such requests give up sooner. */
+/* Call it when a request gives up. If one of its keys has no node, or a home that refuses it, the next such
+ * requests give up sooner. */
 void joint_waited_in_vain(struct exec *x, const struct command *c, const struct request *rq);
 /* A running script cannot get a key whose slot is changing its node. So a late script (near/joined.h) does
  * not begin while slots move. Returns true if the request waits for this reason. */

@@ -9,6 +9,8 @@
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/link/link.h"
 
+/* A request that is received within this time after a reply may belong to the same pipeline. */
+enum { PIPELINE_MS = 10 };
 /* The pause before a question is sent again doubles with each attempt. New routes end it. */
 enum { PAUSE_FIRST_MS = 5, PAUSE_MOST_MS = 100 };
 
@@ -99,33 +101,58 @@ bool ask_all_nodes_stop(const struct exec *x)
     return control_drains(x->server->control) && x->worker->routes.routes->view->owner[0] == NOBODY;
 }
 
+/* Returns true if nothing has come from the client since one of its requests has waited in vain. */
+static bool is_in_same_pipeline(const struct session *s)
+{
+    uint64_t received = atomic_load_explicit(&s->bytes_in, memory_order_relaxed);
+
+    return received > 0 && received == s->vain_bytes;
+}
+
+/* A refusal on a detour does not tell why, and another detour might work. So it counts only for requests that
+ * have waited, and a client that tries again gets the whole time. */
+bool ask_is_turned_down(const struct exec *x, const struct ask *a)
+{
+    if (a->state != ASK_OPEN || !a->through)
+        return a->state == ASK_OPEN && a->cut_off;
+    return a->end == CALL_NOT_MINE && (!is_before(x->steady, a->deadline) || is_in_same_pipeline(x->session));
+}
+
+bool ask_ended_in_vain(const struct exec *x, const struct ask *a)
+{
+    return a->state == ASK_OPEN && (a->through || a->cut_off) && a->end != CALL_NOT_MINE &&
+           !is_before(x->steady, a->deadline);
+}
+
+void ask_waited_in_vain(const struct exec *x, instant deadline)
+{
+    struct session *s = x->session;
+    span patience = {option_live(x->options, cluster_forward_timeout)};
+
+    /* A request that is received directly afterwards has either waited in the socket, or is the client's next
+     * attempt. With a majority, its key will probably be served soon. So it may wait, but only once in a row.
+     */
+    if (!is_before(x->steady, deadline))
+        s->waits_not =
+            !control_has_majority(x->server->control) || is_before(deadline, after(s->vain_until, patience));
+    s->vain_bytes = atomic_load_explicit(&s->bytes_in, memory_order_relaxed);
+    s->vain_until = after(x->steady, (span){PIPELINE_MS});
+}
+
 /* A node that has had no keys cannot tell a lost majority from a cluster that is just starting. So a request
- * waits until its deadline. But those behind it in the pipeline have waited, too, and are answered at once.
- *
- * A request that is received directly afterwards has either waited in the socket, or is the client's next
- * attempt. With a majority, its key will probably be served soon. So it may wait, but only once in a row. */
+ * waits until its deadline. But those behind it in the pipeline have waited, too, and wait no longer. */
 bool ask_is_in_vain(const struct exec *x, instant deadline, bool is_unserved)
 {
-    enum { PIPELINE_MS = 10 };
-    struct session *s = x->session;
-    uint64_t received = atomic_load_explicit(&s->bytes_in, memory_order_relaxed);
-    bool is_due = !is_before(x->steady, deadline), has_majority;
-    bool is_behind =
-        (received > 0 && received == s->vain_bytes) || (s->waits_not && is_before(x->steady, s->vain_until));
+    const struct session *s = x->session;
+    bool is_behind = is_in_same_pipeline(s) || (s->waits_not && is_before(x->steady, s->vain_until));
 
     if (serving_is_cut_off(&x->server->serving))
         return true;
-    if (!is_due && !is_behind)
+    if (is_before(x->steady, deadline) && !is_behind)
         return false;
-    if ((has_majority = control_has_majority(x->server->control)) && !is_unserved)
+    if (!is_unserved && control_has_majority(x->server->control))
         return false;
-    if (is_due) {
-        span patience = {option_live(x->options, cluster_forward_timeout)};
-
-        s->waits_not = !has_majority || is_before(deadline, after(s->vain_until, patience));
-    }
-    s->vain_bytes = received;
-    s->vain_until = after(x->steady, (span){PIPELINE_MS});
+    ask_waited_in_vain(x, deadline);
     return true;
 }
 

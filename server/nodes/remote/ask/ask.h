@@ -68,10 +68,16 @@ void ask_sent(const struct exec *x, struct ask *ask, uint16_t node, struct call 
 void ask_later(struct ask *ask, instant steady);
 /* Returns true if all nodes of the cluster are stopping, so no node will take over the keys of another. */
 bool ask_all_nodes_stop(const struct exec *x);
+/* Returns true if the last attempt was refused for a reason that may last, such as a lack of leases. */
+bool ask_is_turned_down(const struct exec *x, const struct ask *ask);
+/* Returns true if the time has run out during an attempt that would probably have been turned down, too. */
+bool ask_ended_in_vain(const struct exec *x, const struct ask *ask);
 /* Returns true if a request should not wait until some node serves its key, because this node gets no
  * majority of the voters, or because the client has waited long enough. `deadline` is that of the request.
- * Set `is_unserved` if the routes have no node for its key. */
+ * Set `is_unserved` if the routes have no node for its key, or if that node has turned it down. */
 bool ask_is_in_vain(const struct exec *x, instant deadline, bool is_unserved);
+/* Tells ask_is_in_vain() that a request was given up, and that the rest of its pipeline has waited, too. */
+void ask_waited_in_vain(const struct exec *x, instant deadline);
 
 /* Answers the ask with a copy of these bytes. Returns false if memory is short. */
 bool ask_answer(struct ask *ask, struct slice reply);

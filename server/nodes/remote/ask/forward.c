@@ -215,6 +215,8 @@ static enum forward_verdict fail(struct exec *x, const struct entry *e)
                        : a->lost || f->nth != 0 ? OUTCOME_UNKNOWN
                                                 : NOT_REACHED;
 
+    if (ask_ended_in_vain(x, a))
+        ask_waited_in_vain(x, a->deadline);
     queue_pop(x->session);
     if (too_long && x->asked != NULL)
         return hand_back(x, PEER_TOO_LONG);
@@ -292,7 +294,7 @@ static bool is_worth_waiting(const struct exec *x, const struct ask *a, uint16_t
 static bool is_over(struct exec *x, struct ask *a, uint16_t node)
 {
     struct links *links = x->worker->links;
-    bool is_unserved = node == ROUTE_NOBODY || (a->cut_off && node == a->node);
+    bool is_unserved = node == ROUTE_NOBODY || (ask_is_turned_down(x, a) && (a->through || node == a->node));
 
     if (node == ROUTE_NOBODY && ask_all_nodes_stop(x))
         return true;

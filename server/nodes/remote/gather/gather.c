@@ -279,11 +279,22 @@ static bool has_unserved(const struct routes *r)
     return g < r->view->rules.granules;
 }
 
+/* Ignores parts that were sent by older routes. */
+static bool has_part(const struct exec *x, const struct gather *g,
+                     bool (*fits)(const struct exec *, const struct ask *))
+{
+    for (uint32_t i = 0; i < g->parts_len; i++)
+        if (g->parts[i]->version == x->worker->routes.routes->version && fits(x, g->parts[i]))
+            return true;
+    return false;
+}
+
 /* Returns true if a missing reply will not come any more, or not in time. */
 static bool is_hopeless(const struct exec *x, const struct gather *g)
 {
-    return g->over || g->abandoned ||
-           ask_is_in_vain(x, g->deadline, has_unserved(x->worker->routes.routes)) ||
+    bool is_unserved = has_unserved(x->worker->routes.routes) || has_part(x, g, ask_is_turned_down);
+
+    return g->over || g->abandoned || ask_is_in_vain(x, g->deadline, is_unserved) ||
            !is_before(x->steady, g->deadline) || ask_all_nodes_stop(x);
 }
 
@@ -301,8 +312,11 @@ bool gather_waits(struct exec *x, struct gather *g, bool open)
 {
     instant look = {0};
 
-    if (g->under_way == 0 && (!open || is_hopeless(x, g)))
+    if (g->under_way == 0 && (!open || is_hopeless(x, g))) {
+        if (!is_before(x->steady, g->deadline) && has_part(x, g, ask_ended_in_vain))
+            ask_waited_in_vain(x, g->deadline);
         return false;
+    }
     if (g->under_way == 0)
         look = after(x->steady, (span){LOOK_AGAIN_MS});
     if (session_waits_no_more(x->session) || x->worker->finishing) {

@@ -125,6 +125,8 @@ struct link {
     instant connects;   /* when the node began to connect */
     instant retry_at;   /* earliest time for the next attempt to connect, in the state LINK_DOWN */
     unsigned retry_ms;
+    /* For joint.c: the node has just refused a question about guests, and is likely to do so until then. */
+    instant refuses_guests_until;
     int64_t down_since_ms; /* in ticks of the worker; 0: the link is up, or was never tried */
     int64_t vouched_ms;    /* when the membership was last told that the node lives, in ticks */
     int64_t heard_ms;      /* when something last arrived on this link, in ticks */
@@ -185,8 +187,8 @@ struct links {
     uint64_t inbound_keys;
     struct inbound *strangers;
     uint32_t strangers_len;
-    /* For joint.c: a request has just waited in vain for a key that no node serves. Those that begin before
-     * this time do not wait for such keys. */
+    /* For joint.c: a request has just waited in vain for a key that no node serves, or that its home refuses.
+     * Those that begin before this time do not wait for such keys. */
     instant homeless_until;
     instant moves_began; /* for joint_script.c: since when scripts wait for moving slots; ms 0: they do not */
     bool scripts_ask_all;   /* some script has asked all nodes when it could not start again */
