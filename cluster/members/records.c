@@ -347,6 +347,9 @@ static void change(struct membership *m, uint32_t member, const struct record *t
     if (is_other_process(&was, to)) /* the vitals describe the earlier one */
         roster_at(m->roster, member)->vitals = (struct vitals){0};
     enter_state(m, member, to);
+    /* A suspicion can be the first news of a return or of a restart. */
+    if (to->state == MEMBER_SUSPECT && (was.state >= MEMBER_DEAD || is_other_process(&was, to)))
+        tell(m, is_other_process(&was, to) ? MEMBER_RESTARTED : MEMBER_REVIVED, to);
     tell(m, event_of(&was, to), to);
 }
 

@@ -131,7 +131,8 @@ static void tell_record(struct cluster *c, uint8_t node, uint64_t incarnation, e
                                    .incarnation = incarnation,
                                    .address = address_of(node),
                                    .weight = weight,
-                                   .state = (uint8_t)state}};
+                                   .state = (uint8_t)state},
+                        .accusation = {.count = state == MEMBER_SUSPECT, .accuser = {7}}};
     uint8_t room[DATAGRAM_MAX];
     struct packet packet;
 
@@ -430,6 +431,37 @@ static void the_granules_of_a_dead_node_are_taken_at_once(void **state)
     cluster_free(&c);
 }
 
+/* The record that says "alive" may be overtaken by the next suspicion. */
+static void a_dead_node_that_returns_as_a_suspect_is_in_the_view(void **state)
+{
+    unsigned ours;
+    struct cluster *c = joined(&ours);
+
+    (void)state;
+    tell_record(c, 9, 1 << 16, MEMBER_DEAD, 100);
+    run(c, 3000 * MS);
+    assert_int_equal(cluster_state(c)->view->member_count, 1);
+    tell_record(c, 9, (1 << 16) + 1, MEMBER_SUSPECT, 100);
+    tell_record(c, 9, (1 << 16) + 2, MEMBER_ALIVE, 100);
+    assert_true(cluster_settled(c));
+    assert_int_equal(cluster_state(c)->view->member_count, 2);
+    cluster_free(&c);
+}
+
+static void a_node_that_restarts_as_a_suspect_holds_nothing(void **state)
+{
+    unsigned ours, theirs;
+    struct cluster *c = joined(&ours);
+
+    (void)state;
+    theirs = granule_of(c, 9);
+    assert_int_not_equal(cluster_state(c)->view->holder[theirs], NOBODY);
+    tell_record(c, 9, 2 << 16, MEMBER_SUSPECT, 100);
+    assert_true(cluster_settled(c));
+    assert_int_equal(cluster_state(c)->view->holder[theirs], NOBODY);
+    cluster_free(&c);
+}
+
 static void a_newer_entry_ends_serving(void **state)
 {
     struct cluster *c = alone();
@@ -540,6 +572,8 @@ int main(void)
         cmocka_unit_test(an_owner_claims_a_granule_and_waits),
         cmocka_unit_test(a_granule_moves_on_only_when_all_items_have_arrived),
         cmocka_unit_test(the_granules_of_a_dead_node_are_taken_at_once),
+        cmocka_unit_test(a_dead_node_that_returns_as_a_suspect_is_in_the_view),
+        cmocka_unit_test(a_node_that_restarts_as_a_suspect_holds_nothing),
         cmocka_unit_test(a_newer_entry_ends_serving),
         cmocka_unit_test(after_a_partition_the_larger_side_keeps_its_granules),
         cmocka_unit_test(after_an_equal_partition_the_new_holders_win),
