@@ -278,7 +278,7 @@ static bool first_voters_are_in_use(const struct cluster *c)
 }
 
 /* Returns true if no better node can lead. With record 0, a node must know that its voters are those of the
- * cluster, because it may have been started with other seeds. Nobody waits for a voter with other seeds. */
+ * cluster, because it may have been started with other seeds. It ignores voters with other seeds. */
 static bool is_leader(const struct cluster *c, const struct voters_record *present)
 {
     bool ready = notes_self_is_ready(c);
