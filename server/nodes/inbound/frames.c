@@ -90,7 +90,7 @@ static inline enum parse_status add_request(struct batch *b, const struct peer_h
     asked->header = *header;
     asked->status = PEER_OK;
     asked->parts = 0;
-    asked->has_waited = false;
+    asked->has_waited = asked->is_queued = false;
     e->status = PARSE_DONE;
     e->repeats = false;
     b->words_len += e->request.argc;
@@ -544,6 +544,7 @@ static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_inp
             *alive = inbound_hold(w, h, &asked->header, mark, pins);
         else if (*alive)
             *alive = take_in(w, h, e, asked, (struct slice){in->data + e->begin, e->end - e->begin});
+        asked->is_queued = out_mark(x->out) == mark;
         if (x->out->len + x->out->pinned_bytes >= x->turn_bytes)
             break;
     }
@@ -551,7 +552,8 @@ static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_inp
 }
 
 /* This node lost its right to serve keys during the batch, see routes_are_void(). So the asking nodes
- * learn that the outcome of their requests is unknown. Requests that have begun to wait continue to do so. */
+ * learn that the outcome of their requests is unknown. Requests that have begun to wait continue to do so.
+ * A withheld answer becomes void by itself, and no request may get two answers (rule 7 of link.h). */
 static void answer_anew(struct worker *w, struct inbound *h, unsigned done, size_t mark, size_t pins)
 {
     const struct conn *waits;
@@ -560,7 +562,7 @@ static void answer_anew(struct worker *w, struct inbound *h, unsigned done, size
     for (unsigned i = 0; i < done; i++) {
         uint32_t id = w->batch->asked[i].header.id;
 
-        if (w->batch->asked[i].parts == 0)
+        if (w->batch->asked[i].parts == 0 || w->batch->asked[i].is_queued)
             continue;
         if ((waits = inbound_find(h, id)) == NULL)
             inbound_put_status(&w->out, w, &w->batch->asked[i].header, PEER_LOST);
@@ -651,7 +653,7 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
     struct peer_header header;
     struct slice body;
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
-    bool alive, is_void;
+    bool is_void;
 
     CHECK(peer_cut(in->data, in->len, &header, &body) == PEER_FRAME);
     b->len = b->words_len = 0;
@@ -671,7 +673,7 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
     g->asked.status = PEER_OK;
     enter(w, h, &c->session);
     declare(x, &b->entries[0]);
-    alive = answer(w, h, &b->entries[0], &g->asked);
+    (void)answer(w, h, &b->entries[0], &g->asked); /* no other request uses this session afterwards */
     if ((is_void = c->session.parked == PARK_NOT && batch_is_void(w, true))) {
         out_cut(x->out, mark, pins);
         inbound_put_status(x->out, w, &g->asked.header, PEER_LOST);
@@ -681,7 +683,7 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
         tell_if_here(w, c);
         return DISPATCH_PARKED;
     }
-    g->answered = alive;
+    g->answered = true;
     return inbound_hold(w, h, &g->asked.header, mark, pins) ? DISPATCH_MORE : DISPATCH_CLOSE;
 }
 

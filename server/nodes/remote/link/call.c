@@ -5,14 +5,18 @@
 #include <utlist.h>
 
 #include "server/base/check.h"
+#include "server/base/log.h"
 #include "server/client/state.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/link/link_inside.h"
 
-/* The low bits of a call's id are the number of its slot, and the high bits count how often the slot was
- * used. So a late answer to an earlier call does not match the call that has the slot now. */
+/* The low bits of a call's id are the number of its slot. A slot stays reserved while an answer can arrive
+ * (rule 7 of link.h). The high bits count its uses, because a PARKED may come just after the answer. */
 enum { CALLS_CHUNK = 64, SLOT_BITS = 20, SLOTS_MOST = 1 << SLOT_BITS };
+
+/* A link with so many abandoned calls is replaced, which frees their slots. */
+enum { ABANDONED_MOST = 1 << 16 };
 
 enum {
     LOOK_MS = 100,      /* between two checks whether a busy node still lives */
@@ -59,14 +63,19 @@ static struct call *take_slot(struct links *links)
     return c;
 }
 
-static void free_slot(struct links *links, struct call *c)
+static void recycle_slot(struct links *links, struct call *c)
 {
-    CHECK(links->calls > 0);
     c->link = NULL;
     c->done = NULL;
     c->id += SLOTS_MOST;
     c->next = links->free;
     links->free = c;
+}
+
+static void free_slot(struct links *links, struct call *c)
+{
+    CHECK(links->calls > 0);
+    recycle_slot(links, c);
     links->calls--;
 }
 
@@ -93,9 +102,34 @@ static inline void end_with(struct call *c, const struct call_answer *answer)
     free_slot(links, c);
 }
 
-void call_end(struct call *c, enum call_end end, struct slice bytes, struct blob *blob)
+/* Ends a call that cannot get an answer, because its connection is closed or its frame was removed. */
+static void end_for_good(struct call *c, enum call_end end)
 {
-    end_with(c, &(struct call_answer){.end = end, .bytes = bytes, .blob = blob, .written = c->began_now});
+    end_with(c, &(struct call_answer){.end = end, .written = c->began_now});
+}
+
+/* Ends a call whose answer may still arrive. It keeps its slot, but no longer counts for cluster-calls-max,
+ * so a silent node does not hold up the requests for other nodes. */
+static void abandon(struct call *c, enum call_end end)
+{
+    struct link *l = c->link;
+
+    CHECK(!c->abandoned);
+    DL_DELETE(l->calls, c);
+    if (c->done != NULL)
+        c->done(c->arg, c, &(struct call_answer){.end = end, .written = c->began_now});
+    c->abandoned = true;
+    DL_APPEND(l->abandoned, c);
+    l->abandoned_len++;
+    l->links->calls--;
+}
+
+static void free_abandoned(struct link *l, struct call *c)
+{
+    DL_DELETE(l->abandoned, c);
+    l->abandoned_len--;
+    c->abandoned = false;
+    recycle_slot(l->links, c);
 }
 
 /* Reads the other node's clock from an answer. Only answers to requests with a deadline contain it. Returns
@@ -139,8 +173,15 @@ void calls_answered(struct link *l, const struct peer_header *h, struct slice bo
     l->knows = (uint16_t)((l->knows & ~PEER_KNOWS_IN_ANSWER) | h->knows);
     if (status == PEER_CLOSING)
         link_end(l);
-    if (c == NULL)
-        return; /* the call has timed out, or was forgotten */
+    if (c == NULL) {
+        /* Older versions may send PEER_LOST twice, so only tests insist on a single answer. */
+        CHECK(h->id == PEER_NO_CALL || !option_live(l->links->worker->exec.options, self_check));
+        return;
+    }
+    if (c->abandoned) {
+        free_abandoned(l, c);
+        return;
+    }
     /* Some replies to clients also keep the estimate fresh. Reading the clock for each would take too long.
      */
     if (heard || (c->dated && h->time_ms != 0))
@@ -212,11 +253,11 @@ bool calls_parked(struct link *l, const struct peer_header *h)
     span grace = {option_live(w->exec.options, cluster_forward_timeout)};
     uint32_t ms = h->time_ms;
 
-    if (c == NULL)
+    if (c == NULL || c->abandoned)
         return true;
     if (c->forgotten) { /* the call was forgotten before this node knew that the request waits */
         say_forget(l, c->id);
-        call_end(c, CALL_LOST, (struct slice){0}, NULL);
+        abandon(c, CALL_LOST);
         return true;
     }
     if (l->withdraws)
@@ -314,10 +355,12 @@ void calls_lost(struct link *l, uint64_t sent)
 {
     for (struct call *c; (c = l->calls) != NULL;) {
         if (c->at >= sent)
-            call_end(c, CALL_UNSENT, (struct slice){0}, NULL);
+            end_for_good(c, CALL_UNSENT);
         else if (!let_stray(l, c))
-            call_end(c, CALL_LOST, (struct slice){0}, NULL);
+            end_for_good(c, CALL_LOST);
     }
+    while (l->abandoned != NULL)
+        free_abandoned(l, l->abandoned);
 }
 
 /* ---- when the time is over ---- */
@@ -347,7 +390,10 @@ bool calls_part(struct link *l, uint64_t sent, bool has_left)
         if (!was_sent && !dropped)
             l->out.len = (size_t)(c->at - l->out_base);
         dropped |= !was_sent;
-        call_end(c, was_sent ? CALL_LOST : CALL_UNSENT, (struct slice){0}, NULL);
+        if (was_sent)
+            abandon(c, CALL_LOST);
+        else
+            end_for_good(c, CALL_UNSENT);
     }
     ring_at(l, soon);
     return l->calls != NULL;
@@ -404,7 +450,7 @@ static void expire(struct link *l, struct call *c, instant now)
     counter_add(counters, call_too_busy, busy);
     if (sent)
         say_forget(l, c->id);
-    call_end(c, busy ? CALL_BUSY : sent ? CALL_LOST : CALL_UNSENT, (struct slice){0}, NULL);
+    abandon(c, busy ? CALL_BUSY : sent ? CALL_LOST : CALL_UNSENT);
 }
 
 /* While a request waits at the other node, nothing is sent, so the system would not notice a cut. This sends
@@ -417,6 +463,18 @@ static void probe(struct link *l, const struct call *waiting)
     l->probed_ms = l->links->worker->ticks_ms;
     (void)link_works(l); /* this sets how long the system waits for the acknowledgement */
     say_forget(l, waiting->id + SLOTS_MOST);
+}
+
+static void replace_link(struct link *l)
+{
+    char name[NODE_ID_TEXT];
+
+    if (l->state != LINK_UP || l->ends)
+        return;
+    node_id_to_text(&l->node, name);
+    log_event(LOG_LEVEL_NOTICE, "link_ended", "node=%.*s reason=\"%u abandoned requests have no answer yet\"",
+              NODE_ID_TEXT, name, l->abandoned_len);
+    link_end(l);
 }
 
 void calls_expire(struct link *l)
@@ -439,6 +497,8 @@ void calls_expire(struct link *l)
         }
         expire(l, c, now);
     }
+    if (l->abandoned_len >= ABANDONED_MOST)
+        replace_link(l);
     ring_at(l, nearest);
 }
 
@@ -659,10 +719,9 @@ void call_forget(struct call **call)
     c->done = NULL;
     c->told = NULL;
     c->forgotten = true;
-    /* If the request does not wait at the other node, its answer comes soon. Until then, the slot stays in
-     * use. */
+    /* If the request does not wait at the other node, its answer comes soon and ends the call. */
     if (c->link != NULL && c->parked) {
         say_forget(c->link, c->id);
-        call_end(c, CALL_LOST, (struct slice){0}, NULL);
+        abandon(c, CALL_LOST);
     }
 }

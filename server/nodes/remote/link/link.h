@@ -18,7 +18,10 @@
  * 6. When a link breaks, its frames may still wait unread in the socket of a frozen or busy node. A write
  *    among them becomes a *stray*: its call ends only when that node would refuse it as late, or when the
  *    process has ended. Otherwise, it could be executed after its error, and replace the value of a later
- *    write. */
+ *    write.
+ * 7. The other node answers each call exactly once, also after a FORGET. A call that ends before its answer
+ *    is *abandoned*: its id stays reserved until the answer arrives or the connection closes. So a late
+ *    answer never reaches another call. */
 #ifndef CORRAL_LINK_H
 #define CORRAL_LINK_H
 
@@ -59,6 +62,7 @@ struct call {
     bool yields;    /* the request must not wait any longer when its client sends another one */
     bool hurried;   /* the other node was told that the request must not wait any longer */
     bool forgotten; /* the answer is not needed any more */
+    bool abandoned; /* it has ended, and is in link->abandoned */
     bool through;   /* the other node has to forward the request */
     bool stays;     /* waits for its answer even if the other node is declared dead */
     bool probes;    /* see struct call_options */
@@ -113,7 +117,9 @@ struct link {
     struct blob *big; /* a large incomplete frame; the blob has room for all of it */
     size_t big_len;
     struct link_kept kept;
-    struct call *calls; /* the oldest one is the first */
+    struct call *calls;     /* the oldest one is the first */
+    struct call *abandoned; /* see rule 7 */
+    uint32_t abandoned_len;
     /* A call was refused in this turn. So later ones are refused, too, unless they move keys. Otherwise a
      * short GET could overtake a long SET for the same key. */
     bool refuses;
@@ -282,7 +288,7 @@ void link_touch(struct link *link);
 /* Returns true if the other process lives and its machine acknowledges what it gets. If such a node does
  * not answer, it is busy. */
 bool link_works(struct link *link);
-/* Ends a link without a loss (rule 5), because one of the nodes does not accept its key any more. */
+/* Ends a link without a loss (rule 5), for example because one of the nodes no longer accepts its key. */
 void link_end(struct link *link);
 /* Returns true if the call waited for a busy node that is now suspected to be dead. Such a call gets no
  * additional time. */
@@ -290,9 +296,7 @@ static inline bool call_was_doubted(const struct call *call, const struct call_a
 {
     return call->busy_until.ms != 0 && answer->end == CALL_LOST;
 }
-/* These two end calls: call_end() one call, and calls_answered() the call to which an answer has arrived.
- * Both free the call's slot. */
-void call_end(struct call *call, enum call_end end, struct slice bytes, struct blob *blob);
+/* Ends the call to which an answer has arrived, and frees its slot. */
 void calls_answered(struct link *link, const struct peer_header *header, struct slice body,
                     struct blob *blob);
 /* The link is up: writes the deadlines into the frames that have waited for this, because they depend on

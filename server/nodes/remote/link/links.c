@@ -297,13 +297,14 @@ static uint32_t check_link(const struct link *l)
     uint64_t at = 0;
 
     CHECK((l->state == LINK_DOWN) == (l->fd < 0));
-    CHECK(l->state != LINK_DOWN || (l->calls == NULL && !l->dirty && !l->ends));
+    CHECK(l->state != LINK_DOWN || (l->calls == NULL && l->abandoned == NULL && !l->dirty && !l->ends));
     CHECK(l->state == LINK_UP || !l->dirty);
+    CHECK((l->abandoned != NULL) == (l->abandoned_len > 0));
     CHECK((l->seal != NULL) == ((l->state == LINK_UP && l->handshake.seals) || l->state == LINK_SEALING));
     CHECK((l->rest != NULL) == (l->rest_len > 0) && (l->rest == NULL || l->big == NULL));
     CHECK(!l->ends || l->ends_at <= l->out_base + l->out.len);
     for (const struct call *c = l->calls; c != NULL; c = c->next, calls++) {
-        CHECK(c->link == l);
+        CHECK(c->link == l && !c->abandoned);
         /* answers may arrive in any order, but frames are sent in this one */
         CHECK(c->at >= at && c->at < l->out_base + l->out.len);
         at = c->at;
