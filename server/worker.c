@@ -235,11 +235,13 @@ static void tick_store(struct worker *w, unsigned budget_us)
 /* Closes connections that take too long to send a request or to read their replies. */
 static void close_overdue(struct worker *w)
 {
-    int64_t limit_ms = (int64_t)option_live(w->exec.options, client_request_timeout) * 1000;
+    enum { LINK_LIMIT_MS = 300 * 1000 };
+    int64_t client_limit_ms = (int64_t)option_live(w->exec.options, client_request_timeout) * 1000;
     struct client_memory *next;
 
     for (struct client_memory *b = client_memory_first(&w->memories); b != NULL; b = next) {
         struct conn *c = conn_of_memory(b);
+        int64_t limit_ms = conn_is_link(c) ? LINK_LIMIT_MS : client_limit_ms;
         const char *late = limit_ms > 0 ? conn_overdue(c, w->ticks_ms, limit_ms) : NULL;
 
         next = client_memory_next(&w->memories, b);
@@ -248,8 +250,10 @@ static void close_overdue(struct worker *w)
             conn_retry(c);
             continue;
         }
-        counter_add(&w->counters, client_request_timeout_closed, 1);
-        if (worker_may_log(w))
+        counter_add(&w->counters, client_request_timeout_closed, !conn_is_link(c));
+        if (conn_is_link(c))
+            conn_log_stalled_link(c);
+        else if (worker_may_log(w))
             log_event(LOG_LEVEL_NOTICE, "client_request_timeout", "addr=%s waiting_for=%s held=%zu: closed",
                       c->session.address, late, conn_holds(c));
         conn_close(c);

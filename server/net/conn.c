@@ -5,6 +5,7 @@
 
 #include <utlist.h>
 
+#include "server/base/log.h"
 #include "server/client/clients.h"
 #include "server/client/hooks.h"
 #include "server/client/login/address_limit.h"
@@ -169,6 +170,14 @@ const char *conn_overdue(struct conn *c, int64_t ticks_ms, int64_t limit_ms)
     if (c->taken_ms != 0 && ticks_ms - c->taken_ms > limit_ms)
         return "replies";
     return NULL;
+}
+
+void conn_log_stalled_link(const struct conn *c)
+{
+    if (worker_may_log(c->worker))
+        log_event(LOG_LEVEL_WARNING, "link_stalled",
+                  "addr=%s held=%zu: the other node does not keep up; closed", c->session.address,
+                  conn_holds(c));
 }
 
 /* ---- messages without a request ---- */

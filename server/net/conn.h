@@ -150,6 +150,8 @@ struct conn *conn_of_memory(struct client_memory *client_memory);
  * whenever so many bytes have arrived. Call this regularly. */
 enum { CONN_PROGRESS_BYTES = 64 * 1024 };
 const char *conn_overdue(struct conn *conn, int64_t ticks_ms, int64_t limit_ms);
+/* Logs that a link is closed because it has exceeded one of the limits for links. */
+void conn_log_stalled_link(const struct conn *conn);
 /* Aborts if the fields contradict each other. Called between two turns if the option self-check is on. */
 void conn_check(const struct conn *conn);
 

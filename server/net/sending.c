@@ -70,10 +70,22 @@ bool conn_send(struct conn *c, struct out *out)
     return true;
 }
 
+/* A single answer can hold the largest collection. Requests are not read while much is pending, but
+ * invalidations keep coming, so the limit is lower for a node that has stopped reading. */
+static size_t link_output_limit(const struct conn *c)
+{
+    enum { STALLED_MS = 10 * 1000, STALLED_BYTES = 256 << 20 };
+    bool is_stalled = c->taken_ms != 0 && c->worker->ticks_ms - c->taken_ms > STALLED_MS;
+
+    return is_stalled ? STALLED_BYTES : 3 * PEER_BODY_MAX;
+}
+
 size_t conn_output_limit(const struct conn *c)
 {
     const struct options *o = c->worker->exec.options;
 
+    if (conn_is_link(c))
+        return link_output_limit(c);
     return c->session.modes & SESSION_SUBSCRIBED ? option_live(o, client_output_buffer_limit_pubsub)
                                                  : option_live(o, client_output_buffer_limit);
 }
@@ -84,6 +96,10 @@ bool conn_is_over_limit(struct conn *c, size_t pending)
 
     if (pending <= limit)
         return false;
+    if (conn_is_link(c)) {
+        conn_log_stalled_link(c);
+        return true;
+    }
     counter_add(c->worker->exec.counters, client_output_limit_closed, 1);
     if (worker_may_log(c->worker))
         log_event(LOG_LEVEL_WARNING, "client_output_limit",

@@ -22,7 +22,7 @@ bool conn_send_turn(struct conn *conn);
  * connection. */
 bool conn_keep_unsent(struct conn *conn, const uint8_t *data, size_t len);
 
-/* Returns client-output-buffer-limit, or the separate limit for subscribers. */
+/* Returns client-output-buffer-limit, or the separate limit for subscribers or for links. */
 size_t conn_output_limit(const struct conn *conn);
 /* Returns true if so many bytes are pending that the connection must be closed, and logs this. */
 bool conn_is_over_limit(struct conn *conn, size_t pending);

@@ -128,7 +128,7 @@ static bool query_too_long(struct conn *c, size_t len, size_t wanted)
 {
     size_t limit = option_live(c->worker->exec.options, client_query_buffer_limit);
 
-    if (len <= limit && wanted <= limit)
+    if ((len <= limit && wanted <= limit) || conn_is_link(c)) /* the decoder limits the length of a frame */
         return false;
     counter_add(c->worker->exec.counters, client_query_limit_closed, 1);
     if (worker_may_log(c->worker))

@@ -37,6 +37,8 @@
 enum {
     FULL_BYTES = 256 * 1024, /* if there are more bytes of answers than this, they are sent before the next
                                 requests are executed */
+    /* A frame that is too long would break the link. The margin is for the other parts of an answer. */
+    REPLY_MOST = PEER_BODY_MAX - (16 << 20),
 };
 
 /* ---- from frames to requests ---- */
@@ -571,22 +573,14 @@ static void answer_anew(struct worker *w, struct inbound *h, unsigned done, size
     }
 }
 
-/* Begins a batch for this session. The limit for replies counts for each request, not for the link. */
-static void enter(struct worker *w, struct inbound *h, struct session *s)
+/* Begins a batch for this session. */
+static void enter(struct worker *w, struct session *s)
 {
-    h->reply_most = w->exec.out->limit;
-    w->exec.out->limit = 0;
     w->exec.session = s;
     /* this process may have been frozen since its turn began, and other nodes may have noticed this */
     if (!batch_enter(w, true))
         worker_look_at_clock(w);
     figures_batch_whole(w->figures);
-}
-
-static void leave(struct worker *w, const struct inbound *h, bool is_void)
-{
-    (void)batch_leave(w, true, is_void);
-    w->exec.out->limit = h->reply_most;
 }
 
 static unsigned execute_batch(struct worker *w, struct inbound *h, struct dispatch_input *in, bool *alive)
@@ -596,11 +590,11 @@ static unsigned execute_batch(struct worker *w, struct inbound *h, struct dispat
     unsigned done;
     bool is_void;
 
-    enter(w, h, &h->spare->session);
+    enter(w, &h->spare->session);
     done = execute(w, h, in, alive);
     if ((is_void = batch_is_void(w, true)))
         answer_anew(w, h, done, mark, pins);
-    leave(w, h, is_void);
+    (void)batch_leave(w, true, is_void);
     counter_add(x->counters, forward_served, done);
     return done;
 }
@@ -671,14 +665,14 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
     g->stood_behind = false;
     x->backing = NULL;
     g->asked.status = PEER_OK;
-    enter(w, h, &c->session);
+    enter(w, &c->session);
     declare(x, &b->entries[0]);
     (void)answer(w, h, &b->entries[0], &g->asked); /* no other request uses this session afterwards */
     if ((is_void = c->session.parked == PARK_NOT && batch_is_void(w, true))) {
         out_cut(x->out, mark, pins);
         inbound_put_status(x->out, w, &g->asked.header, PEER_LOST);
     }
-    leave(w, h, is_void);
+    (void)batch_leave(w, true, is_void);
     if (c->session.parked != PARK_NOT) {
         tell_if_here(w, c);
         return DISPATCH_PARKED;
@@ -690,11 +684,18 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
 enum dispatch_status inbound_dispatch(struct worker *w, struct dispatch_input *in)
 {
     struct conn *c = conn_of(in->session);
+    size_t limit = w->out.limit;
+    enum dispatch_status status;
 
     w->batch->end = 0;
     if (w->batch->asked == NULL && (w->batch->asked = malloc(BATCH * sizeof(struct asked))) == NULL)
         return DISPATCH_CLOSE;
-    return !c->is_request ? serve_link(w, c->inbound, in) : serve_again(w, c, in);
+    /* The limit for clients applies to each reply, not to the link. */
+    c->inbound->reply_most = limit < REPLY_MOST ? limit : REPLY_MOST;
+    w->out.limit = 0;
+    status = !c->is_request ? serve_link(w, c->inbound, in) : serve_again(w, c, in);
+    w->out.limit = limit;
+    return status;
 }
 
 bool inbound_request_resume(struct conn *c)

@@ -137,11 +137,10 @@ bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct
     enum peer_status status;
     struct peer_header head;
     struct out *out = &w->out;
-    size_t mark = out_mark(out), pins = out->pins_len, pinned = out->pinned_bytes, limit = out->limit;
+    size_t mark = out_mark(out), pins = out->pins_len, pinned = out->pinned_bytes;
 
     if (may_withhold_move) /* a script may begin between the batch and hold() */
         w->server->withheld_moves++;
-    out->limit = 0;
     inbound_begin_answer(out);
     status = kind->in_batch ? answer_in_batch(w, &question, out) : kind->serve(w, &question, out);
     if (status != PEER_OK && !out->failed)
@@ -150,7 +149,6 @@ bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct
     if (kind->in_batch && head.time_ms != 0)
         head.time_ms = (uint32_t)question.began_steady.ms;
     put_head(out, mark, pinned, &head, status);
-    out->limit = limit;
     if (kind->waits_for_changes && w->server->standby != NULL)
         alive = hold(w, h, header, mark, pins, header->kind == PEER_MOVE ? question.strikes + 1 : 0);
     if (may_withhold_move)
