@@ -233,8 +233,8 @@ struct hooks {
     /* For a node that stops: says whether items are still on their way. */
     enum departure (*departure)(struct server *server);
     /* Returns how many kept keys are lost if the node stops now. `saves`: its own keys go to the save-file.
-     */
-    uint64_t (*count_lost)(struct server *server, bool saves);
+     * `is_pulled_from`: other nodes still wait for items of granules that they have taken over. */
+    uint64_t (*count_lost)(struct server *server, bool saves, bool is_pulled_from);
 };
 
 extern const struct hooks hooks; /* server/hooks.c */

@@ -268,7 +268,7 @@ static void follow_drain(struct control *c, int64_t now)
     c->drain_until_ms = 0;
     c->waited = !c->left;
     alone = !gone && !somebody_is_there(c, 1);
-    lost = hooks.count_lost(c->server, alone && on_saves(c));
+    lost = hooks.count_lost(c->server, alone && on_saves(c), cluster_pulled_from(c->cluster) > 0);
     log_event(lost == 0 && (complete || (alone && on_saves(c))) ? LOG_LEVEL_NOTICE : LOG_LEVEL_WARNING,
               "cluster_drained", "complete=%d kept_lost=%llu", complete && lost == 0,
               (unsigned long long)lost);

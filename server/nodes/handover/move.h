@@ -10,6 +10,7 @@
  * 3. The giver keeps its answer until the taker has confirmed it (shipments.h). If a link breaks, the taker
  *    repeats the question and gets the same answer. For the callers, that is only an answer that comes late.
  * 4. A move ends without its items only if one of the nodes fails, or if they cannot talk for a minute.
+ *    The taker then tells the giver before it confirms later answers, so that a drain can report the loss.
  * 5. An item keeps its rank.
  *
  * 6. If both nodes have the option standby, the giver also *freezes* kept items until the taker's heir has
@@ -23,6 +24,7 @@
  *          answer: 4 milliseconds since it was first written   1 enum move_flags   [4 strikes]
  *          the answer of that kind
  *   A MOVE that only confirms earlier answers: 8 process   8 floor   [8 doubt]      answer: [4 strikes]
+ *   A MOVE that gives up the answer at the floor: 8 process   8 floor   1 zero. Older nodes refuse it
  *   Each key of these answers has one byte: enum taken_what, TAKEN_LASTING, TAKEN_NOTED, and the rank in
  *   the upper half.
  *   After TAKEN_PARCEL, a parcel (parcel.h) follows. */
@@ -32,6 +34,7 @@
 #include "server/client/node_question.h"
 #include "server/client/state.h"
 #include "server/nodes/handover/parcel.h"
+#include "server/nodes/handover/shipments.h"
 #include "server/nodes/remote/link/call.h"
 
 struct holder;
@@ -126,7 +129,7 @@ void move_refuse(struct exec *x, const struct request *rq);
 struct move_terms {
     uint64_t room;                /* what it has said, without the items of this answer */
     uint64_t on_the_way;          /* bytes of earlier answers, which it may have counted or not */
-    uint64_t given;               /* bytes of lasting items in this answer */
+    struct shipment_load load;    /* of this answer */
     bool freezes;                 /* both nodes have the option standby, and the next fields are set */
     uint64_t process, move, host; /* of the question */
 };
@@ -150,5 +153,8 @@ void move_give_no_item(const struct node_question *q, struct out *out, enum take
  * second one if another node has lately had no room for an item of this one. */
 bool move_is_unconfirmed(struct server *server);
 bool move_was_refused(struct server *server);
+/* Returns how many lasting items have left the store, but were lost on their way during the drain, or are
+ * still unconfirmed. Frozen items do not count. */
+uint64_t move_count_undelivered(struct server *server);
 
 #endif

@@ -5,6 +5,7 @@
 #include "server/journal/core/journal.h"
 #include "server/nodes/handover/freezer.h"
 #include "server/base/check.h"
+#include "server/nodes/control/control.h"
 
 enum {
     ANSWER_MAX = 1 << 20, /* most bytes of items in one answer. The taker asks again for the rest */
@@ -49,7 +50,7 @@ static enum taken_what put_item(struct store_edit *e, const struct node_question
     out_commit(out, parcel_put(to + 1, p));
     if (terms != NULL) {
         terms->room -= size;
-        terms->given += size;
+        terms->load.lasting += size;
     }
     return TAKEN_PARCEL;
 }
@@ -92,12 +93,15 @@ static void ship_frozen(struct worker *w, const struct node_question *q, const s
 static bool give_and_drop(struct worker *w, const struct node_question *q, const struct key *key,
                           struct out *out, size_t begun)
 {
+    size_t mark = out_mark(out);
     struct store_edit edit;
     bool leaves;
 
     store_edit_begin(w->server->store, w->exec.local, key, w->now, &edit);
     if ((leaves = put_key(w, q, &edit, key->db, out, begun)) && (edit.found || edit.graced))
         store_edit_drop_moved(&edit);
+    if (q->terms != NULL && !out->failed && (out->data[mark] & TAKEN_LASTING))
+        q->terms->load.last_copies++;
     store_edit_end(&edit);
     return leaves;
 }
@@ -259,7 +263,9 @@ static void ship(struct worker *w, const struct node_question *q, const struct m
         out->data[begun + MOVE_ANSWER_HEAD - 1] = MOVE_REFUSED;
     if (!out->failed)
         answer = (struct slice){out->data + begun, out->len - begun};
-    shipments_end(moves_of(w->server)->shipments, m->id, answer, terms.given);
+    shipments_end(moves_of(w->server)->shipments, m->id, answer, terms.load);
+    if (out->failed)
+        move_note_undelivered(w->server, shipments_write_off(moves_of(w->server)->shipments, m->id));
 }
 
 static enum peer_status answer_move(struct worker *w, const struct node_question *q,
@@ -286,6 +292,12 @@ enum peer_status move_serve(struct worker *w, const struct node_question *q, str
 {
     struct move_question m;
 
+    if (q->body.len == MOVE_GIVEN_UP) {
+        struct shipment_id id = {number_get(q->body.data, 8), number_get(q->body.data + 8, 8)};
+
+        move_note_undelivered(w->server, shipments_write_off(moves_of(w->server)->shipments, id));
+        return PEER_OK;
+    }
     if (!read_question(q->body, &m))
         return PEER_NOT_MINE;
     if (w->server->notes == NULL)
@@ -305,12 +317,28 @@ enum peer_status move_serve(struct worker *w, const struct node_question *q, str
 
 /* ---- before the node stops ---- */
 
-/* The answers to TAKE need no look, because the node waits until their granules are closed. */
+void move_note_undelivered(struct server *server, uint64_t items)
+{
+    if (items > 0 && control_drains(server->control))
+        moves_of(server)->lost_in_drain += items;
+}
+
+uint64_t move_count_undelivered(struct server *server)
+{
+    uint64_t unconfirmed = shipments_last_copies(moves_of(server)->shipments);
+
+    return unconfirmed + moves_of(server)->lost_in_drain;
+}
+
+/* Most answers to TAKE need no look, because the node waits until their granules are closed. But only a
+ * receipt shows that a last copy has arrived. */
 bool move_is_unconfirmed(struct server *server)
 {
     struct moves *ms = moves_of(server);
     instant lately = after(clock_steady(), (span){-CONFIRM_MS});
 
+    if (shipments_last_copies(ms->shipments) > 0)
+        return true;
     return atomic_load(&ms->joint_ms) > lately.ms &&
            (shipments_are_open(ms->shipments, lately) || atomic_load(&ms->has_givers));
 }

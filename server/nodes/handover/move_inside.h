@@ -8,6 +8,7 @@
 
 enum { MOVE_RECEIPT = 16, MOVE_HEAD = 33, MOVE_ANSWER_HEAD = 5 }; /* bytes */
 enum { MOVE_DOUBT = 8, MOVE_HOST = 8, MOVE_STRIKES = 4 };         /* more bytes with MOVE_KIND_FREEZES */
+enum { MOVE_GIVEN_UP = MOVE_RECEIPT + 1 }; /* bytes of a MOVE that gives up an answer */
 enum { MOVE_KIND_FREEZES = 128 };
 /* In the answer to a BACK, TAKEN_NOTED without an item means that the key has never arrived. */
 enum { TAKEN_WHAT = 3, TAKEN_LASTING = 4, TAKEN_NOTED = 8, TAKEN_RANK_SHIFT = 4 };
@@ -30,6 +31,7 @@ struct moves {
     /* as the giver */
     struct shipments *shipments;
     _Atomic int64_t refused_until_ms; /* see move_was_refused() */
+    _Atomic uint64_t lost_in_drain;   /* see move_count_undelivered() */
 };
 
 static inline struct moves *moves_of(const struct server *server)
@@ -37,6 +39,8 @@ static inline struct moves *moves_of(const struct server *server)
     return server->handover->moves;
 }
 
+/* Notes that so many lasting items of this node have not reached their taker. */
+void move_note_undelivered(struct server *server, uint64_t items);
 /* Returns true if the body of a TAKE, JOIN or BACK names one of these keys. */
 bool move_names_some(const struct worker *w, enum peer_kind kind, struct slice body,
                      const struct gate_keys *keys);

@@ -66,6 +66,8 @@ struct move {
     bool is_wrapped; /* the last question was a MOVE */
     /* With the option standby, a finished move stays in the list until its items are settled. */
     bool is_finished;
+    /* The answer was lost. The move holds back the floor until the giver knows this, or has forgotten it. */
+    bool is_given_up;
     uint64_t group; /* the last one of the journal then; UINT64_MAX: some items have no record yet */
     uint64_t term;  /* see serving.h */
     uint64_t floor; /* of the last question */
@@ -230,7 +232,7 @@ static void remove_settled(struct server *server, struct giver *g)
     uint64_t valid = UINT64_MAX; /* a term that was checked; this saves reading the clocks for each move */
     struct move *m;
 
-    while ((m = g->moves) != NULL && m->is_finished && m->group <= settled) {
+    while ((m = g->moves) != NULL && m->is_finished && !m->is_given_up && m->group <= settled) {
         if (m->term != valid && serving_is_over(&server->serving, m->term))
             doubt(moves_of(server), m->number);
         else
@@ -513,17 +515,19 @@ static void finish(struct move *m, const struct call_answer *answer)
     struct worker *w = m->worker;
     struct moves *ms = moves_of(w->server);
     struct move_options options = m->options;
+    bool is_given_up = m->in_doubt && !m->is_stored && answer->end != CALL_ANSWERED;
     uint64_t group;
 
     store_once(w, m, answer, m->is_wrapped);
-    group = group_of_items(w);
+    group = is_given_up ? 0 : group_of_items(w);
     pthread_mutex_lock(&ms->lock);
     if (m->is_wrapped && m->options.kind != PEER_TAKE)
         atomic_store(&ms->joint_ms, w->steady.ms);
     m->giver->may_keep |= m->is_wrapped || m->in_doubt;
     m->giver->is_owed |= m->giver->may_keep;
-    if (m->giver->freezes && !options.bare) {
+    if (is_given_up || (m->giver->freezes && !options.bare)) {
         m->is_finished = true;
+        m->is_given_up = is_given_up;
         m->group = group;
     } else {
         DL_DELETE(m->giver->moves, m);
@@ -691,6 +695,31 @@ static void send_receipt(struct worker *w, struct giver *g, uint16_t member)
         free(r);
 }
 
+static void on_given_up(void *arg, struct call *call, const struct call_answer *answer)
+{
+    struct move *m = arg;
+    LOCKED(&moves_of(m->worker->server)->lock);
+
+    (void)call;
+    m->giver->is_told = false;
+    m->is_given_up = answer->end != CALL_ANSWERED && answer->end != CALL_NOT_MINE;
+}
+
+/* Tells the giver that the answer at the floor was lost. The caller holds the lock. */
+static void send_given_up(struct worker *w, struct giver *g, uint16_t member)
+{
+    struct move *m = g->moves;
+    struct call_options o = {.kind = PEER_MOVE, .patience_ms = PATIENCE_MS, .done = on_given_up, .arg = m};
+    uint8_t body[MOVE_GIVEN_UP] = {0};
+
+    m->worker = w; /* the one that has begun the move may end before this call */
+    number_put(number_put(body, joined_process(w->server->joined), 8), m->number, 8);
+    if (member != NOBODY)
+        g->is_told = call_message(w, member, (struct slice){body, sizeof body}, &o) != NULL;
+    else if (since(w->steady, m->until).ms > SHIPMENTS_KEPT_MS)
+        m->is_given_up = false;
+}
+
 /* Each MOVE confirms the earlier answers, too. So only the last ones need a message of their own. */
 static void send_receipts(struct worker *w)
 {
@@ -705,7 +734,9 @@ static void send_receipts(struct worker *w)
         if (g->is_told)
             continue;
         remove_settled(w->server, g);
-        if (g->is_owed && member != NOBODY)
+        if (g->moves != NULL && g->moves->is_given_up)
+            send_given_up(w, g, member);
+        else if (g->is_owed && member != NOBODY)
             send_receipt(w, g, member);
         else if (g->moves == NULL)
             forget_giver(ms, g);
@@ -719,7 +750,7 @@ void move_tick(struct worker *w)
     if (w->links == NULL)
         return;
     if (w->index == 0)
-        shipments_expire(ms->shipments, w->steady);
+        move_note_undelivered(w->server, shipments_expire(ms->shipments, w->steady));
     if (!atomic_load_explicit(&ms->has_givers, memory_order_relaxed))
         return;
     repeat_all(w);

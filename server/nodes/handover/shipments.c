@@ -10,7 +10,8 @@
 
 struct shipment {
     struct shipment *next, *prev;
-    uint64_t number, lasting;
+    uint64_t number;
+    struct shipment_load load;
     instant began;
     bool is_written; /* false: a worker still executes the question */
     uint8_t *bytes;  /* NULL if memory was short */
@@ -42,9 +43,9 @@ struct shipments *shipments_new(void)
 
 static void drop(struct asker *a, struct shipment *s)
 {
-    CHECK(a->bytes >= s->len && a->lasting >= s->lasting);
+    CHECK(a->bytes >= s->len && a->lasting >= s->load.lasting);
     a->bytes -= s->len;
-    a->lasting -= s->lasting;
+    a->lasting -= s->load.lasting;
     DL_DELETE(a->shipments, s);
     free(s->bytes);
     free(s);
@@ -140,7 +141,8 @@ enum shipment_state shipments_begin(struct shipments *all, struct shipment_id id
 }
 
 /* Takes over `bytes`. */
-static void keep(struct shipments *all, struct shipment_id id, uint8_t *bytes, size_t len, uint64_t lasting)
+static void keep(struct shipments *all, struct shipment_id id, uint8_t *bytes, size_t len,
+                 struct shipment_load load)
 {
     LOCKED(&all->lock);
     struct asker *a = asker_of(all, id.process);
@@ -154,18 +156,33 @@ static void keep(struct shipments *all, struct shipment_id id, uint8_t *bytes, s
     s->is_written = true;
     s->bytes = bytes;
     s->len = len;
-    s->lasting = lasting;
+    s->load = load;
     a->bytes += len;
-    a->lasting += lasting;
+    a->lasting += load.lasting;
 }
 
-void shipments_end(struct shipments *all, struct shipment_id id, struct slice answer, uint64_t lasting)
+void shipments_end(struct shipments *all, struct shipment_id id, struct slice answer,
+                   struct shipment_load load)
 {
     uint8_t *bytes = answer.len > 0 ? malloc(answer.len) : NULL;
 
     if (bytes != NULL)
         memcpy(bytes, answer.data, answer.len);
-    keep(all, id, bytes, bytes != NULL ? answer.len : 0, lasting);
+    keep(all, id, bytes, bytes != NULL ? answer.len : 0, load);
+}
+
+uint64_t shipments_write_off(struct shipments *all, struct shipment_id id)
+{
+    LOCKED(&all->lock);
+    struct asker *a = asker_of(all, id.process);
+    struct shipment *s = a != NULL ? last_up_to(a, id.number) : NULL;
+    uint64_t lost;
+
+    if (s == NULL || s->number != id.number)
+        return 0;
+    lost = s->load.last_copies;
+    s->load.last_copies = 0;
+    return lost;
 }
 
 bool shipments_are_open(struct shipments *all, instant since)
@@ -181,14 +198,37 @@ bool shipments_are_open(struct shipments *all, instant since)
     return false;
 }
 
-void shipments_expire(struct shipments *all, instant now)
+static uint64_t last_copies_for(const struct asker *a)
 {
+    uint64_t count = 0;
+
+    for (const struct shipment *s = a->shipments; s != NULL; s = s->next)
+        count += s->load.last_copies;
+    return count;
+}
+
+uint64_t shipments_last_copies(struct shipments *all)
+{
+    uint64_t count = 0;
+    LOCKED(&all->lock);
+
+    for (const struct asker *a = all->askers; a != NULL; a = a->next)
+        count += last_copies_for(a);
+    return count;
+}
+
+uint64_t shipments_expire(struct shipments *all, instant now)
+{
+    uint64_t lost = 0;
     struct asker *next;
     LOCKED(&all->lock);
 
     for (struct asker *a = all->askers; a != NULL; a = next) {
         next = a->next;
-        if (since(now, a->heard).ms >= SHIPMENTS_KEPT_MS)
-            forget(all, a);
+        if (since(now, a->heard).ms < SHIPMENTS_KEPT_MS)
+            continue;
+        lost += last_copies_for(a);
+        forget(all, a);
     }
+    return lost;
 }

@@ -39,6 +39,12 @@ struct shipment_news {
     instant began;    /* SHIPMENT_AGAIN: `now` of the call that has returned SHIPMENT_NEW */
 };
 
+/* What an answer contains. */
+struct shipment_load {
+    uint64_t lasting;     /* bytes of lasting items */
+    uint32_t last_copies; /* lasting items that exist only in this answer */
+};
+
 /* NULL when memory is short. */
 struct shipments *shipments_new(void);
 void shipments_free(struct shipments **shipments);
@@ -48,13 +54,18 @@ void shipments_confirm(struct shipments *shipments, uint64_t process, uint64_t f
 /* Says what to do with a question. Call shipments_confirm() with its floor before. */
 enum shipment_state shipments_begin(struct shipments *shipments, struct shipment_id id, instant now,
                                     struct out *out, struct shipment_news *news);
-/* Keeps a copy of the answer, which has `lasting` bytes of lasting items. It is empty if it could not be
- * written. */
-void shipments_end(struct shipments *shipments, struct shipment_id id, struct slice answer, uint64_t lasting);
+/* Keeps a copy of the answer. It is empty if it could not be written. */
+void shipments_end(struct shipments *shipments, struct shipment_id id, struct slice answer,
+                   struct shipment_load load);
+/* The asking process has given up this question. Returns the number of last copies that are lost. */
+uint64_t shipments_write_off(struct shipments *shipments, struct shipment_id id);
 
 /* Returns true if an answer that was begun at `since` or later is not confirmed yet. */
 bool shipments_are_open(struct shipments *shipments, instant since);
-/* Forgets the processes that have been silent for SHIPMENTS_KEPT_MS. */
-void shipments_expire(struct shipments *shipments, instant now);
+/* Returns the number of last copies in all unconfirmed answers. */
+uint64_t shipments_last_copies(struct shipments *shipments);
+/* Forgets the processes that have been silent for SHIPMENTS_KEPT_MS. Returns the number of last copies that
+ * they have not confirmed. */
+uint64_t shipments_expire(struct shipments *shipments, instant now);
 
 #endif

@@ -44,35 +44,39 @@ static void count_item(void *arg, const struct scan_item *item)
                !is_saved(c, item->key);
 }
 
-static bool is_guest(void *arg, uint8_t db, struct slice name, const struct note *note)
+/* A frozen guest waits for its home to confirm it, and any other item for the new holder of its granule. */
+static bool is_undelivered(void *arg, uint8_t db, struct slice name, const struct note *note)
 {
-    (void)arg;
+    const bool *is_pulled_from = arg;
+
     (void)db;
     (void)name;
-    return note->party == PEER_BACK;
+    return note->party == PEER_BACK || (note->party == PEER_TAKE && *is_pulled_from);
 }
 
-/* Their homes have not confirmed them, so this node may have the only items. */
-static size_t frozen_guests(struct server *server)
+/* Counts the frozen items that only this node may have. */
+static size_t count_frozen(struct server *server, bool is_pulled_from)
 {
     struct out names = {0};
-    size_t count = notes_select(server->notes, NOTE_FROZEN, is_guest, NULL, SIZE_MAX, &names);
+    size_t count =
+        notes_select(server->notes, NOTE_FROZEN, is_undelivered, &is_pulled_from, SIZE_MAX, &names);
 
     out_free(&names);
     return count;
 }
 
-uint64_t stopping_count_lost(struct server *server, bool saves)
+uint64_t stopping_count_lost(struct server *server, bool saves, bool is_pulled_from)
 {
-    struct count c = {server, atomic_load(&server->routes), saves, frozen_guests(server)};
+    struct count c = {server, atomic_load(&server->routes), saves, 0};
     instant now = clock_items();
     uint64_t cursor = 0;
 
-    if (c.routes == NULL || !store_may_be_full(server->store) ||
-        (saves && server->handover->leftovers_len == 0 && joined_sizes(server->joined).guests == 0))
-        return c.lost;
-    do
-        cursor = store_scan(server->store, STORE_ALL_DATABASES, cursor, LOOK, now, count_item, &c);
-    while (cursor != 0);
-    return c.lost;
+    if (c.routes != NULL && store_may_be_full(server->store) &&
+        (!saves || server->handover->leftovers_len > 0 || joined_sizes(server->joined).guests > 0)) {
+        do
+            cursor = store_scan(server->store, STORE_ALL_DATABASES, cursor, LOOK, now, count_item, &c);
+        while (cursor != 0);
+    }
+    /* These come last, because the workers may have sent more items during the scan. */
+    return c.lost + count_frozen(server, is_pulled_from) + move_count_undelivered(server);
 }

@@ -8,6 +8,6 @@
 /* Implements hooks.departure. */
 enum departure stopping_look(struct server *server);
 /* Implements hooks.count_lost. */
-uint64_t stopping_count_lost(struct server *server, bool saves);
+uint64_t stopping_count_lost(struct server *server, bool saves, bool is_pulled_from);
 
 #endif

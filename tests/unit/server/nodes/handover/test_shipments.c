@@ -39,7 +39,8 @@ static enum shipment_state ask(uint64_t process, uint64_t floor, uint64_t number
 
 static void answer(uint64_t number, const char *text, uint64_t lasting)
 {
-    shipments_end(all, (struct shipment_id){TAKER, number}, slice_of(text), lasting);
+    shipments_end(all, (struct shipment_id){TAKER, number}, slice_of(text),
+                  (struct shipment_load){.lasting = lasting, .last_copies = lasting > 0});
 }
 
 static void a_repeated_question_gets_the_same_answer(void **state)
@@ -93,11 +94,28 @@ static void only_the_oldest_question_passes_a_full_table(void **state)
 
     (void)state;
     assert_int_equal(ask(TAKER, 1, 2, noon), SHIPMENT_NEW);
-    shipments_end(all, (struct shipment_id){TAKER, 2}, (struct slice){large, SHIPMENTS_BYTES}, 0);
+    shipments_end(all, (struct shipment_id){TAKER, 2}, (struct slice){large, SHIPMENTS_BYTES},
+                  (struct shipment_load){0});
     free(large);
     assert_int_equal(ask(TAKER, 1, 3, noon), SHIPMENT_LATER);
     assert_int_equal(ask(TAKER, 1, 1, noon), SHIPMENT_NEW);
     assert_int_equal(ask(TAKER, 3, 4, noon), SHIPMENT_NEW);
+}
+
+static void each_last_copy_is_confirmed_or_lost_once(void **state)
+{
+    (void)state;
+    for (uint64_t number = 1; number <= 3; number++) {
+        assert_int_equal(ask(TAKER, 1, number, noon), SHIPMENT_NEW);
+        answer(number, "item", 4);
+    }
+    shipments_confirm(all, TAKER, 2, noon);
+    assert_int_equal(shipments_last_copies(all), 2);
+    assert_int_equal(shipments_write_off(all, (struct shipment_id){TAKER, 2}), 1);
+    assert_int_equal(shipments_write_off(all, (struct shipment_id){TAKER, 2}), 0);
+    assert_int_equal(shipments_write_off(all, (struct shipment_id){TAKER, 4}), 0); /* never executed */
+    assert_int_equal(shipments_expire(all, after(noon, (span){SHIPMENTS_KEPT_MS})), 1);
+    assert_int_equal(shipments_last_copies(all), 0);
 }
 
 int main(void)
@@ -107,6 +125,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_late_question_is_not_executed, begin, end),
         cmocka_unit_test_setup_teardown(unconfirmed_items_count_until_the_floor_passes_them, begin, end),
         cmocka_unit_test_setup_teardown(only_the_oldest_question_passes_a_full_table, begin, end),
+        cmocka_unit_test_setup_teardown(each_last_copy_is_confirmed_or_lost_once, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
