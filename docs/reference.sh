@@ -53,7 +53,7 @@ options()
 
 [Set the options](OPERATIONS.md#starting-by-hand) of `corrald` in a file, on the command line, or with `CONFIG SET`. Those marked *Restart* are read only at startup. See also [what happens at a limit](OPERATIONS.md#limits).
 
-Sizes can end in `k`, `m`, `g` and `t` (powers of 1000), or in `kb`, `mb`, `gb` and `tb` (powers of 1024). `make docs` writes this page from `server/options/options.def`.
+Sizes can end in `k`, `m`, `g` and `t` (powers of 1000), or in `kb`, `mb`, `gb` and `tb` (powers of 1024). `1.5GiB` works, too. `make docs` writes this page from `server/options/options.def`.
 EOF
     rows server/options/options.def | awk -F'\t' '
     BEGIN {
@@ -61,9 +61,6 @@ EOF
         more["Publish, subscribe, tracking"] = "PUSH.md"; more["Herds"] = "HERDS.md"
         more["Monitoring"] = "MONITORING.md"; more["Cluster"] = "CLUSTER.md"; more["Origins"] = "ORIGINS.md"
         more["Filters"] = "FILTERS.md"
-        few = split("bind port memcache-port requirepass maxmemory maxmemory-policy max-item-size save-file " \
-            "herd-protect keep max-age origin http-port loglevel tls-port tls-cert-file cluster-enabled cluster-seeds " \
-            "cluster-secret-file cluster-config-file standby", first, " ")
     }
     function title(text)
     {
@@ -92,7 +89,7 @@ EOF
         }
         return out
     }
-    /^# / { group[++len] = substr($0, 3); next }
+    $1 == "GROUP" { group[++len] = $2; next }
     { known[$3] = 1; line[++len] = $0 }
     END {
         for (l = 1; l <= len; l++) {
@@ -113,6 +110,8 @@ EOF
             row[f[3]] = sprintf("`%s` |%s%s%s | %s%s", f[3], value == "" ? "" : " " value, takes == "" ? "" : value == "" ? " " : ", ", takes,
                 f[n - 1] ~ /LIVE/ ? "" : "*Restart.* ", plain(f[n]))
             name[l] = f[3]
+            if (f[n - 1] ~ /COMMON/)
+                first[++few] = f[3]
         }
         title("Common options")
         for (i = 1; i <= few; i++) {

@@ -17,6 +17,7 @@
 #define SECRET       4U
 #define HOST         8U
 #define ADDS         16U
+#define COMMON       32U
 #define KIB          (UINT64_C(1) << 10)
 #define MIB          (UINT64_C(1) << 20)
 #define TIB          (UINT64_C(1) << 40)
@@ -91,14 +92,50 @@ const struct option_row *option_row_find(const char *name)
     return NULL;
 }
 
-enum option_status option_refuse_unknown(const char *name, struct option_error *err)
+/* Returns the option that the user probably means, or NULL. */
+static const char *suggest(const char *name)
 {
+    /* Usual words for things that have another name here. Similar spelling would lead to options of redis. */
+    static const struct {
+        const char *word, *option;
+    } synonyms[] = {
+        {"replicas", "standby"},
+        {"replication", "standby"},
+        {"compression", "pack"},
+        {"compress", "pack"},
+        {"memory", "maxmemory"},
+        {"policy", "maxmemory-policy"},
+        {"eviction", "maxmemory-policy"},
+        {"eviction-policy", "maxmemory-policy"},
+        {"password", "requirepass"},
+        {"host", "bind"},
+        {"listen", "bind"},
+        {"seeds", "cluster-seeds"},
+        {"join", "cluster-seeds"},
+        {"cluster", "cluster-enabled"},
+        {"workers", "threads"},
+        {"metrics-port", "http-port"},
+    };
     struct nearest near = nearest_to(name);
+    const char *option;
 
     for (size_t i = 0; i < OPTION_ROWS; i++)
         nearest_consider(&near, option_rows[i].name);
-    if (near.name != NULL)
-        option_say(err, "there is no such option; did you mean '%s'?", near.name);
+    option = near.name;
+    for (size_t i = 0; i < sizeof synonyms / sizeof *synonyms; i++) {
+        nearest_consider(&near, synonyms[i].word);
+        if (near.name == synonyms[i].word)
+            option = synonyms[i].option;
+    }
+    return option;
+}
+
+enum option_status option_refuse_unknown(const char *name, struct option_error *err)
+{
+    const char *option = suggest(name);
+
+    if (option != NULL)
+        option_say(err, "there is no such option; did you mean '%s'?", option);
     else
         option_say(err, "there is no such option; corrald --help lists them all");
     return OPTION_UNKNOWN;
@@ -199,6 +236,11 @@ const char *options_relative_path(const struct options *o)
 bool option_is_host(const struct option_row *row)
 {
     return row->when & HOST;
+}
+
+bool option_is_common(const struct option_row *row)
+{
+    return row->when & COMMON;
 }
 
 bool option_adds_up(const struct option_row *row)

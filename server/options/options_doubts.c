@@ -119,6 +119,10 @@ static bool doubts_standby(const struct options *o, struct option_error *why)
         return say(why, "kept copies nothing as long as the option keep names no keys");
     if (options_get(o, "consistency", consistency) && strcmp(consistency, "strict") != 0)
         return say(why, "no key gets a second copy, because this needs consistency strict");
+    if (!o->cluster_enabled)
+        return say(why,
+                   "nothing is replicated, because this node is not in a cluster. Set cluster-enabled yes "
+                   "and cluster-seeds, or use appendonly yes on a single node");
     return false;
 }
 

@@ -53,6 +53,8 @@ extern const struct option_row option_rows[OPTION_ROWS];
 const struct option_row *option_row_find(const char *name);
 /* Returns OPTION_UNKNOWN, after writing a message that suggests a similar name. */
 enum option_status option_refuse_unknown(const char *name, struct option_error *err);
+/* Returns true if the row has the mark COMMON. */
+bool option_is_common(const struct option_row *row);
 /* Returns a pointer to the field in *o. options.def determines its type. For options of redis, it is a
  * string. */
 void *option_field(const struct options *o, const struct option_row *row);

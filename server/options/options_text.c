@@ -127,6 +127,47 @@ static const char *or_empty(const char *value)
     return value[0] != '\0' ? value : "\"\"";
 }
 
+/* The outline of options.def: a title for each group, and NULL for each option. */
+static const char *const outline[] = {
+#define GROUP(title) title,
+#define FLAG(...)    NULL,
+#define SWITCH(...)  NULL,
+#define NUMBER(...)  NULL,
+#define MODE(...)    NULL,
+#define EVENTS(...)  NULL,
+#define SIZE(...)    NULL,
+#define CLASSES(...) NULL,
+#define SHARE(...)   NULL,
+#define CHOICE(...)  NULL,
+#define TEXT(...)    NULL,
+#define WORDS(...)   NULL,
+#define RULES(...)   NULL,
+#define POLICY(...)  NULL,
+#include "server/options/options.def"
+};
+
+static void print_help_row(FILE *out, const struct option_row *row)
+{
+    fprintf(out, "  --%s (%s)\n", row->name, or_empty(row->value));
+    print_wrapped(out, "        ", row->help);
+}
+
+static void print_help_groups(FILE *out)
+{
+    const struct option_row *row = option_rows;
+
+    for (size_t i = 0; i < sizeof outline / sizeof *outline; i++) {
+        if (outline[i] != NULL) {
+            fprintf(out, "\n%s:\n", outline[i]);
+            continue;
+        }
+        if (!option_is_common(row))
+            print_help_row(out, row);
+        row++;
+    }
+    CHECK(row == option_rows + OPTIONS_OWN);
+}
+
 void options_print_help(FILE *out)
 {
     fputs("usage: corrald [file] [--name value]...\n"
@@ -140,12 +181,14 @@ void options_print_help(FILE *out)
           "\n"
           "With --check-config, corrald says whether a node could start with these options, and ends\n"
           "with 0 or 1. A node that runs already is not disturbed.\n"
-          "\n",
+          "\n"
+          "Common options:\n",
           out);
     for (size_t i = 0; i < OPTIONS_OWN; i++) {
-        fprintf(out, "  --%s (%s)\n", option_rows[i].name, or_empty(option_rows[i].value));
-        print_wrapped(out, "        ", option_rows[i].help);
+        if (option_is_common(&option_rows[i]))
+            print_help_row(out, &option_rows[i]);
     }
+    print_help_groups(out);
 }
 
 void options_print_version(FILE *out)

@@ -32,6 +32,26 @@ bool option_parse_digits(const char *text, size_t length, unsigned base, uint64_
     return true;
 }
 
+/* Reads a size in the form that Corral's tools print, such as 1GiB or "1.5 GiB". */
+static bool parse_printed_size(const char *text, uint64_t *out)
+{
+    static const char *const units[] = {"KiB", "MiB", "GiB", "TiB"};
+    char *end;
+    double bytes = strtod(text, &end);
+
+    if (end != text + strspn(text, "0123456789."))
+        return false;
+    end += *end == ' ';
+    for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
+        bytes *= KIB;
+        if (strcasecmp(end, units[i]) == 0 && bytes < (double)INT64_MAX) {
+            *out = (uint64_t)bytes;
+            return true;
+        }
+    }
+    return false;
+}
+
 bool option_parse_size(const char *text, uint64_t *out)
 {
     static const struct {
@@ -58,7 +78,7 @@ bool option_parse_size(const char *text, uint64_t *out)
         if (strcasecmp(text + digits, units[i].unit) == 0)
             return !__builtin_mul_overflow(n, units[i].bytes, out);
     }
-    return false;
+    return parse_printed_size(text, out);
 }
 
 /* Returns the position of a word in a list that is separated by spaces: 0 for the first, -1 if it is
@@ -347,14 +367,15 @@ static enum option_status set_policy(struct options *o, const struct option_row 
                                      struct option_error *err)
 {
     char name[OPTION_NAME_MAX + 1];
-    size_t length = strlen(value);
+    /* corral-sim calls the policies by their bare names, such as arc. */
+    bool is_bare = strchr(value, '-') == NULL && strcasecmp(value, "noeviction") != 0;
 
-    if (length > OPTION_NAME_MAX)
+    if (snprintf(name, sizeof name, "%s%s", is_bare ? "allkeys-" : "", value) > OPTION_NAME_MAX)
         return refuse_choice(row, err);
-    for (size_t i = 0; i <= length; i++)
-        name[i] = (char)tolower((unsigned char)value[i]);
+    for (char *c = name; *c != '\0'; c++)
+        *c = (char)tolower((unsigned char)*c);
     if (strcmp(name, "allkeys-lrm") == 0 || strcmp(name, "volatile-lrm") == 0) {
-        name[length - 1] = 'u'; /* "least recently modified": the nearest policy also counts reads */
+        name[strlen(name) - 1] = 'u'; /* "least recently modified": the nearest policy also counts reads */
         o->given[row - option_rows] = OPTION_FITTED;
     }
     if (o->policy_ok != NULL ? !o->policy_ok(name) : position_in(row->choices, name) < 0)

@@ -141,9 +141,9 @@ static void sizes_know_both_kinds_of_units(void **state)
         const char *text;
         size_t bytes;
     } cases[] = {
-        {"2000000", 2000000},   {"2000000b", 2000000},  {"2000k", 2000000},
-        {"2000kb", 2000 * KIB}, {"2m", 2000000},        {"2Mb", 2 * MIB},
-        {"3g", 3000000000ULL},  {"3GB", 3072ULL * MIB}, {"1T", 1000000000000ULL},
+        {"2000000", 2000000},     {"2000000b", 2000000}, {"2000k", 2000000},    {"2000kb", 2000 * KIB},
+        {"2m", 2000000},          {"2Mb", 2 * MIB},      {"3g", 3000000000ULL}, {"3GB", 3072ULL * MIB},
+        {"1T", 1000000000000ULL}, {"1GiB", 1024 * MIB},  {"64mib", 64 * MIB},   {"1.5 GiB", 1536 * MIB},
     };
 
     (void)state;
@@ -154,6 +154,9 @@ static void sizes_know_both_kinds_of_units(void **state)
     expect_refused("maxmemory", "", "argument must be a memory value");
     expect_refused("maxmemory", "-1", "argument must be a memory value");
     expect_refused("maxmemory", "1.5gb", "argument must be a memory value");
+    expect_refused("maxmemory", "1e3GiB", "argument must be a memory value");
+    expect_refused("maxmemory", "1.2.3GiB", "argument must be a memory value");
+    expect_refused("maxmemory", "99999999999TiB", "argument must be a memory value");
     expect_refused("maxmemory", "1 gb", "argument must be a memory value");
     expect_refused("maxmemory", "1gbx", "argument must be a memory value");
     expect_refused("maxmemory", "mb", "argument must be a memory value");
@@ -243,6 +246,9 @@ static void unknown_names_get_a_suggestion(void **state)
         {"prot", "port"},
         {"max-memory-policy", "maxmemory-policy"},
         {"slave-read-olny", "slave-read-only"},
+        {"replicas", "standby"},
+        {"compression", "pack"},
+        {"replicaoff", "replicaof"},
         {"kafka-brokers", NULL},
         {"x", NULL},
         {"", NULL},
@@ -463,6 +469,9 @@ static void help_and_manual_name_every_option(void **state)
         snprintf(flag, sizeof flag, "\n  --%s (", options_name(i));
         assert_non_null(strstr(help, flag));
     }
+    assert_non_null(strstr(help, "\nCommon options:\n  --bind ("));
+    assert_non_null(strstr(strstr(help, "\n  --cluster-seeds ("), "\nListening and access:\n"));
+    assert_non_null(strstr(help, "\nFilters:\n  --bf-error-rate ("));
     assert_non_null(strstr(man, "maxmemory\\-policy"));
     assert_non_null(strstr(man, ".SH OPTIONS"));
     assert_memory_equal(version, "corrald ", 8);
@@ -532,6 +541,7 @@ static void expect_lines(const char *lines, const char *name, const char *value,
 
     options_free(&o);
     options_defaults(&o);
+    o.cluster_enabled = true;
     assert_true(load(lines));
     expect_shown(name, value);
     for (size_t i = 0; i < options_count_all(); i++) {
@@ -601,6 +611,7 @@ static void values_that_are_surely_mistakes_are_explained(void **state)
     expect_lines("standby kept\n", "standby", "kept", "copies nothing");
     expect_lines("standby a*,b*\n", "standby", "a*,b*", "single pattern");
     expect_lines("standby yes\nconsistency available\n", "standby", "yes", "needs consistency strict");
+    expect_lines("standby kept\nkeep a*\ncluster-enabled no\n", "standby", "kept", "not in a cluster");
 }
 
 int main(void)
