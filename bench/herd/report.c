@@ -89,10 +89,30 @@ static void print_waits(const char *name, const struct histogram *h)
            (double)histogram_max(h) / 1e6, histogram_count(h));
 }
 
+static const char *plural(uint64_t count, const char *one, const char *several)
+{
+    return count == 1 ? one : several;
+}
+
+static void print_result(const struct herd_options *o, const struct herd_finding *f, uint64_t queries)
+{
+    uint64_t failed = f->errors + f->wrong + f->unfinished;
+
+    printf("%" PRIu32 " %s read %" PRIu32 " %s: %" PRIu64 " database %s, %" PRIu64 " avoided", o->clients,
+           plural(o->clients, "client", "clients"), o->keys, plural(o->keys, "key", "keys"), queries,
+           plural(queries, "query", "queries"), f->avoided);
+    if (f->stale > 0)
+        printf(", %" PRIu64 " stale %s", f->stale, plural(f->stale, "read", "reads"));
+    if (failed > 0)
+        printf(", %" PRIu64 " %s", failed, plural(failed, "failure", "failures"));
+    printf(". p99 latency %.1f ms.\n\n", ms_at(f->all_waits, 0.99));
+}
+
 static void print_text(const struct herd_options *o, const struct herd_finding *f)
 {
     struct herd_rounds all = all_rounds(&f->toll);
 
+    print_result(o, f, all.fetches);
     printf("%s: %" PRIu32 " clients, %" PRIu32 " keys, fetch %" PRIu64 " ms, ttl %.3g s, %.3g changes/s\n",
            o->driver_text, o->clients, o->keys, o->fill_ms, (double)o->plan.ttl_ms / 1000, o->update_rate);
     printf("  reads            %" PRIu64 " in %.2f s, %" PRIu64
