@@ -218,7 +218,8 @@ enum seat_state {
     SEAT_STATE_DISK_FAILS  /* it does not answer, and cannot write its state file */
 };
 struct cluster_voter {
-    struct address at; /* port 0: not known yet */
+    struct address at;   /* port 0: not known yet */
+    struct address name; /* what advice calls a voter that does not answer. The caller sets it */
     enum seat_state state;
     bool known;
     struct node_id node; /* valid if `known` */

@@ -218,7 +218,8 @@ static void put_over(struct shard *s, const struct found *f, item_ref ref, const
     racy_store32(old.item, old.shape.word0 | WORD0_FLAG(ITEM_DEAD));
     packing_count(s, old.item, &old.shape, -1);
     shard_weighs(s, old.ref, 0, old_weight);
-    s->keep.items += (uint64_t)plan->kept - shard_is_kept(s, old.ref);
+    if (__builtin_expect(plan->kept != shard_is_kept(s, old.ref), 0))
+        keep_counts(s, old.ref, plan->kept ? 1 : -1);
     segment_died(&s->log, old.ref, old.shape.size);
     shard_count_db(s, item_db(&old.shape), 0, (plan->expires.ms != 0) - item_has_expiry(&old.shape));
     shard_count_negative(s, item_is_negative(old.shape.meta), item_is_negative(plan->meta));
@@ -244,7 +245,7 @@ static slot_id put_new(struct shard *s, uint64_t hash, item_ref ref, const struc
         flushed_came(s, db, slot);
     s->items_total++;
     if (__builtin_expect(plan->kept, 0))
-        s->keep.items++;
+        keep_counts(s, ref, 1);
     shard_count_db(s, db, 1, plan->expires.ms != 0);
     if (db_maps_want(s->maps, db))
         db_maps_add(s, db, hash);

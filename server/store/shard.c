@@ -203,7 +203,7 @@ void shard_drop(struct shard *s, const struct found *f, enum evict_reason why)
     s->changes++;
     s->weight -= weight;
     if (shard_is_kept(s, f->ref)) {
-        s->keep.items--;
+        keep_counts(s, f->ref, -1);
         keep_weighs(s, f->ref, 0 - weight);
     }
     packing_count(s, f->item, &f->shape, -1);
@@ -338,7 +338,8 @@ bool shard_move_to_queue(struct shard *s, const struct found *f, unsigned to)
     shard_weighs(s, f->ref, 0, weight);
     shard_relocate(s, f, now.ref);
     shard_weighs(s, now.ref, weight, 0);
-    s->keep.items += (uint64_t)(to == QUEUE_KEPT) - (from == QUEUE_KEPT);
+    if ((to == QUEUE_KEPT) != (from == QUEUE_KEPT))
+        keep_counts(s, now.ref, to == QUEUE_KEPT ? 1 : -1);
     if (shard_tracks(s, &now))
         s->type->admitted(s->policy, s->type->linked ? f->place.id : now.ref, f->hash, weight, to);
     return true;
@@ -472,7 +473,7 @@ void shard_flush(struct shard *s)
     segment_clear(&s->log);
     segment_hand_back(&s->log);
     keep_weighs_nothing(s);
-    s->keep.items = 0;
+    s->keep.items = s->keep.hidden_items = 0;
     s->keep.moves = false;
     memset(&s->walk, 0, sizeof s->walk);
     s->weight = 0;
@@ -517,6 +518,7 @@ void shard_flush_db(struct shard *s, uint8_t db)
 struct tally {
     struct shard *s;
     uint64_t weight, blob_bytes, expiring, negatives, packed_bytes, plain_bytes, kept, kept_weight;
+    uint64_t kept_hidden;
     struct store_db_count dbs[STORE_DATABASES_MAX];
 };
 
@@ -534,6 +536,7 @@ static void tally_slot(void *arg, slot_id id)
     t->blob_bytes += shard_weight_of(&f) - f.shape.size;
     if (shard_is_kept(t->s, f.ref)) {
         t->kept++;
+        t->kept_hidden += item_db(&f.shape) >= t->s->keep.total->hidden_from;
         t->kept_weight += shard_weight_of(&f);
     }
     t->expiring += item_has_expiry(&f.shape);
@@ -560,6 +563,7 @@ void shard_check(struct shard *s)
     CHECK(t.weight == s->weight && t.blob_bytes == s->blob_bytes && t.expiring == s->stats.items_expiring);
     CHECK(t.negatives == s->stats.negatives);
     CHECK(t.kept == s->keep.items && t.kept_weight == s->keep.weight);
+    CHECK(t.kept_hidden == s->keep.hidden_items);
     CHECK(t.packed_bytes == s->packing.packed_bytes && t.plain_bytes == s->packing.plain_bytes);
     for (unsigned db = 0; db < STORE_DATABASES_MAX; db++) {
         struct store_db_count counted = shard_count_of(s, (uint8_t)db);

@@ -718,6 +718,7 @@ void store_stats(struct store *store, struct store_stats *out)
         out->items_expiring += s->stats.items_expiring - flushed_count(s, STORE_ALL_DATABASES).expiring;
         out->value_bytes += s->weight;
         out->kept += s->keep.items;
+        out->kept_hidden += s->keep.hidden_items;
         out->kept_bytes += s->keep.weight;
         out->capacity_bytes += s->capacity;
         out->index_bytes += index_bytes(&s->index);

@@ -724,6 +724,7 @@ struct store_stats {
     uint64_t misses[REMOVAL_CAUSES]; /* misses of one key in 64, by the reason why the key is gone */
     uint64_t kept_refused;           /* the part of put_refused that keep-memory has caused */
     uint64_t kept, kept_bytes;       /* items that stay when memory is full, see store_set_keep() */
+    uint64_t kept_hidden;            /* the part of `kept` that is in hidden databases */
     uint64_t evicted, expired;
     uint64_t dropped;     /* dropped with their groups. Only items whose memory is free again */
     uint64_t items_total; /* new items since the start */

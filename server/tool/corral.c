@@ -8,13 +8,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cluster/placement.h"
 #include "server/base/escape.h"
 #include "server/base/nearest.h"
 #include "server/base/process/secret_file.h"
 #include "server/base/process/standard_streams.h"
 #include "server/base/process/version.h"
-#include "server/options/options.h"
+#include "server/tool/config_tool.h"
 #include "server/tool/follow/follow.h"
 #include "server/tool/import/import.h"
 #include "server/tool/journal_tool.h"
@@ -23,25 +22,24 @@
 #include "server/tool/node.h"
 #include "server/tool/pack_try.h"
 #include "server/tool/protect_keys.h"
-#include "server/tool/survey/replicas.h"
 #include "server/tool/restart.h"
 #include "server/tool/restore.h"
+#include "server/tool/status.h"
 #include "server/tool/top.h"
 #include "server/tool/tunnel.h"
 #include "server/tool/up.h"
-#include "server/tool/survey/voters.h"
 
 static const char usage[] =
     "usage: corral [-h host] [-p port] [-s unixsocket] [-u user] [-a password] [--tls] <command>\n"
     "\n"
-    "Commands for one node:\n"
-    "  status             shows the node and its cluster on one screen\n"
+    "Commands for a node or a cluster:\n"
+    "  status             shows the state and totals of the cluster, and details of this node\n"
     "  top                shows all nodes with their traffic and memory, until q or Ctrl-C\n"
     "  info [section]     prints what the command INFO returns\n"
     "  why [key]          says why a key is gone, or why keys were missing in the last hour\n"
     "  ping               exits with 0 if the node answers, otherwise with 1\n"
     "  config get <glob>  shows options and their values\n"
-    "  config set <option> <value>\n"
+    "  config set [--all] <option> <value> changes an option at this node, or at all nodes\n"
     "  protect <glob>     says that these keys are copies of something, in a cluster to all nodes\n"
     "  flush              removes all keys, in a cluster from all nodes\n"
     "  journal check|cut <file> says whether the file of appendonly is damaged, or cuts the damage off\n"
@@ -61,7 +59,7 @@ static const char usage[] =
     "  keygen [file]      makes a key for the option cluster-secret-file\n"
     "  up <n>             runs n nodes on this machine, until Ctrl-C\n"
     "\n"
-    "'corral <command> --help' explains a command.\n"
+    "'corral help <command>' explains a command. The options may also follow the command.\n"
     "\n"
     "<node> is an address:port, or an id from 'corral nodes'. The first digits of the id are enough.\n"
     "The long forms are --host, --port, --unixsocket, --user and --password. You can also put the\n"
@@ -75,221 +73,6 @@ static const char usage[] =
     "  --help, --version\n";
 
 /* ---- the commands ---- */
-
-static void show_uptime(const redisReply *info)
-{
-    long seconds = (long)figure(info, "uptime_in_seconds");
-
-    if (seconds >= 86400)
-        printf("up %ld d %ld h", seconds / 86400, seconds / 3600 % 24);
-    else
-        printf("up %ld h %ld min %ld s", seconds / 3600, seconds / 60 % 60, seconds % 60);
-}
-
-/* If there is only a port for TLS, `port` is that one. */
-static void show_port(const char *protocol, const char *port, double tls_port)
-{
-    printf("%s %s", protocol, port);
-    if (tls_port != 0 && tls_port == strtod(port, NULL))
-        printf(" (only TLS)");
-    else if (tls_port != 0)
-        printf(" (TLS: %.0f)", tls_port);
-}
-
-static void show_node(const redisReply *info)
-{
-    char version[VALUE_MAX], pid[VALUE_MAX], port[VALUE_MAX], memcache[VALUE_MAX], workers[VALUE_MAX];
-
-    field(info, "corral_version", version);
-    field(info, "process_id", pid);
-    field(info, "tcp_port", port);
-    field(info, "memcache_port", memcache);
-    field(info, "worker_threads", workers);
-    printf("node      corral %s, pid %s, ", version[0] != '\0' ? version : "(not a corral node)", pid);
-    show_uptime(info);
-    printf("\nports     ");
-    show_port("redis", port, figure(info, "tls_port"));
-    show_port(", memcached", memcache, figure(info, "memcache_tls_port"));
-    printf("; %s workers\n", workers);
-}
-
-static void show_memory(const redisReply *info)
-{
-    char used[VALUE_MAX], most[VALUE_MAX], rss[VALUE_MAX], policy[VALUE_MAX], advice[VALUE_MAX];
-    /* used_memory is the whole process. maxmemory does not limit the program itself and its stacks. */
-    double counted = figure(info, "store_memory") > 0
-                         ? figure(info, "store_memory") + figure(info, "used_memory_heap")
-                         : figure(info, "used_memory");
-
-    human(counted, used);
-    human(figure(info, "maxmemory"), most);
-    human(figure(info, "used_memory_rss"), rss);
-    field(info, "maxmemory_policy", policy);
-    printf("memory    %s of %s (%.0f %%), resident %s, policy %s\n", used, most,
-           percent(counted, figure(info, "maxmemory")), rss, policy);
-    if (figure(info, "kept_keys") > 0) {
-        human(figure(info, "kept_bytes"), used);
-        human(figure(info, "kept_bytes_max"), most);
-        printf("kept      %s of %s, %.0f keys\n", used, most, figure(info, "kept_keys"));
-    }
-    field(info, "kept_advice", advice);
-    if (advice[0] != '\0')
-        printf("warning   %s\n", advice);
-}
-
-static void show_journal(const redisReply *info)
-{
-    char size[VALUE_MAX], failure[VALUE_MAX];
-
-    if (figure(info, "aof_enabled") == 0)
-        return;
-    human(figure(info, "aof_current_size"), size);
-    printf("journal   %s%s\n", size,
-           figure(info, "aof_rewrite_in_progress") > 0 ? ", a new file is being written" : "");
-    field(info, "aof_last_write_error", failure);
-    if (failure[0] != '\0')
-        printf("warning   writes of kept keys are refused: %s. Check the disk of the option dir\n", failure);
-}
-
-/* Says for each limit of max-age how old answers can be. */
-static void show_follows(const redisReply *info)
-{
-    char name[32], line[VALUE_MAX];
-    const char *state;
-
-    for (unsigned i = 0;; i++) {
-        snprintf(name, sizeof name, "follow%u", i);
-        field(info, name, line);
-        if ((state = strstr(line, ",state=")) == NULL)
-            return;
-        printf("follows   %.*s: %s\n", (int)strcspn(line + strlen("name="), ","), line + strlen("name="),
-               state + strlen(",state="));
-    }
-}
-
-static void show_traffic(const redisReply *info)
-{
-    double hits = figure(info, "keyspace_hits"), misses = figure(info, "keyspace_misses");
-    char advice[VALUE_MAX];
-
-    printf("keys      %.0f, %.0f of them with a time to live\n", keys_held(info, "keys="),
-           keys_held(info, "expires="));
-    printf("hits      %.2f %% of %.0f look-ups\n", percent(hits, hits + misses), hits + misses);
-    field(info, "misses_advice", advice);
-    if (advice[0] != '\0')
-        printf("misses    %s\n", advice);
-    for (unsigned i = 0;; i++) {
-        char name[32];
-
-        snprintf(name, sizeof name, "herd_advice%u", i);
-        field(info, name, advice);
-        if (advice[0] == '\0')
-            break;
-        printf("herds     %s\n", advice);
-    }
-    show_follows(info);
-    printf("gone      %.0f evicted, %.0f expired\n", figure(info, "evicted_keys"),
-           figure(info, "expired_keys"));
-    printf("clients   %.0f of %.0f, %.0f turned away\n", figure(info, "connected_clients"),
-           figure(info, "maxclients"), figure(info, "rejected_connections"));
-    field(info, "clients_advice", advice);
-    if (advice[0] != '\0')
-        printf("          %s\n", advice);
-    printf("requests  %.0f a second now, %.0f in all, %.0f errors\n",
-           figure(info, "instantaneous_ops_per_sec"), figure(info, "total_commands_processed"),
-           figure(info, "total_error_replies"));
-    if (figure(info, "cluster_forward_served") > 0)
-        printf("          and %.0f in all for clients of other nodes\n",
-               figure(info, "cluster_forward_served"));
-}
-
-static void show_consistency(const redisReply *info)
-{
-    char promised[VALUE_MAX], advice[VALUE_MAX];
-
-    field(info, "cluster_consistency", promised);
-    field(info, "cluster_advice", advice);
-    printf("promised  %s", promised[0] != '\0' ? promised : "available, as by all nodes of older versions");
-    printf("%s%s\n", advice[0] != '\0' ? "; " : "", advice);
-    if (figure(info, "cluster_seats") > 0)
-        printf("voters    %.0f of %.0f answer, and %.0f confirm the keys of this node\n",
-               figure(info, "cluster_seats_answering"), figure(info, "cluster_seats"), seats_vouching(info));
-    field(info, "cluster_disk_advice", advice);
-    if (advice[0] != '\0')
-        printf("disk      %s\n", advice);
-}
-
-/* Names the nodes that do not answer. For voters, cluster_advice says what to do. */
-static void show_absent(const redisReply *info)
-{
-    char name[32], value[VALUE_MAX], address[VALUE_MAX], state[16], copies[VALUE_MAX], id[41];
-
-    field(info, "cluster_standby_percent", copies);
-    for (unsigned i = 0;; i++) {
-        snprintf(name, sizeof name, "cluster_absent%u", i);
-        field(info, name, value);
-        if (sscanf(value, "node=%40[0-9a-f],addr=%399[^,],state=%15s", id, address, state) != 3)
-            return;
-        printf("          the node with cluster-port %s does not answer%s. Start it again\n", address,
-               strcmp(state, "dead") != 0 || copies[0] != '\0'
-                   ? ""
-                   : ", and its keys are misses until clients store them again");
-        if (strcmp(state, "dead") == 0)
-            printf("          If it is gone for good, type 'corral forget %s'\n", id);
-    }
-}
-
-static void show_cluster(const redisReply *info)
-{
-    char state[VALUE_MAX];
-
-    field(info, "cluster_state", state);
-    if (state[0] == '\0')
-        return;
-    printf("cluster   %s, %.0f node%s", state, figure(info, "cluster_members_alive"),
-           figure(info, "cluster_members_alive") == 1 ? "" : "s");
-    if (figure(info, "cluster_members_dead") + figure(info, "cluster_members_suspect") > 0)
-        printf(" and %.0f that do not answer",
-               figure(info, "cluster_members_dead") + figure(info, "cluster_members_suspect"));
-    printf(", %.1f %% of the slots are here%s\n",
-           percent(figure(info, "cluster_granules_held"), figure(info, "cluster_granules")),
-           figure(info, "cluster_draining") > 0 ? ", draining" : "");
-    if (figure(info, "cluster_members_alive") > PLACEMENT_NODES_EVEN)
-        printf("          With more than %d nodes, some get no keys, and others up to twice their share\n",
-               PLACEMENT_NODES_EVEN);
-    show_absent(info);
-    show_consistency(info);
-}
-
-static void show_options(const redisReply *info)
-{
-    char name[32], advice[VALUE_MAX];
-
-    for (unsigned i = 0;; i++) {
-        snprintf(name, sizeof name, "config_advice%u", i);
-        field(info, name, advice);
-        if (advice[0] == '\0')
-            return;
-        printf("warning   %s\n", advice);
-    }
-}
-
-static int do_status(struct node *node, int argc, char **argv)
-{
-    redisReply *info = ask_info(node);
-
-    (void)argc;
-    (void)argv;
-    show_node(info);
-    show_options(info);
-    show_cluster(info);
-    replicas_show(node, info);
-    show_memory(info);
-    show_journal(info);
-    show_traffic(info);
-    freeReplyObject(info);
-    return 0;
-}
 
 static int do_info(struct node *node, int argc, char **argv)
 {
@@ -344,58 +127,6 @@ static int do_flush(struct node *node, int argc, char **argv)
     return 0;
 }
 
-static void print_option(const char *name, const char *between, const char *value)
-{
-    escape_print(stdout, slice_of(name), false);
-    fputs(between, stdout);
-    escape_print(stdout, slice_of(value), false);
-    putchar('\n');
-}
-
-/* Changes an option of the node. If the value is a secret, it is not printed, and is hidden in the list of
- * processes. */
-static void set_option(struct node *node, const char *name, char *value)
-{
-    char *copy = strdup(value);
-
-    if (copy == NULL)
-        exit(1);
-    if (options_is_secret(name))
-        secret_word_hide(value);
-    freeReplyObject(ask(node, 4, (const char *[]){"CONFIG", "SET", name, copy}));
-    if (options_is_secret(name))
-        print_option(name, " has changed", "");
-    else
-        print_option(name, " is now ", copy);
-    free(copy);
-}
-
-static int get_option(struct node *node, const char *glob)
-{
-    redisReply *reply = ask(node, 3, (const char *[]){"CONFIG", "GET", glob});
-    bool found = reply->elements > 0;
-
-    for (size_t i = 0; i + 1 < reply->elements; i += 2)
-        print_option(reply->element[i]->str, " ", reply->element[i + 1]->str);
-    if (!found)
-        fprintf(stderr, "corral: there is no option %s\n", LOG_STRING(glob));
-    freeReplyObject(reply);
-    return !found;
-}
-
-static int do_config(struct node *node, int argc, char **argv)
-{
-    bool gets = argc == 3 && strcmp(argv[1], "get") == 0;
-
-    if (!gets && (argc != 4 || strcmp(argv[1], "set") != 0))
-        return WRONG_ARGUMENTS;
-    open_link(node);
-    if (gets)
-        return get_option(node, argv[2]);
-    set_option(node, argv[2], argv[3]);
-    return 0;
-}
-
 static const struct verb {
     const char *name;
     int least, most; /* how many words the command takes, including its name */
@@ -407,7 +138,8 @@ static const struct verb {
 } verbs[] = {
     {"status", 1, 1, do_status, true, NULL, "status",
      "usage: corral status\n\n"
-     "Shows the node and its cluster on one screen, and says what to do if it finds a fault.\n"},
+     "Shows the state of the cluster, the totals of all nodes, and details of this node. If it finds a\n"
+     "fault, it says what to do.\n"},
     {"top", 1, 1, do_top, true, NULL, "top",
      "usage: corral top\n\n"
      "Shows a line for each node of the cluster, and what is wrong, until q or Ctrl-C. If the output\n"
@@ -425,10 +157,8 @@ static const struct verb {
     {"flush", 1, 1, do_flush, true, NULL, "flush",
      "usage: corral flush\n\n"
      "Removes all keys, in a cluster from all nodes.\n"},
-    {"config", 3, 4, do_config, false, "'get' and an option, or 'set', an option and its value",
-     "config set maxmemory 4gb",
-     "usage: corral config get <glob>\n       corral config set <option> <value>\n\n"
-     "Shows options of the running node, or changes one until the next start.\n"},
+    {"config", 3, 5, do_config, false, "'get' and an option, or 'set', an option and its value",
+     "config set --all maxmemory-policy allkeys-arc", config_usage},
     {"protect", 2, 2, do_protect, false, "a pattern without blanks", "protect 'page:*'", protect_usage},
     {"nodes", 1, 1, do_nodes, true, NULL, "nodes",
      "usage: corral nodes\n\n"
@@ -507,19 +237,35 @@ static int refuse_words(const struct verb *verb, int argc, char **argv)
     return 1;
 }
 
+/* Returns NULL if there is no such command. */
+static const struct verb *find_verb(const char *name)
+{
+    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++) {
+        if (strcmp(name, verbs[i].name) == 0)
+            return &verbs[i];
+    }
+    return NULL;
+}
+
+static int explain(const char *name)
+{
+    const struct verb *verb = find_verb(name);
+
+    if (verb == NULL)
+        return show(usage);
+    printf("%s\nExample: corral %s\n", verb->usage, verb->example);
+    return 0;
+}
+
 static int run(struct node *node, int argc, char **argv)
 {
-    const struct verb *verb = verbs, *end = verbs + sizeof verbs / sizeof *verbs;
+    const struct verb *verb = find_verb(argv[0]);
     int code;
 
-    while (verb < end && strcmp(argv[0], verb->name) != 0)
-        verb++;
-    if (verb == end)
+    if (verb == NULL)
         return refuse_verb(argv[0]);
-    if (wants_help(verb, argc, argv)) {
-        printf("%s\nExample: corral %s\n", verb->usage, verb->example);
-        return 0;
-    }
+    if (wants_help(verb, argc, argv))
+        return explain(verb->name);
     if (argc < verb->least || argc > verb->most)
         return refuse_words(verb, argc, argv);
     if (verb->connects)
@@ -574,6 +320,51 @@ static bool read_port(const char *text, int *port)
     return true;
 }
 
+/* Returns the number of words in the option for the connection that begins with this word, or 0. */
+static int option_words(const char *word)
+{
+    size_t len = strcspn(word, "=");
+
+    if (strncmp(word, "-p", 2) == 0 && len > 2 && word[2 + strspn(word + 2, "0123456789")] == '\0')
+        return 1;
+    for (const struct option *o = options; word[0] == '-' && o->name != NULL; o++) {
+        bool is_short = word[1] == o->val && word[2] == '\0';
+        bool is_long =
+            word[1] == '-' && len == 2 + strlen(o->name) && memcmp(word + 2, o->name, len - 2) == 0;
+
+        if ((is_short || is_long) && o->val != 'H' && o->val != 'V')
+            return o->has_arg == required_argument && word[len] != '=' ? 2 : 1;
+    }
+    return 0;
+}
+
+/* Moves the next such option from behind the command in argv[0] to its front.
+ * getopt cannot do this, because commands have options of their own, and a key may begin with a dash. The
+ * options of `corral up` are for the nodes. */
+static void move_option_ahead(int argc, char **argv)
+{
+    const struct verb *verb = argc > 0 ? find_verb(argv[0]) : NULL;
+
+    for (int i = 1; verb != NULL && verb->run != do_up && i < argc; i++) {
+        int len = option_words(argv[i]);
+        char *option[2];
+
+        if (len == 0 || i + len > argc || argc - len < verb->least)
+            continue;
+        memcpy(option, argv + i, (size_t)len * sizeof *argv);
+        memmove(argv + len, argv, (size_t)i * sizeof *argv);
+        memcpy(argv, option, (size_t)len * sizeof *argv);
+        return;
+    }
+}
+
+/* Like getopt_long(). After "--", all words belong to the command. */
+static int next_option(int argc, char **argv)
+{
+    move_option_ahead(argc - optind, argv + optind);
+    return getopt_long(argc, argv, "+:h:p:s:u:a:", options, NULL);
+}
+
 /* Returns -1 if there is a command to run, otherwise the exit code of the program. The caller frees
  * *password. */
 static int read_options(struct node *node, char **password, int argc, char **argv)
@@ -581,7 +372,7 @@ static int read_options(struct node *node, char **password, int argc, char **arg
     int option;
 
     opterr = 0;
-    while ((option = getopt_long(argc, argv, "+:h:p:s:u:a:", options, NULL)) != -1) {
+    while ((option = next_option(argc, argv)) != -1) {
         switch (option) {
         case 'h': node->host = optarg; break;
         case 'p':
@@ -611,7 +402,7 @@ static int read_options(struct node *node, char **password, int argc, char **arg
         }
     }
     if (optind < argc)
-        return strcmp(argv[optind], "help") == 0 ? show(usage) : -1;
+        return strcmp(argv[optind], "help") == 0 ? explain(optind + 1 < argc ? argv[optind + 1] : "") : -1;
     fputs(usage, stderr);
     return 1;
 }

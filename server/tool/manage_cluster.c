@@ -61,17 +61,18 @@ static void print_advice(const redisReply *info)
         printf("\n%s\n", advice);
 }
 
-static void print_absent(const redisReply *info)
+static void print_absent(struct node *node, const redisReply *info)
 {
-    for (unsigned i = 0;; i++) {
-        char name[32], value[VALUE_MAX], id[ID_LEN + 1], address[HOST_LEN], state[16];
+    redisReply *names = names_ask(node);
+    struct absent_member m;
 
-        snprintf(name, sizeof name, "cluster_absent%u", i);
-        field(info, name, value);
-        if (sscanf(value, "node=%40[0-9a-f],addr=%63[^,],state=%15s", id, address, state) != 3)
-            break;
-        printf("%s  %-21s %-13s %7s   %s\n", id, "-", address, "-", state);
+    for (unsigned i = 0; absent_member_read(info, names, i, &m); i++) {
+        const char *colon = strrchr(m.cluster_address, ':');
+
+        printf("%s  %-21s %-12s %6s  %-15s  %s\n", m.id, m.label, colon != NULL ? colon + 1 : "-", "-", "-",
+               m.state);
     }
+    freeReplyObject(names);
     print_advice(info);
 }
 
@@ -84,26 +85,26 @@ static bool serves_nothing(const redisReply *info)
 
 int do_nodes(struct node *node, int argc, char **argv)
 {
-    struct members members = members_ask(node, SLOTS);
+    struct members members = members_ask_named(node, SLOTS);
     redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"});
 
     (void)argc;
     (void)argv;
-    printf("%-40s  %-21s %-13s %7s\n", "node", "cluster clients", "cluster-port", "slots");
+    printf("%-40s  %-21s %-12s %6s  %s\n", "id", "node", "cluster-port", "slots", "cluster clients");
     for (size_t i = 0; i < members.len; i++) {
         struct member *m = &members.all[i];
-        char address[HOST_LEN + 8], seat[VALUE_MAX];
+        char seat[VALUE_MAX];
 
-        snprintf(address, sizeof address, "%s:%d", m->host, m->client_port);
         seat_of(info, m->id, seat);
         if (member_is_asked(m) && serves_nothing(info))
             m->slots = 0;
-        printf("%s  %-21s %-13d %7u %s%s%s%s\n", m->id, address, m->cluster_port, m->slots,
-               member_is_asked(m) ? "  asked" : "", strstr(m->flags, "fail") != NULL ? "  failed" : "", seat,
+        printf("%s  %-21s %-12d %6u  %-15d%s%s%s%s\n", m->id, m->label, m->cluster_port, m->slots,
+               m->client_port, member_is_asked(m) ? "  asked" : "",
+               strstr(m->flags, "fail") != NULL ? "  failed" : "", seat,
                is_on_probation(info, m->id) ? "  on probation: it was declared dead twice within a minute"
                                             : "");
     }
-    print_absent(info);
+    print_absent(node, info);
     freeReplyObject(info);
     free(members.all);
     return 0;
@@ -113,7 +114,7 @@ int do_ring(struct node *node, int argc, char **argv)
 {
     redisReply *reply = ask(node, 3, (const char *[]){"CLUSTER", "KEYSLOT", argv[1]});
     unsigned slot = (unsigned)reply->integer;
-    struct members members = members_ask(node, slot);
+    struct members members = members_ask_named(node, slot);
     redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"});
     int code = 1;
 
@@ -126,7 +127,7 @@ int do_ring(struct node *node, int argc, char **argv)
 
         if (!m->has || (member_is_asked(m) && serves_nothing(info)))
             continue;
-        printf(", which %s has at %s:%d%s\n", m->id, m->host, m->client_port,
+        printf(", which %s has at %s%s\n", m->id, m->label,
                member_is_asked(m) ? ": the node that was asked" : "");
         code = 0;
     }
@@ -212,10 +213,10 @@ static bool drain(struct node *to, const struct member *m, const char *config)
     bool ok;
 
     freeReplyObject(ask(to, 2, (const char *[]){"CLUSTER", "DRAIN"}));
-    printf("%s hands its %u slots to the other nodes ...\n", m->id, m->slots);
+    printf("%s hands its %u slots to the other nodes ...\n", m->label, m->slots);
     fflush(stdout);
     ok = wait_for_end(to);
-    printf("%s has stopped\n", m->id);
+    printf("%s has stopped\n", m->label);
     say_how_to_start(config);
     if (!ok)
         fprintf(
@@ -235,9 +236,9 @@ static bool drain_if_safe(struct node *to, const struct members *members, const 
 
     field(info, "config_file", config);
     if (disk_is_in_the_way(info)) {
-        fprintf(stderr, "corral: %s is not stopped\n", m->id);
+        fprintf(stderr, "corral: %s is not stopped\n", m->label);
     } else if (share_foresee(&held, m, true, stderr) == COST_KEPT && !force) {
-        fprintf(stderr, "corral: %s is not stopped. To accept this, add --force\n", m->id);
+        fprintf(stderr, "corral: %s is not stopped. To accept this, add --force\n", m->label);
     } else {
         ok = drain(to, m, config);
         double stop_s = (double)(clock_ticks_ms() - began_ms) / 1000;
@@ -261,7 +262,7 @@ int do_drain(struct node *node, int argc, char **argv)
 
     if (force ? !force_first && strcmp(argv[2], "--force") != 0 : force_first)
         return WRONG_ARGUMENTS;
-    members = members_ask(node, SLOTS);
+    members = members_ask_named(node, SLOTS);
     if ((m = members_find(&members, argv[1 + force_first], node->password)) == NULL) {
         free(members.all);
         return 1;
@@ -298,7 +299,7 @@ static bool forget_at(struct node *node, const char *id)
     bool ok = reply != NULL && reply->type != REDIS_REPLY_ERROR;
 
     if (!ok)
-        fprintf(stderr, "corral: %s:%d: %s\n", node->host, node->port,
+        fprintf(stderr, "corral: %s: %s\n", node_label(node),
                 reply != NULL ? reply->str : node->link->errstr);
     freeReplyObject(reply);
     return ok;
@@ -306,7 +307,7 @@ static bool forget_at(struct node *node, const char *id)
 
 int do_forget(struct node *node, int argc, char **argv)
 {
-    struct members members = members_ask(node, SLOTS);
+    struct members members = members_ask_named(node, SLOTS);
     size_t done = 0;
 
     (void)argc;

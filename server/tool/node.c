@@ -19,14 +19,35 @@ static bool is_encrypted(const struct node *node)
     return node->path == NULL && (node->tls == TLS_ALWAYS || (node->tls == TLS_AS_TOLD && nodes_have_tls));
 }
 
+const char *node_label(const struct node *node)
+{
+    static char text[LOG_TEXT_MAX + 16];
+
+    if (node->label != NULL)
+        return node->label;
+    snprintf(text, sizeof text, "%s:%d", LOG_STRING(node->host), node->port);
+    return text;
+}
+
 /* ---- connecting and sending ---- */
+
+static const char *hint_for_failure(const struct node *node)
+{
+    const char *why = node->link->errstr;
+
+    /* memcached's protocol answers with ERROR or CLIENT_ERROR. */
+    if (strstr(why, "got \"E\"") != NULL || strstr(why, "got \"C\"") != NULL)
+        return " (this is a port for memcached clients; -p takes the node's redis port, 6379 by default)";
+    return is_encrypted(node)
+               ? ""
+               : " (check that -p is the node's redis port; if the port accepts TLS only, add --tls)";
+}
 
 /* Prints an error and exits if the connection broke. */
 static redisReply *expect(const struct node *node, redisReply *reply)
 {
     if (reply == NULL) {
-        fprintf(stderr, "corral: the connection broke: %s%s\n", node->link->errstr,
-                is_encrypted(node) ? "" : " (if the port accepts TLS only, add --tls)");
+        fprintf(stderr, "corral: the connection broke: %s%s\n", node->link->errstr, hint_for_failure(node));
         exit(1);
     }
     return reply;
@@ -53,13 +74,42 @@ static redisReply *judge(struct node *node, redisReply *reply)
 
 /* If the node closes the connection while hiredis writes, SIGPIPE would end this program without a message.
  * Elsewhere the signal is useful: it ends `corral ... | head`. */
-redisReply *ask_openly(struct node *node, int argc, const char **argv)
+static redisReply *exchange(struct node *node, int argc, const char **argv)
 {
     void (*before)(int) = signal(SIGPIPE, SIG_IGN);
     redisReply *reply = redisCommandArgv(node->link, argc, argv, NULL);
 
     signal(SIGPIPE, before);
-    return expect(node, reply);
+    return reply;
+}
+
+redisReply *ask_openly(struct node *node, int argc, const char **argv)
+{
+    return expect(node, exchange(node, argc, argv));
+}
+
+redisReply *try_asking(struct node *node, int argc, const char **argv, char why[VALUE_MAX])
+{
+    redisReply *reply = exchange(node, argc, argv);
+
+    if (reply != NULL && reply->type != REDIS_REPLY_ERROR)
+        return reply;
+    snprintf(why, VALUE_MAX, "%s", reply != NULL ? reply->str : node->link->errstr);
+    freeReplyObject(reply);
+    return NULL;
+}
+
+redisReply *try_asking_for_texts(struct node *node, int argc, const char **argv)
+{
+    redisReply *reply = exchange(node, argc, argv);
+    bool is_sound = reply != NULL && reply->type == REDIS_REPLY_ARRAY;
+
+    for (size_t i = 0; is_sound && i < reply->elements; i++)
+        is_sound = reply->element[i]->type == REDIS_REPLY_STRING;
+    if (is_sound)
+        return reply;
+    freeReplyObject(reply);
+    return NULL;
 }
 
 redisReply *ask(struct node *node, int argc, const char **argv)
@@ -192,6 +242,15 @@ void field(const redisReply *info, const char *name, char value[VALUE_MAX])
         at = strchr(at, '\n');
         at = at != NULL ? at + 1 : NULL;
     }
+}
+
+bool nth_field(const redisReply *info, const char *name, unsigned n, char value[VALUE_MAX])
+{
+    char numbered[VALUE_MAX];
+
+    snprintf(numbered, sizeof numbered, "%s%u", name, n);
+    field(info, numbered, value);
+    return value[0] != '\0';
 }
 
 double figure(const redisReply *info, const char *name)

@@ -14,13 +14,17 @@ enum node_tls { TLS_AS_TOLD /* as the option --tls says */, TLS_ALWAYS, TLS_NEVE
 
 struct node {
     const char *host, *path, *password;
-    const char *user; /* NULL: use CORRAL_USER; "": no user */
+    const char *user;  /* NULL: use CORRAL_USER; "": no user */
+    const char *label; /* see node_label(); may be NULL */
     int port;
     enum node_tls tls;
     const char *certified; /* the name in the node's certificate, or NULL if it is `host` */
     redisContext *link;
     unsigned own_port; /* the port of this program at the other end of a TCP connection */
 };
+
+/* Returns what messages call the node. The text is valid until the next call. */
+const char *node_label(const struct node *node);
 
 /* true if the option --tls is set. */
 extern bool nodes_have_tls;
@@ -31,6 +35,10 @@ void open_link(struct node *node);
 redisReply *ask(struct node *node, int argc, const char **argv);
 /* The same, but also returns a reply that is an error. */
 redisReply *ask_openly(struct node *node, int argc, const char **argv);
+/* The same, but prints nothing. Returns NULL if the node refuses or does not answer, and then sets `why`. */
+redisReply *try_asking(struct node *node, int argc, const char **argv, char why[VALUE_MAX]);
+/* The same for a reply that must be an array of strings. */
+redisReply *try_asking_for_texts(struct node *node, int argc, const char **argv);
 /* For a node that may not run: returns false without an error message. The caller must free node->link in any
  * case. */
 bool try_link(struct node *node);
@@ -40,6 +48,8 @@ bool try_link(struct node *node);
 redisReply *ask_info(struct node *node);
 void field(const redisReply *info, const char *name, char value[VALUE_MAX]);
 double figure(const redisReply *info, const char *name);
+/* Reads a numbered field such as follow0. Returns false if it does not exist. */
+bool nth_field(const redisReply *info, const char *name, unsigned n, char value[VALUE_MAX]);
 /* Adds up a number of the lines of all databases, which look like "db0:keys=12,expires=3,..." */
 double keys_held(const redisReply *info, const char *which);
 

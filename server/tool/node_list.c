@@ -24,6 +24,11 @@ static void read_slots(struct member *m, char *words, unsigned wanted)
     }
 }
 
+void member_label_by_port(struct member *m)
+{
+    snprintf(m->label, sizeof m->label, "%s:%d", m->host, m->client_port);
+}
+
 /* Reads a line "id host:port@cluster_port[,name] flags - 0 0 epoch state slots". */
 static bool read_member(char *line, struct member *m, unsigned wanted)
 {
@@ -45,6 +50,7 @@ static bool read_member(char *line, struct member *m, unsigned wanted)
     m->cluster_port = atoi(at + 1);
     m->client_port = atoi(colon + 1);
     memcpy(m->host, address, (size_t)(colon - address) + 1);
+    member_label_by_port(m);
     if (line[used] == ' ')
         read_slots(m, line + used + 1, wanted);
     return true;
@@ -84,10 +90,50 @@ bool member_is_asked(const struct member *m)
 struct node member_node(const struct member *m, const char *password)
 {
     return (struct node){.host = m->host,
+                         .label = m->label,
                          .path = m->path,
                          .port = m->client_port,
                          .password = password,
                          .certified = m->name[0] != '\0' ? m->name : NULL};
+}
+
+/* ---- names ---- */
+
+redisReply *names_ask(struct node *node)
+{
+    return try_asking_for_texts(node, 2, (const char *[]){"CORRAL", "NAMES"});
+}
+
+/* Leaves the label as it is if the id is unknown. */
+static void look_up(const redisReply *names, const char *id, char label[LABEL_LEN])
+{
+    for (size_t i = 0; names != NULL && i + 1 < names->elements; i += 2) {
+        if (strcmp(names->element[i]->str, id) == 0)
+            snprintf(label, LABEL_LEN, "%.*s", LABEL_LEN - 1, LOG_STRING(names->element[i + 1]->str));
+    }
+}
+
+struct members members_ask_named(struct node *node, unsigned wanted)
+{
+    struct members members = members_ask(node, wanted);
+    redisReply *names = names_ask(node);
+
+    for (size_t i = 0; i < members.len; i++)
+        look_up(names, members.all[i].id, members.all[i].label);
+    freeReplyObject(names);
+    return members;
+}
+
+bool absent_member_read(const redisReply *info, const redisReply *names, unsigned n, struct absent_member *m)
+{
+    char value[VALUE_MAX];
+
+    if (!nth_field(info, "cluster_absent", n, value) ||
+        sscanf(value, "node=%40[0-9a-f],addr=%63[^,],state=%15s", m->id, m->cluster_address, m->state) != 3)
+        return false;
+    strcpy(m->label, m->cluster_address);
+    look_up(names, m->id, m->label);
+    return true;
 }
 
 /* ---- finding a node ---- */
@@ -105,14 +151,14 @@ static bool has_port(const struct member *m, int port, const char *password)
     return has;
 }
 
-enum look { BY_ID, BY_CLUSTER_PORTS, BY_OTHER_PORTS, LOOKS };
+enum look { BY_ID_OR_LABEL, BY_CLUSTER_PORTS, BY_OTHER_PORTS, LOOKS };
 
 static bool is_meant(const struct member *m, const char *name, enum look look, const char *password)
 {
     const char *colon = strrchr(name, ':');
 
-    if (look == BY_ID)
-        return strncmp(m->id, name, strlen(name)) == 0;
+    if (look == BY_ID_OR_LABEL)
+        return strncmp(m->id, name, strlen(name)) == 0 || strcmp(m->label, name) == 0;
     if (colon == NULL || strlen(m->host) != (size_t)(colon - name) ||
         strncmp(m->host, name, strlen(m->host)) != 0)
         return false;
@@ -124,7 +170,7 @@ const struct member *members_find(const struct members *members, const char *nam
 {
     const struct member *found = NULL;
 
-    for (enum look look = BY_ID; look < LOOKS && found == NULL; look++) {
+    for (enum look look = BY_ID_OR_LABEL; look < LOOKS && found == NULL; look++) {
         for (size_t i = 0; i < members->len; i++) {
             const struct member *m = &members->all[i];
 

@@ -30,18 +30,6 @@ static bool is_named(const char *rules, const char *glob)
     return false;
 }
 
-/* Returns NULL if the node has refused the command. Then *why is the reason. */
-static redisReply *try_asking(struct node *node, int argc, const char **argv, char why[VALUE_MAX])
-{
-    redisReply *reply = redisCommandArgv(node->link, argc, argv, NULL);
-
-    if (reply != NULL && reply->type != REDIS_REPLY_ERROR)
-        return reply;
-    snprintf(why, VALUE_MAX, "%s", reply != NULL ? reply->str : node->link->errstr);
-    freeReplyObject(reply);
-    return NULL;
-}
-
 /* Adds those of the rules `more` that `rules` does not have yet. The first rule that matches a key applies,
  * so the new ones go behind the others. Returns false if there is no room. */
 static bool add_rules(char rules[OPTION_VALUE_MAX], const char *more)
@@ -80,7 +68,7 @@ static bool write_file(struct node *node, const char *rules)
     freeReplyObject(reply);
     if (written)
         return true;
-    printf("%s:%d ", LOG_STRING(node->host), node->port);
+    printf("%s ", node_label(node));
     if (strstr(why, "without a config file") != NULL)
         printf("has no configuration file. Start it with this option the next time:\n  --herd-protect '");
     else
@@ -102,7 +90,7 @@ static void protect_at(struct node *node, struct protection *p)
     char why[VALUE_MAX];
 
     if (!set_rules(node, p->rules, why)) {
-        fprintf(stderr, "corral: %s:%d: %s\n", LOG_STRING(node->host), node->port, LOG_STRING(why));
+        fprintf(stderr, "corral: %s: %s\n", node_label(node), LOG_STRING(why));
         return;
     }
     p->done++;
@@ -132,7 +120,7 @@ static void visit_others(const struct members *members, const char *password, st
         if (try_link(&node))
             visit(&node, p);
         else if (visit == protect_at)
-            fprintf(stderr, "corral: no node at %s port %d\n", LOG_STRING(node.host), node.port);
+            fprintf(stderr, "corral: no node at %s\n", node_label(&node));
         redisFree(node.link);
     }
 }
@@ -158,7 +146,7 @@ int do_protect(struct node *node, int argc, char **argv)
         return WRONG_ARGUMENTS;
     open_link(node);
     if (is_in_cluster(node))
-        members = members_ask(node, SLOTS);
+        members = members_ask_named(node, SLOTS);
     if (members.len > 0)
         p.nodes = members.len;
     /* CONFIG SET at one node replaces the rules of all. So first ask for rules that only some nodes have. */

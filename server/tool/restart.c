@@ -83,7 +83,7 @@ static redisReply *try_info(const struct member *m, const char *password)
 
 static bool complain(const struct member *m, const char *what)
 {
-    fprintf(stderr, "corral: %s:%d %s\n", m->host, m->client_port, what);
+    fprintf(stderr, "corral: %s %s\n", m->label, what);
     return false;
 }
 
@@ -182,7 +182,7 @@ static void say_stops(const struct before *b)
 static bool refuse(const struct member *m, const char *why)
 {
     say("\n");
-    fprintf(stderr, "corral: %s:%d is not restarted: %s\n", m->host, m->client_port, LOG_STRING(why));
+    fprintf(stderr, "corral: %s is not restarted: %s\n", m->label, LOG_STRING(why));
     return false;
 }
 
@@ -426,7 +426,7 @@ static bool stop_and_start(const struct member *m, const char *password, const s
 {
     pid_t pid = 0;
 
-    printf("%.8s  %s:%d ", m->id, m->host, m->client_port);
+    printf("%.8s  %s ", m->id, m->label);
     fflush(stdout);
     if (plan->command != NULL) {
         if (!run_command(m, plan->command))
@@ -549,6 +549,7 @@ static struct members itself(const struct node *node, const redisReply *info)
     snprintf(members.all->host, sizeof members.all->host, "%s", node->host);
     members.all->path = node->path;
     members.all->client_port = node->path != NULL ? (int)figure(info, "tcp_port") : node->port;
+    member_label_by_port(members.all);
     return members;
 }
 
@@ -587,7 +588,7 @@ static struct members find_members(struct node *node)
 
     if (cluster)
         wait_for_others(node);
-    members = cluster ? members_ask(node, SLOTS) : itself(node, info);
+    members = cluster ? members_ask_named(node, SLOTS) : itself(node, info);
     freeReplyObject(info);
     if (members.len == 1) {
         redisReply *file = ask(node, 3, (const char *[]){"CONFIG", "GET", "save-file"});

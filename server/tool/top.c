@@ -11,6 +11,7 @@
 
 #include "server/base/clock.h"
 #include "server/base/escape.h"
+#include "server/tool/survey/figures.h"
 
 enum { TOP_HEADER_EVERY = 20, ID_LEN = 40, SHORT_MAX = 24 };
 
@@ -128,26 +129,6 @@ static int print_lines(struct node *node)
 
 /* ---- all nodes, refreshed in place ---- */
 
-/* Finds a word such as keys=12 in the first line of a node's text (command/operator/node_figures.c). */
-static void word(const char *text, const char *name, char value[VALUE_MAX])
-{
-    const char *end = text + strcspn(text, "\n");
-    size_t len = strlen(name);
-
-    value[0] = '\0';
-    for (const char *at = text; at < end; at += strcspn(at, " \n") + 1)
-        if (strncmp(at, name, len) == 0 && at[len] == '=')
-            snprintf(value, VALUE_MAX, "%.*s", (int)strcspn(at + len + 1, " \n"), at + len + 1);
-}
-
-static double number(const char *text, const char *name)
-{
-    char value[VALUE_MAX];
-
-    word(text, name, value);
-    return strtod(value, NULL);
-}
-
 /* Returns the text of the same node in an earlier reply, or NULL. */
 static const char *find_before(const redisReply *before, const char *text)
 {
@@ -159,7 +140,7 @@ static const char *find_before(const redisReply *before, const char *text)
 
 static double grown(const char *text, const char *before, const char *name)
 {
-    double by = before != NULL ? number(text, name) - number(before, name) : 0;
+    double by = before != NULL ? figures_number(text, name) - figures_number(before, name) : 0;
 
     return by > 0 ? by : 0; /* a node that has restarted counts from 0 */
 }
@@ -184,7 +165,7 @@ static const char *shorten(double value, double step, char text[SHORT_MAX])
 
 static void address_of(const struct node *asked, const char *text, char address[VALUE_MAX])
 {
-    word(text, "address", address);
+    figures_word(text, "address", address);
     if (address[0] == ':') /* a single node does not know its address */
         snprintf(address, VALUE_MAX, "%.*s:%d", VALUE_MAX - 20, asked->host, asked->port);
 }
@@ -195,42 +176,22 @@ static void node_line(const struct node *asked, const char *text, const char *be
     char row[2 * LOG_TEXT_MAX + 10 * SHORT_MAX];
     double hits = grown(text, before, "hits"), share = percent(hits, hits + grown(text, before, "misses"));
     /* Nodes of older versions only send the size of the whole process. */
-    double memory = number(text, "counted") > 0 ? number(text, "counted") : number(text, "memory");
+    double memory = figures_number(text, "counted") > 0 ? figures_number(text, "counted")
+                                                        : figures_number(text, "memory");
     int len;
 
     address_of(asked, text, address);
-    word(text, "state", state);
+    figures_word(text, "state", state);
     snprintf(ratio, sizeof ratio, share < 99.95 ? "%.1f%%" : "%.0f%%", share);
     snprintf(cpu, sizeof cpu, "%.0f%%", grown(text, before, "processor_ms") / 10);
     len = snprintf(row, sizeof row, ROW_NODE, width, LOG_STRING(address), LOG_STRING(state));
     if (strstr(text, " keys=") != NULL)
         snprintf(row + len, sizeof row - (size_t)len, ROW_FIGURES,
                  SHORT(grown(text, before, "requests") + grown(text, before, "served"), 1000), ratio,
-                 SHORT(number(text, "clients"), 1000), SHORT(number(text, "keys"), 1000), SHORT(memory, 1024),
-                 SHORT(number(text, "maxmemory"), 1024), SHORT(grown(text, before, "evicted"), 1000), cpu);
+                 SHORT(figures_number(text, "clients"), 1000), SHORT(figures_number(text, "keys"), 1000),
+                 SHORT(memory, 1024), SHORT(figures_number(text, "maxmemory"), 1024),
+                 SHORT(grown(text, before, "evicted"), 1000), cpu);
     print_row(row);
-}
-
-/* Returns true if one of the first `count` nodes gives the same advice. */
-static bool was_said(const redisReply *nodes, size_t count, const char *line, size_t len)
-{
-    for (size_t i = 0; i < count; i++)
-        if (memmem(nodes->element[i]->str, nodes->element[i]->len, line, len) != NULL)
-            return true;
-    return false;
-}
-
-static void print_advice(const redisReply *nodes, size_t i)
-{
-    const char *line = strstr(nodes->element[i]->str, "\n! ");
-
-    for (size_t len; line != NULL; line = strstr(line + len, "\n! ")) {
-        len = strlen("\n! ") + strcspn(line + strlen("\n! "), "\n");
-        if (was_said(nodes, i, line, len))
-            continue;
-        escape_print(stdout, (struct slice){(const uint8_t *)line + 3, len - 3}, false);
-        printf("\n");
-    }
 }
 
 static void print_table(const struct node *node, const redisReply *nodes, const redisReply *before)
@@ -251,7 +212,7 @@ static void print_table(const struct node *node, const redisReply *nodes, const 
         node_line(node, nodes->element[i]->str, find_before(before, nodes->element[i]->str), width);
     printf("\n");
     for (size_t i = 0; i < nodes->elements; i++)
-        print_advice(nodes, i);
+        figures_print_advice(nodes, i, "");
     fflush(stdout);
 }
 

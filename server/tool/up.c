@@ -19,6 +19,9 @@ enum {
     LOOK_MS = 50,
 };
 
+/* The format of a node's name, with its redis port. */
+#define NAME "127.0.0.1:%d"
+
 const char up_usage[] =
     "usage: corral up <nodes> [--dir <folder>] [--<option> <value>]...\n"
     "\n"
@@ -61,9 +64,9 @@ static bool start(struct up *up, unsigned i)
 static void say_ended(const struct up *up, unsigned i, int status)
 {
     if (WIFSIGNALED(status))
-        printf("node-%u was ended by signal %d. ", i + 1, WTERMSIG(status));
+        printf(NAME " was ended by signal %d. ", up->port + (int)i, WTERMSIG(status));
     else
-        printf("node-%u has ended with code %d. ", i + 1, WEXITSTATUS(status));
+        printf(NAME " has ended with code %d. ", up->port + (int)i, WEXITSTATUS(status));
     printf("Its log is %s/node-%u.log; to start it again: %s %s/node-%u.conf\n", up->dir, i + 1, up->corrald,
            up->dir, i + 1);
     fflush(stdout);
@@ -87,6 +90,35 @@ static bool reap(struct up *up, bool say)
     return some;
 }
 
+/* Returns the process of node i, which can also have been started by another program. Returns 0 if the node
+ * does not run. */
+static pid_t running(const struct up *up, unsigned i)
+{
+    char path[PATH_MAX];
+    FILE *file;
+    int pid = 0;
+
+    if (up->pids[i] != 0)
+        return up->pids[i];
+    up_name_file(up, i, "pid", path);
+    if ((file = fopen(path, "re")) == NULL)
+        return 0;
+    if (fscanf(file, "%d", &pid) != 1)
+        pid = 0;
+    fclose(file);
+    return pid > 0 && kill(pid, 0) == 0 ? pid : 0;
+}
+
+/* Another program may have taken the node's port. */
+static bool leads_to_process(redisContext *link, pid_t pid)
+{
+    redisReply *info = redisCommand(link, "INFO server");
+    bool does = info != NULL && info->type == REDIS_REPLY_STRING && figure(info, "process_id") == pid;
+
+    freeReplyObject(info);
+    return does;
+}
+
 /* Runs one command without error messages, because the node may not be ready yet or may have stopped. */
 static redisReply *try_command(const struct up *up, unsigned i, const char *command)
 {
@@ -98,7 +130,8 @@ static redisReply *try_command(const struct up *up, unsigned i, const char *comm
         redisSetTimeout(link, patience);
         if (up->password[0] != '\0')
             freeReplyObject(redisCommand(link, "AUTH %s", up->password));
-        reply = redisCommand(link, command);
+        if (leads_to_process(link, running(up, i)))
+            reply = redisCommand(link, command);
     }
     redisFree(link);
     return reply;
@@ -162,13 +195,13 @@ static void say_how(const struct up *up)
     printf("%u node%s, one set of keys; logs and state in %s\n\n", up->nodes, up->nodes > 1 ? "s" : "",
            up->dir);
     for (unsigned i = 0; i < up->nodes; i++)
-        printf("  node-%-3u redis %d   memcached %d   redis cluster clients %d\n", i + 1, up->port + (int)i,
+        printf("  " NAME "   memcached %d   redis cluster clients %d\n", up->port + (int)i,
                up->memcache_port + (int)i, up->client_port + (int)i);
     printf("\nAny client may use any node, and both kinds see the same keys:\n\n"
            "  redis-cli -p %d set greeting hello\n"
            "  printf 'get greeting\\r\\nquit\\r\\n' | nc 127.0.0.1 %d\n"
            "  redis-cli -c -p %d get greeting\n"
-           "  %s -p %d nodes\n"
+           "  %s -p %d status\n"
            "%s%s\nCtrl-C stops %s.\n",
            up->port, up->memcache_port + (int)up->nodes - 1, up->client_port, program_invocation_name,
            up->port, page,
@@ -180,25 +213,6 @@ static void say_how(const struct up *up)
 }
 
 /* ---- stopping ---- */
-
-/* Returns the process of node i, which can also have been started by another program. Returns 0 if the node
- * does not run. */
-static pid_t running(const struct up *up, unsigned i)
-{
-    char path[PATH_MAX];
-    FILE *file;
-    int pid = 0;
-
-    if (up->pids[i] != 0)
-        return up->pids[i];
-    up_name_file(up, i, "pid", path);
-    if ((file = fopen(path, "re")) == NULL)
-        return 0;
-    if (fscanf(file, "%d", &pid) != 1)
-        pid = 0;
-    fclose(file);
-    return pid > 0 && kill(pid, 0) == 0 ? pid : 0;
-}
 
 /* All nodes stop, so no node can take over the items. Handing them over would only take time. */
 static void tell_to_stop(const struct up *up)
@@ -215,9 +229,9 @@ static void tell_to_stop(const struct up *up)
     }
 }
 
-static bool all_ended(struct up *up)
+static bool all_ended(struct up *up, bool say)
 {
-    reap(up, false);
+    reap(up, say);
     for (unsigned i = 0; i < up->nodes; i++) {
         if (running(up, i) != 0)
             return false;
@@ -230,7 +244,7 @@ static bool stop_all(struct up *up)
 {
     tell_to_stop(up);
     for (int waited = 0; waited < STOP_MS; waited += LOOK_MS) {
-        if (all_ended(up))
+        if (all_ended(up, false))
             return true;
         usleep(LOOK_MS * 1000);
     }
@@ -239,13 +253,33 @@ static bool stop_all(struct up *up)
 
         if (pid == 0)
             continue;
-        fprintf(stderr, "corral: node-%u does not stop, so it is killed; its log is in %s\n", i + 1, up->dir);
+        fprintf(stderr, "corral: " NAME " does not stop, so it is killed; its log is in %s\n",
+                up->port + (int)i, up->dir);
         kill(pid, SIGKILL);
     }
     return false;
 }
 
 /* ---- the command ---- */
+
+/* This check comes before any file is written, because a running cluster may use the same --dir. */
+static bool are_free(int first, unsigned count, const char *option)
+{
+    for (int port = first; port < first + (int)count; port++) {
+        redisContext *link = redisConnectWithTimeout("127.0.0.1", port, (struct timeval){.tv_sec = 1});
+        bool is_taken = link != NULL && link->err == 0;
+
+        redisFree(link);
+        if (is_taken) {
+            fprintf(stderr,
+                    "corral: port %d is taken, perhaps by another 'corral up'. Stop that program, or choose "
+                    "another %s\n",
+                    port, option);
+            return false;
+        }
+    }
+    return true;
+}
 
 static bool start_all(struct up *up)
 {
@@ -256,16 +290,20 @@ static bool start_all(struct up *up)
     return true;
 }
 
-static void watch(struct up *up, const sigset_t *signals)
+/* Returns true at Ctrl-C, and false when no node is left. A node that was started by hand sends no SIGCHLD,
+ * and one that is being restarted is away for a moment. */
+static bool watch(struct up *up, const sigset_t *signals)
 {
-    for (;;) {
-        int signal = sigwaitinfo(signals, NULL);
+    static const struct timespec second = {.tv_sec = 1};
+
+    for (unsigned empty_looks = 0; empty_looks < 3;) {
+        int signal = sigtimedwait(signals, NULL, &second);
 
         if (signal == SIGINT || signal == SIGTERM)
-            return;
-        if (signal == SIGCHLD)
-            reap(up, true);
+            return true;
+        empty_looks = all_ended(up, true) ? empty_looks + 1 : 0;
     }
+    return false;
 }
 
 int do_up(struct node *node, int argc, char **argv)
@@ -277,6 +315,8 @@ int do_up(struct node *node, int argc, char **argv)
     (void)node;
     if (!up_read_words(&up, argc, argv))
         return WRONG_ARGUMENTS;
+    if (!are_free(up.port, up.nodes, "--port") || !are_free(up.memcache_port, up.nodes, "--memcache-port"))
+        return 1;
     if (!up_prepare(&up)) {
         if (up.own_dir)
             up_clean(&up);
@@ -291,8 +331,8 @@ int do_up(struct node *node, int argc, char **argv)
     ok = start_all(&up) && wait_until_together(&up, &signals);
     if (ok) {
         say_how(&up);
-        watch(&up, &signals);
-        printf("\nstopping ...\n");
+        ok = watch(&up, &signals);
+        printf(ok ? "\nstopping ...\n" : "\nNo node runs any more.\n");
     }
     ok &= stop_all(&up);
     if (up.own_dir && ok)

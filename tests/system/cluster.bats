@@ -387,7 +387,7 @@ promises()
     kill -KILL "${PIDS[1]}" "${PIDS[2]}"
     eventually is 0 info_at 0 cluster_granules_held
     use 0
-    says() { corral status | grep -q "^promised  strict; 1 of 3 voters answers.*start the nodes at 127.0.0.1:${CLUSTER_PORTS[1]} and .*check the network"; }
+    says() { corral status | grep -q "^promised  strict; 1 of 3 voters answers.*start the nodes at 127.0.0.1:${PORTS[1]} and .*check the network"; }
     eventually says
     corral nodes | grep -q "^$(at 0 CLUSTER MYID) .* voter$"
     is OK at 0 CONFIG SET cluster-forward-timeout 100

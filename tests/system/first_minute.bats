@@ -4,19 +4,26 @@
 setup() { load helper; }
 teardown() { stop_all; }
 
-# This is the example of the README.
-@test "redis and memcached clients see the same keys at all three nodes" {
+# Starts three nodes like `make run`. Sets $UP to the process, and the array UP_WORDS to its arguments.
+start_up()
+{
     MC_PORT=$(free_port 3)
     PORT=$(free_port 3)
     # The last options are for a busy machine, on which a node may freeze.
-    "$CORRAL_BIN/corral" up 3 --port "$PORT" --memcache-port "$MC_PORT" --cluster-port "$(free_port 6)" \
-        --cluster-client-port "$(free_port 3)" --cluster-lease-ms "$LEASE_MS" --cluster-forward-timeout 60000 \
-        --cluster-hold-ms 60000 >"$BATS_TEST_TMPDIR/out" 2>&1 3>&- &
-    STARTED+=("$!")
+    UP_WORDS=(up 3 --dir "$BATS_TEST_TMPDIR/up" --port "$PORT" --memcache-port "$MC_PORT" --cluster-port "$(free_port 6)"
+        --cluster-client-port "$(free_port 3)" --cluster-lease-ms "$LEASE_MS" --cluster-forward-timeout 60000 --cluster-hold-ms 60000)
+    "$CORRAL_BIN/corral" "${UP_WORDS[@]}" >"$BATS_TEST_TMPDIR/out" 2>&1 3>&- &
+    UP=$!
+    STARTED+=("$UP")
     if ! PATIENCE_MS=150000 eventually grep -q 'Ctrl-C stops them all' "$BATS_TEST_TMPDIR/out"; then
         cat "$BATS_TEST_TMPDIR/out"
         return 1
     fi
+}
+
+# This is the example of the README.
+@test "redis and memcached clients see the same keys at all three nodes" {
+    start_up
     for i in 0 1 2 3 4 5 6 7 8 9; do
         is OK cli SET "greeting$i" "hello$i" EX 600
         is "VALUE greeting$i 0 6
@@ -27,6 +34,28 @@ END" eval "MC_PORT=$((MC_PORT + 2)) memcache 'get greeting$i'"
     is 3 eval 'corral nodes | grep -c 127.0.0.1:'
     corral ring greeting | grep -q '^greeting is in slot 12714, which'
     eventually eval 'corral status | grep "^cluster   ok, 3 nodes"'
+}
+
+@test "a stampede causes one query, and each node reports the avoided ones" {
+    start_up
+    is OK cli CONFIG SET herd-protect 'page:* park 10000 lease 10000' # long enough for a busy machine
+    corral protect 'page:*'
+    run -0 "$CORRAL_BIN/corral-load" herd --port "$PORT" --clients 100 --keys 1 --reads 1 --key-prefix page: --fill-ms 1000
+    [[ ${lines[0]} == '100 clients read 1 key: 1 database query, 99 avoided. p99 latency '* ]]
+    for i in 0 1 2; do
+        eventually eval 'corral status -p $((PORT + i)) | grep "^queries   99 avoided"'
+    done
+}
+
+@test "a second corral up fails and leaves the first one alone, which ends with its last node" {
+    start_up
+    run -1 timeout 60 "$CORRAL_BIN/corral" "${UP_WORDS[@]}"
+    [[ $output == "corral: port $PORT is taken"* ]]
+    is 'cluster-drain-timeout 120' corral config get cluster-drain-timeout
+    kill -KILL $(cat "$BATS_TEST_TMPDIR"/up/node-*.pid)
+    eventually gone "$UP"
+    not wait "$UP"
+    grep "^127.0.0.1:$((PORT + 2)) was ended by signal 9" "$BATS_TEST_TMPDIR/out"
 }
 
 @test "a memcached client reads a value that redis-cli has stored" {

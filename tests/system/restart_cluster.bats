@@ -170,7 +170,7 @@ restart_as()
     run "$CORRAL_BIN/corral" -p "${PORTS[0]}" restart "127.0.0.1:${PORTS[1]}" --timeout 60
     echo "$output"
     [ "$status" = 0 ]
-    [[ $output == *":${CLIENT_PORTS[1]}  has stopped,"*" is back: "* ]]
+    [[ $output == *":${PORTS[1]}  has stopped,"*" is back: "* ]]
 }
 
 # hear TEXT: reads lines from connection 5 until one contains the text

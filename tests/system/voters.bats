@@ -110,7 +110,7 @@ status_says()
     eventually fill_disk
     eventually settled 1 0 1
     use 1
-    eventually status_says "^disk .*cluster-port 127.0.0.1:${CLUSTER_PORTS[0]} is full"
+    eventually status_says "^disk .*the node at 127.0.0.1:${PORTS[0]} is full"
     leave 0
     is 1000 cli DBSIZE
     is 0 info_at 1 cluster_disks_failing
@@ -123,7 +123,7 @@ status_says()
     kill -TERM "${PIDS[0]}"
     eventually grep -q 'event=cluster_stop_delayed .*state.0' "${LOGS[0]}"
     use 1
-    eventually status_says "^disk .*cluster-port 127.0.0.1:${CLUSTER_PORTS[0]} .*cannot write"
+    eventually status_says "^disk .*the node at 127.0.0.1:${PORTS[0]} .*cannot write"
     run corral drain "127.0.0.1:${CLUSTER_PORTS[0]}"
     [ "$status" = 1 ]
     [[ $output == *"cannot hand over its vote"*"is not stopped"* ]]

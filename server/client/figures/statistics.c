@@ -74,3 +74,14 @@ void server_count_error(struct server *server, struct slice text)
     if (i < ERROR_CODES_MAX)
         errors->rows[i].count++;
 }
+
+uint64_t server_errors_total(struct server *server)
+{
+    struct error_stats *errors = &server->errors;
+    uint64_t total = 0;
+    LOCKED(&errors->lock);
+
+    for (unsigned i = 0; i < errors->len; i++)
+        total += errors->rows[i].count;
+    return total;
+}

@@ -11,6 +11,8 @@ void server_counters(struct server *server, struct counters *out);
 void server_store_stats(struct server *server, struct store_stats *out);
 /* Counts an error reply. `text` begins with the error code. */
 void server_count_error(struct server *server, struct slice text);
+/* Returns the number of all error replies. */
+uint64_t server_errors_total(struct server *server);
 /* For CONFIG RESETSTAT: starts the counters and the statistics of the store again from zero. */
 void statistics_reset(struct server *server);
 /* Adds the counters of all workers since the start of the node. */

@@ -1,7 +1,7 @@
 /* corral_commands.c - the command CORRAL, and the INFO sections about eviction and the miss-ratio curve.
  *
- * CORRAL TRACE is in request/trace.c. The rest shows the results of the shadows: which policy `auto` follows
- * and why, and how the hit ratio would change with more or less memory. */
+ * CORRAL TRACE is in request/trace.c. Most of this file shows the results of the shadows: which policy `auto`
+ * follows and why, and how the hit ratio would change with more or less memory. */
 #include "server/command/operator/corral_commands.h"
 
 #include <stdarg.h>
@@ -12,6 +12,8 @@
 #include "server/command/handlers.h"
 #include "server/command/operator/max_age.h"
 #include "server/command/operator/why.h"
+#include "server/nodes/control/control.h"
+#include "server/nodes/control/routes.h"
 
 struct lines {
     shadow_line *at;
@@ -120,10 +122,49 @@ static void corral_trace(struct exec *x, struct request *rq)
     hooks.trace(x, rq);
 }
 
+static void reply_name(struct exec *x, const struct node_id *id, const char *name)
+{
+    char text[NODE_ID_TEXT + 1] = "";
+
+    node_id_to_text(id, text);
+    reply_text(x, text);
+    reply_text(x, name);
+}
+
+/* CLUSTER NODES has only the ports for cluster clients, and NODES waits for other nodes. */
+static void corral_names(struct exec *x, struct request *rq)
+{
+    const struct routes *r = x->worker->routes.routes;
+    struct control_status status = {.absent.count = 0};
+    size_t members = r != NULL ? r->view->member_count : 0, gone = 0;
+    char name[ADDRESS_TEXT_MAX];
+
+    (void)rq;
+    if (r != NULL && x->server->control != NULL)
+        control_status(x->server->control, &status);
+    for (size_t i = 0; i < status.absent.count; i++) {
+        if (view_find(r->view, &status.absent.all[i].id) == NOBODY)
+            status.absent.all[gone++] = status.absent.all[i];
+    }
+    reply_map(x, members + gone);
+    for (size_t i = 0; i < members; i++) {
+        routes_address(&r->view->members[i], name);
+        reply_name(x, &r->view->members[i].id, name);
+    }
+    for (size_t i = 0; i < gone; i++) {
+        address_print(&status.absent.all[i].name, name);
+        reply_name(x, &status.absent.all[i].id, name);
+    }
+}
+
 static const struct subcommand corral_subcommands[] = {
-    {"dump", "corral|dump", 3, corral_dump}, {"followed", "corral|followed", -3, corral_followed},
-    {"mrc", "corral|mrc", 2, corral_mrc},    {"trace", "corral|trace", -3, corral_trace},
-    {"why", "corral|why", -2, corral_why},   {0},
+    {"dump", "corral|dump", 3, corral_dump},
+    {"followed", "corral|followed", -3, corral_followed},
+    {"mrc", "corral|mrc", 2, corral_mrc},
+    {"names", "corral|names", 2, corral_names},
+    {"trace", "corral|trace", -3, corral_trace},
+    {"why", "corral|why", -2, corral_why},
+    {0},
 };
 
 static const char *const corral_help[] = {
@@ -136,6 +177,8 @@ static const char *const corral_help[] = {
     "    Returns the options max-age and keep, which say which keys the reports are for.",
     "MRC",
     "    Returns sizes of memory in bytes, each with the estimated hit ratio. It needs mrc-enabled.",
+    "NAMES",
+    "    Returns the id of each node of the cluster, with the address and port by which the tools name it.",
     "TRACE <command> [<arg> ...]",
     "    Executes a command that reads or writes keys, and returns the way that it has taken.",
     "WHY [<key>]",

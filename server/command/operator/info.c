@@ -267,6 +267,7 @@ static void info_memory(struct info *info)
     number(info, "store_policy", s->policy_bytes);
     number(info, "store_blobs", s->blob_bytes);
     number(info, "kept_keys", s->kept);
+    number(info, "kept_replica_keys", s->kept_hidden);
     number(info, "kept_bytes", s->kept_bytes);
     number(info, "kept_bytes_max", store_keep_max(server->store));
     number(info, "kept_refused", s->kept_refused);
@@ -367,17 +368,6 @@ static void info_persistence(struct info *info)
     info_journal(info);
 }
 
-static uint64_t errors_total(struct info *info)
-{
-    struct error_stats *errors = &info->server->errors;
-    uint64_t total = 0;
-    LOCKED(&errors->lock);
-
-    for (unsigned i = 0; i < errors->len; i++)
-        total += errors->rows[i].count;
-    return total;
-}
-
 static void info_stats(struct info *info)
 {
     const struct counters *c = &info->counters;
@@ -423,7 +413,7 @@ static void info_stats(struct info *info)
     number(info, "tracking_total_prefixes", tracking.prefixes);
     number(info, "tracking_table_bytes", tracking.bytes);
     counters(info, "tracking_evicted tracking_overflows tracking_links_lost");
-    number(info, "total_error_replies", errors_total(info));
+    number(info, "total_error_replies", server_errors_total(info->server));
     constants(info,
               "total_net_repl_input_bytes:0 total_net_repl_output_bytes:0 "
               "instantaneous_input_repl_kbps:0.00 instantaneous_output_repl_kbps:0.00 "

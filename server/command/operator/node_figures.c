@@ -1,4 +1,4 @@
-/* node_figures.c - the command NODES: the figures of all nodes, for the status page and `corral top`.
+/* node_figures.c - the command NODES: the figures of all nodes, for the status page and the tool.
  *
  * The reply has one text for each node. Its first line consists of words such as `keys=12`, separated by
  * blanks. Then there is a line for each advice to the operator, which begins with "! ". With NODES HISTORY,
@@ -12,6 +12,7 @@
 
 #include "config.h"
 #include "protocol/cut.h"
+#include "server/base/lock.h"
 #include "server/client/figures/statistics.h"
 #include "server/client/hooks.h"
 #include "server/client/protection.h"
@@ -73,9 +74,30 @@ static void say_place(struct exec *x, struct out *text)
         control_drains(x->server->control) ? "stopping" : "ok", slots);
 }
 
+/* Counts the keys that clients can see, so without replicas. */
+static struct store_db_count count_keys(struct server *server)
+{
+    struct store_db_count all = {0};
+
+    for (unsigned db = 0; !server_db_is_hidden(server, db); db++) {
+        struct store_db_count one = store_db_count(server->store, db);
+
+        all.items += one.items;
+        all.expiring += one.expiring;
+    }
+    return all;
+}
+
+static void say_policy(struct server *server, struct out *text)
+{
+    LOCKED(&server->options_lock);
+    say(text, " policy=%s", server->options.maxmemory_policy);
+}
+
 static void say_figures(struct exec *x, struct out *text)
 {
     struct server *server = x->server;
+    struct store_db_count keys = count_keys(server);
     unsigned misses[REMOVAL_CAUSES];
     struct store_stats store;
     struct counters c;
@@ -88,17 +110,25 @@ static void say_figures(struct exec *x, struct out *text)
         " requests=%" PRIu64 " hits=%" PRIu64 " misses=%" PRIu64 " evicted=%" PRIu64 " refused=%" PRIu64,
         c.commands_processed, c.keyspace_hits, c.keyspace_misses, store.evicted, c.oom_refused + c.too_large);
     say(text, " clients=%u keys=%" PRIu64 " memory=%" PRIu64 " maxmemory=%" PRIu64 " processor_ms=%" PRIu64,
-        atomic_load_explicit(&server->clients, memory_order_relaxed), store.items, server_used_memory(server),
+        atomic_load_explicit(&server->clients, memory_order_relaxed), keys.items, server_used_memory(server),
         (uint64_t)option_live(&server->options, maxmemory), processor_ms());
     /* `memory` is the whole process, and `counted` is the part of it that maxmemory limits. */
     say(text, " counted=%" PRIu64 " served=%" PRIu64,
         store.memory_bytes + atomic_load_explicit(&server->heap_bytes, memory_order_relaxed),
         c.forward_served);
+    say(text, " expiring=%" PRIu64 " expired=%" PRIu64 " fetches=%" PRIu64 " avoided=%" PRIu64, keys.expiring,
+        store.expired, c.herd_fetches, c.herd_fetches_avoided);
+    say(text,
+        " rate=%" PRIu64 " errors=%" PRIu64 " maxclients=%d rejected=%" PRIu64 " kept_bytes_max=%" PRIu64,
+        atomic_load_explicit(&server->rates.commands, memory_order_relaxed), server_errors_total(server),
+        option_live(&server->options, maxclients), c.connections_rejected, store_keep_max(server->store));
+    say_policy(server, text);
     why_misses(server, x->now, misses);
     for (unsigned i = 0; i < REMOVAL_CAUSES; i++)
         say(text, " missed_%s=%u", why_reason((enum removal_cause)i), misses[i]);
     if (store.kept > 0)
-        say(text, " kept=%" PRIu64 " kept_bytes=%" PRIu64, store.kept, store.kept_bytes);
+        say(text, " kept=%" PRIu64 " kept_bytes=%" PRIu64 " kept_replicas=%" PRIu64, store.kept,
+            store.kept_bytes, store.kept_hidden);
     if (x->options->sentinel_port != 0) { /* for other nodes: sentinel/sentinel_nodes.c */
         struct sentinel_ports told = announce_sentinel(x->options);
 
@@ -183,7 +213,7 @@ static void put_absent(struct exec *x, const struct control_noted *absent)
         char id[NODE_ID_TEXT + 1] = "", address[ADDRESS_TEXT_MAX], line[LINE_MAX_BYTES];
 
         node_id_to_text(&absent->all[i].id, id);
-        address_print(&absent->all[i].address, address);
+        address_print(&absent->all[i].name, address);
         snprintf(line, sizeof line, "node=%s address=%s state=%s", id, address,
                  state_of(absent->all[i].state));
         reply_text(x, line);

@@ -59,8 +59,8 @@ static unsigned name_absent(const struct cluster_voters *s, char *text, size_t l
 
         if (s->seat[i].state != SEAT_STATE_ABSENT)
             continue;
-        if (s->seat[i].at.port != 0)
-            address_print(&s->seat[i].at, at);
+        if (s->seat[i].name.port != 0)
+            address_print(&s->seat[i].name, at);
         named++;
         written += (size_t)snprintf(text + written, len - written, "%s%s",
                                     named == 1       ? ""
@@ -80,7 +80,7 @@ static void advise_on_seats(const struct cluster_voters *s, char *text, size_t l
     bool one;
 
     if (other != NULL) {
-        address_print(&other->at, at);
+        address_print(&other->name, at);
         snprintf(text, len,
                  "cluster-seeds or cluster-lease-ms differ between %s and this node: make them the same on "
                  "all nodes",
@@ -88,7 +88,7 @@ static void advise_on_seats(const struct cluster_voters *s, char *text, size_t l
         return;
     }
     if (failing != NULL && absent == NULL) {
-        address_print(&failing->at, at);
+        address_print(&failing->name, at);
         snprintf(text, len,
                  "the voter at %s does not answer, and cannot write its cluster-config-file: free or repair "
                  "its disk",
@@ -163,7 +163,7 @@ void consistency_disk_advice(const struct cluster_voters *s, const char *path,
     if (own->disk == (fails ? CLUSTER_DISK_FAILS : CLUSTER_DISK_IS_FULL))
         snprintf(which, sizeof which, "this node (%.100s: %.60s)", path, own->why);
     else
-        snprintf(which, sizeof which, "the node with cluster-port %s", at);
+        snprintf(which, sizeof which, "the node at %s", at);
     if (s->disks_bad > 1)
         snprintf(more, sizeof more, ". %u nodes have such trouble", s->disks_bad);
     snprintf(text, len, "the disk of %.200s is full or broken%s: free or repair it%s", which,

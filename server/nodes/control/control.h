@@ -81,7 +81,8 @@ enum { CONTROL_NOTED_MAX = 16 };
 struct control_noted {
     struct {
         struct node_id id;
-        struct address address;
+        struct address address; /* with its cluster-port */
+        struct address name;    /* with its port for redis clients */
         enum member_state state;
     } all[CONTROL_NOTED_MAX];
     size_t count;

@@ -183,6 +183,38 @@ void control_wake(struct control *c)
 
 /* ---- what other threads can read ---- */
 
+/* Operators know a node by its address for redis clients. */
+static struct address name_of(const struct record *r)
+{
+    struct address name = r->address;
+
+    if (r->services.port != 0)
+        name.port = r->services.port;
+    return name;
+}
+
+/* A seed that this node has never met keeps the address of cluster-seeds as its name. */
+static struct address name_at(struct membership *members, struct address at)
+{
+    uint32_t cursor = 0;
+    const struct record *r;
+
+    while (at.port != 0 && (r = membership_next(members, &cursor)) != NULL) {
+        if (address_equals(&r->address, &at))
+            return name_of(r);
+    }
+    return at;
+}
+
+static void name_troubled_voters(struct membership *members, struct cluster_voters *voters)
+{
+    for (unsigned i = 0; i < voters->seats; i++) {
+        if (voters->seat[i].state != SEAT_STATE_ANSWERS)
+            voters->seat[i].name = name_at(members, voters->seat[i].at);
+    }
+    voters->bad_disk_at = name_at(members, voters->bad_disk_at);
+}
+
 static void note(struct control_noted *noted, const struct record *r)
 {
     size_t i = noted->count;
@@ -191,6 +223,7 @@ static void note(struct control_noted *noted, const struct record *r)
         return;
     noted->all[i].id = r->id;
     noted->all[i].address = r->address;
+    noted->all[i].name = name_of(r);
     noted->all[i].state = (enum member_state)r->state;
     noted->count++;
 }
@@ -259,6 +292,7 @@ void mailbox_show_figures(struct control *c)
     s->learned = cluster_learned(c->cluster);
     s->has_share = share;
     cluster_voters(c->cluster, &s->voters);
+    name_troubled_voters(members, &s->voters);
     consistency_add_signs(&s->voters, &c->signs,
                           refused[FRAME_FORGED] + refused[FRAME_UNKNOWN_KEY] + refused[FRAME_OTHER_VERSION],
                           membership_counters(members)->conflicts, clock_ticks_ms());

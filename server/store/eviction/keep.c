@@ -227,6 +227,13 @@ void keep_weighs(struct shard *s, uint32_t ref, uint64_t more)
     weigh(s, more, is_in_hidden_db(s, ref) ? more : 0);
 }
 
+void keep_counts(struct shard *s, uint32_t ref, int more)
+{
+    s->keep.items += (uint64_t)(int64_t)more;
+    if (is_in_hidden_db(s, ref))
+        s->keep.hidden_items += (uint64_t)(int64_t)more;
+}
+
 void keep_weighs_nothing(struct shard *s)
 {
     weigh(s, 0 - s->keep.weight, 0 - s->keep.hidden_weight);

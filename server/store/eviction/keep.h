@@ -16,12 +16,12 @@ struct shard;
 
 /* What a shard knows about kept items. */
 struct shard_keep {
-    const struct keep_rules *rules; /* NULL: no key is kept */
-    uint64_t items, weight;         /* those that are in QUEUE_KEPT */
-    uint64_t hidden_weight;         /* the part of `weight` that is in hidden databases */
-    struct keep_total *total;       /* of all shards */
-    bool moves;                     /* items may be in the wrong queue */
-    bool failed;                    /* there was no memory to move one, so all are looked at again */
+    const struct keep_rules *rules;       /* NULL: no key is kept */
+    uint64_t items, weight;               /* those that are in QUEUE_KEPT */
+    uint64_t hidden_items, hidden_weight; /* the parts of these that are in hidden databases */
+    struct keep_total *total;             /* of all shards */
+    bool moves;                           /* items may be in the wrong queue */
+    bool failed;                          /* there was no memory to move one, so all are looked at again */
     uint32_t position;              /* in the order of a scan: the items before it are in the right queue */
     const struct keep_mover *mover; /* during keep_move_some() */
     _Atomic uint64_t edited;        /* the hash of the key whose edit is watched, see keep_watch.h. 0: none */
@@ -58,6 +58,8 @@ void keep_free(struct store *store);
 
 /* Call these with the lock of the shard. `more` may be negative. */
 void keep_weighs(struct shard *s, uint32_t ref, uint64_t more);
+/* The same for the number of kept items. `more` is 1 or -1. */
+void keep_counts(struct shard *s, uint32_t ref, int more);
 void keep_weighs_nothing(struct shard *s); /* the shard was emptied */
 /* Moves the item to the right queue. Returns false if it stays where it is. */
 bool keep_move(struct shard *s, const struct found *f);

@@ -7,14 +7,14 @@
 
 #include "server/base/escape.h"
 #include "server/client/protection.h"
+#include "server/tool/survey/figures.h"
 
-enum { LOOK_US = 50 * 1000, SURVEY_S = 2 };
+enum { LOOK_US = 50 * 1000 };
 
 /* ---- corral status ---- */
 
 /* What the nodes say in their reply to NODES. */
 struct survey {
-    bool has_reply;
     unsigned answering, unprotected;
     /* The node that has been unprotected for the longest time. */
     char address[VALUE_MAX];
@@ -22,51 +22,18 @@ struct survey {
     long ms;
 };
 
-/* Reads a word such as "keys=12" from the first line of a node's text. Returns false if there is none. */
-static bool read_word(const char *text, const char *name, char value[VALUE_MAX])
-{
-    const char *at = strstr(text, name);
-
-    if (at == NULL || at > text + strcspn(text, "\n"))
-        return false;
-    at += strlen(name);
-    snprintf(value, VALUE_MAX, "%.*s", (int)strcspn(at, " \n"), at);
-    return true;
-}
-
 static void add_node(struct survey *s, const char *text)
 {
     char word[VALUE_MAX], ms[VALUE_MAX];
 
-    if (!read_word(text, " unprotected=", word) || !read_word(text, " unprotected_ms=", ms))
+    if (!figures_word(text, "unprotected", word) || !figures_word(text, "unprotected_ms", ms))
         return;
     s->answering++;
     if (protection_gap_of(word) == GAP_NONE || (s->unprotected++ > 0 && strtol(ms, NULL, 10) <= s->ms))
         return;
     s->gap = protection_gap_of(word);
     s->ms = strtol(ms, NULL, 10);
-    (void)read_word(text, " address=", s->address);
-}
-
-/* NODES waits for a busy node, so it gets a connection of its own, which can be given up. */
-static struct survey ask_survey(struct node node)
-{
-    redisReply *nodes = NULL;
-    struct survey s = {0};
-
-    node.link = NULL;
-    if (try_link(&node)) {
-        redisSetTimeout(node.link, (struct timeval){.tv_sec = SURVEY_S});
-        nodes = redisCommand(node.link, "NODES");
-    }
-    s.has_reply = nodes != NULL && nodes->type == REDIS_REPLY_ARRAY;
-    for (size_t i = 0; s.has_reply && i < nodes->elements; i++) {
-        if (nodes->element[i]->type == REDIS_REPLY_STRING)
-            add_node(&s, nodes->element[i]->str);
-    }
-    freeReplyObject(nodes);
-    redisFree(node.link);
-    return s;
+    (void)figures_word(text, "address", s->address);
 }
 
 static void show_survey(const struct survey *s, const redisReply *info)
@@ -97,18 +64,20 @@ static bool copies_only_kept(struct node *node)
     return does;
 }
 
-void replicas_show(struct node *node, const redisReply *info)
+void replicas_show(struct node *node, const redisReply *info, const redisReply *nodes)
 {
     char share[VALUE_MAX], own[VALUE_MAX];
-    struct survey s;
+    struct survey s = {0};
 
     field(info, "cluster_standby_percent", share);
     if (share[0] == '\0')
         return;
     field(info, "kept_protected", own);
-    if ((s = ask_survey(*node)).answering > 0)
+    for (size_t i = 0; nodes != NULL && i < nodes->elements; i++)
+        add_node(&s, nodes->element[i]->str);
+    if (s.answering > 0)
         show_survey(&s, info);
-    else if (!s.has_reply && own[0] != '\0')
+    else if (nodes == NULL && own[0] != '\0')
         printf("replicas  this node is %sprotected. The others could not all be asked\n",
                strcmp(own, "yes") == 0 ? "" : "not ");
     if (own[0] != '\0' && copies_only_kept(node))
@@ -156,9 +125,8 @@ static void say_gap(const struct member *m, struct finding f, unsigned *said)
     if (f.gap == GAP_NONE || f.gap == GAP_OFF || !f.has_kept_keys || (*said & 1u << f.gap))
         return;
     *said |= 1u << f.gap;
-    fprintf(stderr,
-            "corral: a crash of %s:%d would lose kept keys, because %s. A restart does not lose them\n",
-            m->host, m->client_port, protection_sentence(f.gap));
+    fprintf(stderr, "corral: a crash of %s would lose kept keys, because %s. A restart does not lose them\n",
+            m->label, protection_sentence(f.gap));
 }
 
 bool replicas_await(const struct members *members, const char *password, long timeout_s, unsigned *said)
@@ -177,8 +145,8 @@ bool replicas_await(const struct members *members, const char *password, long ti
                 break;
         }
         if (f.gap == GAP_COPYING) {
-            fprintf(stderr, "corral: %s:%d has not copied its kept keys to its heir within %ld s\n", m->host,
-                    m->client_port, timeout_s);
+            fprintf(stderr, "corral: %s has not copied its kept keys to its heir within %ld s\n", m->label,
+                    timeout_s);
             return false;
         }
         say_gap(m, f, said);

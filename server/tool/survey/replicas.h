@@ -4,8 +4,9 @@
 
 #include "server/tool/node_list.h"
 
-/* Prints the lines of `corral status` about the option standby. `info` is the node's reply to INFO. */
-void replicas_show(struct node *node, const redisReply *info);
+/* Prints the lines of `corral status` about the option standby. `info` is the node's reply to INFO, and
+ * `nodes` is the result of figures_ask(). */
+void replicas_show(struct node *node, const redisReply *info, const redisReply *nodes);
 
 /* Waits until all nodes that answer are protected, or until it is clear that more waiting will not help. In
  * that case it prints the reason, unless it is in `*said`, a set of reasons that begins as 0. Returns false

@@ -28,7 +28,7 @@ static bool takes(const struct stop *s, const struct holding *h)
 
 static void name(const struct holding *h, FILE *to)
 {
-    fprintf(to, "corral: %s:%d ", h->member->host, h->member->client_port);
+    fprintf(to, "corral: %s ", h->member->label);
 }
 
 /* ---- before the stop ---- */

@@ -17,7 +17,7 @@ static struct cluster_voters alone_of_three(void)
 
     for (unsigned i = 1; i < 3; i++) {
         s.seat[i].state = SEAT_STATE_ABSENT;
-        assert_true(address_parse(i == 1 ? "10.0.0.1:7946" : "10.0.0.2:7946", &s.seat[i].at));
+        assert_true(address_parse(i == 1 ? "10.0.0.1:7946" : "10.0.0.2:7946", &s.seat[i].name));
     }
     return s;
 }

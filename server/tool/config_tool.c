@@ -1,0 +1,154 @@
+#include "server/tool/config_tool.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "cluster/slot.h"
+#include "server/base/escape.h"
+#include "server/base/process/secret_file.h"
+#include "server/options/options.h"
+#include "server/tool/node_list.h"
+
+const char config_usage[] =
+    "usage: corral config get <glob>\n"
+    "       corral config set [--all] <option> <value>\n"
+    "\n"
+    "Shows options of the running node, or changes one until the next start. With --all, it changes all\n"
+    "nodes of the cluster, and exits with 1 if one of them refuses or does not answer.\n";
+
+static void print_option(const char *name, const char *between, const char *value)
+{
+    escape_print(stdout, slice_of(name), false);
+    fputs(between, stdout);
+    escape_print(stdout, slice_of(value), false);
+}
+
+static int get_option(struct node *node, const char *glob)
+{
+    redisReply *reply = ask(node, 3, (const char *[]){"CONFIG", "GET", glob});
+    bool found = reply->elements > 0;
+
+    for (size_t i = 0; i + 1 < reply->elements; i += 2) {
+        print_option(reply->element[i]->str, " ", reply->element[i + 1]->str);
+        putchar('\n');
+    }
+    if (!found)
+        fprintf(stderr, "corral: there is no option %s\n", LOG_STRING(glob));
+    freeReplyObject(reply);
+    return !found;
+}
+
+/* ---- changing ---- */
+
+static void print_change(const char *name, const char *value)
+{
+    if (options_is_secret(name))
+        print_option(name, " has changed", "");
+    else
+        print_option(name, " is now ", value);
+}
+
+/* Exits if the node refuses. */
+static void set_here(struct node *node, const char *name, const char *value)
+{
+    freeReplyObject(ask(node, 4, (const char *[]){"CONFIG", "SET", name, value}));
+}
+
+static bool set_at_member(const struct member *m, const char *password, const char *name, const char *value)
+{
+    struct node node = member_node(m, password);
+    char why[VALUE_MAX] = "it does not answer";
+    redisReply *reply =
+        try_link(&node) ? try_asking(&node, 4, (const char *[]){"CONFIG", "SET", name, value}, why) : NULL;
+    bool is_set = reply != NULL;
+
+    if (!is_set)
+        fprintf(stderr, "corral: %s: %s\n", m->label, LOG_STRING(why));
+    freeReplyObject(reply);
+    redisFree(node.link);
+    return is_set;
+}
+
+/* A node that was declared dead may only be cut off, and then returns with its old value. */
+static size_t report_dead(struct node *node, const redisReply *info)
+{
+    redisReply *names = names_ask(node);
+    struct absent_member m;
+
+    for (unsigned i = 0; absent_member_read(info, names, i, &m); i++) {
+        if (strcmp(m.state, "dead") == 0)
+            fprintf(stderr, "corral: %s: it is down\n", m.label);
+    }
+    freeReplyObject(names);
+    return (size_t)figure(info, "cluster_members_dead");
+}
+
+/* The node that was asked comes first, so a wrong value changes no node. */
+static int set_everywhere(struct node *node, const char *name, const char *value)
+{
+    redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"});
+    struct members members = {NULL, 0};
+    size_t done = 1, all = 1;
+
+    if (figure(info, "cluster_members_alive") > 0) {
+        members = members_ask_named(node, SLOTS);
+        all = members.len + report_dead(node, info);
+    }
+    freeReplyObject(info);
+    set_here(node, name, value);
+    for (size_t i = 0; i < members.len; i++) {
+        if (!member_is_asked(&members.all[i]))
+            done += set_at_member(&members.all[i], node->password, name, value);
+    }
+    print_change(name, value);
+    printf(" at %zu of %zu node%s\n", done, all, all == 1 ? "" : "s");
+    free(members.all);
+    return done < all;
+}
+
+static int set_at_one(struct node *node, const char *name, const char *value)
+{
+    bool spreads = strcasecmp(name, "keep") == 0 || strcasecmp(name, "herd-protect") == 0;
+    char why[VALUE_MAX];
+    redisReply *info;
+
+    set_here(node, name, value);
+    print_change(name, value);
+    putchar('\n');
+    info = try_asking(node, 2, (const char *[]){"INFO", "cluster"}, why);
+    if (!spreads && info != NULL && figure(info, "cluster_members_alive") > 1)
+        fprintf(stderr, "corral: only this node has changed. To change the whole cluster, add --all\n");
+    freeReplyObject(info);
+    return 0;
+}
+
+/* A secret value is not printed, and is hidden in the list of processes. */
+static int set_option(struct node *node, const char *name, char *value, bool everywhere)
+{
+    char *copy = strdup(value);
+    int code;
+
+    if (copy == NULL)
+        return 1;
+    if (options_is_secret(name))
+        secret_word_hide(value);
+    code = everywhere ? set_everywhere(node, name, copy) : set_at_one(node, name, copy);
+    free(copy);
+    return code;
+}
+
+int do_config(struct node *node, int argc, char **argv)
+{
+    bool gets = argc == 3 && strcasecmp(argv[1], "get") == 0;
+    bool all_first = strcmp(argv[2], "--all") == 0;
+    bool everywhere = all_first || (argc == 5 && strcmp(argv[4], "--all") == 0);
+
+    if (!gets && (argc != 4 + everywhere || strcasecmp(argv[1], "set") != 0))
+        return WRONG_ARGUMENTS;
+    open_link(node);
+    if (gets)
+        return get_option(node, argv[2]);
+    return set_option(node, argv[2 + all_first], argv[3 + all_first], everywhere);
+}

@@ -1,0 +1,320 @@
+#include "server/tool/status.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/placement.h"
+#include "server/base/escape.h"
+#include "server/tool/survey/figures.h"
+#include "server/tool/survey/replicas.h"
+#include "server/tool/survey/totals.h"
+#include "server/tool/survey/voters.h"
+
+/* ---- figures, of one node or of all ---- */
+
+static void show_memory(const struct totals *t)
+{
+    char used[VALUE_MAX], most[VALUE_MAX], resident[VALUE_MAX];
+
+    human(t->memory, used);
+    human(t->maxmemory, most);
+    human(t->resident, resident);
+    printf("memory    %s of %s (%.0f %%), resident %s, policy %s\n", used, most,
+           percent(t->memory, t->maxmemory), resident,
+           t->policies_differ ? "differs by node" : LOG_STRING(t->policy));
+    if (t->kept == 0)
+        return;
+    human(t->kept_bytes, used);
+    human(t->kept_bytes_max, most);
+    printf("kept      %s of %s, %.0f keys", used, most, t->kept - t->kept_replicas);
+    if (t->kept_replicas > 0)
+        printf(" and %.0f replicas", t->kept_replicas);
+    putchar('\n');
+}
+
+static void show_figures(const struct totals *t)
+{
+    show_memory(t);
+    printf("keys      %.0f, %.0f of them with a time to live\n", t->keys, t->expiring);
+    printf("hits      %.2f %% of %.0f look-ups\n", percent(t->hits, t->hits + t->misses),
+           t->hits + t->misses);
+    printf("queries   %.0f avoided by stampede protection, %.0f let through\n", t->avoided, t->fetches);
+    printf("gone      %.0f evicted, %.0f expired\n", t->evicted, t->expired);
+    printf("clients   %.0f of %.0f, %.0f turned away\n", t->clients, t->maxclients, t->rejected);
+    printf("requests  %.0f a second now, %.0f in all, %.0f errors\n", t->rate, t->requests, t->errors);
+}
+
+/* ---- the node that was asked ---- */
+
+static void show_uptime(const redisReply *info)
+{
+    long seconds = (long)figure(info, "uptime_in_seconds");
+
+    if (seconds >= 86400)
+        printf("up %ld d %ld h", seconds / 86400, seconds / 3600 % 24);
+    else
+        printf("up %ld h %ld min %ld s", seconds / 3600, seconds / 60 % 60, seconds % 60);
+}
+
+/* If there is only a port for TLS, `port` is that one. */
+static void show_port(const char *protocol, const char *port, double tls_port)
+{
+    printf("%s %s", protocol, port);
+    if (tls_port != 0 && tls_port == strtod(port, NULL))
+        printf(" (only TLS)");
+    else if (tls_port != 0)
+        printf(" (TLS: %.0f)", tls_port);
+}
+
+static void show_node(const redisReply *info)
+{
+    char version[VALUE_MAX], pid[VALUE_MAX], port[VALUE_MAX], memcache[VALUE_MAX], workers[VALUE_MAX];
+
+    field(info, "corral_version", version);
+    field(info, "process_id", pid);
+    field(info, "tcp_port", port);
+    field(info, "memcache_port", memcache);
+    field(info, "worker_threads", workers);
+    printf("node      corral %s, pid %s, ", version[0] != '\0' ? version : "(not a corral node)", pid);
+    show_uptime(info);
+    printf("\nports     ");
+    show_port("redis", port, figure(info, "tls_port"));
+    show_port(", memcached", memcache, figure(info, "memcache_tls_port"));
+    printf("; %s workers\n", workers);
+}
+
+static void show_journal(const redisReply *info)
+{
+    char size[VALUE_MAX], failure[VALUE_MAX];
+
+    if (figure(info, "aof_enabled") == 0)
+        return;
+    human(figure(info, "aof_current_size"), size);
+    printf("journal   %s%s\n", size,
+           figure(info, "aof_rewrite_in_progress") > 0 ? ", a new file is being written" : "");
+    field(info, "aof_last_write_error", failure);
+    if (failure[0] != '\0')
+        printf("warning   writes of kept keys are refused: %s. Check the disk of the option dir\n", failure);
+}
+
+/* Says for each limit of max-age how old answers can be. */
+static void show_follows(const redisReply *info)
+{
+    char line[VALUE_MAX];
+    const char *state;
+
+    for (unsigned i = 0; nth_field(info, "follow", i, line) && (state = strstr(line, ",state=")) != NULL; i++)
+        printf("follows   %.*s: %s\n", (int)strcspn(line + strlen("name="), ","), line + strlen("name="),
+               state + strlen(",state="));
+}
+
+/* Prints a field of INFO unless it is empty, and its numbered forms. */
+static void show_advice(const char *title, const redisReply *info, const char *name)
+{
+    char advice[VALUE_MAX];
+
+    field(info, name, advice);
+    if (advice[0] != '\0')
+        printf("%-9s %s\n", title, advice);
+    for (unsigned i = 0; nth_field(info, name, i, advice); i++)
+        printf("%-9s %s\n", title, advice);
+}
+
+static void show_findings(const redisReply *info)
+{
+    show_journal(info);
+    show_follows(info);
+    show_advice("misses", info, "misses_advice");
+    show_advice("herds", info, "herd_advice");
+    show_advice("warning", info, "config_advice");
+    show_advice("warning", info, "kept_advice");
+    show_advice("warning", info, "clients_advice");
+}
+
+static void show_share(const redisReply *info, const struct totals *own)
+{
+    char used[VALUE_MAX], most[VALUE_MAX];
+
+    human(own->memory, used);
+    human(own->maxmemory, most);
+    printf("share     %.1f %% of the slots, %.0f keys, %s of %s%s\n",
+           percent(figure(info, "cluster_granules_held"), figure(info, "cluster_granules")), own->keys, used,
+           most, figure(info, "cluster_draining") > 0 ? ", draining" : "");
+    printf("served    %.0f requests for its own clients, and %.0f for clients of other nodes\n",
+           own->requests, figure(info, "cluster_forward_served"));
+}
+
+/* ---- the cluster ---- */
+
+/* Returns true if a voter does not answer. `id` is its node, or NULL for any voter. */
+static bool lacks_voter(const redisReply *info, const char *id)
+{
+    char seat[VALUE_MAX];
+
+    for (unsigned i = 0; nth_field(info, "cluster_seat", i, seat); i++) {
+        if (strstr(seat, ",state=absent") != NULL && (id == NULL || strstr(seat, id) != NULL))
+            return true;
+    }
+    return false;
+}
+
+/* A node that was stopped on purpose counts as down only while the cluster misses its vote. */
+static void show_degraded(const redisReply *info, const redisReply *names)
+{
+    struct absent_member m;
+    unsigned down = 0;
+
+    printf("DEGRADED: ");
+    for (unsigned i = 0; absent_member_read(info, names, i, &m); i++) {
+        if (strcmp(m.state, "left") != 0 || lacks_voter(info, m.id))
+            printf("%s%s", down++ > 0 ? ", " : "", m.label);
+    }
+    printf("%s down. ", down == 0 ? "a voter is" : down == 1 ? " is" : " are");
+}
+
+static void show_state(const redisReply *info, const redisReply *names)
+{
+    double alive = figure(info, "cluster_members_alive"), suspects = figure(info, "cluster_members_suspect");
+    bool needs_all_voters =
+        2 * (figure(info, "cluster_seats_answering") - 1) <= figure(info, "cluster_seats");
+    char state[VALUE_MAX];
+
+    field(info, "cluster_state", state);
+    printf("cluster   ");
+    if (figure(info, "cluster_members_dead") + suspects == 0 && !lacks_voter(info, NULL)) {
+        printf("%s, %.0f node%s\n", state, alive, alive == 1 ? "" : "s");
+    } else {
+        show_degraded(info, names);
+        printf("%.0f %s up, and %s slots are served\n", alive, alive == 1 ? "node is" : "nodes are",
+               strcmp(state, "ok") == 0 && suspects == 0 ? "all" : "not all");
+        if (strcmp(state, "ok") == 0 && lacks_voter(info, NULL) && needs_all_voters)
+            printf("          If another voter fails, the cluster stops\n");
+    }
+    if (alive > PLACEMENT_NODES_EVEN)
+        printf("          With more than %d nodes, some get no keys, and others up to twice their share\n",
+               PLACEMENT_NODES_EVEN);
+}
+
+/* Names the nodes that do not answer. For voters, cluster_advice says what to do. */
+static void show_absent(const redisReply *info, const redisReply *names)
+{
+    char copies[VALUE_MAX];
+    struct absent_member m;
+
+    field(info, "cluster_standby_percent", copies);
+    for (unsigned i = 0; absent_member_read(info, names, i, &m); i++) {
+        bool is_dead = strcmp(m.state, "dead") == 0;
+
+        if (strcmp(m.state, "left") == 0)
+            printf("          %s was stopped\n", m.label);
+        else
+            printf("          %s does not answer%s. Start it again\n", m.label,
+                   is_dead && copies[0] == '\0' ? ", and its keys are misses until clients store them again"
+                                                : "");
+        if (is_dead)
+            printf("          If it is gone for good, type 'corral forget %s'\n", m.id);
+    }
+}
+
+static void show_consistency(const redisReply *info)
+{
+    char promised[VALUE_MAX], advice[VALUE_MAX];
+
+    field(info, "cluster_consistency", promised);
+    field(info, "cluster_advice", advice);
+    printf("promised  %s", promised[0] != '\0' ? promised : "available, as by all nodes of older versions");
+    printf("%s%s\n", advice[0] != '\0' ? "; " : "", advice);
+    if (figure(info, "cluster_seats") > 0)
+        printf("voters    %.0f of %.0f answer, and %.0f confirm the keys of this node\n",
+               figure(info, "cluster_seats_answering"), figure(info, "cluster_seats"), seats_vouching(info));
+    show_advice("disk", info, "cluster_disk_advice");
+}
+
+static void show_policies(const redisReply *nodes)
+{
+    char name[VALUE_MAX], policy[VALUE_MAX];
+
+    printf("warning   the eviction policies differ. Choose one: corral config set --all maxmemory-policy "
+           "<name>\n");
+    for (size_t i = 0; i < nodes->elements; i++) {
+        const char *text = nodes->element[i]->str;
+
+        if (figures_word(text, "address", name) && figures_word(text, "policy", policy))
+            printf("          %s has %s\n", LOG_STRING(name), LOG_STRING(policy));
+    }
+}
+
+static void show_totals(const struct totals *all, const redisReply *info, const redisReply *nodes)
+{
+    double members = figure(info, "cluster_members_alive") + figure(info, "cluster_members_suspect");
+    char name[VALUE_MAX], prefix[LOG_TEXT_MAX + 16];
+
+    if (all->nodes < members)
+        printf("\nTotals of the %u of %.0f nodes that have answered\n", all->nodes, members);
+    else
+        printf("\nTotals of %u nodes\n", all->nodes);
+    show_figures(all);
+    if (all->policies_differ)
+        show_policies(nodes);
+    for (size_t i = 1; i < nodes->elements; i++) {
+        (void)figures_word(nodes->element[i]->str, "address", name);
+        snprintf(prefix, sizeof prefix, "warning   %s: ", LOG_STRING(name));
+        figures_print_advice(nodes, i, prefix);
+    }
+}
+
+/* `names` and `nodes` are NULL if the node has not answered these questions. */
+static void show_cluster(struct node *node, const redisReply *info, const redisReply *names,
+                         const redisReply *nodes)
+{
+    struct totals own = totals_of_node(info), all = nodes != NULL ? totals_of_cluster(nodes) : own;
+    bool has_totals = all.nodes > 1 && all.older_nodes == 0;
+    char name[VALUE_MAX] = ":";
+
+    show_state(info, names);
+    show_absent(info, names);
+    show_consistency(info);
+    replicas_show(node, info, nodes);
+    if (has_totals)
+        show_totals(&all, info, nodes);
+    else if (figure(info, "cluster_members_alive") > 1)
+        printf("totals    not known, because %s\n", all.older_nodes > 0
+                                                        ? "some nodes run an older version"
+                                                        : "the other nodes could not all be asked");
+    if (nodes != NULL && nodes->elements > 0)
+        (void)figures_word(nodes->element[0]->str, "address", name);
+    printf("\nThis node only (%s)\n", name[0] != ':' ? LOG_STRING(name) : node_label(node));
+    show_node(info);
+    show_share(info, &own);
+    if (!has_totals)
+        show_figures(&own);
+}
+
+int do_status(struct node *node, int argc, char **argv)
+{
+    redisReply *info = ask_info(node), *names = NULL, *nodes = NULL;
+
+    (void)argc;
+    (void)argv;
+    if (figure(info, "cluster_members_alive") > 0) {
+        struct node second = *node; /* a connection that can be given up */
+
+        if (try_link(&second)) {
+            names = names_ask(&second);
+            nodes = figures_ask(&second);
+        }
+        redisFree(second.link);
+        show_cluster(node, info, names, nodes);
+    } else {
+        struct totals own = totals_of_node(info);
+
+        show_node(info);
+        show_figures(&own);
+    }
+    show_findings(info);
+    freeReplyObject(nodes);
+    freeReplyObject(names);
+    freeReplyObject(info);
+    return 0;
+}
