@@ -203,7 +203,7 @@ NODE_OBJECTS := $(patsubst %.c,$(OBJ)/%.o,$(wildcard server/main.c))
 TOOL_OBJECTS := $(patsubst %.c,$(OBJ)/%.o,$(wildcard server/tool/*.c server/tool/*/*.c))
 LOAD_OBJECTS := $(patsubst %.c,$(OBJ)/%.o,$(wildcard bench/load/*.c bench/herd/*.c bench/trace/*.c))
 COMPILED     := $(POLICIES:%=$(OBJ)/bench/sim/policies/%.o)
-SIM_OBJECTS  := $(patsubst %.c,$(OBJ)/%.o,$(filter-out bench/sim/replay_compiled.c,$(wildcard bench/sim/*.c bench/trace/*.c))) $(COMPILED)
+SIM_OBJECTS  := $(patsubst %.c,$(OBJ)/%.o,$(filter-out bench/sim/replay_compiled.c,$(wildcard bench/sim/*.c bench/trace/*.c bench/load/pick.c))) $(COMPILED)
 PROGRAMS     := $(if $(NODE_OBJECTS),$(BIN)/corrald) $(if $(TOOL_OBJECTS),$(BIN)/corral) \
                 $(if $(LOAD_OBJECTS),$(BIN)/corral-load) $(if $(SIM_OBJECTS),$(BIN)/corral-sim)
 
@@ -466,10 +466,9 @@ bench-cluster: all ## measure a cluster of real nodes, and compare it with serf 
 bench-eviction: all $(OBJ)/fast_clock.so ## compare the hit ratios of Corral, redis and memcached. Writes obj/reports/eviction.md
 	@BENCH_FAST_CLOCK=$(OBJ)/fast_clock.so bench/eviction.sh $(TRACES)
 
-# Replays a trace with each policy, and writes a report for the browser.
-lab: $(BIN)/corral-sim ## simulate your own traffic with each eviction policy: make lab TRACE=path [LAB_ARGS='--sizes curve']
-	@if [ -z "$(TRACE)" ]; then echo "make lab TRACE=path-of-a-trace; docs/TRACES.md describes the formats" >&2; exit 1; fi
-	@$(BIN)/corral-sim "$(TRACE)" --out $(OBJ)/lab $(LAB_ARGS)
+# Replays a trace or the built-in workloads, and writes a report for the browser.
+lab: $(BIN)/corral-sim ## compare eviction policies on synthetic workloads, or on your own traffic: make lab TRACE=path [LAB_ARGS='--sizes curve']
+	@$(BIN)/corral-sim $(if $(TRACE),"$(TRACE)",--workload all) --out $(OBJ)/lab $(LAB_ARGS)
 	@echo "The report: file://$(CURDIR)/$(OBJ)/lab/report.html"
 	@[ -z "$$DISPLAY$$WAYLAND_DISPLAY" ] || ! command -v xdg-open >/dev/null || xdg-open $(OBJ)/lab/report.html
 

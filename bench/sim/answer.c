@@ -128,7 +128,7 @@ const struct cell *report_choice(const struct sim_report *r)
     enum measure m = main_measure(r);
     unsigned size = bend(r, m);
 
-    if (r->trace->reads == 0 || nothing_helps(r, m))
+    if (r->trace->reads == 0 || r->trace->workload != NULL || nothing_helps(r, m))
         return NULL;
     for (unsigned p = 0; p < r->policies; p++)
         if (is_good(r, p, size, m))
@@ -230,7 +230,10 @@ void report_answer(FILE *f, const struct sim_report *r)
     double now, then;
     bool is_too_small;
 
-    if (r->trace->reads > 0 && nothing_helps(r, m))
+    if (r->trace->workload != NULL)
+        fprintf(f, "A synthetic workload (seed %llu): %s.", (unsigned long long)r->trace->seed,
+                r->trace->workload->description);
+    else if (r->trace->reads > 0 && nothing_helps(r, m))
         write_no_choice(f, r, cell_at(r, 0, r->sizes - 1)->capacity);
     if (choice == NULL)
         return;

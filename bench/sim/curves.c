@@ -55,6 +55,10 @@ static void choose_looks(struct curves *c)
         c->look[p] = knows_future(cell_at(c->report, p, 0))          ? "future"
                      : strcmp(policy_name(c->report, p), "lru") == 0 ? "known"
                                                                      : "grey";
+    /* Synthetic workloads are shown side by side, so a policy keeps its colour in all of them. */
+    for (unsigned p = 0; c->report->trace->workload != NULL && p < policies_shown(c->report); p++)
+        if (n < COLOURS && strcmp(c->look[p], "grey") == 0)
+            chosen[n++] = p;
     for (unsigned i = 0; i < n; i++)
         if (chosen[i] < POLICIES_SHOWN)
             c->look[chosen[i]] = colours[i];

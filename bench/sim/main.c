@@ -4,6 +4,7 @@
  * The policies are the same code that a node uses (server/evict/), so the results are valid for a node. */
 #include "bench/sim/belady.h"
 #include "bench/sim/options.h"
+#include "bench/sim/overview.h"
 #include "server/base/escape.h"
 #include "server/base/machine.h"
 #include "server/base/process/standard_streams.h"
@@ -63,7 +64,8 @@ static uint64_t memory_there(void)
 static bool wants_future(const struct sim_options *o)
 {
     for (unsigned i = 0; i < o->policy_count; i++)
-        if (o->policies[i] == &sim_belady || o->policies[i] == &sim_beladysize)
+        if (o->policies[i] == &sim_belady || o->policies[i] == &sim_beladysize ||
+            o->policies[i] == &sim_optimum)
             return true;
     return false;
 }
@@ -82,11 +84,16 @@ static void run_doubled(const struct sim_trace *t, struct sim_report *report, st
     report->doubled = doubled;
 }
 
-static bool all_done(const struct cell *cells, unsigned count)
+/* Prints an error and returns false if some results are missing. */
+static bool check_complete(const struct sim_report *r)
 {
-    for (unsigned i = 0; i < count; i++)
-        if (!cells[i].done)
+    for (unsigned i = 0; i < r->policies * r->sizes; i++)
+        if (!r->cells[i].done) {
+            fprintf(stderr,
+                    "corral-sim: there was not enough memory for some results: use fewer --threads, or "
+                    "--sample 0.1\n");
             return false;
+        }
     return true;
 }
 
@@ -107,61 +114,110 @@ static char *shown_name(const char *path, unsigned count)
     return fclose(f) == 0 ? name : NULL;
 }
 
-static bool simulate(const struct sim_options *o, struct sim_trace *t, double read_seconds)
+/* One trace with its results. */
+struct simulation {
+    struct sim_trace *trace;
+    char *name;
+    struct cell *cells, doubled;
+    struct sim_report report;
+};
+
+static void simulation_clear(struct simulation *s)
 {
-    bool by_bytes = o->by != NULL ? strcmp(o->by, "bytes") == 0 : t->has_sizes, ok;
+    sim_trace_free(&s->trace);
+    free(s->name);
+    free(s->cells);
+}
+
+/* Simulates each policy at each size. Returns false if memory is short. */
+static bool run_cells(const struct sim_options *o, struct simulation *s, double read_seconds)
+{
+    const struct sim_trace *t = s->trace;
+    bool by_bytes = o->by != NULL ? strcmp(o->by, "bytes") == 0 : t->has_sizes;
+    const struct evict_type *optimum = by_bytes && t->has_sizes ? &sim_beladysize : &sim_belady;
     uint64_t sizes[SIZES_MAX];
     unsigned size_count = work_out_sizes(o, t, by_bytes, sizes), count = o->policy_count * size_count;
-    struct cell *cells = calloc(count, sizeof(cells[0]));
-    char *name = shown_name(o->paths[0], o->path_count);
     struct sim_run_options run = {.by_bytes = by_bytes,
                                   .sample = o->trace.sample,
                                   .packed = o->packed,
                                   .as_served = o->as_served,
                                   .threads = o->threads,
                                   .quiet = o->trace.quiet};
-    struct cell doubled;
     double start = now();
-    struct sim_report report = {.trace = t,
-                                .name = name != NULL ? name : "trace",
-                                .by_bytes = by_bytes,
-                                .sample = o->trace.sample,
-                                .packed = o->packed,
-                                .threads = o->threads,
-                                .read_seconds = read_seconds,
-                                .policies = o->policy_count,
-                                .sizes = size_count,
-                                .cells = cells};
 
-    if (cells == NULL) {
-        free(name);
+    if ((s->cells = calloc(count, sizeof(s->cells[0]))) == NULL)
         return false;
-    }
     if (by_bytes && !t->has_sizes)
         fprintf(stderr, "corral-sim: this trace has no sizes, so every object counts as 1\n");
-    for (unsigned i = 0; i < count; i++)
-        cells[i] = (struct cell){.type = o->policies[i / size_count], .capacity = sizes[i % size_count]};
-    sim_run(t, cells, count, &run);
-    report.run_seconds = now() - start;
-    run_doubled(t, &report, &doubled, &run);
-    report_table(&report);
-    ok = all_done(cells, count);
-    if (!ok)
-        fprintf(stderr, "corral-sim: there was not enough memory for some results: use fewer --threads, or "
-                        "--sample 0.1\n");
-    if (o->out != NULL)
-        ok = report_write(&report, o->out) && ok;
-    free(name);
-    free(cells);
+    for (unsigned i = 0; i < count; i++) {
+        const struct evict_type *type = o->policies[i / size_count];
+
+        s->cells[i] =
+            (struct cell){.type = type == &sim_optimum ? optimum : type, .capacity = sizes[i % size_count]};
+    }
+    sim_run(t, s->cells, count, &run);
+    s->report = (struct sim_report){.trace = t,
+                                    .name = s->name != NULL ? s->name : "trace",
+                                    .by_bytes = by_bytes,
+                                    .sample = o->trace.sample,
+                                    .packed = o->packed,
+                                    .threads = o->threads,
+                                    .read_seconds = read_seconds,
+                                    .run_seconds = now() - start,
+                                    .policies = o->policy_count,
+                                    .sizes = size_count,
+                                    .cells = s->cells};
+    run_doubled(t, &s->report, &s->doubled, &run);
+    return true;
+}
+
+/* `workload` is NULL for the files of the command line. Returns false if there is no report. */
+static bool simulate(const struct sim_options *o, const struct workload *workload, struct simulation *s)
+{
+    double start = now(), took;
+
+    s->name = workload != NULL ? strdup(workload->name) : shown_name(o->paths[0], o->path_count);
+    s->trace = workload != NULL ? sim_trace_generate(workload, o->seed, &o->trace)
+                                : sim_trace_read(o->paths, o->path_count, &o->trace);
+    took = now() - start;
+    return s->trace != NULL && (!wants_future(o) || sim_trace_look_ahead(s->trace)) && run_cells(o, s, took);
+}
+
+static bool report_one(const struct sim_options *o)
+{
+    struct simulation s = {0};
+    bool ok = simulate(o, o->workload_count > 0 ? o->workloads[0] : NULL, &s);
+
+    if (ok) {
+        report_table(&s.report);
+        ok = check_complete(&s.report);
+        ok = (o->out == NULL || report_write(&s.report, o->out)) && ok;
+    }
+    simulation_clear(&s);
+    return ok;
+}
+
+static bool report_workloads(const struct sim_options *o)
+{
+    struct simulation all[WORKLOADS] = {0};
+    struct overview overview = {.count = o->workload_count, .policies = o->policies};
+    bool ok = true;
+
+    for (unsigned i = 0; ok && i < overview.count; i++) {
+        ok = simulate(o, o->workloads[i], &all[i]) && check_complete(&all[i].report);
+        overview.reports[i] = &all[i].report;
+    }
+    if (ok)
+        overview_table(&overview);
+    ok = ok && (o->out == NULL || overview_write(&overview, o->out));
+    for (unsigned i = 0; i < overview.count; i++)
+        simulation_clear(&all[i]);
     return ok;
 }
 
 int main(int argc, char **argv)
 {
-    struct sim_options o = {.trace = {.sample = 1}, .packed = 1, .threads = machine_cores("")};
-    struct sim_trace *t;
-    double start = now(), took;
-    bool ok;
+    struct sim_options o = {.trace = {.sample = 1}, .packed = 1, .seed = 1, .threads = machine_cores("")};
 
     standard_streams_open();
     for (int i = 1; i < argc; i++) {
@@ -177,11 +233,5 @@ int main(int argc, char **argv)
     o.trace.memory_max = memory_there() / 4 * 3;
     if (!sim_options_read(&o, argc, argv))
         return 2;
-    t = sim_trace_read(o.paths, o.path_count, &o.trace);
-    if (t == NULL)
-        return 1;
-    took = now() - start;
-    ok = (!wants_future(&o) || sim_trace_look_ahead(t)) && simulate(&o, t, took);
-    sim_trace_free(&t);
-    return ok ? 0 : 1;
+    return !(o.workload_count > 1 ? report_workloads(&o) : report_one(&o));
 }

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 enum { CURVE_SIZES = 20 };
 
@@ -18,8 +19,11 @@ static const char help[] =
     "Replays a trace of requests with several eviction policies and cache sizes, and prints how\n"
     "many reads miss. The policies are those of corrald's option maxmemory-policy. TRACE is a file,\n"
     "also with gzip or zstd, or - for standard input. Several files are read as one. Defaults are\n"
-    "in brackets.\n"
+    "in brackets. If you have no trace, try: corral-sim --workload all\n"
     "\n"
+    "  --workload LIST   built-in synthetic workloads instead of a trace: zipf scans loop shift sizes,\n"
+    "                    or all. The defaults are then lru, lfu, arc, s3fifo and optimum, at 9 sizes\n"
+    "  --seed N          the seed of their random numbers (1)\n"
     "  --policies LIST   names of policies, separated by commas (all)\n"
     "  --sizes LIST      sizes of the cache: a share of all different keys or of their bytes, a\n"
     "                    number, or a size with kb, mb or gb. 'curve' means 20 sizes from 0.1% to\n"
@@ -48,6 +52,8 @@ static const char help[] =
     "\n"
     "policies: ";
 
+const struct evict_type sim_optimum = {.name = "optimum"};
+
 static const struct evict_type *const oracles[] = {&replay_auto, &sim_belady, &sim_beladysize};
 enum { ORACLES = sizeof(oracles) / sizeof(oracles[0]) };
 
@@ -66,7 +72,40 @@ void sim_options_help(void)
         printf("%s ", type->name);
     for (unsigned i = 0; i < ORACLES; i++)
         printf("%s ", oracles[i]->name);
-    printf("wtinylfu-doorkeeper\n"); /* a variant of wtinylfu: see evict.h */
+    printf("optimum wtinylfu-doorkeeper\n"); /* a variant of wtinylfu: see evict.h */
+}
+
+/* Compares a name with what the user has typed, whatever its case, hyphens and blanks: S3-FIFO is s3fifo. */
+static bool is_name(const char *name, const char *typed, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        name += *name == '-';
+        if (strchr("-_ ", typed[i]) == NULL && tolower((unsigned char)typed[i]) != *name++)
+            return false;
+    }
+    return *name == '\0';
+}
+
+static const struct evict_type *find_policy(const char *typed, size_t len)
+{
+    static const char prefix[] = "allkeys-"; /* as in maxmemory-policy */
+    const struct evict_type *type;
+
+    if (strncasecmp(typed, prefix, strlen(prefix)) == 0) {
+        typed += strlen(prefix);
+        len -= strlen(prefix);
+    }
+    for (size_t i = 0; (type = evict_type_at(i)) != NULL; i++)
+        if (is_name(type->name, typed, len))
+            return type;
+    for (unsigned i = 0; i < ORACLES; i++)
+        if (is_name(oracles[i]->name, typed, len))
+            return oracles[i];
+    if (is_name("wtinylfu-doorkeeper", typed, len))
+        return evict_type_find("wtinylfu-doorkeeper");
+    if (is_name("2q", typed, len))
+        return evict_type_find("twoq");
+    return is_name(sim_optimum.name, typed, len) ? &sim_optimum : NULL;
 }
 
 /* `all` does not include the policy ttl, because most traces have no times to live. */
@@ -76,7 +115,7 @@ static bool parse_policies(struct sim_options *o, const char *text)
     char name[32];
 
     o->policy_count = 0;
-    if (strcmp(text, "all") == 0) {
+    if (strcasecmp(text, "all") == 0) {
         for (size_t i = 0; (type = evict_type_at(i)) != NULL; i++)
             if (strcmp(type->name, "ttl") != 0)
                 o->policies[o->policy_count++] = type;
@@ -85,16 +124,10 @@ static bool parse_policies(struct sim_options *o, const char *text)
         return true;
     }
     for (const char *at = text;; at++) {
-        size_t len;
+        size_t len = strcspn(at, ",");
 
-        at += strncmp(at, "allkeys-", strlen("allkeys-")) == 0 ? strlen("allkeys-")
-                                                               : 0; /* as in maxmemory-policy */
-        len = strcspn(at, ",");
         snprintf(name, sizeof(name), "%.*s", len < sizeof(name) ? (int)len : 0, at);
-        type = evict_type_find(name);
-        for (unsigned i = 0; i < ORACLES && type == NULL; i++)
-            if (strcmp(oracles[i]->name, name) == 0)
-                type = oracles[i];
+        type = find_policy(at, len);
         if (type == NULL || o->policy_count == POLICIES_MAX)
             return complain("--policies", len < sizeof(name) ? name : text,
                             "no such policy; --help lists them");
@@ -103,6 +136,30 @@ static bool parse_policies(struct sim_options *o, const char *text)
         if (*at == '\0')
             return true;
     }
+}
+
+/* The workloads keep the order of their table, and each one runs only once. */
+static bool parse_workloads(struct sim_options *o, const char *text)
+{
+    bool is_chosen[WORKLOADS] = {false};
+
+    for (const char *at = text;; at++) {
+        size_t len = strcspn(at, ",");
+        bool is_known = false;
+
+        for (unsigned i = 0; i < WORKLOADS; i++)
+            if (is_name("all", at, len) || is_name(workloads[i].name, at, len))
+                is_known = is_chosen[i] = true;
+        if (!is_known)
+            return complain("--workload", text, "no such workload; --help lists them");
+        if (*(at += len) == '\0')
+            break;
+    }
+    o->workload_count = 0;
+    for (unsigned i = 0; i < WORKLOADS; i++)
+        if (is_chosen[i])
+            o->workloads[o->workload_count++] = &workloads[i];
+    return true;
 }
 
 /* Converts "64mb" to bytes. A number without a unit, like "1000", stays unchanged. */
@@ -134,7 +191,7 @@ static bool parse_amount(const char *text, size_t len, uint64_t *amount)
 static bool parse_sizes(struct sim_options *o, const char *text)
 {
     o->size_count = 0;
-    if (strcmp(text, "curve") == 0) {
+    if (strcasecmp(text, "curve") == 0) {
         for (unsigned i = 0; i < CURVE_SIZES; i++)
             o->sizes[o->size_count++].share = .001 * pow(1000, i / (double)(CURVE_SIZES - 1));
         return true;
@@ -175,7 +232,7 @@ static bool is_option(const char *name)
     static const char *const names[] = {"--policies", "--sizes",   "--by",        "--out",    "--format",
                                         "--columns",  "--ops",     "--time-unit", "--size-0", "--sample",
                                         "--memory",   "--threads", "--as-served", "--quiet",  "--help",
-                                        "--version",  "--packed"};
+                                        "--version",  "--packed",  "--workload",  "--seed"};
     struct nearest near = nearest_to(name);
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
@@ -198,6 +255,14 @@ static bool parse_option(struct sim_options *o, const char *name, const char *va
         return parse_policies(o, value);
     if (strcmp(name, "--sizes") == 0)
         return parse_sizes(o, value);
+    if (strcmp(name, "--workload") == 0)
+        return parse_workloads(o, value);
+    if (strcmp(name, "--seed") == 0) {
+        if (!parse_number(name, value, 0, UINT32_MAX, &number))
+            return false;
+        o->seed = (uint64_t)number;
+        return true;
+    }
     if (strcmp(name, "--out") == 0)
         return o->out = value, true;
     if (strcmp(name, "--by") == 0) {
@@ -234,10 +299,17 @@ static bool parse_option(struct sim_options *o, const char *name, const char *va
     return complain(name, value, "takes no value");
 }
 
+static bool add_defaults(struct sim_options *o)
+{
+    bool is_synthetic = o->workload_count > 0;
+
+    return (o->policy_count > 0 || parse_policies(o, is_synthetic ? "lru,lfu,arc,s3fifo,optimum" : "all")) &&
+           (o->size_count > 0 ||
+            parse_sizes(o, is_synthetic ? "1%,2%,4%,7%,10%,20%,40%,70%,100%" : "0.1%,1%,10%"));
+}
+
 bool sim_options_read(struct sim_options *o, int argc, char **argv)
 {
-    if (!parse_policies(o, "all") || !parse_sizes(o, "0.1%,1%,10%"))
-        return false;
     o->paths = argv;
     for (int i = 1; i < argc; i++) {
         char name[32], *equals = strchr(argv[i], '=');
@@ -268,7 +340,11 @@ bool sim_options_read(struct sim_options *o, int argc, char **argv)
             i++;
         }
     }
-    if (o->path_count == 0)
-        fprintf(stderr, "corral-sim: the name of a trace is missing; see corral-sim --help\n");
-    return o->path_count > 0;
+    if (o->path_count > 0 && o->workload_count > 0)
+        return complain("trace", o->paths[0], "name either traces or --workload, not both");
+    if (o->path_count + o->workload_count > 0)
+        return add_defaults(o);
+    fprintf(stderr, "corral-sim: the name of a trace is missing. Without one, try --workload all; see "
+                    "corral-sim --help\n");
+    return false;
 }

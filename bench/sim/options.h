@@ -6,6 +6,9 @@
 
 enum { POLICIES_MAX = 64, SIZES_MAX = REPORT_SIZES_MAX };
 
+/* Among the policies, this stands for belady, or for beladysize if sizes count. */
+extern const struct evict_type sim_optimum;
+
 struct size_asked {
     double share;    /* fraction of the different keys or of their bytes; only used if it is above 0 */
     uint64_t amount; /* otherwise: number of bytes or objects */
@@ -23,6 +26,9 @@ struct sim_options {
     unsigned threads;
     char **paths;
     unsigned path_count;
+    const struct workload *workloads[WORKLOADS]; /* instead of `paths` */
+    unsigned workload_count;
+    uint64_t seed;
 };
 
 void sim_options_help(void);

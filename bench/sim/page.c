@@ -17,12 +17,12 @@ static void write_escaped(FILE *f, const char *text)
         }
 }
 
-static void write_head(FILE *f, const struct sim_report *r)
+void page_write_head(FILE *f, const char *title)
 {
     fputs("<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><meta name=\"viewport\" "
           "content=\"width=device-width\"><title>",
           f);
-    write_escaped(f, r->name);
+    write_escaped(f, title);
     fputs(" - corral-sim</title><style>body{font:15px/1.5 system-ui,sans-serif;max-width:62rem;margin:1.5rem "
           "auto;padding:0 "
           "1rem;color:#222;background:#fff}h1{font-size:1rem;font-weight:600;margin:0;color:#666}"
@@ -39,7 +39,7 @@ static void write_head(FILE *f, const struct sim_report *r)
           "h1,.small{color:#9a9ea1}td,th{border-color:#3a3d3f}th:first-child{background:#181a1b}.best{color:#"
           "6db3ff}}</style>\n<h1>",
           f);
-    write_escaped(f, r->name);
+    write_escaped(f, title);
     fputs("</h1>\n", f);
 }
 
@@ -61,7 +61,7 @@ static void write_answer(FILE *f, const struct sim_report *r)
 }
 
 /* Wide tables can be scrolled, also with the keyboard. */
-static void begin_table(FILE *f, const char *label)
+void page_begin_table(FILE *f, const char *label)
 {
     fprintf(f, "<div class=\"wide\" role=\"region\" tabindex=\"0\" aria-label=\"%s\"><table>", label);
 }
@@ -70,7 +70,7 @@ static void write_matrix(FILE *f, const struct sim_report *r, enum measure m, co
 {
     char text[SIZE_TEXT_MAX];
 
-    begin_table(f, title);
+    page_begin_table(f, title);
     fprintf(f, "<tr><th>policy</th>");
     for (unsigned s = 0; s < r->sizes; s++)
         fprintf(f, "<th>%s<br><small>%.2f %%</small></th>", size_text(r, cell_at(r, 0, s)->capacity, text),
@@ -90,7 +90,7 @@ static void write_matrix(FILE *f, const struct sim_report *r, enum measure m, co
 }
 
 /* Writes one picture for screens and one for phones. The page shows only one of them. */
-static void write_curves(FILE *f, const struct sim_report *r, enum measure m)
+void page_write_curves(FILE *f, const struct sim_report *r, enum measure m)
 {
     fprintf(f, "<div class=\"broad\">");
     curves_write(f, r, m, &shape_wide);
@@ -114,7 +114,7 @@ static void write_reuse_table(FILE *f, const struct sim_report *r)
     const struct sim_trace *t = r->trace;
 
     fprintf(f, "<details><summary>as a table</summary>");
-    begin_table(f, "Reuse");
+    page_begin_table(f, "Reuse");
     fprintf(f, "<tr><th>requests since the last use</th><th>reads</th><th>share</th></tr>\n");
     for (unsigned i = 0; i < 64; i++)
         if (t->reuse[i] > 0)
@@ -132,7 +132,7 @@ static void write_popularity_table(FILE *f, const struct sim_report *r)
     uint64_t rank = 1, tens = 1;
 
     fprintf(f, "<details><summary>as a table</summary>");
-    begin_table(f, "Popularity");
+    page_begin_table(f, "Popularity");
     fprintf(f, "<tr><th>rank of the key</th><th>its reads</th></tr>\n");
     for (unsigned i = 1; rank <= t->unique; i++) {
         fprintf(f, "<tr><th scope=\"row\">%llu</th><td>%u</td></tr>\n", (unsigned long long)rank,
@@ -182,18 +182,21 @@ void page_write(FILE *f, const struct sim_report *r)
                  {MISSES, "Reads that miss"},
                  {MISSED_BYTES, "Bytes that miss"}};
 
-    write_head(f, r);
+    page_write_head(f, r->name);
     write_answer(f, r);
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
         if (has_measure(r, parts[i].measure)) {
             fprintf(f, "<h2>%s</h2>\n", parts[i].title);
-            write_curves(f, r, parts[i].measure);
+            page_write_curves(f, r, parts[i].measure);
         }
     fprintf(f,
-            "<p class=\"small\">The ring marks the recommendation. Choose from the coloured policies: at "
-            "each size, one of them is the best, or within half a percent of the best.%s Move the pointer "
+            "<p class=\"small\">%s%s Move the pointer "
             "over the picture to see the values. The tables below contain them too, with the lowest at each "
             "size in bold.</p>\n",
+            r->trace->workload != NULL
+                ? ""
+                : "The ring marks the recommendation. Choose from the coloured policies: at each size, one "
+                  "of them is the best, or within half a percent of the best.",
             has_future(r) ? " Dashed lines know the future, so they show the best possible result." : "");
     write_facts(f, r);
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)

@@ -118,11 +118,15 @@ void report_table(const struct sim_report *r)
 
 /* ---- files ---- */
 
-static FILE *create(const char *dir, const char *name)
+FILE *report_file_create(const char *dir, const char *name)
 {
     char path[4096];
     FILE *f;
 
+    if (mkdir(dir, 0777) != 0 && errno != EEXIST) {
+        fprintf(stderr, "corral-sim: %s: %s\n", dir, strerror(errno));
+        return NULL;
+    }
     snprintf(path, sizeof(path), "%s/%s", dir, name);
     f = fopen(path, "w");
     if (f == NULL)
@@ -130,8 +134,7 @@ static FILE *create(const char *dir, const char *name)
     return f;
 }
 
-/* Closes the file. Prints an error and returns false if any write has failed. */
-static bool done(FILE *f, const char *dir, const char *name)
+bool report_file_close(FILE *f, const char *dir, const char *name)
 {
     bool ok = ferror(f) == 0;
 
@@ -240,19 +243,15 @@ bool report_write(const struct sim_report *r, const char *dir)
         {"origin_work.svg", write_origin_work, ORIGIN_WORK},
     };
 
-    if (mkdir(dir, 0777) != 0 && errno != EEXIST) {
-        fprintf(stderr, "corral-sim: %s: %s\n", dir, strerror(errno));
-        return false;
-    }
     for (unsigned i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
         FILE *f;
 
         if (!has_measure(r, files[i].needs))
             continue;
-        if ((f = create(dir, files[i].name)) == NULL)
+        if ((f = report_file_create(dir, files[i].name)) == NULL)
             return false;
         files[i].write(f, r);
-        if (!done(f, dir, files[i].name))
+        if (!report_file_close(f, dir, files[i].name))
             return false;
     }
     return true;

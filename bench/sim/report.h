@@ -22,7 +22,8 @@ struct sim_report {
 };
 
 /* Returns the recommended cell: the best policy, at the size above which more memory brings little. Returns
- * NULL if all simulated policies know the future, if the trace contains no reads, or if no policy helps. */
+ * NULL if all simulated policies know the future, if the trace is synthetic or has no reads, or if no policy
+ * helps. */
 const struct cell *report_choice(const struct sim_report *);
 /* Writes two sentences: a comparison of the recommended policy with lru, and what twice the memory would
  * bring. */

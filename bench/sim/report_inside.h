@@ -79,5 +79,13 @@ void popularity_write(FILE *f, const struct sim_report *r, const struct shape *s
 
 /* page.c */
 void page_write(FILE *f, const struct sim_report *r);
+void page_write_head(FILE *f, const char *title);
+void page_begin_table(FILE *f, const char *label);
+void page_write_curves(FILE *f, const struct sim_report *r, enum measure m);
+
+/* In report.c. The first one also creates the directory. Both print an error if they fail, the second one
+ * also if an earlier write has failed. */
+FILE *report_file_create(const char *dir, const char *name);
+bool report_file_close(FILE *f, const char *dir, const char *name);
 
 #endif

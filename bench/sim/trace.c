@@ -159,6 +159,13 @@ static bool keep(struct loading *l, const struct request *q)
     return true;
 }
 
+static bool keep_if_sampled(struct loading *l, const struct request *q)
+{
+    l->trace.rows_all++;
+    l->trace.reads_all += q->op == REQUEST_READ;
+    return q->key * UINT64_C(0xD1342543DE82EF95) > l->threshold || keep(l, q);
+}
+
 static void say_progress(struct loading *l, const struct reader *r, const char *path, double since)
 {
     double now = seconds(), done = reader_progress(r);
@@ -230,12 +237,9 @@ static bool read_one(struct loading *l, const char *path, bool first)
         ok = false;
     }
     while (ok && reader_next(r, &q)) {
-        if (l->trace.rows_all++ % 65536 == 0)
+        if (l->trace.rows_all % 65536 == 0)
             say_progress(l, r, path, since);
-        l->trace.reads_all += q.op == REQUEST_READ;
-        if (q.key * UINT64_C(0xD1342543DE82EF95) > l->threshold)
-            continue;
-        ok = keep(l, &q);
+        ok = keep_if_sampled(l, &q);
         if (!ok)
             complain_of_memory(l, r, path);
     }
@@ -402,21 +406,26 @@ static bool finish(struct loading *l)
     return true;
 }
 
-struct sim_trace *sim_trace_read(char *const *paths, unsigned count, const struct sim_trace_options *o)
+static struct loading *begin_loading(const struct sim_trace_options *o)
 {
     struct loading *l = calloc(1, sizeof(*l));
-    struct sim_trace *t;
-    bool ok = true;
 
     if (l == NULL)
         return NULL;
     l->options = o;
     l->memory_max = o->memory_max;
     l->threshold = o->sample >= 1 ? UINT64_MAX : (uint64_t)(o->sample * 18446744073709551615.0);
-    for (unsigned i = 0; ok && i < count; i++)
-        ok = read_one(l, paths[i], i == 0);
+    return l;
+}
+
+/* Returns the finished trace. Frees it and returns NULL if `ok` is false, or if it is unusable. */
+static struct sim_trace *end_loading(struct loading *l, bool ok, const char *name)
+{
+    const struct sim_trace_options *o = l->options;
+    struct sim_trace *t;
+
     if (ok && l->trace.requests == 0) {
-        fprintf(stderr, "corral-sim: there is no request in %s%s\n", LOG_STRING(paths[0]),
+        fprintf(stderr, "corral-sim: there is no request in %s%s\n", LOG_STRING(name),
                 o->sample < 1 ? " whose key is in the sample" : "");
         ok = false;
     }
@@ -433,6 +442,40 @@ struct sim_trace *sim_trace_read(char *const *paths, unsigned count, const struc
     if (!ok)
         sim_trace_free(&t);
     return t;
+}
+
+struct sim_trace *sim_trace_read(char *const *paths, unsigned count, const struct sim_trace_options *o)
+{
+    struct loading *l = begin_loading(o);
+    bool ok = true;
+
+    if (l == NULL)
+        return NULL;
+    for (unsigned i = 0; ok && i < count; i++)
+        ok = read_one(l, paths[i], i == 0);
+    return end_loading(l, ok, paths[0]);
+}
+
+struct sim_trace *sim_trace_generate(const struct workload *w, uint64_t seed,
+                                     const struct sim_trace_options *o)
+{
+    struct loading *l = begin_loading(o);
+    struct generator *g;
+    struct request q;
+    bool ok;
+
+    if (l == NULL)
+        return NULL;
+    l->trace.workload = w;
+    l->trace.seed = seed;
+    strcpy(l->trace.format, "synthetic");
+    ok = (g = generator_new(w, seed)) != NULL;
+    while (ok && generator_next(g, &q))
+        ok = keep_if_sampled(l, &q);
+    if (!ok)
+        fprintf(stderr, "corral-sim: not enough memory for the workload %s: raise --memory\n", w->name);
+    generator_free(&g);
+    return end_loading(l, ok, w->name);
 }
 
 bool sim_trace_look_ahead(struct sim_trace *t)

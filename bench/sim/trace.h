@@ -7,6 +7,7 @@
 #ifndef CORRAL_BENCH_SIM_TRACE_H
 #define CORRAL_BENCH_SIM_TRACE_H
 
+#include "bench/sim/workload.h"
 #include "bench/trace/read.h"
 
 struct sim_trace {
@@ -29,10 +30,12 @@ struct sim_trace {
     uint32_t *ttls;       /* in seconds; for a read, the last value of the key; NULL without */
     /* index of the next request for the same key, or REPLAY_NEVER; see sim_trace_look_ahead() */
     uint32_t *next;
-    uint64_t footprint;          /* the sum of the largest size of each key; `unique` without sizes */
-    char format[64];             /* the detected format */
-    char key_text[KEY_TEXT_MAX]; /* see reader_describe_key() */
-    char size_text[160];         /* says which sizes are missing, or is empty */
+    uint64_t footprint;              /* the sum of the largest size of each key; `unique` without sizes */
+    char format[64];                 /* the detected format */
+    char key_text[KEY_TEXT_MAX];     /* see reader_describe_key() */
+    char size_text[160];             /* says which sizes are missing, or is empty */
+    const struct workload *workload; /* NULL unless the trace is synthetic */
+    uint64_t seed;
     /* data for the pictures: */
     /* number of reads, by the log2 of the requests since the previous request for the same key */
     uint64_t reuse[64];
@@ -48,6 +51,9 @@ struct sim_trace_options {
 
 /* Reads one or several files one after the other. Prints an error and returns NULL if this fails. */
 struct sim_trace *sim_trace_read(char *const *paths, unsigned count, const struct sim_trace_options *);
+/* The same for a synthetic workload. */
+struct sim_trace *sim_trace_generate(const struct workload *, uint64_t seed,
+                                     const struct sim_trace_options *);
 /* Fills in `next`. Prints an error and returns false if there are too many requests or if there is not enough
  * memory. */
 bool sim_trace_look_ahead(struct sim_trace *);
