@@ -105,7 +105,7 @@ start_server() { # CONTENDER LIMIT-KIB
     case $1 in
     redis-*)
         COMMAND="FAST_CLOCK=500 redis-server --hz 500 --maxmemory ${2}kb --maxmemory-policy allkeys-${1#redis-}"
-        LD_PRELOAD=$CLOCK FAST_CLOCK=500 $ON_SERVER_CORE redis-server --port 0 --unixsocket "$socket" \
+        LD_LIBRARY_PATH=${CLOCK%/*} LD_PRELOAD=${CLOCK##*/} FAST_CLOCK=500 $ON_SERVER_CORE redis-server --port 0 --unixsocket "$socket" \
             --dir "$DIR" --save '' --appendonly no --hz 500 \
             --maxmemory "${2}kb" --maxmemory-policy "allkeys-${1#redis-}" >"$DIR/log" 2>&1 </dev/null &
         ;;

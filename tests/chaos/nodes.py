@@ -53,7 +53,9 @@ class Nodes:
     def start(self, k):
         log = open(self.log(k), "ab")
         state = self.state_file(k) if self.state_files else ""
-        clock = {"LD_PRELOAD": self.clock, "CLOCK_STEP_FILE": self.step_file(k)} if self.clock else {}
+        # LD_PRELOAD splits a path at spaces, and LD_LIBRARY_PATH does not.
+        clock = {"LD_LIBRARY_PATH": os.path.dirname(self.clock), "LD_PRELOAD": os.path.basename(self.clock),
+                 "CLOCK_STEP_FILE": self.step_file(k)} if self.clock else {}
         # `ip` is replaced by corrald, so the pid is that of the node.
         self.processes[k] = subprocess.Popen(
             ["ip", "netns", "exec", "node%d" % k, self.binary, "--bind", ADDRESS % k, "--protected-mode", "no",

@@ -5,13 +5,19 @@
 setup() { load helper; }
 teardown() { stop_all; }
 
+# LD_PRELOAD splits a path at spaces, and LD_LIBRARY_PATH does not.
+with_clock()
+{
+    LD_LIBRARY_PATH=$CORRAL_ROOT/${OBJ:-obj}${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH} LD_PRELOAD=fast_clock.so "$@"
+}
+
 # Starts a node whose wall clock is ahead by the number of seconds that set_clock writes. Its steady clock is that of
 # the machine.
 start_steppable()
 {
     ! sanitized || skip "a sanitizer wants to be loaded first"
     export CLOCK_STEP_FILE=$BATS_TEST_TMPDIR/step
-    LD_PRELOAD=$CORRAL_ROOT/${OBJ:-obj}/fast_clock.so start_node "$@"
+    with_clock start_node "$@"
     unset CLOCK_STEP_FILE
 }
 
@@ -98,7 +104,7 @@ near() { [ "$1" -ge $(($2 - 60)) ] && [ "$1" -le "$2" ]; }
     eventually together 1 0
     set_clock -3600
     export CLOCK_STEP_FILE=$BATS_TEST_TMPDIR/step
-    LD_PRELOAD=$CORRAL_ROOT/${OBJ:-obj}/fast_clock.so start_member 1
+    with_clock start_member 1
     unset CLOCK_STEP_FILE
     eventually together 2
     is 0 info_at 0 cluster_refused_replayed

@@ -11,6 +11,7 @@
 
 CORRAL_BIN=${CORRAL_BIN:-$BATS_TEST_DIRNAME/../../bin}
 CORRAL_ROOT=${CORRAL_ROOT:-$(cd "$BATS_TEST_DIRNAME/../.." && pwd)}
+PATH=$PATH:/usr/sbin:/sbin # for nft and others, which Debian leaves out of an ordinary user's PATH
 PATIENCE_MS=${PATIENCE_MS:-60000}
 # A sanitizer makes a node several times slower, so times in tests are longer, too.
 case ${VARIANT:-} in
