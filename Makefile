@@ -11,7 +11,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: all deps run test test-long test-size sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-cluster bench-eviction placement \
+.PHONY: all deps run check test test-long test-size sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-cluster bench-eviction placement \
         lab docs install \
         deb dist manifest test-bats clean help FORCE
 
@@ -27,24 +27,25 @@ DEPS_CLIENTS = python3-redis python3-pymemcache python3-pylibmc python3-django p
                ruby ruby-redis ruby-dalli ruby-activesupport \
                libredis-perl libcache-memcached-perl prometheus-redis-exporter python3-prometheus-client
 # podman and the packages behind it are for tests/system/compose.bats.
-DEPS_TOOLS = clang clang-format clang-tidy cppcheck libclang-rt-14-dev debhelper \
+DEPS_TOOLS = clang clang-format cppcheck libclang-rt-14-dev debhelper \
              podman runc netavark aardvark-dns iptables docker-compose shellcheck shfmt flake8 mypy nodejs
 # These packages take 800 MB, for a dozen tests. prometheus contains promtool.
 ifeq ($(DEPS),all)
 DEPS_TOOLS += chromium lintian prometheus
 endif
-# If the other targets only build or run Corral, `deps` leaves out the tests. `run` gets the clients that README uses.
-BUILD_GOALS = all run lab install deb
+# If the other targets only build or run Corral, `deps` leaves out the tests. `run` gets the clients that README uses,
+# and `check` also gets cmocka.
+BUILD_GOALS = all run lab install deb check compile_commands.json
 ifneq ($(filter $(BUILD_GOALS),$(MAKECMDGOALS)),)
 ifeq ($(filter-out deps $(BUILD_GOALS),$(MAKECMDGOALS))$(DEPS),)
-DEPS_TEST = $(if $(filter run,$(MAKECMDGOALS)),redis-tools netcat-openbsd)
+DEPS_TEST = $(strip $(if $(filter run check,$(MAKECMDGOALS)),redis-tools netcat-openbsd) $(if $(filter check,$(MAKECMDGOALS)),libcmocka-dev))
 DEPS_CLIENTS =
 DEPS_TOOLS = $(if $(filter deb,$(MAKECMDGOALS)),debhelper)
 endif
 endif
 
 help: ## list all targets
-	@sed -n 's/^\([a-z-]*\):[^#]*## \(.*\)/  make \1|\2/p' Makefile | \
+	@sed -n 's/^\([a-z._-]*\):[^#]*## \(.*\)/  make \1|\2/p' Makefile | \
 	    awk -F'|' '{ printf "%-20s %s\n", $$1, $$2 }'
 	@echo "  Variables: VARIANT=release|debug|asan|tsan  ONLY=part-of-a-test's-name  DEPS=all (deps)"
 	@echo "             PORT=6379 MEMCACHE_PORT=11211 HTTP_PORT=9122 NODES=3 ARGS='--name value' (run)  FUZZ_SECONDS=20  V=1"
@@ -54,6 +55,11 @@ help: ## list all targets
 # Debian starts redis-server, memcached and PostgreSQL when it installs them, but the nodes need the ports. So services that were
 # not there before are masked during the installation, and disabled.
 deps: ## install what you need to build and test Corral (Debian and Ubuntu). `make deps run` or `make deps all` omits the tests
+	@system=$$(uname -s); [ "$$system" = Linux ] || { \
+	    echo "Corral runs only on Linux, and this is $$system. Use a virtual machine, or a container:"; \
+	    echo "    docker build -t corral -f server/deploy/Containerfile ."; \
+	    exit 1; \
+	} >&2
 	@if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then \
 	    echo "make deps works only on Debian and Ubuntu. On this system, install the equivalents of these packages:"; \
 	    echo "  to build: $(DEPS_BUILD)"; \
@@ -323,6 +329,11 @@ $(addprefix $(OBJ)/fuzz/,script parcel journal estate feed notes move): LIBS := 
 $(OBJ)/fuzz/trace: LIBS := $(ZLIB_LIBS) $(ZSTD_LIBS) $(LIBS)
 $(OBJ)/fuzz/trace: $(SIMULATOR)
 
+# The commands are those that make would run, so each file has its own flags.
+compile_commands.json: FORCE ## write the compilation database for clangd and other tools
+	@$(MAKE) -n -B -o config.mk $(patsubst %.c,$(OBJ)/%.o,$(filter-out %/replay_compiled.c,$(filter %.c,$(C_FILES)))) $(firstword $(COMPILED)) | \
+	    DIRECTORY="$(CURDIR)" awk -f tests/lint/compile_commands.awk >$@
+
 .SECONDARY:
 -include $(shell [ ! -d $(OBJ) ] || find $(OBJ) -name '*.d')
 
@@ -362,13 +373,20 @@ CHOSEN_FILES    := $(if $(ONLY),$(call with_only,$(SYSTEM_TESTS)),$(SYSTEM_TESTS
 # The thread sanitizer does not see that only one thread of a simulated node runs at a time.
 CHOSEN_SIM_NODES := $(if $(filter tsan,$(VARIANT)),,$(if $(filter %/sim_nodes.bats,$(CHOSEN_FILES)),$(SIM_NODES)))
 
+RUN_TESTS = $(if $(strip $(CMOCKA_LIBS)),,$(error The tests need libcmocka-dev: run make deps check)) \
+            CORRAL_BIN="$(CURDIR)/$(BIN)" OBJ="$(OBJ)" VARIANT="$(VARIANT)" ONLY="$(ONLY)" $(TEST_RUNNER) tests/run
+
 test: all $(CHOSEN_PROGRAMS) $(if $(CHOSEN_FILES),$(CHAOS) $(OBJ)/fast_clock.so) $(CHOSEN_SIM_NODES) ## build, and run all tests
-	@if [ -z "$(strip $(CMOCKA_LIBS))" ]; then \
-	    echo "The tests need libcmocka-dev: run make deps, then ./configure." >&2; \
-	    exit 1; \
-	fi
-	@CORRAL_BIN="$(CURDIR)/$(BIN)" OBJ="$(OBJ)" VARIANT="$(VARIANT)" ONLY="$(ONLY)" \
-	    $(TEST_RUNNER) tests/run $(CHOSEN_PROGRAMS) $(CHOSEN_FILES)
+	@$(RUN_TESTS) $(CHOSEN_PROGRAMS) $(CHOSEN_FILES)
+
+# The quick tier leaves out the programs that need other servers, or that search or simulate for seconds.
+NOT_QUICK = wire/% cluster/test_heirs_model cluster/real/test_real_transport \
+            $(addprefix cluster/seats/test_,heirs leases seat_game) $(addprefix server/evict/test_,shadow traces) \
+            $(addprefix server/store/test_,memory packing store store_threads)
+QUICK_PROGRAMS = $(filter-out $(addprefix $(OBJ)/tests/,$(NOT_QUICK)),$(TESTS)) $(FUZZ_TARGETS)
+
+check: all $(QUICK_PROGRAMS) ## build, and run the quick tests: unit tests, and the README's three uses
+	@$(RUN_TESTS) $(QUICK_PROGRAMS) tests/system/first_minute.bats tests/system/lab.bats
 
 # tests/bats plays the files of `make test`. These show that they still work with bats itself.
 BATS_FILES ?= $(patsubst %,tests/system/%.bats,crash filters install)
@@ -515,6 +533,10 @@ lint: config.mk lint-scripts ## check the format, the scripts, the layers, the f
 
 # ---- installing -------------------------------------------------------
 
+# `make install PREFIX=~/.local` needs no root either.
+ifeq ($(origin PREFIX) $(DESTDIR)$(SYSCONFDIR),command line /etc)
+SYSCONFDIR := $(if $(shell [ -w /etc ] || [ -w /etc/corral ] || echo no),$(PREFIX)/etc,/etc)
+endif
 SHARE = $(DESTDIR)$(PREFIX)/share
 # The manual keeps its folders, so that its links work.
 MANUAL = README.md CONTRIBUTING.md $(shell find docs -type f ! -name '*.sh') $(shell find bench cluster server tests -name '*.md' ! -path '*/node_modules/*')
@@ -570,4 +592,4 @@ manifest: ## write server/deploy/kubernetes.yaml from the Helm chart (needs helm
 	@text=$$(server/deploy/plain-manifest) && printf '%s\n' "$$text" >server/deploy/kubernetes.yaml
 
 clean: ## remove everything that was built
-	rm -rf obj obj-debug obj-asan obj-tsan obj-fuzz obj-coverage bin config.mk config.h
+	rm -rf obj obj-debug obj-asan obj-tsan obj-fuzz obj-coverage bin config.mk config.h compile_commands.json

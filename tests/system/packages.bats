@@ -147,15 +147,16 @@ in_a_checkout()
     not grep 'ar rcs' <<<"$output"
 }
 
-@test "make deps run installs nothing for the tests, and make deps test does" {
+@test "make deps run and check install nothing for the whole suite, and make deps test does" {
     local package
 
     # Without apt-get, the target lists the packages.
-    wanted() { make -C "$CORRAL_ROOT" -n -o all -o run -o test deps "$@" | grep 'echo "  '; }
+    wanted() { make -C "$CORRAL_ROOT" -n -o all -o run -o check -o test deps "$@" | grep 'echo "  '; }
     [ -e "$CORRAL_ROOT/config.mk" ] || skip "this tree is not configured"
-    wanted run >"$BATS_TEST_TMPDIR/run"
+    wanted run lab check >"$BATS_TEST_TMPDIR/run"
     wanted run test >"$BATS_TEST_TMPDIR/test"
     grep libjemalloc-dev "$BATS_TEST_TMPDIR/run"
+    wanted check | grep libcmocka-dev
     for package in postgresql podman redis-server clang bats; do
         not grep -w "$package" "$BATS_TEST_TMPDIR/run"
         grep -w "$package" "$BATS_TEST_TMPDIR/test"
