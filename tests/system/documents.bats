@@ -141,6 +141,8 @@ plays()
     is "" echo "${lost:-}"
 }
 
+# Its stampede has the default time limits.
+# bats test_tags=alone
 @test "the commands of README.md do what it says" { plays README.md; }
 @test "the commands of docs/ARCHITECTURE.md do what it says" { plays docs/ARCHITECTURE.md; }
 @test "the commands of docs/BACKUPS.md do what it says" { plays docs/BACKUPS.md; }
