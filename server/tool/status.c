@@ -6,7 +6,7 @@
 
 #include "cluster/placement.h"
 #include "server/base/escape.h"
-#include "server/tool/survey/figures.h"
+#include "server/tool/survey/node_texts.h"
 #include "server/tool/survey/replicas.h"
 #include "server/tool/survey/totals.h"
 #include "server/tool/survey/voters.h"
@@ -240,7 +240,7 @@ static void show_policies(const redisReply *nodes)
     for (size_t i = 0; i < nodes->elements; i++) {
         const char *text = nodes->element[i]->str;
 
-        if (figures_word(text, "address", name) && figures_word(text, "policy", policy))
+        if (node_text_word(text, "address", name) && node_text_word(text, "policy", policy))
             printf("          %s has %s\n", LOG_STRING(name), LOG_STRING(policy));
     }
 }
@@ -258,9 +258,9 @@ static void show_totals(const struct totals *all, const redisReply *info, const 
     if (all->policies_differ)
         show_policies(nodes);
     for (size_t i = 1; i < nodes->elements; i++) {
-        (void)figures_word(nodes->element[i]->str, "address", name);
+        (void)node_text_word(nodes->element[i]->str, "address", name);
         snprintf(prefix, sizeof prefix, "warning   %s: ", LOG_STRING(name));
-        figures_print_advice(nodes, i, prefix);
+        node_texts_print_advice(nodes, i, prefix);
     }
 }
 
@@ -283,7 +283,7 @@ static void show_cluster(struct node *node, const redisReply *info, const redisR
                                                         ? "some nodes run an older version"
                                                         : "the other nodes could not all be asked");
     if (nodes != NULL && nodes->elements > 0)
-        (void)figures_word(nodes->element[0]->str, "address", name);
+        (void)node_text_word(nodes->element[0]->str, "address", name);
     printf("\nThis node only (%s)\n", name[0] != ':' ? LOG_STRING(name) : node_label(node));
     show_node(info);
     show_share(info, &own);
@@ -302,7 +302,7 @@ int do_status(struct node *node, int argc, char **argv)
 
         if (try_link(&second)) {
             names = names_ask(&second);
-            nodes = figures_ask(&second);
+            nodes = node_texts_ask(&second);
         }
         redisFree(second.link);
         show_cluster(node, info, names, nodes);

@@ -11,7 +11,7 @@
 
 #include "server/base/clock.h"
 #include "server/base/escape.h"
-#include "server/tool/survey/figures.h"
+#include "server/tool/survey/node_texts.h"
 
 enum { TOP_HEADER_EVERY = 20, ID_LEN = 40, SHORT_MAX = 24 };
 
@@ -140,7 +140,7 @@ static const char *find_before(const redisReply *before, const char *text)
 
 static double grown(const char *text, const char *before, const char *name)
 {
-    double by = before != NULL ? figures_number(text, name) - figures_number(before, name) : 0;
+    double by = before != NULL ? node_text_number(text, name) - node_text_number(before, name) : 0;
 
     return by > 0 ? by : 0; /* a node that has restarted counts from 0 */
 }
@@ -165,7 +165,7 @@ static const char *shorten(double value, double step, char text[SHORT_MAX])
 
 static void address_of(const struct node *asked, const char *text, char address[VALUE_MAX])
 {
-    figures_word(text, "address", address);
+    node_text_word(text, "address", address);
     if (address[0] == ':') /* a single node does not know its address */
         snprintf(address, VALUE_MAX, "%.*s:%d", VALUE_MAX - 20, asked->host, asked->port);
 }
@@ -176,20 +176,20 @@ static void node_line(const struct node *asked, const char *text, const char *be
     char row[2 * LOG_TEXT_MAX + 10 * SHORT_MAX];
     double hits = grown(text, before, "hits"), share = percent(hits, hits + grown(text, before, "misses"));
     /* Nodes of older versions only send the size of the whole process. */
-    double memory = figures_number(text, "counted") > 0 ? figures_number(text, "counted")
-                                                        : figures_number(text, "memory");
+    double memory = node_text_number(text, "counted") > 0 ? node_text_number(text, "counted")
+                                                          : node_text_number(text, "memory");
     int len;
 
     address_of(asked, text, address);
-    figures_word(text, "state", state);
+    node_text_word(text, "state", state);
     snprintf(ratio, sizeof ratio, share < 99.95 ? "%.1f%%" : "%.0f%%", share);
     snprintf(cpu, sizeof cpu, "%.0f%%", grown(text, before, "processor_ms") / 10);
     len = snprintf(row, sizeof row, ROW_NODE, width, LOG_STRING(address), LOG_STRING(state));
     if (strstr(text, " keys=") != NULL)
         snprintf(row + len, sizeof row - (size_t)len, ROW_FIGURES,
                  SHORT(grown(text, before, "requests") + grown(text, before, "served"), 1000), ratio,
-                 SHORT(figures_number(text, "clients"), 1000), SHORT(figures_number(text, "keys"), 1000),
-                 SHORT(memory, 1024), SHORT(figures_number(text, "maxmemory"), 1024),
+                 SHORT(node_text_number(text, "clients"), 1000), SHORT(node_text_number(text, "keys"), 1000),
+                 SHORT(memory, 1024), SHORT(node_text_number(text, "maxmemory"), 1024),
                  SHORT(grown(text, before, "evicted"), 1000), cpu);
     print_row(row);
 }
@@ -212,7 +212,7 @@ static void print_table(const struct node *node, const redisReply *nodes, const 
         node_line(node, nodes->element[i]->str, find_before(before, nodes->element[i]->str), width);
     printf("\n");
     for (size_t i = 0; i < nodes->elements; i++)
-        figures_print_advice(nodes, i, "");
+        node_texts_print_advice(nodes, i, "");
     fflush(stdout);
 }
 

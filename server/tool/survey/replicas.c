@@ -7,7 +7,7 @@
 
 #include "server/base/escape.h"
 #include "server/client/protection.h"
-#include "server/tool/survey/figures.h"
+#include "server/tool/survey/node_texts.h"
 
 enum { LOOK_US = 50 * 1000 };
 
@@ -26,14 +26,14 @@ static void add_node(struct survey *s, const char *text)
 {
     char word[VALUE_MAX], ms[VALUE_MAX];
 
-    if (!figures_word(text, "unprotected", word) || !figures_word(text, "unprotected_ms", ms))
+    if (!node_text_word(text, "unprotected", word) || !node_text_word(text, "unprotected_ms", ms))
         return;
     s->answering++;
     if (protection_gap_of(word) == GAP_NONE || (s->unprotected++ > 0 && strtol(ms, NULL, 10) <= s->ms))
         return;
     s->gap = protection_gap_of(word);
     s->ms = strtol(ms, NULL, 10);
-    (void)figures_word(text, "address", s->address);
+    (void)node_text_word(text, "address", s->address);
 }
 
 static void show_survey(const struct survey *s, const redisReply *info)

@@ -5,7 +5,7 @@
 #include "server/tool/node_list.h"
 
 /* Prints the lines of `corral status` about the option standby. `info` is the node's reply to INFO, and
- * `nodes` is the result of figures_ask(). */
+ * `nodes` is the result of node_texts_ask(). */
 void replicas_show(struct node *node, const redisReply *info, const redisReply *nodes);
 
 /* Waits until all nodes that answer are protected, or until it is clear that more waiting will not help. In

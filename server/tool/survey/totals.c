@@ -3,7 +3,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "server/tool/survey/figures.h"
+#include "server/tool/survey/node_texts.h"
 
 /* Each figure has one name in NODES, and another one in INFO. NULL: INFO has no single field for it. */
 static const struct source {
@@ -59,12 +59,12 @@ static void add_node(struct totals *t, const char *text)
 {
     char word[VALUE_MAX];
 
-    if (!figures_word(text, "keys", word))
+    if (!node_text_word(text, "keys", word))
         return; /* the node is down */
     t->nodes++;
     for (const struct source *s = sources; s < sources + SOURCES; s++)
-        *total_for(t, s) += figures_number(text, s->in_nodes);
-    if (!figures_word(text, "policy", word))
+        *total_for(t, s) += node_text_number(text, s->in_nodes);
+    if (!node_text_word(text, "policy", word))
         t->older_nodes++;
     else if (t->policy[0] == '\0')
         strcpy(t->policy, word);

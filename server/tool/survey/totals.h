@@ -19,7 +19,7 @@ struct totals {
 
 /* Reads the figures of one node from its reply to INFO. */
 struct totals totals_of_node(const redisReply *info);
-/* Adds up the result of figures_ask(). */
+/* Adds up the result of node_texts_ask(). */
 struct totals totals_of_cluster(const redisReply *nodes);
 
 #endif

@@ -1,4 +1,4 @@
-#include "server/tool/survey/figures.h"
+#include "server/tool/survey/node_texts.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,13 +8,13 @@
 
 enum { PATIENCE_S = 2 };
 
-redisReply *figures_ask(struct node *node)
+redisReply *node_texts_ask(struct node *node)
 {
     redisSetTimeout(node->link, (struct timeval){.tv_sec = PATIENCE_S});
     return try_asking_for_texts(node, 1, (const char *[]){"NODES"});
 }
 
-bool figures_word(const char *text, const char *name, char value[VALUE_MAX])
+bool node_text_word(const char *text, const char *name, char value[VALUE_MAX])
 {
     const char *end = text + strcspn(text, "\n");
     size_t len = strlen(name);
@@ -26,11 +26,11 @@ bool figures_word(const char *text, const char *name, char value[VALUE_MAX])
     return value[0] != '\0';
 }
 
-double figures_number(const char *text, const char *name)
+double node_text_number(const char *text, const char *name)
 {
     char value[VALUE_MAX];
 
-    return figures_word(text, name, value) ? strtod(value, NULL) : 0;
+    return node_text_word(text, name, value) ? strtod(value, NULL) : 0;
 }
 
 /* Returns true if one of the first `count` nodes gives the same advice. */
@@ -42,7 +42,7 @@ static bool was_said(const redisReply *nodes, size_t count, const char *line, si
     return false;
 }
 
-void figures_print_advice(const redisReply *nodes, size_t i, const char *prefix)
+void node_texts_print_advice(const redisReply *nodes, size_t i, const char *prefix)
 {
     const char *line = strstr(nodes->element[i]->str, "\n! ");
 
