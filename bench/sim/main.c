@@ -114,7 +114,7 @@ static char *shown_name(const char *path, unsigned count)
     return fclose(f) == 0 ? name : NULL;
 }
 
-/* One trace with its results. */
+/* A trace with its results. */
 struct simulation {
     struct sim_trace *trace;
     char *name;
@@ -135,7 +135,7 @@ static bool run_cells(const struct sim_options *o, struct simulation *s, double 
     const struct sim_trace *t = s->trace;
     bool by_bytes = o->by != NULL ? strcmp(o->by, "bytes") == 0 : t->has_sizes;
     const struct evict_type *optimum = by_bytes && t->has_sizes ? &sim_beladysize : &sim_belady;
-    uint64_t sizes[SIZES_MAX];
+    uint64_t sizes[SIZES_MAX] = {0};
     unsigned size_count = work_out_sizes(o, t, by_bytes, sizes), count = o->policy_count * size_count;
     struct sim_run_options run = {.by_bytes = by_bytes,
                                   .sample = o->trace.sample,
