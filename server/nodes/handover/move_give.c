@@ -168,6 +168,34 @@ void move_give_never(struct out *out)
     out_append(out, &(uint8_t){TAKEN_NONE | TAKEN_NOTED}, 1);
 }
 
+/* ---- answers that do not arrive ---- */
+
+/* Notes that so many lasting items of this node have not reached their taker. */
+static void note_undelivered(struct server *server, uint64_t items)
+{
+    if (items > 0 && control_drains(server->control))
+        moves_of(server)->lost_in_drain += items;
+}
+
+static bool has_ended(void *arg, const struct holder *taker)
+{
+    const struct worker *w = arg;
+    const struct view *view = w->routes.routes->view;
+    uint16_t member = view_find(view, &taker->id);
+
+    return !view_lives(view, member) || routes_boots(&view->members[member]) != taker->boots;
+}
+
+void move_give_tick(struct worker *w)
+{
+    struct shipments *shipments = moves_of(w->server)->shipments;
+
+    routes_enter(w->server, &w->routes);
+    note_undelivered(w->server, shipments_write_off_ended(shipments, has_ended, w));
+    routes_leave(&w->routes);
+    note_undelivered(w->server, shipments_expire(shipments, w->steady));
+}
+
 /* ---- the question inside of a MOVE ---- */
 
 static node_question_serve *server_of(unsigned kind)
@@ -254,6 +282,7 @@ static void ship(struct worker *w, const struct node_question *q, const struct m
     struct slice answer = {0};
     size_t begun = out->len;
 
+    terms.load.taker = (struct holder){*q->from, routes_boots(&w->routes.routes->view->members[q->member])};
     header.kind = m->kind;
     inner.header = &header;
     inner.body = m->body;
@@ -265,7 +294,7 @@ static void ship(struct worker *w, const struct node_question *q, const struct m
         answer = (struct slice){out->data + begun, out->len - begun};
     shipments_end(moves_of(w->server)->shipments, m->id, answer, terms.load);
     if (out->failed)
-        move_note_undelivered(w->server, shipments_write_off(moves_of(w->server)->shipments, m->id));
+        note_undelivered(w->server, shipments_write_off(moves_of(w->server)->shipments, m->id));
 }
 
 static enum peer_status answer_move(struct worker *w, const struct node_question *q,
@@ -295,7 +324,7 @@ enum peer_status move_serve(struct worker *w, const struct node_question *q, str
     if (q->body.len == MOVE_GIVEN_UP) {
         struct shipment_id id = {number_get(q->body.data, 8), number_get(q->body.data + 8, 8)};
 
-        move_note_undelivered(w->server, shipments_write_off(moves_of(w->server)->shipments, id));
+        note_undelivered(w->server, shipments_write_off(moves_of(w->server)->shipments, id));
         return PEER_OK;
     }
     if (!read_question(q->body, &m))
@@ -311,17 +340,11 @@ enum peer_status move_serve(struct worker *w, const struct node_question *q, str
         return PEER_OK;
     }
     if (m.kind != PEER_TAKE)
-        atomic_store(&moves_of(w->server)->joint_ms, w->steady.ms);
+        atomic_store(&moves_of(w->server)->moved_ms, w->steady.ms);
     return answer_move(w, q, &m, out);
 }
 
 /* ---- before the node stops ---- */
-
-void move_note_undelivered(struct server *server, uint64_t items)
-{
-    if (items > 0 && control_drains(server->control))
-        moves_of(server)->lost_in_drain += items;
-}
 
 uint64_t move_count_undelivered(struct server *server)
 {
@@ -339,7 +362,7 @@ bool move_is_unconfirmed(struct server *server)
 
     if (shipments_last_copies(ms->shipments) > 0)
         return true;
-    return atomic_load(&ms->joint_ms) > lately.ms &&
+    return atomic_load(&ms->moved_ms) > lately.ms &&
            (shipments_are_open(ms->shipments, lately) || atomic_load(&ms->has_givers));
 }
 

@@ -15,7 +15,7 @@ enum { TAKEN_WHAT = 3, TAKEN_LASTING = 4, TAKEN_NOTED = 8, TAKEN_RANK_SHIFT = 4 
 enum { REFUSALS = 256 };
 
 struct moves {
-    _Atomic int64_t joint_ms; /* when this node last had a JOIN or BACK with keys, in either role */
+    _Atomic int64_t moved_ms; /* when this node last took items, or answered a JOIN or BACK */
     /* as the taker */
     pthread_mutex_t lock; /* for `givers`, their lists, and `last` */
     struct giver *givers;
@@ -39,8 +39,8 @@ static inline struct moves *moves_of(const struct server *server)
     return server->handover->moves;
 }
 
-/* Notes that so many lasting items of this node have not reached their taker. */
-void move_note_undelivered(struct server *server, uint64_t items);
+/* Writes off the answers that no taker will confirm any more. One worker calls it regularly. */
+void move_give_tick(struct worker *w);
 /* Returns true if the body of a TAKE, JOIN or BACK names one of these keys. */
 bool move_names_some(const struct worker *w, enum peer_kind kind, struct slice body,
                      const struct gate_keys *keys);

@@ -521,8 +521,8 @@ static void finish(struct move *m, const struct call_answer *answer)
     store_once(w, m, answer, m->is_wrapped);
     group = is_given_up ? 0 : group_of_items(w);
     pthread_mutex_lock(&ms->lock);
-    if (m->is_wrapped && m->options.kind != PEER_TAKE)
-        atomic_store(&ms->joint_ms, w->steady.ms);
+    if (m->is_wrapped)
+        atomic_store(&ms->moved_ms, w->steady.ms);
     m->giver->may_keep |= m->is_wrapped || m->in_doubt;
     m->giver->is_owed |= m->giver->may_keep;
     if (is_given_up || (m->giver->freezes && !options.bare)) {
@@ -750,7 +750,7 @@ void move_tick(struct worker *w)
     if (w->links == NULL)
         return;
     if (w->index == 0)
-        move_note_undelivered(w->server, shipments_expire(ms->shipments, w->steady));
+        move_give_tick(w);
     if (!atomic_load_explicit(&ms->has_givers, memory_order_relaxed))
         return;
     repeat_all(w);

@@ -185,6 +185,23 @@ uint64_t shipments_write_off(struct shipments *all, struct shipment_id id)
     return lost;
 }
 
+uint64_t shipments_write_off_ended(struct shipments *all,
+                                   bool (*has_ended)(void *arg, const struct holder *taker), void *arg)
+{
+    uint64_t lost = 0;
+    LOCKED(&all->lock);
+
+    for (const struct asker *a = all->askers; a != NULL; a = a->next) {
+        for (struct shipment *s = a->shipments; s != NULL; s = s->next) {
+            if (s->load.last_copies == 0 || !has_ended(arg, &s->load.taker))
+                continue;
+            lost += s->load.last_copies;
+            s->load.last_copies = 0;
+        }
+    }
+    return lost;
+}
+
 bool shipments_are_open(struct shipments *all, instant since)
 {
     LOCKED(&all->lock);

@@ -12,6 +12,7 @@
 #ifndef CORRAL_SHIPMENTS_H
 #define CORRAL_SHIPMENTS_H
 
+#include "cluster/holders/holders.h"
 #include "protocol/bytes.h"
 #include "server/base/clock.h"
 #include "server/client/out.h"
@@ -39,8 +40,9 @@ struct shipment_news {
     instant began;    /* SHIPMENT_AGAIN: `now` of the call that has returned SHIPMENT_NEW */
 };
 
-/* What an answer contains. */
+/* What an answer contains, and for which process. */
 struct shipment_load {
+    struct holder taker;
     uint64_t lasting;     /* bytes of lasting items */
     uint32_t last_copies; /* lasting items that exist only in this answer */
 };
@@ -59,6 +61,9 @@ void shipments_end(struct shipments *shipments, struct shipment_id id, struct sl
                    struct shipment_load load);
 /* The asking process has given up this question. Returns the number of last copies that are lost. */
 uint64_t shipments_write_off(struct shipments *shipments, struct shipment_id id);
+/* The same for all answers to processes that have ended. */
+uint64_t shipments_write_off_ended(struct shipments *shipments,
+                                   bool (*has_ended)(void *arg, const struct holder *taker), void *arg);
 
 /* Returns true if an answer that was begun at `since` or later is not confirmed yet. */
 bool shipments_are_open(struct shipments *shipments, instant since);
