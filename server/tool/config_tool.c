@@ -71,8 +71,8 @@ static bool set_at_member(const struct member *m, const char *password, const ch
     return is_set;
 }
 
-/* A node that was declared dead may only be cut off, and then returns with its old value. */
-static size_t report_dead(struct node *node, const redisReply *info)
+/* Returns the number of dead nodes. They may only be cut off, and then return with their old value. */
+static size_t report_absent(struct node *node, const redisReply *info)
 {
     redisReply *names = names_ask(node);
     struct absent_member m;
@@ -80,6 +80,8 @@ static size_t report_dead(struct node *node, const redisReply *info)
     for (unsigned i = 0; absent_member_read(info, names, i, &m); i++) {
         if (strcmp(m.state, "dead") == 0)
             fprintf(stderr, "corral: %s: it is down\n", m.label);
+        else if (strcmp(m.state, "left") == 0)
+            fprintf(stderr, "corral: %s is stopped, and will start with its configured value\n", m.label);
     }
     freeReplyObject(names);
     return (size_t)figure(info, "cluster_members_dead");
@@ -94,7 +96,7 @@ static int set_everywhere(struct node *node, const char *name, const char *value
 
     if (figure(info, "cluster_members_alive") > 0) {
         members = members_ask_named(node, SLOTS);
-        all = members.len + report_dead(node, info);
+        all = members.len + report_absent(node, info);
     }
     freeReplyObject(info);
     set_here(node, name, value);
@@ -110,7 +112,9 @@ static int set_everywhere(struct node *node, const char *name, const char *value
 
 static int set_at_one(struct node *node, const char *name, const char *value)
 {
-    bool spreads = strcasecmp(name, "keep") == 0 || strcasecmp(name, "herd-protect") == 0;
+    /* At the main port, the node passes these on by itself. */
+    bool spreads = strcasecmp(name, "keep") == 0 || strcasecmp(name, "herd-protect") == 0 ||
+                   strcasecmp(name, "notify-keyspace-events") == 0;
     char why[VALUE_MAX];
     redisReply *info;
 

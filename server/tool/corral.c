@@ -344,12 +344,14 @@ static int option_words(const char *word)
 static void move_option_ahead(int argc, char **argv)
 {
     const struct verb *verb = argc > 0 ? find_verb(argv[0]) : NULL;
+    bool has_value = verb != NULL && verb->run == do_config && argc > 1 && strcmp(argv[1], "set") == 0;
+    int least = verb != NULL ? verb->least + has_value : 0;
 
     for (int i = 1; verb != NULL && verb->run != do_up && i < argc; i++) {
         int len = option_words(argv[i]);
         char *option[2];
 
-        if (len == 0 || i + len > argc || argc - len < verb->least)
+        if (len == 0 || i + len > argc || argc - len < least)
             continue;
         memcpy(option, argv + i, (size_t)len * sizeof *argv);
         memmove(argv + len, argv, (size_t)i * sizeof *argv);
@@ -358,7 +360,7 @@ static void move_option_ahead(int argc, char **argv)
     }
 }
 
-/* Like getopt_long(). After "--", all words belong to the command. */
+/* Like getopt_long(). If "--" comes before the command, all later words belong to it. */
 static int next_option(int argc, char **argv)
 {
     move_option_ahead(argc - optind, argv + optind);

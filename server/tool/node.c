@@ -261,6 +261,12 @@ double figure(const redisReply *info, const char *name)
     return strtod(value, NULL);
 }
 
+bool node_is_at_other_port(const struct node *node, const redisReply *info)
+{
+    return node->path == NULL && node->port != figure(info, "tcp_port") &&
+           node->port != figure(info, "tls_port");
+}
+
 double percent(double part, double whole)
 {
     return whole > 0 ? 100 * part / whole : 0;

@@ -50,6 +50,8 @@ void field(const redisReply *info, const char *name, char value[VALUE_MAX]);
 double figure(const redisReply *info, const char *name);
 /* Reads a numbered field such as follow0. Returns false if it does not exist. */
 bool nth_field(const redisReply *info, const char *name, unsigned n, char value[VALUE_MAX]);
+/* Returns true if the tool may be at cluster-client-port, where a command concerns only this node. */
+bool node_is_at_other_port(const struct node *node, const redisReply *info);
 /* Adds up a number of the lines of all databases, which look like "db0:keys=12,expires=3,..." */
 double keys_held(const redisReply *info, const char *which);
 

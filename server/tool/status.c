@@ -147,16 +147,28 @@ static void show_share(const redisReply *info, const struct totals *own)
 
 /* ---- the cluster ---- */
 
-/* Returns true if a voter does not answer. `id` is its node, or NULL for any voter. */
-static bool lacks_voter(const redisReply *info, const char *id)
+/* Returns true if the line of some voter contains this text, for example the id of a node. */
+static bool has_voter(const redisReply *info, const char *text)
 {
     char seat[VALUE_MAX];
 
     for (unsigned i = 0; nth_field(info, "cluster_seat", i, seat); i++) {
-        if (strstr(seat, ",state=absent") != NULL && (id == NULL || strstr(seat, id) != NULL))
+        if (strstr(seat, text) != NULL)
             return true;
     }
     return false;
+}
+
+/* A voter that has just stopped counts as answering until its last answer is too old. */
+static bool lacks_voter(const redisReply *info)
+{
+    struct absent_member m;
+
+    for (unsigned i = 0; absent_member_read(info, NULL, i, &m); i++) {
+        if (has_voter(info, m.id))
+            return true;
+    }
+    return has_voter(info, ",state=absent");
 }
 
 /* A node that was stopped on purpose counts as down only while the cluster misses its vote. */
@@ -167,7 +179,7 @@ static void show_degraded(const redisReply *info, const redisReply *names)
 
     printf("DEGRADED: ");
     for (unsigned i = 0; absent_member_read(info, names, i, &m); i++) {
-        if (strcmp(m.state, "left") != 0 || lacks_voter(info, m.id))
+        if (strcmp(m.state, "left") != 0 || has_voter(info, m.id))
             printf("%s%s", down++ > 0 ? ", " : "", m.label);
     }
     printf("%s down. ", down == 0 ? "a voter is" : down == 1 ? " is" : " are");
@@ -182,13 +194,13 @@ static void show_state(const redisReply *info, const redisReply *names)
 
     field(info, "cluster_state", state);
     printf("cluster   ");
-    if (figure(info, "cluster_members_dead") + suspects == 0 && !lacks_voter(info, NULL)) {
+    if (figure(info, "cluster_members_dead") + suspects == 0 && !lacks_voter(info)) {
         printf("%s, %.0f node%s\n", state, alive, alive == 1 ? "" : "s");
     } else {
         show_degraded(info, names);
         printf("%.0f %s up, and %s slots are served\n", alive, alive == 1 ? "node is" : "nodes are",
                strcmp(state, "ok") == 0 && suspects == 0 ? "all" : "not all");
-        if (strcmp(state, "ok") == 0 && lacks_voter(info, NULL) && needs_all_voters)
+        if (strcmp(state, "ok") == 0 && lacks_voter(info) && needs_all_voters)
             printf("          If another voter fails, the cluster stops\n");
     }
     if (alive > PLACEMENT_NODES_EVEN)
@@ -264,6 +276,18 @@ static void show_totals(const struct totals *all, const redisReply *info, const 
     }
 }
 
+static void explain_missing_totals(const struct node *node, const redisReply *info, const struct totals *all)
+{
+    printf("totals    not known, because ");
+    if (all->older_nodes > 0)
+        printf("some nodes run an older version\n");
+    else if (node_is_at_other_port(node, info))
+        printf("no other node has answered. For totals, use the node's main port (%.0f)\n",
+               figure(info, "tcp_port"));
+    else
+        printf("some nodes did not answer in time\n");
+}
+
 /* `names` and `nodes` are NULL if the node has not answered these questions. */
 static void show_cluster(struct node *node, const redisReply *info, const redisReply *names,
                          const redisReply *nodes)
@@ -279,9 +303,7 @@ static void show_cluster(struct node *node, const redisReply *info, const redisR
     if (has_totals)
         show_totals(&all, info, nodes);
     else if (figure(info, "cluster_members_alive") > 1)
-        printf("totals    not known, because %s\n", all.older_nodes > 0
-                                                        ? "some nodes run an older version"
-                                                        : "the other nodes could not all be asked");
+        explain_missing_totals(node, info, &all);
     if (nodes != NULL && nodes->elements > 0)
         (void)node_text_word(nodes->element[0]->str, "address", name);
     printf("\nThis node only (%s)\n", name[0] != ':' ? LOG_STRING(name) : node_label(node));
@@ -305,6 +327,10 @@ int do_status(struct node *node, int argc, char **argv)
             nodes = node_texts_ask(&second);
         }
         redisFree(second.link);
+        if (names != NULL) { /* NODES may have waited for a node that is suspected by now */
+            freeReplyObject(info);
+            info = ask_info(node);
+        }
         show_cluster(node, info, names, nodes);
     } else {
         struct totals own = totals_of_node(info);

@@ -332,7 +332,7 @@ int do_up(struct node *node, int argc, char **argv)
     if (ok) {
         say_how(&up);
         ok = watch(&up, &signals);
-        printf(ok ? "\nstopping ...\n" : "\nNo node runs any more.\n");
+        printf(ok ? "\nstopping ...\n" : "\nAll nodes have stopped.\n");
     }
     ok &= stop_all(&up);
     if (up.own_dir && ok)

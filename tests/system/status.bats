@@ -94,10 +94,13 @@ start_with_sessions()
     eventually status_has '^cluster +ok, 3 nodes$'
 }
 
-@test "a cluster is not DEGRADED by a node that was drained on purpose" {
+@test "a node that was drained on purpose makes the cluster DEGRADED only if its vote is missing" {
     start_cluster 4
     corral drain "127.0.0.1:${PORTS[3]}" | grep "^127.0.0.1:${PORTS[3]} has stopped$"
     eventually status_has '^cluster +ok, 3 nodes$'
+    stop_node "${PIDS[2]}"
+    eventually is 2 info cluster_members_alive
+    status_has "^cluster +DEGRADED: 127.0.0.1:${PORTS[2]} is down"
 }
 
 @test "corral takes its options after the command, too, but leaves a key alone that looks like one" {
@@ -107,6 +110,7 @@ start_with_sessions()
     is 'hz 10' "$CORRAL_BIN/corral" config -a secret get hz --port "$PORT"
     corral -a secret why -p | grep 'never stored'
     is "$(corral up --help)" corral help up
+    is 'requirepass has changed' corral -a secret config set requirepass -p1234
 }
 
 @test "corral recognises a port for memcached clients" {
