@@ -519,7 +519,7 @@ static void finish(struct move *m, const struct call_answer *answer)
     uint64_t group;
 
     store_once(w, m, answer, m->is_wrapped);
-    group = is_given_up ? 0 : group_of_items(w);
+    group = group_of_items(w);
     pthread_mutex_lock(&ms->lock);
     if (m->is_wrapped)
         atomic_store(&ms->moved_ms, w->steady.ms);
