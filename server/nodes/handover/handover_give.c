@@ -447,6 +447,13 @@ static bool forget_swept(struct handover *h)
     return opens;
 }
 
+static bool is_in_sweep(void *arg, struct slice name)
+{
+    const struct handover *h = arg;
+
+    return h->swept[slot_of_key(name) / (SLOTS / h->granules)];
+}
+
 /* Chooses the granules to sweep. Those that this node is about to serve come first. If no node serves a
  * granule now, and this node may serve its items again, they stay. */
 static void begin_sweep(struct server *server, bool all)
@@ -463,6 +470,8 @@ static void begin_sweep(struct server *server, bool all)
         if (h->swept[g])
             h->items[g] = 0;
     }
+    if (h->swept_len > 0)
+        joined_outdate(server->joined, is_in_sweep, h);
 }
 
 enum sweep_result handover_sweep(struct server *server, struct store_local *local, bool all)

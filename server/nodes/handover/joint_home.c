@@ -157,7 +157,10 @@ static void take_back(struct worker *w, void *arg, const struct call_answer *ans
             joined_stays_away(j, db, name, number);
         } else if (joined_awaits(j, db, name, number)) { /* else it was given up, and may be too old */
             joint_store_item(w, &key, what == TAKEN_PARCEL ? &parcel : NULL, q->settled);
-            joined_is_back(j, db, name, number);
+            if (joined_awaits(j, db, name, number))
+                joined_is_back(j, db, name, number);
+            else /* a sweep has begun meanwhile, and may have missed the item */
+                joint_store_item(w, &key, NULL, q->settled);
         }
     }
 }

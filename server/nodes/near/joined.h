@@ -153,6 +153,9 @@ size_t joined_give_up(struct joined *joined, bool (*has_gone)(void *arg, const s
 /* This node has lost some slots. If `lost` returns true for a key that is away, this node could not take it
  * back, and another node may have served it. Then all keys are given up when their grants are over. */
 void joined_lose_all(struct joined *joined, bool (*lost)(void *arg, struct slice name), void *arg);
+/* This node begins to drop the old items of some slots. An item that returned later would outlive them, and
+ * hide a newer value. So the keys of these slots are not awaited any more, unless they are noted. */
+void joined_outdate(struct joined *joined, bool (*is_swept)(void *arg, struct slice name), void *arg);
 
 /* ---- at the joint node ---- */
 

@@ -300,7 +300,7 @@ bool joined_awaits(struct joined *j, uint8_t db, struct slice name, uint64_t num
     LOCKED(&j->lock);
     const struct away *a = find_away(j, db, name);
 
-    return a != NULL && a->asked && a->number == number;
+    return a != NULL && a->asked && a->number == number && !a->is_outdated;
 }
 
 void joined_is_back(struct joined *j, uint8_t db, struct slice name, uint64_t number)
@@ -383,6 +383,16 @@ void joined_lose_all(struct joined *j, bool (*lost)(void *arg, struct slice name
         a = a->hh.next;
     for (struct taker *t = j->takers; a != NULL && t < j->takers + TAKERS_MAX; t++)
         t->lost |= t->keys > 0;
+}
+
+void joined_outdate(struct joined *j, bool (*is_swept)(void *arg, struct slice name), void *arg)
+{
+    LOCKED(&j->lock);
+
+    for (struct away *a = j->away; a != NULL; a = a->hh.next) {
+        if (a->host == 0 && is_swept(arg, joined_name_in(a->id, a->len)))
+            a->is_outdated = a->taker->lost = true;
+    }
 }
 
 bool joined_lacks_notes(struct joined *j, bool (*is_kept)(void *arg, uint8_t db, struct slice name),

@@ -31,6 +31,7 @@ struct away {
     struct taker *taker;
     uint64_t number, host;        /* host 0: the key is not noted */
     bool comes_back, asked;       /* the joint node was asked to send it back, and has not answered yet */
+    bool is_outdated;             /* see joined_outdate() */
     struct away *next, *prev;     /* in `wanted`, unless it was asked */
     struct away *before, *behind; /* in its stretch */
     uint32_t place;

@@ -110,6 +110,27 @@ static void a_noted_key_is_asked_back_when_the_joint_node_has_gone(void **state)
     assert_string_equal(lost(), "");
 }
 
+static bool is_not_q(void *arg, struct slice name)
+{
+    (void)arg;
+    return name.data[0] != 'q';
+}
+
+static void only_a_noted_key_is_awaited_after_its_slot_was_swept(void **state)
+{
+    (void)state;
+    assert_true(leaves("n", HOST) && leaves("p", 0) && leaves("q", 0));
+    joined_outdate(home, is_not_q, NULL);
+    joined_want_back(home, 0, slice_of("n"));
+    joined_want_back(home, 0, slice_of("p"));
+    joined_want_back(home, 0, slice_of("q"));
+    assert_string_equal(asked_back(HOST), "n");
+    assert_string_equal(asked_back(0), "pq");
+    assert_true(joined_awaits(home, 0, slice_of("n"), grant.number));
+    assert_false(joined_awaits(home, 0, slice_of("p"), grant.number));
+    assert_true(joined_awaits(home, 0, slice_of("q"), grant.number));
+}
+
 static void a_noted_key_is_lost_only_with_its_host(void **state)
 {
     (void)state;
@@ -298,6 +319,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_noted_key_is_asked_back_when_the_joint_node_has_gone),
+        TEST(only_a_noted_key_is_awaited_after_its_slot_was_swept),
         TEST(a_noted_key_is_lost_only_with_its_host),
         TEST(a_noted_key_comes_back_before_it_leaves_again),
         TEST(inherited_keys_are_asked_back_host_by_host),
