@@ -159,13 +159,22 @@ static bool has_voter(const redisReply *info, const char *text)
     return false;
 }
 
+/* The line of a voter that has stopped has no id, but still its address. */
+static bool is_voter(const redisReply *info, const struct absent_member *m)
+{
+    char without_id[sizeof "node=-,addr=," + sizeof m->cluster_address];
+
+    snprintf(without_id, sizeof without_id, "node=-,addr=%s,", m->cluster_address);
+    return has_voter(info, m->id) || has_voter(info, without_id);
+}
+
 /* A voter that has just stopped counts as answering until its last answer is too old. */
 static bool lacks_voter(const redisReply *info)
 {
     struct absent_member m;
 
     for (unsigned i = 0; absent_member_read(info, NULL, i, &m); i++) {
-        if (has_voter(info, m.id))
+        if (is_voter(info, &m))
             return true;
     }
     return has_voter(info, ",state=absent");
@@ -179,7 +188,7 @@ static void show_degraded(const redisReply *info, const redisReply *names)
 
     printf("DEGRADED: ");
     for (unsigned i = 0; absent_member_read(info, names, i, &m); i++) {
-        if (strcmp(m.state, "left") != 0 || has_voter(info, m.id))
+        if (strcmp(m.state, "left") != 0 || is_voter(info, &m))
             printf("%s%s", down++ > 0 ? ", " : "", m.label);
     }
     printf("%s down. ", down == 0 ? "a voter is" : down == 1 ? " is" : " are");
