@@ -37,7 +37,7 @@ static uint32_t next_zipf(struct generator *g)
     return pick_next(g->zipf, &g->random);
 }
 
-/* Each scan reads the next part of all keys, as a batch job would. */
+/* Each scan reads the next part of all keys, like a batch job. */
 static uint32_t next_with_scans(struct generator *g)
 {
     uint32_t scan = g->made / SCAN_EVERY, step = g->made % SCAN_EVERY;

@@ -353,7 +353,7 @@ uint64_t move_count_undelivered(struct server *server)
     return unconfirmed + moves_of(server)->lost_in_drain;
 }
 
-/* Most answers to TAKE need no look, because the node waits until their granules are closed. But only a
+/* Most answers to TAKE need no check, because the node waits until their granules are closed. But only a
  * receipt shows that a last copy has arrived. */
 bool move_is_unconfirmed(struct server *server)
 {
