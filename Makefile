@@ -11,7 +11,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: all deps run check test test-long test-size sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-cluster bench-eviction placement \
+.PHONY: all deps run check test test-long test-size sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction placement \
         lab docs install \
         deb dist manifest test-bats clean help FORCE
 
@@ -474,6 +474,9 @@ bench: all ## compare Corral with redis and memcached. Writes obj/reports/speed.
 
 bench-herd: all ## measure what happens when many clients miss the same key. Writes obj/reports/herds.md
 	@bench/run-herd
+
+bench-fleet: all ## count the database queries of a fleet of applications [FLEET_ARGS=--check]. Writes obj/reports/fleet.md
+	@bench/fleet/run --bin $(BIN) $(if $(filter 1,$(BENCH_QUICK)),--queries 300 --seconds 12,--report obj/reports/fleet.md) $(FLEET_ARGS)
 
 placement: $(OBJ)/tests/cluster/test_placement_figures ## measure how evenly 3 to 1000 nodes share the keys
 	@PLACEMENT_NODES=1000 $<
