@@ -110,3 +110,8 @@ node_script()
 @test "leases over ioredis" {
     node_script leases.mjs
 }
+
+@test "callers of cached() share their polls" {
+    serve --lease-min-ms 60000 --lease-default-ms 60000 --lease-max-ms 60000
+    passes node "$MODULES/shared_polls.mjs"
+}
