@@ -44,8 +44,18 @@ class Hash(Store):
 
 
 class DotNetHash(Hash):
-    """like hash, but with HMSET, which .NET's IDistributedCache sends"""
+    """like hash, but with HMSET and UNLINK, which .NET's IDistributedCache sends"""
     command = "HMSET"
+
+    def __init__(self, nx: bool, delete_command: str) -> None:
+        super().__init__(nx, "UNLINK" if delete_command == "DEL" else delete_command)
+
+
+class DotNetBuffer(DotNetHash):
+    """like dotnet, but a read is a pipeline of HMGET and HGET, which .NET's IBufferDistributedCache sends"""
+
+    def get(self, link: Link, key: str) -> Task[str | None]:
+        return link.call(resp("HMGET", key, "absexp", "sldexp"), resp("HGET", key, "data"))
 
 
 class Memcached(Store):
@@ -62,4 +72,4 @@ class Memcached(Store):
 
 
 STORES: dict[str, type[Store]] = {"set": Store, "expire": SetThenExpire, "hash": Hash, "dotnet": DotNetHash,
-                                  "memcached": Memcached}
+                                  "dotnet-buffer": DotNetBuffer, "memcached": Memcached}

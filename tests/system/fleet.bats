@@ -17,7 +17,7 @@ setup()
 }
 
 @test "fleet: every store runs" {
-    [ "$(working_rows --nodes 1 --shapes fifo --stores expire,hash,dotnet,memcached)" = 8 ]
+    [ "$(working_rows --nodes 1 --shapes fifo --stores expire,hash,dotnet,dotnet-buffer,memcached)" = 10 ]
 }
 
 @test "fleet: three nodes with two threads run" {
