@@ -20,7 +20,7 @@ def round_up(count: float) -> int:
 
 
 def uses_leases(case: Case) -> bool:
-    return case.shape == "leases"
+    return case.shape in ("leases", "cached")
 
 
 def longest_query_s(case: Case) -> float:
@@ -30,7 +30,7 @@ def longest_query_s(case: Case) -> float:
 def every_reader_can_wait(case: Case) -> bool:
     park = re.search(r"\bpark (\d+)", case.server)
     park_ms = int(park[1]) if park else DEFAULT_PARK_MS
-    return case.shape == "threads" and case.server != "none" and longest_query_s(case) * 1000 < park_ms
+    return case.shape in ("threads", "rails") and case.server != "none" and longest_query_s(case) * 1000 < park_ms
 
 
 def early_refresh_factor(options: Options, case: Case) -> float:

@@ -10,13 +10,20 @@ from stores import STORES
 
 ROOT = Path(__file__).resolve().parents[2]
 CAUSES = ("expiry", "delete", "cold")
+LIBRARIES = {"ioredis": "real ioredis",
+             "cached": "real ioredis with cached()",
+             "keyv": "real Keyv",
+             "cache-manager": "real cache-manager on Keyv, with wrap()",
+             "rails": "Rails' real RedisCacheStore, with a pool that is large enough for all threads",
+             "rails-pool": "the same with a pool of 8"}
 SHAPES = {"threads": "a connection for each thread (PHP, Django)",
           "pool": "a LIFO pool of 8 in each process (Jedis, go-redis)",
           "fifo": "a FIFO pool of 8 in each process",
           "shared": "one connection in each process (ioredis, Lettuce, .NET)",
           "merged": "shared, and each process merges its loads (singleflight)",
           "locked": "merged, and the key is read again before the query (double-checked lock)",
-          "leases": "shared, with GETLEASE and SETLEASE like cached() (Redis gets GET and SET)"}
+          "leases": "shared, with GETLEASE and SETLEASE like cached() (Redis gets GET and SET)",
+          **LIBRARIES}
 
 
 class Case(NamedTuple):
@@ -102,6 +109,8 @@ def read_options(words: list[str], description: str | None = None) -> Options:
         parser.error("--queries takes milliseconds or 'mixed'")
     if min(*options.nodes, options.threads, options.processes, options.rate, options.ttl, options.seconds) <= 0:
         parser.error("--nodes, --threads, --processes, --rate, --ttl and --seconds must be positive")
+    if LIBRARIES.keys() & options.shapes and (options.nx or options.checks or options.delete != "DEL"):
+        parser.error("real libraries choose their own commands: leave out --nx, --checks and --delete")
     if options.check and "redis" not in options.servers:
         options.servers.insert(0, "redis")
     return options
@@ -110,7 +119,7 @@ def read_options(words: list[str], description: str | None = None) -> Options:
 def comparisons(options: Options) -> Iterator[list[Case]]:
     """Yields groups of cases that differ only in their server."""
     for shape in options.shapes:
-        stores = ["set"] if shape == "leases" else options.stores
+        stores = ["library"] if shape in LIBRARIES else ["set"] if shape == "leases" else options.stores
         for store, query in itertools.product(stores, options.queries):
             yield [Case(shape, store, query, server, nodes)
                    for server in options.servers for nodes in ([1] if server == "redis" else options.nodes)]
