@@ -46,6 +46,7 @@ await life(async function onePollAndOneLoad() {
     later = cached(redis, 'page:4', 60, () => sleep(50, 'new'));
     return 'old';
   });
+  same('the old value is cached', (await other.get('page:4')) === 'old', false);
   same('after the delete', [await later, await other.get('page:4')], ['new', 'new']);
 }, async function noCallerJoinsASentPoll() {
   const pending = [];
