@@ -59,7 +59,10 @@ enum {
 #define PEER_BODY_MAX ((size_t)1 << 30)
 #define PEER_FOR_EVER UINT32_MAX /* in PARKED: the waiting time is unknown */
 /* The id of an ANSWER that nobody has asked for. With PEER_CLOSING, it announces the end of the link. Older
- * nodes ignore it, like each answer to a call that they do not know. */
+ * nodes ignore it, like each answer to a call that they do not know.
+ *
+ * A FORGET with this id says that a client has disconnected, and `epoch` is the id of this client. Older
+ * nodes ignore it, too. */
 #define PEER_NO_CALL UINT32_MAX
 /* A read may wait for a value that another client loads, but only while it holds up nothing else. Only the
  * node of its client can see that. Nodes that do so set the first of these bits in every asker; to older

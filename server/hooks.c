@@ -107,6 +107,11 @@ static void end_leases(struct worker *w, struct session *s, enum ending ending)
 {
     (void)ending;
     protect_leave(w, s);
+    if (s->got_lease)
+        herd_lessees_gone(w->server, (struct lessee_route){.connection = s});
+    if (s->forwarded_lease)
+        calls_client_gone(w, s);
+    s->got_lease = s->forwarded_lease = false;
 }
 
 static void end_script(struct worker *w, struct session *s, enum ending ending)
@@ -189,12 +194,26 @@ static void before_routes(struct server *server, const struct routes *before, st
         followed_all_deleted(followed, clock_items());
 }
 
+/* If a machine loses its power, its links do not close. */
+static void end_leases_of_failed_nodes(struct server *server, const struct view *before,
+                                       const struct view *now)
+{
+    for (size_t i = 0; i < before->member_count; i++) {
+        const struct view_member *m = &before->members[i];
+        uint16_t at = view_find(now, &m->id);
+
+        if (m->state != VIEW_FAILED && (at == NOBODY || now->members[at].state == VIEW_FAILED))
+            herd_lessees_gone(server, (struct lessee_route){.node = node_id_mark(&m->id)});
+    }
+}
+
 static void after_routes(struct server *server, const struct routes *before, const struct routes *now)
 {
     handover_after(server, before, now);
     if (before == NULL)
         return;
     lost_slots(server, before, now);
+    end_leases_of_failed_nodes(server, before->view, now->view);
     joint_follow(server, before, now);
     protection_news_follow(server, before, now);
 }

@@ -126,6 +126,7 @@ struct command {
     /* The command may need memory, but runs even if memory is full, because workers need it to empty their
      * queues. */
     bool consumes;
+    bool leases; /* its reply may contain a lease */
     enum command_asks asks;
     enum command_writes writes;
     /* Returns the flags for these arguments. */

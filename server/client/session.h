@@ -199,6 +199,9 @@ struct session {
     bool insists; /* the same, but requests that the client has sent together with it do not count */
     /* The client has closed its sending side: it has gone, or only waits for its replies. */
     bool hung_up;
+    bool got_lease;       /* this node has granted a lease over this connection; herd/lessees.h */
+    bool forwarded_lease; /* another node may have granted one; see calls_client_gone() */
+    uint32_t asked_nodes; /* a bit for each node that got its requests; several nodes may share one */
     struct waiter waiter; /* the place in the queue for a key that another client fills; herd.h */
     /* The keys for which its first request waits, for example BLPOP; blocked_pops.h */
     struct blocked_pop *pop;

@@ -135,7 +135,7 @@ static bool answer_edit(struct exec *x, const struct key *key, const struct leas
     case LEASE_PENDING:
     case LEASE_STALE: break;
     }
-    if (lease_is_out(edit) || herd_take(x, edit, &token) == LEASE_HELD) {
+    if (herd_take(x, edit, 0, &token) == LEASE_HELD) {
         if (q->wait_ms != 0 && herd_wait_held(x, edit, q->wait_ms)) {
             x->session->waits_by_wish = true;
             return false;

@@ -6,6 +6,7 @@
 #include "server/client/changes.h"
 #include "server/client/post.h"
 #include "server/herd/herd_inside.h"
+#include "server/herd/known_key.h"
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
 #include "server/push/park.h"
@@ -26,7 +27,7 @@ bool herd_init(struct server *server)
     if (getrandom(&h->seed, sizeof h->seed, GRND_NONBLOCK) != sizeof h->seed)
         h->seed = (uint64_t)clock_now_us();
     return (h->habits = habits_new()) != NULL && (h->waiters = waiters_new()) != NULL &&
-           (h->tallies = calloc(TALLIES, sizeof *h->tallies)) != NULL;
+           (h->lessees = lessees_new()) != NULL && (h->tallies = calloc(TALLIES, sizeof *h->tallies)) != NULL;
 }
 
 void herd_free(struct server *server)
@@ -39,6 +40,7 @@ void herd_free(struct server *server)
     fetching_free(&h->fetching);
     habits_free(&h->habits);
     fetch_times_free(&h->fetch_times);
+    lessees_free(&h->lessees);
     waiters_free(&h->waiters);
     for (unsigned i = 0; h->tallies != NULL && i < TALLIES; i++)
         limit_free(&h->tallies[i].limit);
@@ -73,88 +75,159 @@ void herd_note_granted(struct exec *x, struct slice name)
     x->session->waiter.granted = x->session->waiter.ticket != 0;
 }
 
-void herd_note_expired(struct exec *x, struct slice name)
+static void count_expired(struct exec *x, struct slice name)
 {
     struct tally *t = herd_tally(x->server, name);
 
     counter_add(x->counters, herd_leases_expired, 1);
     if (t != NULL)
         tally_add(&t->expired, 1);
+}
+
+void herd_note_expired(struct exec *x, struct slice name)
+{
+    count_expired(x, name);
     habits_expired(x->server->herd->habits, herd_prefix(x, name));
 }
 
-/* Call this before taking a lease. If the last lease has expired, records this. Returns the length of the new
- * lease. */
-static uint32_t next_lease_ms(struct exec *x, const struct store_edit *edit)
+static uint32_t length_of(const struct exec *x, const struct store_edit *edit, uint32_t asked_ms)
 {
-    if (edit->lapsed || edit->herd.token != 0)
-        herd_note_expired(x, herd_name(edit));
-    return herd_lease_ms(x, herd_name(edit));
-}
+    const struct herd_rule *rule;
 
-static _Atomic uint64_t *lessee_of(const struct exec *x, const struct key *key)
-{
-    return &x->server->herd->lessees[key->hash % HERD_LESSEES];
+    if (asked_ms > 0)
+        return asked_ms;
+    rule = known_rule(x->server, herd_name(edit));
+    return rule != NULL && rule->lease_ms > 0 ? rule->lease_ms
+                                              : (uint32_t)option_live(x->options, lease_max_ms);
 }
 
 bool herd_has_lease(const struct exec *x, const struct key *key)
 {
-    return atomic_load_explicit(lessee_of(x, key), memory_order_relaxed) == (key->hash ^ places_owner(x));
+    return lessees_has(x->server->herd->lessees, key->hash, places_owner(x));
 }
 
-static enum lease_answer note_answer(struct exec *x, const struct store_edit *edit, enum lease_answer answer)
+instant herd_lease_end(const struct exec *x, const struct key *key, const struct store_herd *lease)
 {
-    if (answer == LEASE_GRANTED) {
-        herd_note_granted(x, herd_name(edit));
-        atomic_store_explicit(lessee_of(x, &edit->key), edit->key.hash ^ places_owner(x),
-                              memory_order_relaxed);
-    } else {
+    uint32_t ms = lessees_takeover_ms(x->server->herd->lessees, key->hash, lease->token);
+
+    return after(lease->granted, (span){ms > 0 && ms < lease->length_ms ? ms : lease->length_ms});
+}
+
+bool herd_is_leased(const struct exec *x, const struct store_edit *edit)
+{
+    return lease_is_out(edit) &&
+           is_before(store_edit_steady(edit), herd_lease_end(x, &edit->key, &edit->herd));
+}
+
+static void wake_successor(void *arg, const struct lessee *gone)
+{
+    struct server *server = arg;
+
+    herd_wake(server, waiters_first(server->herd->waiters, gone->key, gone->db));
+}
+
+void herd_lessees_gone(struct server *server, struct lessee_route route)
+{
+    lessees_leave(server->herd->lessees, route, wake_successor, server);
+}
+
+/* Returns how long the next client keeps the lease even if it disconnects. Some clients connect for each
+ * request, and this key may be slower than others of its kind. So the time grows with each takeover, until a
+ * fill arrives in time. */
+static uint32_t next_takeover_ms(const struct exec *x, const struct store_edit *edit, uint32_t usual_ms)
+{
+    int64_t ms = 2 * (int64_t)lessees_takeover_ms(x->server->herd->lessees, edit->key.hash, edit->herd.token);
+    int64_t default_ms = option_live(x->options, lease_default_ms);
+
+    if (ms == 0)
+        return usual_ms;
+    return (uint32_t)least(ms > default_ms ? ms : default_ms, STORE_LEASE_MAX_MS);
+}
+
+/* Returns false if another client loads the key, or if there is no place for another fetch. Otherwise, take
+ * the lease and call end_grant(). The place is held only for the usual load time, because a client that finds
+ * nothing to store would block other keys for the whole lease. */
+static bool begin_grant(struct exec *x, struct store_edit *edit, struct lessee *lessee)
+{
+    uint32_t usual_ms;
+
+    if (herd_is_leased(x, edit) || protect_is_loaded(x, &edit->key))
+        return false;
+    usual_ms = herd_lease_ms(x, herd_name(edit));
+    if (!places_take(x, edit, usual_ms))
+        return false;
+    if (edit->lapsed || edit->herd.token != 0)
+        count_expired(x, herd_name(edit));
+    *lessee = (struct lessee){.key = edit->key.hash,
+                              .db = edit->key.db,
+                              .owner = places_owner(x),
+                              .takeover_ms = next_takeover_ms(x, edit, usual_ms)};
+    lease_ignore(edit);
+    return true;
+}
+
+static enum lease_answer end_grant(struct exec *x, const struct store_edit *edit, struct lessee *lessee,
+                                   enum lease_answer answer)
+{
+    struct session *connection = x->asked != NULL ? x->asked->link : x->session;
+
+    if (answer != LEASE_GRANTED) {
         places_leave(x->server, 0, &edit->key, true, x->steady, 0);
+        return answer;
     }
+    herd_note_granted(x, herd_name(edit));
+    connection->got_lease = true;
+    lessee->token = edit->herd.token;
+    lessee->end = lease_end(edit);
+    lessee->route.connection = connection;
+    if (x->asked != NULL) {
+        lessee->route.node = x->asked->node;
+        if (!(x->asked->header.flags & PEER_HOPS)) /* otherwise the id belongs to a third node */
+            lessee->route.client = address_id(x->asked->writer);
+    }
+    lessees_add(x->server->herd->lessees, lessee);
     return answer;
 }
 
-/* Returns true if the key has a lease, or if there is no place for another fetch. */
-static bool is_held(struct exec *x, const struct store_edit *edit)
+enum lease_answer herd_take(struct exec *x, struct store_edit *edit, uint32_t asked_ms, uint64_t *token)
 {
-    return lease_is_out(edit) || protect_is_loaded(x, &edit->key) ||
-           !places_take(x, edit, herd_lease_ms(x, herd_name(edit)));
+    struct lessee lessee;
+
+    if (!begin_grant(x, edit, &lessee))
+        return LEASE_HELD;
+    return end_grant(x, edit, &lessee, lease_take(edit, length_of(x, edit, asked_ms), token));
 }
 
-enum lease_answer herd_take(struct exec *x, struct store_edit *edit, uint64_t *token)
+enum lease_answer herd_win(struct exec *x, struct store_edit *edit, uint32_t asked_ms, uint64_t *token)
 {
-    if (is_held(x, edit))
-        return LEASE_HELD;
-    return note_answer(x, edit, lease_take(edit, next_lease_ms(x, edit), token));
-}
+    struct lessee lessee;
 
-enum lease_answer herd_win(struct exec *x, struct store_edit *edit, uint64_t *token)
-{
-    if (is_held(x, edit))
+    if (!begin_grant(x, edit, &lessee))
         return LEASE_HELD;
-    return note_answer(x, edit, lease_win(edit, next_lease_ms(x, edit), token));
+    return end_grant(x, edit, &lessee, lease_win(edit, length_of(x, edit, asked_ms), token));
 }
 
 enum lease_answer herd_vivify(struct exec *x, struct store_edit *edit, const struct store_value *value,
-                              uint64_t *token)
+                              uint32_t asked_ms, uint64_t *token)
 {
     int64_t left = since(value->expires, x->now).ms;
-    uint32_t length_ms;
+    uint32_t length_ms = length_of(x, edit, asked_ms);
+    struct lessee lessee;
 
-    if (is_held(x, edit))
+    if (!begin_grant(x, edit, &lessee))
         return LEASE_HELD;
-    length_ms = next_lease_ms(x, edit);
     if (value->expires.ms != 0 && left < length_ms)
         length_ms = left > 0 ? (uint32_t)left : 1;
-    return note_answer(x, edit, lease_vivify(edit, length_ms, *value, token));
+    return end_grant(x, edit, &lessee, lease_vivify(edit, length_ms, *value, token));
 }
 
 enum lease_answer herd_take_for(struct exec *x, struct store_edit *edit, uint32_t length_ms, uint64_t *token)
 {
     enum lease_answer answer;
 
-    if (lease_is_out(edit) || !places_take(x, edit, length_ms))
+    if (herd_is_leased(x, edit) || !places_take(x, edit, length_ms))
         return LEASE_HELD;
+    lease_ignore(edit);
     answer = lease_take(edit, length_ms, token);
     if (answer != LEASE_GRANTED)
         places_leave(x->server, 0, &edit->key, true, x->steady, 0);
@@ -170,13 +243,17 @@ bool herd_give_back(struct exec *x, struct store_edit *edit, uint64_t token)
 {
     if (!lease_give_back(edit, token))
         return false;
+    lessees_remove(x->server->herd->lessees, edit->key.hash);
     places_leave(x->server, 0, &edit->key, true, x->steady, 0);
     return true;
 }
 
 span herd_left(struct exec *x, const struct store_edit *edit)
 {
-    return lease_is_out(edit) ? lease_left(edit) : (span){herd_lease_ms(x, herd_name(edit))};
+    instant end = lease_is_out(edit) ? herd_lease_end(x, &edit->key, &edit->herd) : (instant){0};
+    span left = since(end, store_edit_steady(edit));
+
+    return left.ms > 0 ? left : (span){herd_lease_ms(x, herd_name(edit))};
 }
 
 void herd_note_filled(struct exec *x, struct slice name, uint32_t took_ms)
@@ -185,6 +262,7 @@ void herd_note_filled(struct exec *x, struct slice name, uint32_t took_ms)
     struct prefix prefix = herd_prefix(x, name);
 
     counter_add(x->counters, herd_fills, 1);
+    lessees_remove(x->server->herd->lessees, key.hash);
     if (!habits_of(x->server->herd->habits, prefix, x->steady).busy)
         habits_took(x->server->herd->habits, prefix, took_ms, x->steady);
     places_leave(x->server, 0, &key, true, x->steady, took_ms);
@@ -266,6 +344,15 @@ static bool wait_apart(struct exec *x, uint32_t most_ms)
     return true;
 }
 
+/* The client with the lease may have disconnected just before this request joined the queue. Then its worker
+ * has found no request to wake. */
+static instant look_for_takeover(const struct exec *x, const struct store_edit *edit, instant look)
+{
+    instant end = lease_is_out(edit) ? herd_lease_end(x, &edit->key, &edit->herd) : look;
+
+    return is_before(end, look) ? end : look;
+}
+
 /* Lets a request wait for a place in `places`, or for a fill if `places` is NULL. If nothing wakes the first
  * request of a queue, it asks again at `look`. If `looks` is true, this is so wherever it stands. */
 static bool wait(struct exec *x, const struct store_edit *edit, uint32_t most_ms, struct limit *places,
@@ -310,6 +397,8 @@ static bool wait(struct exec *x, const struct store_edit *edit, uint32_t most_ms
     }
     if (answer == WAITERS_FIRST && places != NULL)
         look = limit_stand(places, edit->key.hash, edit->key.db, x->steady);
+    else if (answer == WAITERS_FIRST && !joined)
+        look = look_for_takeover(x, edit, look);
     exec_park_look(x, (span){most_ms}, looks || answer == WAITERS_FIRST ? look : (instant){0});
     return true;
 }
@@ -327,9 +416,11 @@ bool herd_wait_for_place(struct exec *x, const struct store_edit *edit, uint32_t
 
 bool herd_wait_held(struct exec *x, const struct store_edit *edit, uint32_t most_ms)
 {
-    if (lease_is_out(edit) || protect_is_loaded(x, &edit->key))
+    struct limit *places = places_limit(x->server, herd_name(edit));
+
+    if (places == NULL || herd_is_leased(x, edit) || protect_is_loaded(x, &edit->key))
         return wait(x, edit, most_ms, NULL, after(x->steady, herd_left(x, edit)), false);
-    return wait(x, edit, most_ms, places_limit(x->server, herd_name(edit)), (instant){0}, false);
+    return wait(x, edit, most_ms, places, (instant){0}, false);
 }
 
 static uint32_t count_waiters(void *waiters, uint64_t key, uint8_t db)

@@ -1,12 +1,18 @@
 /* herd.h - herd protection for command handlers: takes leases, and lets requests wait for a fill.
  *
  * lease.h explains what a lease is. This module decides how long leases are, manages the waiting requests,
- * and keeps statistics. */
+ * and keeps statistics.
+ *
+ * A lease that a client asks for lasts as long as the client says, or else for the `lease` of the key's rule,
+ * or else for lease-max-ms. A client that disconnects may have died, but it may also fill the key over
+ * another connection. So its token stays valid. But once the usual load time has passed, the next client that
+ * asks takes the lease over. */
 #ifndef CORRAL_HERD_H
 #define CORRAL_HERD_H
 
 #include "server/client/exec.h"
 #include "server/herd/lease.h"
+#include "server/herd/lessees.h"
 
 struct herd;
 struct limit;
@@ -16,20 +22,20 @@ struct limit;
 bool herd_init(struct server *server);
 void herd_free(struct server *server);
 
-/* Returns how long a lease on this key should be, in ms. This is a little longer than nearly all of the
+/* Returns the usual load time of this key, in ms. This is a little longer than nearly all of the
  * latest fills of its prefix took, but between lease-min-ms and lease-max-ms. See
  * prefix.h. */
 uint32_t herd_lease_ms(struct exec *x, struct slice name);
-/* Takes the lease with the length of herd_lease_ms(), and records it. If the last lease has expired, the new
- * one is longer. The result is that of lease_take(). It is also LEASE_HELD if so many fetches are running
- * that the rule of this key allows no more. Then the key has no lease. */
-enum lease_answer herd_take(struct exec *x, struct store_edit *edit, uint64_t *token);
+/* Takes the lease, and records it. `asked_ms` is the length that the client wants, or 0. The result is that
+ * of lease_take(). It is also LEASE_HELD if so many fetches are running that the rule of this key allows no
+ * more. */
+enum lease_answer herd_take(struct exec *x, struct store_edit *edit, uint32_t asked_ms, uint64_t *token);
 
 /* Like herd_take(), but with lease_win() and lease_vivify(). The lease of lease_vivify() never ends later
  * than the item. */
-enum lease_answer herd_win(struct exec *x, struct store_edit *edit, uint64_t *token);
+enum lease_answer herd_win(struct exec *x, struct store_edit *edit, uint32_t asked_ms, uint64_t *token);
 enum lease_answer herd_vivify(struct exec *x, struct store_edit *edit, const struct store_value *value,
-                              uint64_t *token);
+                              uint32_t asked_ms, uint64_t *token);
 
 /* Like herd_take(), for a fetch from an origin, which chooses the length of the lease and records its own
  * statistics. */
@@ -39,6 +45,10 @@ void herd_fetched(struct server *server, const struct key *key, instant steady, 
 /* Gives back a lease of one of these functions, so that another fetch can begin. Returns the same as
  * lease_give_back(). */
 bool herd_give_back(struct exec *x, struct store_edit *edit, uint64_t token);
+/* Returns when this lease expires or can be taken over, on the steady clock. */
+instant herd_lease_end(const struct exec *x, const struct key *key, const struct store_herd *lease);
+/* Returns true if the key has a lease that cannot be taken over now. */
+bool herd_is_leased(const struct exec *x, const struct store_edit *edit);
 /* Returns when the client should try again after LEASE_HELD. */
 span herd_left(struct exec *x, const struct store_edit *edit);
 
@@ -81,6 +91,9 @@ static inline void herd_answered(struct exec *x)
 }
 /* Call this when the connection closes. */
 void herd_leave(struct server *server, struct session *session);
+/* Call this when a connection, a client of another node or a whole node is gone; see lessees_leave(). Other
+ * clients may then take over their leases. */
+void herd_lessees_gone(struct server *server, struct lessee_route route);
 /* The request stops waiting, and will later be executed as if it had never waited. */
 void herd_withdraw(struct server *server, struct session *session);
 

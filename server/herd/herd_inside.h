@@ -14,16 +14,13 @@
 #include "server/herd/limit.h"
 #include "server/herd/patience.h"
 
-enum { HERD_LESSEES = 1024 };
-
 struct herd {
     uint64_t seed; /* for prefix_of() */
     struct habits *habits;
     struct fetching *fetching; /* NULL as long as herd-protect has turned everything off */
     struct waiters *waiters;
     struct patience_pools pools;
-    /* Which client got the latest lease on a key: its number XOR the hash of the key, by this hash. */
-    _Atomic uint64_t lessees[HERD_LESSEES];
+    struct lessees *lessees;
     struct advice advice;
     _Atomic uint64_t waits[BINS];    /* histogram of the times that answered requests have waited */
     struct fetch_times *fetch_times; /* NULL until an eviction policy needs it */

@@ -28,11 +28,6 @@ bool lease_is_out(const struct store_edit *e)
     return lease_runs(&e->herd, store_edit_steady(e));
 }
 
-span lease_left(const struct store_edit *e)
-{
-    return since(lease_end(e), store_edit_steady(e));
-}
-
 uint32_t lease_took(const struct store_edit *e)
 {
     int64_t ms = since(store_edit_steady(e), e->herd.granted).ms;

@@ -28,8 +28,9 @@
  * no value to fill. It never gets a lease.
  *
  * A token becomes invalid ("dead") when the key is written, deleted, invalidated, evicted or filled, or when
- * the lease expires. A fill with a dead token changes nothing. (The state machine and its terms are from
- * Nishtala et al., NSDI 2013, section 3.2.1. Leases that expire are from Gray and Cheriton, SOSP 1989.)
+ * the lease expires or is taken over (herd.h). A fill with a dead token changes nothing. (The state machine
+ * and its terms are from Nishtala et al., NSDI 2013, section 3.2.1. Leases that expire are from Gray and
+ * Cheriton, SOSP 1989.)
  *
  * All functions that get an edit need an open one, so they run under the lock of the shard. */
 #ifndef CORRAL_LEASE_H
@@ -44,8 +45,6 @@ enum lease_state lease_state(const struct store_edit *edit);
 bool lease_is_out(const struct store_edit *edit);
 /* Returns when the lease expires, on the steady clock. Only call this if there is a lease. */
 instant lease_end(const struct store_edit *edit);
-/* Returns how much time the lease has left. */
-span lease_left(const struct store_edit *edit);
 /* Returns how long ago the lease was granted, in ms. The result is at least 1, even if the clock of the
  * worker that granted it is ahead of this one's. */
 uint32_t lease_took(const struct store_edit *edit);
@@ -111,6 +110,13 @@ enum lease_fill lease_fill(struct store_edit *edit, uint64_t token, struct store
 /* Returns how long an item must be kept only because of its lease, after its expiry and its grace. `left` is
  * the time that the lease has left. */
 uint32_t lease_only_ms(instant now, span left, instant expires, uint32_t grace_ms);
+
+/* Lets this edit treat the lease as expired, so that it can take a new one. Until it does, the item does not
+ * change. */
+static inline void lease_ignore(struct store_edit *edit)
+{
+    edit->herd.length_ms = 0;
+}
 
 /* Gives the lease back without filling the key. Returns false if the token was already dead. */
 bool lease_give_back(struct store_edit *edit, uint64_t token);

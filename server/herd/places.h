@@ -3,7 +3,7 @@
  * If a client knows nothing about leases, its place belongs to the client (protect.c). If a client asks for a
  * lease by name, or if an origin loads the key, the place only belongs to the key, because the client may
  * fill a lease over any connection. Such a place ends when the key is filled, or when the lease is given back
- * or expires. If no rule with `fetches` matches the key, there is always a place. */
+ * or the usual load time has passed. If no rule with `fetches` matches the key, there is always a place. */
 #ifndef CORRAL_PLACES_H
 #define CORRAL_PLACES_H
 

@@ -144,8 +144,10 @@ static void send_bundle(struct round *r, struct ask *bundle)
 
     _Static_assert((int)BATCH <= (int)PEER_BUNDLE_MOST, "a node takes and remembers no more requests");
     for (unsigned i = r->sent; n < bundle->users; i++) {
-        if (q->of[i].ask == bundle)
+        if (q->of[i].ask == bundle) {
             requests[n++] = &r->entries[last = i]->request;
+            r->x->session->forwarded_lease |= r->entries[i]->command->leases;
+        }
     }
     CHECK(last < q->len);
     if (n > 1) {

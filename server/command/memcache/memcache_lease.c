@@ -99,7 +99,7 @@ static uint64_t take(struct exec *x, struct store_edit *edit)
 {
     uint64_t token;
 
-    return herd_take(x, edit, &token) == LEASE_GRANTED ? token : TOKEN_HELD;
+    return herd_take(x, edit, 0, &token) == LEASE_GRANTED ? token : TOKEN_HELD;
 }
 
 static bool answer_edit(struct exec *x, const struct key *key, struct store_edit *edit)

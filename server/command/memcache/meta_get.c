@@ -32,12 +32,13 @@ static struct mg_view view_of(const struct meta_request *meta, const struct stor
 
 enum mg_answer { MG_HIT, MG_MISS, MG_EDIT_FIRST };
 
-static bool needs_edit(const struct exec *x, const struct meta_request *meta, const struct store_peek *peek)
+static bool needs_edit(const struct exec *x, const struct meta_request *meta, const struct key *key,
+                       const struct store_peek *peek)
 {
     static const struct store_herd none;
     const struct store_herd *herd = peek->herded ? &peek->herd : &none;
 
-    return mg_may_win(x, meta, peek->state, herd, peek->expires) ||
+    return mg_may_win(x, meta, key, peek->state, herd, peek->expires) ||
            (peek->cas == 0 && meta_wants(meta, 'c')) || meta->labels.len > 0;
 }
 
@@ -77,7 +78,7 @@ static enum mg_answer answer_mg(struct exec *x, const struct meta_request *meta,
                 return MG_MISS;
             continue;
         }
-        if (!edited && needs_edit(x, meta, &peek)) {
+        if (!edited && needs_edit(x, meta, key, &peek)) {
             marks->peeked = true;
             marks->fetched = peek.fetched;
             if (status == PEEK_BLOB)

@@ -4,17 +4,27 @@
 #include "server/command/memcache/meta_line.h"
 #include "server/command/memcache/meta_labels.h"
 
-/* Returns true if a client has the lease. A lease that has timed out does not count, because its client has
- * died or is too slow. */
-static bool is_won(const struct exec *x, uint8_t state, const struct store_herd *herd)
+/* Returns true if a client has the lease. A lease that has timed out or can be taken over does not count,
+ * because its client has died or is too slow. */
+static bool is_won(const struct exec *x, const struct key *key, uint8_t state, const struct store_herd *herd)
 {
-    return (state & ITEM_WON) != 0 && lease_runs(herd, x->steady);
+    return (state & ITEM_WON) != 0 && herd->token != 0 && is_before(x->steady, herd_lease_end(x, key, herd));
 }
 
-bool mg_may_win(const struct exec *x, const struct meta_request *meta, uint8_t state,
+/* Returns the length of the lease that the flag N asks for, or 0 if it names no time in the future. */
+static uint32_t asked_ms(const struct exec *x, const struct meta_request *meta)
+{
+    int64_t ms = meta->has_vivify ? since(memcache_expiry(x->now, meta->vivify), x->now).ms : 0;
+
+    if (ms <= 0)
+        return 0;
+    return ms < STORE_LEASE_MAX_MS ? (uint32_t)ms : STORE_LEASE_MAX_MS;
+}
+
+bool mg_may_win(const struct exec *x, const struct meta_request *meta, const struct key *key, uint8_t state,
                 const struct store_herd *herd, instant expires)
 {
-    if (is_won(x, state, herd))
+    if (is_won(x, key, state, herd))
         return false;
     if ((state & ITEM_STALE) != 0)
         return true;
@@ -47,7 +57,7 @@ static void make_pending(struct exec *x, const struct meta_request *meta, struct
     };
     uint64_t token;
 
-    switch (herd_vivify(x, edit, &value, &token)) {
+    switch (herd_vivify(x, edit, &value, asked_ms(x, meta), &token)) {
     /* The lease belongs to a client of another protocol, which does not show the item yet. Or too many
      * clients already load missing keys. */
     case LEASE_HELD:
@@ -76,9 +86,9 @@ static void change_found(struct exec *x, const struct meta_request *meta, struct
     marks->expires = edit->expires;
     if (meta_wants(meta, 'c'))
         marks->cas = store_edit_cas(edit);
-    if (mg_may_win(x, meta, edit->state, &edit->herd,
+    if (mg_may_win(x, meta, &edit->key, edit->state, &edit->herd,
                    meta_expiry_until(x, meta, edit->expires, false, 'R')) &&
-        herd_win(x, edit, &token) == LEASE_GRANTED)
+        herd_win(x, edit, asked_ms(x, meta), &token) == LEASE_GRANTED)
         tell_win(x, marks, token);
     marks->expire_later = meta->has_exptime && expires.ms != 0 && !is_before(x->now, expires);
     if (meta->has_exptime && !marks->expire_later)
@@ -101,7 +111,7 @@ static void answer_graced(struct exec *x, const struct meta_request *meta, const
     marks->state = edit->state | ITEM_STALE;
     marks->expires = edit->expires;
     marks->cas = edit->cas;
-    if (herd_take(x, edit, &token) == LEASE_GRANTED)
+    if (herd_take(x, edit, asked_ms(x, meta), &token) == LEASE_GRANTED)
         tell_win(x, marks, token);
     value.value = store_edit_value(edit).data; /* taking the lease may have moved the value */
     view.marks = *marks;

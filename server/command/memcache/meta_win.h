@@ -32,7 +32,7 @@
 #include "server/command/memcache/meta_view.h"
 
 /* Returns true if this reader may get the lease, to refresh or fill the item that it has found. */
-bool mg_may_win(const struct exec *x, const struct meta_request *meta, uint8_t state,
+bool mg_may_win(const struct exec *x, const struct meta_request *meta, const struct key *key, uint8_t state,
                 const struct store_herd *herd, instant expires);
 /* Executes the flags T, N, R, c and L. Returns false if there is no item for the reply. */
 bool mg_edit(struct exec *x, const struct meta_request *meta, const struct key *key, struct mg_marks *marks);

@@ -227,6 +227,9 @@ static enum took take_frame(struct worker *w, struct inbound *h, const struct pe
     case PEER_BUNDLE:
     case PEER_TRANSACTION: return take(w, w->batch, header, body);
     case PEER_FORGET:
+        if (header->id == PEER_NO_CALL && header->epoch != 0 && h->link->session.got_lease)
+            herd_lessees_gone(
+                w->server, (struct lessee_route){.connection = &h->link->session, .client = header->epoch});
         if ((request = inbound_find(h, header->id)) == NULL)
             return TOOK_OTHER;
         if (waits_elsewhere(&request->session))

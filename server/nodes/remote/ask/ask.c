@@ -229,6 +229,7 @@ void ask_sent(const struct exec *x, struct ask *a, uint16_t node, struct call *c
     a->node = node;
     a->version = x->worker->routes.routes->version;
     a->call = call;
+    x->session->asked_nodes |= call_node_bit(call);
     if (call != NULL)
         a->state = ASK_SENT;
     else

@@ -74,8 +74,10 @@ static struct call *call_transaction(struct exec *x, uint16_t node, const struct
     at = expected_put(at, t);
     if (marked)
         at = peer_put_part(at, &mark, 0);
-    for (const struct queued *q = t->first; q != NULL; q = q->next)
+    for (const struct queued *q = t->first; q != NULL; q = q->next) {
         at = peer_put_part(at, &q->request, address_of(x->session));
+        x->session->forwarded_lease |= q->command->leases;
+    }
     return call;
 }
 
@@ -102,6 +104,7 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
     bool blocks = e->command->flags & CMD_BLOCKING;
 
     o = ask_options(x, a, is_transaction(e) ? PEER_TRANSACTION : PEER_REQUEST);
+    x->session->forwarded_lease |= e->command->leases;
     o.doubt_ms = doubt_ms;
     o.marks |= marks;
     o.probes = !blocks;

@@ -76,6 +76,7 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
     uint32_t round = g->parts_len;
     bool open = false;
 
+    x->session->forwarded_lease |= command->leases;
     for (uint32_t k = 0; k < g->keys; k++) {
         struct slice key = rq->argv[keys_word(keys, k)];
 

@@ -222,10 +222,9 @@ static void send_before_end(struct link *l, const uint8_t frame[PEER_HEADER])
     l->ends_at += PEER_HEADER;
 }
 
-/* Tells the other node to drop a request, because its answer is not needed any more. */
-static void say_forget(struct link *l, uint32_t id)
+static void send_forget(struct link *l, uint32_t id, uint64_t epoch)
 {
-    struct peer_header h = {.kind = PEER_FORGET, .id = id, .epoch = epoch_of(l->links)};
+    struct peer_header h = {.kind = PEER_FORGET, .id = id, .epoch = epoch};
     uint8_t frame[PEER_HEADER];
 
     if (l->state != LINK_UP)
@@ -235,6 +234,34 @@ static void say_forget(struct link *l, uint32_t id)
     if (l->ends && !l->out.failed)
         send_before_end(l, frame);
     link_touch(l);
+}
+
+/* Tells the other node to drop a request, because its answer is not needed any more. */
+static void say_forget(struct link *l, uint32_t id)
+{
+    send_forget(l, id, epoch_of(l->links));
+}
+
+static uint32_t node_bit(const struct link *l)
+{
+    return 1u << l->node.bytes[0] % 32;
+}
+
+uint32_t call_node_bit(const struct call *call)
+{
+    return call != NULL && call->link != NULL ? node_bit(call->link) : 0;
+}
+
+/* A full link gets no such frame, so that its buffer stays bounded. The lease then lasts for its full time.
+ */
+void calls_client_gone(struct worker *w, const struct session *s)
+{
+    size_t full = (size_t)option_live(w->exec.options, cluster_link_buffer);
+
+    for (struct link *l = w->links->by_node; l != NULL; l = l->hh.next) {
+        if ((s->asked_nodes & node_bit(l)) && l->out.len < full)
+            send_forget(l, PEER_NO_CALL, s->id);
+    }
 }
 
 void calls_withdraw_parked(struct link *l)

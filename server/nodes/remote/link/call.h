@@ -124,4 +124,9 @@ void call_hurry(struct call *call);
 /* Drops a call whose reply is not needed any more: `done` will not be called. */
 void call_forget(struct call **call);
 
+/* Returns the bit in session->asked_nodes for the node that gets this call. `call` may be NULL. */
+uint32_t call_node_bit(const struct call *call);
+/* Tells these nodes that the client has disconnected, so that other clients can take over its leases. */
+void calls_client_gone(struct worker *w, const struct session *s);
+
 #endif

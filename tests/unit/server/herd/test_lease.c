@@ -746,7 +746,7 @@ static void test_clock_is_set(void **unused)
         store_local_steady(local, after(steady, (span){LENGTH - 1}));
         begin();
         assert_true(lease_is_out(&edit));
-        assert_int_equal(lease_left(&edit).ms, 1);
+        assert_int_equal(since(lease_end(&edit), store_edit_steady(&edit)).ms, 1);
         end();
         store_local_steady(local, after(steady, (span){40}));
         assert_int_equal(fill(token, "new", &took), FILL_STORED);

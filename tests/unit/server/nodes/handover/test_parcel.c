@@ -359,7 +359,7 @@ static void a_moved_lease_can_last_longer_than_the_grace(void **state)
     e = open_at(&to, "k", after(noon, (span){3603199}));
     assert_int_equal(lease_state(&e), LEASE_PENDING);
     assert_int_equal(e.herd.token, token);
-    assert_int_equal(lease_left(&e).ms, 1);
+    assert_int_equal(since(lease_end(&e), store_edit_steady(&e)).ms, 1);
     store_edit_end(&e);
     e = open_at(&to, "k", after(noon, (span){3603200}));
     assert_int_equal(lease_state(&e), LEASE_ABSENT);
