@@ -4,6 +4,9 @@
 
 #include "server/base/log.h"
 #include "server/herd/herd_inside.h"
+#include "server/herd/known_key.h"
+
+enum { LOG_PERIOD_MS = 3600 * 1000 };
 
 /* Writes a pattern for all keys of the same kind. '?' stands for each byte that has a meaning in a pattern,
  * in herd-protect, in a shell or in INFO. */
@@ -23,22 +26,39 @@ static void write_glob(char glob[ADVICE_GLOB_MAX], struct slice key)
         glob[len] = '*';
 }
 
+/* Returns the row of this kind. A new kind gets an empty row, if necessary that of the oldest event. */
+static struct advice_kind *row_for(struct advice *a, const char *glob, enum advice_reason reason)
+{
+    struct advice_kind *row = a->kinds;
+
+    for (struct advice_kind *k = a->kinds; k < a->kinds + a->len; k++) {
+        if (k->cause.reason == reason && strcmp(k->glob, glob) == 0)
+            return k;
+        if (k->last_event < row->last_event)
+            row = k;
+    }
+    if (a->len < ADVICE_KINDS)
+        row = &a->kinds[a->len++];
+    *row = (struct advice_kind){0};
+    return row;
+}
+
 void advice_note(struct advice *a, struct slice key, struct advice_cause cause)
 {
+    bool has_rule = a->server != NULL && known_rule(a->server, key) != NULL;
     char glob[ADVICE_GLOB_MAX] = {0};
-    unsigned i = 0;
+    struct advice_kind *row;
 
     write_glob(glob, key);
     LOCKED(&a->lock);
-    while (i < a->len && (a->kinds[i].cause.reason != cause.reason || strcmp(a->kinds[i].glob, glob) != 0))
-        i++;
-    if (i < ADVICE_KINDS) {
-        memcpy(a->kinds[i].glob, glob, sizeof glob);
-        a->kinds[i].cause = cause;
-        a->kinds[i].values++;
-        a->kinds[i].is_key = prefix_length(key) == 0;
-        a->len += i == a->len;
-    }
+    row = row_for(a, glob, cause.reason);
+    if (row->has_rule != has_rule) /* the advice changes, so earlier events do not count */
+        *row = (struct advice_kind){.has_rule = has_rule};
+    memcpy(row->glob, glob, sizeof glob);
+    row->cause = cause;
+    row->values++;
+    row->is_key = prefix_length(key) == 0;
+    row->last_event = ++a->events;
 }
 
 const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MAX])
@@ -60,9 +80,13 @@ const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MA
     else if (c.reason == ADVICE_CONNECTIONS)
         snprintf(text, ADVICE_TEXT_MAX,
                  "readers of %s cannot wait, because they share one connection or a small pool. Herds that "
-                 "reached the database: %llu. Use more connections, or if these are copies that expire: "
-                 "herd-protect '%s grace 10000'",
-                 glob, n, glob);
+                 "reached the database: %llu. %s '%s%s'",
+                 glob, n,
+                 kind->has_rule
+                     ? "Use more connections, or lease commands (cached() in Node). If old values are "
+                       "acceptable after a delete: herd-protect"
+                     : "If these are copies: corral protect",
+                 glob, kind->has_rule ? " deletes soft" : "");
     else
         snprintf(text, ADVICE_TEXT_MAX,
                  "readers of %s no longer wait, because they have often waited in vain. Herds that reached "
@@ -72,12 +96,16 @@ const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MA
 }
 
 /* Returns true if the operator has followed the advice. */
-static bool is_followed(const struct herd_rule *rule, struct advice_cause c)
+static bool is_followed(const struct herd_rule *rule, const struct advice_kind *kind)
 {
+    struct advice_cause c = kind->cause;
+
     if (rule == NULL || (c.reason != ADVICE_SLOW && c.reason != ADVICE_CONNECTIONS))
         return rule != NULL;
-    return rule->grace_ms > 0 || (c.reason == ADVICE_SLOW && rule->park_ms != RULES_PARK_DEFAULT_MS &&
-                                  fetching_fits(c.took_ms, rule->park_ms));
+    if (c.reason == ADVICE_CONNECTIONS)
+        return !kind->has_rule;
+    return rule->grace_ms > 0 ||
+           (rule->park_ms != RULES_PARK_DEFAULT_MS && fetching_fits(c.took_ms, rule->park_ms));
 }
 
 bool advice_get(struct server *server, unsigned i, struct advice_kind *kind)
@@ -90,7 +118,7 @@ bool advice_get(struct server *server, unsigned i, struct advice_kind *kind)
     if ((there = i < a->len))
         *kind = a->kinds[i];
     pthread_mutex_unlock(&a->lock);
-    if (there && rules != NULL && is_followed(rules_find(rules, slice_of(kind->glob)), kind->cause))
+    if (there && rules != NULL && is_followed(rules_find(rules, slice_of(kind->glob)), kind))
         kind->values = 0;
     return there;
 }
@@ -99,8 +127,27 @@ void advice_reset(struct advice *a)
 {
     LOCKED(&a->lock);
 
-    for (unsigned i = 0; i < a->len; i++)
-        a->kinds[i].values = 0;
+    a->len = a->lines = 0;
+}
+
+/* Returns true if the i-th kind is to be logged now. If there are more kinds than rows, they replace each
+ * other all the time, so the number of lines needs a limit. */
+static bool take_unlogged(struct advice *a, unsigned i, struct advice_kind *kind)
+{
+    LOCKED(&a->lock);
+
+    if (i >= a->len || a->kinds[i].logged)
+        return false;
+    if (a->lines == 0 || since(clock_steady(), a->lines_since).ms >= LOG_PERIOD_MS) {
+        a->lines = 0;
+        a->lines_since = clock_steady();
+    }
+    if (a->lines == ADVICE_KINDS)
+        return false;
+    a->lines++;
+    a->kinds[i].logged = true;
+    *kind = a->kinds[i];
+    return true;
 }
 
 void advice_log(struct advice *a)
@@ -109,11 +156,7 @@ void advice_log(struct advice *a)
         struct advice_kind kind;
         char text[ADVICE_TEXT_MAX];
 
-        pthread_mutex_lock(&a->lock);
-        kind = a->kinds[i];
-        a->kinds[i].logged = kind.values > 0;
-        pthread_mutex_unlock(&a->lock);
-        if (kind.values > 0 && !kind.logged)
+        if (take_unlogged(a, i, &kind))
             log_event(LOG_LEVEL_NOTICE, "herd_advice", "%s", advice_text(&kind, text));
     }
 }

@@ -3,13 +3,13 @@
  * If no rule says that a key is a copy, its value is always stored, even if the key was deleted while the
  * client was loading it. And a herd reaches the database if its clients cannot wait for the value. For each
  * kind of key (prefix.h), this module counts these events. It only notices and says: whether the keys are
- * copies, only a person can decide. It remembers the first ADVICE_KINDS kinds. */
+ * copies, only a person can decide. It remembers the ADVICE_KINDS kinds with the latest events. */
 #ifndef CORRAL_ADVICE_H
 #define CORRAL_ADVICE_H
 
 #include "server/client/state.h"
 
-enum { ADVICE_KINDS = 32, ADVICE_GLOB_MAX = 100, ADVICE_TEXT_MAX = 440 };
+enum { ADVICE_KINDS = 32, ADVICE_GLOB_MAX = 100, ADVICE_TEXT_MAX = 480 };
 
 struct advice_cause {
     enum advice_reason { ADVICE_OLD_VALUES, ADVICE_SLOW, ADVICE_CONNECTIONS, ADVICE_IN_VAIN } reason;
@@ -18,12 +18,18 @@ struct advice_cause {
 
 struct advice {
     pthread_mutex_t lock;
+    const struct server *server; /* for its rules; may be NULL */
+    uint64_t events;
+    unsigned lines; /* written to the log since `lines_since` */
+    instant lines_since;
     unsigned len;
     struct advice_kind {
         char glob[ADVICE_GLOB_MAX]; /* matches the keys of this kind, and needs no quotes inside of '...' */
         struct advice_cause cause;
         uint64_t values; /* or herds, depending on the reason */
         bool is_key;     /* the name has no prefix, so `glob` shows the name of a single key */
+        uint64_t last_event;
+        bool has_rule; /* when these events happened */
         bool logged;
     } kinds[ADVICE_KINDS];
 };
@@ -35,9 +41,10 @@ void advice_note(struct advice *advice, struct slice key, struct advice_cause ca
 bool advice_get(struct server *server, unsigned i, struct advice_kind *kind);
 /* Writes what has happened, and what would help. Returns `text`. */
 const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MAX]);
-/* Sets all numbers to 0. */
+/* Forgets all kinds. */
 void advice_reset(struct advice *advice);
-/* Worker 0 calls this regularly. Says it once for each kind in the log. */
+/* Worker 0 calls this regularly. Says it once for each kind in the log, in at most ADVICE_KINDS lines an
+ * hour. */
 void advice_log(struct advice *advice);
 
 #endif

@@ -24,6 +24,7 @@ bool herd_init(struct server *server)
         return false;
     server->herd = h;
     pthread_mutex_init(&h->advice.lock, NULL);
+    h->advice.server = server;
     if (getrandom(&h->seed, sizeof h->seed, GRND_NONBLOCK) != sizeof h->seed)
         h->seed = (uint64_t)clock_now_us();
     return (h->habits = habits_new()) != NULL && (h->waiters = waiters_new()) != NULL &&

@@ -13,6 +13,7 @@ def play(s):
             assert herd(s, small, new_key(s, other), 0.05)[1] < 0.02
         assert herd(s, Pool(s, READERS + 1), new_key(s, kind), 0.05)[0] == most
         assert "readers of %s:* cannot wait, because they share one connection or a small pool" % kind in advice(s)
+    assert "corral protect 'plain:*'" in advice(s) and "herd-protect 'ruled:* deletes soft'" in advice(s)
 
     shared = Multiplexed(s)
     herd(s, shared, new_key(s, "ruled"), 0.05, readers=2, apart=0.005)

@@ -21,7 +21,7 @@ static void similar_keys_are_counted_together(void **state)
     assert_int_equal(advice.kinds[0].values, 2);
     assert_string_equal(advice.kinds[1].glob, "front?page"); /* it has no prefix */
     advice_reset(&advice);
-    assert_int_equal(advice.kinds[0].values, 0);
+    assert_int_equal(advice.len, 0);
 }
 
 static void a_pattern_needs_no_quotes_and_has_no_special_characters(void **state)
@@ -38,13 +38,23 @@ static void a_pattern_needs_no_quotes_and_has_no_special_characters(void **state
     assert_int_equal(advice.kinds[1].glob[ADVICE_GLOB_MAX - 2], '*');
 }
 
-static void more_kinds_than_there_is_room_for_are_ignored(void **state)
+static void a_new_kind_replaces_the_one_with_the_oldest_event(void **state)
 {
     (void)state;
     advice.len = 0;
-    for (char c = 'A'; c <= 'z'; c++)
-        advice_note(&advice, (struct slice){(const uint8_t *)&c, 1}, old);
+    for (unsigned i = 1; i < ADVICE_KINDS; i++) {
+        advice_note(&advice, slice_of("busy:1"), old);
+        advice_note(&advice, (struct slice){(uint8_t[]){(uint8_t)('a' + i / 8), (uint8_t)('a' + i % 8)}, 2},
+                    old);
+    }
+    advice_log(&advice);
+    advice_note(&advice, slice_of("new:1"), old);
     assert_int_equal(advice.len, ADVICE_KINDS);
+    assert_string_equal(advice.kinds[0].glob, "busy:*");
+    assert_string_equal(advice.kinds[1].glob, "new:*");
+    assert_int_equal(advice.kinds[1].values, 1);
+    advice_log(&advice);
+    assert_false(advice.kinds[1].logged); /* the log has had enough lines for this hour */
 }
 
 static void each_text_has_room_for_the_longest_pattern(void **state)
@@ -59,6 +69,7 @@ static void each_text_has_room_for_the_longest_pattern(void **state)
                     (struct advice_cause){reason, 60000, 1000});
         assert_int_equal(advice.len, reason + 1);
         advice.kinds[reason].values = UINT32_MAX;
+        advice.kinds[reason].has_rule = true;
         assert_int_equal(text[strlen(advice_text(&advice.kinds[reason], text)) - 1], '\'');
     }
 }
@@ -68,7 +79,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(similar_keys_are_counted_together),
         cmocka_unit_test(a_pattern_needs_no_quotes_and_has_no_special_characters),
-        cmocka_unit_test(more_kinds_than_there_is_room_for_are_ignored),
+        cmocka_unit_test(a_new_kind_replaces_the_one_with_the_oldest_event),
         cmocka_unit_test(each_text_has_room_for_the_longest_pattern),
     };
 
