@@ -196,7 +196,8 @@ struct session {
     uint64_t monitored_end;
     /* Waits for a value that another client loads, until its client sends another request; herd/protect.h */
     bool yields;
-    bool insists; /* the same, but requests that the client has sent together with it do not count */
+    bool insists;     /* the same, but requests that the client has sent together with it do not count, */
+    bool multiplexes; /* unless it has ever ended such a wait, which shows that several threads use it */
     /* The client has closed its sending side: it has gone, or only waits for its replies. */
     bool hung_up;
     bool got_lease;       /* this node has granted a lease over this connection; herd/lessees.h */

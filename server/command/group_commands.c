@@ -67,7 +67,7 @@ static uint32_t stale_ms(const struct exec *x)
 {
     const struct herd_rules *rules = atomic_load_explicit(&x->server->herd_rules, memory_order_acquire);
 
-    return rules != NULL && rules->shapes ? (uint32_t)option_live(x->options, herd_grace_ms) : 0;
+    return rules != NULL && rules->graces ? (uint32_t)option_live(x->options, herd_grace_ms) : 0;
 }
 
 /* Returns a number that identifies the client that drops the group, and is the same on all nodes. A client

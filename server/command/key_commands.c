@@ -11,7 +11,7 @@
 #include "server/command/scan/scan_words.h"
 #include "server/command/type.h"
 #include "server/command/walk.h"
-#include "server/herd/protect.h"
+#include "server/herd/refresh.h"
 
 /* ---- existence ---- */
 
@@ -33,7 +33,7 @@ void cmd_del(struct exec *x, struct request *rq)
             store_edit_begin(x->store, x->local, &keys[k], x->now, &edit);
             dropped += edit_exists(&edit);
             /* Also drops an item that the client does not see, so that its fill is refused. */
-            store_edit_drop(&edit);
+            protect_drop(x, &edit);
             protect_deleted(x, &edit, false);
             store_edit_end(&edit);
         }
@@ -144,7 +144,7 @@ static void expire_key(struct exec *x, struct request *rq, const char *command, 
     store_edit_begin(x->store, x->local, &key, x->now, &edit);
     holds = edit_exists(&edit) && conditions_hold(conditions, edit.expires, expires);
     if (holds && is_before(x->now, expires)) {
-        status = store_edit_expire(&edit, expires);
+        status = refresh_expire(x, &edit, expires);
         store_edit_renew_cas(&edit);
     }
     /* The time is in the past, so the key expires now. The store must not get a time of 0 or less. */

@@ -7,7 +7,7 @@
 #ifndef CORRAL_COMMAND_READS_H
 #define CORRAL_COMMAND_READS_H
 
-#include "server/herd/protect.h"
+#include "server/herd/refresh.h"
 #include "server/origin/origins.h"
 
 /* Call this when a read found no value. The results are those of protect_missed(). */
@@ -27,12 +27,13 @@ static inline enum protect_verdict reads_missed(struct exec *x, const struct key
 }
 
 /* Call this when a read found a value with peek->herded. Returns true if the client should get a miss
- * although there is a value, so that the client refreshes it. See protect_refresh(). */
+ * although there is a value, so that the client refreshes it. See herd/refresh.h. */
 static inline bool reads_refresh(struct exec *x, const struct key *key, const struct store_peek *peek)
 {
     if (x->park_on_origin_miss)
         origins_hit(x, key, peek);
-    return protect_on(x) && protect_refresh(x, key, peek);
+    return refresh_is_due(peek->expires, &peek->herd, x->now) && protect_on(x) && state_shows(peek->state) &&
+           refresh_send(x, key, &peek->herd);
 }
 
 /* Returns true if the item is only a placeholder that a lease has left, and must look like a miss. Otherwise,

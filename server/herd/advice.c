@@ -103,7 +103,7 @@ static bool is_followed(const struct herd_rule *rule, const struct advice_kind *
     if (rule == NULL || (c.reason != ADVICE_SLOW && c.reason != ADVICE_CONNECTIONS))
         return rule != NULL;
     if (c.reason == ADVICE_CONNECTIONS)
-        return !kind->has_rule;
+        return !kind->has_rule || rule->soft_deletes;
     return rule->grace_ms > 0 ||
            (rule->park_ms != RULES_PARK_DEFAULT_MS && fetching_fits(c.took_ms, rule->park_ms));
 }

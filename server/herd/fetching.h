@@ -6,27 +6,7 @@
  * clients were sent to load it. All of them count as under way until as many values have come back, or until
  * they have taken too long.
  *
- *          | a client is sent | a value comes              | the key is deleted
- *   -------+------------------+----------------------------+-------------------
- *   quiet  | fresh            | new                        | quiet
- *   fresh  | fresh            | new                        | old
- *   old    | mixed            | old                        | old
- *   mixed  | mixed            | new if proven, see below   | old
- *
- * quiet: no fetch is under way. fresh: the key was not deleted since the first one began. old: all fetches
- * began before the last delete, so their values may be older than it. mixed: some began before it, and some
- * after it. The key becomes quiet when the last fetch has ended.
- *
- * The node cannot see from which fetch a value comes. If a connection has missed the key after the delete,
- * its next value counts as new, unless the connection is *shared* by several threads. It is known to be
- * shared once it has stored a value that another connection had missed, or two values for two misses at the
- * same time. The old fetches still count as under way. So if the node has believed the wrong value, the next
- * one deletes it; without a rule, only if it comes over another connection. Any other value of a mixed key
- * only counts as new when it has come more often than there are old fetches: then at least one of them began
- * after the delete.
- *
- * An old value is refused if it is a copy: a rule says so, or the key was not deleted but invalidated, alone
- * or with a group of keys. For this, each fetch remembers how many drops of groups came before it.
+ * From these counts, it decides which readers wait, and which values are too old (stale_sets.h).
  *
  * A *load* is all fetches of a key from its first miss to its first value. If a load brings no value, or
  * takes longer than usual for its kind, the table remembers this for the next load of the same key.
@@ -43,12 +23,14 @@
 
 #include "protocol/bytes.h"
 #include "server/base/clock.h"
+#include "server/herd/pools.h"
 
 enum {
     FETCHING_SETS = 4096,
     FETCHING_WAYS = 4, /* keys in a set */
     FETCHING_CHANGES = 1 << 17,
-    FETCHING_COUNTED = 4, /* misses of one load that count for its kind */
+    FETCHING_COUNTED = 4,    /* misses of one load that count for its kind */
+    FETCHING_LOST_AFTER = 4, /* a fetch counts as lost after it has taken so many times as long as expected */
 };
 
 struct fetching_rows;
@@ -57,6 +39,7 @@ struct fetching {
     _Atomic uint32_t tags[FETCHING_SETS];
     _Atomic uint32_t flushes; /* how often all keys were deleted at the same time */
     struct fetching_rows *rows;
+    struct pools *pools;
     /* For keys with a rule: how many changes there were, and the number of the last change of each key, by
      * its hash. If two keys share a place, a value may be refused for nothing. */
     _Atomic uint64_t time, flushed, changed[FETCHING_CHANGES];
@@ -66,6 +49,16 @@ struct fetching {
 struct fetching *fetching_new(void);
 void fetching_free(struct fetching **fetching);
 
+/* The unanswered misses of the connection over which a value comes, compared with the last change of the key.
+ */
+enum fetching_own {
+    OWN_UNKNOWN, /* they are not counted, because the key has no rule */
+    OWN_NONE,
+    OWN_FRESH, /* all came after the change */
+    OWN_MIXED,
+    OWN_OLD /* all came before it */
+};
+
 /* What the callers know about a request, and about keys of this kind. */
 struct fetching_by {
     uint64_t key; /* the hash of the key, which includes the database */
@@ -73,10 +66,11 @@ struct fetching_by {
     uint32_t turn; /* differs for each batch of requests of each client; 0: unknown */
     instant now;
     bool trusts; /* a value may count as new because of the connection over which it comes */
-    /* The client has missed the key after its last change. The caller may know this although the table only
-     * counts this fetch. */
-    bool in_time;
-    bool copies; /* somebody has said that such values can be loaded again */
+    bool pooled; /* values of this kind often come over another connection than their miss */
+    enum fetching_own own;
+    span old_age;     /* for OWN_MIXED: the time since its last miss before the change */
+    bool own_dropped; /* the key was dropped with a group since the first of these misses */
+    bool copies;      /* somebody has said that such values can be loaded again */
     /* Values of a mixed key are not refused, because the caller lets them live only briefly. */
     bool limited;
     uint64_t drops;   /* the number of the last drop of any group of keys (groups/groups.h) */
@@ -84,14 +78,18 @@ struct fetching_by {
     unsigned first;   /* number of clients that may load the key before others wait; 0 and 1 are the same */
     span late;        /* after this time, a fetch is overdue, and more clients are sent */
     bool one;         /* only one more at a time */
+    bool backs_off;   /* each of them gets twice the time of the one before */
     /* So long a request waits for fetches that were overtaken, or for a client that may be its own. */
     span brief;
-    span most; /* after this time, a fetch counts as lost */
+    span most;    /* after this time, a fetch counts as lost, */
+    span longest; /* or at most after this time, if the key may be slower than its kind */
     /* The first value usually comes this long after the miss; 0: unknown. A request that cannot wait for so
      * long does not wait at all. */
     span took;
+    span slowest;     /* with a rule: how long the slowest keys of this kind take */
     span patience;    /* how long this request may wait */
     bool takes_old;   /* the request gets an old value instead of waiting, so it loses no time */
+    bool refreshes;   /* the key still has a value; see refresh.h */
     bool blocked;     /* the request cannot wait, because its connection is needed for other requests */
     bool teaches;     /* if this miss begins a load, the caller wants to learn from it (habits.h) */
     uint32_t waiting; /* how many requests wait for the key */
@@ -107,6 +105,12 @@ struct fetching_by {
 static inline bool fetching_fits(int64_t took_ms, int64_t ms)
 {
     return took_ms + took_ms / 8 <= ms;
+}
+
+/* Returns true if the key was dropped with a group after the drop whose number has this lower half. */
+static inline bool fetching_was_dropped(const struct fetching_by *by, uint32_t drops)
+{
+    return by->dropped != 0 && (int32_t)((uint32_t)by->dropped - drops) > 0;
 }
 
 enum fetching_answer {
@@ -132,17 +136,12 @@ void fetching_prefetch(struct fetching *fetching, uint64_t key);
 enum fetching_answer fetching_missed(struct fetching *fetching, const struct fetching_by *by, bool may_wait,
                                      struct fetching_miss *miss);
 
-/* What a wait in vain has shown about a connection. The table forgets it after an hour. */
-enum fetching_trait {
-    FETCH_ORDINARY,
-    FETCH_MULTIPLEXED, /* it has sent a request behind a read that waited for the connection's own value */
-    FETCH_RELEASED,    /* its read was waiting when a small pool was noticed, so it may belong to this pool */
-    FETCH_SMALL_POOL   /* threads were waiting for it, because waiting reads had used up their pool */
-};
-enum fetching_trait fetching_trait_of(const struct fetching *fetching, uint64_t client, instant now);
-
-/* Call this if the client will not load the key after all. Returns false if it was not loading it. */
-bool fetching_left(struct fetching *fetching, uint64_t key, uint64_t client);
+/* Call this if the client will not load the key after all. */
+void fetching_left(struct fetching *fetching, uint64_t key, uint64_t client);
+/* Call this when the client's connection closes. Returns false if it was not loading the key. */
+bool fetching_disconnected(struct fetching *fetching, uint64_t key, uint64_t client);
+/* Returns true if a client was sent to refresh the key, and no value has come since. */
+bool fetching_refreshes(struct fetching *fetching, uint64_t key);
 /* Returns true if the client is loading the key. */
 bool fetching_has(struct fetching *fetching, uint64_t key, uint64_t client);
 
@@ -158,17 +157,23 @@ struct fetching_value {
     /* How many of the misses that count this value answers. All clients of a herd store their values at
      * nearly the same time. If one comes later, its client has probably not asked for the key at all. */
     unsigned answers;
-    bool teaches;      /* the load is a sample, or it was unusual */
-    bool old;          /* the value may be older than a delete */
-    bool refused;      /* the value must not be stored, because it is an old copy */
+    bool teaches; /* the load is a sample, or it was unusual */
+    bool old;     /* the value may be older than a delete */
+    bool refused; /* the value must not be stored, because it may be an old copy */
+    bool late;    /* the same, and its connection has only missed the key before the change */
+    bool
+        harmless; /* if it is refused, the value in the cache may stay, because it comes from the same herd */
+    bool surplus; /* there are more values than misses, so one of them was a writer's */
     bool looked_twice; /* the client that stored it has read the key twice */
     bool strayed;      /* the client that stored it is not one that missed the key */
-    bool measures;     /* it is the first value of the load, and `took` says something about the kind */
+    bool first;        /* it is the first value of the load */
+    bool measures;     /* the same, and `took` says something about the kind */
     bool gains;        /* it has paid to wait for this value */
     bool unsure;       /* its client has probably waited, so `took` may be too long */
     bool herd;         /* too many clients have loaded the key; true for one value of a load */
     bool blocked;      /* some of them could not wait because of their connections */
     span took;         /* the time since the first of them was sent */
+    span slowest;      /* how long the slowest recent load of this key took until its first value */
 };
 /* Call this when a client stores a value. `value` has no data if it is unknown. */
 struct fetching_value fetching_stored(struct fetching *fetching, const struct fetching_by *by,

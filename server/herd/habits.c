@@ -39,26 +39,29 @@ enum {
     TRIES = 4,
     /* Keys without a prefix have their own part of the table, because there may be many. */
     SETS_OF_KEYS = SETS / 4,
-    FEW_LEASES = 5,    /* with fewer fills than this, a percentile makes no sense */
-    MARGIN_MS = 10,    /* added to leases for delays in the network and in both schedulers */
-    DOUBLINGS_MAX = 8, /* enough to reach the upper limit in any case */
+    /* One value over another connection may be a writer's. More of them show a pool. */
+    STRAYS_SURE = 2,
+    STRAYS_MOST = 8,
+    MEMORY_MS = 10 * 60 * 1000, /* for how long a pool and the slowest load are remembered */
+    FEW_LEASES = 5,             /* with fewer fills than this, a percentile makes no sense */
+    MARGIN_MS = 10,             /* added to leases for delays in the network and in both schedulers */
 };
 
-enum flag { FILLED = 1, RARELY = 2, LOOKS_TWICE = 4, IN_VAIN = 8, NEVER = 16, HURRIES = 32, MEASURED = 64 };
+enum flag { FILLED = 1, RARELY = 2, LOOKS_TWICE = 4, IN_VAIN = 8, NEVER = 16, POOLED = 32, MEASURED = 64 };
 
 struct row {
     _Atomic uint32_t tag; /* from the hash of the prefix; 0: free */
     _Atomic uint32_t flags;
-    _Atomic uint32_t took_ms;
+    _Atomic uint32_t took_ms, slowest_ms;
     _Atomic uint32_t busy_ms;      /* the lower half of `period`, once it has enough samples */
     _Atomic uint32_t p99_ms, seen; /* of the fills in `bins` */
-    _Atomic uint32_t doublings;    /* how many leases have expired since the last fill */
     /* The rest is under the stripe's lock. */
     uint32_t sent, filled, repeats, samples;
     uint32_t young[2]; /* the latest misses, which are not in `sent` yet: of this period and the one before */
     instant period;
     uint32_t twice, vain;
-    bool hurries;
+    uint32_t strays;
+    instant strayed_at, slowest_at;
     instant vain_at; /* when a wait in vain was last counted */
     uint64_t noted;  /* the value of stripe.notes at the last update */
     uint16_t bins[BINS];
@@ -140,7 +143,7 @@ struct habit habits_of(const struct habits *h, struct prefix prefix, instant ste
     uint32_t busy_ms = atomic_load_explicit(&all->busy_ms, memory_order_relaxed);
 
     /* If clients rarely fill keys without a prefix, there is no need to follow each of them. */
-    if ((flags & ~(uint32_t)(HURRIES | MEASURED)) == 0)
+    if ((flags & ~(uint32_t)MEASURED) == 0)
         flags |= atomic_load_explicit(&all->flags, memory_order_relaxed) & RARELY;
     if (!(flags & FILLED) && atomic_load_explicit(&h->tries, memory_order_relaxed) <= 0)
         flags |= IN_VAIN;
@@ -149,7 +152,8 @@ struct habit habits_of(const struct habits *h, struct prefix prefix, instant ste
                           .never = flags & NEVER,
                           .in_vain = flags & IN_VAIN,
                           .looks_twice = flags & LOOKS_TWICE,
-                          .hurries = flags & HURRIES,
+                          .pooled = atomic_load_explicit(&all->flags, memory_order_relaxed) & POOLED,
+                          .slowest_ms = atomic_load_explicit(&all->slowest_ms, memory_order_relaxed),
                           .measured = flags & MEASURED,
                           .busy = busy_ms != 0 && (uint32_t)steady.ms - busy_ms < PATIENCE_MS,
                           .took_ms = atomic_load_explicit(&r->took_ms, memory_order_relaxed)};
@@ -176,7 +180,6 @@ uint32_t habits_lease_ms(const struct habits *h, struct prefix prefix, const str
         ms = (uint64_t)atomic_load_explicit(&r->p99_ms, memory_order_relaxed) * 3 / 2 + MARGIN_MS;
     if (seen < FEW_LEASES && ms < b->default_ms)
         ms = b->default_ms;
-    ms <<= atomic_load_explicit(&r->doublings, memory_order_relaxed);
     if (ms < b->min_ms)
         ms = b->min_ms;
     return ms > b->max_ms ? b->max_ms : (uint32_t)ms;
@@ -185,7 +188,7 @@ uint32_t habits_lease_ms(const struct habits *h, struct prefix prefix, const str
 /* Other threads may read the first fields meanwhile. */
 static void forget(struct row *r)
 {
-    for (_Atomic uint32_t *at = &r->flags; at <= &r->doublings; at++)
+    for (_Atomic uint32_t *at = &r->flags; at <= &r->seen; at++)
         atomic_store_explicit(at, 0, memory_order_relaxed);
     memset(&r->sent, 0, sizeof *r - offsetof(struct row, sent));
 }
@@ -234,7 +237,7 @@ static uint32_t judge(const struct row *r)
  * publishes the result for readers without the lock. */
 static uint32_t end(struct row *r, struct stripe *s)
 {
-    uint32_t flags = (r->twice > TWICE_SURE ? LOOKS_TWICE : 0) | (r->hurries ? HURRIES : 0);
+    uint32_t flags = (r->twice > TWICE_SURE ? LOOKS_TWICE : 0) | (r->strays >= STRAYS_SURE ? POOLED : 0);
 
     if (r->sent + r->filled >= FULL * 2) {
         r->sent /= 2;
@@ -335,20 +338,16 @@ void habits_took(struct habits *h, struct prefix prefix, uint32_t took_ms, insta
         for (unsigned i = 0; i < BINS; i++)
             seen += r->bins[i] /= 2;
     }
+    if (since(steady, r->strayed_at).ms >= MEMORY_MS)
+        r->strays = 0;
+    if (took_ms > atomic_load_explicit(&r->slowest_ms, memory_order_relaxed) ||
+        since(steady, r->slowest_at).ms >= MEMORY_MS) {
+        atomic_store_explicit(&r->slowest_ms, took_ms, memory_order_relaxed);
+        r->slowest_at = steady;
+    }
     r->bins[bin_of(took_ms)]++;
     atomic_store_explicit(&r->seen, ++seen, memory_order_relaxed);
     atomic_store_explicit(&r->p99_ms, p99_of(r, seen), memory_order_relaxed);
-    atomic_store_explicit(&r->doublings, 0, memory_order_relaxed);
-    end(r, s);
-}
-
-void habits_expired(struct habits *h, struct prefix prefix)
-{
-    struct stripe *s;
-    struct row *r = begin(h, prefix_together(prefix), &s);
-
-    if (atomic_load_explicit(&r->doublings, memory_order_relaxed) < DOUBLINGS_MAX)
-        atomic_fetch_add_explicit(&r->doublings, 1, memory_order_relaxed);
     end(r, s);
 }
 
@@ -383,16 +382,21 @@ void habits_filled(struct habits *h, struct prefix prefix, const struct fetching
         note_filled(h, prefix_none(), v);
 }
 
-void habits_hurried(struct habits *h, struct prefix prefix)
+void habits_strayed(struct habits *h, struct prefix prefix, bool was_writer, instant steady)
 {
     struct stripe *s;
-    struct row *r = begin(h, prefix, &s);
+    struct row *r = begin(h, prefix_together(prefix), &s);
 
-    r->hurries = true;
+    if (was_writer) {
+        r->strays -= r->strays > 0;
+    } else {
+        r->strays += r->strays < STRAYS_MOST;
+        r->strayed_at = steady;
+    }
     end(r, s);
 }
 
-bool habits_vain(struct habits *h, struct prefix prefix, bool one_of_many, instant steady)
+bool habits_vain(struct habits *h, struct prefix prefix, instant steady)
 {
     struct stripe *s;
     struct row *r = begin(h, prefix, &s);
@@ -403,8 +407,6 @@ bool habits_vain(struct habits *h, struct prefix prefix, bool one_of_many, insta
         r->vain_at = steady;
         if (r->filled == 0)
             atomic_fetch_sub_explicit(&h->tries, 1, memory_order_relaxed);
-        if (r->filled == 0 && one_of_many && r->vain == 0)
-            r->vain = VAIN_UNKNOWN - 1;
         if (++r->vain == VAIN_SURE)
             r->vain = VAIN;
     }

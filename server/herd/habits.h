@@ -5,7 +5,7 @@
  * wait.
  *
  * A lease should last a little longer than nearly all fills: 1.5 times as long as 99 % of the latest ones
- * took. If a lease expires, the next one is twice as long, until there is a fill.
+ * took.
  *
  * A kind is a prefix (prefix.h). A key without a prefix is learned by itself, but the length of its leases is
  * learned from all of them together. The table has a fixed size and forgets the kind that was used longest
@@ -36,10 +36,11 @@ struct habit {
     bool in_vain;
     bool
         looks_twice; /* the same, but over the same connection, so that the node recognises the second read */
-    bool hurries;    /* some clients could not wait for such keys */
+    bool pooled;     /* values often come over another connection than their miss */
     bool measured; /* `took_ms` comes from several loads, or from one for which clients have waited in vain */
     bool busy;     /* there are enough samples for the moment, so do not report ordinary events */
-    uint32_t took_ms; /* how long the latest values took, as an average; 0: unknown */
+    uint32_t took_ms;    /* how long the latest values took, as an average; 0: unknown */
+    uint32_t slowest_ms; /* the slowest load of the last minutes */
 };
 struct habit habits_of(const struct habits *habits, struct prefix prefix, instant steady);
 
@@ -55,19 +56,17 @@ uint32_t habits_lease_ms(const struct habits *habits, struct prefix prefix,
                          const struct habits_bounds *bounds);
 /* Call this when a client with a lease has stored its value. */
 void habits_took(struct habits *habits, struct prefix prefix, uint32_t took_ms, instant steady);
-/* Call this when a lease has expired. */
-void habits_expired(struct habits *habits, struct prefix prefix);
 
 /* Call this when a client was sent to load a key. For `repeats`, see fetching_miss. */
 void habits_sent(struct habits *habits, struct prefix prefix, bool repeats, instant steady);
 /* Call this when the value of such a key has come. */
 struct fetching_value;
 void habits_filled(struct habits *habits, struct prefix prefix, const struct fetching_value *value);
-/* Call this when a request could not wait for a value that another client was loading. */
-void habits_hurried(struct habits *habits, struct prefix prefix);
+/* Call this when a value has come over a connection that had not missed the key. If such a value turns out to
+ * have been a writer's, call it again with `was_writer`. */
+void habits_strayed(struct habits *habits, struct prefix prefix, bool was_writer, instant steady);
 /* Call this when a request has waited for a value that did not come in time. Returns true if no request waits
- * for such keys from now on. `one_of_many`: other nodes learn about the same kind, and clients wait there,
- * too. So this node must learn faster. */
-bool habits_vain(struct habits *habits, struct prefix prefix, bool one_of_many, instant steady);
+ * for such keys from now on. */
+bool habits_vain(struct habits *habits, struct prefix prefix, instant steady);
 
 #endif

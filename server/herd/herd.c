@@ -76,19 +76,13 @@ void herd_note_granted(struct exec *x, struct slice name)
     x->session->waiter.granted = x->session->waiter.ticket != 0;
 }
 
-static void count_expired(struct exec *x, struct slice name)
+void herd_note_expired(struct exec *x, struct slice name)
 {
     struct tally *t = herd_tally(x->server, name);
 
     counter_add(x->counters, herd_leases_expired, 1);
     if (t != NULL)
         tally_add(&t->expired, 1);
-}
-
-void herd_note_expired(struct exec *x, struct slice name)
-{
-    count_expired(x, name);
-    habits_expired(x->server->herd->habits, herd_prefix(x, name));
 }
 
 static uint32_t length_of(const struct exec *x, const struct store_edit *edit, uint32_t asked_ms)
@@ -158,7 +152,7 @@ static bool begin_grant(struct exec *x, struct store_edit *edit, struct lessee *
     if (!places_take(x, edit, usual_ms))
         return false;
     if (edit->lapsed || edit->herd.token != 0)
-        count_expired(x, herd_name(edit));
+        herd_note_expired(x, herd_name(edit));
     *lessee = (struct lessee){.key = edit->key.hash,
                               .db = edit->key.db,
                               .owner = places_owner(x),

@@ -14,6 +14,8 @@
 #include "server/herd/limit.h"
 #include "server/herd/patience.h"
 
+enum { HERD_UNTIMED = 4096 };
+
 struct herd {
     uint64_t seed; /* for prefix_of() */
     struct habits *habits;
@@ -24,8 +26,11 @@ struct herd {
     struct advice advice;
     _Atomic uint64_t waits[BINS];    /* histogram of the times that answered requests have waited */
     struct fetch_times *fetch_times; /* NULL until an eviction policy needs it */
-    struct tally *tallies;           /* an array of TALLIES structs, which exists as long as the server */
-    struct herd_rules *retired;      /* old rules that other workers may still use; under options_lock */
+    /* Fills that still wait for their EXPIRE: the upper bits of the key's hash, and the load time; refresh.c
+     */
+    _Atomic uint64_t untimed[HERD_UNTIMED];
+    struct tally *tallies;      /* an array of TALLIES structs, which exists as long as the server */
+    struct herd_rules *retired; /* old rules that other workers may still use; under options_lock */
 };
 
 /* Returns the current rules, or NULL if there are none. Only use them inside the current batch, because they

@@ -50,16 +50,23 @@ static bool set_ms(struct herd_rule *rule, const struct setting *s, struct slice
         return refuse(why, number, "%s takes %u to %u milliseconds, not '%.*s'", s->name, s->least, s->most,
                       QUOTED(value));
     *(uint32_t *)(void *)((char *)rule + s->at) = (uint32_t)ms;
-    rule->brief_grace &= s->at != offsetof(struct herd_rule, grace_ms);
     return true;
 }
 
 static bool set_early(struct herd_rule *rule, struct slice value, unsigned number, char *why)
 {
-    rule->early = slice_is(value, "on");
-    if (rule->early || slice_is(value, "off"))
+    rule->early = slice_is(value, "on") ? EARLY_ON : EARLY_OFF;
+    if (rule->early == EARLY_ON || slice_is(value, "off"))
         return true;
     return refuse(why, number, "early is on or off, not '%.*s'", QUOTED(value));
+}
+
+static bool set_deletes(struct herd_rule *rule, struct slice value, unsigned number, char *why)
+{
+    rule->soft_deletes = slice_is(value, "soft");
+    if (rule->soft_deletes || slice_is(value, "hard"))
+        return true;
+    return refuse(why, number, "deletes is hard or soft, not '%.*s'", QUOTED(value));
 }
 
 static bool set_fetches(struct herd_rule *rule, struct slice value, unsigned number, char *why)
@@ -82,6 +89,8 @@ static bool set(struct herd_rule *rule, struct slice name, struct slice value, u
 
     if (s != NULL)
         return set_ms(rule, s, value, number, why);
+    if (slice_is(name, "deletes"))
+        return set_deletes(rule, value, number, why);
     return slice_is(name, "early") ? set_early(rule, value, number, why)
                                    : set_fetches(rule, value, number, why);
 }
@@ -93,13 +102,14 @@ static bool parse_rule(struct herd_rule *rule, struct slice glob, const char **t
 
     if (glob.len >= sizeof rule->glob)
         return refuse(why, number, "its pattern is longer than %zu bytes", sizeof rule->glob - 1);
-    *rule = (struct herd_rule){.park_ms = RULES_PARK_DEFAULT_MS, .brief_grace = true};
+    *rule = (struct herd_rule){.park_ms = RULES_PARK_DEFAULT_MS, .early = EARLY_DEFAULT};
     memcpy(rule->glob, glob.data, glob.len);
     while ((word = list_word(text)).len > 0) {
         struct slice value = list_word(text);
 
-        if (find_setting(word) == NULL && !slice_is(word, "early") && !slice_is(word, "fetches"))
-            return refuse(why, number, "'%.*s' is none of park, lease, grace, early and fetches",
+        if (find_setting(word) == NULL && !slice_is(word, "early") && !slice_is(word, "deletes") &&
+            !slice_is(word, "fetches"))
+            return refuse(why, number, "'%.*s' is none of park, lease, grace, early, deletes and fetches",
                           QUOTED(word));
         if (value.len == 0)
             return refuse(why, number, "'%.*s' needs a value", QUOTED(word));
@@ -130,7 +140,7 @@ bool rules_parse(const char *text, struct herd_rules *rules, char why[RULES_ERRO
                 return refuse(why, RULES_MAX + 1, "there can be no more than %d", RULES_MAX);
             if (!parse_rule(rule, glob, &text, rules->len + 1, why))
                 return false;
-            rules->shapes |= rule->grace_ms > 0;
+            rules->graces |= rule->grace_ms > 0;
             rules->limits |= rule->fetches > 0;
             rules->len++;
         }

@@ -1,6 +1,6 @@
 /* herd_rules.h - parses the option herd-protect. It says which ordinary keys are protected, and how.
  *
- *   <glob> [park <ms>] [lease <ms>] [grace <ms>] [early on|off] [fetches <n>|auto]
+ *   <glob> [park <ms>] [lease <ms>] [grace <ms>] [early on|off] [deletes hard|soft] [fetches <n>|auto]
  *
  * Rules are separated by ';', so a pattern contains neither ';' nor blanks. The first rule that matches a key
  * is used. The word `no` in place of a rule means that keys without a rule are not protected at all, and
@@ -22,12 +22,12 @@ struct herd_rule {
     uint32_t park_ms;  /* how long other clients wait for a fill; 0: they do not wait */
     uint32_t lease_ms; /* 0: learned from the latest fills */
     uint32_t grace_ms; /* how long a value is kept after it has expired */
-    /* There is no `grace`. So an expired value is only kept for a moment, for clients that cannot wait. */
-    bool brief_grace;
     /* How many may run at the same time in the whole cluster; 0: any number; LIMIT_AUTO: found
      * automatically. */
     uint32_t fetches;
-    bool early; /* one client refreshes the value before it expires */
+    /* One client refreshes the value before it expires (refresh.h). By default, no script is chosen. */
+    enum { EARLY_OFF, EARLY_DEFAULT, EARLY_ON } early;
+    bool soft_deletes; /* after a delete, readers get the old value while one of them loads the new one */
     struct tally *tally;
 };
 
@@ -35,7 +35,7 @@ struct herd_rules {
     struct herd_rules *next; /* the next old rules that are no longer used */
     unsigned len;
     bool measures;  /* the eviction policy needs the duration of fetches for all keys */
-    bool shapes;    /* some rule has a grace, so stored values have to be changed */
+    bool graces;    /* some rule has a grace */
     bool limits;    /* some rule has `fetches` */
     bool automatic; /* keys without a rule are protected, too */
     struct herd_rule rules[RULES_MAX];

@@ -12,9 +12,7 @@ enum {
     LATE_LEAST_MS = 10,
     LATE_UNKNOWN_MS = 100,
     PATIENCE_UNKNOWN_MS = 200,
-    /* A fetch counts as lost after this many leases, and not before this time. */
-    LEASES = 4,
-    LOST_LEAST_MS = 1000,
+    LOST_LEAST_MS = 1000, /* no fetch counts as lost before this time */
 };
 
 const struct herd_rule *known_rule(const struct server *server, struct slice name)
@@ -72,19 +70,62 @@ int64_t known_patience_ms(const struct exec *x, const struct herd_rule *rule)
                                                                                              : rule->park_ms;
 }
 
+static int64_t lease_ms(struct exec *x, const struct known *k)
+{
+    return k->rule != NULL && k->rule->lease_ms > 0 ? k->rule->lease_ms : herd_lease_for(x, k->prefix);
+}
+
+static int64_t lost_ms(const struct exec *x, int64_t lease)
+{
+    int64_t ms = least(lease * FETCHING_LOST_AFTER, option_live(x->options, lease_max_ms));
+
+    return ms > LOST_LEAST_MS ? ms : LOST_LEAST_MS;
+}
+
+int64_t protect_lost_ms(struct exec *x, struct slice name)
+{
+    struct known k = {.rule = known_rule(x->server, name), .prefix = herd_prefix(x, name)};
+
+    return lost_ms(x, lease_ms(x, &k));
+}
+
+void known_wait_longer(struct fetching_by *by, int64_t ms)
+{
+    by->late.ms = ms > by->late.ms ? ms : by->late.ms;
+    by->most = by->late.ms > by->most.ms ? by->late : by->most;
+}
+
+/* Returns how long a learned lease lasts at least. Until a value has come, `park` is the best hint at how
+ * long a load takes. A long `park` also says that readers should wait for slow keys, however rare these are.
+ */
+static int64_t least_lease_ms(const struct herd_rule *rule, const struct habit *habit)
+{
+    if (habit->took_ms == 0)
+        return rule->park_ms / 2;
+    if (rule->park_ms <= RULES_PARK_DEFAULT_MS)
+        return 0;
+    return least((int64_t)habit->slowest_ms * 2, rule->park_ms * 3 / 4);
+}
+
+static void apply_rule(const struct exec *x, const struct known *k, int64_t lease, struct fetching_by *by)
+{
+    by->longest.ms = option_live(x->options, lease_max_ms);
+    by->slowest.ms = k->habit.slowest_ms;
+    by->pooled = k->habit.pooled;
+    by->backs_off = k->rule->lease_ms == 0;
+    by->late.ms = lease;
+    known_wait_longer(by, by->backs_off ? least(least_lease_ms(k->rule, &k->habit), by->longest.ms) : 0);
+}
+
 struct fetching_by known_fetch(struct exec *x, const struct key *key, const struct store_tags *tags,
                                const struct known *k)
 {
     const struct herd_rule *rule = k->rule;
     const struct habit *habit = &k->habit;
     int64_t patience = known_patience_ms(x, rule);
-    int64_t lease = rule != NULL && rule->lease_ms > 0 ? rule->lease_ms : herd_lease_for(x, k->prefix);
-    int64_t lost = least(lease * LEASES, option_live(x->options, lease_max_ms));
+    int64_t lease = lease_ms(x, k);
     int64_t brief = (int64_t)habit->took_ms * 2 + LATE_LEAST_MS;
 
-    /* Until a value has come, `park` is the best hint at how long a load takes. */
-    if (rule != NULL && rule->lease_ms == 0 && habit->took_ms == 0 && lease < rule->park_ms / 2)
-        lease = least(rule->park_ms / 2, option_live(x->options, lease_max_ms));
     if (brief < LATE_UNKNOWN_MS && (!habit->filled || habit->took_ms == 0))
         brief = LATE_UNKNOWN_MS;
     struct fetching_by by = {
@@ -99,6 +140,7 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
         .first = habit->filled ? FIRST : FIRST_UNKNOWN,
         .late = {brief},
         .brief = {brief},
+        .most = {lost_ms(x, lease)},
         .took = {habit->measured ? habit->took_ms : 0},
         .teaches = !habit->busy,
         .patience = {rule != NULL || habit->filled ? patience : least(patience, PATIENCE_UNKNOWN_MS)},
@@ -112,10 +154,7 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
         by.copies = by.one = true;
         by.first = 1;
     }
-    if (rule != NULL) {
-        by.late.ms = lease;
-        lost = lost > lease ? lost : lease; /* the rule may set a longer one */
-    }
-    by.most.ms = lost > LOST_LEAST_MS ? lost : LOST_LEAST_MS;
+    if (rule != NULL)
+        apply_rule(x, k, lease, &by);
     return by;
 }

@@ -23,6 +23,13 @@ int64_t known_patience_ms(const struct exec *x, const struct herd_rule *rule);
  * value, or NULL. */
 struct fetching_by known_fetch(struct exec *x, const struct key *key, const struct store_tags *tags,
                                const struct known *known);
+/* Gives the fetch at least this time before another client is sent. */
+void known_wait_longer(struct fetching_by *by, int64_t ms);
+
+/* For a request that can get a value instead. Sends its client to load the key, unless another one does so.
+ * Returns true if it was sent. */
+bool protect_send_ahead(struct exec *x, const struct key *key, const struct known *known,
+                        const struct fetching_by *by);
 
 static inline int64_t least(int64_t a, int64_t b)
 {

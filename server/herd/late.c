@@ -7,23 +7,20 @@
 #include "server/herd/misses.h"
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
+#include "server/herd/refresh.h"
 
-/* Forgets that the client has missed the key. Returns false if it has not. *late is true if the key has
- * changed or moved since then. */
-static bool take_miss(struct exec *x, const struct key *key, const struct fetching_by *by, struct miss *miss,
-                      bool *late)
+/* Ends a miss of the client, and describes its misses in *by. Returns false if it has none. */
+static bool take_miss(struct exec *x, struct fetching_by *by, struct miss *miss)
 {
-    struct miss *at = misses_find(misses_owner(x->session, x->asked), by->key, by->client);
-
-    *late = protect_was_missed_elsewhere(x);
-    if (at == NULL)
+    by->own = OWN_NONE;
+    if (!misses_take(x->worker, misses_owner(x->session, x->asked), by->key, by->client, miss))
         return false;
-    *miss = *at;
-    at->key = 0;
-    if (!is_before(x->steady, after(miss->at, (span){option_live(x->options, lease_max_ms)})))
-        return false;
-    *late |= fetching_has_changed(x->server->herd->fetching, by->key, miss->when) ||
-             miss->moved != misses_moved(x->worker, key_slice(key));
+    if (fetching_has_changed(x->server->herd->fetching, by->key, miss->when))
+        by->own = OWN_OLD;
+    else
+        by->own = miss->old_at.ms != 0 ? OWN_MIXED : OWN_FRESH;
+    by->old_age = since(by->now, miss->old_at);
+    by->own_dropped = fetching_was_dropped(by, miss->drops);
     return true;
 }
 
@@ -49,6 +46,44 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
         x->session->is_pooled = true;
 }
 
+/* Learns whether the clients of this kind use pools. A connection that has never missed a key is a writer's.
+ */
+static void learn_pools(struct exec *x, const struct known *k, const struct fetching_value *v)
+{
+    if (v->surplus || (v->strayed && protect_has_missed(x) && (v->teaches || !k->habit.pooled)))
+        habits_strayed(x->server->herd->habits, k->prefix, v->surplus, x->steady);
+}
+
+/* Records how long the fetch took, and returns it. `own` is NULL if the connection has not missed the key. */
+static uint32_t note_took(struct exec *x, const struct known *k, const struct fetching_value *v,
+                          const struct miss *own)
+{
+    bool exact = own != NULL && (!v->fills || (!own->several && !k->habit.pooled));
+    uint32_t took = (uint32_t)(exact ? since(x->steady, own->at).ms : v->took.ms);
+
+    counter_add(x->counters, herd_fills, 1);
+    /* The later values of a herd are not measured from their own misses. */
+    if (exact ? v->teaches || !k->habit.busy || took > k->habit.slowest_ms
+              : v->teaches && (v->first || k->rule == NULL))
+        habits_took(x->server->herd->habits, k->prefix, took, x->steady);
+    return exact ? took : (uint32_t)least(v->slowest.ms, option_live(x->options, lease_max_ms));
+}
+
+/* The refused value may also be a new one, which its client has not loaded. So the value in the cache has to
+ * go, and those that are being loaded are old, also with a lease. */
+static void refuse(struct exec *x, struct store_edit *edit, const struct fetching_value *v, bool own)
+{
+    herd_note_late(x, herd_name(edit));
+    if (v->harmless && !v->late && edit->found)
+        return;
+    if (!v->late && !own)
+        fetching_changed(x->server->herd->fetching, edit->key.hash);
+    if (!v->late || !lease_is_out(edit))
+        protect_drop(x, edit);
+    store_edit_note_refused(edit);
+    herd_changed(x->server, edit->key.db, herd_name(edit), false);
+}
+
 enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, struct store_value *value,
                                     bool is_there, bool part)
 {
@@ -57,8 +92,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     struct fetching_by by;
     struct miss miss;
     struct known k;
-    bool own, late = false;
-    uint32_t took;
+    bool own;
 
     if (!protect_has_rule(x, herd_name(edit)) &&
         fetching_stored_simply(h->fetching, edit->key.hash, places_owner(x), store_last_drop(x->store))) {
@@ -71,40 +105,50 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     if (!known_find(x, &edit->key, &k))
         return PROTECT_IN_TIME;
     by = known_fetch(x, &edit->key, value != NULL ? value->tags : NULL, &k);
-    own = k.rule != NULL && take_miss(x, &edit->key, &by, &miss, &late);
-    by.in_time = own && !late;
+    own = k.rule != NULL && take_miss(x, &by, &miss);
     /* max-age promises more than a guess can keep, and it stores a doubtful value anyway */
     by.trusts = !by.limited && !x->session->is_pooled;
     by.waiting = waiters_count(h->waiters, by.key, edit->key.db);
     v = fetching_stored(h->fetching, &by, value != NULL ? value->head : (struct slice){0});
-    v.refused = v.refused && !(part && k.rule == NULL);
+    v.refused &= !(part && k.rule == NULL);
+    if (k.rule != NULL) {
+        v.late |= protect_was_missed_elsewhere(x) ||
+                  (own && miss.moved != misses_moved(x->worker, herd_name(edit)));
+        learn_pools(x, &k, &v);
+    }
     if (v.fills)
         learn(x, edit, &k, &v);
-    took = (uint32_t)(own ? since(x->steady, miss.at).ms : v.took.ms);
-    counter_add(x->counters, herd_fills, own || v.fills);
-    if (v.teaches || (own && !k.habit.busy))
-        habits_took(h->habits, k.prefix, took, x->steady);
-    if (k.rule != NULL && k.rule->fetches > 0 && (own || v.fills))
-        places_leave(x->server, by.client, &edit->key, !late, x->steady, took);
-    if (value != NULL && k.rule != NULL && k.rule->early && value->state == ITEM_LIVE)
-        value->herd.fill_ms = took > 0 ? took : 1;
-    if (value != NULL && k.habit.hurries && k.rule != NULL && k.rule->brief_grace && value->sets_expiry &&
-        value->expires.ms != 0 && value->state == ITEM_LIVE && value->herd.grace_ms == 0)
-        value->herd.grace_ms = (uint32_t)by.late.ms;
+    if (own || v.fills) {
+        uint32_t took = note_took(x, &k, &v, own ? &miss : NULL);
+
+        if (k.rule != NULL && k.rule->fetches > 0)
+            places_leave(x->server, by.client, &edit->key, !v.late, x->steady, took);
+        if (k.rule != NULL && k.rule->early != EARLY_OFF)
+            refresh_note_fill(x, edit, value, took);
+        edit->fills = !v.strayed;
+    }
     if (v.old && !v.refused && by.limited)
         store_edit_deleted(edit); /* so the value lives only briefly, see groups/followed.h */
-    if (is_there || (!late && !v.refused))
+    if (is_there || (!v.late && !v.refused))
         return PROTECT_IN_TIME;
-    herd_note_late(x, herd_name(edit));
-    /* It may also be a new value, which the client has not loaded. Then those that were loaded before it are
-     * old, also with a lease. */
-    if (!late)
-        fetching_changed(x->server->herd->fetching, by.key);
-    if (!late || !lease_is_out(edit))
+    refuse(x, edit, &v, own);
+    return v.late ? PROTECT_LATE : PROTECT_LATE_UNSAID;
+}
+
+/* The old value is not served for longer than it would have been without the delete. */
+void protect_drop_slow(struct exec *x, struct store_edit *edit)
+{
+    const struct herd_rule *rule = known_rule(x->server, herd_name(edit));
+    int64_t grace_ms;
+
+    if (rule == NULL || !rule->soft_deletes || store_keeps(x->store, edit->key.db, herd_name(edit))) {
         store_edit_drop(edit);
-    store_edit_note_refused(edit);
-    herd_changed(x->server, edit->key.db, herd_name(edit), false);
-    return late ? PROTECT_LATE : PROTECT_LATE_UNSAID;
+        return;
+    }
+    grace_ms = rule->grace_ms > 0 ? rule->grace_ms : (uint32_t)option_live(x->options, herd_grace_ms);
+    if (edit->found && edit->expires.ms != 0)
+        grace_ms = least(grace_ms, since(edit->expires, edit->now).ms + rule->grace_ms);
+    (void)lease_invalidate(edit, (uint32_t)grace_ms);
 }
 
 void protect_deleted_slow(struct exec *x, const struct store_edit *edit, bool copy)
@@ -144,7 +188,8 @@ void protect_leave(struct worker *w, struct session *s)
     for (unsigned i = 0; i < s->misses->len; i++) {
         const struct miss *miss = &s->misses->list[i];
 
-        if (miss->key != 0 && h->fetching != NULL && fetching_left(h->fetching, miss->key, miss->client))
+        if (miss->key != 0 && h->fetching != NULL &&
+            fetching_disconnected(h->fetching, miss->key, miss->client))
             herd_wake(w->server, waiters_first(h->waiters, miss->key, miss->db));
     }
     free(s->misses);
@@ -169,6 +214,14 @@ static void note_change(struct server *server, const struct key *key)
             misses_find(misses_owner(me->exec.session, me->exec.asked), key->hash, places_owner(&me->exec));
     if (miss != NULL)
         miss->key = 0;
+}
+
+/* Origins decide for themselves when to load a key again. */
+static bool comes_from_client(const struct key *key)
+{
+    struct worker *me = post_me();
+
+    return me != NULL && me->serving != NULL && !known_has_origin(&me->exec, key);
 }
 
 static bool carries_over(const struct store_edit *before, const struct store_value *value)
@@ -200,12 +253,14 @@ uint32_t herd_shape(void *arg, const struct store_edit *before, struct store_val
     if (rules == NULL || server_db_is_hidden(arg, before->key.db))
         return 0;
     took = rules->measures ? fetch_took(arg, before, value) : 0;
-    if (rules->len == 0)
+    if ((rule = rules_find(rules, herd_name(before))) == NULL)
         return took;
-    note_change(arg, &before->key);
-    if (!rules->shapes || (rule = rules_find(rules, herd_name(before))) == NULL ||
-        store_keeps(((struct server *)arg)->store, before->key.db, herd_name(before)))
+    if (!before->fills) /* or else the values of one herd would delete each other */
+        note_change(arg, &before->key);
+    if (store_keeps(((struct server *)arg)->store, before->key.db, herd_name(before)))
         return took;
+    if (value->herd.fill_ms > 0 && rule->early != EARLY_OFF && comes_from_client(&before->key))
+        refresh_plan(before, value);
     if (value->state == ITEM_LIVE && value->expires.ms != 0 && value->herd.grace_ms == 0 &&
         !carries_over(before, value))
         value->herd.grace_ms = rule->grace_ms;

@@ -4,6 +4,7 @@
 
 #include "cluster/slot.h"
 #include "server/client/batch.h"
+#include "server/herd/protect.h"
 #include "server/nodes/control/routes.h"
 
 enum { FIRST = 4 }; /* places for a new client. Most clients load one key at a time */
@@ -24,6 +25,17 @@ struct miss *misses_find(const struct session *owner, uint64_t key, uint64_t cli
     return NULL;
 }
 
+static struct miss *oldest(struct misses *m)
+{
+    struct miss *found = m->list;
+
+    for (unsigned i = 1; i < m->len; i++) {
+        if (is_before(m->list[i].at, found->at))
+            found = &m->list[i];
+    }
+    return found;
+}
+
 /* Makes room for more misses. If there are too many, returns the place of the oldest one. Returns NULL if
  * memory is short. */
 static struct miss *make_room(struct session *s)
@@ -33,27 +45,87 @@ static struct miss *make_room(struct session *s)
     struct misses *m;
 
     if (len >= most)
-        return &s->misses->list[s->misses->next++ % len];
+        return oldest(s->misses);
     if ((m = realloc(s->misses, sizeof *m + more * sizeof *m->list)) == NULL)
         return NULL;
     memset(&m->list[len], 0, (more - len) * sizeof *m->list);
-    m->next = 0;
     m->len = more;
     s->misses = m;
     s->misses_bytes = sizeof *m + more * sizeof *m->list;
     return &m->list[len];
 }
 
-void misses_add(struct session *owner, const struct miss *miss)
+/* Stores a single miss at `at`, or at a new place if that is NULL. */
+static void put(struct session *owner, struct miss *at, const struct miss *miss)
 {
-    struct miss *at = misses_find(owner, miss->key, miss->client);
+    if (at == NULL && (at = misses_find(owner, 0, 0)) == NULL && (at = make_room(owner)) == NULL)
+        return;
+    *at = *miss;
+    at->count = 1;
+}
 
-    if (at == NULL)
-        at = misses_find(owner, 0, 0);
-    if (at == NULL)
-        at = make_room(owner);
-    if (at != NULL)
-        *at = *miss;
+static bool is_recent(const struct worker *w, const struct miss *miss)
+{
+    return since(w->steady, miss->at).ms < option_live(w->exec.options, lease_max_ms);
+}
+
+/* A single thread that has stored a value is no longer loading the key, however often it had missed it. Its
+ * next value must not be refused for the same change again. */
+static bool starts_over(const struct fetching *f, const struct miss *miss)
+{
+    return miss->answered && miss->old_at.ms != 0 && !(pools_marks(f->pools, miss->client) & POOLS_SHARED);
+}
+
+void misses_add(const struct worker *w, struct session *owner, const struct miss *miss)
+{
+    const struct fetching *f = protect_fetching(&w->exec);
+    struct miss *at = misses_find(owner, miss->key, miss->client), before;
+    bool overtaken;
+
+    if (at == NULL || f == NULL || !is_recent(w, at) || starts_over(f, at)) {
+        put(owner, at, miss);
+        return;
+    }
+    before = *at;
+    overtaken = before.moved != miss->moved || before.link != miss->link ||
+                (miss->here && fetching_has_changed(f, miss->key, before.when));
+    *at = *miss;
+    at->old_at = overtaken ? before.at : before.old_at;
+    at->drops = before.drops;
+    at->count = before.count + 1;
+    at->several = true;
+}
+
+bool misses_take(const struct worker *w, struct session *owner, uint64_t key, uint64_t client,
+                 struct miss *taken)
+{
+    struct fetching *f = protect_fetching(&w->exec);
+    struct miss *at = misses_find(owner, key, client);
+
+    if (at == NULL || key == 0)
+        return false;
+    *taken = *at;
+    at->answered = true;
+    at->awaited_s = 0;
+    if (--at->count == 0)
+        at->key = 0;
+    if (!is_recent(w, taken))
+        return false;
+    if (taken->answered && f != NULL)
+        pools_mark(f->pools, client, POOLS_SHARED);
+    return true;
+}
+
+void misses_put_back(struct session *owner, const struct miss *taken)
+{
+    struct miss *at = misses_find(owner, taken->key, taken->client);
+
+    if (at == NULL) {
+        put(owner, NULL, taken);
+        return;
+    }
+    at->count++;
+    at->answered = taken->answered;
 }
 
 uint32_t misses_moved(const struct worker *w, struct slice name)

@@ -1,7 +1,8 @@
 /* misses.h - the latest misses of each client, for keys with a rule.
  *
  * If a client stores a key that it has missed before, this is a fill. If the key has changed since the miss
- * (fetching_changed()), or has moved to another node, the fill is late. Clients of other nodes share the
+ * (fetching_changed()), or has moved to another node, the fill is late. Several threads may share a
+ * connection, so each miss counts. Clients of other nodes share the
  * list of the link between the nodes.
  *
  * In a cluster, the node to which the client is connected also remembers the misses that other nodes have
@@ -13,27 +14,40 @@
 #include "server/client/exec.h"
 #include "server/client/state.h"
 
+/* The misses of one key by one client that no value has answered. Most fields describe the latest one. */
 struct miss {
     uint64_t key;    /* the hash of the key, which includes the database; 0: this place is free */
     uint64_t client; /* places_owner() */
     uint64_t when;   /* fetching_time() */
     instant at;
+    instant old_at; /* the latest miss before the key changed or moved; 0: there is none */
     uint32_t moved; /* how often the key had moved to another node, as far as this node knew */
     uint32_t link;  /* links_serial() of the read, if another node has answered it */
-    uint8_t db;
+    uint32_t drops; /* the lower half of store_last_drop() at the first miss */
+    uint32_t count;
     uint16_t awaited_s; /* for how many seconds at most other clients wait for this one */
+    uint8_t db;
+    bool here;     /* this node has answered it */
+    bool several;  /* there was more than one */
+    bool answered; /* a value has come since the latest one */
 };
 
 enum { MISSES_MOST = 64, MISSES_LINK_MOST = 512 };
 struct misses {
-    unsigned next, len; /* which miss is replaced next, and the number of places */
+    unsigned len; /* the number of places */
     struct miss list[];
 };
 
 /* Returns the session that has the list for the client of a request. */
 struct session *misses_owner(struct session *session, const struct asked *asked);
-/* Adds a miss, and replaces the oldest one if there are too many. */
-void misses_add(struct session *owner, const struct miss *miss);
+/* Adds a miss. If there are too many keys, it replaces the one that was missed longest ago. */
+void misses_add(const struct worker *w, struct session *owner, const struct miss *miss);
+/* Call this when the client stores the key. Copies its misses to *taken, and removes one of them. Returns
+ * false if there is none within lease-max-ms. */
+bool misses_take(const struct worker *w, struct session *owner, uint64_t key, uint64_t client,
+                 struct miss *taken);
+/* Undoes misses_take(), because the request was not executed. */
+void misses_put_back(struct session *owner, const struct miss *taken);
 /* Returns the miss of this key by this client, or NULL. To remove it, set its key to 0. */
 struct miss *misses_find(const struct session *owner, uint64_t key, uint64_t client);
 /* Returns how often the granule of this key has moved to another node, as far as this node knows. */

@@ -1,7 +1,5 @@
 #include "server/herd/protect.h"
 
-#include <math.h>
-
 #include "server/herd/known_key.h"
 #include "server/herd/misses.h"
 #include "server/herd/places.h"
@@ -40,17 +38,6 @@ static bool holds_up_nothing(const struct exec *x)
     return client_yields(x) && !x->session->hung_up && !sends_together(x);
 }
 
-/* Returns true if the wait ends when the client sends another request. If the request insists, it waits even
- * if the client has sent it together with others, or if it has several keys. */
-static bool ends_early(const struct exec *x, bool insists)
-{
-    bool is_one_of_several =
-        x->several_keys != NULL ||
-        (x->asked != NULL && ((x->asked->header.marks & PEER_PART) || sends_together(x)));
-
-    return client_yields(x) && !x->session->hung_up && !(insists && is_one_of_several);
-}
-
 static bool fills_pool(const struct exec *x)
 {
     _Atomic uint32_t *waiting = patience_pool(&x->server->herd->pools, x);
@@ -77,9 +64,9 @@ static bool is_busy(const struct exec *x, const struct key *key)
     return busy;
 }
 
-static enum fetching_trait trait_of(const struct exec *x)
+static enum pools_trait trait_of(const struct exec *x)
 {
-    return fetching_trait_of(x->server->herd->fetching, places_owner(x), x->steady);
+    return pools_trait_of(x->server->herd->fetching->pools, places_owner(x), x->steady);
 }
 
 static bool may_wait(const struct exec *x, const struct key *key, const struct known *k)
@@ -90,7 +77,7 @@ static bool may_wait(const struct exec *x, const struct key *key, const struct k
         return false;
     /* If the connection is loading this key itself, the value can only come over another one of a pool. */
     if (fetching_has(x->server->herd->fetching, key->hash, places_owner(x)))
-        return holds_up_nothing(x) && trait_of(x) != FETCH_MULTIPLEXED;
+        return holds_up_nothing(x) && trait_of(x) != TRAIT_MULTIPLEXED;
     return k->rule != NULL ? !is_busy(x, key) : holds_up_nothing(x);
 }
 
@@ -149,23 +136,20 @@ static enum protect_verdict turn_away(struct exec *x, const struct herd_rule *ru
 
 /* ---- a client misses a key ---- */
 
-/* Remembers that the client may store a value that it reads from now on. If it is loading the key already, it
- * has only asked again. */
+/* Remembers that the client may store a value that it reads from now on. */
 static void remember(struct exec *x, const struct key *key, int64_t awaited_ms)
 {
-    const struct fetching *f = x->server->herd->fetching;
-    struct session *owner = misses_owner(x->session, x->asked);
     struct miss miss = {.key = key->hash,
                         .client = places_owner(x),
-                        .when = fetching_time(f),
+                        .when = fetching_time(x->server->herd->fetching),
                         .at = x->steady,
                         .moved = misses_moved(x->worker, key_slice(key)),
+                        .drops = (uint32_t)store_last_drop(x->store),
                         .db = key->db,
+                        .here = true,
                         .awaited_s = (uint16_t)least((awaited_ms + 999) / 1000, UINT16_MAX)};
-    const struct miss *before = misses_find(owner, miss.key, miss.client);
 
-    if (before == NULL || fetching_has_changed(f, miss.key, before->when) || before->moved != miss.moved)
-        misses_add(owner, &miss);
+    misses_add(x->worker, misses_owner(x->session, x->asked), &miss);
 }
 
 /* The client gets the miss, and will load the key. `joins`: another client is loading it, too. */
@@ -185,7 +169,7 @@ static void note_sent(struct exec *x, const struct key *key, const struct known 
         x->session->waiter.gave_up = x->session->waiter.ticket != 0;
         return;
     }
-    if (miss->in_vain && habits_vain(h->habits, k->prefix, x->worker->routes.routes != NULL, x->steady))
+    if (miss->in_vain && habits_vain(h->habits, k->prefix, x->steady))
         counter_add(x->counters, herd_parking_stopped, 1);
     if (miss->counts || (miss->repeats && k->rule == NULL && k->habit.took_ms == 0 && !k->habit.rarely))
         habits_sent(h->habits, k->prefix, miss->repeats, x->steady);
@@ -211,29 +195,18 @@ static enum protect_verdict look(struct exec *x, const struct key *key, bool str
     return state == LEASE_NEGATIVE ? PROTECT_MISS : PROTECT_RETRY;
 }
 
-/* Returns true if the request may get the expired value while another client loads the new one. Without a
- * `grace`, only requests that cannot wait get it, for a moment, and never a value that was invalidated. */
-static bool takes_old(const struct herd_rule *rule, const struct store_edit *edit,
-                      const struct fetching_by *by, bool waits)
+/* Returns true if the request gets the old value while another client loads the new one. */
+static bool takes_old(const struct herd_rule *rule, const struct store_edit *edit)
 {
-    if (lease_state(edit) != LEASE_STALE)
-        return false;
-    return rule->grace_ms > 0 || (rule->brief_grace && !waits && !(edit->state & ITEM_STALE) &&
-                                  since(edit->now, edit->expires).ms < by->late.ms);
+    return lease_state(edit) == LEASE_STALE &&
+           (rule->grace_ms > 0 || (rule->soft_deletes && (edit->state & ITEM_STALE)));
 }
 
-/* Another client is loading a key with a rule, and this request does not wait for it. If it cannot wait,
- * expired values of such keys are kept for a moment from now on. Returns true if it could wait, but hardly
- * anybody stores such keys. */
-static bool note_hurry(struct exec *x, const struct known *k, bool may, bool pays)
+/* The request could wait for another client, but hardly anybody stores such keys. */
+static void note_not_parked(struct exec *x, const struct herd_rule *rule)
 {
-    if (pays && !k->habit.hurries)
-        habits_hurried(x->server->herd->habits, k->prefix);
-    if (pays || !may)
-        return false;
     counter_add(x->counters, herd_not_parked, 1);
-    tally_add(&k->rule->tally->not_parked, 1);
-    return true;
+    tally_add(&rule->tally->not_parked, 1);
 }
 
 /* Decides whether a client loads the key, waits, or gets an expired value. `strings`: the command reads
@@ -243,8 +216,8 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
 {
     struct fetching *f = x->server->herd->fetching;
     struct fetching_by by = known_fetch(x, key, NULL, k);
-    bool opened = k->rule != NULL, pays = pays_to_wait(x, k), old = false, leased = false, joins = false;
-    bool is_able = may && trait_of(x) != FETCH_SMALL_POOL, waits = is_able && pays;
+    bool opened = k->rule != NULL, pays = pays_to_wait(x, k), old = false, leased = false, joins;
+    bool is_able = may && trait_of(x) != TRAIT_SMALL_POOL, waits = is_able && pays;
     enum protect_verdict verdict = PROTECT_MISS;
     enum fetching_answer answer;
     struct fetching_miss miss = {.until = after(by.now, by.late)};
@@ -255,14 +228,16 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
     if (opened && (verdict = look(x, key, strings, edit)) != PROTECT_PARKED)
         return verdict;
     if (opened) {
-        leased = lease_is_out(edit); /* by a client that has asked for it by name */
+        leased = herd_is_leased(x, edit); /* by a client that has asked for it by name */
         waits = waits && !(leased && herd_has_lease(x, key));
-        old = by.takes_old = strings && takes_old(k->rule, edit, &by, waits);
+        old = by.takes_old = strings && takes_old(k->rule, edit);
     }
+    if (old && by.backs_off) /* no reader waits, so this load may take as long as the key's last one */
+        known_wait_longer(&by, least((int64_t)edit->herd.fill_ms * 2, edit->herd.grace_ms / 2));
     if (leased)
-        miss.until = lease_end(edit);
-    if (!waits && k->rule != NULL && (leased || fetching_is_loaded(f, &by)))
-        joins = note_hurry(x, k, may, pays);
+        miss.until = herd_lease_end(x, key, &edit->herd);
+    if ((joins = may && !pays && k->rule != NULL && (leased || fetching_is_loaded(f, &by))))
+        note_not_parked(x, k->rule);
     if (leased || (!sends && fetching_is_loaded(f, &by) && !fetching_has(f, by.key, by.client)))
         answer = FETCH_WAIT;
     else
@@ -276,7 +251,7 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
         if (waits &&
             herd_wait_until(x, edit, (uint32_t)by.patience.ms, miss.until, answer == FETCH_WAIT_FOR_ITSELF)) {
             x->session->insists = k->rule != NULL && answer == FETCH_WAIT;
-            x->session->yields = ends_early(x, x->session->insists);
+            x->session->yields = client_yields(x) && !x->session->hung_up;
             store_edit_end(edit);
             return PROTECT_PARKED;
         }
@@ -439,37 +414,20 @@ bool protect_is_loaded(struct exec *x, const struct key *key)
     return fetching_is_loaded(x->server->herd->fetching, &by);
 }
 
-/* Decides at random whether this client refreshes the value. This is XFetch (Vattani, Chierichetti,
- * Lowenstein, VLDB 2015) with beta 1. The chance grows exponentially towards the expiry. The unit of time is
- * the duration of a fill. */
-static bool is_chosen(const struct exec *x, const struct store_peek *peek)
+bool protect_send_ahead(struct exec *x, const struct key *key, const struct known *k,
+                        const struct fetching_by *by)
 {
-    double left = (double)since(peek->expires, x->now).ms, fill = (double)peek->herd.fill_ms;
-    double dice = ((double)lease_new_token() + 1) / (double)(1ull << 48);
-
-    return -log(dice) * fill >= left;
-}
-
-bool protect_refresh_slow(struct exec *x, const struct key *key, const struct store_peek *peek)
-{
-    struct fetching_by by;
+    struct fetching *f = x->server->herd->fetching;
     struct fetching_miss miss;
-    struct known k;
+    enum fetching_answer answer = fetching_missed(f, by, true, &miss);
 
-    if (!state_shows(peek->state) || lease_runs(&peek->herd, x->steady) || !known_find(x, key, &k) ||
-        k.rule == NULL || !k.rule->early || known_has_origin(x, key) || !is_chosen(x, peek))
+    if (answer == FETCH_WAIT || answer == FETCH_WAIT_FOR_ITSELF)
         return false;
-    by = known_fetch(x, key, NULL, &k);
-    by.takes_old = true;
-    if (fetching_missed(x->server->herd->fetching, &by, true, &miss) != FETCH_SENT)
-        return false;
-    if (!takes_place(x, key, k.rule)) {
-        fetching_left(x->server->herd->fetching, by.key, by.client);
+    if (!takes_place(x, key, k->rule)) {
+        fetching_left(f, by->key, by->client);
         return false;
     }
-    note_sent(x, key, &k, &by, FETCH_SENT, &miss, false);
-    counter_add(x->counters, herd_early_refreshes, 1);
-    tally_add(&k.rule->tally->early, 1);
+    note_sent(x, key, k, by, answer, &miss, false);
     return true;
 }
 

@@ -14,7 +14,8 @@
  * A rule of herd-protect says that keys are copies. Then one client is sent, and a value is refused if its
  * key has changed since the client missed it. Who invalidates a key or a group of keys says the same. Keys
  * that the option `keep` names, and those with an origin, are not concerned. With a rule, a read may hold up
- * other requests while another connection loads its key, but never while its own connection does.
+ * requests that were sent together with it, but no later ones. And values are refreshed before they expire
+ * (refresh.h).
  *
  * All this costs nothing for a hit. */
 #ifndef CORRAL_PROTECT_H
@@ -66,18 +67,8 @@ enum protect_verdict protect_missed_collection(struct exec *x, const struct key 
 /* Returns true if the key has a rule, and a client is loading it without having asked for a lease. */
 bool protect_is_loaded(struct exec *x, const struct key *key);
 
-/* Call this if an ordinary read has found a value, and peek->herded is set. Returns true if this client
- * should get a miss, so that it refreshes the value before it expires. */
-bool protect_refresh_slow(struct exec *x, const struct key *key, const struct store_peek *peek);
-static inline bool protect_refresh(struct exec *x, const struct key *key, const struct store_peek *peek)
-{
-    /* The chance to be chosen earlier than this is exp(-40), which practically never happens. */
-    enum { FILLS_BEFORE = 40 };
-
-    return peek->expires.ms != 0 &&
-           since(peek->expires, x->now).ms < FILLS_BEFORE * (int64_t)peek->herd.fill_ms &&
-           protect_refresh_slow(x, key, peek);
-}
+/* Returns after how long a fetch of such a key counts as lost. */
+int64_t protect_lost_ms(struct exec *x, struct slice name);
 
 /* Call this after a request that has waited. Returns true if its reply must not be sent, because the client
  * would then load the value, although too many clients do so already. The caller then removes the reply, and
@@ -134,10 +125,10 @@ enum protect_late {
     PROTECT_LATE,       /* do not store the value, and say so */
     PROTECT_LATE_UNSAID /* do not store the value, and send the usual reply */
 };
-/* Call this when a client stores a complete value. If the value is late, this deletes the one in the cache,
- * because nobody knows which of them is newer. `value` is NULL for a collection. `is_there` is true if the
- * key already has this value, so that it is never late. `part` is true if it may be only a part of what the
- * client stores: then it is late only if a rule says so, because the other parts would remain alone. */
+/* Call this when a client stores a complete value. If the value is late, this usually deletes the one in the
+ * cache, because nobody knows which of them is newer. `value` is NULL for a collection. `is_there` is true if
+ * the key already has this value, so that it is never late. `part` is true if it may be only a part of what
+ * the client stores: then it is late only if a rule says so, because the other parts would remain alone. */
 enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, struct store_value *value,
                                     bool is_there, bool part);
 /* Returns true if the client's own node says that the client has missed this key, although this node does not
@@ -193,6 +184,15 @@ static inline void protect_deleted(struct exec *x, const struct store_edit *edit
         fetching_changed(fetching, edit->key.hash);
     if (__builtin_expect(fetching != NULL && fetching_knows(fetching, edit->key.hash), 0))
         protect_deleted_slow(x, edit, copy);
+}
+void protect_drop_slow(struct exec *x, struct store_edit *edit);
+/* Like store_edit_drop(), for a client's delete. With `deletes soft`, the value is kept as a stale one. */
+static inline void protect_drop(struct exec *x, struct store_edit *edit)
+{
+    if (protect_on(x))
+        protect_drop_slow(x, edit);
+    else
+        store_edit_drop(edit);
 }
 /* Call this before all keys of a database are deleted. */
 static inline void protect_flushing(struct server *server)

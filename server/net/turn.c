@@ -526,6 +526,13 @@ static bool hang_up(struct conn *c)
     return c->session.parked != PARK_WAITING || wake(c, PARK_WOKEN);
 }
 
+/* The client has sent another request while a read waits for a value. */
+static bool end_wait(struct conn *c)
+{
+    c->session.multiplexes = true;
+    return wake(c, PARK_TIMED_OUT);
+}
+
 void turn_ready(struct loop_source *source, unsigned events)
 {
     struct conn *c = (struct conn *)source;
@@ -547,7 +554,7 @@ void turn_ready(struct loop_source *source, unsigned events)
         else if (events & LOOP_BROKEN)
             alive = false;
         else if (session_yields(&c->session))
-            alive = wake(c, PARK_TIMED_OUT);
+            alive = end_wait(c);
         else
             turn_listen(c, events_needed(c));
     }

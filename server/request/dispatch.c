@@ -521,12 +521,8 @@ static bool gives_way(const struct dispatch_input *in, size_t end)
 {
     struct session *s = in->session;
 
-    if (!session_yields(s) || end >= in->len)
+    if (!session_yields(s) || end >= in->len || (s->insists && !s->multiplexes))
         return false;
-    if (s->insists) {
-        s->yields = false;
-        return false;
-    }
     s->parked = PARK_NOT;
     s->yields = false;
     s->outcome = PARK_TIMED_OUT;

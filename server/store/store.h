@@ -286,6 +286,7 @@ struct store_edit {
     bool expired; /* not found, because the item has expired */
     bool graced;  /* expired, but in its grace. All fields below describe the kept item */
     bool lapsed;  /* not found, but there was a pending item whose time has expired */
+    bool fills;   /* for the shaper: the new value follows a miss. It is false unless the caller changes it */
     bool fetched; /* a read has found the item since it was stored */
     /* the blob that contains a large value, so that the caller can pin it instead of copying. Otherwise
      * NULL */

@@ -45,9 +45,9 @@ scene()
     HTTP=$(free_port)
     start_node --http-port "$HTTP"
     scene herd_behind_a_proxy "$PORT" "$MC_PORT"
-    corral status | grep -q "^herds  *readers of page:\* cannot wait, .* herd-protect 'page:\* grace 10000'$"
+    corral status | grep -q "^herds  *readers of page:\* cannot wait, .* corral protect 'page:\*'$"
     curl -s "http://127.0.0.1:$HTTP/nodes" | grep -q 'readers of page:\* cannot wait'
-    is OK cli CONFIG SET herd-protect 'page:* grace 10000'
+    is OK cli CONFIG SET herd-protect 'page:*'
     not eval 'cli INFO herd | grep herd_advice'
 }
 

@@ -13,7 +13,7 @@
 #include "server/command/arguments.h"
 #include "server/command/collection/ahead.h"
 #include "server/command/collection/timed.h"
-#include "server/herd/protect.h"
+#include "server/herd/refresh.h"
 
 _Static_assert((int)PACKED_MAX == (int)STORE_COLLECTION_PACKED_MAX, "the store goes by the same length");
 
@@ -87,15 +87,20 @@ static bool unpack(struct exec *x, const struct key *key, struct store_peek *pee
     return status == PEEK_HIT && state_is_collection(peek->state) && peek->len <= PACKED_MAX;
 }
 
+static void begin_reading(const struct exec *x, struct reading *r)
+{
+    r->image = NULL;
+    r->len = 0;
+    r->locked = r->timed = false;
+    r->now = (double)x->now.ms;
+}
+
 static enum access_found open_reading(struct exec *x, const struct key *key, enum collection_kind kind,
                                       enum opening how, struct reading *r)
 {
     struct store_peek peek;
 
-    r->image = NULL;
-    r->len = 0;
-    r->locked = r->timed = false;
-    r->now = (double)x->now.ms;
+    begin_reading(x, r);
     for (;;) {
         if (store_look(x->store, x->local, key, x->now, !x->no_touch, &peek) == PEEK_MISS) {
             if (!(how & OPEN_AGAIN))
@@ -150,6 +155,17 @@ enum access_found reading_retry(struct exec *x, const struct key *key, enum coll
     return open_reading(x, key, kind, OPEN_AGAIN | OPEN_QUIETLY, r);
 }
 
+/* Returns true if the client must get a miss although the collection exists, so that it loads it again. */
+static bool __attribute__((noinline)) sends_to_refresh(struct exec *x, const struct key *key)
+{
+    struct store_peek peek;
+
+    if (store_look(x->store, x->local, key, x->now, false, &peek) == PEEK_MISS || !peek.herded ||
+        !state_is_collection(peek.state) || !store_peek_ok(&peek))
+        return false;
+    return refresh_is_due(peek.expires, &peek.herd, x->now) && refresh_send(x, key, &peek.herd);
+}
+
 enum access_found reading_fetch(struct exec *x, const struct key *key, enum collection_kind kind,
                                 struct reading *r)
 {
@@ -160,6 +176,11 @@ enum access_found reading_fetch(struct exec *x, const struct key *key, enum coll
     enum access_found found;
     unsigned tries = 0;
 
+    if (protect_on(x) && sends_to_refresh(x, key)) {
+        begin_reading(x, r);
+        count_lookup(x, false, false);
+        return ACCESS_ABSENT;
+    }
     do {
         misses = x->counters->keyspace_misses;
         expired = x->counters->expired_on_read;

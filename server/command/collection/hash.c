@@ -10,7 +10,7 @@
 #include "server/command/collection/scan.h"
 #include "server/command/handlers.h"
 #include "server/command/string/float.h"
-#include "server/herd/protect.h"
+#include "server/herd/refresh.h"
 
 /* ---- writing ---- */
 
@@ -48,6 +48,11 @@ static int64_t set_pairs(struct exec *x, const struct request *rq, bool *done)
     struct writing w;
 
     *done = false;
+    if (protect_on(x)) {
+        struct key key = exec_key(x, rq, 1);
+
+        refresh_make_way(x, &key);
+    }
     load_ahead(x, rq, 2, 2);
     if (writing_open_first(x, rq, COLLECTION_HASH, &w) == ACCESS_REFUSED)
         return 0;

@@ -139,7 +139,7 @@ void bin_touch(struct exec *x, struct request *rq, const struct binary_header *h
     found = memcache_finds(&edit);
     flags = edit.flags;
     cas = found ? store_edit_cas(&edit) : 0;
-    refused = found && store_edit_expire(&edit, expires) != STORE_OK;
+    refused = found && refresh_expire(x, &edit, expires) != STORE_OK;
     if (found && edit.found)
         store_edit_touch(&edit);
     store_edit_end(&edit);

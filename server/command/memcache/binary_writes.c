@@ -112,7 +112,7 @@ void bin_delete(struct exec *x, struct request *rq, const struct binary_header *
     found = memcache_finds(&edit) || memcache_finds_typed(&edit);
     other = found && h->cas != 0 && h->cas != edit.cas;
     if (!other) {
-        store_edit_drop(&edit);
+        protect_drop(x, &edit);
         protect_deleted(x, &edit, false);
     }
     store_edit_end(&edit);

@@ -222,7 +222,7 @@ void mc_delete(struct exec *x, struct request *rq)
     store_edit_begin(x->store, x->local, &key, x->now, &edit);
     found = memcache_finds(&edit) || memcache_finds_typed(&edit);
     /* Also drops an item that the client does not see, so that its fill is refused. */
-    store_edit_drop(&edit);
+    protect_drop(x, &edit);
     protect_deleted(x, &edit, false);
     store_edit_end(&edit);
     counter_add(x->counters, mc_delete_hits, found);

@@ -9,7 +9,7 @@
 #include "protocol/memcache_text.h"
 #include "server/base/check.h"
 #include "server/base/racy.h"
-#include "server/herd/protect.h"
+#include "server/herd/refresh.h"
 #include "server/store/removals.h"
 
 enum {
@@ -228,14 +228,17 @@ static enum memcache_outcome put_as_told(struct exec *x, struct store_edit *edit
 
     if (is_fenced_off(x, edit, put))
         return PUT_NOT_STORED;
+    if (put->how == HOW_ADD && (memcache_finds(edit) || memcache_finds_typed(edit)) &&
+        !refresh_runs(x, edit)) {
+        protect_came(x, edit, &whole);
+        return PUT_NOT_STORED;
+    }
     late = is_whole(put) ? protect_is_late(x, edit, &whole) : PROTECT_IN_TIME;
     if (late != PROTECT_IN_TIME)
         return late == PROTECT_LATE_UNSAID && put->how == HOW_SET ? PUT_STORED : PUT_NOT_STORED;
     switch (put->how) {
-    case HOW_SET: return outcome_of(store_edit_put(edit, &whole));
-    case HOW_ADD:
-        return memcache_finds(edit) || memcache_finds_typed(edit) ? PUT_NOT_STORED
-                                                                  : outcome_of(store_edit_put(edit, &whole));
+    case HOW_SET:
+    case HOW_ADD: return outcome_of(store_edit_put(edit, &whole));
     case HOW_REPLACE: return memcache_finds(edit) ? outcome_of(store_edit_put(edit, &whole)) : PUT_NOT_STORED;
     case HOW_APPEND:
     case HOW_PREPEND: return put_beside(edit, put);
@@ -320,7 +323,7 @@ struct memcache_touched memcache_touch(struct exec *x, const struct key *key, in
 
     store_edit_begin(x->store, x->local, key, x->now, &edit);
     touched.found = memcache_finds(&edit);
-    touched.refused = touched.found && store_edit_expire(&edit, expires) != STORE_OK;
+    touched.refused = touched.found && refresh_expire(x, &edit, expires) != STORE_OK;
     if (touched.found && edit.found)
         store_edit_touch(&edit);
     store_edit_end(&edit);

@@ -56,19 +56,19 @@ static void delete_item(struct exec *x, const struct meta_request *meta, struct 
     else if (edit->found)
         mark_stale(x, meta, edit);
     if (!meta->invalidate && !meta->empty_value)
-        store_edit_drop(edit);
+        protect_drop(x, edit);
 }
 
 /* Called if memcached clients see no item. A client may still be loading a value for this key. This value is
  * now out of date, so its fill must be refused. */
-static void void_fill(const struct meta_request *meta, struct store_edit *edit)
+static void void_fill(struct exec *x, const struct meta_request *meta, struct store_edit *edit)
 {
     if (meta->has_cas)
         return;
     if (meta->invalidate)
         lease_invalidate(edit, 0);
     else
-        store_edit_drop(edit);
+        protect_drop(x, edit);
 }
 
 void mc_md(struct exec *x, struct request *rq)
@@ -89,7 +89,7 @@ void mc_md(struct exec *x, struct request *rq)
         store_edit_drop(&edit);
     } else if (!memcache_finds(&edit)) {
         code = "NF";
-        void_fill(&meta, &edit);
+        void_fill(x, &meta, &edit);
     } else if (meta.has_cas && (edit.cas == 0 || edit.cas != meta.cas)) {
         code = "EX";
     } else {

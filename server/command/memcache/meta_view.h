@@ -18,7 +18,7 @@ struct mg_marks {
     bool fetched;
     bool expired; /* it is a miss because the item had expired */
     /* the client gets a miss although there is a value, so that it refreshes the value: see
-     * protect_refresh() */
+     * herd/refresh.h */
     bool refreshes;
     uint8_t state;
     instant expires;

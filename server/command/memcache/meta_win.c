@@ -3,6 +3,7 @@
 #include "server/command/memcache/memcache_edit.h"
 #include "server/command/memcache/meta_line.h"
 #include "server/command/memcache/meta_labels.h"
+#include "server/herd/refresh.h"
 
 /* Returns true if a client has the lease. A lease that has timed out or can be taken over does not count,
  * because its client has died or is too slow. */
@@ -92,7 +93,7 @@ static void change_found(struct exec *x, const struct meta_request *meta, struct
         tell_win(x, marks, token);
     marks->expire_later = meta->has_exptime && expires.ms != 0 && !is_before(x->now, expires);
     if (meta->has_exptime && !marks->expire_later)
-        store_edit_expire(edit, expires); /* if there is no memory, the item keeps its old expiry time */
+        refresh_expire(x, edit, expires); /* if there is no memory, the item keeps its old expiry time */
 }
 
 /* Replies with an item that has expired but is still in its grace, as if md I had marked it as stale. The

@@ -17,7 +17,7 @@
 #include "server/command/string/value_options.h"
 #include "server/command/tags.h"
 #include "server/command/value.h"
-#include "server/herd/protect.h"
+#include "server/herd/refresh.h"
 #include "server/store/eviction/own_writes.h"
 
 /* ---- reading ---- */
@@ -127,19 +127,20 @@ static void set_carefully(struct exec *x, const struct key *key, struct slice va
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
     enum store_status status = STORE_OK;
     struct store_edit edit;
-    bool holds;
+    bool holds, replaces;
 
     store_edit_begin(x->store, x->local, key, x->now, &edit);
     if ((options->get || options->when >= IF_EQUAL) && refuse_typed(x, &edit))
         return;
+    replaces = options->when == IF_ABSENT && refresh_runs(x, &edit);
     if (options->get) {
-        if (edit_shows(&edit))
+        if (edit_shows(&edit) && !replaces)
             reply_edited(x, &edit);
         else
             reply_null(x);
         count_lookup(x, edit_shows(&edit), edit.expired);
     }
-    holds = condition_holds(options->when, options->expected, &edit);
+    holds = replaces || condition_holds(options->when, options->expected, &edit);
     if (holds) {
         if (options->ttl.option == TTL_KEEP && edit_exists(&edit))
             item.expires = edit.expires;
@@ -212,7 +213,7 @@ void cmd_setnx(struct exec *x, struct request *rq)
     bool stored = false;
 
     exec_edit(x, rq, 1, &edit);
-    if (edit_exists(&edit))
+    if (edit_exists(&edit) && !refresh_runs(x, &edit))
         protect_came(x, &edit, &item);
     else if ((stored = protect_is_late(x, &edit, &item) == PROTECT_IN_TIME))
         status = store_edit_put(&edit, &item);
@@ -337,7 +338,7 @@ static void get_and_expire(struct exec *x, struct store_edit *edit, const struct
     store_edit_touch(edit);
     reply_edited(x, edit);
     if (expires.ms != 0 || edit->expires.ms != 0) { /* otherwise nothing changes, so there must be no event */
-        status = store_edit_expire(edit, expires);
+        status = refresh_expire(x, edit, expires);
         store_edit_renew_cas(edit);
     }
     if (status != STORE_OK) {

@@ -763,35 +763,20 @@ static void test_other_clients_get_the_old_value_during_the_grace(void **state)
     expect(crowd[0], "$3\r\nnew\r\n");
 }
 
-static void test_clients_that_cannot_wait_get_the_old_value_for_a_moment(void **state)
+static void test_no_client_gets_an_expired_value_without_a_grace(void **state)
 {
     (void)state;
     rule("q:* park 600000 lease 600000");
     ask("GET q:1\r\n", "$-1\r\n");
-    say(crowd[0], "MULTI\r\nGET q:1\r\nEXEC\r\n"); /* the node learns that some clients cannot wait */
+    say(crowd[0], "MULTI\r\nGET q:1\r\nEXEC\r\n");
     expect(crowd[0], "+OK\r\n+QUEUED\r\n*1\r\n$-1\r\n");
     ask("SET q:1 old PX 30\r\n", "+OK\r\n");
     await_expiry("q:1");
     ask("GET q:1\r\n", "$-1\r\n");
     get(1, "q:1");
-    get(2, "q:1");
-    await("herd_parked_now", 2);
-    say(crowd[0], "MULTI\r\nGET q:1\r\nEXEC\r\n");
-    expect(crowd[0], "+OK\r\n+QUEUED\r\n*1\r\n$3\r\nold\r\n");
+    await("herd_parked_now", 1);
     say(crowd[1], "PING\r\n"); /* this client uses the connection for another request, so it cannot wait */
-    expect(crowd[1], "$3\r\nold\r\n+PONG\r\n");
-    assert_true(is_silent(crowd[2]));
-    ask("SET q:1 new PX 60000\r\n", "+OK\r\n");
-    expect(crowd[2], "$3\r\nnew\r\n");
-    ask("DEL q:1\r\n", ":1\r\n");
-    ask("GET q:1\r\n", "$-1\r\n");
-
-    rule("q:* park 600000 lease 600000 grace 0");
-    ask("SET q:2 old PX 30\r\n", "+OK\r\n");
-    await_expiry("q:2");
-    ask("GET q:2\r\n", "$-1\r\n");
-    say(crowd[0], "MULTI\r\nGET q:2\r\nEXEC\r\n");
-    expect(crowd[0], "+OK\r\n+QUEUED\r\n*1\r\n$-1\r\n");
+    expect(crowd[1], "$-1\r\n+PONG\r\n");
 }
 
 static void test_one_reader_refreshes_early(void **state)
@@ -807,7 +792,7 @@ static void test_one_reader_refreshes_early(void **state)
         nap();
     ask("SET h:e value PX 4000\r\n", "+OK\r\n");
     from = now_ms();
-    do { /* some hundred times. Usually, a reader is chosen at least two seconds before the key expires */
+    do {
         say(crowd[0], "GET h:e\r\n");
         hear(crowd[0], "\r\n", text);
     } while (strcmp(text, "$-1\r\n") != 0);
@@ -918,7 +903,7 @@ int main(void)
         cmocka_unit_test_setup(test_binary_gets_wait, fresh),
         cmocka_unit_test_setup(test_requests_in_a_transaction_do_not_wait, fresh),
         cmocka_unit_test_setup(test_other_clients_get_the_old_value_during_the_grace, fresh),
-        cmocka_unit_test_setup(test_clients_that_cannot_wait_get_the_old_value_for_a_moment, fresh),
+        cmocka_unit_test_setup(test_no_client_gets_an_expired_value_without_a_grace, fresh),
         cmocka_unit_test_setup(test_one_reader_refreshes_early, fresh),
         cmocka_unit_test_setup(test_wrong_rules_change_nothing, fresh),
         cmocka_unit_test_setup(test_a_stopping_node_answers_waiting_clients, fresh),

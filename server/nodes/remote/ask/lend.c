@@ -10,6 +10,7 @@
 #include "server/client/node_question.h"
 #include "server/client/state.h"
 #include "server/client/transaction.h"
+#include "server/herd/refresh.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/near/loans.h"
 #include "server/push/park.h"
@@ -64,8 +65,12 @@ static int64_t keeps_ms(struct worker *w, const struct key *key)
     enum peek_status status = store_look(w->exec.store, w->exec.local, key, w->now, true, &peek);
     int64_t until = INT64_MAX;
 
-    if (status == PEEK_MISS || peek.herded || !state_shows(peek.state) || !store_peek_ok(&peek))
+    if (status == PEEK_MISS || !state_shows(peek.state) || !store_peek_ok(&peek))
         return 0;
+    if (peek.herded && (peek.herd.grace_ms > 0 || peek.herd.token != 0))
+        return 0;
+    if (peek.herded) /* from then on, reads must come here, so that one of them can refresh the value */
+        peek.expires = refresh_begins(peek.expires, &peek.herd);
     if (followed != NULL) /* the other node must not show the key for longer than this one */
         until = followed_visible_until(followed, key->db, key_slice(key)).ms;
     until = peek.expires.ms != 0 ? least(until, peek.expires.ms) : until;

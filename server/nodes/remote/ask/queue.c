@@ -257,7 +257,7 @@ void queue_wait(struct exec *x)
 
     s->parked = PARK_CALL;
     s->yields = openly && a->call->yields;
-    s->insists = false;
+    s->insists = f->notes != NULL && f->notes->has_miss && !remote_miss_may_block_itself(&f->notes->miss);
     /* CLIENT UNBLOCK finds the client through its struct push. */
     s->waits_by_wish = openly && (f->row->flags & CMD_BLOCKING) && push_of(x) != NULL;
     s->park_until = (instant){0};

@@ -23,28 +23,36 @@ bool remote_miss_begin(struct worker *w, struct session *s, const struct asked *
 {
     struct session *owner = misses_owner(s, asked);
     uint64_t client = places_owner_of(s, asked);
-    struct miss *before;
     struct key at;
 
     if (owner->misses == NULL && !(c->flags & CMD_ASKS_LATE))
         return false;
     at = store_key_in(w->exec.store, server_db(w->server, s->db), key);
-    if (stores(s, c) && (before = misses_find(owner, at.hash, client)) != NULL) {
-        *missed = (struct remote_miss){owner, *before};
-        before->key = 0;
+    missed->owner = owner;
+    if (stores(s, c) && misses_take(w, owner, at.hash, client, &missed->miss))
         return true;
-    }
-    *missed = (struct remote_miss){owner, {.key = at.hash, .client = client, .db = at.db}};
+    *missed = (struct remote_miss){
+        owner, {.key = at.hash, .client = client, .db = at.db}, places_limit(w->server, key) != NULL};
     return (c->flags & CMD_ASKS_LATE) && protect_has_rule(&w->exec, key);
 }
 
-static bool is_late(const struct worker *w, const struct miss *miss, struct slice key, uint16_t member)
+/* On a shared connection, a miss after the move does not show that the value belongs to it. */
+static bool may_be_older(struct worker *w, const struct miss *miss, struct slice key)
 {
-    return (miss->moved != misses_moved(w, key) || miss->link != links_serial(w->links, member)) &&
+    const struct fetching *f = protect_fetching(&w->exec);
+
+    return miss->old_at.ms != 0 && f != NULL && (pools_marks(f->pools, miss->client) & POOLS_SHARED) &&
+           since(w->steady, miss->old_at).ms < protect_lost_ms(&w->exec, key);
+}
+
+static bool is_late(struct worker *w, const struct miss *miss, struct slice key, uint16_t member)
+{
+    return (miss->moved != misses_moved(w, key) || miss->link != links_serial(w->links, member) ||
+            may_be_older(w, miss, key)) &&
            is_before(w->steady, after(miss->at, (span){option_live(w->exec.options, lease_max_ms)}));
 }
 
-uint8_t remote_miss_flag(const struct worker *w, struct remote_miss *missed, bool reads, struct slice key,
+uint8_t remote_miss_flag(struct worker *w, struct remote_miss *missed, bool reads, struct slice key,
                          uint16_t member)
 {
     if (!reads)
@@ -54,16 +62,22 @@ uint8_t remote_miss_flag(const struct worker *w, struct remote_miss *missed, boo
     return 0;
 }
 
+bool remote_miss_may_block_itself(const struct remote_miss *missed)
+{
+    return missed->limited || misses_find(missed->owner, missed->miss.key, missed->miss.client) != NULL;
+}
+
 void remote_miss_end(struct worker *w, const struct session *s, const struct remote_miss *missed, bool reads,
                      struct slice answer)
 {
     struct miss miss = missed->miss;
 
-    if (reads ? answer.data == NULL || !cut_is_miss(answer, s->binary) : answer.data != NULL)
-        return;
-    if (reads)
+    if (!reads && answer.data == NULL) {
+        misses_put_back(missed->owner, &miss);
+    } else if (reads && answer.data != NULL && cut_is_miss(answer, s->binary)) {
         miss.at = w->steady;
-    misses_add(missed->owner, &miss);
+        misses_add(w, missed->owner, &miss);
+    }
 }
 
 static struct session *owner_of(struct exec *x)
@@ -74,6 +88,11 @@ static struct session *owner_of(struct exec *x)
 static struct miss *find(struct exec *x, struct slice key)
 {
     return misses_find(owner_of(x), store_key_in(x->store, x->db, key).hash, places_owner(x));
+}
+
+bool remote_misses_may_block_itself(struct exec *x, struct slice key)
+{
+    return places_limit(x->server, key) != NULL || find(x, key) != NULL;
 }
 
 void remote_misses_add(struct exec *x, struct slice key, const struct ask *part)
@@ -91,7 +110,7 @@ void remote_misses_add(struct exec *x, struct slice key, const struct ask *part)
         return;
     if (holder == NOBODY || !node_id_equals(&r->view->members[holder].id, &part->to))
         miss.moved--; /* the key has moved to another node since then */
-    misses_add(owner_of(x), &miss);
+    misses_add(x->worker, owner_of(x), &miss);
 }
 
 uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t first, uint32_t step,
@@ -127,14 +146,19 @@ uint8_t remote_misses_flag_queue(struct exec *x, uint16_t member)
     return 0;
 }
 
+static void take(struct exec *x, struct slice key)
+{
+    struct miss miss;
+
+    if (keys_holder(x->worker, x->db, key) != ROUTE_HERE) /* or else the handler takes it */
+        (void)misses_take(x->worker, owner_of(x), store_key_in(x->store, x->db, key).hash, places_owner(x),
+                          &miss);
+}
+
 void remote_misses_forget(struct exec *x, const struct request *rq, uint32_t first, uint32_t step)
 {
-    for (uint32_t i = first; i < rq->argc && owner_of(x)->misses != NULL; i += step) {
-        struct miss *miss = find(x, rq->argv[i]);
-
-        if (miss != NULL)
-            miss->key = 0;
-    }
+    for (uint32_t i = first; i < rq->argc && owner_of(x)->misses != NULL; i += step)
+        take(x, rq->argv[i]);
 }
 
 void remote_misses_forget_queued(struct exec *x, const struct command *command, const struct request *rq)
@@ -142,11 +166,6 @@ void remote_misses_forget_queued(struct exec *x, const struct command *command, 
     struct key_words keys = command_keys(command, rq);
 
     for (uint32_t k = 0; owner_of(x)->misses != NULL && stores(x->session, command) && k < keys_count(keys);
-         k++) {
-        struct slice key = rq->argv[keys_word(keys, k)];
-        struct miss *miss = find(x, key);
-
-        if (miss != NULL && keys_holder(x->worker, x->db, key) != ROUTE_HERE) /* else the handler needs it */
-            miss->key = 0;
-    }
+         k++)
+        take(x, rq->argv[keys_word(keys, k)]);
 }

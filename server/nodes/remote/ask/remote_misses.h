@@ -21,14 +21,17 @@ struct ask;
 struct remote_miss {
     struct session *owner; /* remembers the miss */
     struct miss miss;
+    bool limited; /* the rule has `fetches` */
 };
 /* Call it before a request is forwarded, if protect_on(). Returns false if there is nothing to remember. The
  * other functions must then not be called for this request. */
 bool remote_miss_begin(struct worker *w, struct session *s, const struct asked *asked,
                        const struct command *command, struct slice key, struct remote_miss *missed);
 /* Call it when the request is sent to this member. Returns the flag to send with it: PEER_MISSED or 0. */
-uint8_t remote_miss_flag(const struct worker *w, struct remote_miss *missed, bool reads, struct slice key,
+uint8_t remote_miss_flag(struct worker *w, struct remote_miss *missed, bool reads, struct slice key,
                          uint16_t member);
+/* Returns true if the read may wait for a store of its own client, which loads this key or has all places. */
+bool remote_miss_may_block_itself(const struct remote_miss *missed);
 /* Call it when the request has ended. `answer` is the reply of the other node; its data
  * is NULL if the node has not executed the request. */
 void remote_miss_end(struct worker *w, const struct session *s, const struct remote_miss *missed, bool reads,
@@ -36,6 +39,8 @@ void remote_miss_end(struct worker *w, const struct session *s, const struct rem
 
 /* ---- requests with several keys. The words first, first + step ... are the keys ---- */
 
+/* The same as remote_miss_may_block_itself(). */
+bool remote_misses_may_block_itself(struct exec *x, struct slice key);
 /* Notes that the reply to this part has no item with this key. */
 void remote_misses_add(struct exec *x, struct slice key, const struct ask *part);
 /* Returns the flag for a request that stores these keys, and is sent to this member: PEER_MISSED or 0. */

@@ -324,6 +324,7 @@ bool gather_waits(struct exec *x, struct gather *g, bool open)
     } else {
         exec_park_look(x, (span){0}, look);
         x->session->yields = yields(g);
+        x->session->insists = !g->may_block_itself;
     }
     return true;
 }

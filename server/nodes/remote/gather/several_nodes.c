@@ -86,6 +86,7 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
             hooks.joint_doubt(x, key);
         g->from[k] = gather_from(x, g, round, keys_holder(x->worker, x->db, key));
         g->insists |= protect_on(x) && protect_has_rule(x, key);
+        g->may_block_itself |= g->insists && remote_misses_may_block_itself(x, key);
         open |= g->from[k] == FROM_OPEN;
     }
     for (uint32_t i = round; i < g->parts_len; i++) {

@@ -363,7 +363,7 @@ static void a_pool_without_a_free_connection_is_noticed(void **state)
     by.waits = false;
     assert_int_equal(misses(1), FETCH_SENT); /* other threads were waiting for this connection */
     assert_int_equal(misses(1), FETCH_SENT);
-    assert_int_equal(fetching_trait_of(fetching, 1, by.now), FETCH_ORDINARY);
+    assert_int_equal(pools_trait_of(fetching->pools, 1, by.now), TRAIT_ORDINARY);
     assert_int_equal(misses(1), FETCH_SENT_ALL);
     by.waits = true;
     for (uint64_t client = 2; client <= 5; client++)
@@ -372,10 +372,10 @@ static void a_pool_without_a_free_connection_is_noticed(void **state)
     for (uint64_t client = 2; client <= 4; client++)
         assert_int_equal(misses(client), FETCH_SENT);
     for (uint64_t client = 1; client <= 5; client++) /* the last one belongs to another program */
-        assert_int_equal(fetching_trait_of(fetching, client, by.now) == FETCH_SMALL_POOL, client <= 4);
+        assert_int_equal(pools_trait_of(fetching->pools, client, by.now) == TRAIT_SMALL_POOL, client <= 4);
     assert_true(stores(1, 5).unsure);
     later(60 * 60 * 1000);
-    assert_int_equal(fetching_trait_of(fetching, 1, by.now), FETCH_ORDINARY);
+    assert_int_equal(pools_trait_of(fetching->pools, 1, by.now), TRAIT_ORDINARY);
 }
 
 /* The threads of a busy program need a while to take over a connection. */
@@ -397,7 +397,7 @@ static void a_connection_stays_free_until_it_is_silent_again(void **state)
     }
     later(50);
     assert_int_equal(misses(1), FETCH_WAIT_FOR_ITSELF);
-    assert_int_equal(fetching_trait_of(fetching, 1, by.now), FETCH_ORDINARY);
+    assert_int_equal(pools_trait_of(fetching->pools, 1, by.now), TRAIT_ORDINARY);
 }
 
 /* No client stores the key. At first its misses are frequent, and then rare. */

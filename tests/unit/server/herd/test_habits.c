@@ -179,8 +179,8 @@ static void busy_kinds_stay_filled(void **state)
 static void waits_in_vain(const char *name, unsigned times)
 {
     while (times-- > 0) {
-        habits_vain(habits, prefix(name), false, now);
-        habits_vain(habits, prefix(name), false, now); /* those at the same time count once */
+        habits_vain(habits, prefix(name), now);
+        habits_vain(habits, prefix(name), now); /* those at the same time count once */
         now.ms += 300;
     }
 }
@@ -234,8 +234,7 @@ static void new_kinds_are_tried(void **state)
     assert_false(habit("user:1").in_vain);
     assert_true(habit("flag:1").in_vain);
     fills("flag:1", 3);
-    assert_false(habit("flag:2").in_vain);                         /* the values were late */
-    assert_true(habits_vain(habits, prefix("seen:1"), true, now)); /* clients also wait at other nodes */
+    assert_false(habit("flag:2").in_vain); /* the values were late */
 }
 
 static void each_key_without_a_prefix_is_learned_separately(void **state)
@@ -330,22 +329,28 @@ static void old_fills_are_forgotten(void **state)
     assert_in_range(lease("a:"), 150, 200);
 }
 
-/* The length doubles with each lease that expires, until there is a fill. */
-static void after_an_expired_lease_the_next_one_is_longer(void **state)
+static void a_rare_slow_load_is_remembered_for_a_while(void **state)
 {
     (void)state;
-    note("a:", 100, 50);
-    uint32_t first = lease("a:1");
+    note("a:", 2000, 1);
+    note("a:", 20, 4000);
+    assert_int_equal(habit("a:1").slowest_ms, 2000);
+    now = after(now, (span){3600 * 1000});
+    note("a:", 20, 1);
+    assert_int_equal(habit("a:1").slowest_ms, 20);
+}
 
-    habits_expired(habits, prefix("a:1"));
-    assert_int_equal(lease("a:1"), 2 * first);
-    habits_expired(habits, prefix("a:1"));
-    assert_int_equal(lease("a:1"), 4 * first);
-    for (int i = 0; i < 100; i++)
-        habits_expired(habits, prefix("a:1"));
-    assert_int_equal(lease("a:1"), 10000);
-    note("a:", 100, 1);
-    assert_int_equal(lease("a:1"), first);
+static void writers_are_not_taken_for_a_pool(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 10; i++) {
+        habits_strayed(habits, prefix("a:1"), false, now);
+        assert_false(habit("a:2").pooled);
+        habits_strayed(habits, prefix("a:1"), true, now);
+    }
+    habits_strayed(habits, prefix("a:1"), false, now);
+    habits_strayed(habits, prefix("a:1"), false, now);
+    assert_true(habit("a:2").pooled);
 }
 
 /* There are more prefixes than places. Those that are used often stay in the table, and others get the
@@ -391,7 +396,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_lease_stays_within_the_limits, setup, teardown),
         cmocka_unit_test_setup_teardown(a_lease_follows_the_99th_percentile, setup, teardown),
         cmocka_unit_test_setup_teardown(old_fills_are_forgotten, setup, teardown),
-        cmocka_unit_test_setup_teardown(after_an_expired_lease_the_next_one_is_longer, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_rare_slow_load_is_remembered_for_a_while, setup, teardown),
+        cmocka_unit_test_setup_teardown(writers_are_not_taken_for_a_pool, setup, teardown),
         cmocka_unit_test_setup_teardown(the_size_of_the_table_is_limited, setup, teardown),
     };
 

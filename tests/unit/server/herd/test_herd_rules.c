@@ -58,11 +58,13 @@ static void test_defaults(void **state)
     assert_int_equal(r->park_ms, RULES_PARK_DEFAULT_MS);
     assert_int_equal(r->lease_ms, 0);
     assert_int_equal(r->grace_ms, 0);
-    assert_true(r->brief_grace);
-    assert_false(r->early);
-    assert_false(rules.shapes);
+    assert_false(r->soft_deletes);
+    assert_int_equal(r->early, EARLY_DEFAULT);
+    assert_false(rules.graces);
     accepted("user:* grace 0", 1);
-    assert_false(r->brief_grace);
+    assert_int_equal(r->grace_ms, 0);
+    accepted("a deletes SOFT", 1);
+    assert_true(r->soft_deletes);
 }
 
 static void test_a_rule_with_all_settings(void **state)
@@ -75,7 +77,7 @@ static void test_a_rule_with_all_settings(void **state)
     assert_int_equal(r[0].lease_ms, 3000);
     assert_int_equal(r[0].grace_ms, 60000);
     assert_true(r[0].early);
-    assert_true(rules.shapes);
+    assert_true(rules.graces);
     assert_string_equal(r[1].glob, "page:?");
     assert_int_equal(r[1].park_ms, 0);
     assert_false(r[1].early);
@@ -104,7 +106,8 @@ static void test_errors_in_rules(void **state)
     refused("a lease 0", "rule 1: lease takes 1 to 1048575 milliseconds, not '0'");
     refused("a grace -1", "rule 1: grace takes 0 to 2147483647 milliseconds, not '-1'");
     refused("a early maybe", "rule 1: early is on or off, not 'maybe'");
-    refused("a ttl 5", "rule 1: 'ttl' is none of park, lease, grace, early and fetches");
+    refused("a ttl 5", "rule 1: 'ttl' is none of park, lease, grace, early, deletes and fetches");
+    refused("a deletes on", "rule 1: deletes is hard or soft, not 'on'");
     for (unsigned i = 0; i <= RULES_MAX; i++)
         strcat(text, "a;");
     refused(text, "rule 65: there can be no more than 64");

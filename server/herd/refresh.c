@@ -1,0 +1,133 @@
+#include "server/herd/refresh.h"
+
+#include "server/herd/known_key.h"
+
+enum {
+    /* A quicker load counts as this long, because a short pause of its client would make it late. */
+    LOAD_LEAST_MS = 20,
+    SHORTENED_MS = 1000,
+    TOOK_MASK = STORE_LEASE_MAX_MS,
+};
+
+/* ---- reading ---- */
+
+/* A script may rely on a key that it has just seen. So it gets a miss only if the rule asks for it. */
+static bool applies(struct exec *x, const struct key *key, const struct herd_rule *rule)
+{
+    return rule != NULL && (x->scripted ? rule->early == EARLY_ON : rule->early != EARLY_OFF) &&
+           !x->session->hung_up && !known_has_origin(x, key);
+}
+
+bool refresh_send(struct exec *x, const struct key *key, const struct store_herd *herd)
+{
+    int64_t retry_ms = (int64_t)herd->fill_ms * (REFRESH_LOADS_AHEAD - 1);
+    struct fetching_by by;
+    struct known k;
+
+    if ((herd->token != 0 && is_before(x->steady, herd_lease_end(x, key, herd))) ||
+        protect_fetching(x) == NULL || !known_find(x, key, &k) || !applies(x, key, k.rule))
+        return false;
+    by = known_fetch(x, key, NULL, &k);
+    by.takes_old = by.refreshes = true;
+    /* A thread that reads the key again under a lock needs a second miss, but other threads do not. */
+    by.looks_twice &= !by.pooled && pools_marks(x->server->herd->fetching->pools, by.client) == 0;
+    /* If the client fails, there is just enough time for another one. */
+    if (k.rule->lease_ms == 0)
+        known_wait_longer(&by, retry_ms);
+    if (!protect_send_ahead(x, key, &k, &by))
+        return false;
+    counter_add(x->counters, herd_early_refreshes, 1);
+    tally_add(&k.rule->tally->early, 1);
+    return true;
+}
+
+/* ---- writing ---- */
+
+bool refresh_runs_slow(struct exec *x, const struct store_edit *edit)
+{
+    return edit->found && refresh_is_due(edit->expires, &edit->herd, edit->now) &&
+           protect_fetching(x) != NULL && fetching_refreshes(x->server->herd->fetching, edit->key.hash) &&
+           protect_has_rule(x, herd_name(edit)) && !store_keeps(x->store, edit->key.db, herd_name(edit));
+}
+
+void refresh_make_way(struct exec *x, const struct key *key)
+{
+    struct fetching *f = protect_fetching(x);
+    struct store_edit edit;
+
+    if (f == NULL || !fetching_knows(f, key->hash))
+        return;
+    store_edit_begin(x->store, x->local, key, x->now, &edit);
+    if (refresh_runs_slow(x, &edit) && state_is_collection(edit.state))
+        store_edit_drop(&edit);
+    store_edit_end(&edit);
+}
+
+/* Returns store_herd.fill_ms for a value with this load time and TTL. */
+static uint32_t planned_ms(uint32_t took_ms, span ttl)
+{
+    return (uint32_t)least(took_ms > LOAD_LEAST_MS ? took_ms : LOAD_LEAST_MS,
+                           ttl.ms / 2 / REFRESH_LOADS_AHEAD);
+}
+
+/* One quick load does not show that the next one will be quick, too. */
+void refresh_plan(const struct store_edit *before, struct store_value *value)
+{
+    uint32_t earlier_ms = before->found ? before->herd.fill_ms - before->herd.fill_ms / 8 : 0;
+    uint32_t took_ms = value->herd.fill_ms > earlier_ms ? value->herd.fill_ms : earlier_ms;
+
+    if (value->herd.fill_ms > 0 && is_before(before->now, value->expires))
+        value->herd.fill_ms = planned_ms(took_ms, since(value->expires, before->now));
+}
+
+/* ---- values that get their TTL with a second request ---- */
+
+static _Atomic uint64_t *untimed_of(const struct exec *x, const struct key *key)
+{
+    return &x->server->herd->untimed[key->hash % HERD_UNTIMED];
+}
+
+void refresh_note_fill(struct exec *x, const struct store_edit *edit, struct store_value *value,
+                       uint32_t took_ms)
+{
+    took_ms = (uint32_t)least(took_ms > 0 ? took_ms : 1, TOOK_MASK);
+    if (value != NULL && value->state == ITEM_LIVE)
+        value->herd.fill_ms = took_ms;
+    if (value == NULL || value->expires.ms == 0)
+        atomic_store_explicit(untimed_of(x, &edit->key), (edit->key.hash & ~(uint64_t)TOOK_MASK) | took_ms,
+                              memory_order_relaxed);
+}
+
+/* Returns the load time of the last fill of this key that had no TTL, once. Returns 0 if there is none. */
+static uint32_t take_untimed(const struct exec *x, const struct key *key)
+{
+    uint64_t word = atomic_load_explicit(untimed_of(x, key), memory_order_relaxed);
+
+    if ((word ^ key->hash) > TOOK_MASK)
+        return 0;
+    atomic_store_explicit(untimed_of(x, key), 0, memory_order_relaxed);
+    return word & TOOK_MASK;
+}
+
+/* A much shorter TTL has a first half of its own. But .NET sends the remaining TTL in whole seconds with each
+ * read of a sliding entry, and that must not put off the refresh. */
+static bool shortens(const struct store_edit *edit, instant expires)
+{
+    return edit->found && edit->herd.fill_ms > 0 && since(edit->expires, expires).ms > SHORTENED_MS;
+}
+
+enum store_status refresh_expire_slow(struct exec *x, struct store_edit *edit, instant expires)
+{
+    uint32_t took_ms = shortens(edit, expires) ? edit->herd.fill_ms : take_untimed(x, &edit->key);
+    enum store_status status = store_edit_expire(edit, expires);
+    struct store_herd herd;
+
+    if (took_ms == 0 || status != STORE_OK || !edit->found || !is_before(edit->now, edit->expires) ||
+        !protect_has_rule(x, herd_name(edit)))
+        return status;
+    herd = edit->herd;
+    herd.fill_ms = planned_ms(took_ms, since(edit->expires, edit->now));
+    if (herd.fill_ms != edit->herd.fill_ms) /* if there is no memory for this, the value just expires */
+        (void)store_edit_mark(edit, edit->state, edit->expires, &herd);
+    return STORE_OK;
+}

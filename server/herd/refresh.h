@@ -1,0 +1,62 @@
+/* refresh.h - early refresh: one reader gets a miss shortly before a value expires, and loads it again.
+ *
+ * All others go on reading the value meanwhile. So an expiry costs one query even if no reader can wait, and
+ * no value is served after its TTL. Serving expired values instead would not help Keyv and Rails, which keep
+ * the expiry inside the value.
+ *
+ * Rules:
+ * 1. Only keys with a rule are refreshed, and only if their value was stored after a miss. Such an item has
+ * its load time in store_herd.fill_ms.
+ * 2. The refresh begins REFRESH_LOADS_AHEAD load times before the expiry, but never in the first half of the
+ * TTL.
+ * 3. The client was told that there is no value. So its store must work as if there were none. */
+#ifndef CORRAL_REFRESH_H
+#define CORRAL_REFRESH_H
+
+#include "server/herd/protect.h"
+
+enum { REFRESH_LOADS_AHEAD = 3 };
+
+/* Returns when the refresh of an item with an expiry begins. */
+static inline instant refresh_begins(instant expires, const struct store_herd *herd)
+{
+    return after(expires, (span){-REFRESH_LOADS_AHEAD * (int64_t)herd->fill_ms});
+}
+static inline bool refresh_is_due(instant expires, const struct store_herd *herd, instant now)
+{
+    return expires.ms != 0 && is_before(refresh_begins(expires, herd), now);
+}
+
+/* ---- reading ---- */
+
+/* Call this if an ordinary read has found a value whose refresh is due. Returns true if this client must get
+ * a miss. */
+bool refresh_send(struct exec *x, const struct key *key, const struct store_herd *herd);
+
+/* ---- writing ---- */
+
+bool refresh_runs_slow(struct exec *x, const struct store_edit *edit);
+/* Returns true if the key has a value, but NX and `add` must replace it (rule 3). */
+static inline bool refresh_runs(struct exec *x, const struct store_edit *edit)
+{
+    return protect_on(x) && refresh_runs_slow(x, edit);
+}
+/* Call this before HSET, if protect_on(). Removes a hash that is being refreshed. Otherwise, fields that the
+ * new copy does not have would never expire. */
+void refresh_make_way(struct exec *x, const struct key *key);
+
+/* Call this for a value that is stored after a miss, and whose load took so long. `value` is NULL for a hash.
+ */
+void refresh_note_fill(struct exec *x, const struct store_edit *edit, struct store_value *value,
+                       uint32_t took_ms);
+/* Sets when the refresh of a value begins, from its load time. */
+void refresh_plan(const struct store_edit *before, struct store_value *value);
+
+enum store_status refresh_expire_slow(struct exec *x, struct store_edit *edit, instant expires);
+/* Like store_edit_expire(), for a client. A value may get its TTL only now, as all hashes do. */
+static inline enum store_status refresh_expire(struct exec *x, struct store_edit *edit, instant expires)
+{
+    return protect_on(x) ? refresh_expire_slow(x, edit, expires) : store_edit_expire(edit, expires);
+}
+
+#endif

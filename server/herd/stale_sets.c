@@ -1,0 +1,223 @@
+#include "server/herd/stale_sets.h"
+
+#include <xxhash.h>
+
+#include "server/base/check.h"
+#include "server/herd/fetching_row.h"
+
+/* Until its first value, nobody knows whether this key is much slower than others of its kind. */
+span stale_horizon(const struct row *r, const struct fetching_by *by)
+{
+    int64_t ms = (int64_t)r->stale.took_ms * FETCHING_LOST_AFTER;
+
+    if (ms == 0 || ms > by->longest.ms)
+        ms = by->longest.ms;
+    return ms > by->most.ms ? (span){ms} : by->most;
+}
+
+void stale_missed(struct row *r, const struct fetching_by *by)
+{
+    struct stale_guard *g = &r->stale;
+
+    if (row_fetches(r) == 0)
+        *g = (struct stale_guard){.first_ms = (uint32_t)by->now.ms, .flushes = g->flushes};
+    g->mixed = g->old > 0;
+}
+
+/* ---- deletes ---- */
+
+/* The key was deleted, so the first `count` fetches bring old values. `alone`: the client of this request has
+ * deleted it by its name. */
+static void overtake(struct row *r, const struct fetching_by *by, unsigned count, bool copies, bool alone)
+{
+    struct stale_guard *g = &r->stale;
+
+    CHECK(count <= row_fetches(r));
+    r->misses = r->refreshes = false;
+    r->counted = 0;
+    /* An ordinary delete does not say that later values are copies, too. */
+    if (!copies && g->copies && g->old > 0)
+        return;
+    g->copies = copies;
+    g->old_ms = (uint32_t)r->last_miss.ms;
+    g->deleted_ms = (uint32_t)by->now.ms;
+    g->deleted_in = alone ? by->turn : 0;
+    g->deleter = alone ? pools_client(by->client) : 0;
+    g->old = count < UINT16_MAX ? (uint16_t)count : UINT16_MAX;
+    g->mixed = count < row_fetches(r);
+    g->equal = 0;
+    for (unsigned i = 0; i < r->len && i + r->more < count; i++)
+        r->sent[i].fresh = false;
+}
+
+void stale_deleted(struct row *r, const struct fetching_by *by)
+{
+    overtake(r, by, row_fetches(r), by->copies, true);
+}
+
+/* Returns how many fetches began before the last drop that concerns the key. Those that are only counted are
+ * the next ones after the first. */
+static unsigned dropped_since(const struct row *r, const struct fetching_by *by)
+{
+    unsigned n = 0;
+
+    while (n < r->len && fetching_was_dropped(by, r->sent[n].drops))
+        n++;
+    return n > 0 ? n + r->more : 0;
+}
+
+void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushes)
+{
+    struct stale_guard *g = &r->stale;
+    unsigned dropped;
+
+    if (g->flushes != flushes)
+        overtake(r, by, row_fetches(r), by->copies, false);
+    g->flushes = flushes;
+    if (fetching_was_dropped(by, g->dropped)) {
+        if ((dropped = dropped_since(r, by)) > (g->copies ? g->old : 0))
+            overtake(r, by, dropped, true, false);
+        g->dropped = (uint32_t)by->dropped;
+    }
+    if (g->old > 0 && row_age(g->old_ms, by->now) >= stale_horizon(r, by).ms) {
+        g->old = g->equal = 0;
+        g->mixed = false;
+    }
+    /* If a writer was taken for a loader, the real value comes about as soon as usual. */
+    if (row_fetches(r) == 0 && since(by->now, r->last_miss).ms >= by->late.ms + g->took_ms)
+        g->unsure = false;
+}
+
+/* ---- what the key says about a value ---- */
+
+/* Returns true if this value must have been loaded after the last delete. */
+static bool count_equal(struct stale_guard *g, struct slice bytes)
+{
+    uint32_t value = bytes.data != NULL ? (uint32_t)XXH3_64bits(bytes.data, bytes.len) | 1 : 0;
+
+    if (value == 0 || g->value != value)
+        g->equal = 0;
+    g->value = value;
+    if (value != 0 && g->equal < UINT8_MAX)
+        g->equal++;
+    return g->equal > g->old;
+}
+
+/* Returns true if the value may be old. If it is no copy, this is only for the statistics, and the oldest
+ * fetch is assumed to end first. */
+static bool judge_by_key(struct stale_guard *g, struct slice value)
+{
+    if (g->old == 0)
+        return false;
+    if (g->mixed && g->copies)
+        return !count_equal(g, value);
+    g->old--;
+    return true;
+}
+
+static void note_took(struct row *r, const struct fetching_by *by)
+{
+    struct stale_guard *g = &r->stale;
+    uint32_t took_ms = row_age(g->took_ms == 0 ? g->first_ms : r->missed_ms, by->now) + 1;
+
+    if (g->took_ms == 0 || (r->misses && took_ms > g->took_ms))
+        g->took_ms = took_ms;
+}
+
+/* ---- what the connection says about it ---- */
+
+/* Ends the latest fetch of the connection in the row. Returns true if nothing has overtaken this fetch, and
+ * no other thread is known to use the connection. */
+static bool take_sent(struct pools *p, struct row *r, const struct fetching_by *by, int own)
+{
+    bool fresh = r->sent[own].fresh && !fetching_was_dropped(by, r->sent[own].drops);
+
+    if (r->sent[own].twin && by->own == OWN_UNKNOWN)
+        pools_mark(p, by->client, POOLS_SHARED);
+    for (int i = 0; i < own; i++)
+        r->sent[i].twin |= fresh && r->sent[i].fresh && r->sent[i].client == r->sent[own].client;
+    r->sent[own].fresh = false;
+    return fresh && pools_marks(p, by->client) == 0;
+}
+
+/* Returns true if the value may come from a miss of this connection that a change has overtaken. */
+static bool judge_mixed(struct row *r, const struct fetching_by *by, unsigned marks)
+{
+    struct stale_guard *g = &r->stale;
+
+    if (by->old_age.ms >= stale_horizon(r, by).ms)
+        return false;
+    if (marks != 0 || (g->deleter != 0 && g->deleter != pools_client(by->client)))
+        return true;
+    g->guessed = true;
+    return false;
+}
+
+static bool serves_many(unsigned marks, const struct fetching_by *by)
+{
+    return (marks & POOLS_SHARED) || (marks != 0 && by->pooled);
+}
+
+/* Judges a value that ends a fetch. */
+static struct fetching_value judge_fill(struct pools *p, struct row *r, const struct fetching_by *by,
+                                        struct slice value)
+{
+    struct stale_guard *g = &r->stale;
+    int own = row_find_sent(r, by->client);
+    unsigned marks = pools_marks(p, by->client);
+    /* In a pool, the miss of this connection was probably another thread's. So only the key counts. */
+    bool in_pool = marks != 0 && by->pooled, is_fresh, is_mixed;
+    struct fetching_value v = {.fills = true};
+
+    note_took(r, by);
+    v.strayed = by->own == OWN_NONE ? own < 0 || !r->sent[own].fresh : by->own == OWN_UNKNOWN && own < 0;
+    if (v.strayed)
+        pools_mark(p, by->client, POOLS_STRAYED);
+    is_mixed = by->own == OWN_MIXED && !in_pool && judge_mixed(r, by, marks);
+    is_fresh = own >= 0 && take_sent(p, r, by, own);
+    if (by->own != OWN_UNKNOWN && by->own != OWN_NONE && !by->own_dropped)
+        is_fresh = by->own != OWN_OLD && !is_mixed && !(marks & POOLS_STRAYED) && !g->strayed;
+
+    if (!is_fresh || !by->trusts || by->pooled)
+        v.old = (is_mixed && g->old == 0) || judge_by_key(g, value);
+    v.late = by->own == OWN_OLD && (v.old || !in_pool);
+    v.refused = v.old && (g->copies || is_mixed) && !(g->mixed && by->limited);
+    v.harmless = is_mixed && marks == POOLS_SHARED && !g->guessed && !g->strayed && !by->own_dropped;
+    v.slowest.ms = g->took_ms;
+
+    g->strayed |= v.strayed;
+    g->unsure |= by->own != OWN_UNKNOWN && value.data != NULL && (v.strayed || serves_many(marks, by));
+    g->storer = pools_client(by->client);
+    return v;
+}
+
+/* Returns true if one value more has come than there were misses, and this one may be the loader's. Two
+ * values of one thread are in the right order. */
+static bool is_surplus(const struct pools *p, const struct row *r, const struct fetching_by *by)
+{
+    return r->stale.unsure && (serves_many(pools_marks(p, by->client), by) ||
+                               (r->stale.storer != pools_client(by->client) && by->own != OWN_FRESH));
+}
+
+/* Returns true if the value belongs to no fetch, because its client has just deleted the key itself. */
+static bool is_independent(const struct row *r, const struct fetching_by *by)
+{
+    return by->turn != 0 && r->stale.deleted_in == by->turn;
+}
+
+struct fetching_value stale_judge(struct pools *p, struct row *r, const struct fetching_by *by,
+                                  struct slice value)
+{
+    struct fetching_value v = {.late = by->own == OWN_OLD,
+                               .refused = by->own == OWN_MIXED && by->old_age.ms < by->most.ms};
+
+    if (r == NULL || is_independent(r, by))
+        return v;
+    if (row_fetches(r) > 0)
+        return judge_fill(p, r, by, value);
+    if (by->own != OWN_UNKNOWN && is_surplus(p, r, by)) {
+        v.surplus = v.refused = true;
+        r->stale.unsure = false;
+    }
+    return v;
+}
