@@ -99,6 +99,20 @@ static void remove_at(struct row *r, unsigned i)
     memmove(&r->sent[i], &r->sent[i + 1], (r->len - i) * sizeof *r->sent);
 }
 
+/* Removes a fetch. If it is `unknown` which one has ended, the oldest time goes. Otherwise, a fetch that is
+ * still under way could be left with that time, and count as lost too soon. */
+static void end_fetch(struct row *r, unsigned own, bool unknown)
+{
+    if (r->more > 0) {
+        r->more--;
+        r->sent[0].ms = r->len > 1 ? r->sent[1].ms : (uint32_t)r->last_miss.ms;
+        return;
+    }
+    for (unsigned i = 0; unknown && i < own; i++)
+        r->sent[i].ms = r->sent[i + 1].ms;
+    remove_at(r, own);
+}
+
 /* Frees the row if no value is expected. Returns true if it did. */
 static bool end_if_quiet(struct fetching *f, struct row *r)
 {
@@ -276,6 +290,17 @@ static bool awaits_old(const struct row *r, const struct fetching_by *by, instan
            row_age(g->old_ms, by->now) < by->most.ms && is_worth_waiting(r, by);
 }
 
+/* The next value would be refused, so it is useless to wait for it. But if no reader is sent for a moment,
+ * the key becomes quiet, and the value after that is stored. */
+static bool awaits_quiet(const struct row *r, const struct fetching_by *by, instant *until)
+{
+    int64_t left_ms = by->takes_old ? by->late.ms - since(by->now, r->last_miss).ms
+                                    : by->brief.ms - row_age(r->stale.drain_ms, by->now);
+
+    *until = after(by->now, (span){left_ms});
+    return left_ms > 0 && (by->takes_old || fetching_fits(r->stale.took_ms * (int64_t)2, by->patience.ms));
+}
+
 /* Returns how many clients may be sent in this round. */
 static unsigned allowed(const struct row *r, const struct fetching_by *by)
 {
@@ -325,6 +350,8 @@ static bool waits_for_itself(struct row *r, const struct fetching_by *by, instan
 /* Returns true if the request has to wait for clients that are loading the key. */
 static bool must_wait(struct row *r, const struct fetching_by *by, bool own, instant *until)
 {
+    if (r->stale.refuses && r->len > 0)
+        return awaits_quiet(r, by, until);
     if (!(own && by->looks_twice) && awaits_old(r, by, until))
         return true;
     if (!r->misses || !is_worth_waiting(r, by) || !are_enough(r, by, until))
@@ -386,7 +413,8 @@ static bool leave(struct fetching *f, uint64_t key, uint64_t client, bool discon
         r->sent[own].client = 0;
         return true;
     }
-    remove_at(r, (unsigned)own);
+    r->sent[own].client = 0;
+    end_fetch(r, (unsigned)own, false);
     r->stale.old = (uint16_t)(r->stale.old - (r->stale.old > 0 && !r->stale.mixed));
     r->in_vain &= row_fetches(r) > 0; /* this says nothing about the next load */
     end_if_quiet(f, r);
@@ -428,12 +456,16 @@ bool fetching_is_loaded(struct fetching *f, const struct fetching_by *by)
     LOCKED(&set_of(f, by->key)->lock);
     const struct row *r = find(f, by);
     instant until;
-    bool is = r != NULL && awaits_old(r, by, &until);
 
-    is |= r != NULL && r->misses && r->sent_now >= allowed(r, by) && is_worth_waiting(r, by) &&
-          row_age(r->round_ms, by->now) < (by->one ? round_length_ms(r, by) : by->late.ms) &&
-          (!by->looks_twice || row_find_sent(r, by->client) < 0);
-    return is;
+    if (r == NULL || r->len == 0)
+        return false;
+    if (r->stale.refuses)
+        return awaits_quiet(r, by, &until);
+    if (awaits_old(r, by, &until))
+        return true;
+    return r->misses && r->sent_now >= allowed(r, by) && is_worth_waiting(r, by) &&
+           row_age(r->round_ms, by->now) < (by->one ? round_length_ms(r, by) : by->late.ms) &&
+           (!by->looks_twice || row_find_sent(r, by->client) < 0);
 }
 
 bool fetching_may_be_old(struct fetching *f, const struct fetching_by *by)
@@ -505,10 +537,8 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
             &v);
     r->misses = r->refreshes = false;
     r->counted = 0;
-    if (r->more > 0)
-        r->more--;
-    else
-        remove_at(r, own < 0 ? 0 : (unsigned)own);
+    end_fetch(r, own < 0 ? 0 : (unsigned)own,
+              by->copies && (by->pooled || pools_marks(f->pools, by->client) != 0));
     end_if_quiet(f, r);
     return v;
 }

@@ -65,8 +65,11 @@ struct fetching_by {
     uint64_t client;
     uint32_t turn; /* differs for each batch of requests of each client; 0: unknown */
     instant now;
-    bool trusts; /* a value may count as new because of the connection over which it comes */
-    bool pooled; /* values of this kind often come over another connection than their miss */
+    bool trusts;   /* a value may count as new because of the connection over which it comes */
+    bool pooled;   /* values of this kind often come over another connection than their miss */
+    bool young;    /* too few of them have come to rule that out */
+    bool replaces; /* for a value: the key has a different one */
+    bool reuses;   /* for a miss: the connection has missed this key before, and has not stored it since */
     enum fetching_own own;
     span old_age;     /* for OWN_MIXED: the time since its last miss before the change */
     bool own_dropped; /* the key was dropped with a group since the first of these misses */
@@ -163,7 +166,8 @@ struct fetching_value {
     bool late;    /* the same, and its connection has only missed the key before the change */
     bool
         harmless; /* if it is refused, the value in the cache may stay, because it comes from the same herd */
-    bool surplus; /* there are more values than misses, so one of them was a writer's */
+    bool hides_write;  /* a surplus value, and the writer's may have been replaced already */
+    bool surplus;      /* there are more values than misses, so one of them was a writer's */
     bool looked_twice; /* the client that stored it has read the key twice */
     bool strayed;      /* the client that stored it is not one that missed the key */
     bool first;        /* it is the first value of the load */

@@ -152,6 +152,7 @@ struct habit habits_of(const struct habits *h, struct prefix prefix, instant ste
                           .never = flags & NEVER,
                           .in_vain = flags & IN_VAIN,
                           .looks_twice = flags & LOOKS_TWICE,
+                          .young = atomic_load_explicit(&all->seen, memory_order_relaxed) < MANY,
                           .pooled = atomic_load_explicit(&all->flags, memory_order_relaxed) & POOLED,
                           .slowest_ms = atomic_load_explicit(&all->slowest_ms, memory_order_relaxed),
                           .measured = flags & MEASURED,

@@ -36,6 +36,7 @@ struct habit {
     bool in_vain;
     bool
         looks_twice; /* the same, but over the same connection, so that the node recognises the second read */
+    bool young;      /* too few values have come to rule out a pool */
     bool pooled;     /* values often come over another connection than their miss */
     bool measured; /* `took_ms` comes from several loads, or from one for which clients have waited in vain */
     bool busy;     /* there are enough samples for the moment, so do not report ordinary events */

@@ -111,6 +111,7 @@ static void apply_rule(const struct exec *x, const struct known *k, int64_t leas
 {
     by->longest.ms = option_live(x->options, lease_max_ms);
     by->slowest.ms = k->habit.slowest_ms;
+    by->young = k->habit.young;
     by->pooled = k->habit.pooled;
     by->backs_off = k->rule->lease_ms == 0;
     by->late.ms = lease;

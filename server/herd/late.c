@@ -50,7 +50,8 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
  */
 static void learn_pools(struct exec *x, const struct known *k, const struct fetching_value *v)
 {
-    if (v->surplus || (v->strayed && protect_has_missed(x) && (v->teaches || !k->habit.pooled)))
+    if (v->surplus || (v->strayed && pools_is_reader(x->server->herd->fetching->pools, places_owner(x)) &&
+                       (v->teaches || !k->habit.pooled)))
         habits_strayed(x->server->herd->habits, k->prefix, v->surplus, x->steady);
 }
 
@@ -58,15 +59,15 @@ static void learn_pools(struct exec *x, const struct known *k, const struct fetc
 static uint32_t note_took(struct exec *x, const struct known *k, const struct fetching_value *v,
                           const struct miss *own)
 {
-    bool exact = own != NULL && (!v->fills || (!own->several && !k->habit.pooled));
-    uint32_t took = (uint32_t)(exact ? since(x->steady, own->at).ms : v->took.ms);
+    bool exact = own != NULL && !own->several && !k->habit.pooled;
+    uint32_t took = (uint32_t)(exact || !v->fills ? since(x->steady, own->at).ms : v->took.ms);
 
     counter_add(x->counters, herd_fills, 1);
     /* The later values of a herd are not measured from their own misses. */
     if (exact ? v->teaches || !k->habit.busy || took > k->habit.slowest_ms
               : v->teaches && (v->first || k->rule == NULL))
         habits_took(x->server->herd->habits, k->prefix, took, x->steady);
-    return exact ? took : (uint32_t)least(v->slowest.ms, option_live(x->options, lease_max_ms));
+    return exact || !v->fills ? took : (uint32_t)least(v->slowest.ms, option_live(x->options, lease_max_ms));
 }
 
 /* The refused value may also be a new one, which its client has not loaded. So the value in the cache has to
@@ -107,7 +108,8 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     by = known_fetch(x, &edit->key, value != NULL ? value->tags : NULL, &k);
     own = k.rule != NULL && take_miss(x, &by, &miss);
     /* max-age promises more than a guess can keep, and it stores a doubtful value anyway */
-    by.trusts = !by.limited && !x->session->is_pooled;
+    by.trusts = !by.limited && (k.rule != NULL || !x->session->is_pooled);
+    by.replaces = edit->found && !is_there;
     by.waiting = waiters_count(h->waiters, by.key, edit->key.db);
     v = fetching_stored(h->fetching, &by, value != NULL ? value->head : (struct slice){0});
     v.refused &= !(part && k.rule == NULL);
@@ -129,7 +131,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     }
     if (v.old && !v.refused && by.limited)
         store_edit_deleted(edit); /* so the value lives only briefly, see groups/followed.h */
-    if (is_there || (!v.late && !v.refused))
+    if ((is_there && !v.hides_write) || (!v.late && !v.refused))
         return PROTECT_IN_TIME;
     refuse(x, edit, &v, own);
     return v.late ? PROTECT_LATE : PROTECT_LATE_UNSAID;

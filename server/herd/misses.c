@@ -61,7 +61,7 @@ static void put(struct session *owner, struct miss *at, const struct miss *miss)
     if (at == NULL && (at = misses_find(owner, 0, 0)) == NULL && (at = make_room(owner)) == NULL)
         return;
     *at = *miss;
-    at->count = 1;
+    at->count = at->streak = 1;
 }
 
 static bool is_recent(const struct worker *w, const struct miss *miss)
@@ -73,7 +73,7 @@ static bool is_recent(const struct worker *w, const struct miss *miss)
  * next value must not be refused for the same change again. */
 static bool starts_over(const struct fetching *f, const struct miss *miss)
 {
-    return miss->answered && miss->old_at.ms != 0 && !(pools_marks(f->pools, miss->client) & POOLS_SHARED);
+    return miss->streak == 0 && miss->old_at.ms != 0 && !(pools_marks(f->pools, miss->client) & POOLS_SHARED);
 }
 
 void misses_add(const struct worker *w, struct session *owner, const struct miss *miss)
@@ -82,7 +82,7 @@ void misses_add(const struct worker *w, struct session *owner, const struct miss
     struct miss *at = misses_find(owner, miss->key, miss->client), before;
     bool overtaken;
 
-    if (at == NULL || f == NULL || !is_recent(w, at) || starts_over(f, at)) {
+    if (at == NULL || f == NULL || !is_recent(w, at)) {
         put(owner, at, miss);
         return;
     }
@@ -91,6 +91,9 @@ void misses_add(const struct worker *w, struct session *owner, const struct miss
                 (miss->here && fetching_has_changed(f, miss->key, before.when));
     *at = *miss;
     at->old_at = overtaken ? before.at : before.old_at;
+    if (starts_over(f, &before))
+        at->old_at = (instant){0};
+    at->streak = before.streak + 1;
     at->drops = before.drops;
     at->count = before.count + 1;
     at->several = true;
@@ -105,13 +108,13 @@ bool misses_take(const struct worker *w, struct session *owner, uint64_t key, ui
     if (at == NULL || key == 0)
         return false;
     *taken = *at;
-    at->answered = true;
+    at->streak = 0;
     at->awaited_s = 0;
     if (--at->count == 0)
         at->key = 0;
     if (!is_recent(w, taken))
         return false;
-    if (taken->answered && f != NULL)
+    if (taken->streak == 0 && f != NULL)
         pools_mark(f->pools, client, POOLS_SHARED);
     return true;
 }
@@ -125,7 +128,7 @@ void misses_put_back(struct session *owner, const struct miss *taken)
         return;
     }
     at->count++;
-    at->answered = taken->answered;
+    at->streak += taken->streak;
 }
 
 uint32_t misses_moved(const struct worker *w, struct slice name)

@@ -25,11 +25,11 @@ struct miss {
     uint32_t link;  /* links_serial() of the read, if another node has answered it */
     uint32_t drops; /* the lower half of store_last_drop() at the first miss */
     uint32_t count;
+    uint32_t streak;    /* how many have come since its last value */
     uint16_t awaited_s; /* for how many seconds at most other clients wait for this one */
     uint8_t db;
-    bool here;     /* this node has answered it */
-    bool several;  /* there was more than one */
-    bool answered; /* a value has come since the latest one */
+    bool here;    /* this node has answered it */
+    bool several; /* there was more than one */
 };
 
 enum { MISSES_MOST = 64, MISSES_LINK_MOST = 512 };

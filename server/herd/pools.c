@@ -7,20 +7,30 @@ enum {
     TRAIT_MS = 60 * 60 * 1000,
 };
 
-unsigned pools_marks(const struct pools *p, uint64_t client)
+static unsigned all_marks(const struct pools *p, uint64_t client)
 {
     uint32_t word = atomic_load_explicit(&p->marks[pools_client(client) % POOLS_MARKS], memory_order_relaxed);
 
-    return word >> 2 == pools_client(client) ? word & 3 : 0;
+    return word >> 4 == pools_client(client) ? word & 15 : 0;
 }
 
-void pools_mark(struct pools *p, uint64_t client, enum pools_mark mark)
+unsigned pools_marks(const struct pools *p, uint64_t client)
 {
-    unsigned marks = pools_marks(p, client);
+    return all_marks(p, client) & ~(unsigned)POOLS_READER;
+}
 
-    if (!(marks & mark))
+bool pools_is_reader(const struct pools *p, uint64_t client)
+{
+    return all_marks(p, client) & POOLS_READER;
+}
+
+void pools_mark(struct pools *p, uint64_t client, unsigned mark)
+{
+    unsigned marks = all_marks(p, client);
+
+    if ((marks & mark) != mark)
         atomic_store_explicit(&p->marks[pools_client(client) % POOLS_MARKS],
-                              pools_client(client) << 2 | marks | mark, memory_order_relaxed);
+                              pools_client(client) << 4 | marks | mark, memory_order_relaxed);
 }
 
 static void note_trait(struct pools *p, const struct fetching_by *by, enum pools_trait trait)
@@ -71,8 +81,6 @@ void pools_released(struct pools *p, struct pool_watch *w, const struct fetching
 
     if (cut_short && waited < by->brief.ms && waited < by->patience.ms) {
         note_trait(p, by, TRAIT_MULTIPLEXED);
-        if (by->copies)
-            pools_mark(p, by->client, POOLS_SHARED);
     } else if (is_silent(by, w->joined_ms)) {
         w->free = pools_client(by->client);
         w->free_ms = (uint16_t)by->now.ms;

@@ -18,24 +18,28 @@ enum { POOLS_TRAITS = 1 << 10, POOLS_MARKS = 1 << 14 };
 
 /* Zero bytes are an empty table. */
 struct pools {
-    _Atomic uint32_t marks[POOLS_MARKS];   /* pools_client() (30 bits), and its marks (2) */
+    _Atomic uint32_t marks[POOLS_MARKS];   /* pools_client() (28 bits), and its marks (4) */
     _Atomic uint64_t traits[POOLS_TRAITS]; /* pools_client() (30 bits), its trait (2), and since when */
 };
 
-/* Returns a hash of 30 bits for a result of places_owner(). It is never 0. */
+/* Returns a hash of 28 bits for a result of places_owner(). It is never 0. */
 static inline uint32_t pools_client(uint64_t client)
 {
-    return (uint32_t)(client * 0x9e3779b97f4a7c15u >> 34) | 1u << 29;
+    return (uint32_t)(client * 0x9e3779b97f4a7c15u >> 36) | 1u << 27;
 }
 
 /* ---- connections that several threads use ---- */
 
 enum pools_mark {
-    POOLS_SHARED = 1,  /* it has carried two loads of one key at the same time */
-    POOLS_STRAYED = 2, /* it has stored a key that only other connections had missed */
+    POOLS_SHARED = 1,      /* it has carried two loads of one key at the same time */
+    POOLS_STRAYED = 2,     /* it has stored a key that only other connections had missed */
+    POOLS_MULTIPLEXED = 4, /* it has sent a request while a read was waiting, which a pool never does */
+    POOLS_READER = 8,      /* it has missed a key with a rule */
 };
+bool pools_is_reader(const struct pools *pools, uint64_t client);
+/* Returns the other marks. 0: as far as the node knows, only one thread uses the connection. */
 unsigned pools_marks(const struct pools *pools, uint64_t client);
-void pools_mark(struct pools *pools, uint64_t client, enum pools_mark mark);
+void pools_mark(struct pools *pools, uint64_t client, unsigned mark);
 
 /* ---- connections that must not wait ---- */
 

@@ -209,6 +209,19 @@ static void note_not_parked(struct exec *x, const struct herd_rule *rule)
     tally_add(&rule->tally->not_parked, 1);
 }
 
+/* Notes what a miss of a key with a rule shows about its connection. */
+static void watch_connection(struct exec *x, struct fetching_by *by)
+{
+    const struct miss *before = misses_find(misses_owner(x->session, x->asked), by->key, by->client);
+    bool cut_short = by->waits && by->blocked && exec_outcome(x) == PARK_TIMED_OUT &&
+                     since(by->now, by->began).ms < by->patience.ms;
+
+    by->reuses =
+        before != NULL && before->streak > by->looks_twice && since(by->now, before->at).ms < by->longest.ms;
+    pools_mark(x->server->herd->fetching->pools, by->client,
+               POOLS_READER | (cut_short || x->session->multiplexes ? POOLS_SHARED | POOLS_MULTIPLEXED : 0));
+}
+
 /* Decides whether a client loads the key, waits, or gets an expired value. `strings`: the command reads
  * strings, and not a collection. If `sends` is false, the client is not sent yet. */
 static enum protect_verdict judge(struct exec *x, const struct key *key, const struct known *k,
@@ -228,6 +241,7 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
     if (opened && (verdict = look(x, key, strings, edit)) != PROTECT_PARKED)
         return verdict;
     if (opened) {
+        watch_connection(x, &by);
         leased = herd_is_leased(x, edit); /* by a client that has asked for it by name */
         waits = waits && !(leased && herd_has_lease(x, key));
         old = by.takes_old = strings && takes_old(k->rule, edit);

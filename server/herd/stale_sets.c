@@ -5,6 +5,12 @@
 #include "server/base/check.h"
 #include "server/herd/fetching_row.h"
 
+enum {
+    REUSES_SURE = 2, /* a single thread may miss a key before and after a delete */
+    HERD_LEAST = 3,
+    DRAIN_EVERY = 4, /* readers wait for a quiet key at most for one of so many periods */
+};
+
 /* Until its first value, nobody knows whether this key is much slower than others of its kind. */
 span stale_horizon(const struct row *r, const struct fetching_by *by)
 {
@@ -22,6 +28,10 @@ void stale_missed(struct row *r, const struct fetching_by *by)
     if (row_fetches(r) == 0)
         *g = (struct stale_guard){.first_ms = (uint32_t)by->now.ms, .flushes = g->flushes};
     g->mixed = g->old > 0;
+    g->several |= r->len > 0 && r->sent[r->len - 1].client != 0 &&
+                  r->sent[r->len - 1].client != pools_client(by->client);
+    if (by->reuses && g->reuses < REUSES_SURE)
+        g->reuses++;
 }
 
 /* ---- deletes ---- */
@@ -81,7 +91,7 @@ void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushe
     }
     if (g->old > 0 && row_age(g->old_ms, by->now) >= stale_horizon(r, by).ms) {
         g->old = g->equal = 0;
-        g->mixed = false;
+        g->mixed = g->refuses = false;
     }
     /* If a writer was taken for a loader, the real value comes about as soon as usual. */
     if (row_fetches(r) == 0 && since(by->now, r->last_miss).ms >= by->late.ms + g->took_ms)
@@ -153,9 +163,28 @@ static bool judge_mixed(struct row *r, const struct fetching_by *by, unsigned ma
     return false;
 }
 
+/* Returns true if this connection may bring the value for another one's miss. Before that has ever happened,
+ * a pool shows only by lending one connection to several threads in turn. The first herds of a kind get no
+ * benefit of the doubt. */
+static bool may_be_pooled(const struct stale_guard *g, const struct fetching_by *by, unsigned marks)
+{
+    if (by->pooled || g->strayed)
+        return true;
+    if (marks != 0)
+        return !(marks & POOLS_MULTIPLEXED);
+    return g->several && (g->reuses == REUSES_SURE || (by->young && (g->reuses > 0 || g->old >= HERD_LEAST)));
+}
+
 static bool serves_many(unsigned marks, const struct fetching_by *by)
 {
     return (marks & POOLS_SHARED) || (marks != 0 && by->pooled);
+}
+
+static void note_refusal(struct stale_guard *g, const struct fetching_by *by)
+{
+    if (!g->refuses || row_age(g->drain_ms, by->now) >= by->brief.ms * DRAIN_EVERY)
+        g->drain_ms = (uint32_t)by->now.ms;
+    g->refuses = true;
 }
 
 /* Judges a value that ends a fetch. */
@@ -165,26 +194,29 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
     struct stale_guard *g = &r->stale;
     int own = row_find_sent(r, by->client);
     unsigned marks = pools_marks(p, by->client);
-    /* In a pool, the miss of this connection was probably another thread's. So only the key counts. */
-    bool in_pool = marks != 0 && by->pooled, is_fresh, is_mixed;
+    bool is_fresh, is_mixed;
     struct fetching_value v = {.fills = true};
 
     note_took(r, by);
     v.strayed = by->own == OWN_NONE ? own < 0 || !r->sent[own].fresh : by->own == OWN_UNKNOWN && own < 0;
     if (v.strayed)
         pools_mark(p, by->client, POOLS_STRAYED);
-    is_mixed = by->own == OWN_MIXED && !in_pool && judge_mixed(r, by, marks);
+    /* In a pool, the miss of this connection was probably another thread's. So only the key counts. */
+    is_mixed = by->own == OWN_MIXED && !by->pooled && judge_mixed(r, by, marks);
     is_fresh = own >= 0 && take_sent(p, r, by, own);
     if (by->own != OWN_UNKNOWN && by->own != OWN_NONE && !by->own_dropped)
-        is_fresh = by->own != OWN_OLD && !is_mixed && !(marks & POOLS_STRAYED) && !g->strayed;
+        is_fresh = by->own != OWN_OLD && !is_mixed;
 
-    if (!is_fresh || !by->trusts || by->pooled)
+    if (!is_fresh || !by->trusts || (by->own != OWN_UNKNOWN && may_be_pooled(g, by, marks)))
         v.old = (is_mixed && g->old == 0) || judge_by_key(g, value);
-    v.late = by->own == OWN_OLD && (v.old || !in_pool);
+    v.late = by->own == OWN_OLD && (v.old || !by->pooled);
     v.refused = v.old && (g->copies || is_mixed) && !(g->mixed && by->limited);
-    v.harmless = is_mixed && marks == POOLS_SHARED && !g->guessed && !g->strayed && !by->own_dropped;
+    v.harmless = is_mixed && (marks & POOLS_MULTIPLEXED) && !g->guessed && !g->strayed && !by->own_dropped;
     v.slowest.ms = g->took_ms;
 
+    if (v.refused && g->mixed && by->own != OWN_UNKNOWN && may_be_pooled(g, by, marks))
+        note_refusal(g, by);
+    g->replaced |= by->replaces && g->storer != 0;
     g->strayed |= v.strayed;
     g->unsure |= by->own != OWN_UNKNOWN && value.data != NULL && (v.strayed || serves_many(marks, by));
     g->storer = pools_client(by->client);
@@ -217,6 +249,7 @@ struct fetching_value stale_judge(struct pools *p, struct row *r, const struct f
         return judge_fill(p, r, by, value);
     if (by->own != OWN_UNKNOWN && is_surplus(p, r, by)) {
         v.surplus = v.refused = true;
+        v.hides_write = r->stale.replaced;
         r->stale.unsure = false;
     }
     return v;

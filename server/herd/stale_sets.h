@@ -13,7 +13,7 @@
  * began before the last delete. mixed: some began before it, and some after it. A key has such a state, and
  * with a rule, so has each connection that loads it (misses.h). A value of a mixed key is new if
  *
- * 1. its connection is fresh, and is not known to belong to a pool, or
+ * 1. its connection is fresh, and nothing suggests that it belongs to a pool, or
  * 2. its bytes have come more often than there are old fetches, so that one of them began after the delete,
  * or
  * 3. the old fetches are so overdue that they count as lost (stale_horizon()).
@@ -42,16 +42,21 @@ struct stale_guard {
     uint32_t deleted_in; /* in which turn of a client (see fetching_by), */
     uint32_t deleter;    /* and by which client. Both are 0 for a drop of many keys */
     uint32_t dropped;    /* the lower half of the number of the last drop that was looked at */
+    uint32_t drain_ms;   /* if `refuses`: when readers last began to wait for the key to become quiet */
     uint32_t storer;     /* the client that sent the last value */
     uint32_t value;      /* a hash of the last value that came while the key was mixed, */
     uint8_t equal;       /* and how often it came in a row */
+    uint8_t reuses : 2;  /* how many misses had fetching_by.reuses */
+    bool several : 1;    /* more than one connection has missed the key */
     bool mixed : 1;
-    bool copies : 1;  /* the fetches that were overtaken load copies */
-    bool strayed : 1; /* a value has come over a connection that had not missed the key */
-    bool guessed : 1; /* a value counted as new by the guess above */
-    bool unsure : 1;  /* a value that has ended a fetch may have been a writer's */
-    uint16_t old;     /* how many fetches the last delete has overtaken */
-    uint16_t flushes; /* the lower half of fetching->flushes when the row was last looked at */
+    bool refuses : 1;  /* it is mixed, and its connections prove nothing, so further values will be refused */
+    bool copies : 1;   /* the fetches that were overtaken load copies */
+    bool strayed : 1;  /* a value has come over a connection that had not missed the key */
+    bool guessed : 1;  /* a value counted as new by the guess above */
+    bool unsure : 1;   /* a value that has ended a fetch may have been a writer's */
+    bool replaced : 1; /* and a later one has replaced it */
+    uint16_t old;      /* how many fetches the last delete has overtaken */
+    uint16_t flushes;  /* the lower half of fetching->flushes when the row was last looked at */
 };
 struct row;
 

@@ -370,6 +370,12 @@ state_of()
     cli INFO herd | grep '^herd_rule0:.*fetches_now=2,fetches_limit=2,'
 }
 
+# While a plain client loads a key, GETLEASE says how long such a load may take.
+learned_lease()
+{
+    printf 'GET item:new\nGETLEASE item:new\n' | cli | tail -1
+}
+
 # One client gets the lease of item:N and stores nothing. The next client gets the lease after that, and stores the
 # value.
 @test "the duration of a fetch begins with the miss of the client that stores the value" {
@@ -401,7 +407,7 @@ state_of()
     exec 4>&- 5>&-
     # A lease lasts 1.5 times as long as the slowest fetch, plus 10 ms. The measured duration may be a quarter too
     # high.
-    lease=$(cli GETLEASE item:new | sed -n 8p)
+    lease=$(learned_lease)
     echo "lease of $lease ms, fetches of $longest ms"
     [ "$lease" -le $((longest * 15 / 8 + 60)) ]
 }
@@ -416,7 +422,7 @@ state_of()
             printf 'GET item:%d\nSET item:%d x\n' "$n" "$n"
         } | cli >/dev/null
     done
-    lease=$(cli GETLEASE item:new | sed -n 8p)
+    lease=$(learned_lease)
     echo "lease of $lease ms"
     [ "$lease" -ge 150 ]
 }
