@@ -163,12 +163,13 @@ enum kind {
 static struct {
     enum kind kind;
     char value[WORD];
-    bool marked;     /* `md` with I has marked the value as old */
-    bool won;        /* a client has the lease; memcached shows the flag Z */
-    int64_t expires; /* 0: never */
-    int64_t kept;    /* how long the grace lasts after that */
-    uint64_t token;  /* 0: none */
-    int64_t ends;    /* when the lease ends */
+    bool marked;       /* `md` with I has marked the value as old */
+    bool won;          /* a client has the lease; memcached shows the flag Z */
+    int64_t expires;   /* 0: never */
+    int64_t kept;      /* how long the grace lasts after that */
+    uint64_t token;    /* 0: none */
+    int64_t ends;      /* when the lease ends */
+    int64_t length_ms; /* of the lease */
 } m;
 static int64_t now;
 
@@ -228,27 +229,28 @@ static void put(const char *value, int64_t ttl, int64_t grace)
     m.kept = ttl != 0 ? grace : 0;
 }
 
-static void win(uint64_t token)
+static void win(uint64_t token, int64_t length_ms)
 {
     m.token = token;
-    m.ends = now + LEASE_MS;
+    m.ends = now + length_ms;
+    m.length_ms = length_ms;
     m.won = true;
 }
 
 /* After GETLEASE or lease-get, an old value stays until the lease ends. */
-static void take(uint64_t token)
+static void take(uint64_t token, int64_t length_ms)
 {
     if (m.kind == NOTHING || m.kind == RESERVED || (m.kind == NEGATIVE && !is_fresh())) {
         forget();
         m.kind = RESERVED;
-        m.expires = now + LEASE_MS;
-    } else if (m.expires != 0 && m.expires + m.kept < now + LEASE_MS) {
+        m.expires = now + length_ms;
+    } else if (m.expires != 0 && m.expires + m.kept < now + length_ms) {
         if (m.kind == VIVIFIED)
-            m.expires = now + LEASE_MS;
+            m.expires = now + length_ms;
         else
-            m.kept = now + LEASE_MS - m.expires;
+            m.kept = now + length_ms - m.expires;
     }
-    win(token);
+    win(token, length_ms);
 }
 
 static void invalidate(int64_t grace)
@@ -496,7 +498,7 @@ static void do_getlease(void)
         char *left = strstr(got, "lease-ms ");
 
         if (left != NULL) {
-            watch(strtoll(left + 9, NULL, 10) >= 1 && strtoll(left + 9, NULL, 10) <= LEASE_MS,
+            watch(strtoll(left + 9, NULL, 10) >= 1 && strtoll(left + 9, NULL, 10) <= m.length_ms,
                   "no time left");
             left[9] = '\0';
         }
@@ -508,7 +510,7 @@ static void do_getlease(void)
         token = at != NULL ? strtoull(at + 6, NULL, 10) : 0;
         expect("state granted value %s token %" PRIu64 " lease-ms %d", value, token, LEASE_MS);
         note_grant(token);
-        take(token);
+        take(token, LEASE_MS);
         stale_reads += shown;
     }
     if (strncmp(got, "state live", 10) == 0 || strncmp(got, "state gr", 8) != 0)
@@ -615,7 +617,7 @@ static void do_lease_get(void)
     expect("LVALUE k %" PRIu64 " 0 %zu %s END", is_out() ? 1 : token, strlen(value), value);
     if (!is_out()) {
         note_grant(token);
-        take(token);
+        take(token, LEASE_MS);
     }
 }
 
@@ -705,9 +707,10 @@ static bool meta_may_win(char flag)
 }
 
 /* The client with the lease learns the token only with herd-fence. Otherwise no client knows it. */
-static void note_win(uint64_t cas, bool keeps)
+static void note_win(uint64_t cas, bool keeps, char flag)
 {
     uint64_t token = lost_token();
+    int64_t length_ms = flag == 'N' ? VIVIFY_S * 1000 : LEASE_MS;
 
     if (fenced) {
         watch((cas & win_mark) != 0, "a win without a number");
@@ -718,9 +721,9 @@ static void note_win(uint64_t cas, bool keeps)
         watch(!is_out(), "won while a token is good");
     }
     if (keeps)
-        take(token);
+        take(token, length_ms);
     else
-        win(token);
+        win(token, length_ms);
 }
 
 static void do_mg(void)
@@ -741,19 +744,19 @@ static void do_mg(void)
         if (!m.marked)
             note_plain_read(m.value);
         if (wins)
-            note_win(cas, false);
+            note_win(cas, false, flag);
     } else if (graced) {
         wins = !is_out();
         expect("VA %zu%s X%s %s", strlen(m.value), wins ? "" : " Z", wins ? " W" : "", m.value);
         stale_reads++;
         if (wins)
-            note_win(cas, true);
+            note_win(cas, true, flag);
     } else if (flag == 'N') {
         wins = !is_out();
         expect("VA 0 %s ", wins ? "W" : "Z");
         if (wins) {
             forget();
-            note_win(cas, false);
+            note_win(cas, false, flag);
             m.kind = VIVIFIED;
             m.expires = now + VIVIFY_S * 1000;
         }
