@@ -34,8 +34,8 @@ class Pool:
 class Multiplexed:
     """All threads send their requests over one connection, without waiting for each other."""
 
-    def __init__(self, s):
-        self.client, self.last = s.client(1), None
+    def __init__(self, s, k=1):
+        self.client, self.last = s.client(k), None
 
     def __call__(self, *words):
         before, self.last = self.last, (mine := Event())
