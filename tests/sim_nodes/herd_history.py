@@ -9,8 +9,9 @@ The row in the database has a version. The value of each operation is a version:
 (1) If nothing disturbs the herd, it causes at most `most` queries. But readers do not wait for a kind of key whose loads
     have taken too long, or for a key for which a full node has no room.
 (2) With a rule or with leases, no read returns a version that is older than that of an acknowledged DEL.
-(3) A key has one lease at a time. So when a lease was granted, the fills of all earlier ones are refused."""
-from history import DEL, GET, OK, Violation
+(3) A key has one lease at a time. So when a lease was granted, the fills of all earlier ones are refused.
+(4) If the client with the lease disconnects, a waiting client gets the lease."""
+from history import DEL, GET, MISS, OK, Violation
 from job_history import is_upset
 
 QUERY, FILL = "QUERY", "FILL"
@@ -25,6 +26,14 @@ def too_many_queries(herd, most, disturbances=()):
     if is_upset(disturbances, min(o.begin for o in herd), max(o.end for o in herd)):
         return []
     return [Violation(herd[0].key, "a herd caused more than %d queries" % most, [o for o in herd if o.kind != GET])]
+
+
+def not_taken_over(herd, disturbances=()):
+    """A GET with the outcome MISS has waited in vain."""
+    vain = [o for o in herd if o.kind == GET and o.outcome == MISS]
+    if not vain or is_upset(disturbances, min(o.begin for o in herd), max(o.end for o in herd)):
+        return []
+    return [Violation(herd[0].key, "no client took the lease over", [*(o for o in herd if o.kind != GET), vain[0]])]
 
 
 def load_time(herd):

@@ -1,24 +1,33 @@
 """herds.py - clients that miss the same key at once: without a rule, with one, and with leases. See herd_history.py."""
 import itertools
-import math
+import random
 
+import pages
 from caller import Callers
-from herd_history import FILL, QUERY, load_time, old_versions, too_many_queries, two_leases
+from herd_history import FILL, QUERY, load_time, not_taken_over, old_versions, too_many_queries, two_leases
 from history import DEL, GET, MISS, OK
 from machine import sleep
 
-RULE = "ruled:* park 2000 lease 1000"
+RULE = "ruled:* park 2000 lease 1000; page:*"
+# Each seed has about half of these. README.md explains them.
+FEATURES = ["timestamps", "shared", "pools", "slow keys", "expiry", "deletes", "disconnects"]
 READERS = 20
 HANDFUL = 14    # queries without a rule: 8 for a new kind of key, and 2 and 4 more if the value is late
 PAUSE = 1.5     # seconds at most between two herds
 QUERIES = 0.03  # seconds that a query takes
-TOO_LONG = {"herd": 0.35, "ruled": 1.75}  # seconds of a load for which readers would wait in vain
-SLOW = 1.3      # the same for a query that outlasts its lease
+TOO_LONG = {"herd": 0.35, "ruled": 1.75, "leased": 2}  # seconds of a load for which readers would wait in vain
+SLOW = 1.3      # the same for a query that outlasts the rule's lease
+
+
+def features_of(seed):
+    dice = random.Random("herds: %d" % seed)
+    return [feature for feature in FEATURES if dice.random() < 0.5]
 
 
 class Herd:
-    def __init__(self, key, is_slow):
+    def __init__(self, key, is_slow, differs, disconnects):
         self.key, self.is_slow, self.version, self.operations = key, is_slow, 1, []
+        self.differs, self.disconnects = differs, disconnects
         self.lacks_room = False  # the node has had no memory for a lease or for the value
 
     def read(self, call, number):
@@ -29,8 +38,13 @@ class Herd:
             return
         version = self.version
         self.operations.append(o._replace(kind=QUERY, value=version, connection=number))
+        if self.disconnects and sum(o.kind == QUERY for o in self.operations) == 1:
+            call.close()
+            if call.dice.random() < 0.5:  # otherwise it fills over a new connection
+                return
         sleep(call.dice.choice([QUERIES, SLOW]) if self.is_slow else QUERIES)
-        o = call(FILL, self.key, ["SETLEASE", self.key, int(token), version] if token else ["SET", self.key, version])
+        value = pages.value_of(version, self.differs)
+        o = call(FILL, self.key, ["SETLEASE", self.key, int(token), value] if token else ["SET", self.key, value])
         self.lacks_room |= token is not None and int(token) == 0 or o.value in (0, b"0") or str(o.value).startswith("OOM")
         self.operations.append(o._replace(value=version, connection=number,
                                           outcome=MISS if o.outcome == OK and o.value != b"OK" else o.outcome))
@@ -39,13 +53,13 @@ class Herd:
         """Returns the read, and the token of a lease."""
         if not self.key.startswith("leased:"):
             o = call(GET, self.key, ["GET", self.key])
-            return o._replace(value=int(o.value)) if o.outcome == OK and o.value else o, None
-        o = call(GET, self.key, ["GETLEASE", self.key, "WAIT", 2000])
+            return o._replace(value=pages.version_of(o.value)) if o.outcome == OK and o.value else o, None
+        o = call(GET, self.key, ["GETLEASE", self.key, "WAIT", 6000])
         if o.outcome != OK:
             return o, None
         lease = dict(zip(o.value[::2], o.value[1::2]))
         if lease[b"state"] == b"live":
-            return o._replace(value=int(lease[b"value"])), None
+            return o._replace(value=pages.version_of(lease[b"value"])), None
         return o._replace(value=None, outcome=OK if lease[b"state"] == b"granted" else MISS), lease.get(b"token")
 
     def change(self, call):
@@ -60,22 +74,38 @@ class Herds(Callers):
     def __init__(self, *scene):
         super().__init__(*scene)
         self.herds, self.protection = [], self.plan.options.get("herd-protect")
+        self.features, self.pages = self.plan.herds, []
+        self.applications = {name: [shape(self) for _ in range(3)] for name, shape in pages.SHAPES.items()}
         self.run(self.play, self.caller(), [self.caller() for _ in range(READERS)])
+
+    def choose(self, usual, *features):
+        return self.dice.choice([usual, *(feature for feature in features if feature in self.features)])
+
+    def play_page(self, number, writer):
+        load = self.dice.choice(pages.SLOW) if "slow keys" in self.features and self.dice.random() < 0.3 else pages.QUICK
+        page = pages.Page(self, number, self.choose("threads", "pools", "shared"), self.choose("new", "deletes", "expiry"), load)
+        page.play(self.applications[page.shape], writer)
+        self.pages.append(page)
 
     def play(self, writer, readers):
         for number in itertools.count():
             if self.over.wait(self.dice.uniform(0, PAUSE)):
                 return
+            if self.protection == RULE and self.dice.random() < 0.5:
+                self.play_page(number, writer)
+                continue
             kind = self.dice.choice(["leased", "ruled" if self.protection == RULE else "herd"])
             is_slow = self.dice.random() < 0.15
-            herd = Herd("%s:%s%d" % (kind, "slow:" * is_slow, number), is_slow)
+            has_own_prefix = is_slow and not (kind == "leased" and "slow keys" in self.features)
+            herd = Herd("%s:%s%d" % (kind, "slow:" * has_own_prefix, number), is_slow, "timestamps" in self.features,
+                        kind == "leased" and self.choose(None, "disconnects") is not None)
             tasks = [(herd.read, call, n) for n, call in enumerate(readers, 1)] + [(herd.change, writer)] * (number % 2)
             for task in tasks:
                 self.run(*task)
             for thread in self.threads[-len(tasks):]:
                 thread.join()
             herd.read(readers[0], READERS + 1)
-            if self.plan.is_full and not is_slow and sum(o.kind == QUERY for o in herd.operations) > 1:
+            if self.plan.is_full and sum(o.kind == QUERY for o in herd.operations) > 1:
                 herd.lacks_room |= any(map(self.has_only_kept_keys, self.weather.nodes.running()))
             self.herds.append(herd)
 
@@ -88,11 +118,17 @@ class Herds(Callers):
         found, too_slow = [], set()
         for herd in self.herds:
             kind = herd.key.partition(":")[0]
-            can_wait = not herd.is_slow and kind not in too_slow and not (herd.lacks_room and self.plan.is_full)
-            if can_wait and (kind != "herd" or self.protection != "no"):
-                found += too_many_queries(herd.operations, HANDFUL if kind == "herd" else 1, upsets + self.weather.moves)
-            if not herd.is_slow and load_time(herd.operations) > TOO_LONG.get(kind, math.inf):  # because of a fault
+            has_room, disturbances = not (herd.lacks_room and self.plan.is_full), upsets + self.weather.moves
+            if kind == "leased" and has_room:
+                found += too_many_queries(herd.operations, 1 + herd.disconnects, disturbances + self.weather.new_links)
+                if herd.disconnects and kind not in too_slow:
+                    found += not_taken_over(herd.operations, disturbances + self.weather.delays)
+            elif has_room and not herd.is_slow and kind not in too_slow and (kind != "herd" or self.protection != "no"):
+                found += too_many_queries(herd.operations, HANDFUL if kind == "herd" else 1, disturbances)
+            if (kind == "leased" or not herd.is_slow) and load_time(herd.operations) > TOO_LONG[kind]:  # because of a fault
                 too_slow.add(kind)
             found += old_versions(herd.operations) if kind != "herd" else []
             found += two_leases(herd.operations) if kind == "leased" else []
+        for page in self.pages:
+            found += page.wrong(self.weather.faulty + self.weather.moves + self.weather.delays)
         return found

@@ -47,6 +47,7 @@ class Plan:
         choose = self.random.choice
         self.options = {name: choose(values) for name, (share, values) in OPTIONS.items() if self.happens(share)}
         self.choose_clients()
+        self.herds = herds.features_of(seed)
         self.has_drills = "standby" in self.options and "resting" in self.clients
         self.nodes = choose([3, 4, 4, 5] if self.has_drills else [1, 2, 2, 3, 3, 3, 4, 4, 5])
         self.spares = choose([1, 2] if self.has_drills else [0, 1, 2])
@@ -196,4 +197,5 @@ class Plan:
             *("node %d:  %s" % (k, self.sizes_of(k)) for k in self.threads if self.sizes_of(k)),
             "options: %s" % " ".join("--%s '%s'" % option for option in self.options.items()),
             "clients: %s" % ",".join(self.clients),
+            *["herds:   %s" % ", ".join(self.herds)] * ("herds" in self.clients),
             *("step %2d: after %.3f s, %s (%.3f s)" % (s.number, s.pause, s.kind, s.length) for s in self.steps)])

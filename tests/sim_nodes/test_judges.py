@@ -11,6 +11,7 @@ import fate_history  # noqa: E402
 import herd_history  # noqa: E402
 import lock_history  # noqa: E402
 import news_history  # noqa: E402
+import page_history  # noqa: E402
 import protection_history  # noqa: E402
 import resting_history  # noqa: E402
 import rule_history  # noqa: E402
@@ -190,6 +191,30 @@ class Resting(Judge):
     def test_an_outage(self):
         self.finds("a key was lost although all nodes had save-files", self.check(op(SET, 4, 2), miss(9), outages=[(5, 7)]))
         self.finds(None, self.check(miss(6), op(GET, 9, 1), outages=[(5, 7)]))
+
+
+class Pages(Judge):
+    LOADED = (op(QUERY, 0, 1), op(FILL, 1, 1))
+
+    def test_a_herd_ends(self):
+        self.finds("a herd did not end", page_history.endless([*self.LOADED, op(QUERY, 2, 1)], 1))
+        self.finds(None, page_history.endless([*self.LOADED, op(QUERY, 1.2, 1)], 1))
+        self.finds("a herd did not end", page_history.endless([*self.LOADED, op(DEL, 1, 2), op(QUERY, 13, 2)], 1))
+        self.finds(None, page_history.endless([*self.LOADED, op(DEL, 1, 2), op(QUERY, 12, 2)], 1))
+
+    def test_a_reload_is_cheap(self):
+        self.finds("a reload caused more than 2 queries", page_history.costly_reload([*self.LOADED, *[op(QUERY, 5)] * 3], 2))
+        self.finds(None, page_history.costly_reload([*self.LOADED, *[op(QUERY, 5)] * 2], 2))
+
+    def test_unrelated_reads_do_not_wait(self):
+        self.finds("an unrelated read was held up", page_history.held_up([op(page_history.OTHER, 0)]))
+        self.finds(None, page_history.held_up([op(GET, 0), op(page_history.OTHER, 0, length=0.1)]))
+
+
+class Takeovers(Judge):
+    def test_a_waiting_client_gets_the_lease(self):
+        self.finds("no client took the lease over", herd_history.not_taken_over([op(QUERY, 0, 1), miss(0)]))
+        self.finds(None, herd_history.not_taken_over([op(QUERY, 0, 1), op(QUERY, 0, 1), op(GET, 0, 1)]))
 
 
 class Herds(Judge):

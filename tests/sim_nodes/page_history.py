@@ -1,0 +1,34 @@
+"""page_history.py - checks a key with a plain rule that clients read steadily. herd_history.py explains the operations,
+and its rule (2) applies, too. OTHER is a read of an unrelated key over a shared connection.
+
+If no fault, move or eviction disturbs the key:
+(1) A herd ends. For a new key, no query begins after the first fill. After a DEL, Corral may refuse fills that it cannot
+    tell from late ones, but only for lease-max-ms.
+(2) An expiry causes at most two queries.
+(3) An unrelated read does not wait for a load."""
+from herd_history import FILL, QUERY
+from history import DEL, Violation
+
+OTHER = "OTHER"
+LEASE_MAX = 10  # seconds
+HELD_UP = 0.2   # seconds; a simulated thread may lose its CPU for 30 ms, several times in a row
+
+
+def endless(page, load):
+    """`load` is the duration of a query."""
+    deletes, fills = ([o for o in page if o.kind == kind] for kind in (DEL, FILL))
+    cause = deletes[-1] if deletes else min(fills, key=lambda o: o.end)
+    end = cause.end + (LEASE_MAX + load if deletes else 0)
+    late = [o for o in page if o.kind == QUERY and o.begin > end]
+    return [Violation(cause.key, "a herd did not end", [cause, *late[:5]])] if late else []
+
+
+def costly_reload(page, most):
+    """The first query has loaded the key before the readers came."""
+    queries = [o for o in page if o.kind == QUERY][1:]
+    shown = [o for o in page if o.kind in (QUERY, FILL, DEL)][:12]
+    return [Violation(page[0].key, "a reload caused more than %d queries" % most, shown)] if len(queries) > most else []
+
+
+def held_up(page):
+    return [Violation(o.key, "an unrelated read was held up", [o]) for o in page if o.kind == OTHER and o.end - o.begin > HELD_UP]

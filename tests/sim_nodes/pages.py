@@ -1,0 +1,155 @@
+"""pages.py - a part of the clients `herds`: applications that steadily read a key with a plain rule. See page_history.py."""
+import collections
+
+from dialects import read_resp, resp
+from herd_history import FILL, QUERY, old_versions
+from history import DEL, GET, OK, UNKNOWN, Operation
+from job_history import is_upset
+from machine import Event, now, sleep
+from page_history import LEASE_MAX, OTHER, costly_reload, endless, held_up
+
+QUICK, SLOW = 0.06, [0.3, 1.2]  # seconds that a query takes
+APART = 0.025                   # seconds between two readers
+POOL = 4                        # connections
+
+
+def value_of(version, differs):
+    """Rails and Keyv put the time into each value."""
+    return "%d at %.6f" % (version, now()) if differs else version
+
+
+def version_of(value):
+    return int(value.split()[0])
+
+
+class Threads:
+    """An application with a connection for each thread. `serve` calls a task with the function that sends its requests."""
+
+    def __init__(self, workload):
+        self.workload, self.idle = workload, []
+
+    def serve(self, task):
+        call = self.idle.pop() if self.idle else self.workload.caller()
+        task(call)
+        self.idle.append(call)
+
+
+class Pool:
+    """Each request takes any free connection."""
+
+    def __init__(self, workload):
+        self.idle, self.queue = [workload.caller() for _ in range(POOL)], collections.deque()
+
+    def serve(self, task):
+        task(self.call)
+
+    def call(self, *request):
+        while not self.idle:
+            self.queue.append(turn := Event())
+            turn.wait()
+        call = self.idle.pop()
+        o = call(*request)
+        self.idle.append(call)
+        if self.queue:
+            self.queue.popleft().set()
+        return o
+
+
+class Shared:
+    """All requests use one connection, without waiting for the replies to earlier ones."""
+
+    def __init__(self, workload):
+        self.caller, self.last = workload.caller(), None
+
+    def serve(self, task):
+        task(self.call)
+
+    def call(self, kind, key, words):
+        caller, before, sent, received = self.caller, self.last, Event(), Event()
+        self.last = sent, received
+        if before:
+            before[0].wait()
+        caller.connect()
+        socket, o = caller.socket, Operation(kind, key, None, now(), None, UNKNOWN, caller.host)
+        self.attempt(socket, lambda: socket.sendall(resp(*words)))
+        sent.set()
+        if before:
+            before[1].wait()
+        o = self.attempt(socket, lambda: caller.answered(o, read_resp(caller.file))) or o._replace(end=now())
+        received.set()
+        return o
+
+    def attempt(self, socket, action):
+        """Returns None if this connection has broken."""
+        try:
+            return action() if socket is self.caller.socket else None
+        except OSError:
+            if socket is self.caller.socket:
+                self.caller.close()
+            return None
+
+
+SHAPES = {"threads": Threads, "pools": Pool, "shared": Shared}
+
+
+class Page:
+    """`cause` says why it must be loaded: "new", "deletes" or "expiry"."""
+
+    def __init__(self, workload, number, shape, cause, load):
+        self.workload, self.shape, self.cause, self.load = workload, shape, cause, load
+        self.key, self.ttl = "page:%d" % number, max(1.5, 5 * load) if cause == "expiry" else 600
+        self.version, self.operations, self.missed_at = 1, [], now()
+
+    def read(self, call):
+        several = self.shape == "shared" and self.workload.dice.random() < 0.3
+        o = call(GET, self.key, ["MGET" if several else "GET", self.key])
+        if o.outcome != OK:
+            self.operations.append(o)
+        elif (value := o.value[0] if several else o.value) is not None:
+            self.operations.append(o._replace(value=version_of(value)))
+        else:
+            version, self.missed_at = self.version, now()
+            self.operations.append(o._replace(kind=QUERY, value=version))
+            sleep(self.load)
+            value = value_of(version, "timestamps" in self.workload.features)
+            if now() - o.begin < LEASE_MAX / 2:  # the application's own timeout
+                o = call(FILL, self.key, ["SET", self.key, value, "PX", round(1000 * self.ttl)])
+                self.operations.append(o._replace(value=version))
+
+    def read_other(self, call):
+        self.operations.append(call(OTHER, self.key, ["EXISTS", "unrelated"]))
+
+    def change(self, call):
+        sleep(call.dice.uniform(0, 1.5 * self.load))
+        self.version += 1
+        self.operations.append(call(DEL, self.key, ["DEL", self.key])._replace(value=self.version))
+
+    def goes_on(self, began):
+        if self.cause == "expiry":
+            return now() < began + self.ttl + self.load
+        return now() < min(self.missed_at + 2 * self.load + 0.2, began + LEASE_MAX + 3 * self.load + 1)
+
+    def play(self, applications, writer):
+        w, first = self.workload, len(self.workload.threads)
+        if self.cause == "expiry":
+            applications[0].serve(self.read)
+        if self.cause == "deletes":
+            w.run(self.change, writer)
+        began = now()
+        while self.goes_on(began) and not w.over.is_set():
+            w.run(w.dice.choice(applications).serve, self.read)
+            sleep(APART)
+            if self.shape == "shared" and w.dice.random() < 0.3:
+                w.run(w.dice.choice(applications).serve, self.read_other)
+        for thread in w.threads[first:]:
+            thread.join()
+        self.read(writer)
+
+    def wrong(self, disturbances):
+        page = self.operations
+        found = old_versions(page)
+        if not is_upset(disturbances, min(o.begin for o in page), max(o.end for o in page)):
+            found += held_up(page)
+            if all(o.outcome == OK for o in page) and not self.workload.plan.may_evict(self.key):
+                found += costly_reload(page, 2) if self.cause == "expiry" else endless(page, self.load)
+        return [v._replace(key="%s (%s, %s, queries of %g s)" % (self.key, self.shape, self.cause, self.load)) for v in found]

@@ -1,0 +1,11 @@
+"""The herds of the seeds, with all their features and without a fault, so that each judge applies."""
+import herds
+from machine import sleep
+
+SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": herds.RULE}, "herds": herds.FEATURES}
+SCHEDULES = 1
+
+
+def play(s):
+    s.run_clients("herds")
+    sleep(90)
