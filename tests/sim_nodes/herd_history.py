@@ -42,10 +42,12 @@ def load_time(herd):
     return min(o.end for o in fills) - min(o.begin for o in queries) if fills else 0
 
 
-def old_versions(herd):
+def old_versions(herd, grace=0):
+    """`grace` is the time after a DEL in which the old version may still be returned."""
     return [Violation(read.key, "a late fill was kept", [*(o for o in herd if o.kind != GET), read])
             for delete in herd if delete.kind == DEL and delete.outcome == OK
-            for read in herd if read.kind == GET and read.outcome == OK and read.begin > delete.end and read.value < delete.value]
+            for read in herd if read.kind == GET and read.outcome == OK
+            if read.begin > delete.end + grace and read.value < delete.value]
 
 
 def two_leases(herd):

@@ -8,9 +8,9 @@ from herd_history import FILL, QUERY, load_time, not_taken_over, old_versions, t
 from history import DEL, GET, MISS, OK
 from machine import sleep
 
-RULE = "ruled:* park 2000 lease 1000; page:*"
+RULE = "ruled:* park 2000 lease 1000; page:*; soft:* deletes soft"
 # Each seed has about half of these. README.md explains them.
-FEATURES = ["timestamps", "shared", "pools", "slow keys", "expiry", "deletes", "disconnects"]
+FEATURES = ["timestamps", "shared", "pools", "slow keys", "expiry", "deletes", "disconnects", "soft deletes"]
 READERS = 20
 HANDFUL = 14    # queries without a rule: 8 for a new kind of key, and 2 and 4 more if the value is late
 PAUSE = 1.5     # seconds at most between two herds
@@ -83,7 +83,8 @@ class Herds(Callers):
 
     def play_page(self, number, writer):
         load = self.dice.choice(pages.SLOW) if "slow keys" in self.features and self.dice.random() < 0.3 else pages.QUICK
-        page = pages.Page(self, number, self.choose("threads", "pools", "shared"), self.choose("new", "deletes", "expiry"), load)
+        shape, cause = self.choose("threads", "pools", "shared"), self.choose("new", "deletes", "expiry", "soft deletes")
+        page = pages.Page(self, number, shape, cause, load)
         page.play(self.applications[page.shape], writer)
         self.pages.append(page)
 

@@ -5,12 +5,18 @@ If no fault, move or eviction disturbs the key:
 (1) A herd ends. For a new key, no query begins after the first fill. After a DEL, Corral may refuse fills that it cannot
     tell from late ones, but only for lease-max-ms.
 (2) An expiry causes at most two queries.
-(3) An unrelated read does not wait for a load."""
+(3) An unrelated read does not wait for a load.
+(4) With `deletes soft`, a DEL causes one query, and the other readers do not wait. After the fill, they get the new version.
+
+Even during faults, `deletes soft` serves an old version for at most SOFT seconds."""
+import math
+
 from herd_history import FILL, QUERY
-from history import DEL, Violation
+from history import DEL, GET, Violation
 
 OTHER = "OTHER"
 LEASE_MAX = 10  # seconds
+SOFT = 10       # seconds
 HELD_UP = 0.2   # seconds; a simulated thread may lose its CPU for 30 ms, several times in a row
 
 
@@ -28,6 +34,14 @@ def costly_reload(page, most):
     queries = [o for o in page if o.kind == QUERY][1:]
     shown = [o for o in page if o.kind in (QUERY, FILL, DEL)][:12]
     return [Violation(page[0].key, "a reload caused more than %d queries" % most, shown)] if len(queries) > most else []
+
+
+def not_soft(page):
+    filled = min((o.end for o in page if o.kind == FILL and o.value > 1), default=math.inf)
+    reads = [o for o in page if o.kind == GET]
+    return (costly_reload(page, 1) +
+            [Violation(o.key, "a reader waited after a soft delete", [o]) for o in reads if o.end - o.begin > HELD_UP] +
+            [Violation(o.key, "an old value outlived its reload", [o]) for o in reads if o.begin > filled and o.value == 1])
 
 
 def held_up(page):

@@ -6,7 +6,7 @@ from herd_history import FILL, QUERY, old_versions
 from history import DEL, GET, OK, UNKNOWN, Operation
 from job_history import is_upset
 from machine import Event, now, sleep
-from page_history import LEASE_MAX, OTHER, costly_reload, endless, held_up
+from page_history import LEASE_MAX, OTHER, SOFT, costly_reload, endless, held_up, not_soft
 
 QUICK, SLOW = 0.06, [0.3, 1.2]  # seconds that a query takes
 APART = 0.025                   # seconds between two readers
@@ -93,11 +93,13 @@ SHAPES = {"threads": Threads, "pools": Pool, "shared": Shared}
 
 
 class Page:
-    """`cause` says why it must be loaded: "new", "deletes" or "expiry"."""
+    """`cause` says why it must be loaded: "new", "deletes", "soft deletes" or "expiry"."""
 
     def __init__(self, workload, number, shape, cause, load):
         self.workload, self.shape, self.cause, self.load = workload, shape, cause, load
-        self.key, self.ttl = "page:%d" % number, max(1.5, 5 * load) if cause == "expiry" else 600
+        self.is_soft = cause == "soft deletes"
+        self.key = "%s:%d" % ("soft" if self.is_soft else "page", number)
+        self.ttl = max(1.5, 5 * load) if cause == "expiry" else 600
         self.version, self.operations, self.missed_at = 1, [], now()
 
     def read(self, call):
@@ -131,11 +133,11 @@ class Page:
 
     def play(self, applications, writer):
         w, first = self.workload, len(self.workload.threads)
-        if self.cause == "expiry":
+        if self.cause == "expiry" or self.is_soft:
             applications[0].serve(self.read)
-        if self.cause == "deletes":
+        if self.cause == "deletes" or self.is_soft:
             w.run(self.change, writer)
-        began = now()
+        began = self.missed_at = now()
         while self.goes_on(began) and not w.over.is_set():
             w.run(w.dice.choice(applications).serve, self.read)
             sleep(APART)
@@ -144,12 +146,24 @@ class Page:
         for thread in w.threads[first:]:
             thread.join()
         self.read(writer)
+        if self.is_soft:
+            w.run(self.read_later)
+
+    def read_later(self):
+        if not self.workload.over.wait(SOFT):
+            self.read(call := self.workload.caller())
+            call.close()
+
+    def needless_work(self):
+        if self.is_soft:
+            return not_soft(self.operations)
+        return costly_reload(self.operations, 2) if self.cause == "expiry" else endless(self.operations, self.load)
 
     def wrong(self, disturbances):
         page = self.operations
-        found = old_versions(page)
+        found = old_versions(page, SOFT if self.is_soft else 0)
         if not is_upset(disturbances, min(o.begin for o in page), max(o.end for o in page)):
             found += held_up(page)
             if all(o.outcome == OK for o in page) and not self.workload.plan.may_evict(self.key):
-                found += costly_reload(page, 2) if self.cause == "expiry" else endless(page, self.load)
+                found += self.needless_work()
         return [v._replace(key="%s (%s, %s, queries of %g s)" % (self.key, self.shape, self.cause, self.load)) for v in found]

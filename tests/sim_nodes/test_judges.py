@@ -206,6 +206,14 @@ class Pages(Judge):
         self.finds("a reload caused more than 2 queries", page_history.costly_reload([*self.LOADED, *[op(QUERY, 5)] * 3], 2))
         self.finds(None, page_history.costly_reload([*self.LOADED, *[op(QUERY, 5)] * 2], 2))
 
+    def test_soft_deletes(self):
+        page = [*self.LOADED, op(DEL, 2, 2), op(QUERY, 3, 2), op(GET, 4, 1, length=0), op(FILL, 5, 2)]
+        self.finds(None, page_history.not_soft(page) + herd_history.old_versions(page, 10))
+        self.finds("a reload caused more than 1 queries", page_history.not_soft([*page, op(QUERY, 4, 2)]))
+        self.finds("a reader waited after a soft delete", page_history.not_soft([*page, op(GET, 5, 2)]))
+        self.finds("an old value outlived its reload", page_history.not_soft([*page, op(GET, 6, 1, length=0)]))
+        self.finds("a late fill was kept", herd_history.old_versions([*page, op(GET, 13, 1)], 10))
+
     def test_unrelated_reads_do_not_wait(self):
         self.finds("an unrelated read was held up", page_history.held_up([op(page_history.OTHER, 0)]))
         self.finds(None, page_history.held_up([op(GET, 0), op(page_history.OTHER, 0, length=0.1)]))
