@@ -6,7 +6,7 @@
 #include "server/herd/fetching_row.h"
 
 enum {
-    REUSES_SURE = 2, /* a single thread may miss a key before and after a delete */
+    REUSES_SURE = 2,
     HERD_LEAST = 3,
     DRAIN_EVERY = 4, /* readers wait for a quiet key at most for one of so many periods */
 };
@@ -21,17 +21,22 @@ span stale_horizon(const struct row *r, const struct fetching_by *by)
     return ms > by->most.ms ? (span){ms} : by->most;
 }
 
+static bool is_deleted_by_another(const struct stale_guard *g, const struct fetching_by *by)
+{
+    return g->deleter != 0 && g->deleter != pools_client(by->client);
+}
+
 void stale_missed(struct row *r, const struct fetching_by *by)
 {
     struct stale_guard *g = &r->stale;
 
     if (row_fetches(r) == 0)
         *g = (struct stale_guard){.first_ms = (uint32_t)by->now.ms, .flushes = g->flushes};
-    g->mixed = g->old > 0;
     g->several |= r->len > 0 && r->sent[r->len - 1].client != 0 &&
                   r->sent[r->len - 1].client != pools_client(by->client);
-    if (by->reuses && g->reuses < REUSES_SURE)
+    if (by->reuses && g->reuses < REUSES_SURE && (g->old == 0 || g->mixed || is_deleted_by_another(g, by)))
         g->reuses++;
+    g->mixed = g->old > 0;
 }
 
 /* ---- deletes ---- */
@@ -157,7 +162,7 @@ static bool judge_mixed(struct row *r, const struct fetching_by *by, unsigned ma
 
     if (by->old_age.ms >= stale_horizon(r, by).ms)
         return false;
-    if (marks != 0 || (g->deleter != 0 && g->deleter != pools_client(by->client)))
+    if (marks != 0 || is_deleted_by_another(g, by))
         return true;
     g->guessed = true;
     return false;

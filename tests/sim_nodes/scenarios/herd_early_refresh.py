@@ -41,6 +41,11 @@ class Hash(String):
         assert self.client("HLEN", key) == 2
 
 
+class DotNetBuffer(Hash):
+    def read(self, key):
+        return self.client.pipeline([["HMGET", key, "absexp", "sldexp"], ["HGET", key, "data"]])[1]
+
+
 class LargeHash(Hash):
     padding = "x" * 20000
 
@@ -102,16 +107,16 @@ def leaves_alone(s, client, written, slow, shortened):
 
 def hot_key_has_near_copies(s, client, key):
     fill(client, key, "value")
-    before = s.info(1, "near_hits")
+    before = s.info(1, "cluster_near_hits")
     while None not in client.client.pipeline([["GET", key]] * 20):
         sleep(0.005)
-    assert s.ask(2, "PTTL", key) > 2500 * LOAD and s.info(1, "near_hits") > before
+    assert s.ask(2, "PTTL", key) > 2500 * LOAD and s.info(1, "cluster_near_hits") > before
 
 
 def play(s):
     s.until_voting()
     keys = s.keys_of(2, "page:")
-    for kind in String, IfAbsent, ThenExpire, Hash, LargeHash, Memcached:
+    for kind in String, IfAbsent, ThenExpire, Hash, DotNetBuffer, LargeHash, Memcached:
         for k in 1, 2:
             refreshes(s, next(keys), kind(s, k), kind(s, 3))
     hot_key_has_near_copies(s, String(s, 1), next(keys))

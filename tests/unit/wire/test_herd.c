@@ -814,7 +814,7 @@ static void test_wrong_rules_change_nothing(void **state)
     rule("h:* park 5");
     ask("CONFIG SET herd-protect \"h:* prk 5\"\r\n", "-ERR CONFIG SET failed (possibly related to argument "
                                                      "'herd-protect') - rule 1: 'prk' is none of park, "
-                                                     "lease, grace, early and fetches\r\n");
+                                                     "lease, grace, early, deletes and fetches\r\n");
     ask("CONFIG GET herd-protect\r\n", "*2\r\n$12\r\nherd-protect\r\n$10\r\nh:* park 5\r\n");
 }
 
