@@ -50,6 +50,7 @@ struct exec {
      * blocked_pops.h */
     bool for_waiting_client;
     bool no_touch;   /* reads do not count as use of the key: CLIENT NO-TOUCH */
+    bool renews;     /* the request is memcached's `gat`, which sets a new TTL after the read */
     bool wants_cas;  /* the request is memcached's `gets` */
     unsigned errors; /* number of errors returned for the current request */
     /* The batch ends when its replies have this number of bytes. 0: it ends now, because other clients wait

@@ -238,6 +238,8 @@ static void add(struct row *r, const struct fetching_by *by, struct fetching_mis
         r->teaches = by->teaches;
         r->asked_again = r->blocked = r->in_vain = false;
     }
+    if (by->refreshes) /* or else each refresh that brings no value would make the next one begin earlier */
+        r->missed_ms = r->stale.first_ms = (uint32_t)by->now.ms;
     if (r->sent_now < UINT16_MAX)
         r->sent_now++;
     miss->repeats = r->counted >= (by->one ? 1 : FETCHING_COUNTED);
@@ -253,7 +255,9 @@ static void add(struct row *r, const struct fetching_by *by, struct fetching_mis
  * tags of the value are not known yet. */
 static bool asks_again(struct row *r, const struct fetching_by *by)
 {
-    int own = by->looks_twice ? row_find_sent(r, by->client) : -1;
+    /* If a refresh has brought no value, its client may have found the old one when it read the key again. */
+    bool retries = by->refreshes && r->round > 0 && r->again == 0;
+    int own = by->looks_twice || retries ? row_find_sent(r, by->client) : -1;
 
     if (own < 0 || !r->misses || r->again == AGAIN_MOST || r->stale.old > 0 ||
         r->sent[own].drops != (uint32_t)by->drops)
@@ -443,12 +447,12 @@ bool fetching_has(struct fetching *f, uint64_t key, uint64_t client)
     return r != NULL && row_find_sent(r, client) >= 0;
 }
 
-bool fetching_refreshes(struct fetching *f, uint64_t key)
+bool fetching_refreshes(struct fetching *f, uint64_t key, instant earliest)
 {
     LOCKED(&set_of(f, key)->lock);
     const struct row *r = row_of(f, key);
 
-    return r != NULL && r->refreshes;
+    return r != NULL && r->refreshes && is_before(earliest, r->last_miss);
 }
 
 bool fetching_is_loaded(struct fetching *f, const struct fetching_by *by)
@@ -558,6 +562,17 @@ bool fetching_stored_simply(struct fetching *f, uint64_t key, uint64_t client, u
 }
 
 /* ---- deletes ---- */
+
+void fetching_overtake_refresh(struct fetching *f, uint64_t key)
+{
+    LOCKED(&set_of(f, key)->lock);
+    struct row *r = row_of(f, key);
+
+    if (r == NULL || !r->refreshes)
+        return;
+    fetching_changed(f, key);
+    stale_deleted(r, &(struct fetching_by){.key = key, .now = clock_steady(), .copies = true});
+}
 
 void fetching_deleted(struct fetching *f, const struct fetching_by *by)
 {

@@ -71,6 +71,8 @@ struct fetching_by {
     bool replaces; /* for a value: the key has a different one */
     bool reuses;   /* for a miss: the connection has missed this key before, and has not stored it since */
     enum fetching_own own;
+    bool clears;      /* OWN_FRESH, but this transaction has deleted the key before it stores it */
+    span own_age;     /* the time since the last of these misses */
     span old_age;     /* for OWN_MIXED: the time since its last miss before the change */
     bool own_dropped; /* the key was dropped with a group since the first of these misses */
     bool copies;      /* somebody has said that such values can be loaded again */
@@ -143,8 +145,10 @@ enum fetching_answer fetching_missed(struct fetching *fetching, const struct fet
 void fetching_left(struct fetching *fetching, uint64_t key, uint64_t client);
 /* Call this when the client's connection closes. Returns false if it was not loading the key. */
 bool fetching_disconnected(struct fetching *fetching, uint64_t key, uint64_t client);
-/* Returns true if a client was sent to refresh the key, and no value has come since. */
-bool fetching_refreshes(struct fetching *fetching, uint64_t key);
+/* Returns true if a client was sent to refresh the key after `earliest`, and no value has come since. */
+bool fetching_refreshes(struct fetching *fetching, uint64_t key, instant earliest);
+/* Call this when the value has changed. If a client is refreshing it, this counts like a delete. */
+void fetching_overtake_refresh(struct fetching *fetching, uint64_t key);
 /* Returns true if the client is loading the key. */
 bool fetching_has(struct fetching *fetching, uint64_t key, uint64_t client);
 

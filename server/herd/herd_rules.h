@@ -25,7 +25,8 @@ struct herd_rule {
     /* How many may run at the same time in the whole cluster; 0: any number; LIMIT_AUTO: found
      * automatically. */
     uint32_t fetches;
-    /* One client refreshes the value before it expires (refresh.h). By default, no script is chosen. */
+    /* One client refreshes the value before it expires (refresh.h). By default, no script or transaction is
+     * chosen. */
     enum { EARLY_OFF, EARLY_DEFAULT, EARLY_ON } early;
     bool soft_deletes; /* after a delete, readers get the old value while one of them loads the new one */
     struct tally *tally;

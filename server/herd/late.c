@@ -15,10 +15,15 @@ static bool take_miss(struct exec *x, struct fetching_by *by, struct miss *miss)
     by->own = OWN_NONE;
     if (!misses_take(x->worker, misses_owner(x->session, x->asked), by->key, by->client, miss))
         return false;
+    if (protect_is_atomic(x) && miss->cleared_at.ms == x->steady.ms)
+        miss->when = miss->cleared;
     if (fetching_has_changed(x->server->herd->fetching, by->key, miss->when))
         by->own = OWN_OLD;
     else
         by->own = miss->old_at.ms != 0 ? OWN_MIXED : OWN_FRESH;
+    by->clears = by->own == OWN_FRESH && miss->when == miss->cleared && miss->cleared != 0 &&
+                 !fetching_was_dropped(by, miss->drops);
+    by->own_age = since(by->now, miss->at);
     by->old_age = since(by->now, miss->old_at);
     by->own_dropped = fetching_was_dropped(by, miss->drops);
     return true;
@@ -70,17 +75,29 @@ static uint32_t note_took(struct exec *x, const struct known *k, const struct fe
     return exact || !v->fills ? took : (uint32_t)least(v->slowest.ms, option_live(x->options, lease_max_ms));
 }
 
+static void accept_fill(struct exec *x, struct store_edit *edit, struct store_value *value,
+                        const struct herd_rule *rule, uint32_t took_ms)
+{
+    edit->announced = true;
+    if (rule->early != EARLY_OFF)
+        refresh_note_fill(x, edit, value, took_ms);
+}
+
 /* The refused value may also be a new one, which its client has not loaded. So the value in the cache has to
  * go, and those that are being loaded are old, also with a lease. */
 static void refuse(struct exec *x, struct store_edit *edit, const struct fetching_value *v, bool own)
 {
+    bool drops = !v->late || !lease_is_out(edit);
+
     herd_note_late(x, herd_name(edit));
     if (v->harmless && !v->late && edit->found)
         return;
     if (!v->late && !own)
         fetching_changed(x->server->herd->fetching, edit->key.hash);
-    if (!v->late || !lease_is_out(edit))
-        protect_drop(x, edit);
+    if (drops && edit->found)
+        store_edit_drop(edit);
+    else if (drops)
+        protect_drop(x, edit); /* which spares the value of a soft delete */
     store_edit_note_refused(edit);
     herd_changed(x->server, edit->key.db, herd_name(edit), false);
 }
@@ -93,7 +110,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     struct fetching_by by;
     struct miss miss;
     struct known k;
-    bool own;
+    bool own, accepts;
 
     if (!protect_has_rule(x, herd_name(edit)) &&
         fetching_stored_simply(h->fetching, edit->key.hash, places_owner(x), store_last_drop(x->store))) {
@@ -120,18 +137,21 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     }
     if (v.fills)
         learn(x, edit, &k, &v);
+    accepts = (is_there && !v.hides_write) || (!v.late && !v.refused);
     if (own || v.fills) {
         uint32_t took = note_took(x, &k, &v, own ? &miss : NULL);
 
         if (k.rule != NULL && k.rule->fetches > 0)
             places_leave(x->server, by.client, &edit->key, !v.late, x->steady, took);
-        if (k.rule != NULL && k.rule->early != EARLY_OFF)
-            refresh_note_fill(x, edit, value, took);
-        edit->fills = !v.strayed;
+        if (k.rule != NULL && accepts)
+            accept_fill(x, edit, value, k.rule, took);
+        /* The values of a herd are no changes, or else they would delete each other. */
+        if (k.rule != NULL && accepts && !is_there && !own)
+            fetching_changed(h->fetching, by.key);
     }
     if (v.old && !v.refused && by.limited)
         store_edit_deleted(edit); /* so the value lives only briefly, see groups/followed.h */
-    if ((is_there && !v.hides_write) || (!v.late && !v.refused))
+    if (accepts)
         return PROTECT_IN_TIME;
     refuse(x, edit, &v, own);
     return v.late ? PROTECT_LATE : PROTECT_LATE_UNSAID;
@@ -143,6 +163,7 @@ void protect_drop_slow(struct exec *x, struct store_edit *edit)
     const struct herd_rule *rule = known_rule(x->server, herd_name(edit));
     int64_t grace_ms;
 
+    edit->announced = true; /* by protect_deleted() */
     if (rule == NULL || !rule->soft_deletes || store_keeps(x->store, edit->key.db, herd_name(edit))) {
         store_edit_drop(edit);
         return;
@@ -151,6 +172,21 @@ void protect_drop_slow(struct exec *x, struct store_edit *edit)
     if (edit->found && edit->expires.ms != 0)
         grace_ms = least(grace_ms, since(edit->expires, edit->now).ms + rule->grace_ms);
     (void)lease_invalidate(edit, (uint32_t)grace_ms);
+}
+
+void protect_note_delete(struct exec *x, const struct key *key)
+{
+    struct fetching *f = x->server->herd->fetching;
+    struct miss *own = protect_is_atomic(x)
+                           ? misses_find(misses_owner(x->session, x->asked), key->hash, places_owner(x))
+                           : NULL;
+    bool was_fresh = own != NULL && !fetching_has_changed(f, key->hash, own->when);
+
+    fetching_changed(f, key->hash);
+    if (was_fresh) {
+        own->cleared = fetching_time(f);
+        own->cleared_at = x->steady;
+    }
 }
 
 void protect_deleted_slow(struct exec *x, const struct store_edit *edit, bool copy)
@@ -257,7 +293,7 @@ uint32_t herd_shape(void *arg, const struct store_edit *before, struct store_val
     took = rules->measures ? fetch_took(arg, before, value) : 0;
     if ((rule = rules_find(rules, herd_name(before))) == NULL)
         return took;
-    if (!before->fills) /* or else the values of one herd would delete each other */
+    if (!before->announced)
         note_change(arg, &before->key);
     if (store_keeps(((struct server *)arg)->store, before->key.db, herd_name(before)))
         return took;

@@ -7,7 +7,10 @@
 #include "server/herd/protect.h"
 #include "server/nodes/control/routes.h"
 
-enum { FIRST = 4 }; /* places for a new client. Most clients load one key at a time */
+enum {
+    FIRST = 4, /* places for a new client. Most clients load one key at a time */
+    LAPSE_LEAST_MS = 250,
+};
 
 struct session *misses_owner(struct session *s, const struct asked *asked)
 {
@@ -61,19 +64,21 @@ static void put(struct session *owner, struct miss *at, const struct miss *miss)
     if (at == NULL && (at = misses_find(owner, 0, 0)) == NULL && (at = make_room(owner)) == NULL)
         return;
     *at = *miss;
+    at->first_at = at->at;
     at->count = at->streak = 1;
 }
 
-static bool is_recent(const struct worker *w, const struct miss *miss)
+static bool is_answered(const struct fetching *f, const struct miss *miss)
 {
-    return since(w->steady, miss->at).ms < option_live(w->exec.options, lease_max_ms);
+    return miss->streak == 0 && (f == NULL || !(pools_marks(f->pools, miss->client) & POOLS_SHARED));
 }
 
-/* A single thread that has stored a value is no longer loading the key, however often it had missed it. Its
- * next value must not be refused for the same change again. */
-static bool starts_over(const struct fetching *f, const struct miss *miss)
+/* If no second value comes in time, a single thread has only read the key twice. */
+static bool is_recent(const struct worker *w, const struct miss *miss)
 {
-    return miss->streak == 0 && miss->old_at.ms != 0 && !(pools_marks(f->pools, miss->client) & POOLS_SHARED);
+    if (is_answered(protect_fetching(&w->exec), miss) && !is_before(w->steady, miss->lapses))
+        return false;
+    return since(w->steady, miss->at).ms < option_live(w->exec.options, lease_max_ms);
 }
 
 void misses_add(const struct worker *w, struct session *owner, const struct miss *miss)
@@ -91,9 +96,11 @@ void misses_add(const struct worker *w, struct session *owner, const struct miss
                 (miss->here && fetching_has_changed(f, miss->key, before.when));
     *at = *miss;
     at->old_at = overtaken ? before.at : before.old_at;
-    if (starts_over(f, &before))
+    /* The next value of a single thread must not be refused for the same change again. */
+    if (before.old_at.ms != 0 && is_answered(f, &before))
         at->old_at = (instant){0};
     at->streak = before.streak + 1;
+    at->first_at = before.first_at;
     at->drops = before.drops;
     at->count = before.count + 1;
     at->several = true;
@@ -109,8 +116,10 @@ bool misses_take(const struct worker *w, struct session *owner, uint64_t key, ui
         return false;
     *taken = *at;
     at->streak = 0;
+    at->lapses =
+        after(w->steady, (span){since(w->steady, at->first_at).ms * FETCHING_LOST_AFTER + LAPSE_LEAST_MS});
     at->awaited_s = 0;
-    if (--at->count == 0)
+    if (--at->count == 0 || !is_recent(w, taken))
         at->key = 0;
     if (!is_recent(w, taken))
         return false;

@@ -19,8 +19,12 @@ struct miss {
     uint64_t key;    /* the hash of the key, which includes the database; 0: this place is free */
     uint64_t client; /* places_owner() */
     uint64_t when;   /* fetching_time() */
-    instant at;
+    instant at, first_at;
     instant old_at; /* the latest miss before the key changed or moved; 0: there is none */
+    /* Many clients fill a hash with MULTI, DEL, HSET, EXEC. This is `when` after such a DEL, and its time. */
+    uint64_t cleared;
+    instant cleared_at;
+    instant lapses; /* if `streak` is 0: until when the value of another thread is expected */
     uint32_t moved; /* how often the key had moved to another node, as far as this node knew */
     uint32_t link;  /* links_serial() of the read, if another node has answered it */
     uint32_t drops; /* the lower half of store_last_drop() at the first miss */

@@ -14,8 +14,8 @@ struct limit *places_limit(struct server *server, struct slice name)
 uint64_t places_owner_of(const struct session *s, const struct asked *asked)
 {
     /* Each node counts its clients from 1, so the number of the node is needed, too. */
-    if (asked != NULL && asked->asker != 0)
-        return asked->asker ^ asked->node;
+    if (asked != NULL && asked->writer != 0)
+        return (asked->writer & ~PEER_ASKER_FLAGS) ^ asked->node;
     return address_of(s);
 }
 

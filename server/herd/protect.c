@@ -209,6 +209,23 @@ static void note_not_parked(struct exec *x, const struct herd_rule *rule)
     tally_add(&rule->tally->not_parked, 1);
 }
 
+/* Returns true if a client has asked for a lease, and plain reads should wait for it. A lease may be long,
+ * and its client may have found no row. So they do not wait for all of it. */
+static bool awaits_lease(const struct exec *x, const struct store_edit *edit, const struct fetching_by *by,
+                         instant *until)
+{
+    instant end;
+
+    if (!herd_is_leased(x, edit))
+        return false;
+    end.ms = least(herd_lease_end(x, &edit->key, &edit->herd).ms,
+                   after(edit->herd.granted, by->late.ms > by->patience.ms ? by->late : by->patience).ms);
+    if (!is_before(x->steady, end))
+        return false;
+    *until = end;
+    return true;
+}
+
 /* Notes what a miss of a key with a rule shows about its connection. */
 static void watch_connection(struct exec *x, struct fetching_by *by)
 {
@@ -242,14 +259,12 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
         return verdict;
     if (opened) {
         watch_connection(x, &by);
-        leased = herd_is_leased(x, edit); /* by a client that has asked for it by name */
+        leased = awaits_lease(x, edit, &by, &miss.until);
         waits = waits && !(leased && herd_has_lease(x, key));
         old = by.takes_old = strings && takes_old(k->rule, edit);
     }
     if (old && by.backs_off) /* no reader waits, so this load may take as long as the key's last one */
         known_wait_longer(&by, least((int64_t)edit->herd.fill_ms * 2, edit->herd.grace_ms / 2));
-    if (leased)
-        miss.until = herd_lease_end(x, key, &edit->herd);
     if ((joins = may && !pays && k->rule != NULL && (leased || fetching_is_loaded(f, &by))))
         note_not_parked(x, k->rule);
     if (leased || (!sends && fetching_is_loaded(f, &by) && !fetching_has(f, by.key, by.client)))

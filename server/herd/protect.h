@@ -48,6 +48,12 @@ static inline struct fetching *protect_fetching(const struct exec *x)
     return atomic_load_explicit(&x->server->herd_fetching, memory_order_acquire);
 }
 
+/* Returns true inside a script or EXEC. */
+static inline bool protect_is_atomic(const struct exec *x)
+{
+    return x->scripted || x->alone || (x->session->modes & SESSION_MULTI);
+}
+
 /* ---- reading ---- */
 
 enum protect_verdict {
@@ -152,11 +158,21 @@ static inline bool protect_may_be_late(const struct exec *x, const struct key *k
         fetching != NULL && ((protect_on(x) && protect_has_missed(x)) || fetching_knows(fetching, key->hash)),
         0);
 }
+/* Returns true if the key has a value, and some client is refreshing it. */
+static inline bool protect_is_refreshed(const struct exec *x, const struct store_edit *edit)
+{
+    struct fetching *fetching = protect_fetching(x);
+
+    return fetching != NULL && edit->found && edit->herd.fill_ms > 0 &&
+           fetching_refreshes(fetching, edit->key.hash,
+                              after(x->steady, (span){-option_live(x->options, lease_max_ms)}));
+}
 /* Call this when a client has loaded a value, but it is not stored because the key has one already (NX,
  * `add`). */
 static inline void protect_came(struct exec *x, struct store_edit *edit, struct store_value *value)
 {
-    if (protect_may_be_late(x, &edit->key))
+    /* The value of a refresh would have been stored (refresh.h), so this is not that one. */
+    if (protect_may_be_late(x, &edit->key) && !protect_is_refreshed(x, edit))
         (void)protect_came_slow(x, edit, value, true, false);
 }
 /* If the request has a condition such as NX, tell its client that a late value was not stored, because the
@@ -174,6 +190,7 @@ static inline enum protect_late protect_is_late(struct exec *x, struct store_edi
 
 /* Call this when a client deletes a key, inside of the edit, whether the key exists or not. `copy` is true if
  * the client has said that the value is a copy (INVALIDATE). */
+void protect_note_delete(struct exec *x, const struct key *key);
 void protect_deleted_slow(struct exec *x, const struct store_edit *edit, bool copy);
 static inline void protect_deleted(struct exec *x, const struct store_edit *edit, bool copy)
 {
@@ -181,7 +198,7 @@ static inline void protect_deleted(struct exec *x, const struct store_edit *edit
 
     store_edit_deleted(edit);
     if (fetching != NULL && protect_on(x))
-        fetching_changed(fetching, edit->key.hash);
+        protect_note_delete(x, &edit->key);
     if (__builtin_expect(fetching != NULL && fetching_knows(fetching, edit->key.hash), 0))
         protect_deleted_slow(x, edit, copy);
 }

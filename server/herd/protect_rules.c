@@ -4,7 +4,7 @@
 #include "server/base/gate.h"
 #include "server/nodes/control/routes.h"
 #include "server/herd/herd_inside.h"
-#include "server/herd/protect.h"
+#include "server/herd/refresh.h"
 #include "server/store/eviction/policy.h"
 
 static bool is_named(const struct herd_rules *rules, const struct tally *t)
@@ -95,7 +95,8 @@ static void put_into_effect(struct server *server, struct herd_rules *fresh)
         fresh = NULL;
     }
     atomic_store_explicit(&server->herd_rules, fresh, memory_order_release);
-    server->herd_shaper = (struct store_shaper){.shape = herd_shape, .arg = server};
+    server->herd_shaper =
+        (struct store_shaper){.shape = herd_shape, .changed = refresh_cancel, .arg = server};
     store_shape(server->store, fresh != NULL ? &server->herd_shaper : NULL);
     atomic_store_explicit(&server->herd_fetching, needed ? server->herd->fetching : NULL,
                           memory_order_release);

@@ -1,6 +1,7 @@
 #include "server/herd/refresh.h"
 
 #include "server/herd/known_key.h"
+#include "server/herd/places.h"
 
 enum {
     /* A quicker load counts as this long, because a short pause of its client would make it late. */
@@ -11,10 +12,14 @@ enum {
 
 /* ---- reading ---- */
 
-/* A script may rely on a key that it has just seen. So it gets a miss only if the rule asks for it. */
+/* A script or transaction may rely on a key that it has just seen, or compute a new value from it. So it gets
+ * a miss only if the rule asks for it. */
 static bool applies(struct exec *x, const struct key *key, const struct herd_rule *rule)
 {
-    return rule != NULL && (x->scripted ? rule->early == EARLY_ON : rule->early != EARLY_OFF) &&
+    bool is_atomic =
+        protect_is_atomic(x) || atomic_load_explicit(&x->session->watched, memory_order_relaxed) > 0;
+
+    return rule != NULL && (is_atomic ? rule->early == EARLY_ON : rule->early != EARLY_OFF) && !x->renews &&
            !x->session->hung_up && !known_has_origin(x, key);
 }
 
@@ -45,22 +50,10 @@ bool refresh_send(struct exec *x, const struct key *key, const struct store_herd
 
 bool refresh_runs_slow(struct exec *x, const struct store_edit *edit)
 {
-    return edit->found && refresh_is_due(edit->expires, &edit->herd, edit->now) &&
-           protect_fetching(x) != NULL && fetching_refreshes(x->server->herd->fetching, edit->key.hash) &&
-           protect_has_rule(x, herd_name(edit)) && !store_keeps(x->store, edit->key.db, herd_name(edit));
-}
+    struct known k;
 
-void refresh_make_way(struct exec *x, const struct key *key)
-{
-    struct fetching *f = protect_fetching(x);
-    struct store_edit edit;
-
-    if (f == NULL || !fetching_knows(f, key->hash))
-        return;
-    store_edit_begin(x->store, x->local, key, x->now, &edit);
-    if (refresh_runs_slow(x, &edit) && state_is_collection(edit.state))
-        store_edit_drop(&edit);
-    store_edit_end(&edit);
+    return protect_is_refreshed(x, edit) && known_find(x, &edit->key, &k) && k.rule != NULL &&
+           (k.habit.pooled || fetching_has(x->server->herd->fetching, edit->key.hash, places_owner(x)));
 }
 
 /* Returns store_herd.fill_ms for a value with this load time and TTL. */
@@ -76,15 +69,15 @@ void refresh_plan(const struct store_edit *before, struct store_value *value)
     uint32_t earlier_ms = before->found ? before->herd.fill_ms - before->herd.fill_ms / 8 : 0;
     uint32_t took_ms = value->herd.fill_ms > earlier_ms ? value->herd.fill_ms : earlier_ms;
 
-    if (value->herd.fill_ms > 0 && is_before(before->now, value->expires))
+    if (is_before(before->now, value->expires))
         value->herd.fill_ms = planned_ms(took_ms, since(value->expires, before->now));
 }
 
 /* ---- values that get their TTL with a second request ---- */
 
-static _Atomic uint64_t *untimed_of(const struct exec *x, const struct key *key)
+static _Atomic uint64_t *untimed_of(struct herd *h, const struct key *key)
 {
-    return &x->server->herd->untimed[key->hash % HERD_UNTIMED];
+    return &h->untimed[key->hash % HERD_UNTIMED];
 }
 
 void refresh_note_fill(struct exec *x, const struct store_edit *edit, struct store_value *value,
@@ -94,19 +87,30 @@ void refresh_note_fill(struct exec *x, const struct store_edit *edit, struct sto
     if (value != NULL && value->state == ITEM_LIVE)
         value->herd.fill_ms = took_ms;
     if (value == NULL || value->expires.ms == 0)
-        atomic_store_explicit(untimed_of(x, &edit->key), (edit->key.hash & ~(uint64_t)TOOK_MASK) | took_ms,
-                              memory_order_relaxed);
+        atomic_store_explicit(untimed_of(x->server->herd, &edit->key),
+                              (edit->key.hash & ~(uint64_t)TOOK_MASK) | took_ms, memory_order_relaxed);
 }
 
 /* Returns the load time of the last fill of this key that had no TTL, once. Returns 0 if there is none. */
-static uint32_t take_untimed(const struct exec *x, const struct key *key)
+static uint32_t take_untimed(struct herd *h, const struct key *key)
 {
-    uint64_t word = atomic_load_explicit(untimed_of(x, key), memory_order_relaxed);
+    uint64_t word = atomic_load_explicit(untimed_of(h, key), memory_order_relaxed);
 
     if ((word ^ key->hash) > TOOK_MASK)
         return 0;
-    atomic_store_explicit(untimed_of(x, key), 0, memory_order_relaxed);
+    atomic_store_explicit(untimed_of(h, key), 0, memory_order_relaxed);
     return word & TOOK_MASK;
+}
+
+void refresh_cancel(void *server, const struct key *key)
+{
+    struct herd *h = ((struct server *)server)->herd;
+    struct fetching *f =
+        atomic_load_explicit(&((struct server *)server)->herd_fetching, memory_order_acquire);
+
+    (void)take_untimed(h, key);
+    if (f != NULL && fetching_knows(f, key->hash))
+        fetching_overtake_refresh(f, key->hash);
 }
 
 /* A much shorter TTL has a first half of its own. But .NET sends the remaining TTL in whole seconds with each
@@ -118,7 +122,8 @@ static bool shortens(const struct store_edit *edit, instant expires)
 
 enum store_status refresh_expire_slow(struct exec *x, struct store_edit *edit, instant expires)
 {
-    uint32_t took_ms = shortens(edit, expires) ? edit->herd.fill_ms : take_untimed(x, &edit->key);
+    uint32_t took_ms =
+        shortens(edit, expires) ? edit->herd.fill_ms : take_untimed(x->server->herd, &edit->key);
     enum store_status status = store_edit_expire(edit, expires);
     struct store_herd herd;
 

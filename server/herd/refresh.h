@@ -9,7 +9,8 @@
  * its load time in store_herd.fill_ms.
  * 2. The refresh begins REFRESH_LOADS_AHEAD load times before the expiry, but never in the first half of the
  * TTL.
- * 3. The client was told that there is no value. So its store must work as if there were none. */
+ * 3. The client was told that there is no value. So its store must work as if there were none.
+ * 4. Any other change of the value, such as INCR, makes that store a stale set. */
 #ifndef CORRAL_REFRESH_H
 #define CORRAL_REFRESH_H
 
@@ -36,14 +37,13 @@ bool refresh_send(struct exec *x, const struct key *key, const struct store_herd
 /* ---- writing ---- */
 
 bool refresh_runs_slow(struct exec *x, const struct store_edit *edit);
-/* Returns true if the key has a value, but NX and `add` must replace it (rule 3). */
+/* Returns true if the key has a value, but this client may have been told otherwise (rule 3). */
 static inline bool refresh_runs(struct exec *x, const struct store_edit *edit)
 {
     return protect_on(x) && refresh_runs_slow(x, edit);
 }
-/* Call this before HSET, if protect_on(). Removes a hash that is being refreshed. Otherwise, fields that the
- * new copy does not have would never expire. */
-void refresh_make_way(struct exec *x, const struct key *key);
+/* See store_shaper.changed, and rule 4. */
+void refresh_cancel(void *server, const struct key *key);
 
 /* Call this for a value that is stored after a miss, and whose load took so long. `value` is NULL for a hash.
  */

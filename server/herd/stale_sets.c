@@ -8,6 +8,7 @@
 enum {
     REUSES_SURE = 2,
     HERD_LEAST = 3,
+    DOUBTS_MOST = 8, /* a pool shows itself within so many values */
     DRAIN_EVERY = 4, /* readers wait for a quiet key at most for one of so many periods */
 };
 
@@ -37,6 +38,7 @@ void stale_missed(struct row *r, const struct fetching_by *by)
     if (by->reuses && g->reuses < REUSES_SURE && (g->old == 0 || g->mixed || is_deleted_by_another(g, by)))
         g->reuses++;
     g->mixed = g->old > 0;
+    g->overdue_ms = 0;
 }
 
 /* ---- deletes ---- */
@@ -177,7 +179,8 @@ static bool may_be_pooled(const struct stale_guard *g, const struct fetching_by 
         return true;
     if (marks != 0)
         return !(marks & POOLS_MULTIPLEXED);
-    return g->several && (g->reuses == REUSES_SURE || (by->young && (g->reuses > 0 || g->old >= HERD_LEAST)));
+    return g->several && g->doubts < DOUBTS_MOST &&
+           (g->reuses == REUSES_SURE || (by->young && (g->reuses > 0 || g->old >= HERD_LEAST)));
 }
 
 static bool serves_many(unsigned marks, const struct fetching_by *by)
@@ -185,11 +188,22 @@ static bool serves_many(unsigned marks, const struct fetching_by *by)
     return (marks & POOLS_SHARED) || (marks != 0 && by->pooled);
 }
 
+/* A client that finds no row stores nothing, and may write the key later. That looks like a slow load, until
+ * a real one is much quicker. Returns true if this is such a load. */
+static bool compare_times(struct stale_guard *g, const struct fetching_by *by)
+{
+    if (g->overdue_ms == 0 && by->own_age.ms >= by->late.ms)
+        g->overdue_ms = (uint32_t)by->own_age.ms;
+    return g->overdue_ms > 0 && by->own_age.ms * FETCHING_LOST_AFTER < g->overdue_ms;
+}
+
 static void note_refusal(struct stale_guard *g, const struct fetching_by *by)
 {
     if (!g->refuses || row_age(g->drain_ms, by->now) >= by->brief.ms * DRAIN_EVERY)
         g->drain_ms = (uint32_t)by->now.ms;
     g->refuses = true;
+    if (g->doubts < DOUBTS_MOST)
+        g->doubts++;
 }
 
 /* Judges a value that ends a fetch. */
@@ -215,12 +229,15 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
     if (!is_fresh || !by->trusts || (by->own != OWN_UNKNOWN && may_be_pooled(g, by, marks)))
         v.old = (is_mixed && g->old == 0) || judge_by_key(g, value);
     v.late = by->own == OWN_OLD && (v.old || !by->pooled);
+    if (by->own == OWN_FRESH && marks == 0 && !by->pooled)
+        v.late = compare_times(g, by);
     v.refused = v.old && (g->copies || is_mixed) && !(g->mixed && by->limited);
     v.harmless = is_mixed && (marks & POOLS_MULTIPLEXED) && !g->guessed && !g->strayed && !by->own_dropped;
     v.slowest.ms = g->took_ms;
 
     if (v.refused && g->mixed && by->own != OWN_UNKNOWN && may_be_pooled(g, by, marks))
         note_refusal(g, by);
+    g->refuses &= v.refused;
     g->replaced |= by->replaces && g->storer != 0;
     g->strayed |= v.strayed;
     g->unsure |= by->own != OWN_UNKNOWN && value.data != NULL && (v.strayed || serves_many(marks, by));
@@ -248,7 +265,14 @@ struct fetching_value stale_judge(struct pools *p, struct row *r, const struct f
     struct fetching_value v = {.late = by->own == OWN_OLD,
                                .refused = by->own == OWN_MIXED && by->old_age.ms < by->most.ms};
 
-    if (r == NULL || is_independent(r, by))
+    if (r == NULL)
+        return v;
+    if (by->clears && row_fetches(r) > 0) { /* its own DEL does not make the fetch old */
+        r->stale.old = (uint16_t)(r->stale.old - (r->stale.old > 0));
+        note_took(r, by);
+        return (struct fetching_value){.fills = true, .slowest = {r->stale.took_ms}};
+    }
+    if (is_independent(r, by))
         return v;
     if (row_fetches(r) > 0)
         return judge_fill(p, r, by, value);

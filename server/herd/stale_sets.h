@@ -43,10 +43,12 @@ struct stale_guard {
     uint32_t deleter;    /* and by which client. Both are 0 for a drop of many keys */
     uint32_t dropped;    /* the lower half of the number of the last drop that was looked at */
     uint32_t drain_ms;   /* if `refuses`: when readers last began to wait for the key to become quiet */
+    uint32_t overdue_ms; /* how long after its miss an overdue value has come; 0: none since the last miss */
     uint32_t storer;     /* the client that sent the last value */
     uint32_t value;      /* a hash of the last value that came while the key was mixed, */
     uint8_t equal;       /* and how often it came in a row */
     uint8_t reuses : 2;  /* how many misses had fetching_by.reuses */
+    uint8_t doubts : 4;  /* how many values were refused because of a possible pool */
     bool several : 1;    /* more than one connection has missed the key */
     bool mixed : 1;
     bool refuses : 1;  /* it is mixed, and its connections prove nothing, so further values will be refused */

@@ -176,7 +176,7 @@ void store_edit_begin(struct store *store, struct store_local *local, const stru
     e->key = *key;
     e->now = now;
     e->expired = false;
-    e->lapsed = e->fills = false;
+    e->lapsed = e->announced = false;
     e->beyond = 0;
     if (__builtin_expect(local->check_key != NULL, 0))
         local->check_key(local->owner, key);

@@ -71,6 +71,9 @@ static inline void tell_noting(struct store_edit *e, struct store_change change,
     e->local->changes++;
     if (e->local->own.depth > 0 && change.kind == CHANGE_WRITTEN)
         own_writes_note(e);
+    if (__builtin_expect(e->shard->shaper != NULL, 0) && !change.only_time && !e->announced &&
+        e->shard->shaper->changed != NULL)
+        e->shard->shaper->changed(e->shard->shaper->arg, &e->key);
     shard_tell(e->shard, e->local->owner, e->key.db, key_slice(&e->key), change);
 }
 

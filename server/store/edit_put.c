@@ -441,15 +441,14 @@ static enum store_status put_blob(struct store_edit *e, const struct store_value
     return STORE_OK;
 }
 
-/* Plans the grace and the lease. If the old expiry stays, its grace stays, too. */
+/* Plans the grace and the lease. If the old expiry stays, its grace stays, too. The load time does not,
+ * because an early refresh would undo the change. */
 static void plan_herd(const struct store_edit *e, const struct store_value *v, struct item_plan *plan)
 {
     plan->herd = v->herd;
     if (v->herd.grace_ms == 0 && v->herd.fill_ms == 0 && e->found && !v->brief &&
-        v->expires.ms == e->expires.ms && !v->sets_expiry) {
+        v->expires.ms == e->expires.ms && !v->sets_expiry)
         plan->herd.grace_ms = e->herd.grace_ms;
-        plan->herd.fill_ms = e->herd.fill_ms;
-    }
     if (v->expires.ms == 0)
         plan->herd.grace_ms = plan->herd.fill_ms = 0;
     if (v->expires.ms == 0 || plan->herd.token == 0)

@@ -109,7 +109,7 @@ static inline bool state_is_typed(uint8_t state)
 struct store_herd {
     uint32_t grace_ms;
     uint32_t lease_only_ms; /* 0 if there is no lease */
-    uint32_t fill_ms;       /* how long it took to load this value. 0: unknown */
+    uint32_t fill_ms;       /* how long its next load is expected to take. 0: unknown */
     uint64_t token;         /* identifies the current lease. 0: there is no lease */
     instant granted;        /* when the lease was granted, by the steady clock (base/clock.h) */
     uint32_t length_ms;     /* duration of the lease */
@@ -283,11 +283,11 @@ enum store_mark {
 
 struct store_edit {
     bool found;
-    bool expired; /* not found, because the item has expired */
-    bool graced;  /* expired, but in its grace. All fields below describe the kept item */
-    bool lapsed;  /* not found, but there was a pending item whose time has expired */
-    bool fills;   /* for the shaper: the new value follows a miss. It is false unless the caller changes it */
-    bool fetched; /* a read has found the item since it was stored */
+    bool expired;   /* not found, because the item has expired */
+    bool graced;    /* expired, but in its grace. All fields below describe the kept item */
+    bool lapsed;    /* not found, but there was a pending item whose time has expired */
+    bool announced; /* the shaper knows of this change already. It is false unless the caller changes it */
+    bool fetched;   /* a read has found the item since it was stored */
     /* the blob that contains a large value, so that the caller can pin it instead of copying. Otherwise
      * NULL */
     struct blob *blob;
@@ -575,6 +575,8 @@ void store_look_again(const struct store *store, struct store_local *local, cons
  * The function runs while the shard is locked. If it is NULL, nothing is called. */
 struct store_shaper {
     uint32_t (*shape)(void *arg, const struct store_edit *before, struct store_value *value);
+    /* Called after an edit has changed or removed a value in any way, unless the edit is `announced`. */
+    void (*changed)(void *arg, const struct key *key);
     void *arg;
 };
 /* Sets the shaper. When this function returns, no put uses the old one any more, so the caller may free

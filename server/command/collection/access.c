@@ -648,6 +648,14 @@ void writing_forget(struct writing *w)
     w->image = NULL;
 }
 
+void writing_clear(struct writing *w)
+{
+    if (w->steps != NULL)
+        steps_give_up(&w->edit);
+    writing_forget(w);
+    writing_begin(w->x, w->kind, w->seed, w);
+}
+
 void writing_become(struct writing *w, struct writing *other)
 {
     writing_forget(w);

@@ -161,6 +161,8 @@ enum store_status writing_store(struct writing *w, const struct key *key);
  * collection has no members. */
 bool writing_value(struct writing *w, struct store_value *value);
 void writing_forget(struct writing *w);
+/* Begins again without members, in the same edit. The key keeps its expiry. Add a member afterwards. */
+void writing_clear(struct writing *w);
 /* Moves the content of `other` to `w`. Do not use `other` afterwards. */
 void writing_become(struct writing *w, struct writing *other);
 

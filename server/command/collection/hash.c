@@ -28,15 +28,22 @@ static bool has_pairs(const struct writing *w, const struct request *rq)
 /* Returns true if the client missed the key, but fills it too late (see protect.h). Then the edit has ended,
  * and nothing is stored. The client gets the same reply as after a successful store, because there is no
  * other reply. Many programs fill a hash field by field. */
-static bool is_late(struct exec *x, const struct request *rq, struct writing *w)
+static bool refuse_if_late(struct exec *x, const struct request *rq, struct writing *w)
 {
-    bool part = rq->argc == 4 || w->image != NULL;
+    bool part = rq->argc == 4 || w->image != NULL, refreshes;
 
-    if (!protect_may_be_late(x, &w->edit.key) ||
-        protect_came_slow(x, &w->edit, NULL, has_pairs(w, rq), part) == PROTECT_IN_TIME)
+    if (!protect_may_be_late(x, &w->edit.key))
         return false;
-    store_edit_end(&w->edit);
-    return true;
+    refreshes = w->image != NULL && refresh_runs(x, &w->edit);
+    if (refreshes && rq->argc - 2 <= collection_count(w->image))
+        return false; /* at most half of the fields, so it is a change and not the new copy */
+    if (protect_came_slow(x, &w->edit, NULL, has_pairs(w, rq), part) != PROTECT_IN_TIME) {
+        store_edit_end(&w->edit);
+        return true;
+    }
+    if (refreshes) /* or else fields that the new copy does not have would never expire */
+        writing_clear(w);
+    return false;
 }
 
 /* Sets the pairs from argument 2 on, and returns how many fields are new. *done is false if it has replied
@@ -48,15 +55,10 @@ static int64_t set_pairs(struct exec *x, const struct request *rq, bool *done)
     struct writing w;
 
     *done = false;
-    if (protect_on(x)) {
-        struct key key = exec_key(x, rq, 1);
-
-        refresh_make_way(x, &key);
-    }
     load_ahead(x, rq, 2, 2);
     if (writing_open_first(x, rq, COLLECTION_HASH, &w) == ACCESS_REFUSED)
         return 0;
-    if ((*done = is_late(x, rq, &w)))
+    if ((*done = refuse_if_late(x, rq, &w)))
         return 0;
     writing_all_or_none(&w, rq, 2);
     for (uint32_t i = 2; i < rq->argc && w.status == STORE_OK; i += 2)

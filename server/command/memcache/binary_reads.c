@@ -104,8 +104,11 @@ void bin_config(struct exec *x, struct request *rq, const struct binary_header *
 void bin_get(struct exec *x, struct request *rq, const struct binary_header *h, const struct verb *verb)
 {
     struct key key = exec_key(x, rq, 1);
-    bool hit = answer_value(x, h, verb, &key);
+    bool hit;
 
+    x->renews = verb->marks & WITH_TIME;
+    hit = answer_value(x, h, verb, &key);
+    x->renews = false;
     if (x->session->parked != PARK_NOT)
         return;
     if (hit && verb->marks & WITH_TIME) {

@@ -277,6 +277,7 @@ static bool gat_keys(struct exec *x, const struct request *rq, bool with_cas, in
     struct several_keys several;
 
     protect_begin(x, &several);
+    x->renews = true;
     for (uint32_t i = 2; i < rq->argc && x->session->parked == PARK_NOT; i++) {
         struct key key = exec_key(x, rq, i);
 
@@ -285,6 +286,7 @@ static bool gat_keys(struct exec *x, const struct request *rq, bool with_cas, in
         if (find_and_answer(x, &key, with_cas))
             found_keys_add(found, i);
     }
+    x->renews = false;
     if (x->gathered != NULL && x->session->parked == PARK_NOT)
         hooks.put_answers_left(x);
     if (protect_end(x, &several))

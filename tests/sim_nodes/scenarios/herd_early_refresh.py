@@ -105,6 +105,28 @@ def leaves_alone(s, client, written, slow, shortened):
     assert s.ask(1, "PEXPIRE", shortened, 400) == 1 and client.read(shortened) == "value"
 
 
+def keeps_changes(s, k, keys):
+    string, fields = String(s, k), Hash(s, k)
+    for client, command, *words in (string, "APPEND", "!"), (string, "PEXPIRE", 0), (fields, "HSET", "data", "changed"):
+        fill(client, key := next(keys), "old")
+        until_left(s, key, 2.5 * LOAD)
+        assert client.read(key) is None and s.ask(3, "SET", key, "a lock", "NX") is None
+        s.ask(3, command, key, *words)
+        assert client is string or (s.ask(3, "HLEN", key), s.ask(3, "PTTL", key) > 0) == (2, True)
+        client.client(*(["SET", key, "old"] if client is string else ["HSET", key, "data", "old", "more", "old"]))
+        assert s.ask(3, "EXISTS", key) == 0, command
+    fill(string, counter := next(keys), "1")
+    assert s.ask(3, "INCR", counter) == 2
+    until_left(s, counter, LOAD)
+    assert string.read(counter) == "2"
+    for _ in "cold", "refreshed":
+        assert fields.read(key) is None
+        sleep(LOAD)
+        fields.client.pipeline([["MULTI"], ["DEL", key], ["HSET", key, "data", "new"], ["EXPIRE", key, TTL], ["EXEC"]])
+        assert fields.read(key) == "new"
+        until_left(s, key, LOAD)
+
+
 def hot_key_has_near_copies(s, client, key):
     fill(client, key, "value")
     before = s.info(1, "cluster_near_hits")
@@ -119,5 +141,7 @@ def play(s):
     for kind in String, IfAbsent, ThenExpire, Hash, DotNetBuffer, LargeHash, Memcached:
         for k in 1, 2:
             refreshes(s, next(keys), kind(s, k), kind(s, 3))
+    for k in 1, 2:
+        keeps_changes(s, k, s.keys_of(2, "page:%s:" % ("x" * k)))
     hot_key_has_near_copies(s, String(s, 1), next(keys))
     leaves_alone(s, ThenExpire(s, 1), next(keys), next(keys), next(keys))

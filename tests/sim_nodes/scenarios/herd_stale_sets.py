@@ -40,6 +40,14 @@ def slow_key_of_a_pool(s, k):
     assert other("GET", slow) is None and other("SET", slow, "old") == "OK" and other("EXISTS", slow) == 0
 
 
+def writer_that_had_found_no_row(s, k):
+    writer, reader, key = s.client(k), s.client(k), s.key_of(2, "absent%d:" % k)
+    assert writer("GET", key) is None
+    sleep(3)
+    assert reader("GET", key) is None and writer("SET", key, "new") == "OK"
+    assert reader("SET", key, "old") is None and reader("EXISTS", key) == 0
+
+
 def soft_delete(s, k):
     one, other, key = s.client(k), s.client(k), s.key_of(2, "soft%d:" % k)
     for ttl, shown in (60, 10), (2, 2):
@@ -59,4 +67,5 @@ def play(s):
         for name, story in STORIES.items():
             tell(s, k, s.key_of(2, "%s%d:" % (name, k)), story)
         slow_key_of_a_pool(s, k)
+        writer_that_had_found_no_row(s, k)
         soft_delete(s, k)

@@ -663,7 +663,7 @@ static uint32_t shape(void *arg, const struct store_edit *before, struct store_v
 static void test_shaper(void **unused)
 {
     unsigned calls = 0;
-    struct store_shaper shaper = {shape, &calls};
+    struct store_shaper shaper = {.shape = shape, .arg = &calls};
 
     (void)unused;
     store_shape(store, &shaper);
