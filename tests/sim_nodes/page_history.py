@@ -3,7 +3,8 @@ and its rule (2) applies, too. OTHER is a read of an unrelated key over a shared
 
 If no fault, move or eviction disturbs the key:
 (1) A herd ends. For a new key, no query begins after the first fill. After a DEL, Corral may refuse fills that it cannot
-    tell from late ones, but only for lease-max-ms.
+    tell from late ones, but only for lease-max-ms. The same holds after the first store over a connection that has no
+    open miss of the key, because it may be a writer's, and no earlier load may replace that value.
 (2) An expiry causes at most two queries.
 (3) An unrelated read does not wait for a load.
 (4) With `deletes soft`, a DEL causes one query, and the other readers do not wait. After the fill, they get the new version.
@@ -20,12 +21,18 @@ SOFT = 10       # seconds
 HELD_UP = 0.2   # seconds; a simulated thread may lose its CPU for 30 ms, several times in a row
 
 
+def count_until(last, operations):
+    """Counts only those of the same connection."""
+    return sum(o.connection == last.connection and o.begin <= last.begin for o in operations)
+
+
 def endless(page, load):
     """`load` is the duration of a query."""
-    deletes, fills = ([o for o in page if o.kind == kind] for kind in (DEL, FILL))
-    cause = deletes[-1] if deletes else min(fills, key=lambda o: o.end)
-    end = cause.end + (LEASE_MAX + load if deletes else 0)
-    late = [o for o in page if o.kind == QUERY and o.begin > end]
+    deletes, fills, queries = ([o for o in page if o.kind == kind] for kind in (DEL, FILL, QUERY))
+    writes = [o for o in fills if count_until(o, fills) > count_until(o, queries)]
+    cause = min(deletes or writes or fills, key=lambda o: o.end)
+    end = cause.end + (LEASE_MAX + load if deletes or writes else 0)
+    late = [o for o in queries if o.begin > end]
     return [Violation(cause.key, "a herd did not end", [cause, *late[:5]])] if late else []
 
 

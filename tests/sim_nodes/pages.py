@@ -48,7 +48,7 @@ class Pool:
             self.queue.append(turn := Event())
             turn.wait()
         call = self.idle.pop()
-        o = call(*request)
+        o = call(*request)._replace(connection=call.connection)
         self.idle.append(call)
         if self.queue:
             self.queue.popleft().set()

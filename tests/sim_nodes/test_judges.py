@@ -202,6 +202,11 @@ class Pages(Judge):
         self.finds("a herd did not end", page_history.endless([*self.LOADED, op(DEL, 1, 2), op(QUERY, 13, 2)], 1))
         self.finds(None, page_history.endless([*self.LOADED, op(DEL, 1, 2), op(QUERY, 12, 2)], 1))
 
+    def test_a_herd_ends_after_a_write(self):
+        written = [op(QUERY, 0, 1), op(FILL, 1, 1, connection=2)]
+        self.finds(None, page_history.endless([*written, op(QUERY, 2, 1)], 1))
+        self.finds("a herd did not end", page_history.endless([*written, op(QUERY, 13, 1)], 1))
+
     def test_a_reload_is_cheap(self):
         self.finds("a reload caused more than 2 queries", page_history.costly_reload([*self.LOADED, *[op(QUERY, 5)] * 3], 2))
         self.finds(None, page_history.costly_reload([*self.LOADED, *[op(QUERY, 5)] * 2], 2))
