@@ -515,7 +515,7 @@ CPPCHECK = cppcheck --quiet --std=c11 --language=c --enable=warning,performance,
 
 lint-scripts: ## lint only the shell, bats, Python, JavaScript, PHP and Ruby files (seconds)
 	@for script in $(SCRIPTS); do \
-	    if head -n 1 $$script | grep -q bash; then bash -n $$script; else sh -n $$script; fi || exit 1; \
+	    case $$(head -n 1 $$script) in *python*) ;; *bash*) bash -n $$script ;; *) sh -n $$script ;; esac || exit 1; \
 	done
 	@tests/lint/scripts
 
