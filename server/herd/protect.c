@@ -267,7 +267,7 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
         known_wait_longer(&by, least((int64_t)edit->herd.fill_ms * 2, edit->herd.grace_ms / 2));
     if ((joins = may && !pays && k->rule != NULL && (leased || fetching_is_loaded(f, &by))))
         note_not_parked(x, k->rule);
-    if (leased || (!sends && fetching_is_loaded(f, &by) && !fetching_has(f, by.key, by.client)))
+    if (leased || (!sends && fetching_is_loaded(f, &by) && (old || !fetching_has(f, by.key, by.client))))
         answer = FETCH_WAIT;
     else
         answer = sends ? fetching_missed(f, &by, waits || old, &miss) : FETCH_SENT;

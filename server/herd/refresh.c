@@ -34,8 +34,7 @@ bool refresh_send(struct exec *x, const struct key *key, const struct store_herd
         return false;
     by = known_fetch(x, key, NULL, &k);
     by.takes_old = by.refreshes = true;
-    /* A thread that reads the key again under a lock needs a second miss, but other threads do not. */
-    by.looks_twice &= !by.pooled && pools_marks(x->server->herd->fetching->pools, by.client) == 0;
+    by.looks_twice = false; /* the next read of this connection may be another thread's */
     /* If the client fails, there is just enough time for another one. */
     if (k.rule->lease_ms == 0)
         known_wait_longer(&by, retry_ms);
