@@ -144,7 +144,7 @@ struct server {
     struct herd *herd; /* leases, and the requests that wait for a fill; herd.h */
     /* The rules of herd-protect, owned by herd/protect_rules.c; NULL: there are none. */
     struct herd_rules *_Atomic herd_rules;
-    /* The keys that clients are loading now, see herd/fetching.h; NULL: herd-protect says `no`. */
+    /* The keys that clients are loading now, see herd/loads/fetching.h; NULL: herd-protect says `no`. */
     struct fetching *_Atomic herd_fetching;
     struct store_shaper herd_shaper; /* also owned by herd/protect_rules.c */
     struct handover *handover;       /* moves granules between nodes; handover/handover.h */

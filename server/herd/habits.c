@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "server/herd/bins.h"
-#include "server/herd/fetching.h"
+#include "server/herd/loads/fetching.h"
 
 enum {
     SETS = 256,

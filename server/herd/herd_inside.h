@@ -6,7 +6,7 @@
 #include "server/client/waiters.h"
 #include "server/herd/advice.h"
 #include "server/herd/fetch_times.h"
-#include "server/herd/fetching.h"
+#include "server/herd/loads/fetching.h"
 #include "server/herd/habits.h"
 #include "server/herd/herd.h"
 #include "server/herd/herd_rules.h"

@@ -23,7 +23,7 @@
 
 #include "server/client/batch.h"
 #include "server/client/state.h"
-#include "server/herd/fetching.h"
+#include "server/herd/loads/fetching.h"
 #include "server/herd/herd.h"
 
 /* Applies the option herd-protect. Returns NULL, or a description of the mistake in it. Call this during

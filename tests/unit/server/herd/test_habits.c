@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "server/herd/bins.h"
-#include "server/herd/fetching.h"
+#include "server/herd/loads/fetching.h"
 #include "server/herd/habits.h"
 
 static struct habits *habits;

@@ -1,9 +1,9 @@
-#include "server/herd/stale_sets.h"
+#include "server/herd/loads/stale_sets.h"
 
 #include <xxhash.h>
 
 #include "server/base/check.h"
-#include "server/herd/fetching_row.h"
+#include "server/herd/loads/fetching_row.h"
 
 enum {
     REUSES_SURE = 2,

@@ -1,11 +1,11 @@
-#include "server/herd/fetching.h"
+#include "server/herd/loads/fetching.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "server/base/lock.h"
 #include "server/base/prefetch.h"
-#include "server/herd/fetching_row.h"
+#include "server/herd/loads/fetching_row.h"
 #include "server/store/pages.h"
 
 enum {

@@ -1,6 +1,6 @@
-#include "server/herd/pools.h"
+#include "server/herd/loads/pools.h"
 
-#include "server/herd/fetching.h"
+#include "server/herd/loads/fetching.h"
 
 enum {
     BURST = 4, /* so many reads in a row after a silence show that threads have queued up */

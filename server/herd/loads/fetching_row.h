@@ -6,9 +6,9 @@
 #ifndef CORRAL_FETCHING_ROW_H
 #define CORRAL_FETCHING_ROW_H
 
-#include "server/herd/fetching.h"
-#include "server/herd/pools.h"
-#include "server/herd/stale_sets.h"
+#include "server/herd/loads/fetching.h"
+#include "server/herd/loads/pools.h"
+#include "server/herd/loads/stale_sets.h"
 
 enum { ROW_SENT = 4 }; /* the first fetch of a key and the latest three; the others are only counted */
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "server/herd/fetching.h"
+#include "server/herd/loads/fetching.h"
 
 static struct fetching *fetching;
 static struct fetching_by by;

@@ -23,7 +23,7 @@
 
 #include "protocol/bytes.h"
 #include "server/base/clock.h"
-#include "server/herd/pools.h"
+#include "server/herd/loads/pools.h"
 
 enum {
     FETCHING_SETS = 4096,

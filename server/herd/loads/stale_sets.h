@@ -31,7 +31,7 @@
 #ifndef CORRAL_STALE_SETS_H
 #define CORRAL_STALE_SETS_H
 
-#include "server/herd/fetching.h"
+#include "server/herd/loads/fetching.h"
 
 /* A part of a row; see fetching_row.h for the types of clients and times. */
 struct stale_guard {
