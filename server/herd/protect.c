@@ -78,7 +78,7 @@ static bool may_wait(const struct exec *x, const struct key *key, const struct k
     /* If the connection is loading this key itself, the value can only come over another one of a pool. */
     if (fetching_has(x->server->herd->fetching, key->hash, places_owner(x)))
         return holds_up_nothing(x) && trait_of(x) != TRAIT_MULTIPLEXED;
-    return k->rule != NULL ? !is_busy(x, key) : holds_up_nothing(x);
+    return k->rule != NULL ? k->habit.pooled || !is_busy(x, key) : holds_up_nothing(x);
 }
 
 /* Returns true if another client will probably store the value. With a rule, a wait that has begun goes on.
