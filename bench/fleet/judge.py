@@ -69,7 +69,8 @@ def judge_row(options: Options, result: Result, redis: Result) -> Iterator[str]:
             yield f"{cause}: {queries / needed:.2f} queries per herd, limit {limit / needed:.2f} ({reason}; {needed} herds)"
     is_protected = result.case.server != "none" or uses_leases(result.case)
     stale_limit = 0 if is_protected else round_up(REDIS_TOLERANCE * redis.stale)
-    if result.stale > stale_limit and options.delete == "DEL":  # INVALIDATE allows stale values
+    asks_for_stale = options.delete == "INVALIDATE" or "deletes soft" in result.case.server
+    if result.stale > stale_limit and not asks_for_stale:
         yield f"stale reads: {result.stale}, limit {stale_limit}"
     yield from judge_latency("sessions", result.session_times_s, redis.session_times_s)
     if not is_protected:
