@@ -19,7 +19,7 @@ span stale_horizon(const struct row *r, const struct fetching_by *by)
 
     if (ms == 0 || ms > by->longest.ms)
         ms = by->longest.ms;
-    return ms > by->most.ms ? (span){ms} : by->most;
+    return (span){ms > by->most.ms ? ms : by->most.ms};
 }
 
 static bool is_deleted_by_another(const struct stale_guard *g, const struct fetching_by *by)
