@@ -1,4 +1,5 @@
 """clients.py - the kinds of clients that a seed can choose."""
+from bystanders import Bystanders
 from copies import Copies
 from counters import Counters
 from durables import Durables
@@ -24,5 +25,5 @@ from wholes import Wholes
 
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
-    Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection)}
-SPECIAL = ["durables", "sessions", "locks", "protection"]  # only for seeds in which kept keys survive a crash
+    Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders)}
+SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders"]  # only for seeds in which keys survive a crash

@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import ctypes
 import os
+import random
 import signal
 import subprocess
 
@@ -38,7 +39,15 @@ class Cluster:
         self.write_secrets()
         if plan.has_journal:
             disk.prepare(folder)
-            world.set_disk(1, 0, world.ns(plan.sync_time))
+        self.disk_dice = random.Random("disks: %d" % plan.seed)
+        for k in self.places:
+            self.repair_disk(k)
+
+    def repair_disk(self, k):
+        world.set_disk(k, 0, world.ns(self.plan.sync_time))
+
+    def vote_file(self, k):
+        return os.path.join(self.folder, "state.%d.votes" % k)
 
     def write_secrets(self):
         with open(os.open(os.path.join(self.folder, SECRET_FILE), os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
@@ -60,6 +69,9 @@ class Cluster:
         return os.path.join(self.folder, "log.%d" % k)
 
     def start(self, k):
+        for ending in ["", ".synced"] * (not self.plan.vote_files):
+            with contextlib.suppress(FileNotFoundError):
+                os.remove(self.vote_file(k) + ending)
         number = world.new_process(k)
         sanitizers = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
         with open(self.log(k), "ab") as log:
@@ -106,6 +118,8 @@ class Cluster:
             process.send_signal(KILL)
             process.wait()
             world.killed(number)
+            if self.disk_dice.random() < 0.7:  # the whole machine has crashed
+                disk.lose_unsynced_votes(self.vote_file(k), self.disk_dice)
 
     def cut_power(self, k, dice):
         self.kill(k)

@@ -1,9 +1,12 @@
 """disk.py - does to the files of a node what a power cut does. layer/wrap_disk.c has noted what was synced."""
 import os
+import pathlib
 import random
 
 FILES = ("journal.", "items.")  # the beginnings of the names that the node writes
 BLOCK = 512
+# For world.set_disk(): whether the disk is full, and the nanoseconds of a sync. -1: it hangs until the disk is repaired.
+FAULTS = {"full": (1, 0), "slow": (0, 1_500_000_000), "stuck": (0, -1)}
 
 
 def prepare(folder: str) -> None:
@@ -43,3 +46,16 @@ def cut_power(folder: str, dice: random.Random) -> None:
     for name in own_files(folder):
         path = os.path.join(folder, name)
         lose_unsynced(path, os.path.join(folder, "disk", str(os.stat(path).st_ino)), dice)
+
+
+def lose_unsynced_votes(path: str, dice: random.Random) -> None:
+    """A voter overwrites its file in place, so each block has the old or the new content. A removal may be undone."""
+    file, note = pathlib.Path(path), pathlib.Path(path + ".synced")
+    if not note.exists():
+        file.unlink(missing_ok=True)
+        return
+    old, share = note.read_bytes(), dice.choice([0, 0.5])
+    new = file.read_bytes() if file.exists() else old
+    left = b"".join((new if dice.random() < share else old)[at:at + BLOCK] for at in range(0, len(old), BLOCK))
+    file.write_bytes(left)
+    note.write_bytes(left)

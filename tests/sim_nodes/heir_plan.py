@@ -5,6 +5,7 @@ import sessions
 import steps
 from machine import ADDRESS
 from plan import KEPT, Plan
+from voter_plan import VoterPlan, is_about_voters
 
 # The clients that judge kept keys, and their shares of these seeds
 CLIENTS = {"sessions": 0.8, "durables": 0.4, "jobs": 0.4, "locks": 0.4, "wholes": 0.2, "counters": 0.15, "fates": 0.15,
@@ -14,7 +15,7 @@ MORE_STEPS = ["crash_in_move"] * 3 + ["crash_of_joint_node", "set_clock"]
 
 
 def plan_of(seed):
-    return HeirPlan(seed) if is_about_heirs(seed) else Plan(seed)
+    return HeirPlan(seed) if is_about_heirs(seed) else VoterPlan(seed) if is_about_voters(seed) else Plan(seed)
 
 
 def is_about_heirs(seed):

@@ -71,7 +71,8 @@ class Plan:
         self.steps = [self.step(number, choose(kinds)) for number in range(1, self.random.randint(3, 8) + 1)]
         if "values" not in self.clients and any(step.kind == "no_majority" for step in self.steps):
             self.clients.append("values")  # they notice requests that hang
-        self.has_journal, self.sync_time = False, 0
+        self.has_journal = False
+        self.choose_disks()
         if self.nodes == 1 and self.happens(0.7):
             self.choose_journal()
         self.choose_arbiter(3)
@@ -172,6 +173,11 @@ class Plan:
                 self.clients = ["durables"]
         self.steps = [self.step(number, choose(kinds)) for number in range(1, self.random.randint(3, 8) + 1)]
 
+    def choose_disks(self):
+        """Without `vote_files`, each node loses its votes before it starts."""
+        dice = random.Random("votes: %d" % self.seed)
+        self.sync_time, self.vote_files = dice.choice([0, 0.0005, 0.005, 0.03]), dice.random() < 0.85
+
     def choose_machine(self):
         """These choices have their own random numbers, so that a change of the plans does not change the scenarios."""
         choose = random.Random("server: %d" % self.seed).choice
@@ -190,6 +196,7 @@ class Plan:
 
     def describe(self):
         files = ["state files"] * self.state_files + ["save-files"] * self.save_files + ["full"] * self.is_full
+        files += ["no vote files"] * (self.state_files and not self.vote_files)
         far = ["a latency of %g ms" % (1000 * self.latency)] * (self.latency > 0)
         return "\n".join([
             "nodes:   %s" % ", ".join(["%d and %d more" % (self.nodes, self.spares), "%d zones" % self.zones, *files, *far]),

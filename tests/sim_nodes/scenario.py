@@ -31,6 +31,7 @@ class Setup(Plan):
         super().__init__(seed)
         self.nodes, self.spares, self.zones, self.state_files, self.steps, self.clients = 3, 0, 0, True, [], []
         self.latency, self.socket_buffer, self.shards, self.arbiter = 0, 256 * 1024, 0, None
+        self.sync_time, self.vote_files = 0, True
         for name, value in changes.items():
             assert hasattr(self, name), "a plan has no " + name
             setattr(self, name, value)

@@ -10,6 +10,7 @@ import random
 import re
 import signal
 
+import disk
 import machine
 import world
 from machine import now, sleep
@@ -34,6 +35,7 @@ return 1"""
 PLANNED, FAULTS, DRILLS = {}, {}, {}  # a plan has drills only if its options and clients suit them
 SINGLE = {}  # for a single node with appendonly: journal_steps.py
 HEIRS = {}   # for a cluster whose kept keys survive a crash: heir_steps.py
+VOTERS = {}  # for a cluster whose voters remember: voter_steps.py
 
 
 class Stuck(Exception):
@@ -63,6 +65,7 @@ class Weather:
         self.has_replaced = False  # a node has come back without its state file
         self.looks, self.away = [], set()  # for heir_steps.py: what nodes have said about their protection, and its victims
         self.declares_keys = False         # no undeclared keys and no flushes now
+        self.bystanders = []               # the clients that voter_steps.py tells about its faults
         self.threads, self.frozen = [], {}
         self.random, self.length = None, 0  # of the current step
 
@@ -87,7 +90,7 @@ class Weather:
         self.random, self.length = random.Random(step.dice), step.length
         self.say("step %d: %s" % (step.number, step.kind))
         if self.nodes.serving() or step.kind == "join":
-            {**PLANNED, **FAULTS, **DRILLS, **SINGLE, **HEIRS}[step.kind](self)
+            {**PLANNED, **FAULTS, **DRILLS, **SINGLE, **HEIRS, **VOTERS}[step.kind](self)
 
     def await_faults(self):
         """Waits for the end of all faults."""
@@ -537,9 +540,9 @@ def broken_links(w):
 
 @step(FAULTS)
 def bad_disk(w):
-    k, is_full, seconds = w.one(), *w.random.choice([(1, 0), (0, 1.5)])
-    w.fault("the disk of node %d is %s" % (k, "full" if is_full else "slow"),
-            lambda: world.set_disk(k, is_full, world.ns(seconds)), lambda: world.set_disk(k, 0, 0), w.faulty)
+    k, how = w.one(), w.random.choice(list(disk.FAULTS))
+    w.fault("the disk of node %d is %s" % (k, how),
+            lambda: world.set_disk(k, *disk.FAULTS[how]), lambda: w.nodes.repair_disk(k), w.faulty)
 
 
 @step(FAULTS)

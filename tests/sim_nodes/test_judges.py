@@ -5,6 +5,7 @@ import sys
 import unittest
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../chaos"))
+import bystander_history  # noqa: E402
 import copy_history  # noqa: E402
 import durable_history  # noqa: E402
 import fate_history  # noqa: E402
@@ -376,6 +377,20 @@ class Locks(Judge):
     def test_a_release_is_final(self):
         self.finds("a lock is back after its release", self.check(op(RELEASE, 5, 5), op(TAKE, 6, 0, connection=1)))
         self.finds(None, self.check(op(RELEASE, 5, 5), op(TAKE, 5.2, 0, connection=1)))
+
+
+class Bystanders(Judge):
+    def check(self, read, victims, have_disks=True):
+        return bystander_history.check([([op(SET, 1, 2)], {"key": {3}}, victims, [read])], have_disks)
+
+    def test_only_a_fault_of_its_node_or_lost_disks_excuse_a_loss(self):
+        self.finds("a node without a fault lost a key", self.check(miss(9), {1, 2}))
+        self.finds(None, self.check(op(GET, 9, 2), {1, 2}))
+        self.finds(None, self.check(miss(9), {1, 3}))
+        self.finds(None, self.check(miss(9), {1, 2}, have_disks=False))
+
+    def test_nothing_excuses_an_old_value(self):
+        self.finds("a value is old after a crash of voters", self.check(op(GET, 9, 1), {1, 3}, have_disks=False))
 
 
 class Protection(Judge):

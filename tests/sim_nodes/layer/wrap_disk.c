@@ -1,11 +1,13 @@
 /* wrap_disk.c - syncs, reserved space, and appending to a file.
  *
  * If the node's folder has a folder `disk`, it shows what would survive a power cut (disk.py). disk/INODE is
- * as long as the synced part of a file, and disk/names has a link for each name that was synced. */
+ * as long as the synced part of a file, and disk/names has a link for each name that was synced. A vote
+ * file is overwritten in place, so a copy beside it has what was synced. */
 #include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
@@ -80,6 +82,27 @@ static void note_names(void)
     closedir(now);
 }
 
+static void note_votes(const struct stat *synced)
+{
+    char path[32], copy[48];
+    struct stat votes;
+    int from, to;
+
+    snprintf(path, sizeof path, "state.%d.votes", (int)self->process->host);
+    snprintf(copy, sizeof copy, "%s.synced", path);
+    if (stat(path, &votes) != 0) {
+        if (S_ISDIR(synced->st_mode))
+            (void)unlink(copy);
+    } else if (votes.st_ino == synced->st_ino) {
+        from = (int)syscall(SYS_openat, AT_FDCWD, path, O_RDONLY);
+        to = (int)syscall(SYS_openat, AT_FDCWD, copy, O_WRONLY | O_CREAT, 0600);
+        if (sendfile(to, from, NULL, (size_t)votes.st_size) != votes.st_size)
+            world_fail("cannot note the votes");
+        syscall(SYS_close, from);
+        syscall(SYS_close, to);
+    }
+}
+
 /* Linux forgets the bytes that it could not write, so the next sync succeeds without them. */
 static int fail_sync(int fd, off_t size)
 {
@@ -97,9 +120,12 @@ WRAP(int, fsync, int fd)
 
     if (file.st_ino == padded_file)
         file.st_size = padded_from;
+    while (own_host()->fsync_time < 0) /* the disk is stuck */
+        thread_wait(world->now + 50000 * US);
     thread_wait(world->now + own_host()->fsync_time);
     if (own_host()->syncs_fail)
         return S_ISREG(file.st_mode) ? fail_sync(fd, stat_of(fd).st_size) : (int)result_of(-EIO);
+    note_votes(&file);
     if (S_ISREG(file.st_mode))
         disk_note_synced(fd, file.st_size);
     else

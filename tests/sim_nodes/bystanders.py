@@ -1,0 +1,53 @@
+"""bystanders.py - a client that writes keys before the faults of voter_steps.py, and reads them afterwards."""
+import binascii
+import contextlib
+
+import bystander_history
+from caller import Callers
+from history import GET, MISS, OK, SET
+from machine import sleep
+
+KEYS = ["bystander:%s:%d" % (kind, n) for kind in ("kept", "cache") for n in range(150)]
+KEEP = "bystander:kept:*"
+ATTEMPTS = 20
+
+
+class Bystanders(Callers):
+    NAME = "bystanders"
+
+    def __init__(self, *scene):
+        super().__init__(*scene)
+        self.call, self.incidents = self.caller(), []
+        self.weather.bystanders.append(self)
+
+    def send_all(self, kind, command, *words):
+        """The connection may lead to a process that has ended."""
+        for _ in range(ATTEMPTS):
+            operations = self.call.pipeline([(kind, key, [[command, key, *words]]) for key in KEYS])
+            if all(o.outcome == OK for o in operations):
+                return operations
+            sleep(0.1)
+        raise AssertionError("%s fails although the faults are over" % command)
+
+    def note_homes(self, asked):
+        nodes, homes = self.weather.nodes, self.incidents[-1].homes
+        ranges = nodes.ask(asked, "CLUSTER", "SLOTS") or []
+        for key in KEYS:
+            slot = binascii.crc_hqx(key.encode(), 0) % 16384
+            homes[key].update(nodes.node_at(node[0]) for first, last, node, *_ in ranges if first <= slot <= last)
+
+    def note_victim(self, k):
+        """Call it just before node K stops or crashes."""
+        self.note_homes(k)
+        self.incidents[-1].victims.add(k)
+
+    @contextlib.contextmanager
+    def incident(self):
+        number, reads = len(self.incidents) + 1, []
+        writes = [o._replace(value=number) for o in self.send_all(SET, "SET", number)]
+        self.incidents.append(bystander_history.Incident(writes, {key: set() for key in KEYS}, set(), reads))
+        yield
+        reads += [o._replace(value=o.value and int(o.value), outcome=OK if o.value else MISS) for o in self.send_all(GET, "GET")]
+
+    def wrong(self, upsets):
+        return bystander_history.check(self.incidents, self.plan.vote_files)

@@ -1,0 +1,95 @@
+"""voter_steps.py - a majority of the voters fails, and returns with its disks. steps.py says what a step is.
+
+Each step begins after a fixed time of calm. Its second fault does not wait until the cluster has recovered from the first."""
+import contextlib
+import re
+
+import disk
+import world
+from machine import sleep
+from steps import VOTERS, step
+
+CALM = 5  # seconds
+
+
+def voter_step(function):
+    """`function` also gets the voters, in a random order."""
+    def play(w):
+        w.settle()
+        sleep(CALM)
+        seats = [value for name, value in w.nodes.figures(w.one()).items() if re.fullmatch(r"seat\d+", name)]
+        voters = [w.nodes.node_at(seat.partition("addr=")[2]) for seat in seats]
+        if len(voters) < 3:
+            return
+        with contextlib.ExitStack() as stack:
+            for client in w.bystanders:
+                stack.enter_context(client.incident())
+            stack.enter_context(w.during(w.faulty, w.delays))
+            function(w, w.random.sample(voters, len(voters)))
+            bring_back(w)
+            sleep(CALM)
+            w.settle()
+    play.__name__ = function.__name__
+    return step(VOTERS)(play)
+
+
+def pause(w, *longest):
+    sleep(w.random.choice(longest) * w.random.random())
+
+
+def announce(w, k, what):
+    for client in w.bystanders:
+        client.note_victim(k)
+    w.say("  node %d %s" % (k, what))
+
+
+def crash(w, k):
+    announce(w, k, "crashes")
+    w.nodes.kill(k)
+
+
+def bring_back(w):
+    for k in w.random.sample(w.nodes.places, len(w.nodes.places)):
+        if k not in w.nodes.running():
+            pause(w, 0.1, 3, 8)
+            w.start(k)
+    w.wait("a node did not stop", lambda: not w.nodes.still_stop(w.nodes.places))
+    for k in w.nodes.places:
+        w.start(k)
+
+
+@voter_step
+def crash_of_majority(w, voters):
+    for k in voters[:w.random.choice([len(voters) // 2 + 1] * 3 + [len(voters)])]:
+        crash(w, k)
+
+
+@voter_step
+def crash_in_recovery(w, voters):
+    crash(w, voters[0])
+    pause(w, 3, 3, 8)
+    if w.random.random() < 0.3:
+        w.start(voters[0])
+        pause(w, 2)
+    crash(w, voters[1])
+
+
+@voter_step
+def crash_in_restart(w, voters):
+    announce(w, voters[0], "stops")
+    w.nodes.stop(voters[0])
+    pause(w, 1, 4, 8)
+    crash(w, voters[1])
+
+
+@voter_step
+def crash_with_bad_disk(w, voters):
+    """The voter with the bad disk may crash, too, and lose what it has not synced."""
+    k, how = voters[1], w.random.choice(list(disk.FAULTS))
+    w.say("  the disk of node %d is %s" % (k, how))
+    world.set_disk(k, *disk.FAULTS[how])
+    crash(w, voters[0])
+    pause(w, 4, 12)
+    if w.random.random() < 0.6:
+        crash(w, k)
+    w.nodes.repair_disk(k)
