@@ -68,6 +68,8 @@ const char *cluster_cause_name(enum cluster_cause);
     X(gifts_lost, "granules taken without their items, because too few voters confirmed them")               \
     X(leases_begun, "how often a majority of the voters allowed this node to serve a granule")               \
     X(leases_ended, "how often such a lease expired")                                                        \
+    X(vote_syncs, "how often the vote file was written or removed")                                          \
+    X(votes_restored, "granules whose votes were read from the vote file at the start")                      \
     X(seats_other_list, "requests from nodes with another list of voters")                                   \
     X(entries_told, "entries of the table sent to other nodes")                                              \
     X(entries_news, "received entries that were new")                                                        \
@@ -122,6 +124,15 @@ struct cluster_hooks {
     uint32_t (*strikes)(void *owner, const struct holder *giver);
 };
 
+/* What a node has found of its vote file (seats/leases_sync.c). */
+struct vote_file {
+    bool has_writer;      /* the owner calls cluster_vote_task() */
+    bool may_exist;       /* also if it cannot be read, or if a crash may bring it back */
+    const uint8_t *bytes; /* vote_file_bytes() of them, valid until cluster_start(); or NULL */
+    uint64_t
+        valid_from; /* only this start of the node and later ones have written valid votes; 0: none has */
+};
+
 struct cluster_options {
     struct membership_options membership;
     struct placement_rules rules;
@@ -141,6 +152,7 @@ struct cluster_options {
     unsigned seat_count;
     uint64_t seat_names;         /* a hash of the configured names of the voters; 0: they have no names */
     struct voters_memory memory; /* what `remember` has written before; zeroes: nothing */
+    struct vote_file vote_file;
     bool strict;
     /* No voters were configured, so this node is the only one. If another node has a list of voters, that
      * list is right. */
@@ -180,6 +192,17 @@ enum cluster_disk {
     CLUSTER_DISK_FAILS    /* it was not written, so this node cannot take part in a change of the voters */
 };
 void cluster_disk_is(struct cluster *, enum cluster_disk);
+
+enum vote_task { VOTES_IDLE, VOTES_WRITE, VOTES_REMOVE };
+/* Call it after each batch of events, and at least once a second. Returns what must be done to the vote file
+ * now, and fills `bytes` for a write. No other task begins until cluster_vote_task_done() reports that this
+ * one is durable, or has failed. `protects_keys` is false in a plain cache. */
+enum vote_task cluster_vote_task(struct cluster *, bool protects_keys, uint8_t *bytes);
+void cluster_vote_task_done(struct cluster *, bool ok);
+/* Returns CLUSTER_DISK_IS_FULL after a failed write, and CLUSTER_DISK_FAILS if the voter should be replaced.
+ */
+enum cluster_disk cluster_vote_disk(const struct cluster *);
+
 /* An operator says that a majority of the voters has stopped for good. This node and others become voters,
  * and all keys are lost. If a lost voter still runs, it may serve old keys. Returns false if this node asks
  * no voters, if a majority of them answers, or if the node stops. */

@@ -175,8 +175,10 @@ Field | Meaning
 `cluster_seat0` ... | A voter's state: `answers`, `silent` (perhaps just started), `absent`, `other-seeds` or `disk-fails`
 `cluster_seats_vouching` | Voters that confirm that this node's values are current. Before stopping another node, wait until this equals `cluster_seats` everywhere, as `corral restart` does. Otherwise, keys are lost
 `cluster_vote_needed` | 1 if the others have no quorum without this node, and it cannot hand over its vote
+`cluster_vote_syncs` | Writes and removals of the [vote file](CLUSTER.md#the-vote-file). It does not rise in a calm cluster
+`cluster_votes_restored` | Granules whose votes the node read from that file at its start: 1024 if a voter remembers all
 `cluster_disks_bad` | Nodes known to have a [full or broken disk](CLUSTER.md#full-disks)
-`cluster_disks_failing` | Those that cannot write their `cluster-config-file` at all
+`cluster_disks_failing` | Those that cannot write their `cluster-config-file` at all, or have tried for 10 s to sync their vote file
 `cluster_disk_advice` | Names one of these disks
 `cluster_absent0` ... | Unreachable nodes
 `cluster_probation0` ... | Unstable nodes, which get no keys for a while

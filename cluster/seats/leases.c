@@ -59,7 +59,8 @@ bool leases_new(struct cluster *c)
     if (o->seat_count == 0)
         return true;
     if ((l = c->leases = calloc(1, sizeof *l)) == NULL ||
-        (l->entries = calloc(granules, sizeof *l->entries)) == NULL)
+        (l->entries = calloc(granules, sizeof *l->entries)) == NULL ||
+        (l->sync.deferred = calloc(granules, sizeof *l->sync.deferred)) == NULL)
         return false;
     l->list = hash_of_list(o);
     leases_recall(c);
@@ -88,6 +89,7 @@ void leases_free(struct cluster *c)
     if (l == NULL)
         return;
     free(l->entries);
+    free(l->sync.deferred);
     free(l->tenures);
     free(l->served);
     free(l->until_us);
@@ -113,6 +115,8 @@ void leases_start(struct cluster *c)
     l->seat.heirs_us = l->heritage != NULL ? c->options.lease_us : 0;
     seat_adopt(&l->seat, l->list, voters_are_joint(&l->record));
     seat_opens(&l->seat, c->options.opens_us);
+    l->voted_record = l->record.number;
+    sync_start(c);
     leases_recall_seat(c);
     l->voted_us = l->started_us = l->whole_us = now;
     leases_remember(c); /* this shows whether the state file can be written */
@@ -148,8 +152,7 @@ static bool is_yielding(const struct cluster *c, unsigned g)
            c->state.view->holder[g] == c->state.self;
 }
 
-/* Checks all leases, reports those that have begun, and stops serving granules whose lease has ended. */
-static void look(struct cluster *c)
+void leases_look(struct cluster *c)
 {
     struct leases *l = c->leases;
     int64_t now = cluster_now(c);
@@ -340,7 +343,7 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
             leases_begin_empty(c, g);
         return;
     }
-    if (l->from_file[g] && claim_saved(c, g, now))
+    if ((l->from_file[g] && claim_saved(c, g, now)) || wait_for_voters(c, g, now))
         return;
     advice = now < l->rest_us[g] ? TENURE_GO_ON : tenure_advice(&l->terms, t, now);
     if (heirs_give_up(c, g, advice))
@@ -365,6 +368,7 @@ static void round_of_questions(struct cluster *c, int64_t now)
     unsigned rest;
     int64_t pause_us;
 
+    wait_note_quorum(c, now);
     heirs_rename(c);
     urgent = urgent || l->must_rename;
     for (unsigned g = 0; g < granules_of(c); g++) {
@@ -393,10 +397,10 @@ void leases_decide(struct cluster *c, int64_t now)
         return;
     if (now >= c->leases->round_us) {
         leases_bind(c);
-        look(c); /* leases that have ended must be known before questions are sent */
+        leases_look(c); /* leases that have ended must be known before questions are sent */
         round_of_questions(c, now);
     }
-    look(c);
+    leases_look(c);
 }
 
 void leases_seen(struct cluster *c)
@@ -448,7 +452,7 @@ bool leases_message(struct cluster *c, const struct origin *from, struct slice p
     case SEAT_ASK:
     case SEAT_INHERIT:
     case SEAT_WITHDRAW:
-        if (leases_answer(c, &m, &w, room))
+        if (leases_answer(c, &from->address, &m, &w, room))
             c->out.send_datagram(c->out.ctx, &from->address, seat_written(&w));
         if (m.list != c->leases->list)
             notes_tell_record(c, &from->address);
@@ -473,7 +477,7 @@ bool leases_message(struct cluster *c, const struct origin *from, struct slice p
         break;
     }
     if (leases_kept(c))
-        look(c);
+        leases_look(c);
     return true;
 }
 

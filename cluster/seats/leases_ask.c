@@ -166,7 +166,7 @@ static void send(struct cluster *c, unsigned seat, const struct seat_writer *w)
         return;
     }
     CHECK(seat_message_read(seat_written(w), granules_of(c), &question));
-    if (leases_answer(c, &question, &answered, room)) {
+    if (leases_answer(c, NULL, &question, &answered, room)) {
         CHECK(seat_message_read(seat_written(&answered), granules_of(c), &reply));
         leases_hear(c, seat, &reply);
     }

@@ -68,6 +68,36 @@ struct leading {
     uint32_t polled; /* number of nodes that were asked in this turn */
 };
 
+/* An answer that waits until the vote file has its entry. */
+struct deferred_grant {
+    uint64_t change;   /* of the entry; 0: nothing waits */
+    struct address to; /* port 0: this node */
+    uint64_t asker;
+    int64_t asked_us;
+    struct seat_item item;
+};
+
+/* See leases_sync.c. */
+struct vote_sync {
+    enum vote_task task; /* the one that runs */
+    uint64_t change;     /* the last change that it writes */
+    bool protects_keys;  /* see cluster_vote_task() */
+    bool was_valid;      /* the file was read or synced, and not removed since */
+    bool has_failed;     /* the last write */
+    /* Since when grants wait, and since when tasks run, without any task that has succeeded. 0: they do not.
+     */
+    int64_t blocked_us, busy_us;
+    int64_t retry_us, again_us;      /* see RETRY_US and AGAIN_US */
+    struct deferred_grant *deferred; /* for each granule */
+};
+
+/* As which of the voters in cluster-seeds this node has made the entries that it has read from a file. */
+struct recalled_place {
+    bool is_unchecked;
+    unsigned place;
+    uint64_t boots; /* of the process that has made them; 0: unknown */
+};
+
 struct leases {
     struct voters_record record; /* the voters; for record 0, see leases_record() */
     uint64_t list, first_list;   /* hashes of this record, and of the voters in cluster-seeds */
@@ -80,7 +110,10 @@ struct leases {
     struct leading leading;
     struct seat seat;
     struct seat_entry *entries;
-    int64_t voted_us; /* when this voter got its present record, or when it was started */
+    int64_t voted_us;      /* when this voter got its present record, or when it was started */
+    uint64_t voted_record; /* the number of that record */
+    struct vote_sync sync;
+    struct recalled_place recalled;
     /* The rest is used only if this node is strict. */
     struct tenure_terms terms;
     struct tenure *tenures;
@@ -92,7 +125,8 @@ struct leases {
     bool alone;        /* there has never been another node */
     bool first;        /* this node was alone, and other nodes get no keys from it until it is bound */
     bool had_most;
-    bool *served; /* whether the table and the next view regard this node as serving the granule */
+    bool has_quorum; /* in this round; see wait_note_quorum() */
+    bool *served;    /* whether the table and the next view regard this node as serving the granule */
     int64_t *until_us, *rest_us;
     uint32_t *items;          /* the values that were published last */
     struct lineage *released; /* lineages that the voters can forget, but do not know about yet */
@@ -102,7 +136,7 @@ struct leases {
     int64_t started_us;
     int64_t rest_since_us, rest_asked_us; /* for notes_all_rest() */
     int64_t whole_us;          /* for leases_wait_for_items(): since when all granules have been served */
-    struct cluster_kept *kept; /* what this voter has read from the file, until its place is known */
+    struct cluster_kept *kept; /* what this voter has read from the save-file, until it starts */
     struct heritage *heritage; /* for each granule; NULL: the option standby is off */
     bool must_rename;          /* cluster_rename() was called, and heirs_rename() has not done it yet */
     int64_t rename_us;         /* when it was called */
@@ -130,6 +164,8 @@ static inline bool leases_kept(const struct cluster *c)
 void leases_soon(struct cluster *);
 /* Starts it at once. */
 void leases_now(struct cluster *);
+/* Checks all leases, reports those that have begun, and stops serving granules whose lease has ended. */
+void leases_look(struct cluster *);
 /* Returns true if this node serves the granule, and a majority of the voters vouches for its items under
  * their present lineage. */
 bool leases_vouched(const struct cluster *, unsigned granule);
@@ -255,15 +291,38 @@ void heirs_message(struct cluster *, const struct origin *from, const struct sea
 void leases_recall_seat(struct cluster *);
 /* Returns the time until which this node waits for voters that can vouch for its items from the file. */
 int64_t leases_held_until_us(const struct cluster *);
-/* Returns true if the cluster was just started, and some nodes may still have items from before. The voters
- * must not change meanwhile, because the next ones could not vouch for these items. */
+/* Returns true if the cluster was just started or has just regained its quorum, and some nodes may still have
+ * items from before. The voters must not change meanwhile, because the next ones could not vouch for these
+ * items. */
 bool leases_wait_for_items(struct cluster *);
+/* Returns which of the voters in cluster-seeds this node is, by its address. If it is none, or if the address
+ * of that seed is not known yet, returns their number. */
+unsigned leases_own_place(const struct cluster *);
 /* Returns false if the voter must not answer yet. */
 bool leases_know_place(struct cluster *);
 
+/* ---- leases_sync.c: the vote file ---- */
+/* Called directly after the start of the voter: uses the entries from the vote file. */
+void sync_start(struct cluster *);
+/* Returns true if this node should have a vote file. */
+bool sync_is_needed(const struct cluster *);
+/* Sends this grant when its entry is synced. `to` is NULL for this node. */
+void sync_defer(struct cluster *, const struct address *to, const struct seat_message *request,
+                const struct seat_item *grant);
+/* Returns true if the voter must be silent because of its disk. */
+bool sync_is_stuck(const struct cluster *);
+
+/* ---- leases_wait.c: some voters are absent ---- */
+/* Called at the beginning of each round. */
+void wait_note_quorum(struct cluster *, int64_t now_us);
+/* For a granule that this node asks for, but does not serve: returns true if it must not give up yet. */
+bool wait_for_voters(struct cluster *, unsigned granule, int64_t now_us);
+
 /* ---- leases_seat.c: this node is a voter ---- */
-/* Writes the answer into `room`, which has DATAGRAM_MAX bytes. Returns false if there is no answer. */
-bool leases_answer(struct cluster *, const struct seat_message *, struct seat_writer *, uint8_t *room);
+/* Writes the answer into `room`, which has DATAGRAM_MAX bytes. Returns false if there is no answer now.
+ * `from` is NULL for this node. */
+bool leases_answer(struct cluster *, const struct address *from, const struct seat_message *,
+                   struct seat_writer *, uint8_t *room);
 
 /* ---- leases_give.c: passes lineages on from node to node ---- */
 /* Returns the node that has to be asked for the lineage of this granule; boots 0: none. */

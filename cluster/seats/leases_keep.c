@@ -3,7 +3,7 @@
  * If no other node can take the granules of a stopping node, it saves their items. For the voters, they are a
  * gift from this process to the next one of the same node (tenure_save()). So the next process may serve them
  * only if a majority of the voters vouches that no other node has served the granule since. The voters stop,
- * too, and would forget this. So each of them saves its entries (seat_keep()).
+ * too, and may have no vote file (leases_sync.c). So each of them saves its entries (seat_keep()).
  *
  * After the start, the voters hold these granules for HOLD_LEASES, because the node that has saved the items
  * may start later than they do. After that, or if that node is back without them (seat_is_back()), other
@@ -50,9 +50,7 @@ void leases_leave(struct cluster *c)
             tenure_drop(&l->tenures[g]);
 }
 
-/* Returns which of the voters in cluster-seeds this node is, by its address. If it is none, or if the address
- * of that seed is not known yet, returns their number. */
-static unsigned place_of(const struct cluster *c)
+unsigned leases_own_place(const struct cluster *c)
 {
     const struct address *self = &membership_find(c->members, &c->self, NULL)->address;
     unsigned seat = 0;
@@ -81,7 +79,7 @@ struct cluster_kept *cluster_keep(struct cluster *c)
     k->id = c->self;
     k->granules = granules_of(c);
     k->list = l->seat.list;
-    k->place = place_of(c);
+    k->place = leases_own_place(c);
     for (unsigned g = 0; g < k->granules; g++) {
         k->granule[g].seat = seat_keep(&l->seat, g);
         if (l->tenures[g].copied.number == 0)
@@ -111,16 +109,12 @@ void cluster_recall(struct cluster *c, struct cluster_kept *kept, uint32_t *item
     }
 }
 
-static void forget_kept(struct leases *l)
-{
-    free(l->kept);
-    l->kept = NULL;
-}
-
 /* Returns true if the entries are those of this voter. If the voters have changed since, it has not heard of
  * it, and begins without its entries. */
 static bool fits(const struct cluster *c, const struct cluster_kept *k)
 {
+    if (c->leases->recalled.is_unchecked && c->leases->recalled.place != k->place)
+        return false;
     return k->list == c->leases->list && (c->leases->record.number > 0 ? node_id_equals(&k->id, &c->self)
                                                                        : k->place < c->options.seat_count);
 }
@@ -132,24 +126,41 @@ void leases_recall_seat(struct cluster *c)
 
     for (unsigned g = 0; recalls && g < granules_of(c); g++)
         seat_recall(&l->seat, g, &l->kept->granule[g].seat, HOLD_LEASES * c->options.lease_us);
-    if (!recalls || l->record.number > 0)
-        forget_kept(l);
+    if (recalls && l->record.number == 0 && !l->recalled.is_unchecked)
+        l->recalled = (struct recalled_place){.is_unchecked = true, .place = l->kept->place};
+    free(l->kept);
+    l->kept = NULL;
+    if (l->voted_record > 0)
+        (void)leases_know_place(c);
 }
 
-/* In record 0, a voter is known by its address. If this node has got the address of another voter, it must
- * not answer with the entries that it had at its old address. */
+/* Returns true if another node has run at the address of this one since that start of it. */
+static bool was_substituted(const struct cluster *c, uint64_t boots)
+{
+    const struct record *self = membership_find(c->members, &c->self, NULL), *r;
+    uint32_t cursor = 0;
+
+    while (boots != 0 && (r = membership_next(c->members, &cursor)) != NULL)
+        if (address_equals(&r->address, &self->address) && !node_id_equals(&r->id, &c->self) &&
+            r->incarnation >> 16 > boots)
+            return true;
+    return false;
+}
+
+/* In record 0, a voter is known by its address. So this node must not answer with the entries that it had at
+ * another address, or if another node has voted at this one meanwhile. */
 bool leases_know_place(struct cluster *c)
 {
     struct leases *l = c->leases;
-    unsigned place = l->kept != NULL ? place_of(c) : 0;
+    unsigned place;
 
-    if (l->kept == NULL)
+    if (!l->recalled.is_unchecked)
         return true;
-    if (place == c->options.seat_count)
+    if ((place = leases_own_place(c)) == c->options.seat_count && l->voted_record == 0)
         return false;
-    if (place != l->kept->place)
-        memset(l->entries, 0, granules_of(c) * sizeof *l->entries);
-    forget_kept(l);
+    if (place != l->recalled.place || was_substituted(c, l->recalled.boots))
+        voter_forget(&l->seat);
+    l->recalled.is_unchecked = false;
     return true;
 }
 
@@ -164,6 +175,9 @@ bool leases_wait_for_items(struct cluster *c)
     struct leases *l = c->leases;
     int64_t now = cluster_now(c);
 
+    if (voters_are_joint(&l->record) && l->seat.no_quorum_us != 0 &&
+        now - l->seat.no_quorum_us < c->options.lease_us)
+        return true;
     if (now >= leases_held_until_us(c))
         return false;
     for (unsigned g = 0; g < granules_of(c); g++)

@@ -19,7 +19,7 @@ bool notes_self_is_ready(const struct cluster *c)
     const struct seat *seat = &c->leases->seat;
 
     return leases_kept(c) && !forgets(c) && c->leases->saved > 0 && !c->draining && !c->left && c->learned &&
-           membership_find(c->members, &c->self, NULL)->probation == 0 &&
+           membership_find(c->members, &c->self, NULL)->probation == 0 && !sync_is_stuck(c) &&
            seat_hears(seat, seat->list, cluster_now(c)) == SEAT_HEARS;
 }
 

@@ -7,8 +7,8 @@
 #include "cluster/seats/leases_inside.h"
 
 /* For a voter: decides about one granule, and adds the answer to the message. */
-static void answer_item(struct cluster *c, const struct seat_message *m, struct seat_item item,
-                        struct seat_writer *w, int64_t now)
+static void answer_item(struct cluster *c, const struct address *from, const struct seat_message *m,
+                        struct seat_item item, struct seat_writer *w, int64_t now)
 {
     struct seat_question q = {item.granule, item.lineage, item.flags & SEAT_SERVING, item.mark, {0}};
     struct seat_answer a;
@@ -22,10 +22,16 @@ static void answer_item(struct cluster *c, const struct seat_message *m, struct 
         return;
     item.flags =
         (a.granted ? SEAT_GRANTED : 0U) | (a.vouches ? SEAT_VOUCHES : 0U) | (a.anew ? SEAT_ANEW : 0U);
-    CHECK(seat_write_item(w, &(struct seat_item){item.granule, item.flags, a.lineage, a.mark}));
+    item.lineage = a.lineage;
+    item.mark = a.mark;
+    if (a.granted && !voter_is_synced(&c->leases->seat, item.granule))
+        sync_defer(c, from, m, &item);
+    else
+        CHECK(seat_write_item(w, &item));
 }
 
-bool leases_answer(struct cluster *c, const struct seat_message *m, struct seat_writer *w, uint8_t *room)
+bool leases_answer(struct cluster *c, const struct address *from, const struct seat_message *m,
+                   struct seat_writer *w, uint8_t *room)
 {
     struct seat_message reply = {.type = SEAT_ANSWERS, .asker = m->asker, .asked_us = m->asked_us};
     struct leases *l = c->leases;
@@ -39,7 +45,8 @@ bool leases_answer(struct cluster *c, const struct seat_message *m, struct seat_
         reply.list = l->list;
         break;
     case SEAT_HEARS:
-        if (!leases_is_voter(c) /* the address belonged to a voter before */ || !leases_know_place(c))
+        if (!leases_is_voter(c) /* the address belonged to a voter before */ || !leases_know_place(c) ||
+            sync_is_stuck(c))
             return false;
         if (m->type == SEAT_RENEW) {
             reply.type = SEAT_RENEWED;
@@ -57,7 +64,7 @@ bool leases_answer(struct cluster *c, const struct seat_message *m, struct seat_
         else if (m->type == SEAT_WITHDRAW)
             seat_withdraw(&l->seat, m->asker, item.granule, &item.lineage, now);
         else
-            answer_item(c, m, item, w, now);
+            answer_item(c, from, m, item, w, now);
     }
     return reply.type != SEAT_ANSWERS || w->count > 0;
 }

@@ -103,6 +103,8 @@ void cluster_remembered(struct cluster *c, uint64_t save)
         return;
     seat_adopt(&l->seat, l->memory.list, voters_are_joint(&l->memory.record));
     l->voted_us = cluster_now(c);
+    l->voted_record = l->memory.record.number;
+    (void)leases_know_place(c);
 }
 
 void cluster_disk_is(struct cluster *c, enum cluster_disk disk)
@@ -175,9 +177,7 @@ static void start_over(struct cluster *c)
 
     for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
         tenure_drop(&l->tenures[g]);
-    seat_start(&l->seat, l->entries, granules_of(c), l->seat.list, c->options.lease_us,
-               c->out.random(c->out.ctx), cluster_now(c));
-    l->seat.heirs_us = l->heritage != NULL ? c->options.lease_us : 0;
+    voter_start_over(&l->seat, cluster_now(c));
 }
 
 void leases_adopt(struct cluster *c, const struct voters_record *next)

@@ -32,10 +32,24 @@ void seat_start(struct seat *s, struct seat_entry *entries, unsigned granules, u
                        .first_mark = dice};
 }
 
+void voter_forget(struct seat *s)
+{
+    memset(s->entries, 0, s->granules * sizeof *s->entries);
+    s->is_dirty = true;
+}
+
+void voter_start_over(struct seat *s, int64_t now)
+{
+    voter_forget(s);
+    s->latest_us = now;
+    s->silent_until_us = now + s->lease_us + s->lease_us / SEAT_DRIFT;
+}
+
 void seat_adopt(struct seat *s, uint64_t list, bool joint)
 {
     s->list = list;
     s->joint = joint;
+    s->is_dirty = true;
     for (unsigned g = 0; g < s->granules; g++) {
         struct seat_entry *e = &s->entries[g];
 
@@ -44,6 +58,62 @@ void seat_adopt(struct seat *s, uint64_t list, bool joint)
         e->former.vouches = e->former.vouches && (joint || e->former.anew);
         e->former.anew = false;
     }
+}
+
+static void note_change(struct seat *s, struct seat_entry *e)
+{
+    s->is_dirty = true;
+    if (s->is_durable)
+        e->change = ++s->changes;
+}
+
+struct vote voter_vote(const struct seat *s, unsigned granule)
+{
+    const struct seat_entry *e = &s->entries[granule];
+
+    return (struct vote){e->lineage, e->holder, e->mark, e->vouches, e->anew};
+}
+
+/* The grant counts as expired, but not as released, so that the granule is reserved for a standby. The entry
+ * counts as changed, because the last process may have written it without syncing it. */
+void voter_restore(struct seat *s, unsigned granule, const struct vote *v, bool is_behind)
+{
+    CHECK(s->is_durable && granule < s->granules && s->entries[granule].mark == 0);
+    if (v->data_epoch.number == 0)
+        return;
+    s->entries[granule] = (struct seat_entry){.lineage = v->data_epoch,
+                                              .holder = v->holder,
+                                              .mark = v->mark,
+                                              .restored_mark = v->mark,
+                                              .until_us = s->latest_us + 1,
+                                              .vouches = v->vouches && (!is_behind || s->joint || v->anew),
+                                              .anew = v->anew && !is_behind && s->joint};
+    s->no_quorum_us = s->silent_until_us;
+    note_change(s, &s->entries[granule]);
+}
+
+uint64_t voter_begin_sync(struct seat *s)
+{
+    s->is_durable = true;
+    s->is_dirty = false;
+    return s->changes;
+}
+
+void voter_end_sync(struct seat *s, uint64_t change)
+{
+    CHECK(s->is_durable && s->synced <= change && change <= s->changes);
+    s->synced = change;
+}
+
+void voter_drop_file(struct seat *s)
+{
+    s->is_durable = false;
+    s->synced = s->changes;
+}
+
+bool voter_is_synced(const struct seat *s, unsigned granule)
+{
+    return s->entries[granule].change <= s->synced;
 }
 
 struct seat_kept seat_keep(const struct seat *s, unsigned granule)
@@ -65,14 +135,20 @@ static uint64_t next_mark(struct seat *s)
 
 void seat_recall(struct seat *s, unsigned granule, const struct seat_kept *kept, int64_t hold_us)
 {
+    struct seat_entry *e = &s->entries[granule];
+
     s->held_until_us = s->silent_until_us + hold_us;
-    if (kept->lineage.number > 0)
-        s->entries[granule] = (struct seat_entry){.lineage = kept->lineage,
-                                                  .holder = kept->holder,
-                                                  .mark = next_mark(s),
-                                                  .vouches = kept->vouches,
-                                                  .anew = kept->anew,
-                                                  .held = kept->held};
+    if (e->lineage.number > 0) {
+        e->held = kept->held && e->vouches && lineage_covers(&kept->lineage, &e->lineage);
+    } else if (kept->lineage.number > 0) {
+        *e = (struct seat_entry){.lineage = kept->lineage,
+                                 .holder = kept->holder,
+                                 .mark = next_mark(s),
+                                 .vouches = kept->vouches,
+                                 .anew = kept->anew,
+                                 .held = kept->held};
+        note_change(s, e);
+    }
 }
 
 void seat_is_served(struct seat *s, unsigned granule)
@@ -119,8 +195,9 @@ static bool has_copies(const struct seat_entry *e, const struct seat_question *q
 
 static bool is_reserved(const struct seat *s, const struct seat_entry *e, int64_t now)
 {
-    return now < e->reserved_us ||
-           (e->vouches && e->until_us > e->before_us && now < e->until_us + s->heirs_us);
+    int64_t from_us = e->until_us > s->no_quorum_us ? e->until_us : s->no_quorum_us;
+
+    return now < e->reserved_us || (e->vouches && e->until_us > e->before_us && now < from_us + s->heirs_us);
 }
 
 /* Only the last holder of the items can have given them away, and it has stopped serving them before. So the
@@ -205,6 +282,7 @@ struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_qu
     unchanged = e->holder == asker && e->mark != 0 && q->mark == e->mark;
     serves = q->serving && unchanged;
     if (order == 0 && e->holder == asker) {
+        s->is_dirty |= serves && !(s->joint ? e->anew : e->vouches);
         e->vouches = e->vouches || serves;
         e->anew = e->anew || (s->joint && serves);
         e->claim_us = q->serving ? 0 : e->claim_us;
@@ -227,6 +305,7 @@ struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_qu
         e->lineage = q->lineage;
         e->holder = asker;
         e->mark = next_mark(s);
+        note_change(s, e);
     }
     e->until_us = now + s->lease_us;
     e->ceded_us = 0;
@@ -249,9 +328,13 @@ bool seat_renew(struct seat *s, uint64_t asker, uint64_t marks, int64_t now)
     uint64_t ours = 0;
 
     look_at_clock(s, now);
-    for (unsigned g = 0; g < s->granules; g++)
-        if (is_renewed(s, &s->entries[g], asker))
-            ours = seat_add_mark(ours, s->entries[g].mark);
+    for (unsigned g = 0; g < s->granules; g++) {
+        if (!is_renewed(s, &s->entries[g], asker))
+            continue;
+        if (!voter_is_synced(s, g))
+            return false;
+        ours = seat_add_mark(ours, s->entries[g].mark);
+    }
     if (ours != marks)
         return false;
     for (unsigned g = 0; g < s->granules; g++)
@@ -280,14 +363,17 @@ void seat_withdraw(struct seat *s, uint64_t asker, unsigned granule, const struc
 
     CHECK(granule < s->granules);
     e = &s->entries[granule];
-    if (e->claim_us != 0 && e->holder == asker && lineage_compare(&e->lineage, lineage) == 0)
-        *e = (struct seat_entry){.lineage = e->former.lineage,
-                                 .holder = e->former.holder,
-                                 .mark = e->former.mark,
-                                 .until_us = e->former.until_us,
-                                 .reserved_us = e->former.vouches ? now + s->lease_us / RESERVED_PART : 0,
-                                 .vouches = e->former.vouches,
-                                 .anew = e->former.anew};
+    if (e->claim_us == 0 || e->holder != asker || lineage_compare(&e->lineage, lineage) != 0)
+        return;
+    *e = (struct seat_entry){.lineage = e->former.lineage,
+                             .holder = e->former.holder,
+                             .mark = e->former.mark,
+                             .restored_mark = e->restored_mark,
+                             .until_us = e->former.until_us,
+                             .reserved_us = e->former.vouches ? now + s->lease_us / RESERVED_PART : 0,
+                             .vouches = e->former.vouches,
+                             .anew = e->former.anew};
+    note_change(s, e);
 }
 
 /* The marks of one voter are close together, so they are spread over all bits first, with the last step of
@@ -301,6 +387,7 @@ uint64_t seat_add_mark(uint64_t marks, uint64_t mark)
 
 void seat_check(const struct seat *s)
 {
+    CHECK(s->is_durable ? s->synced <= s->changes : s->synced == s->changes);
     for (unsigned g = 0; g < s->granules; g++) {
         const struct seat_entry *e = &s->entries[g];
         if (e->lineage.number == 0) {
@@ -310,8 +397,11 @@ void seat_check(const struct seat *s)
         CHECK(!e->anew || (e->vouches && s->joint));
         /* The entry was made after the start of the voter, and after its time of silence. Or the voter has
          * recalled it. */
-        CHECK(e->mark != 0 && e->mark - s->first_mark - 1 <= s->mark - s->first_mark - 1);
-        CHECK(s->latest_us >= s->silent_until_us || s->held_until_us > 0);
+        CHECK(e->mark != 0 && e->change <= s->changes);
+        if (e->mark != e->restored_mark) {
+            CHECK(e->mark - s->first_mark - 1 <= s->mark - s->first_mark - 1);
+            CHECK(s->latest_us >= s->silent_until_us || s->held_until_us > 0);
+        }
         CHECK(e->before_us <= e->until_us && e->until_us <= s->latest_us + s->lease_us);
     }
 }

@@ -3,8 +3,8 @@
  * In the code, a *seat* is a voter. A few nodes of the cluster are voters. A node serves a granule only
  * while a majority of the voters has granted it this granule (tenure.h). Two majorities always have a voter
  * in common, and a voter grants a granule to only one node at a time. So two nodes never serve the same
- * granule. Voters have their data only in memory. So after a restart, a voter does not answer until all
- * grants that it may have forgotten have expired.
+ * granule. A voter never writes to its disk when a grant ends. So after a restart, it does not answer until
+ * all its earlier grants have expired.
  *
  * Three terms are used here. A *lineage* identifies the items of a granule and how often they were handed
  * over. A voter *vouches* for a node if it knows that no other node has served the granule since. A *mark*
@@ -27,8 +27,8 @@
  * (6) The voters can change (voter_record.h). While the record is joint, a voter of the new set does not know
  * yet which nodes serve. So it vouches *anew* only after a node has served under the joint record. When the
  * next record comes, all other vouches end.
- * (7) A voter that stops as planned can keep its entries in a file. If it uses them once after its next
- * start, it was only paused for the others.
+ * (7) If the whole cluster stops, a voter puts its entries into its save-file. After the next start, it holds
+ * these granules for the nodes that have saved their items. Without a vote file, it uses the entries once.
  * (8) If a holder returns while its heir asks, a voter sides with whichever asks first, for all granules of
  * that holder. So the same node gets a majority for each. The holder may have changes that the heir lacks,
  * and half of an atomic request must not survive.
@@ -36,6 +36,9 @@
  * *withdraws* its claim, and the voter restores its former entry, as if the questions of the heir had been
  * lost. While the claim may be open, the voter gives the former holder no answer, because a refusal would
  * make that node drop its items.
+ * (10) A voter with a vote file sends a grant only when the entry's holder and lineage are synced. After a
+ * crash, it was then only paused for the others, and has missed some questions. A new vouch is written at
+ * once, too, but no answer waits for it, because a file without it only claims less.
  *
  * The functions are pure: the caller passes the memory and the time. The clock may run too fast or too slow
  * by one part in SEAT_DRIFT at most. */
@@ -119,6 +122,8 @@ struct seat_entry {
     /* Not 0: the holder is an heir that has not said that it serves. Its claim is open until then. */
     int64_t claim_us;
     struct seat_former former; /* valid if `claim_us` is not 0; see rule (9) */
+    uint64_t change;           /* the number of the last change of the holder or lineage; see rule (10) */
+    uint64_t restored_mark;    /* the mark that came from the vote file; only for seat_check() */
 };
 
 struct seat {
@@ -131,7 +136,20 @@ struct seat {
     /* When a grant runs out, only a node with copies gets the granule for so long, because an heir may learn
      * of the death later than others. The caller sets this after seat_start(). */
     int64_t heirs_us;
+    /* The last time at which no standby could ask, because there was no quorum. `heirs_us` counts from then
+     * at the earliest. The caller sets this. */
+    int64_t no_quorum_us;
     uint64_t mark, first_mark;
+    bool is_durable;          /* a vote file may exist, so rule (10) applies */
+    bool is_dirty;            /* some vote has changed since the last write began */
+    uint64_t changes, synced; /* the numbers of the last change, and of the last one that is synced */
+};
+
+/* What the vote file has of an entry. */
+struct vote {
+    struct lineage data_epoch; /* number 0: no entry */
+    uint64_t holder, mark;
+    bool vouches, anew;
 };
 
 /* What a stopped voter keeps of an entry. */
@@ -150,12 +168,29 @@ void seat_start(struct seat *, struct seat_entry *entries, unsigned granules, ui
 /* The voters have changed. `list` is the hash of the new record. */
 void seat_adopt(struct seat *, uint64_t list, bool joint);
 
+/* Forgets all entries, and is silent as after a start. */
+void voter_start_over(struct seat *, int64_t now_us);
+/* Forgets all entries before the first answer. */
+void voter_forget(struct seat *);
+
+struct vote voter_vote(const struct seat *, unsigned granule);
+/* Uses a vote from the file, directly after the start. No other process may have voted since it was written.
+ * `is_behind`: it was written under the previous record of voters. */
+void voter_restore(struct seat *, unsigned granule, const struct vote *, bool is_behind);
+/* Call it before all votes are written. When they are synced, pass the result to voter_end_sync(). */
+uint64_t voter_begin_sync(struct seat *);
+void voter_end_sync(struct seat *, uint64_t change);
+/* Reports that the vote file is removed, and that no crash can bring it back. */
+void voter_drop_file(struct seat *);
+/* Returns false if a grant of this granule must not be sent yet. */
+bool voter_is_synced(const struct seat *, unsigned granule);
+
 /* Returns what a voter saves about this granule when it stops as planned. Afterwards, the voter must not
  * answer any question. */
 struct seat_kept seat_keep(const struct seat *, unsigned granule);
 /* Uses this again. Call it directly after the start, with the same list of voters, and never twice with the
  * same data. A node that has saved its items gets this time to ask for them. Other nodes do not get the
- * granule before. */
+ * granule before. An entry from the vote file stays, because the save-file may be older. */
 void seat_recall(struct seat *, unsigned granule, const struct seat_kept *kept, int64_t hold_us);
 
 /* Reports that some node serves the granule now, so no node has to wait for a saved one. */

@@ -84,7 +84,7 @@ static void forget_answers(struct tenure *t)
 {
     for (unsigned s = 0; s < VOTERS_MAX; s++)
         t->words[s] = (struct tenure_word){.mark = t->words[s].mark, .asked_us = t->words[s].asked_us};
-    t->since_us = t->bridge_us = 0;
+    t->since_us = t->bridge_us = t->undecided_us = 0;
 }
 
 static void rise(struct lineage *highest, const struct lineage *lineage)
@@ -98,7 +98,7 @@ static void ask_for(struct tenure *t, struct lineage lineage, bool keeps)
 {
     CHECK(!t->serving);
     memset(t->words, 0, sizeof t->words);
-    t->since_us = t->bridge_us = 0;
+    t->since_us = t->bridge_us = t->undecided_us = 0;
     t->lineage = lineage;
     t->copied = t->former = (struct lineage){0};
     t->keeps = keeps;
@@ -318,6 +318,22 @@ bool tenure_is_hopeless(const struct tenure_terms *terms, const struct tenure *t
                                (t->copied.number > 0 && t->words[s].said == SAID_HELD))
                     << s;
     return !may_vouch(terms, vouching);
+}
+
+/* A node with its own items waits even if a rival has some grants. A standby or a node without items does
+ * not, because the rival may be the holder. */
+bool tenure_is_undecided(const struct tenure_terms *terms, const struct tenure *t, int64_t now)
+{
+    bool has_rival = false, is_passed = false;
+
+    CHECK(!t->serving);
+    for (const struct tenure_word *word = t->words; word < t->words + terms->seats; word++) {
+        has_rival |= word->said == SAID_HELD && now - word->asked_us < terms->span_us / 2;
+        is_passed |= word->said == SAID_PASSED;
+    }
+    if (!t->keeps)
+        return !has_rival && !is_passed;
+    return !tenure_is_hopeless(terms, t) && (t->copied.number == 0 || !has_rival);
 }
 
 /* If a voter knows a later lineage, it will never grant this one. Together with one voter that does not

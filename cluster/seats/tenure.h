@@ -68,8 +68,9 @@ struct tenure {
     bool serving;
     /* Number of tenures so far; a reply is valid only in the tenure in which its request was executed. */
     uint32_t count;
-    int64_t since_us;  /* when the first voter granted this lineage or refused it for ever; 0: none has */
-    int64_t bridge_us; /* the end of the lease that the voters of the previous record have granted */
+    int64_t since_us;     /* when the first voter granted this lineage or refused it for ever; 0: none has */
+    int64_t bridge_us;    /* the end of the lease that the voters of the previous record have granted */
+    int64_t undecided_us; /* since when the caller waits for absent voters (leases_wait.c); 0: it does not */
     struct tenure_word words[VOTERS_MAX];
 };
 
@@ -138,6 +139,8 @@ enum tenure_advice tenure_advice(const struct tenure_terms *, const struct tenur
 bool tenure_is_outbid(const struct tenure_terms *, const struct tenure *, int64_t now_us);
 /* Returns true if the kept items can never be served again, because too many voters know of another node. */
 bool tenure_is_hopeless(const struct tenure_terms *, const struct tenure *);
+/* Outside of a tenure: returns true if voters that do not answer could still let one begin. */
+bool tenure_is_undecided(const struct tenure_terms *, const struct tenure *, int64_t now_us);
 
 /* Ends the process if the data is inconsistent. */
 void tenure_check(const struct tenure_terms *, const struct tenure *);

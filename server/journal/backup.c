@@ -239,8 +239,8 @@ static const char *without_folder(const char *path)
 /* Returns true if `name` is `file`, or one of the files that the node makes beside it. */
 static bool belongs_to(const char *name, const char *file)
 {
-    static const char *const endings[] = {"",        ".new*",   ".old*",  ".pid*",     ".cut*",
-                                          ".spare*", ".crash*", ".root*", ".rewrite-*"};
+    static const char *const endings[] = {"",        ".new*",   ".old*",  ".pid*",      ".cut*",
+                                          ".spare*", ".crash*", ".root*", ".rewrite-*", ".votes"};
     size_t len = strlen(file);
 
     if (len == 0 || strncmp(name, file, len) != 0)

@@ -664,6 +664,8 @@ uint64_t store_keep_max(const struct store *store);
 void store_set_keep_max(struct store *store, uint64_t bytes);
 /* Returns true if store_set_keep() accepts these words. */
 bool store_keep_ok(struct slice words);
+/* Returns true if the rules name any key. Any thread may call it. */
+bool store_has_keep_rules(const struct store *store);
 /* These return true if the key stays, or the whole database. Any thread may call them. */
 bool store_keeps(const struct store *store, unsigned db, struct slice name);
 bool store_keeps_db(const struct store *store, unsigned db);

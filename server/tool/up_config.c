@@ -306,7 +306,7 @@ bool up_prepare(struct up *up)
 
 void up_clean(const struct up *up)
 {
-    static const char *const ends[] = {"conf", "log", "state", "state.spare", "pid"};
+    static const char *const ends[] = {"conf", "log", "state", "state.spare", "state.votes", "pid"};
     char path[PATH_MAX];
 
     for (unsigned i = 0; i < up->nodes; i++) {

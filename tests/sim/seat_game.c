@@ -64,6 +64,8 @@ static void start_seat(struct game *g, unsigned place, uint64_t list)
     struct game_place *p = &g->place[place];
 
     p->boot = roll(g);
+    p->is_syncing = false;
+    p->deferred_change = 0;
     p->clock = clock_new(g);
     p->adopted_us = clock_now(g, &p->clock);
     seat_start(&p->seat, &p->entry, 1, list, GAME_LEASE_US, roll(g), p->adopted_us);
@@ -169,6 +171,48 @@ static struct seat_answer ask_seat(const struct game *g, struct game_place *p, c
     return answer;
 }
 
+static void send(struct game *g, const struct letter *l);
+
+/* Begins a write of the vote file, or ends the one that runs. */
+static void step_disk(struct game *g, unsigned voter)
+{
+    struct game_place *p = &g->place[voter];
+
+    p->is_syncing = !p->is_syncing;
+    if (p->is_syncing) {
+        p->written =
+            (struct game_votes){true, voter_vote(&p->seat, 0), p->seat.list, voter_begin_sync(&p->seat)};
+        return;
+    }
+    SAY("voter %u has synced its votes", voter);
+    p->synced = p->written;
+    voter_end_sync(&p->seat, p->written.change);
+    if (p->deferred_change != 0 && p->deferred_change <= p->seat.synced) {
+        p->deferred_change = 0;
+        send(g, &p->deferred);
+    }
+}
+
+void game_syncs_votes(struct game *g, unsigned voter)
+{
+    for (unsigned steps = g->place[voter].is_syncing ? 3 : 2; steps > 0; steps--)
+        step_disk(g, voter);
+}
+
+/* Returns true if the answer has to wait for a sync. */
+static bool defers(struct game *g, const struct letter *l)
+{
+    struct game_place *p = &g->place[l->place];
+
+    if (p->seat.is_durable && p->seat.is_dirty && pick(g, 100) < g->quick_syncs)
+        game_syncs_votes(g, l->place);
+    if (!l->answer.granted || voter_is_synced(&p->seat, 0) || g->mistake == VOTES_UNSYNCED)
+        return false;
+    p->deferred = *l;
+    p->deferred_change = p->entry.change;
+    return true;
+}
+
 /* Turns the question into its answer. Returns false if there is no answer. */
 static bool answer(struct game *g, struct letter *l)
 {
@@ -206,7 +250,7 @@ static bool answer(struct game *g, struct letter *l)
             l->answer.vouches ? ", and vouches" : "");
     }
     seat_check(&p->seat);
-    return true;
+    return l->kind == LETTER_RENEWED || !defers(g, l);
 }
 
 /* ---- nodes ------------------------------------------------------------------ */
@@ -279,8 +323,6 @@ static void take_gift(struct game *g, const struct letter *l)
 }
 
 /* ---- heirs ------------------------------------------------------------ */
-
-static void send(struct game *g, const struct letter *l);
 
 /* Returns true if the node may show its value to clients. */
 static bool is_settled(const struct game *g, struct game_node *n)
@@ -692,9 +734,30 @@ void game_restarts_seat(struct game *g, unsigned seat)
     struct game_place *p = &g->place[seat];
 
     SAY("seat %u restarts", seat);
+    if (g->mistake != VOTES_OUTDATED)
+        p->written.is_valid = p->synced.is_valid = false;
     start_seat(g, seat, g->mistake == RECORD_LOST ? 0 : p->seat.list);
     if (g->mistake == FILE_TWICE && p->file_list == p->seat.list)
         recall(g, seat, &p->file);
+}
+
+static void start_with_votes(struct game *g, unsigned voter)
+{
+    struct game_place *p = &g->place[voter];
+
+    start_seat(g, voter, p->seat.list);
+    p->seat.is_durable = p->seat.is_dirty = p->written.is_valid;
+    if (p->written.is_valid && (p->written.list + 1 >= p->seat.list || g->mistake == VOTES_OF_ANY_RECORD))
+        voter_restore(&p->seat, 0, &p->written.vote, p->written.list != p->seat.list);
+    seat_check(&p->seat);
+}
+
+void game_crashes_voter(struct game *g, unsigned voter, bool loses_power)
+{
+    SAY("voter %u %s, and starts again", voter, loses_power ? "loses its power" : "is killed");
+    if (loses_power)
+        g->place[voter].written = g->place[voter].synced;
+    start_with_votes(g, voter);
 }
 
 void game_restarts_node(struct game *g, unsigned node)
@@ -710,7 +773,7 @@ void game_resumes_seat(struct game *g, unsigned seat)
     SAY("seat %u stops as planned, and starts again", seat);
     p->file = seat_keep(&p->seat, 0);
     p->file_list = p->seat.list;
-    start_seat(g, seat, p->seat.list);
+    start_with_votes(g, seat);
     if (g->mistake == FILE_OF_OTHER && g->place[(seat + 1) % g->seats].file_list == p->seat.list)
         recall(g, seat, &g->place[(seat + 1) % g->seats].file);
     else
@@ -910,6 +973,14 @@ static void move_copies(struct game *g, unsigned node)
     }
 }
 
+static void move_votes(struct game *g, unsigned voter)
+{
+    if (pick(g, 3) == 0)
+        game_crashes_voter(g, voter, pick(g, 3) > 0);
+    else
+        step_disk(g, voter);
+}
+
 static void move(struct game *g)
 {
     unsigned dice = pick(g, g->weights), i = 0, node;
@@ -955,6 +1026,7 @@ static void move(struct game *g)
     case 8: change_voters(g, node); break;
     case 9: game_renames(g, node); break;
     case 10: move_copies(g, node); break;
+    case 12: move_votes(g, some_voter(g, g->last_record)); break;
     }
 }
 
@@ -971,6 +1043,7 @@ void game_start(struct game *g, uint64_t number, enum game_mistake mistake, unsi
     g->restless = 5 + pick(g, 60);
     g->writes = 25;
     g->renewals = 50;
+    g->quick_syncs = 50 + pick(g, 50);
     g->steps = 60U << pick(g, 3);
     least = weights[1 + pick(g, 3)];
     for (unsigned i = 0; i < GAME_MOVES; i++) {

@@ -8,7 +8,7 @@
  * read or acknowledged before.
  *
  * Voters and nodes can also stop as planned. Then they keep their entries and items in files, and use them
- * after the next start.
+ * after the next start. A voter may also have a vote file, of which a crash loses what was not synced.
  *
  * A node can also have an heir, which keeps a copy of its value (cluster/seats/heirs.c). The game checks that
  * no heir serves an old copy. Its rules for copies are those of server/standby: the result of a change is
@@ -61,6 +61,9 @@
     X(FILE_OF_OTHER, "a voter uses the file of another one")                                                 \
     X(FILE_VOUCHES, "a voter with a file vouches for all items that come from files")                        \
     X(FILE_AT_ONCE, "a voter with a file answers at once after its start")                                   \
+    X(VOTES_UNSYNCED, "a voter sends a grant before its vote file has it")                                   \
+    X(VOTES_OUTDATED, "a voter uses its vote file although it has run without the file since")               \
+    X(VOTES_OF_ANY_RECORD, "a voter uses votes from any earlier record of voters")                           \
     X(ITEMS_TOO_OLD, "a node serves after it has saved its items")                                           \
     X(COPIES_OF_ANY, "a voter vouches for copies of items that have another lineage now")                    \
     X(COPIES_UNVOUCHED, "a voter vouches for copies of items for which it does not vouch itself")            \
@@ -93,7 +96,7 @@ enum {
     GAME_RECORDS = 32,
     GAME_LETTERS_MAX = 12,
     GAME_HOLD_US = 3 * GAME_LEASE_US, /* see seat_recall() */
-    GAME_MOVES = 12
+    GAME_MOVES = 13
 };
 
 enum letter_kind {
@@ -162,6 +165,12 @@ struct game_node {
     } request;
 };
 
+struct game_votes {
+    bool is_valid;
+    struct vote vote;
+    uint64_t list, change;
+};
+
 struct game_place {
     struct game_clock clock;
     struct seat seat;
@@ -170,6 +179,10 @@ struct game_place {
     int64_t adopted_us; /* when it got its present record, or its last start; on its clock */
     struct seat_kept file;
     uint64_t file_list;
+    struct game_votes synced, written; /* its vote file on the disk, and in the page cache */
+    bool is_syncing;
+    struct letter deferred;   /* a grant that waits for a sync */
+    uint64_t deferred_change; /* 0: none does */
 };
 
 struct game {
@@ -186,10 +199,11 @@ struct game {
     unsigned letters;
     unsigned written, acknowledged;
     uint64_t sessions, wills;
-    unsigned inherited;  /* how often an heir has served its copy */
-    unsigned operations; /* number of reads and writes that were answered by a serving node */
-    unsigned late, lost; /* in percent of all messages */
-    unsigned renewals;   /* in percent of the questions that could be renewals */
+    unsigned inherited;   /* how often an heir has served its copy */
+    unsigned operations;  /* number of reads and writes that were answered by a serving node */
+    unsigned late, lost;  /* in percent of all messages */
+    unsigned renewals;    /* in percent of the questions that could be renewals */
+    unsigned quick_syncs; /* in percent of the answers that change a vote file */
     const char *broken;
     /* Settings of this game. */
     unsigned steps, weight[GAME_MOVES], weights, writes, actor, restless;
@@ -211,7 +225,12 @@ void game_renames(struct game *, unsigned node); /* only if the node serves */
 void game_writes(struct game *, unsigned node);  /* only if the node serves; the write is acknowledged */
 void game_requests(struct game *, unsigned node, bool writes);
 void game_replies(struct game *, unsigned node);
+/* The next process has no vote file, for example because its version is older. */
 void game_restarts_seat(struct game *, unsigned seat);
+/* Writes and syncs the vote file. The voter has one from then on. */
+void game_syncs_votes(struct game *, unsigned voter);
+/* The next process uses the vote file. */
+void game_crashes_voter(struct game *, unsigned voter, bool loses_power);
 void game_restarts_node(struct game *, unsigned node);
 /* These stop as planned, and start again with their files. */
 void game_resumes_seat(struct game *, unsigned seat);

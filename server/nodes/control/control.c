@@ -565,6 +565,10 @@ static bool open_cluster(struct control *c, char *err, size_t err_len)
     options.memory = c->state.voters;
     if (c->state_dirty) /* there will be a state file */
         on.remember = on_remember;
+    options.vote_file.valid_from = c->state.votes;
+    if (c->state_path[0] != '\0' && (c->votes = vote_writer_new(c->state_path, options.rules.granules,
+                                                                c->eventfd, &options.vote_file)) == NULL)
+        return false;
     if (!read_opening(c, &options.opens_us, err, err_len))
         return false;
     if (c->server->standby != NULL) {
@@ -623,6 +627,8 @@ bool control_start(struct server *server)
         return true;
     if (c->state_dirty && (c->writer = state_writer_new(c->state_path, c->eventfd)) == NULL)
         return false;
+    if (c->votes != NULL && !vote_writer_start(c->votes))
+        return false;
     id_text(&c->self, id);
     address_print(&c->place.told, address);
     log_event(LOG_LEVEL_NOTICE, "cluster_started", "name=%s node=%s addr=%s boots=%llu seeds=%zu peers=%zu",
@@ -654,6 +660,7 @@ bool control_stop(struct server *server)
         c->running = false;
     }
     state_writer_free(&c->writer);
+    vote_writer_free(&c->votes);
     if (!cluster_took_majority(c->cluster)) {
         if (cluster_may_have_taken_majority(c->cluster))
             log_event(
@@ -676,6 +683,7 @@ void control_free(struct server *server)
     if (c == NULL)
         return;
     routes_unpin(&c->before_closing);
+    vote_writer_free(&c->votes);
     cluster_free(&c->cluster);
     real_transport_free(&c->transport);
     secrets_free(&c->secrets);

@@ -10,6 +10,7 @@
 #include "server/nodes/control/first_share.h"
 #include "server/nodes/control/secrets.h"
 #include "server/nodes/control/state_file.h"
+#include "server/nodes/control/vote_writer.h"
 #include "server/options/announce.h"
 
 enum { CONSISTENCY_AVAILABLE, CONSISTENCY_STRICT }; /* in the order in which the option lists them */
@@ -63,6 +64,7 @@ struct control {
     int64_t state_due_ms;
     struct state_writer *writer; /* NULL: there is no state file, or it must not be overwritten */
     struct state_written written;
+    struct vote_writer *votes; /* NULL: there is no state file */
     /* those of the option cluster-seeds, then those of CLUSTER MEET */
     char seeds[SEEDS_MAX + MET_MAX][SEED_TEXT_MAX];
     size_t seed_count, met_count;
@@ -132,7 +134,7 @@ void mailbox_show_figures(struct control *control);
 void identity_remember(struct control *control);
 /* Returns the first number for the frames that this node sends. */
 uint64_t self_frames_begin_at(const struct control *control);
-/* Tells the cluster what was written to the state file, and writes it again when it is time to do so. */
+/* Tells the cluster what was written to the state file and the vote file, and writes them when it is time. */
 void identity_keep(struct control *control, int64_t now_ms);
 
 /* seeds.c */

@@ -127,12 +127,31 @@ static void gather_peers(struct control *c)
     }
 }
 
+/* The state file names this start only when the whole vote file is from it. So a crash in between leaves a
+ * pair that fits. */
+static void keep_votes(struct control *c)
+{
+    bool protects_keys = c->server->standby != NULL || store_has_keep_rules(c->server->store);
+    enum vote_task done = vote_writer_turn(c->votes, c->cluster, protects_keys);
+    uint64_t votes = done == VOTES_WRITE ? c->state.boots : 0;
+
+    vote_writer_report(c->votes, c->cluster, &c->written);
+    if (done == VOTES_IDLE || votes == c->state.votes || c->writer == NULL)
+        return;
+    c->state.votes = votes;
+    state_writer_give(c->writer, &c->state);
+}
+
 void identity_keep(struct control *c, int64_t now)
 {
+    if (c->writer != NULL) {
+        c->written = state_writer_report(c->writer);
+        cluster_remembered(c->cluster, c->written.save);
+    }
+    if (c->votes != NULL)
+        keep_votes(c);
     if (c->writer == NULL)
         return;
-    c->written = state_writer_report(c->writer);
-    cluster_remembered(c->cluster, c->written.save);
     cluster_disk_is(c->cluster, c->written.disk);
     if (now <
         c->state_due_ms + (c->state_dirty || c->written.disk != CLUSTER_DISK_WORKS ? 0 : STATE_AGAIN_MS))

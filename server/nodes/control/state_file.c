@@ -75,6 +75,8 @@ static bool read_line(char *line, struct state *state, struct seen *seen)
         return seen->id = node_id_from_text(slice_of(value), &state->id);
     if (strcmp(line, "boots") == 0)
         return seen->boots = read_number(value, &state->boots);
+    if (strcmp(line, "votes") == 0)
+        return read_number(value, &state->votes);
     if (strcmp(line, "peer") == 0 && state->peer_count < STATE_PEERS_MAX)
         return address_parse(value, &state->peers[state->peer_count++]);
     if (strcmp(line, "seed") == 0 && state->seed_count < SEATS_MAX)
@@ -140,6 +142,8 @@ static size_t print(const struct state *state, char text[TEXT_BYTES])
                    "# Do not copy it to another node.\n"
                    "id %s\nboots %" PRIu64 "\n",
                    id, state->boots);
+    if (state->votes != 0)
+        len += snprintf(text + len, TEXT_BYTES - (size_t)len, "votes %" PRIu64 "\n", state->votes);
     for (size_t i = 0; i < state->peer_count; i++) {
         address_print(&state->peers[i], address);
         len += snprintf(text + len, TEXT_BYTES - (size_t)len, "peer %s\n", address);
@@ -161,20 +165,19 @@ static bool overwrite(const char *path, int flags, const char *text, size_t len)
     return close(fd) == 0 && ok;
 }
 
-/* After this, the new name of the file is also on the disk. Returns false if this is not certain. */
-static bool flush_folder(const char *path)
+bool state_sync_directory(const char *path)
 {
     char copy[PATH_MAX];
-    bool ok;
-    int fd;
+    int fd, error;
 
     snprintf(copy, sizeof copy, "%s", path);
     if ((fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
         return false;
-    if (!(ok = fsync(fd) == 0))
-        log_event(LOG_LEVEL_VERBOSE, "folder_not_flushed", "path=%s reason=\"%s\"", path, strerror(errno));
+    if ((error = fsync(fd) == 0 ? 0 : errno) != 0)
+        log_event(LOG_LEVEL_VERBOSE, "folder_not_flushed", "path=%s reason=\"%s\"", path, strerror(error));
     close(fd);
-    return ok;
+    errno = error;
+    return error == 0;
 }
 
 bool state_write(const char *path, const struct state *state, char *err, size_t err_len)
@@ -192,7 +195,7 @@ bool state_write(const char *path, const struct state *state, char *err, size_t 
         unlink(beside);
         return false;
     }
-    flush_folder(path);
+    state_sync_directory(path);
     return true;
 }
 
@@ -222,10 +225,11 @@ static bool write_with_spare(const char *path, const struct state *state)
 {
     char spare[PATH_MAX], text[TEXT_BYTES];
 
-    if (!name_spare(path, spare) || !flush_folder(path) || !overwrite(spare, 0, text, print(state, text)) ||
+    if (!name_spare(path, spare) || !state_sync_directory(path) ||
+        !overwrite(spare, 0, text, print(state, text)) ||
         renameat2(AT_FDCWD, spare, AT_FDCWD, path, RENAME_EXCHANGE) != 0)
         return false;
-    flush_folder(path);
+    state_sync_directory(path);
     return true;
 }
 

@@ -3,6 +3,7 @@
  *   # corrald keeps this file. ...
  *   id 40 hex digits
  *   boots 1763754000
+ *   votes 1763754000
  *   peer 10.0.0.1:7946
  *   seed 10.0.0.1:7946
  *
@@ -31,6 +32,9 @@ enum {
 struct state {
     struct node_id id;
     uint64_t boots;
+    /* The last start that has synced the vote file; 0: that file is void. Versions without vote files drop
+     * this line, so the votes from before their run do not count. */
+    uint64_t votes;
     struct address peers[STATE_PEERS_MAX];
     size_t peer_count;
     /* The seeds that named the first voters, until the voters have a record. See seeds_choose_seats(). */
@@ -48,6 +52,9 @@ enum state_verdict {
 enum state_verdict state_read(const char *path, struct state *state, char *err, size_t err_len);
 /* Returns false on errors; `err` then says why, and the file has not changed. */
 bool state_write(const char *path, const struct state *state, char *err, size_t err_len);
+
+/* Makes the new name or the removal of this file durable. Returns false and sets errno if this fails. */
+bool state_sync_directory(const char *path);
 
 struct state_writer;
 /* Starts the thread. Returns NULL if this fails. After each attempt to write, the thread adds 1 to the

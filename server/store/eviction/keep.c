@@ -17,6 +17,7 @@ struct keep_rules {
     const _Atomic bool *always;             /* see store_keep_always() */
     uint64_t first[4];                      /* one bit for each byte with which a prefix begins */
     bool any;                               /* the empty prefix: everything is kept */
+    bool is_empty;                          /* only hidden databases are kept */
     uint32_t prefixes_len;
     struct slice prefixes[];
 };
@@ -116,6 +117,7 @@ bool store_set_keep(struct store *store, struct slice text, const _Atomic uint8_
     if (rules == NULL)
         return needs_none;
     rules->older = older;
+    rules->is_empty = is_empty;
     rules->always = store->keep_always;
     LOCKED(&store->marks_lock);
     atomic_store(&store->kept.has_moves, true);
@@ -184,6 +186,13 @@ void keep_free(struct store *store)
         free(rules);
         rules = older;
     }
+}
+
+bool store_has_keep_rules(const struct store *store)
+{
+    const struct keep_rules *rules = atomic_load_explicit(&store->keep_rules, memory_order_acquire);
+
+    return rules != NULL && !rules->is_empty;
 }
 
 bool store_keeps(const struct store *store, unsigned db, struct slice name)

@@ -476,6 +476,32 @@ static void there_and_back(struct game *g)
     asks(g, A, "0");
 }
 
+/* The same, but the vote file of voter 0 is still that of the first joint record. */
+static void votes_of_an_early_record(struct game *g)
+{
+    serves_and_writes(g, A, "0");
+    assert_true(game_chooses(g, 2));
+    voters_get(g, "01", 1);
+    gets(g, A, 1);
+    serves_and_writes(g, A, "01");
+    game_syncs_votes(g, 0);
+    lease_ends(g);
+    assert_true(game_chooses(g, 0));
+    voters_get(g, "01", 2);
+    gets(g, B, 2);
+    serves_and_writes(g, B, "1");
+    assert_true(game_chooses(g, 1));
+    voters_get(g, "01", 3);
+    lease_ends(g);
+    assert_true(game_chooses(g, 0));
+    voters_get(g, "0", 4);
+    game_crashes_voter(g, 0, true);
+    game_syncs_votes(g, 0);
+    lease_ends(g);
+    gets(g, A, 4);
+    asks(g, A, "0");
+}
+
 static const struct {
     void (*tell)(struct game *);
     bool a_is_first, one_voter;
@@ -493,6 +519,7 @@ static const struct {
                                  [RECORD_LOST] = {restart_of_an_earlier_voter, true, true},
                                  [BRIDGE_SERVES] = {lease_of_the_previous_voter, true, true},
                                  [ANSWERS_KEPT] = {answer_of_the_previous_voter, true, true},
+                                 [VOTES_OF_ANY_RECORD] = {votes_of_an_early_record, true, true},
                                  [OLD_VOUCHES] = {there_and_back, true, true},
                                  [COPIES_UNVOUCHED] = {copies_of_a_forgotten_grant, true, false},
                                  [COPIES_ONE_SEAT] = {one_seat_knows, true, false},

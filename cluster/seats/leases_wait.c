@@ -1,0 +1,59 @@
+/* leases_wait.c - waits for voters that are absent, because they may return with their vote files
+ *
+ * A node keeps its items, and a voter its reservations for standbys, while an absent voter could still decide
+ * for them. Nobody serves these granules meanwhile, so the wait has a limit. It only delays decisions, and so
+ * cannot lead to stale values. */
+#include "cluster/seats/leases_inside.h"
+
+/* In leases. A plain cache waits only for a slow disk or a quick restart, because it prefers misses to
+ * errors. */
+enum { PROTECTED_WAIT = 15, CACHE_WAIT = 4 };
+
+/* All nodes have the same rules about keys, so the voters have vote files if this node has one. */
+static int64_t max_wait_us(const struct cluster *c)
+{
+    const struct leases *l = c->leases;
+
+    if (!l->bound || !(l->seat.is_durable || sync_is_needed(c)))
+        return 0;
+    return (l->sync.protects_keys ? PROTECTED_WAIT : CACHE_WAIT) * c->options.lease_us;
+}
+
+/* The limit counts from the last change of the members, because a voter may return after any time. */
+void wait_note_quorum(struct cluster *c, int64_t now)
+{
+    struct leases *l = c->leases;
+
+    l->has_quorum = leases_most_have_answered(c, now - c->options.lease_us / 4 * 3);
+    if (!l->has_quorum && now - c->members_us < max_wait_us(c) && now > l->seat.no_quorum_us)
+        l->seat.no_quorum_us = now;
+}
+
+/* If the holder is back, its standby must not wait, but withdraw. */
+static bool is_undecided(const struct cluster *c, unsigned g, int64_t now)
+{
+    const struct leases *l = c->leases;
+    const struct tenure *t = &l->tenures[g];
+
+    if (t->copied.number > 0 && cluster_life(c, &l->heritage[g].claim.dead) == HOLDER_LIVES)
+        return false;
+    return tenure_is_undecided(&l->terms, t, now);
+}
+
+/* Without a quorum, this node asks for nothing and keeps no other node waiting (whose_turn()). So that time
+ * does not count. */
+bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
+{
+    struct leases *l = c->leases;
+    struct tenure *t = &l->tenures[g];
+
+    if (!is_undecided(c, g, now))
+        return false;
+    if (t->undecided_us == 0 || (l->had_most && !l->has_quorum))
+        t->undecided_us = now;
+    if (now - t->undecided_us >= max_wait_us(c))
+        return false;
+    if (t->copied.number > 0)
+        l->heritage[g].claim_us = now;
+    return true;
+}

@@ -1,0 +1,216 @@
+#include "server/nodes/control/vote_writer.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "cluster/seats/vote_file.h"
+#include "server/base/lock.h"
+#include "server/base/log.h"
+
+struct vote_writer {
+    char path[PATH_MAX + sizeof ".votes"];
+    int done;
+    size_t len;
+
+    /* Only for the control thread. */
+    pthread_t thread;
+    bool has_thread;
+    enum vote_task running;
+    int write_error;
+    enum cluster_disk logged;
+
+    /* Only for the writing thread. */
+    bool may_be_valid; /* a state file may say that the vote file counts */
+    bool is_name_synced;
+
+    pthread_mutex_t lock; /* for the next four fields */
+    pthread_cond_t given;
+    enum vote_task task;
+    int error;
+    bool stop;
+
+    uint8_t bytes[]; /* during a task, they belong to the writing thread */
+};
+
+/* ---- the writing thread ---- */
+
+/* Some file systems cannot sync a directory, and say EINVAL. */
+static bool sync_name(const struct vote_writer *w)
+{
+    return state_sync_directory(w->path) || errno == EINVAL;
+}
+
+/* Returns 0 or an errno. It always writes the whole file, because Linux may drop the pages of a failed sync.
+ */
+static int write_file(struct vote_writer *w)
+{
+    int fd = open(w->path, O_WRONLY | O_CLOEXEC), error = 0;
+
+    if (fd < 0 && errno == ENOENT) {
+        w->is_name_synced = false;
+        fd = open(w->path, O_WRONLY | O_CLOEXEC | O_CREAT, 0644);
+    }
+    if (fd < 0)
+        return errno;
+    errno = ENOSPC; /* a short write does not set errno */
+    if (pwrite(fd, w->bytes, w->len, 0) == (ssize_t)w->len && fdatasync(fd) == 0 &&
+        (w->is_name_synced || sync_name(w)))
+        w->is_name_synced = w->may_be_valid = true;
+    else
+        error = errno;
+    close(fd);
+    return error;
+}
+
+static int remove_file(const struct vote_writer *w)
+{
+    bool is_gone = unlink(w->path) == 0 || errno == ENOENT;
+
+    return !w->may_be_valid || (is_gone && sync_name(w)) ? 0 : errno;
+}
+
+static void *run(void *arg)
+{
+    struct vote_writer *w = arg;
+
+    pthread_setname_np(pthread_self(), "vote-file");
+    pthread_mutex_lock(&w->lock);
+    while (w->task != VOTES_IDLE || !w->stop) {
+        enum vote_task task = w->task;
+        int error;
+
+        if (task == VOTES_IDLE) {
+            pthread_cond_wait(&w->given, &w->lock);
+            continue;
+        }
+        pthread_mutex_unlock(&w->lock);
+        error = task == VOTES_WRITE ? write_file(w) : remove_file(w);
+        pthread_mutex_lock(&w->lock);
+        w->error = error;
+        w->task = VOTES_IDLE;
+        eventfd_write(w->done, 1);
+    }
+    pthread_mutex_unlock(&w->lock);
+    return NULL;
+}
+
+/* ---- the control thread ---- */
+
+static void begin_task(struct vote_writer *w)
+{
+    LOCKED(&w->lock);
+
+    w->task = w->running;
+    pthread_cond_signal(&w->given);
+}
+
+static bool has_ended(struct vote_writer *w, int *error)
+{
+    LOCKED(&w->lock);
+
+    *error = w->error;
+    return w->task == VOTES_IDLE;
+}
+
+enum vote_task vote_writer_turn(struct vote_writer *w, struct cluster *cluster, bool protects_keys)
+{
+    enum vote_task succeeded = VOTES_IDLE, next;
+    int error;
+
+    if (w->running != VOTES_IDLE && has_ended(w, &error)) {
+        if (w->running == VOTES_WRITE)
+            w->write_error = error;
+        if (error == 0)
+            succeeded = w->running;
+        w->running = VOTES_IDLE;
+        cluster_vote_task_done(cluster, error == 0);
+    }
+    if ((next = cluster_vote_task(cluster, protects_keys, w->bytes)) != VOTES_IDLE) {
+        w->running = next;
+        begin_task(w);
+    }
+    return succeeded;
+}
+
+void vote_writer_report(struct vote_writer *w, const struct cluster *cluster, struct state_written *written)
+{
+    enum cluster_disk disk = cluster_vote_disk(cluster);
+    const char *why = w->write_error != 0 ? strerror(w->write_error) : "a sync hangs";
+
+    if (disk > written->disk) {
+        written->disk = disk;
+        snprintf(written->why, sizeof written->why, "its vote file: %s", why);
+    }
+    if (disk == w->logged)
+        return;
+    w->logged = disk;
+    if (disk == CLUSTER_DISK_WORKS)
+        log_event(LOG_LEVEL_NOTICE, "cluster_votes_written", "path=%s", w->path);
+    else
+        log_event(
+            LOG_LEVEL_WARNING, "cluster_votes_not_written",
+            "path=%s reason=\"%s\": as a voter, this node falls silent, or forgets its votes in a crash. "
+            "Free or repair the disk",
+            w->path, why);
+}
+
+/* ---- start and end ---- */
+
+/* If the state file names a vote file that is missing, its removal may not be durable yet. The part of a
+ * file that cannot be read stays zero, which is no valid sector. */
+static void read_file(struct vote_writer *w, struct vote_file *file)
+{
+    int fd = open(w->path, O_RDONLY | O_CLOEXEC);
+
+    w->may_be_valid = file->may_exist = file->valid_from != 0 || access(w->path, F_OK) == 0 || errno == EIO;
+    if (fd < 0)
+        return;
+    if (read(fd, w->bytes, w->len) > 0)
+        file->bytes = w->bytes;
+    close(fd);
+}
+
+struct vote_writer *vote_writer_new(const char *state_path, unsigned granules, int done,
+                                    struct vote_file *file)
+{
+    struct vote_writer *w = calloc(1, sizeof *w + vote_file_bytes(granules));
+
+    if (w == NULL)
+        return NULL;
+    snprintf(w->path, sizeof w->path, "%s.votes", state_path);
+    w->done = done;
+    w->len = vote_file_bytes(granules);
+    pthread_mutex_init(&w->lock, NULL);
+    pthread_cond_init(&w->given, NULL);
+    file->has_writer = true;
+    read_file(w, file);
+    return w;
+}
+
+bool vote_writer_start(struct vote_writer *w)
+{
+    return w->has_thread = pthread_create(&w->thread, NULL, run, w) == 0;
+}
+
+void vote_writer_free(struct vote_writer **writer)
+{
+    struct vote_writer *w = *writer;
+
+    *writer = NULL;
+    if (w == NULL)
+        return;
+    pthread_mutex_lock(&w->lock);
+    w->stop = true;
+    pthread_cond_signal(&w->given);
+    pthread_mutex_unlock(&w->lock);
+    if (w->has_thread)
+        pthread_join(w->thread, NULL);
+    pthread_cond_destroy(&w->given);
+    pthread_mutex_destroy(&w->lock);
+    free(w);
+}

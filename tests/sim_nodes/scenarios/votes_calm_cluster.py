@@ -1,0 +1,26 @@
+"""A calm cluster writes no votes, and does not notice that all its disks are stuck."""
+import disk
+import world
+from machine import sleep
+from scenarios.common import heirs
+
+SETUP = {"options": heirs.OPTIONS}
+SCHEDULES = 1
+
+
+def play(s):
+    heirs.begin(s)
+    queues = heirs.Queues(s)
+    sleep(1)
+    syncs = s.total("cluster_vote_syncs")
+    for k in s.nodes.places:
+        world.set_disk(k, *disk.FAULTS["stuck"])
+    for _ in range(7):
+        sleep(10)
+        with s.within(0.5):
+            queues.push(1)
+    assert s.total("cluster_leases_ended") == s.total("cluster_disks_bad") == 0
+    for k in s.nodes.places:
+        s.nodes.repair_disk(k)
+    sleep(1)
+    assert s.total("cluster_vote_syncs") == syncs > 0

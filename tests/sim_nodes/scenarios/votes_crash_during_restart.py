@@ -1,0 +1,20 @@
+"""One of three nodes crashes while another is away for a planned restart. The one whose votes are behind returns first."""
+from machine import sleep
+from scenarios.common import heirs
+
+SETUP = {"options": heirs.OPTIONS, "sync_time": 0.005}
+SCHEDULES = 1
+
+
+def play(s):
+    heirs.begin(s)
+    queues = heirs.Queues(s)
+    s.stop(1)
+    sleep(3)
+    s.nodes.kill(2)
+    sleep(40)
+    s.start(1)
+    sleep(10)
+    s.start(2)
+    s.until_agreed()
+    queues.check()

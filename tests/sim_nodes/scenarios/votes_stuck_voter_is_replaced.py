@@ -1,0 +1,19 @@
+"""A voter cannot sync the grants of a join, so another node gets its vote."""
+import disk
+import steps
+import world
+from machine import ADDRESS
+from scenarios.common import heirs
+
+SETUP = {"spares": 1, "options": heirs.OPTIONS}
+SCHEDULES = 1
+
+
+def play(s):
+    heirs.begin(s)
+    queues = heirs.Queues(s)
+    world.set_disk(2, *disk.FAULTS["stuck"])
+    s.start(4)
+    s.until(lambda: ADDRESS % 2 not in steps.seats_in([s.nodes.figures(1)]), look=0.5)
+    s.until_voting()
+    queues.check()

@@ -1,0 +1,17 @@
+"""Only a voter that never returns could confirm the keys. After 30 s, the others go on without them."""
+import os
+
+from scenarios.common import heirs
+
+SETUP = {"options": heirs.OPTIONS}
+SCHEDULES = 1
+
+
+def play(s):
+    heirs.begin(s)
+    s.nodes.kill(1)
+    s.nodes.kill(2)
+    os.remove(s.nodes.vote_file(1))
+    s.start(1)
+    with s.within(42):
+        s.until_agreed()
