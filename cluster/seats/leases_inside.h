@@ -83,6 +83,7 @@ struct vote_sync {
     uint64_t change;     /* the last change that it writes */
     bool protects_keys;  /* see cluster_vote_task() */
     bool was_valid;      /* the file was read or synced, and not removed since */
+    bool lacks_place;    /* at the last write, no name in cluster-seeds had the address of this node */
     bool has_failed;     /* the last write */
     /* Since when grants wait, and since when tasks run, without any task that has succeeded. 0: they do not.
      */

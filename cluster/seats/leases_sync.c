@@ -200,6 +200,8 @@ enum vote_task cluster_vote_task(struct cluster *c, bool protects_keys, uint8_t 
         return VOTES_IDLE;
     s = &l->sync;
     s->protects_keys = protects_keys;
+    if (s->lacks_place && leases_own_place(c) < c->options.seat_count)
+        l->seat.is_dirty = true;
     if (s->blocked_us == 0 && l->seat.synced < l->seat.changes)
         s->blocked_us = now;
     if (s->task != VOTES_IDLE || (s->task = next_task(c, now)) == VOTES_IDLE)
@@ -208,6 +210,7 @@ enum vote_task cluster_vote_task(struct cluster *c, bool protects_keys, uint8_t 
         s->busy_us = now;
     if (s->task == VOTES_WRITE) {
         s->change = voter_begin_sync(&l->seat);
+        s->lacks_place = l->voted_record == 0 && leases_own_place(c) == c->options.seat_count;
         encode(c, bytes);
     }
     return s->task;

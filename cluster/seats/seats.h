@@ -3,7 +3,7 @@
  * In the code, a *seat* is a voter. A few nodes of the cluster are voters. A node serves a granule only
  * while a majority of the voters has granted it this granule (tenure.h). Two majorities always have a voter
  * in common, and a voter grants a granule to only one node at a time. So two nodes never serve the same
- * granule. A voter never writes to its disk when a grant ends. So after a restart, it does not answer until
+ * granule. No file says when its grants end. So after a restart, it does not answer until
  * all its earlier grants have expired.
  *
  * Three terms are used here. A *lineage* identifies the items of a granule and how often they were handed
