@@ -379,6 +379,17 @@ static void withdrawal_comes_twice(struct game *g)
     asks(g, A, "02");
 }
 
+/* The only voter stops as planned. It crashes after B has served. */
+static void crash_after_a_planned_stop(struct game *g)
+{
+    serves_and_writes(g, A, "0");
+    game_resumes_seat(g, 0);
+    game_passes(g, 2 * GAME_HOLD_US);
+    serves_and_writes(g, B, "0");
+    seat_forgets(g, 0);
+    asks(g, A, "0");
+}
+
 /* ---- stories in which the vote moves from voter 0 to voter 1 ---------------- */
 
 static void voters_get(struct game *g, const char *seats, unsigned record)
@@ -488,6 +499,7 @@ static void votes_of_an_early_record(struct game *g)
     lease_ends(g);
     assert_true(game_chooses(g, 0));
     voters_get(g, "01", 2);
+    lease_ends(g); /* and so does the reservation for a standby */
     gets(g, B, 2);
     serves_and_writes(g, B, "1");
     assert_true(game_chooses(g, 1));
@@ -515,6 +527,7 @@ static const struct {
                                  [GIFT_TO_LATER] = {gift_outlives_a_process, true, false},
                                  [RENEW_ANY] = {renewals_of_nothing, true, false},
                                  [RENAME_MARKS] = {gift_after_other_items, false, false},
+                                 [FILE_TWICE] = {crash_after_a_planned_stop, true, true},
                                  [HURRY] = {final_record_at_once, true, true},
                                  [RECORD_LOST] = {restart_of_an_earlier_voter, true, true},
                                  [BRIDGE_SERVES] = {lease_of_the_previous_voter, true, true},
