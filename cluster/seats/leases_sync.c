@@ -1,5 +1,4 @@
-/* leases_sync.c - keeps the entries of this voter in its vote file (vote_file.h), so that they survive a
- * crash
+/* leases_sync.c - keeps the entries of this voter in its vote file, so that they survive a crash
  *
  * Rules:
  * (1) While a vote file may exist, a grant is sent only when the file has it (rule 10 of seats.h). One write
