@@ -27,6 +27,12 @@ const char *refuse_undone(const struct exec *x, const char *why)
                : "too few voters answer, so the request cannot be executed; 'corral status' says what to do";
 }
 
+void refuse_kept_read(struct exec *x, const struct request *rq)
+{
+    refuse_request(x, rq, "CLUSTERDOWN",
+                   refuse_undone(x, "the node that has a kept key does not answer; try again later"));
+}
+
 void refuse_turned_away(struct exec *x, const struct request *rq, size_t mark, size_t pins)
 {
     if (!protect_turns_away(x))

@@ -59,8 +59,7 @@ class Durables(Callers):
             task(call, account, ["%s:%s" % (account, part) for part in PARTS])
 
     def note(self, o: Operation, number_of: Callable[[Any], Any] = number_in) -> None:
-        is_doubtful = o.value is None and is_upset(self.weather.blackouts, o.begin, o.end)
-        if o.outcome == OK and not is_doubtful:
+        if o.outcome == OK:
             self.history.append(o._replace(value=number_of(o.value)))
 
     def add(self, call: Caller, account: str, keys: list[str]) -> None:

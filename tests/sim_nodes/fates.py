@@ -4,7 +4,6 @@ import itertools
 from caller import Callers
 from fate_history import DROP, TTL, WHY, Times, check
 from history import DEL, GET, MISS, OK, SET
-from job_history import is_upset
 from machine import now
 
 CLIENTS = 2
@@ -66,8 +65,6 @@ class Fates(Callers):
         if read.outcome != OK or read.value is not None:
             life.operations.append(read)
             return now() < life.end
-        if self.plan.keeps(life.key) and is_upset(self.weather.blackouts, read.begin, read.end):
-            return True
         why = call(WHY, life.key, ["CORRAL", "WHY", life.key])
         life.operations += [read._replace(outcome=MISS), why._replace(value=why.value.decode()) if why.outcome == OK else why]
         return False

@@ -69,7 +69,7 @@ def heir_step(function):
 @contextlib.contextmanager
 def trouble(w, is_survived, *lists):
     """Lasts until the nodes agree again."""
-    with w.during(w.faulty, *[w.survived, w.blackouts] * is_survived, *lists, aftermath=SETTLING if is_survived else AFTERMATH):
+    with w.during(w.faulty, *[w.survived] * is_survived, *lists, aftermath=SETTLING if is_survived else AFTERMATH):
         yield
         w.wait("the nodes did not agree", lambda: w.nodes.is_settled(w.away))
 

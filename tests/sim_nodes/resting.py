@@ -3,6 +3,7 @@ import itertools
 
 import history
 import resting_history
+import value_history
 from caller import Callers
 from history import GET, MISS, OK, SET
 from machine import now
@@ -69,6 +70,7 @@ class Resting(Callers):
         def over(times):  # the nodes serve all keys again, so the last read counts
             return [(first, min(last, end)) for first, last in times]
         upsets = [time for time in upsets if time not in w.outages + w.covered_crashes]
-        crashes = over(w.covered_crashes + w.blackouts)
+        crashes = over(w.covered_crashes)
         lately = 0 if self.plan.keeps("resting:") else resting_history.LATELY
-        return history.check(self.history) + resting_history.check(self.history, upsets, over(w.outages), crashes, lately)
+        return (history.check(self.history) + resting_history.check(self.history, upsets, over(w.outages), crashes, lately) +
+                value_history.false_misses(o for o in self.history if self.plan.keeps(o.key)))

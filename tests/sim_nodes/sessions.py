@@ -7,7 +7,6 @@ import itertools
 
 from caller import Callers
 from history import DEL, OK, UNKNOWN
-from job_history import is_upset
 from session_history import ADD, READ, REMOVE, check
 
 KEPT_DB, CACHE_DB = 5, 6
@@ -110,14 +109,12 @@ class Sessions(Callers):
         session.known += [number] * (kind == ADD and o.outcome == OK)
 
     def read(self, call, session, way=script, other=None):
-        """If the node of a key does not answer, a read may be a miss, but a script gets an error."""
         o = call(READ, session.key, *way(session.words(session.type.read), other))
         if o.outcome != OK:
             return
         reply = o.value[0] if way is transaction else o.value
-        if reply or way not in (plain, transaction) or not is_upset(self.weather.faulty, o.begin, o.end):
-            members = session.type.members(reply) if reply else []
-            session.history.append(o._replace(value=[int(member.partition(b"-")[0]) for member in members]))
+        members = session.type.members(reply) if reply else []
+        session.history.append(o._replace(value=[int(member.partition(b"-")[0]) for member in members]))
 
     def sweep(self, call):
         drops = self.dice.sample([["FLUSHDB"], ["INVALIDATE", "PREFIX", "page:"], ["INVALIDATE", "TAG", "pages"]], 2)

@@ -58,7 +58,6 @@ class Weather:
         # Parts of `faulty` that must not lose keys which seldom change (resting_history.py):
         self.outages, self.covered_crashes = [], []
         self.survived = []    # the parts of `faulty` that lose no kept key, thanks to appendonly or an heir
-        self.blackouts = []   # the parts of `survived` in which a read may be a miss, because a node does not answer
         self.power_cuts = []  # their moments
         self.restarts = []  # the moments at which a single node was started again
         self.failing_syncs = []

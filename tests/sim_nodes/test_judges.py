@@ -87,9 +87,14 @@ class Values(Judge):
         self.finds(None, value_history.lost([write, op(DEL, 3), miss(5)], []))
         self.finds(None, value_history.lost([op(DEL, 0, outcome=UNKNOWN), write, miss(5)], []))
 
-    def test_a_blackout_excuses_only_its_own_misses(self):
-        self.finds(None, value_history.lost([op(SET, 1, 1), miss(3)], [], [(2, 4)]))
-        self.finds("a key was lost", value_history.lost([op(SET, 1, 1), miss(3), miss(5)], [], [(2, 4)]))
+    def test_a_kept_key_that_survives_is_never_a_miss(self):
+        why, check = "a kept key was a miss although it has survived", value_history.false_misses
+        self.finds(why, check([op(SET, 1, 1), miss(3), op(GET, 5, 1)]))
+        self.finds(why, check([op(SET, 1, 1, UNKNOWN), op(GET, 2, 1), miss(3), op(GET, 5, 1)]))
+        self.finds(None, check([op(SET, 1, 1), op(GET, 3, outcome=REFUSED), op(GET, 5, 1)]))
+        self.finds(None, check([op(SET, 1, 1), miss(3), op(SET, 4, 2), op(GET, 5, 2)]))
+        self.finds(None, check([op(SET, 1, 1, UNKNOWN), miss(3), op(GET, 5, 1)]))
+        self.finds(None, check([op(SET, 1, 1), miss(1.2), op(GET, 5, 1), miss(4.8)]))
 
     def test_a_drop_excuses_later_writes_only_for_a_while(self):
         drop = op(DEL, 0, value_history.GROUP)

@@ -10,21 +10,41 @@ LATE = 15        # seconds after such a drop in which a SET may be taken for a l
 SLOW = 10        # seconds that a pipeline may take while no node is frozen or busy
 
 
-def lost(history, upsets, blackouts=()):
-    """Returns the misses of keys that were stored and not deleted since. Only the first one of each key counts.
-    During a blackout, a read may be a miss although the key is not lost."""
-    by_key, found = collections.defaultdict(list), []
+def by_key(history):
+    operations = collections.defaultdict(list)
     for o in history:
-        by_key[o.key].append(o)
-    for key, operations in by_key.items():
+        operations[o.key].append(o)
+    return operations.items()
+
+
+def lost(history, upsets):
+    """Returns the misses of keys that were stored and not deleted since. Only the first one of each key counts."""
+    found = []
+    for key, operations in by_key(history):
         writes = sorted((o for o in operations if o.kind == SET and o.outcome == OK), key=lambda o: o.end)
         ends = [o.end for o in writes]
         deletes = [o for o in operations if o.kind == DEL and o.outcome != REFUSED or o.kind == SET and o.outcome == UNKNOWN]
-        for read in (o for o in operations if o.kind == GET and o.outcome == MISS and not is_upset(blackouts, o.begin, o.end)):
+        for read in (o for o in operations if o.kind == GET and o.outcome == MISS):
             write = writes[at - 1] if (at := bisect.bisect_left(ends, read.begin)) else None
             if write and not is_upset(upsets, write.begin, read.end) and not any(explains(o, write, read) for o in deletes):
                 found.append(Violation(key, "a key was lost", [write, read]))
                 break
+    return found
+
+
+def false_misses(history):
+    """For kept keys: returns each miss of a key that had the same value before and after it. Each SET has its own value,
+    so the key has existed all the time. No fault excuses this."""
+    found = []
+    for key, operations in by_key(history):
+        first, last = {}, {}  # for each value: the Operation that has shown it first, and the GET that has shown it last
+        for o in sorted((o for o in operations if o.kind != DEL and o.outcome == OK), key=lambda o: o.end):
+            first.setdefault(o.value, o)
+            if o.kind == GET and o.begin >= last.get(o.value, o).begin:
+                last[o.value] = o
+        misses = [o for o in operations if o.kind == GET and o.outcome == MISS]
+        found += [Violation(key, "a kept key was a miss although it has survived", [first[value], miss, later])
+                  for miss in misses for value, later in last.items() if first[value].end < miss.begin and miss.end < later.begin]
     return found
 
 

@@ -99,7 +99,8 @@ class Values(Workload):
                              for key in KEYS if key.startswith(prefix)]
 
     def violations(self, upsets):
-        return (history.check(self.history) + value_history.lost(self.history, upsets, self.weather.blackouts) +
+        return (history.check(self.history) + value_history.lost(self.history, upsets) +
+                value_history.false_misses(o for o in self.history if self.weather.plan.keeps(o.key)) +
                 value_history.needless_errors(self.failed, self.weather.faulty, self.weather.plan.is_full) +
                 value_history.slow(self.history, self.weather.delays))
 

@@ -388,11 +388,13 @@ static void take_one(struct exec *x, const struct key *key, uint64_t id, uint16_
 }
 
 /* A write that has waited in vain gives up the old value, unless that may be a lasting item. Only the source
- * knows whether the item has a TTL. */
+ * knows whether the item has a TTL. No request goes on without a kept key, not even a read. */
 static enum handover_key stop_waiting(struct exec *x, const struct key *key, uint64_t id, bool reads)
 {
     bool is_late = exec_outcome(x) == PARK_TIMED_OUT || exec_outcome(x) == PARK_UNBLOCKED;
 
+    if (store_keeps(x->store, key->db, key_slice(key)))
+        return HANDOVER_LATE;
     if (is_late && !reads && store_is_lasting(x->store, key->db, key_slice(key), false))
         return HANDOVER_LATE;
     if (!is_late || !reads)
@@ -428,8 +430,7 @@ enum handover_key handover_look_for(struct exec *x, struct slice name, bool read
     case PULLS_YOURS: take_one(x, &key, id, source); return HANDOVER_COMES;
     case PULLS_NO_MEMORY: break;
     }
-    give_up(x->worker, &key, id);
-    return HANDOVER_HERE;
+    return stop_waiting(x, &key, id, reads);
 }
 
 bool handover_source_works(struct worker *w, struct slice name)

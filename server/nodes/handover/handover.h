@@ -54,7 +54,7 @@ enum handover_key {
     HANDOVER_NO_ROOM /* the item stays at the previous node */
 };
 /* Like handover_ready(), but for one key. Set `reads` for a plain read, such as GET. If it has waited in
- * vain, it misses the key, which may still arrive. */
+ * vain, it misses the key, which may still arrive. A kept key is HANDOVER_LATE instead. */
 enum handover_key handover_look_for(struct exec *x, struct slice name, bool reads);
 void handover_park(struct exec *x, span most);
 /* Returns false if the key may have to come from a node that is suspected, or that cannot be reached. */

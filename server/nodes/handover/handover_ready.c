@@ -2,6 +2,7 @@
 #include "server/client/command.h"
 #include "server/client/state.h"
 #include "server/client/transaction.h"
+#include "server/command/admission/kept_writes.h"
 #include "server/command/refuse.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/move.h"
@@ -113,15 +114,20 @@ static enum handover_key look_for_queued(struct exec *x, const struct command *e
     return worst;
 }
 
+/* Returns true if the time of a BLPOP is over, or CLIENT UNBLOCK has ended it. It changes nothing, so its
+ * lists must not be given up although they have not arrived yet. But GETLEASE, and XREAD without BLOCK, would
+ * report a missing key instead of a timeout. */
+static bool only_times_out(const struct exec *x, const struct command *c, const struct request *rq)
+{
+    return (c->flags & CMD_BLOCKING) && session_waits_no_more(x->session) &&
+           ((wait_is_wanted(c, rq) && c->writes != WRITES_TIME) || !request_names_kept_key(x, c, rq));
+}
+
 bool handover_ready(struct exec *x, const struct command *command, const struct request *rq)
 {
     enum handover_key worst;
 
-    if (!x->worker->routes.routes->pulls)
-        return true;
-    /* The time of a BLPOP is over, or CLIENT UNBLOCK has ended it. It changes nothing, so its lists must not
-     * be given up although they have not arrived yet. */
-    if ((command->flags & CMD_BLOCKING) && session_waits_no_more(x->session))
+    if (!x->worker->routes.routes->pulls || only_times_out(x, command, rq))
         return true;
     if (command->asks == ASK_BY_QUEUE)
         worst = look_for_queued(x, command, rq);

@@ -20,8 +20,7 @@ struct plan {
     } where;
     /* For PLAN_NODE: */
     uint16_t node; /* a member, or ROUTE_NOBODY if no node serves the keys at the moment */
-    /* The request needs exactly one key. So a near copy may answer it, and a read without a reply is a miss.
-     */
+    /* The request needs exactly one key. So a near copy may answer it, and an unanswered read may miss. */
     bool of_one_key;
 };
 

@@ -5,6 +5,7 @@
 #include "protocol/memcache_binary.h"
 #include "protocol/memcache_text.h"
 #include "server/client/hooks.h"
+#include "server/command/admission/kept_writes.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/refuse.h"
 #include "server/herd/protect.h"
@@ -183,9 +184,14 @@ static enum forward_verdict answer_as_miss(struct exec *x)
     return FORWARD_MISS;
 }
 
+/* A cache key is a miss. A kept key is not, because the client would replace a value that may still exist. */
 static enum forward_verdict give_up_read(struct exec *x, const struct entry *e)
 {
     counter_add(x->counters, forward_reads_given_up, 1);
+    if (request_names_kept_key(x, e->command, &e->request)) {
+        refuse_kept_read(x, &e->request);
+        return FORWARD_DONE;
+    }
     tracked_unanswered(x, e->command, &e->request);
     return answer_as_miss(x);
 }
@@ -227,7 +233,8 @@ static enum forward_verdict fail(struct exec *x, const struct entry *e)
         x->out->over = x->out->failed = true;
         return FORWARD_DONE;
     }
-    if (timed_out && x->asked == NULL)
+    if (timed_out && x->asked == NULL &&
+        (wait_is_wanted(e->command, &e->request) || !request_names_kept_key(x, e->command, &e->request)))
         return answer_as_miss(x); /* the handler of BLPOP writes the reply for a timeout */
     /* It has waited for a value that another client loads, so the miss is true even if this node stops. */
     if (hurried && x->asked == NULL && of_one_key && why != TOO_BUSY && !(flags_of(e) & CMD_WRITE))

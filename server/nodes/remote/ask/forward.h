@@ -12,8 +12,9 @@
  * 4. If a request did not reach the other node, or may be executed twice, it gets a new plan and is sent
  *    again, until its time is over. But a request whose reply was lost is not sent again if a later one of
  *    the client may have changed its key.
- * 5. When the time is over, a read of one key returns a miss in the client's protocol, and all other requests
- *    return an error. A write also returns an error if it is unknown whether it was executed.
+ * 5. When the time is over, a read of one cache key returns a miss in the client's protocol. All other
+ *    requests return an error, including reads of kept keys. A write also returns an error if it is unknown
+ *    whether it was executed.
  * 6. When a client disconnects, the replies to its unfinished calls are dropped.
  *
  * If another node forwards a request to this one, but a third node serves the key, this module forwards it
@@ -45,9 +46,9 @@ enum forward_verdict {
 enum forward_verdict forward_request(struct exec *x, struct entry *e, const struct plan *plan);
 
 /* A request was executed while this node had already lost the right to serve its key (routes_are_void()),
- * so it needs a new answer. For a write, this is an error that says that the outcome is unknown. A read
- * must be executed again as FORWARD_MISS says. Returns FORWARD_HERE if the request is not about one key,
- * and so cannot be answered in another way. */
+ * so it needs a new answer. For a write, this is an error that says that the outcome is unknown. A read of a
+ * kept key fails, too. Any other read must be executed again as FORWARD_MISS says. Returns FORWARD_HERE if
+ * the request is not about one key, and so cannot be answered in another way. */
 enum forward_verdict forward_void(struct exec *x, struct entry *e);
 
 /* Answers a request that cannot be executed now and must not wait any longer. */

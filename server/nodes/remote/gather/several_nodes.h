@@ -9,10 +9,10 @@
  * meantime. A handler that returns values inserts these replies between its own. If a handler returns a
  * number or OK, the other replies are merged with it afterwards.
  *
- * If the holder of some keys does not reply in time, a read reports these keys as missing, and a write
- * returns an error although a part of it may have been executed. The same goes for all keys of a holder that
- * cannot get one of these keys back from the joint node. Other clients may change a key while the
- * other keys are handled, as on a single node. */
+ * If the holder of some keys does not reply in time, a read reports these keys as missing, or fails if one of
+ * them is kept. A write returns an error although a part of it may have been executed. The same goes for all
+ * keys of a holder that cannot get one of these keys back from the joint node. Other clients may change a key
+ * while the other keys are handled, as on a single node. */
 #ifndef CORRAL_SEVERAL_NODES_H
 #define CORRAL_SEVERAL_NODES_H
 
@@ -57,6 +57,9 @@ bool several_nodes_begin(struct gather *g, uint32_t places, bool lists);
 bool several_nodes_next(struct ask *p, struct slice *reply);
 /* Returns true if some of the reply to the current request comes from `from`. */
 bool several_nodes_has(const struct gather *g, uint16_t from);
+/* Returns true if no node has replied for a kept key of the current request. */
+bool several_nodes_lack_kept(const struct exec *x, const struct gather *g, struct key_words keys,
+                             const struct request *rq);
 /* Replies with an error: a node has not answered, so the outcome is unknown. */
 void several_nodes_lost(struct exec *x);
 /* Replaces the reply of the handler, ":n" or "+OK", by that of all nodes. If there was an error, the client

@@ -200,6 +200,19 @@ static void open_lists(struct gather *g)
     }
 }
 
+/* Replies with an error instead of a list. The elements that have arrived are skipped, because the replies to
+ * later requests are behind them. */
+static void refuse_list(struct exec *x, struct gather *g)
+{
+    struct slice element;
+
+    for (; g->at < g->keys; g->at++) {
+        if (g->from[g->at] < g->parts_len)
+            (void)cut_reply(&g->parts[g->from[g->at]]->left, &element);
+    }
+    several_nodes_lost(x);
+}
+
 bool split_begin(struct exec *x, const struct command *command, struct request *rq)
 {
     struct gather *g = x->gathered;
@@ -212,8 +225,13 @@ bool split_begin(struct exec *x, const struct command *command, struct request *
     else
         remote_misses_forget_queued(x, command, rq);
     g->is_cut_up = several_nodes_divide(command, rq) && several_nodes_replied(x) > 0;
-    if (g->is_cut_up && command->asks == ASK_HOLDERS_LIST)
+    if (g->is_cut_up && command->asks == ASK_HOLDERS_LIST) {
         open_lists(g);
+        if (several_nodes_lack_kept(x, g, command_keys(command, rq), rq)) {
+            refuse_list(x, g);
+            return false;
+        }
+    }
     if (several_nodes_replied(x) < places) {
         if (g->is_cut_up)
             several_nodes_write(g, command, rq, g->at, FROM_HERE, rq);
