@@ -1,5 +1,6 @@
 #include "server/command/collection/ahead.h"
 
+#include "server/base/gate.h"
 #include "server/collection/hashed.h"
 
 enum { MOST = 128 /* members that are loaded together */ };
@@ -62,6 +63,13 @@ static uint32_t members_of(const struct request *rq, uint32_t first, uint32_t st
     return rq->argc > first ? (rq->argc - first + step - 1) / step : 0;
 }
 
+/* While requests declare their keys (gate.h), those of later requests have to be declared, too. */
+static bool may_look_at(const struct exec *x, const struct key *key)
+{
+    return key->data != NULL &&
+           (!x->declares || gate_declare_too(x->server->gate, x->worker->index, key->hash));
+}
+
 /* Adds the members of the requests from the first one on, as long as they are alike and there is room for all
  * of them. b->loaded is then the next request. Returns false if a collection is small. */
 static bool add_requests(struct exec *x, struct batch *b, unsigned at, uint32_t first, uint32_t step,
@@ -76,7 +84,7 @@ static bool add_requests(struct exec *x, struct batch *b, unsigned at, uint32_t 
 
         if (i > at && l->count + members_of(&e->request, first, step) > MOST)
             break;
-        if (!same_key && (e->key.data == NULL || !pin(x, &e->key, l)))
+        if (!same_key && (!may_look_at(x, &e->key) || !pin(x, &e->key, l)))
             return false;
         add(l, &e->request, first, step);
     }
