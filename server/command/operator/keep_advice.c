@@ -23,6 +23,11 @@ void keep_advice(const struct store *store, instant now, char text[KEEP_ADVICE_M
         snprintf(text, KEEP_ADVICE_MAX,
                  "Kept keys use over %d %% of keep-memory, and new ones are refused when it is full. %s",
                  NEARLY_PERCENT, remedy);
+    else if (keep_needs_stretch(store))
+        snprintf(text, KEEP_ADVICE_MAX,
+                 "Kept keys exceed keep-memory, because this node has the share of another one. New ones are "
+                 "refused 10 minutes after that node has stopped as planned or was forgotten. Start or "
+                 "replace it, or raise keep-memory");
 }
 
 void keep_advice_on_replica(struct server *server, instant steady, char text[KEEP_ADVICE_MAX])

@@ -8,6 +8,7 @@
 #include "server/base/log.h"
 #include "server/client/changes.h"
 #include "server/client/node_question.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/joint.h"
 #include "server/nodes/handover/parcel.h"
@@ -269,6 +270,18 @@ static void stretch_keep(struct server *server)
     store_stretch_keep(server->store, h->usual_share > 0 ? share * 100 / h->usual_share - 99 : 0);
 }
 
+/* A node that has failed is expected back until it is forgotten, so STRETCH_MS begins only then. */
+static void prolong_stretch(struct server *server)
+{
+    struct control_status status;
+
+    if (server->handover->usual_share == 0)
+        return;
+    control_status(server->control, &status);
+    if (status.members[MEMBER_DEAD] > 0 || status.on_probation.count > 0)
+        server->handover->stretched_until_ms = clock_ticks_ms() + STRETCH_MS;
+}
+
 static void note_share(struct server *server, const struct routes *before, const struct routes *now)
 {
     struct handover *h = server->handover;
@@ -479,6 +492,7 @@ enum sweep_result handover_sweep(struct server *server, struct store_local *loca
     struct handover *h = server->handover;
     enum part part = PART_MORE;
 
+    prolong_stretch(server);
     stretch_keep(server);
     if (put_guests_away(server, local))
         return SWEEP_OPENS;

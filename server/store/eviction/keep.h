@@ -38,14 +38,20 @@ struct keep_total {
     _Atomic bool is_watched, has_moves; /* see keep_watch.h */
 };
 
-/* Returns how much the kept items may weigh now. */
-static inline uint64_t keep_limit(const struct keep_total *total)
+/* Returns how much the kept items may weigh if keep-memory is raised by so many percent. */
+static inline uint64_t keep_limit_with(const struct keep_total *total, unsigned stretch)
 {
     uint64_t most = atomic_load_explicit(&total->weight_max, memory_order_relaxed);
     uint64_t hidden = atomic_load_explicit(&total->hidden_weight, memory_order_relaxed);
 
-    most += most / 100 * atomic_load_explicit(&total->stretch, memory_order_relaxed);
+    most += most / 100 * stretch;
     return hidden > most / 2 ? most - most / 2 + hidden : most;
+}
+
+/* Returns how much the kept items may weigh now. */
+static inline uint64_t keep_limit(const struct keep_total *total)
+{
+    return keep_limit_with(total, atomic_load_explicit(&total->stretch, memory_order_relaxed));
 }
 
 /* Returns true if a rule names this key. */

@@ -28,6 +28,13 @@ bool keep_lacks(const struct store *store, uint64_t bytes)
            atomic_load_explicit(&store->scope, memory_order_relaxed) != EVICT_NOTHING;
 }
 
+bool keep_needs_stretch(const struct store *store)
+{
+    uint64_t usual = keep_limit_with(&store->kept, 0), most = store_keep_max(store);
+
+    return most > usual && keep_lacks(store, most - usual);
+}
+
 /* A thread that holds the lock of one shard must not wait for another one, so it skips busy shards. */
 static bool enter(struct shard *s, const struct shard *locked)
 {

@@ -15,6 +15,8 @@ void store_keep_forget_reason(struct store_local *local);
 instant store_keep_full_at(const struct store *store);
 /* Returns true if keep-memory applies, and has no room for so many more bytes. */
 bool keep_lacks(const struct store *store, uint64_t bytes);
+/* Returns true if keep-memory would be full without store_stretch_keep(). */
+bool keep_needs_stretch(const struct store *store);
 
 /* ---- for the store itself ---- */
 

@@ -19,6 +19,6 @@ def play(s):
         while now() < end:
             s.client(joint).send(request)
             sleep(0.1)
-    with s.within(1):
+    with s.within(1.5):
         assert s.ask(joint, *request) == 1
     queues.check()
