@@ -515,6 +515,17 @@ static void leave_parked(struct dispatch_input *in, const struct batch *b, unsig
     *in->parser = (union dispatch_parser){0};
 }
 
+/* A void batch may close its connection although its last request has begun to wait. That request will never
+ * be executed again, so it must not count as blocked, nor get an element. */
+static void __attribute__((noinline)) drop_parked(struct worker *w, struct session *s)
+{
+    if (s->parked == PARK_NOT)
+        return;
+    s->parked = PARK_NOT;
+    s->waits_by_wish = s->yields = false;
+    request_ends(w, s, ENDS_CLOSED);
+}
+
 /* Ends the wait of a request if it must not hold up others, and others are behind it. `end` is where it ends.
  * Returns true if it has to be executed again now. */
 static bool gives_way(const struct dispatch_input *in, size_t end)
@@ -570,8 +581,10 @@ static enum dispatch_status dispatch_requests(struct worker *w, struct dispatch_
         unsigned done = __builtin_expect(in->session->role == ROLE_SENTINEL, 0)
                             ? batch_of_sentinel(w, in->session)
                             : batch_execute(w, in);
-        if (in->session->close_after_reply)
+        if (in->session->close_after_reply) {
+            drop_parked(w, in->session);
             return DISPATCH_CLOSE;
+        }
         if (in->session->parked != PARK_NOT) {
             leave_parked(in, b, done);
             if (!gives_way(in, b->entries[done].end))
