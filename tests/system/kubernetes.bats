@@ -187,6 +187,18 @@ was_refused() # APP
     grep -x "appVersion: \"$version\"" "$CHART/Chart.yaml"
 }
 
+@test "the chart warns of standby without persistence" {
+    wants helm
+    while read -r values warnings; do
+        helm install cache "$CHART" --dry-run=client --set "$values" >notes
+        [ "$(grep -c 'standby is set, but persistence is not' notes)" = "$warnings" ]
+    done <<'END'
+standby=kept 1
+standby=kept,persistence.enabled=true 0
+standby=false 0
+END
+}
+
 @test "the chart refuses values that cannot work" {
     wants helm
     while IFS='|' read -r values reason; do
