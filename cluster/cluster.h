@@ -268,6 +268,10 @@ struct cluster_voters {
      * (port 0: none). `disks_failing` of them cannot write their state files at all. */
     unsigned disks_bad, disks_failing;
     struct address bad_disk_at;
+    /* A zone that has a majority of the voters although the zones would allow better, and its number of
+     * voters. 0: there is none. */
+    char crowded_zone[ZONE_MAX + 1];
+    unsigned crowded_voters;
     /* cluster_voters() sets these two to false. The caller has to set them from the counters of the
      * transport and of membership. */
     bool strangers; /* nodes with another cluster name or secret send packets to this node */

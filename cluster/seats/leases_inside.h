@@ -66,6 +66,8 @@ struct leading {
     int64_t many_us; /* since when enough nodes are ready to join a single voter; 0: they are not */
     int64_t calm_us; /* since when no heir is needed; NEVER_US: one may be; 0: none ever was */
     uint32_t polled; /* number of nodes that were asked in this turn */
+    /* Since when the cluster is calm, and its voters could be spread better over the zones; 0: not now. */
+    int64_t crowded_us;
 };
 
 /* An answer that waits until the vote file has its entry. */
@@ -253,6 +255,9 @@ bool leading_is_stuck(const struct cluster *);
 bool leading_just_leaves(const struct cluster *, unsigned seat);
 /* Returns true if this node has lost contact with others, and they would have no majority without it. */
 bool leading_may_be_needed(const struct cluster *);
+/* If a zone has a majority of the voters although there are enough nodes in other zones, writes its name and
+ * returns its number of voters. Otherwise returns 0. */
+unsigned leading_crowded_zone(const struct cluster *, char name[ZONE_MAX + 1]);
 
 /* ---- leases_ask.c: this node asks the voters ---- */
 /* Returns true if the present node of this voter has answered for so long that the voter vouches. */

@@ -12,6 +12,9 @@
  * (4) A single voter is joined by two others when three nodes have been ready for GROW_US.
  * (5) A new leader first finishes a change that a former one has begun. Later, its voters may be gone.
  * (6) If a disk keeps a stopping voter from handing over, and the others need its vote, it does not leave.
+ * (7) If one zone has a majority of the voters, and the ready nodes allow that none has, the votes are spread
+ * when the cluster has been calm for SPREAD_US. Older versions replace no healthy voter, so they never undo
+ * this.
  * Only nodes that answer, and that can write a state file, become voters. Nothing changes while
  * a node lives that does not know records, because its version is too old. */
 #include "cluster/seats/leases_inside.h"
@@ -21,6 +24,7 @@ enum {
     LOOK_US = SECOND,
     GONE_US = 60 * SECOND,
     GROW_US = 10 * SECOND,
+    SPREAD_US = 10 * SECOND,
     SEARCH_US = 60 * SECOND,   /* between two searches for the change of a former leader */
     HEIRS_LEASES = 6,          /* the longest time for which a joint record waits for heirs */
     ANSWER_US = 3 * SECOND,    /* the longest time to wait for nodes that have not said anything yet */
@@ -130,25 +134,30 @@ static bool has(const struct wish *w, const struct node_id *id)
     return i < w->count;
 }
 
-static bool has_zone(const struct cluster *c, const struct wish *w, const char *zone)
+static unsigned count_in_zone(const struct cluster *c, const struct wish *w, const char *zone)
 {
+    unsigned count = 0;
+
     for (unsigned i = 0; i < w->count; i++) {
         const struct record *r = membership_find(c->members, &w->voter[i].id, NULL);
 
-        if (r != NULL && strcmp(r->zone, zone) == 0)
-            return true;
+        count += r != NULL && strcmp(r->zone, zone) == 0;
     }
+    return count;
+}
+
+static bool is_first_seed(const struct cluster *c, const struct address *at)
+{
+    for (unsigned s = 0; s < c->options.seat_count; s++)
+        if (address_equals(&c->options.seats[s], at))
+            return true;
     return false;
 }
 
-/* One of the first seeds is best, then a node in a zone without a voter. */
+/* A node in the zone with the fewest voters is best, and among these one of the first seeds. */
 static unsigned points_of(const struct cluster *c, const struct record *r, const struct wish *w)
 {
-    unsigned points = has_zone(c, w, r->zone) ? 0 : 1;
-
-    for (unsigned s = 0; s < c->options.seat_count; s++)
-        points += address_equals(&c->options.seats[s], &r->address) ? 2 : 0;
-    return points;
+    return 2 * (w->count - count_in_zone(c, w, r->zone)) + is_first_seed(c, &r->address);
 }
 
 /* Returns the best node that is ready, and neither in `w` nor in `but`. Returns NULL if there is none. */
@@ -179,6 +188,100 @@ static void add_ready(const struct cluster *c, struct wish *w, unsigned size, co
 
     while (w->count < size && (r = best_for(c, w, but)) != NULL)
         add(w, &r->id, &r->address);
+}
+
+/* ---- zones ---------------------------------------------------------------------- */
+
+/* Returns the zone that has a majority of these voters, or NULL. */
+static const char *majority_zone(const struct cluster *c, const struct wish *w)
+{
+    for (unsigned i = 0; i < w->count; i++) {
+        const struct record *r = membership_find(c->members, &w->voter[i].id, NULL);
+
+        if (r != NULL && 2 * count_in_zone(c, w, r->zone) > w->count)
+            return r->zone;
+    }
+    return NULL;
+}
+
+/* Lists the present voters. Returns false if one is missing. */
+static bool list_voters(const struct cluster *c, struct wish *w)
+{
+    const struct record *r;
+
+    w->count = 0;
+    while (w->count < c->leases->record.count && (r = leases_who_has(c, w->count)) != NULL)
+        add(w, &r->id, &r->address);
+    return w->count == c->leases->record.count;
+}
+
+/* Returns true if so many living nodes can be chosen that no zone has a majority of them. */
+static bool zones_suffice(const struct cluster *c, unsigned size)
+{
+    struct wish w = {.count = 0};
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while (w.count < size && (r = membership_next(c->members, &cursor)) != NULL)
+        if (r->state <= MEMBER_SUSPECT && count_in_zone(c, &w, r->zone) < size / 2)
+            add(&w, &r->id, &r->address);
+    return w.count == size;
+}
+
+unsigned leading_crowded_zone(const struct cluster *c, char name[ZONE_MAX + 1])
+{
+    const char *zone;
+    struct wish w;
+
+    if (voters_are_joint(&c->leases->record) || !list_voters(c, &w) ||
+        (zone = majority_zone(c, &w)) == NULL || !zones_suffice(c, w.count))
+        return 0;
+    memcpy(name, zone, strlen(zone) + 1);
+    return count_in_zone(c, &w, zone);
+}
+
+/* Returns true if no granule moves, no node is suspected or stops, and all these voters are ready. */
+static bool is_calm(const struct cluster *c, const struct wish *voters)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while ((r = membership_next(c->members, &cursor)) != NULL)
+        if (r->state == MEMBER_SUSPECT || (r->state == MEMBER_ALIVE && notes_say(c, r, NODE_STOPS)) ||
+            (has(voters, &r->id) && !notes_say(c, r, NODE_IS_READY)))
+            return false;
+    return c->state.view->moving == 0;
+}
+
+/* Adds those of the present voters that are seeds, or the others, unless their zone would get a majority. */
+static void add_staying(const struct cluster *c, struct wish *w, unsigned size, bool seeds)
+{
+    for (unsigned s = 0; s < size; s++) {
+        const struct record *r = leases_who_has(c, s);
+
+        if (is_first_seed(c, &r->address) == seeds && count_in_zone(c, w, r->zone) < size / 2)
+            add(w, &r->id, &r->address);
+    }
+}
+
+/* Rule 7. Returns true if the voters should change to `w`. */
+static bool spreads(struct cluster *c, struct wish *w)
+{
+    int64_t *crowded_us = &c->leases->leading.crowded_us, now = cluster_now(c);
+    struct wish voters;
+
+    if (!list_voters(c, &voters) || majority_zone(c, &voters) == NULL || !zones_suffice(c, voters.count) ||
+        !is_calm(c, &voters)) {
+        *crowded_us = 0;
+        return false;
+    }
+    if (*crowded_us == 0)
+        *crowded_us = now;
+    w->count = 0;
+    add_staying(c, w, voters.count, true);
+    add_staying(c, w, voters.count, false);
+    add_ready(c, w, voters.count, &voters);
+    return now - *crowded_us >= SPREAD_US && w->count == voters.count && majority_zone(c, w) == NULL;
 }
 
 /* ---- the best set of voters ------------------------------------------------------- */
@@ -364,7 +467,7 @@ static void look_at_voters(struct cluster *c, int64_t now)
     if (!leases_rule(c) || leases_others(c).without > 0 || !notes_are_complete(c))
         return;
     if (!is_leader(c, &present)) {
-        lead->search_us = 0;
+        lead->search_us = lead->crowded_us = 0;
         return;
     }
     if ((voters_are_joint(&present) && waits_for_heirs(c, now)) || leases_wait_for_items(c) ||
@@ -380,7 +483,8 @@ static void look_at_voters(struct cluster *c, int64_t now)
     } else if (lead->begun.number == present.number + 1) {
         next = lead->begun;
     } else {
-        if (!wants_others(c, &present, &w) || !can_decide(c, &present) || !name_voters(c, &present))
+        if (!(wants_others(c, &present, &w) || spreads(c, &w)) || !can_decide(c, &present) ||
+            !name_voters(c, &present))
             return;
         next = voters_joint(&present, w.voter, w.count);
     }

@@ -156,6 +156,7 @@ void cluster_voters(const struct cluster *c, struct cluster_voters *out)
     out->answering = (unsigned)__builtin_popcount(leases_answering(c));
     out->vouching = vouching(c);
     out->fragile = is_fragile(c);
+    out->crowded_voters = leading_crowded_zone(c, out->crowded_zone);
     out->enough = cluster_hears_voters(c);
     /* `corral restart` waits until all voters vouch. It must also wait for the end of a change. */
     if (c->leases->terms.sets.old != 0 && out->vouching == out->seats)

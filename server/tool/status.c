@@ -250,6 +250,7 @@ static void show_consistency(const redisReply *info)
         printf("voters    %.0f of %.0f answer, and %.0f confirm the keys of this node\n",
                figure(info, "cluster_seats_answering"), figure(info, "cluster_seats"), seats_vouching(info));
     show_advice("disk", info, "cluster_disk_advice");
+    show_advice("warning", info, "cluster_zone_advice");
 }
 
 static void show_policies(const redisReply *nodes)

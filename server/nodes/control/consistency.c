@@ -171,6 +171,14 @@ void consistency_disk_advice(const struct cluster_voters *s, const char *path,
              more);
 }
 
+static void advise_on_zone(const struct cluster_voters *s, char text[CONSISTENCY_ADVICE_MAX])
+{
+    snprintf(text, CONSISTENCY_ADVICE_MAX,
+             "the zone '%s' has %u of %u voters, so the cluster stops if it fails. The votes spread by "
+             "themselves if all nodes have this version and can write a cluster-config-file",
+             s->crowded_zone, s->crowded_voters, s->seats);
+}
+
 /* ---- INFO ---- */
 
 static const char *seat_state_name(enum seat_state state)
@@ -190,7 +198,7 @@ static bool has_advice(const struct cluster_voters *s)
 
 size_t consistency_lines(const struct cluster_voters *s)
 {
-    return 1 + s->seats + has_advice(s);
+    return 1 + s->seats + has_advice(s) + (s->crowded_voters > 0);
 }
 
 void consistency_line(const struct cluster_voters *s, size_t i, char *line, size_t len)
@@ -199,6 +207,11 @@ void consistency_line(const struct cluster_voters *s, size_t i, char *line, size
 
     if (i == 0) {
         snprintf(line, len, "consistency:%s", consistency_promise(s));
+        return;
+    }
+    if (i > s->seats + has_advice(s)) {
+        advise_on_zone(s, advice);
+        snprintf(line, len, "zone_advice:%s", advice);
         return;
     }
     if (i > s->seats) {
@@ -224,11 +237,29 @@ static bool is_same(const struct cluster_voters *a, const struct cluster_voters 
            a->strangers == b->strangers && a->doubled == b->doubled;
 }
 
+/* Warns once, and only if the votes have had enough time to spread. */
+static void log_zone(struct consistency_log *log, const struct cluster_voters *now, int64_t now_ms)
+{
+    enum { WAIT_MS = 60 * 1000 };
+    char advice[CONSISTENCY_ADVICE_MAX];
+
+    if (now->crowded_voters == 0) {
+        log->zone_due_ms = 0;
+    } else if (log->zone_due_ms == 0) {
+        log->zone_due_ms = now_ms + WAIT_MS;
+    } else if (now_ms >= log->zone_due_ms) {
+        log->zone_due_ms = INT64_MAX;
+        advise_on_zone(now, advice);
+        log_event(LOG_LEVEL_WARNING, "cluster_voters_in_one_zone", "advice=\"%s\"", advice);
+    }
+}
+
 void consistency_log(struct consistency_log *log, const struct cluster_voters *now, int64_t now_ms,
                      int64_t patience_ms)
 {
     char advice[CONSISTENCY_ADVICE_MAX];
 
+    log_zone(log, now, now_ms);
     if (!is_same(now, &log->seen)) {
         log->seen = *now;
         log->since_ms = now_ms;

@@ -33,6 +33,7 @@ void consistency_add_signs(struct cluster_voters *voters, struct consistency_sig
 struct consistency_log {
     struct cluster_voters told, seen;
     int64_t since_ms;
+    int64_t zone_due_ms; /* when to warn of a zone with too many voters; 0: there is none */
 };
 /* Logs a change after it has lasted for `patience_ms`, because nodes that are just starting are not worth
  * a line. */
