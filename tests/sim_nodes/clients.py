@@ -22,8 +22,9 @@ from tracking import Tracking
 from values import Values
 from watches import Watches
 from wholes import Wholes
+from writes import Writes
 
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
-    Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders)}
-SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders"]  # only for seeds in which keys survive a crash
+    Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes)}
+SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes"]  # only for seeds in which keys survive a crash

@@ -15,6 +15,7 @@ from workload import Client, Gone, PORT
 
 MEMCACHE_PORT = 11211
 SEEDS_MOST = 3
+MODEL = 15  # the host of the model, see writes.py
 SECRET_FILE = "secret"
 NO_RANDOM_ADDRESSES = 0x40000  # for personality(2)
 KILL = signal.SIGPROF if "CORRAL_SIM_COVERAGE" in os.environ else signal.SIGKILL  # see layer/wrap_threads.c
@@ -32,6 +33,7 @@ class Cluster:
         self.stopping = set()  # the nodes that have got SIGTERM
         self.exits = []        # the node and the exit code of each process that has ended, and whether it was told to
         self.has_replaced = False
+        self.model = None      # its process
         ctypes.CDLL(None).personality(NO_RANDOM_ADDRESSES)
         # A node dies with the thread that has started it, so that none is left if the driver is killed.
         self.parent = concurrent.futures.ThreadPoolExecutor(1)
@@ -72,16 +74,25 @@ class Cluster:
         for ending in ["", ".synced"] * (not self.plan.vote_files):
             with contextlib.suppress(FileNotFoundError):
                 os.remove(self.vote_file(k) + ending)
+        self.processes[k] = self.launch(k, self.options(k))
+
+    def start_model(self):
+        """Starts a single node that no step touches, and returns its address."""
+        options = "--bind %s --port %d --memcache-port %d --io-uring no --threads 1 --maxmemory 64mb --herd-protect no"
+        _, self.model = self.launch(MODEL, (options % (ADDRESS % MODEL, PORT, MEMCACHE_PORT)).split())
+        return ADDRESS % MODEL
+
+    def launch(self, k, options):
         number = world.new_process(k)
         sanitizers = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
         with open(self.log(k), "ab") as log:
             process = self.parent.submit(
-                subprocess.Popen, ["corrald", *self.options(k)], executable=os.path.join(os.environ["CORRAL_SIM_FOLDER"], "node"),
+                subprocess.Popen, ["corrald", *options], executable=os.path.join(os.environ["CORRAL_SIM_FOLDER"], "node"),
                 env={**ENVIRONMENT, **sanitizers, "CORRAL_WORLD": "%d:%d" % (self.shared, number),
                      "CORRAL_SHARDS": str(self.plan.shards)},
                 cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log, pass_fds=[self.shared]).result()
         world.started(number, process.pid)
-        self.processes[k] = number, process
+        return number, process
 
     def running(self):
         """Returns the nodes that have a process, including those that are frozen or stopping."""
@@ -120,6 +131,13 @@ class Cluster:
             world.killed(number)
             if self.disk_dice.random() < 0.7:  # the whole machine has crashed
                 disk.lose_unsynced_votes(self.vote_file(k), self.disk_dice)
+
+    def kill_all(self):
+        for k in self.running():
+            self.kill(k)
+        if self.model is not None:
+            self.model.kill()
+            self.model.wait()
 
     def cut_power(self, k, dice):
         self.kill(k)

@@ -43,3 +43,4 @@ class HeirPlan(Plan):
         self.clients = ["protection"] + ([name for name, share in CLIENTS.items() if self.happens(share)] or ["sessions"])
         kinds = [*steps.HEIRS, *MORE_STEPS, *["crash_in_takeover"] * (2 if self.nodes > 3 else 0)]
         self.steps = [self.step(number, choose(kinds)) for number in range(1, self.random.randint(2, 4) + 1)]
+        self.choose_writes()

@@ -9,6 +9,7 @@ import copies
 import herds
 import journal_steps
 import steps
+import writes
 from clients import SPECIAL, WORKLOADS
 from cluster import SECRET_FILE
 
@@ -172,6 +173,13 @@ class Plan:
             if "power_cuts" in kinds:  # the other judges allow no old values
                 self.clients = ["durables"]
         self.steps = [self.step(number, choose(kinds)) for number in range(1, self.random.randint(3, 8) + 1)]
+        if self.options["appendfsync"] == "always" or "power_cuts" not in kinds:
+            self.choose_writes()
+
+    def choose_writes(self):
+        if self.happens(0.5):
+            self.clients.append("writes")
+            self.options["keep"] += " " + writes.KEEP
 
     def choose_disks(self):
         """Without `vote_files`, each node loses its votes before it starts."""

@@ -47,8 +47,7 @@ def play(plan, folder, tell):
         complaints = ["the driver has failed: " + traceback.format_exc()]
     complaints = bad_exits(nodes, weather) + complaints
     result = complaints, world.hash_of_run(), now()
-    for k in nodes.running():
-        nodes.kill(k)
+    nodes.kill_all()
     return result
 
 

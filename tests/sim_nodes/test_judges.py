@@ -20,6 +20,7 @@ import session_history  # noqa: E402
 import value_history  # noqa: E402
 import watch_history  # noqa: E402
 import whole_history  # noqa: E402
+import write_history  # noqa: E402
 from durable_history import READ, STEP, SYNCED, TOLD  # noqa: E402
 from fate_history import DROP, TTL, WHY, Times  # noqa: E402
 from herd_history import FILL, QUERY  # noqa: E402
@@ -74,6 +75,14 @@ class News(Judge):
     def test_only_the_messages_of_one_publisher_keep_their_order(self):
         self.gets("messages of one sender changed their order", [2, 1, 3, 5])
         self.gets(None, [5, 3, 1, 2])
+
+
+class Writes(Judge):
+    def test_only_an_upset_excuses_a_difference(self):
+        write, same, other = op("PERSIST K", 1, "new"), op(write_history.LOOK, 3, "new"), op(write_history.LOOK, 5, "old")
+        self.finds("a kept key differs from the model", write_history.check(write, [same, other], [(0, 0.9), (6, 7)]))
+        self.finds(None, write_history.check(write, [same, other], [(4, 4.5)]))
+        self.finds(None, write_history.check(write, [same, other._replace(outcome=UNKNOWN)]))
 
 
 class Values(Judge):
