@@ -66,8 +66,6 @@ struct leading {
     int64_t many_us; /* since when enough nodes are ready to join a single voter; 0: they are not */
     int64_t calm_us; /* since when no heir is needed; NEVER_US: one may be; 0: none ever was */
     uint32_t polled; /* number of nodes that were asked in this turn */
-    /* Since when the cluster is calm, and its voters could be spread better over the zones; 0: not now. */
-    int64_t crowded_us;
 };
 
 /* An answer that waits until the vote file has its entry. */

@@ -12,9 +12,6 @@
  * (4) A single voter is joined by two others when three nodes have been ready for GROW_US.
  * (5) A new leader first finishes a change that a former one has begun. Later, its voters may be gone.
  * (6) If a disk keeps a stopping voter from handing over, and the others need its vote, it does not leave.
- * (7) If one zone has a majority of the voters, and the ready nodes allow that none has, the votes are spread
- * when the cluster has been calm for SPREAD_US. Older versions replace no healthy voter, so they never undo
- * this.
  * Only nodes that answer, and that can write a state file, become voters. Nothing changes while
  * a node lives that does not know records, because its version is too old. */
 #include "cluster/seats/leases_inside.h"
@@ -24,7 +21,6 @@ enum {
     LOOK_US = SECOND,
     GONE_US = 60 * SECOND,
     GROW_US = 10 * SECOND,
-    SPREAD_US = 10 * SECOND,
     SEARCH_US = 60 * SECOND,   /* between two searches for the change of a former leader */
     HEIRS_LEASES = 6,          /* the longest time for which a joint record waits for heirs */
     ANSWER_US = 3 * SECOND,    /* the longest time to wait for nodes that have not said anything yet */
@@ -154,10 +150,13 @@ static bool is_first_seed(const struct cluster *c, const struct address *at)
     return false;
 }
 
-/* A node in the zone with the fewest voters is best, and among these one of the first seeds. */
+/* One of the first seeds is best, because those without a vote can begin a second cluster if they lose their
+ * state files. Next comes the zone with the fewest voters. A node without a zone may be in any of them. */
 static unsigned points_of(const struct cluster *c, const struct record *r, const struct wish *w)
 {
-    return 2 * (w->count - count_in_zone(c, w, r->zone)) + is_first_seed(c, &r->address);
+    unsigned points = r->zone[0] != '\0' ? w->count - count_in_zone(c, w, r->zone) : 0;
+
+    return is_first_seed(c, &r->address) ? VOTERS_MAX + points : points;
 }
 
 /* Returns the best node that is ready, and neither in `w` nor in `but`. Returns NULL if there is none. */
@@ -198,7 +197,7 @@ static const char *majority_zone(const struct cluster *c, const struct wish *w)
     for (unsigned i = 0; i < w->count; i++) {
         const struct record *r = membership_find(c->members, &w->voter[i].id, NULL);
 
-        if (r != NULL && 2 * count_in_zone(c, w, r->zone) > w->count)
+        if (r != NULL && r->zone[0] != '\0' && 2 * count_in_zone(c, w, r->zone) > w->count)
             return r->zone;
     }
     return NULL;
@@ -223,7 +222,7 @@ static bool zones_suffice(const struct cluster *c, unsigned size)
     uint32_t cursor = 0;
 
     while (w.count < size && (r = membership_next(c->members, &cursor)) != NULL)
-        if (r->state <= MEMBER_SUSPECT && count_in_zone(c, &w, r->zone) < size / 2)
+        if (r->state <= MEMBER_SUSPECT && r->zone[0] != '\0' && count_in_zone(c, &w, r->zone) < size / 2)
             add(&w, &r->id, &r->address);
     return w.count == size;
 }
@@ -238,50 +237,6 @@ unsigned leading_crowded_zone(const struct cluster *c, char name[ZONE_MAX + 1])
         return 0;
     memcpy(name, zone, strlen(zone) + 1);
     return count_in_zone(c, &w, zone);
-}
-
-/* Returns true if no granule moves, no node is suspected or stops, and all these voters are ready. */
-static bool is_calm(const struct cluster *c, const struct wish *voters)
-{
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while ((r = membership_next(c->members, &cursor)) != NULL)
-        if (r->state == MEMBER_SUSPECT || (r->state == MEMBER_ALIVE && notes_say(c, r, NODE_STOPS)) ||
-            (has(voters, &r->id) && !notes_say(c, r, NODE_IS_READY)))
-            return false;
-    return c->state.view->moving == 0;
-}
-
-/* Adds those of the present voters that are seeds, or the others, unless their zone would get a majority. */
-static void add_staying(const struct cluster *c, struct wish *w, unsigned size, bool seeds)
-{
-    for (unsigned s = 0; s < size; s++) {
-        const struct record *r = leases_who_has(c, s);
-
-        if (is_first_seed(c, &r->address) == seeds && count_in_zone(c, w, r->zone) < size / 2)
-            add(w, &r->id, &r->address);
-    }
-}
-
-/* Rule 7. Returns true if the voters should change to `w`. */
-static bool spreads(struct cluster *c, struct wish *w)
-{
-    int64_t *crowded_us = &c->leases->leading.crowded_us, now = cluster_now(c);
-    struct wish voters;
-
-    if (!list_voters(c, &voters) || majority_zone(c, &voters) == NULL || !zones_suffice(c, voters.count) ||
-        !is_calm(c, &voters)) {
-        *crowded_us = 0;
-        return false;
-    }
-    if (*crowded_us == 0)
-        *crowded_us = now;
-    w->count = 0;
-    add_staying(c, w, voters.count, true);
-    add_staying(c, w, voters.count, false);
-    add_ready(c, w, voters.count, &voters);
-    return now - *crowded_us >= SPREAD_US && w->count == voters.count && majority_zone(c, w) == NULL;
 }
 
 /* ---- the best set of voters ------------------------------------------------------- */
@@ -467,7 +422,7 @@ static void look_at_voters(struct cluster *c, int64_t now)
     if (!leases_rule(c) || leases_others(c).without > 0 || !notes_are_complete(c))
         return;
     if (!is_leader(c, &present)) {
-        lead->search_us = lead->crowded_us = 0;
+        lead->search_us = 0;
         return;
     }
     if ((voters_are_joint(&present) && waits_for_heirs(c, now)) || leases_wait_for_items(c) ||
@@ -483,8 +438,7 @@ static void look_at_voters(struct cluster *c, int64_t now)
     } else if (lead->begun.number == present.number + 1) {
         next = lead->begun;
     } else {
-        if (!(wants_others(c, &present, &w) || spreads(c, &w)) || !can_decide(c, &present) ||
-            !name_voters(c, &present))
+        if (!wants_others(c, &present, &w) || !can_decide(c, &present) || !name_voters(c, &present))
             return;
         next = voters_joint(&present, w.voter, w.count);
     }

@@ -193,7 +193,6 @@ void leases_adopt(struct cluster *c, const struct voters_record *next)
     l->terms.adopted_us = cluster_now(c);
     l->unclear = false;
     l->leading.active = false;
-    l->leading.crowded_us = 0;
     l->memory = (struct voters_memory){.record = *next, .list = l->list};
     if (lost)
         start_over(c);

@@ -174,8 +174,9 @@ void consistency_disk_advice(const struct cluster_voters *s, const char *path,
 static void advise_on_zone(const struct cluster_voters *s, char text[CONSISTENCY_ADVICE_MAX])
 {
     snprintf(text, CONSISTENCY_ADVICE_MAX,
-             "the zone '%s' has %u of %u voters, so the cluster stops if it fails. The votes spread by "
-             "themselves if all nodes have this version and can write a cluster-config-file",
+             "the zone '%s' has %u of %u voters, so the cluster stops if it fails. Begin cluster-seeds with "
+             "nodes of different zones on all nodes, and restart them one by one. Then restart each voter "
+             "that is not one of these seeds. All nodes need a cluster-config-file",
              s->crowded_zone, s->crowded_voters, s->seats);
 }
 
@@ -237,7 +238,7 @@ static bool is_same(const struct cluster_voters *a, const struct cluster_voters 
            a->strangers == b->strangers && a->doubled == b->doubled;
 }
 
-/* Warns once, and only if the votes have had enough time to spread. */
+/* Warns once, and only after a while, because votes move during a rolling restart. */
 static void log_zone(struct consistency_log *log, const struct cluster_voters *now, int64_t now_ms)
 {
     enum { WAIT_MS = 60 * 1000 };

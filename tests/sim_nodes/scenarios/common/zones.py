@@ -1,6 +1,8 @@
 """zones.py - for scenarios about the zones of the voters."""
 import re
 
+from machine import sleep
+
 
 def start(s, zones):
     """Starts the spare nodes in these zones. The first nodes are all in zone0."""
@@ -17,3 +19,10 @@ def voters(s):
 
 def advice(s):
     return s.nodes.figures(1).get("zone_advice", "")
+
+
+def restart(s, k):
+    s.stop(k)
+    s.start(k)
+    s.until_voting()
+    sleep(3)  # until it is ready to vote
