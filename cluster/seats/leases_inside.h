@@ -97,6 +97,7 @@ struct recalled_place {
     bool is_unchecked;
     unsigned place;
     uint64_t boots; /* of the process that has made them; 0: unknown */
+    int64_t met_us; /* since when a majority of the voters lives; 0: it does not */
 };
 
 struct leases {

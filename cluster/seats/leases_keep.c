@@ -134,17 +134,28 @@ void leases_recall_seat(struct cluster *c)
         (void)leases_know_place(c);
 }
 
-/* Returns true if another node has run at the address of this one since that start of it. */
-static bool was_substituted(const struct cluster *c, uint64_t boots)
+/* Returns true if another node has run at the address of this one since the vote file was written. */
+static bool was_substituted(const struct cluster *c)
 {
-    const struct record *self = membership_find(c->members, &c->self, NULL), *r;
-    uint32_t cursor = 0;
+    uint64_t boots = c->leases->recalled.boots;
 
-    while (boots != 0 && (r = membership_next(c->members, &cursor)) != NULL)
-        if (address_equals(&r->address, &self->address) && !node_id_equals(&r->id, &c->self) &&
-            r->incarnation >> 16 > boots)
-            return true;
-    return false;
+    return boots != 0 && membership_substitute_boots(c->members) > boots;
+}
+
+/* Returns true if a majority of the voters has had time to report a substitute. This time usually passes
+ * while one of them is still silent after its start. */
+static bool has_met_voters(struct cluster *c)
+{
+    struct leases *l = c->leases;
+    uint32_t living = 0;
+
+    for (unsigned s = 0; s < l->record.count; s++)
+        living |= (uint32_t)(leases_who_has(c, s) != NULL) << s;
+    if (!voters_are_enough(&l->terms.sets, living))
+        l->recalled.met_us = 0;
+    else if (l->recalled.met_us == 0)
+        l->recalled.met_us = cluster_now(c);
+    return l->recalled.met_us != 0 && cluster_now(c) - l->recalled.met_us >= c->options.lease_us / 2;
 }
 
 /* In record 0, a voter is known by its address. So this node must not answer with the entries that it had at
@@ -154,11 +165,21 @@ bool leases_know_place(struct cluster *c)
     struct leases *l = c->leases;
     unsigned place;
 
+    if (was_substituted(c)) {
+        if (l->recalled.is_unchecked)
+            voter_forget(&l->seat);
+        else /* the report comes late, so there may be grants */
+            voter_start_over(&l->seat, cluster_now(c));
+        l->recalled = (struct recalled_place){.is_unchecked = false};
+        return false;
+    }
     if (!l->recalled.is_unchecked)
         return true;
+    if (l->recalled.boots != 0 && !has_met_voters(c))
+        return false;
     if ((place = leases_own_place(c)) == c->options.seat_count && l->voted_record == 0)
         return false;
-    if (place != l->recalled.place || was_substituted(c, l->recalled.boots))
+    if (place != l->recalled.place)
         voter_forget(&l->seat);
     l->recalled.is_unchecked = false;
     return true;

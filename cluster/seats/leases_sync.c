@@ -199,6 +199,9 @@ enum vote_task cluster_vote_task(struct cluster *c, bool protects_keys, uint8_t 
         return VOTES_IDLE;
     s = &l->sync;
     s->protects_keys = protects_keys;
+    /* A write would date the entries to this start, and so hide a substitute from the next one. */
+    if (l->recalled.boots != 0 && is_possible(c) && !leases_know_place(c) && l->recalled.is_unchecked)
+        return VOTES_IDLE;
     if (s->lacks_place && leases_own_place(c) < c->options.seat_count)
         l->seat.is_dirty = true;
     if (s->blocked_us == 0 && l->seat.synced < l->seat.changes)
