@@ -63,6 +63,12 @@ void sync_start(struct cluster *c)
             s.boots >= file->valid_from && is_current(c, &s))
             restore_sector(c, &s);
     file->bytes = NULL;
+    /* The substitute of a single first voter is a quorum by itself, so it may have served without a witness.
+     */
+    if (l->recalled.is_unchecked && c->options.seat_count == 1) {
+        voter_forget(&l->seat);
+        l->recalled = (struct recalled_place){.is_unchecked = false};
+    }
 }
 
 /* ---- grants that wait for the disk ---- */
