@@ -165,7 +165,8 @@ static bool overwrite(const char *path, int flags, const char *text, size_t len)
     return close(fd) == 0 && ok;
 }
 
-bool state_sync_directory(const char *path)
+/* Makes the new name of this file durable. Returns false and sets errno if this fails. */
+static bool state_sync_directory(const char *path)
 {
     char copy[PATH_MAX];
     int fd, error;

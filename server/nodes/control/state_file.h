@@ -53,9 +53,6 @@ enum state_verdict state_read(const char *path, struct state *state, char *err, 
 /* Returns false on errors; `err` then says why, and the file has not changed. */
 bool state_write(const char *path, const struct state *state, char *err, size_t err_len);
 
-/* Makes the new name or the removal of this file durable. Returns false and sets errno if this fails. */
-bool state_sync_directory(const char *path);
-
 struct state_writer;
 /* Starts the thread. Returns NULL if this fails. After each attempt to write, the thread adds 1 to the
  * eventfd `done`. */

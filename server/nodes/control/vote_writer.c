@@ -2,10 +2,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cluster/seats/vote_file.h"
@@ -14,6 +16,7 @@
 
 struct vote_writer {
     char path[PATH_MAX + sizeof ".votes"];
+    const char *name; /* the last part of `path` */
     int done;
     size_t len;
 
@@ -25,6 +28,7 @@ struct vote_writer {
     enum cluster_disk logged;
 
     /* Only for the writing thread. */
+    int directory;     /* stays open, so that it can be synced even after its removal; -1: none yet */
     bool may_be_valid; /* a state file may say that the vote file counts */
     bool is_name_synced;
 
@@ -42,18 +46,18 @@ struct vote_writer {
 /* Some file systems cannot sync a directory, and say EINVAL. */
 static bool sync_name(const struct vote_writer *w)
 {
-    return state_sync_directory(w->path) || errno == EINVAL;
+    return fsync(w->directory) == 0 || errno == EINVAL;
 }
 
 /* Returns 0 or an errno. It always writes the whole file, because Linux may drop the pages of a failed sync.
  */
 static int write_file(struct vote_writer *w)
 {
-    int fd = open(w->path, O_WRONLY | O_CLOEXEC), error = 0;
+    int fd = openat(w->directory, w->name, O_WRONLY | O_CLOEXEC), error = 0;
 
     if (fd < 0 && errno == ENOENT) {
         w->is_name_synced = false;
-        fd = open(w->path, O_WRONLY | O_CLOEXEC | O_CREAT, 0644);
+        fd = openat(w->directory, w->name, O_WRONLY | O_CLOEXEC | O_CREAT, 0644);
     }
     if (fd < 0)
         return errno;
@@ -69,9 +73,54 @@ static int write_file(struct vote_writer *w)
 
 static int remove_file(const struct vote_writer *w)
 {
-    bool is_gone = unlink(w->path) == 0 || errno == ENOENT;
+    bool is_gone = unlinkat(w->directory, w->name, 0) == 0 || errno == ENOENT;
 
     return !w->may_be_valid || (is_gone && sync_name(w)) ? 0 : errno;
+}
+
+static int open_directory(const struct vote_writer *w)
+{
+    char copy[sizeof w->path];
+
+    memcpy(copy, w->path, sizeof copy);
+    return open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+static bool is_same_file(int a, int b)
+{
+    struct stat first, second;
+
+    return fstat(a, &first) == 0 && fstat(b, &second) == 0 && first.st_dev == second.st_dev &&
+           first.st_ino == second.st_ino;
+}
+
+/* If another directory has taken the path, the next start will read the file there. The old directory may
+ * come back, too, so no file must stay in it. Returns 0 or an errno. */
+static int follow_directory(struct vote_writer *w)
+{
+    int fd = open_directory(w), error = 0;
+
+    if (fd < 0)
+        return w->directory < 0 ? errno : 0;
+    if (w->directory >= 0) {
+        if (is_same_file(fd, w->directory) || (error = remove_file(w)) != 0) {
+            close(fd);
+            return error;
+        }
+        close(w->directory);
+    }
+    w->directory = fd;
+    w->is_name_synced = false;
+    return 0;
+}
+
+static int do_task(struct vote_writer *w, enum vote_task task)
+{
+    int error = follow_directory(w);
+
+    if (error != 0)
+        return task == VOTES_REMOVE && !w->may_be_valid ? 0 : error;
+    return task == VOTES_WRITE ? write_file(w) : remove_file(w);
 }
 
 static void *run(void *arg)
@@ -89,7 +138,7 @@ static void *run(void *arg)
             continue;
         }
         pthread_mutex_unlock(&w->lock);
-        error = task == VOTES_WRITE ? write_file(w) : remove_file(w);
+        error = do_task(w, task);
         pthread_mutex_lock(&w->lock);
         w->error = error;
         w->task = VOTES_IDLE;
@@ -183,6 +232,8 @@ struct vote_writer *vote_writer_new(const char *state_path, unsigned granules, i
     if (w == NULL)
         return NULL;
     snprintf(w->path, sizeof w->path, "%s.votes", state_path);
+    w->name = strrchr(w->path, '/') != NULL ? strrchr(w->path, '/') + 1 : w->path;
+    w->directory = open_directory(w);
     w->done = done;
     w->len = vote_file_bytes(granules);
     pthread_mutex_init(&w->lock, NULL);
@@ -210,6 +261,8 @@ void vote_writer_free(struct vote_writer **writer)
     pthread_mutex_unlock(&w->lock);
     if (w->has_thread)
         pthread_join(w->thread, NULL);
+    if (w->directory >= 0)
+        close(w->directory);
     pthread_cond_destroy(&w->given);
     pthread_mutex_destroy(&w->lock);
     free(w);
