@@ -31,6 +31,7 @@ struct vote_writer {
     int directory;     /* stays open, so that it can be synced even after its removal; -1: none yet */
     bool may_be_valid; /* a state file may say that the vote file counts */
     bool is_name_synced;
+    bool is_removed; /* durably, and no votes were written since */
 
     pthread_mutex_t lock; /* for the next four fields */
     pthread_cond_t given;
@@ -60,7 +61,8 @@ static int write_file(struct vote_writer *w)
         fd = openat(w->directory, w->name, O_WRONLY | O_CLOEXEC | O_CREAT, 0644);
     }
     if (fd < 0)
-        return errno;
+        return errno; /* this has created at most an empty file */
+    w->is_removed = false;
     errno = ENOSPC; /* a short write does not set errno */
     if (pwrite(fd, w->bytes, w->len, 0) == (ssize_t)w->len && fdatasync(fd) == 0 &&
         (w->is_name_synced || sync_name(w)))
@@ -71,11 +73,14 @@ static int write_file(struct vote_writer *w)
     return error;
 }
 
-static int remove_file(const struct vote_writer *w)
+static int remove_file(struct vote_writer *w)
 {
     bool is_gone = unlinkat(w->directory, w->name, 0) == 0 || errno == ENOENT;
 
-    return !w->may_be_valid || (is_gone && sync_name(w)) ? 0 : errno;
+    if (!w->may_be_valid || w->is_removed)
+        return 0;
+    w->is_removed = is_gone && sync_name(w);
+    return w->is_removed ? 0 : errno;
 }
 
 static int open_directory(const struct vote_writer *w)
@@ -110,7 +115,7 @@ static int follow_directory(struct vote_writer *w)
         close(w->directory);
     }
     w->directory = fd;
-    w->is_name_synced = false;
+    w->is_name_synced = w->is_removed = false;
     return 0;
 }
 
