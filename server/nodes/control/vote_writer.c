@@ -50,8 +50,35 @@ static bool sync_name(const struct vote_writer *w)
     return fsync(w->directory) == 0 || errno == EINVAL;
 }
 
-/* Returns 0 or an errno. It always writes the whole file, because Linux may drop the pages of a failed sync.
- */
+/* It always writes the whole file, because Linux may drop the pages of a failed sync. */
+static bool write_votes(const struct vote_writer *w, int fd)
+{
+    errno = ENOSPC; /* a short write does not set errno */
+    return pwrite(fd, w->bytes, w->len, 0) == (ssize_t)w->len && fdatasync(fd) == 0;
+}
+
+/* Replaces a file that this user may not write. A crash leaves the old votes or the new ones. Returns the
+ * descriptor of the new file, or -1 with errno. */
+static int replace_file(struct vote_writer *w)
+{
+    char beside[sizeof w->path + sizeof ".new"];
+    int fd, error;
+
+    snprintf(beside, sizeof beside, "%s.new", w->name);
+    unlinkat(w->directory, beside, 0);
+    if ((fd = openat(w->directory, beside, O_WRONLY | O_CLOEXEC | O_CREAT | O_EXCL, 0644)) < 0)
+        return -1;
+    w->is_name_synced = w->is_removed = false;
+    if (write_votes(w, fd) && renameat(w->directory, beside, w->directory, w->name) == 0)
+        return fd;
+    error = errno;
+    close(fd);
+    unlinkat(w->directory, beside, 0);
+    errno = error;
+    return -1;
+}
+
+/* Returns 0 or an errno. */
 static int write_file(struct vote_writer *w)
 {
     int fd = openat(w->directory, w->name, O_WRONLY | O_CLOEXEC), error = 0;
@@ -59,13 +86,13 @@ static int write_file(struct vote_writer *w)
     if (fd < 0 && errno == ENOENT) {
         w->is_name_synced = false;
         fd = openat(w->directory, w->name, O_WRONLY | O_CLOEXEC | O_CREAT, 0644);
+    } else if (fd < 0 && errno == EACCES) {
+        fd = replace_file(w);
     }
     if (fd < 0)
-        return errno; /* this has created at most an empty file */
+        return errno; /* a failed open creates at most an empty file */
     w->is_removed = false;
-    errno = ENOSPC; /* a short write does not set errno */
-    if (pwrite(fd, w->bytes, w->len, 0) == (ssize_t)w->len && fdatasync(fd) == 0 &&
-        (w->is_name_synced || sync_name(w)))
+    if (write_votes(w, fd) && (w->is_name_synced || sync_name(w)))
         w->is_name_synced = w->may_be_valid = true;
     else
         error = errno;

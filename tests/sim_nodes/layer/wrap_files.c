@@ -31,6 +31,27 @@ static int open_boot_id(void)
 }
 
 /* What /proc says about the process and the machine differs from run to run. */
+/* A file without the permission to write is read-only, even if root runs the tests. */
+static bool is_refused(int directory, const char *path, int flags)
+{
+    struct stat file;
+
+    return (flags & O_ACCMODE) != O_RDONLY && fstatat(directory, path, &file, 0) == 0 &&
+           !(file.st_mode & S_IWUSR);
+}
+
+WRAP(int, openat, int directory, const char *path, int flags, ...)
+{
+    va_list more;
+    mode_t mode;
+
+    va_start(more, flags);
+    mode = flags & O_CREAT ? va_arg(more, mode_t) : 0;
+    va_end(more);
+    return is_refused(directory, path, flags) ? (int)result_of(-EACCES)
+                                              : __real_openat(directory, path, flags, mode);
+}
+
 WRAP(int, open, const char *path, int flags, ...)
 {
     va_list more;
@@ -44,6 +65,8 @@ WRAP(int, open, const char *path, int flags, ...)
         return open_boot_id();
     if (strncmp(path, "/proc/", 6) == 0)
         return (int)result_of(-ENOENT);
+    if (is_refused(AT_FDCWD, path, flags))
+        return (int)result_of(-EACCES);
     fd = __real_open(path, flags, mode);
     if (fd >= 0 && (flags & O_EXCL))
         disk_note_synced(fd, 0);
