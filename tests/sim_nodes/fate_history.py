@@ -51,5 +51,6 @@ def reasons(kinds, hit, why, times, is_evictable):
     has_moved = is_faulty or is_upset(times.moves, hit.begin, why.end)
     allowed = {"expired": TTL in kinds, "deleted": DEL in kinds, "dropped": DROP in kinds, "evicted": is_evictable,
                "never stored": is_faulty or has_moved and (kinds or is_evictable),
-               "lost": has_moved and is_upset(times.faults, 0, why.end), "the key exists": is_faulty}
+               "lost": has_moved and is_upset(times.faults, 0, why.end), "the key exists": is_faulty,
+               "its node cannot be reached": has_moved}
     return tuple(words for words, is_true in allowed.items() if is_true)

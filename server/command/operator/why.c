@@ -149,6 +149,10 @@ static void explain_key(struct exec *x, struct request *rq)
     char text[TEXT_MAX], ago[32];
     span swapped;
 
+    if (key.db == DATABASE_OF_NOTHING && x->server->options.cluster_enabled) {
+        reply_text(x, "its node cannot be reached at the moment, so the key may still exist");
+        return;
+    }
     if (!store_why(x->store, &key, x->now, &removal)) {
         reply_text(x, "the key exists");
         return;

@@ -10,6 +10,8 @@ def play(s):
     with s.cut([1]):
         s.until(lambda: s.info(1, "cluster_members_alive") == 1, look=0.1)
         kept_reads.all_fail(s, 1, kept, cached, local)
+        for key in kept, cached:
+            assert s.ask(1, "CORRAL", "WHY", key).startswith("its node cannot be reached")
         client, text = s.client(1), s.memcached_client(1)
         assert client.pipeline([["GET", cached], ["MGET", cached, local], ["SELECT", 1]]) == [None, [None, None], "OK"]
         assert client.error("GET", cached).startswith("CLUSTERDOWN")

@@ -184,11 +184,17 @@ static enum forward_verdict answer_as_miss(struct exec *x)
     return FORWARD_MISS;
 }
 
+static bool asks_why(const struct entry *e)
+{
+    return e->command != NULL && strcmp(e->command->name, "corral") == 0 && e->request.argc == 3 &&
+           slice_is(e->request.argv[1], "why");
+}
+
 /* A cache key is a miss. A kept key is not, because the client would replace a value that may still exist. */
 static enum forward_verdict give_up_read(struct exec *x, const struct entry *e)
 {
     counter_add(x->counters, forward_reads_given_up, 1);
-    if (request_names_kept_key(x, e->command, &e->request)) {
+    if (!asks_why(e) && request_names_kept_key(x, e->command, &e->request)) {
         refuse_kept_read(x, &e->request);
         return FORWARD_DONE;
     }
