@@ -1,9 +1,9 @@
 #include "server/herd/lessees.h"
 
 #include <stdatomic.h>
-#include <stdlib.h>
 
 #include "server/base/lock.h"
+#include "server/store/pages.h"
 
 enum { WAYS = 16, SETS = LESSEES_MAX / WAYS };
 
@@ -20,20 +20,16 @@ struct lessees {
     struct set sets[SETS];
 };
 
+/* Zero bytes are an unlocked mutex, so the table needs no memory until clients ask for leases. */
 struct lessees *lessees_new(void)
 {
-    struct lessees *t = calloc(1, sizeof *t);
-
-    for (unsigned i = 0; t != NULL && i < SETS; i++)
-        pthread_mutex_init(&t->sets[i].lock, NULL);
-    return t;
+    return pages_reserve(sizeof(struct lessees));
 }
 
 void lessees_free(struct lessees **lessees)
 {
-    for (unsigned i = 0; *lessees != NULL && i < SETS; i++)
-        pthread_mutex_destroy(&(*lessees)->sets[i].lock);
-    free(*lessees);
+    if (*lessees != NULL)
+        pages_release(*lessees, sizeof **lessees);
     *lessees = NULL;
 }
 
