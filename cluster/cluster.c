@@ -261,6 +261,20 @@ static const struct view *next_view(struct cluster *c)
     return view;
 }
 
+/* Returns true if some loss count has changed. */
+static bool update_losses(struct cluster *c)
+{
+    bool has_changed = false;
+
+    for (unsigned g = 0; g < c->options.rules.granules; g++) {
+        uint16_t losses = holders_losses(holders_at(c->table, g)->version);
+
+        has_changed |= losses != c->state.losses[g];
+        c->state.losses[g] = losses;
+    }
+    return has_changed;
+}
+
 /* Publishes a new view if something has changed. */
 static void publish(struct cluster *c)
 {
@@ -280,7 +294,8 @@ static void publish(struct cluster *c)
     claims_sources(c, view);
     same_sources = memcmp(c->source, c->next_source, size) == 0;
     /* If this node has begun or ceased to need leases, only `items` may differ. The will depends on it. */
-    if (view == c->state.view && same_sources && (c->state.items != NULL) == leases_rule(c)) {
+    if (!update_losses(c) && view == c->state.view && same_sources &&
+        (c->state.items != NULL) == leases_rule(c)) {
         view_unpin(&view);
         claims_seen(c);
         return;

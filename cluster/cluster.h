@@ -44,6 +44,7 @@ struct cluster_state {
      * node gets a granule back and the number is still the same, no other node has served the granule in the
      * meantime, and the kept items are valid. NULL: kept items are never valid. */
     const uint32_t *items;
+    uint16_t losses[GRANULES_MAX]; /* the loss count of each granule; see holders.h */
 };
 
 enum cluster_cause {
@@ -109,6 +110,9 @@ struct cluster_hooks {
     bool (*may_leave)(void *owner);
     /* Returns true if this node will save its items when it has left. May be NULL. */
     bool (*saves)(void *owner);
+    /* This node serves a granule without some or all of its earlier items. `had_holder` is false after a
+     * start of the whole cluster. Returns true if kept keys may be among them. May be NULL. */
+    bool (*lost)(void *owner, unsigned granule, bool had_holder);
     /* The voters have changed. May be NULL. */
     void (*voters)(void *owner, const struct voters_record *);
     /* Writes to the disk what this node must know after a restart as a voter. When it is written, call
@@ -316,6 +320,8 @@ struct cluster_kept {
     } granule[];
 };
 size_t cluster_kept_bytes(unsigned granules);
+/* Returns true if this node has left, and cluster_keep() will let it save its items. */
+bool cluster_will_save(const struct cluster *);
 /* Call it after cluster_gone(), when this node serves nothing any more, and sends and receives no messages.
  * The caller frees the result. Returns NULL if the items must not be saved, because other nodes live and take
  * their granules, or if memory is short. */

@@ -140,6 +140,12 @@ void claims_decide(struct cluster *, int64_t now_us);
 void claims_tell(struct cluster *);
 int64_t claims_next_us(const struct cluster *);
 
+/* ---- leases_loss.c: granules that go on without their items ---- */
+/* This node will not get the items that this process has of the granule. */
+void loss_give_up_on(struct cluster *, unsigned granule, const struct holder *process);
+/* Raises the loss count in this node's entry, if its present items began with a loss. */
+void loss_announce(struct cluster *, unsigned granule);
+
 /* ---- leases.c: permission of the voters to serve granules ---- */
 /* Checks whether this node needs leases from now on, or no longer needs them (binding.c). */
 void leases_bind(struct cluster *);

@@ -73,6 +73,7 @@ bool claims_take(struct cluster *c, const struct view *view)
         const struct held *held = holders_at(c->table, g);
         if (view->owner[g] != self || is_self(c, &held->holder) || !is_free(c, held, calm))
             continue;
+        loss_give_up_on(c, g, &held->holder);
         take(c, g, &nobody);
         taken = true;
     }
@@ -136,6 +137,7 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
      * granule. */
     if (is_self(c, &was->holder) && (leases_rule(c) ? leases_runs(c, g) : wrong)) {
         insist(c, g);
+        loss_announce(c, g); /* the other entry has replaced the count */
         return;
     }
     c->pull[g] = nobody;
@@ -342,8 +344,11 @@ static uint16_t source_of(const struct cluster *c, const struct view *view, unsi
 void claims_sources(struct cluster *c, const struct view *view)
 {
     for (unsigned g = 0; g < granules_of(c); g++) {
-        if (!heirs_await_offer(c, g) && c->pull[g].boots > 0 && cluster_life(c, &c->pull[g]) != HOLDER_LIVES)
+        if (!heirs_await_offer(c, g) && c->pull[g].boots > 0 &&
+            cluster_life(c, &c->pull[g]) != HOLDER_LIVES) {
+            loss_give_up_on(c, g, &c->pull[g]);
             c->pull[g] = nobody;
+        }
         if (!heirs_await_successor(c, g) && c->given[g].boots > 0 &&
             cluster_life(c, &c->given[g]) != HOLDER_LIVES)
             c->given[g] = nobody;

@@ -9,7 +9,9 @@
  * away, and by the owner if the holder is dead.
  * (4) Versions are counted in terms. Normally, each new entry begins a new term. If a node can no longer
  * reach most of the nodes that it knows, it only adds 1. So when the two sides of a partition meet again,
- * the entries of the larger side win. */
+ * the entries of the larger side win.
+ * (5) The highest bits of a version are the *loss count*. It rises when a holder with a lease has to go on
+ * without the granule's kept keys. Nodes of older releases never raise it, but pass it on. */
 #ifndef CORRAL_HOLDERS_H
 #define CORRAL_HOLDERS_H
 
@@ -30,6 +32,20 @@ static inline uint64_t holders_next(uint64_t version, bool cut_off)
     uint64_t term = ((version >> HOLDERS_TERM_BITS) + 1) << HOLDERS_TERM_BITS;
 
     return cut_off || term > HOLDERS_VERSION_MAX ? version + 1 : term;
+}
+
+/* This leaves 262,144 terms before they spill into the count, which only causes a needless report. The count
+ * stops early enough to leave versions for later holders. */
+enum { HOLDERS_LOSS_SHIFT = 34, HOLDERS_LOSSES_MAX = 16000 };
+
+static inline uint16_t holders_losses(uint64_t version)
+{
+    return (uint16_t)(version >> HOLDERS_LOSS_SHIFT);
+}
+
+static inline uint64_t holders_after_loss(uint64_t version)
+{
+    return version + ((uint64_t)(holders_losses(version) < HOLDERS_LOSSES_MAX) << HOLDERS_LOSS_SHIFT);
 }
 
 struct holder {

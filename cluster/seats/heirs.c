@@ -191,6 +191,7 @@ void heirs_won(struct cluster *c, unsigned g)
 
     if (was_giver) /* the items that the dead node has not pulled are valid again */
         c->leases->tenures[g].items = c->leases->yielded[g].items;
+    loss_give_up_on(c, g, &source);
     if (is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)
         source = nobody;
     claims_won(c, g, &source);

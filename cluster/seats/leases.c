@@ -188,6 +188,8 @@ void leases_look(struct cluster *c)
          * have ended. */
         leases_soon(c);
     }
+    for (unsigned g = 0; g < granules_of(c); g++)
+        loss_confirm(c, g);
     if (c->hooks.leased != NULL)
         c->hooks.leased(c->hooks.owner, l->until_us);
 }
@@ -260,6 +262,7 @@ void leases_begin_empty(struct cluster *c, unsigned g)
         return;
     CHECK(c->state.self == NOBODY || c->state.view->holder[g] != c->state.self);
     tenure_begin(&c->leases->terms, &c->leases->tenures[g]);
+    loss_expect(c, g);
     if (c->pull[g].boots > 0) {
         c->counters.gifts_lost++;
         cluster_pulled(c, (uint16_t)g); /* the items at the previous holder are invalid */

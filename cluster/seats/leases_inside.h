@@ -19,6 +19,13 @@ struct yielded {
     bool is_announced; /* all bound heirs know that the granule was given away */
 };
 
+/* The last time that this node had to do without items of a granule; see leases_loss.c. */
+struct granule_loss {
+    uint32_t items;  /* of the serving lease that lacks them */
+    bool is_pending; /* this node has not served since */
+    bool had_holder, is_counted;
+};
+
 /* With what a node asks for the granule of a dead one. */
 struct claim {
     struct holder dead;
@@ -133,6 +140,7 @@ struct leases {
     uint32_t *items;          /* the values that were published last */
     struct lineage *released; /* lineages that the voters can forget, but do not know about yet */
     struct yielded *yielded;
+    struct granule_loss losses[GRANULES_MAX];
     bool will_save;  /* this node has left, and its items will be saved; see leases_keep.c */
     bool *from_file; /* the items of the granule come from a file, and no lease has begun yet */
     int64_t started_us;
@@ -173,6 +181,12 @@ void leases_look(struct cluster *);
 bool leases_vouched(const struct cluster *, unsigned granule);
 /* Asks the voters for the granule with a new lineage and without items. */
 void leases_begin_empty(struct cluster *, unsigned granule);
+
+/* ---- leases_loss.c ---- */
+/* If this node serves the granule with the items that it now asks for, that is a loss. */
+void loss_expect(struct cluster *, unsigned granule);
+/* Reports such a loss if the lease has begun. */
+void loss_confirm(struct cluster *, unsigned granule);
 
 /* ---- binding.c ---- */
 /* What the other living nodes have reported about their use of leases. */

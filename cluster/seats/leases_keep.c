@@ -65,13 +65,17 @@ size_t cluster_kept_bytes(unsigned granules)
     return sizeof(struct cluster_kept) + granules * sizeof(struct kept_granule);
 }
 
+bool cluster_will_save(const struct cluster *c)
+{
+    return leases_rule(c) && c->left && c->leases->will_save;
+}
+
 struct cluster_kept *cluster_keep(struct cluster *c)
 {
     struct leases *l = c->leases;
     struct cluster_kept *k;
 
-    if (!leases_rule(c) || !c->left || !l->will_save ||
-        (k = calloc(1, cluster_kept_bytes(granules_of(c)))) == NULL)
+    if (!cluster_will_save(c) || (k = calloc(1, cluster_kept_bytes(granules_of(c)))) == NULL)
         return NULL;
     /* The last record is in the state file now, or this node has none. */
     if (l->seat.list != l->memory.list)
