@@ -161,6 +161,19 @@ EOF
     }'
     cat <<'EOF'
 
+## Lost kept keys
+
+`INFO persistence` has these fields about [lost kept keys](CLUSTER.md#when-kept-keys-are-lost). `CONFIG RESETSTAT` does not change them.
+
+Field | Metric | Meaning
+---|---|---
+`kept_keys_lost` | `corral_kept_keys_lost_total` | Kept keys that this node had to drop, or that did not reach it. A node and its standby may count the same key
+`kept_slots_lost` | `corral_kept_slots_lost_total` | Slots that this node had to serve without their kept keys
+`kept_keys_set_aside` | `corral_kept_keys_set_aside_total` | Lost keys that it has written to a file
+`kept_aside_files` | | Such files whose report is not cleared
+`kept_loss_reported` | `corral_kept_loss_reported` | 1 from a loss until `corral losses --clear`, which sends `CORRAL LOSSES CLEAR` to the nodes
+`kept_loss_advice0` and so on | | The lines of the report
+
 ## Fields of INFO cluster
 
 memcached's `stats cluster` shows them without `cluster_`.

@@ -309,4 +309,5 @@ const struct hooks hooks = {
     .sweep = handover_sweep,
     .departure = departure,
     .count_lost = stopping_count_lost,
+    .set_all_aside = stopping_set_aside,
 };

@@ -75,6 +75,7 @@ enum {
     /* stack of a worker thread; scripts can use most of it, handlers need a few KB */
     STACK_BYTES = 1024 * 1024,
     TICK_MS = 100,
+    EXIT_KEPT_LOST = 3, /* not 1, so that systemd does not restart a node that an operator has drained */
 };
 
 /* ---- stopping ---- */
@@ -516,6 +517,8 @@ int server_run(struct server *server)
     ok = (saved_write(server) || start_again_wanted()) && ok;
     slow_jobs_finish();
     log_event(LOG_LEVEL_NOTICE, "stopped", "pid=%d", (int)getpid());
+    if (ok && control_has_lost_in_drain(server) && !start_again_wanted())
+        return EXIT_KEPT_LOST;
     return ok ? 0 : 1;
 }
 

@@ -18,6 +18,7 @@
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/last_report.h"
 #include "server/nodes/handover/parcel.h"
+#include "server/nodes/loss/losses.h"
 #include "server/save/saved.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/packing/repack.h"
@@ -145,6 +146,7 @@ static uint32_t store_chunk(struct reader *me, const struct saved_chunk *chunk)
             if (status == STORE_OK)
                 continue;
             me->reading->kept_lost += store_is_lasting(server->store, p->db, p->key, p->timed);
+            losses_add_key(control_losses(server), p->db, p->key);
             parcel_note_lost(server->store, p, status, me->worker->now, &me->worker->log);
         }
     }

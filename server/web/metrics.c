@@ -22,6 +22,7 @@
 #include "server/net/certificates.h"
 #include "server/net/memory.h"
 #include "server/net/overload.h"
+#include "server/nodes/loss/losses.h"
 #include "server/origin/origins.h"
 #include "server/push/pubsub.h"
 #include "server/push/tracking.h"
@@ -531,6 +532,24 @@ static void protection(struct server *server, struct out *to)
         p.gap == GAP_NONE ? 0 : (double)protection_age_ms(&p, clock_steady()) / 1000);
 }
 
+static void kept_losses(struct server *server, struct out *to)
+{
+    struct losses *losses = control_losses(server);
+    struct loss_stats stats;
+
+    if (losses == NULL)
+        return;
+    stats = losses_stats(losses);
+    counter(to, "kept_keys_lost_total", "Kept keys that this node had to drop, or that did not reach it.",
+            (double)stats.keys);
+    counter(to, "kept_slots_lost_total", "Slots that this node had to serve without their kept keys.",
+            (double)stats.slots);
+    counter(to, "kept_keys_set_aside_total", "Lost kept keys that were written to a file.",
+            (double)stats.keys_set_aside);
+    gauge(to, "kept_loss_reported", "1 from a loss of kept keys until an operator clears the report.",
+          stats.is_reported);
+}
+
 void metrics_write(struct server *server, struct out *to)
 {
     struct counters c;
@@ -541,6 +560,7 @@ void metrics_write(struct server *server, struct out *to)
     memory(server, to);
     journal_file(server, to);
     protection(server, to);
+    kept_losses(server, to);
     clients(server, to);
     commands(server, to);
     errors(server, to);

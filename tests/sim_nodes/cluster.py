@@ -5,6 +5,7 @@ import contextlib
 import ctypes
 import os
 import random
+import shutil
 import signal
 import subprocess
 
@@ -15,6 +16,7 @@ from workload import Client, Gone, PORT
 
 MEMCACHE_PORT = 11211
 SEEDS_MOST = 3
+KEPT_LOST = 3  # the exit code of a node that could not hand over its kept keys
 MODEL = 15  # the host of the model, see writes.py
 SECRET_FILE = "secret"
 NO_RANDOM_ADDRESSES = 0x40000  # for personality(2)
@@ -148,7 +150,7 @@ class Cluster:
         self.has_replaced = True
         for name in os.listdir(self.folder):
             if name.startswith(("state.%d" % k, "items.%d" % k)):
-                os.remove(os.path.join(self.folder, name))
+                (shutil.rmtree if name.endswith(".aside") else os.remove)(os.path.join(self.folder, name))
 
     def ask(self, k, *words, patience=1):
         """Returns the reply of node K, or None after an error."""

@@ -138,10 +138,12 @@ class Scene:
             self.nodes.stop(k)
         self.until_stopped(*some)
 
-    def until_stopped(self, *some):
+    def until_stopped(self, *some, code=0):
         self.until(lambda: not set(some) & set(self.nodes.running()), steps.PATIENCE)
-        codes = {k: code for k, code, _ in self.nodes.exits if k in some}
-        assert not any(codes.values()), "the exit codes are %s" % codes
+        codes = {k: ended_with for k, ended_with, _ in self.nodes.exits if k in some}
+        assert set(codes.values()) <= {code}, "the exit codes are %s" % codes
+        if code != 0:  # story.py would complain about it
+            self.nodes.exits = [ended for ended in self.nodes.exits if ended[0] not in some or ended[1] != code]
 
     def agree(self, *some, moving=False):
         """Returns true if these nodes (by default all that run) are the whole cluster, and agree on who serves each slot.

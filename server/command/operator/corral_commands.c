@@ -14,6 +14,7 @@
 #include "server/command/operator/why.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/loss/losses.h"
 
 struct lines {
     shadow_line *at;
@@ -157,14 +158,23 @@ static void corral_names(struct exec *x, struct request *rq)
     }
 }
 
+static void corral_losses(struct exec *x, struct request *rq)
+{
+    struct losses *losses = control_losses(x->server);
+
+    if (!slice_is(rq->argv[2], "clear"))
+        reply_syntax_error(x);
+    else if (losses == NULL || losses_clear(losses))
+        reply_ok(x);
+    else
+        reply_error(x, "ERR the report stays, because its files still wait for the disk");
+}
+
 static const struct subcommand corral_subcommands[] = {
-    {"dump", "corral|dump", 3, corral_dump},
-    {"followed", "corral|followed", -3, corral_followed},
-    {"mrc", "corral|mrc", 2, corral_mrc},
-    {"names", "corral|names", 2, corral_names},
-    {"trace", "corral|trace", -3, corral_trace},
-    {"why", "corral|why", -2, corral_why},
-    {0},
+    {"dump", "corral|dump", 3, corral_dump},       {"followed", "corral|followed", -3, corral_followed},
+    {"losses", "corral|losses", 3, corral_losses}, {"mrc", "corral|mrc", 2, corral_mrc},
+    {"names", "corral|names", 2, corral_names},    {"trace", "corral|trace", -3, corral_trace},
+    {"why", "corral|why", -2, corral_why},         {0},
 };
 
 static const char *const corral_help[] = {
@@ -175,6 +185,8 @@ static const char *const corral_help[] = {
     "ticket.",
     "FOLLOWED <name> OPTIONS",
     "    Returns the options max-age and keep, which say which keys the reports are for.",
+    "LOSSES CLEAR",
+    "    Ends this node's report of lost kept keys. The files with these keys stay.",
     "MRC",
     "    Returns sizes of memory in bytes, each with the estimated hit ratio. It needs mrc-enabled.",
     "NAMES",

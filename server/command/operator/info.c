@@ -32,6 +32,8 @@
 #include "server/herd/herd_report.h"
 #include "server/net/memory.h"
 #include "server/net/overload.h"
+#include "server/nodes/control/control.h"
+#include "server/nodes/loss/losses.h"
 #include "server/options/options_doubts.h"
 #include "server/origin/origins.h"
 #include "server/push/pubsub.h"
@@ -356,6 +358,21 @@ static void info_aof(struct info *info)
     number(info, "aof_sync_usec", r.sync_ns / 1000);
 }
 
+static void info_losses(struct info *info)
+{
+    struct losses *losses = control_losses(info->server);
+    struct loss_stats stats = losses != NULL ? losses_stats(losses) : (struct loss_stats){0};
+    char advice[LOSS_ADVICE_MAX];
+
+    number(info, "kept_keys_lost", stats.keys);
+    number(info, "kept_slots_lost", stats.slots);
+    number(info, "kept_keys_set_aside", stats.keys_set_aside);
+    number(info, "kept_aside_files", stats.files);
+    number(info, "kept_loss_reported", stats.is_reported);
+    for (unsigned i = 0; losses != NULL && losses_advice(losses, i, advice); i++)
+        line(info, "kept_loss_advice%u:%s", i, advice);
+}
+
 static void info_persistence(struct info *info)
 {
     constants(info, "loading:0 async_loading:0");
@@ -366,6 +383,7 @@ static void info_persistence(struct info *info)
                     "rdb_last_load_keys_expired:0 rdb_last_load_keys_loaded:0 aof_rewrite_scheduled:0 "
                     "aof_last_cow_size:0 module_fork_in_progress:0 module_fork_last_cow_size:0");
     info_journal(info);
+    info_losses(info);
 }
 
 static void info_stats(struct info *info)

@@ -26,6 +26,7 @@
 #include "server/nodes/control/consistency.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/loss/losses.h"
 #include "server/options/announce.h"
 #include "server/herd/advice.h"
 #include "server/net/memory.h"
@@ -148,6 +149,15 @@ static void say_protection(struct exec *x, struct out *text)
         p.gap != GAP_NONE ? protection_age_ms(&p, x->steady) : 0);
 }
 
+static void say_losses(struct exec *x, struct out *text)
+{
+    struct losses *losses = control_losses(x->server);
+    char advice[LOSS_ADVICE_MAX];
+
+    for (unsigned i = 0; losses != NULL && losses_advice(losses, i, advice); i++)
+        say(text, "\n! %s", advice);
+}
+
 /* The same advice as in `corral status`. `voters` is NULL if another node
  * asks, because its own is enough. */
 static void say_advice(struct exec *x, const struct cluster_voters *voters, struct out *text)
@@ -165,6 +175,7 @@ static void say_advice(struct exec *x, const struct cluster_voters *voters, stru
     for (unsigned i = 0; voters != NULL && i < KEY_RULES; i++)
         if (key_rules_advice(x->server, i, about_rules))
             say(text, "\n! %s", about_rules);
+    say_losses(x, text);
     keep_advice(x->store, x->now, about_kept);
     if (about_kept[0] != '\0')
         say(text, "\n! %s", about_kept);

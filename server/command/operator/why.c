@@ -11,8 +11,10 @@
 #include "server/client/state.h"
 #include "server/command/operator/history.h"
 #include "server/command/value.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/herd/prefix.h"
+#include "server/nodes/loss/losses.h"
 #include "server/store/removals.h"
 
 enum { TEXT_MAX = 300 };
@@ -142,6 +144,14 @@ static void explain(const struct store_removal *r, span up, char text[TEXT_MAX])
     CHECK_UNREACHABLE();
 }
 
+static bool is_in_lost_slot(struct exec *x, const struct key *key)
+{
+    struct losses *losses = control_losses(x->server);
+
+    return losses != NULL && store_keeps(x->store, key->db, key_slice(key)) &&
+           losses_concern(losses, key_slice(key));
+}
+
 static void explain_key(struct exec *x, struct request *rq)
 {
     struct key key = exec_key(x, rq, 2);
@@ -160,6 +170,10 @@ static void explain_key(struct exec *x, struct request *rq)
     if (store_swapped_since(x->store, key.db, &removal, x->now, &swapped))
         snprintf(text, TEXT_MAX, "gone since SWAPDB exchanged its database %s ago, if it was stored before",
                  length(swapped, ago));
+    else if (removal.cause == REMOVAL_UNKNOWN && removal.lived.ms != LIVED_NEVER && is_in_lost_slot(x, &key))
+        snprintf(text, TEXT_MAX,
+                 "lost with the kept keys of its slot, if it was stored before. corral status says whether a "
+                 "file has them");
     else
         explain(&removal, since(x->now, x->server->started), text);
     if (removal.cause == REMOVAL_LOST && removal.by.client != 0 && x->server->standby != NULL &&

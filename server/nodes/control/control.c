@@ -16,6 +16,7 @@
 #include "server/client/hooks.h"
 #include "server/nodes/control/control_inside.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/loss/aside.h"
 #include "server/nodes/near/borrowed.h"
 #include "server/nodes/near/joined.h"
 #include "server/nodes/near/loans.h"
@@ -26,7 +27,8 @@ enum {
     STRAGGLER_MS = 5,   /* how often to check while a worker still uses older routes */
     JOINED_MS = 5000,   /* time for keys of other nodes to go home */
     NEWCOMER_MS = 3000, /* time for a node that has joined to announce its weight */
-    GOODBYE_MS = 1000,  /* time for the news that this node leaves to reach the other nodes */
+    RETURN_MS = 2000, /* time for the loss counts to arrive after a partition; leftover keys stay meanwhile */
+    GOODBYE_MS = 1000, /* time for the news that this node leaves to reach the other nodes */
 };
 
 static int64_t now_ms(void)
@@ -55,6 +57,16 @@ struct secrets *control_secrets(const struct control *c)
     return c->secrets;
 }
 
+struct losses *control_losses(const struct server *server)
+{
+    return server->control != NULL ? server->control->losses : NULL;
+}
+
+bool control_has_lost_in_drain(const struct server *server)
+{
+    return server->control != NULL && server->control->has_lost_in_drain;
+}
+
 /* ---- the control thread ---- */
 
 /* A node that joins has weight 0 at first, like one that stops. But it will take keys in a moment. */
@@ -78,6 +90,8 @@ static void on_member(void *owner, enum member_event event, const struct record 
     note_newcomer(c, event, record);
     if (event == MEMBER_FAILED)
         atomic_store_explicit(&c->failed_ms, now_ms(), memory_order_relaxed);
+    if (event == MEMBER_REVIVED && c->server->standby != NULL && store_has_keep_rules(c->server->store))
+        c->sweeps_from_ms = now_ms() + RETURN_MS;
     if (event == MEMBER_REMOVED)
         seeds_drop(c, &record->address);
     c->members_changed = true;
@@ -216,6 +230,16 @@ static bool on_saves(void *owner)
     return c->server->options.save_file[0] != '\0' && !atomic_load(&c->server->saves_not);
 }
 
+static bool on_lost(void *owner, unsigned granule, bool had_holder)
+{
+    struct control *c = owner;
+
+    if (!store_has_keep_rules(c->server->store) || !(had_holder || c->was_in_cluster))
+        return false;
+    losses_add_granule(c->losses, granule);
+    return true;
+}
+
 struct cluster_kept *control_keep(struct control *c)
 {
     return cluster_keep(c->cluster);
@@ -243,6 +267,17 @@ static void tell_delay(struct control *c, int64_t now)
         LOG_LEVEL_WARNING, "cluster_stop_delayed",
         "limit_s=%lld advice=\"%s\": the other nodes need the vote of this one, and it cannot hand it over",
         (long long)(c->drain_until_ms - now) / 1000, LOG_STRING(c->status.disk_advice));
+}
+
+/* If the whole cluster stops, the option save-file decides whether its keys are written to the disk. */
+static void set_aside_at_stop(struct control *c)
+{
+    if (cluster_will_save(c->cluster) ||
+        !(somebody_is_there(c, 1) || (!on_saves(c) && somebody_may_return(c))))
+        return;
+    c->has_lost_in_drain = c->waited;
+    if (!atomic_load(&c->server->saves_not))
+        hooks.set_all_aside(c->server);
 }
 
 /* Looks whether the handover of a stopping node is complete or has taken too long, and then lets the server
@@ -276,6 +311,8 @@ static void follow_drain(struct control *c, int64_t now)
         c->left = true;
     else if (!alone) /* otherwise, this node answers its last requests first, and then saves its items */
         leave(c);
+    if (lost > 0)
+        set_aside_at_stop(c);
     server_stop(c->server, false);
 }
 
@@ -430,6 +467,7 @@ static void turn(struct control *c, int limit_ms)
         server_wake_workers(c->server); /* workers then end the links whose key was removed */
     }
     follow_drain(c, now);
+    losses_log(c->losses);
     show(c, now);
 }
 
@@ -447,8 +485,8 @@ static bool sweep(struct control *c)
 {
     /* If no other node still pulls keys from this one, all leftover keys can be dropped. A node that stops
      * keeps them, so that it can count what it loses. And the next routes may give it some of them back. */
-    bool all =
-        cluster_pulled_from(c->cluster) == 0 && c->drain_until_ms == 0 && cluster_is_published(c->cluster);
+    bool all = cluster_pulled_from(c->cluster) == 0 && c->drain_until_ms == 0 &&
+               cluster_is_published(c->cluster) && now_ms() >= c->sweeps_from_ms;
 
     publish_follow(c);
     if (c->straggles) /* a worker with older routes might add these items again */
@@ -461,13 +499,20 @@ static bool sweep(struct control *c)
     CHECK_UNREACHABLE();
 }
 
+static int pause_ms(const struct control *c)
+{
+    if (c->straggles || aside_is_awaited(c->losses))
+        return STRAGGLER_MS;
+    return c->drain_until_ms != 0 ? STATUS_MS : IDLE_MS;
+}
+
 static void *run(void *arg)
 {
     struct control *c = arg;
 
     pthread_setname_np(pthread_self(), "control");
     while (!c->stop)
-        turn(c, sweep(c) ? 0 : c->straggles ? STRAGGLER_MS : c->drain_until_ms != 0 ? STATUS_MS : IDLE_MS);
+        turn(c, sweep(c) ? 0 : pause_ms(c));
     say_goodbye(c);
     return NULL;
 }
@@ -547,6 +592,7 @@ static bool open_cluster(struct control *c, char *err, size_t err_len)
                                .let_go = publish_let_go,
                                .voters = on_voters,
                                .saves = on_saves,
+                               .lost = on_lost,
                                .may_leave = may_leave};
     struct cluster_options options = cluster_lan();
     struct membership_self self = {.id = c->self,
@@ -582,6 +628,17 @@ static bool open_cluster(struct control *c, char *err, size_t err_len)
     return c->cluster != NULL;
 }
 
+static bool open_losses(struct control *c)
+{
+    const struct options *o = &c->server->options;
+    struct address node = c->place.told;
+
+    node.port = (uint16_t)(o->port != 0 ? o->port : o->tls_port);
+    c->was_in_cluster = c->state.peer_count > 0;
+    c->losses = losses_new(c->server, c->state_path[0] != '\0' ? c->state_path : o->save_file, &node);
+    return c->losses != NULL;
+}
+
 bool control_open(struct server *server, char *err, size_t err_len)
 {
     const struct options *o = &server->options;
@@ -615,7 +672,7 @@ bool control_open(struct server *server, char *err, size_t err_len)
     if ((c->local = store_local_new(server->store)) == NULL)
         return false;
     identity_remember(c);
-    return open_transport(c, err, err_len) && open_cluster(c, err, err_len);
+    return open_transport(c, err, err_len) && open_losses(c) && open_cluster(c, err, err_len);
 }
 
 bool control_start(struct server *server)
@@ -659,6 +716,7 @@ bool control_stop(struct server *server)
         pthread_join(c->thread, NULL);
         c->running = false;
     }
+    losses_finish(c->losses);
     state_writer_free(&c->writer);
     vote_writer_free(&c->votes);
     if (!cluster_took_majority(c->cluster)) {
@@ -685,6 +743,7 @@ void control_free(struct server *server)
     routes_unpin(&c->before_closing);
     vote_writer_free(&c->votes);
     cluster_free(&c->cluster);
+    losses_free(&c->losses);
     real_transport_free(&c->transport);
     secrets_free(&c->secrets);
     store_local_free(&c->local);

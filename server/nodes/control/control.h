@@ -25,6 +25,10 @@ bool control_start(struct server *server);
  * after the workers have ended. Returns false if the node has stopped as planned, but the other nodes have no
  * majority of the voters without it. */
 bool control_stop(struct server *server);
+/* After control_stop(): returns true if the node has left kept keys behind, although other nodes go on. */
+bool control_has_lost_in_drain(const struct server *server);
+/* Returns NULL outside of a cluster. */
+struct losses *control_losses(const struct server *server);
 void control_free(struct server *server);
 
 /* ---- for any thread, while there is a control ---- */

@@ -55,6 +55,10 @@ struct control {
     uint64_t keys; /* version of the keys that the workers know */
     struct real_transport *transport;
     struct cluster *cluster;
+    struct losses *losses;
+    bool was_in_cluster;       /* the state file named other nodes at the start */
+    bool has_lost_in_drain;    /* see control_has_lost_in_drain() */
+    int64_t sweeps_from_ms;    /* see RETURN_MS */
     struct store_local *local; /* to drop the items that remain after their granule has moved */
 
     /* Only for the control thread. */

@@ -11,6 +11,7 @@
 #include "server/client/hooks.h"
 #include "server/nodes/control/control_inside.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/loss/losses.h"
 #include "server/nodes/near/loans.h"
 
 /* ---- routes ---- */
@@ -84,6 +85,7 @@ static struct routes *make_routes(const struct cluster_state *state)
     }
     fill_holders(r);
     fill_sources(r, state->source);
+    memcpy(r->losses, state->losses, sizeof r->losses);
     if (state->items != NULL)
         memcpy(r->items, state->items, r->view->rules.granules * sizeof *r->items);
     return r;
@@ -208,6 +210,10 @@ void publish_routes(void *owner, const struct cluster_state *state, enum cluster
 
     log_placement(before, r, cause, about);
     log_size(before, r);
+    for (unsigned g = 0; before != NULL && g < r->view->rules.granules; g++) {
+        if (r->losses[g] != before->losses[g])
+            losses_note_granule(c->losses, g);
+    }
     put_in_place(c, before, r);
 }
 

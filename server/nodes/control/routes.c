@@ -40,6 +40,7 @@ struct routes *routes_new(const struct view *view, uint16_t self)
     for (unsigned granule = 0; granule < GRANULES_MAX; granule++) {
         r->holders[granule] = ROUTE_NOBODY;
         r->source[granule] = NOBODY;
+        r->losses[granule] = 0;
         r->items[granule] = r->generation[granule] = r->moved[granule] = 0;
     }
     return r;

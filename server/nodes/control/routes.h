@@ -39,6 +39,7 @@ struct routes {
     uint32_t generation[GRANULES_MAX];
     /* how often each granule has got another holder, as far as this node has seen */
     uint32_t moved[GRANULES_MAX];
+    uint16_t losses[GRANULES_MAX]; /* like in cluster_state */
 };
 
 /* Publishes the table and takes over the caller's pin. Waits until all workers use it, but not for long,

@@ -18,6 +18,7 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/parcel.h"
+#include "server/nodes/loss/losses.h"
 #include "server/nodes/remote/ask/rule_news.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/link/link.h"
@@ -271,6 +272,7 @@ static void store_unpacked(struct worker *w, struct unpacked *p)
     parcel_age(&p->parcel, since(w->now, p->now));
     if (!sound) {
         counter_add(&w->counters, handover_lost, 1);
+        losses_add_key(control_losses(w->server), p->parcel.db, p->parcel.key);
         parcel_note_lost(w->server->store, &p->parcel, p->status, w->now, &w->log);
     } else {
         memory_replace_by_value(w, p->size + p->parcel.built->capacity);

@@ -294,6 +294,63 @@ static void note_share(struct server *server, const struct routes *before, const
     stretch_keep(server);
 }
 
+/* ---- the last copy of kept items ---- */
+
+/* Differs from all loss counts. Without a failover, a kept item that is still here has reached no other node.
+ */
+enum { NO_FAILOVER = UINT16_MAX };
+
+static uint16_t losses_to_compare(const struct server *server, const struct routes *r, unsigned g)
+{
+    return server->standby != NULL && r->items[g] != 0 && r->losses[g] < HOLDERS_LOSSES_MAX ? r->losses[g]
+                                                                                            : NO_FAILOVER;
+}
+
+static bool must_set_aside(const struct server *server, unsigned g)
+{
+    const struct handover *h = server->handover;
+    const struct routes *r = atomic_load(&server->routes); /* only this thread replaces the routes */
+
+    return h->swept[g] && !h->is_set_aside[g] && h->losses[g] != r->losses[g];
+}
+
+static bool is_last_copy(const struct server *server, const struct scan_item *item, unsigned g)
+{
+    if (!must_set_aside(server, g))
+        return false;
+    if (server_db_is_hidden(server, item->db))
+        return server->notes != NULL && hidden_of(server)->owners[item->db] == HIDDEN_FREEZER;
+    return store_keeps(server->store, item->db, item->key);
+}
+
+struct aside_keys handover_own_keys(const struct server *server)
+{
+    struct aside_keys keys = {.kind = "own"};
+
+    for (int number = 0; number < server->options.databases; number++) {
+        uint8_t db = server->databases[number];
+
+        keys.databases[db].is_included = true;
+        keys.databases[db].number = (uint8_t)number;
+    }
+    if (server->notes != NULL)
+        (void)hidden_include(server, HIDDEN_FREEZER, &keys);
+    return keys;
+}
+
+static void set_swept_aside(struct server *server)
+{
+    struct handover *h = server->handover;
+    struct aside_keys keys = handover_own_keys(server);
+
+    keys.skips_guests = true;
+    for (unsigned g = 0; g < h->granules; g++) {
+        keys.granules[g] = must_set_aside(server, g);
+        h->is_set_aside[g] |= keys.granules[g];
+    }
+    h->aside = aside_begin(control_losses(server), &keys);
+}
+
 /* ---- dropping items ---- */
 
 /* The keys that were found in one search. They are stored first, because the store must not be called
@@ -306,17 +363,20 @@ struct sweeping {
     uint8_t *names;
     size_t len;
     unsigned keys;
-    bool full;
+    bool full, has_last_copy;
 };
 
 /* Collects the names of items that must be deleted, because other nodes serve their granules now. */
 static void gather(void *arg, const struct scan_item *item)
 {
     struct sweeping *s = arg;
+    unsigned slot = slot_of_key(item->key), g = slot / s->granule_slots;
 
-    if (server_db_is_hidden(s->server, item->db) || !s->granules[slot_of_key(item->key) / s->granule_slots] ||
-        (joined_in_slot(s->joined, slot_of_key(item->key)) &&
-         joined_has_item(s->joined, item->db, item->key)))
+    if (!s->granules[g] ||
+        (joined_in_slot(s->joined, slot) && joined_has_item(s->joined, item->db, item->key)))
+        return;
+    s->has_last_copy |= is_last_copy(s->server, item, g);
+    if (server_db_is_hidden(s->server, item->db))
         return;
     if (s->len + KEY_NAME_HEAD + item->key.len > SWEEP_BYTES) {
         s->full = true;
@@ -363,6 +423,10 @@ static enum part drop_some(struct server *server, struct store_local *local, con
                          .names = names};
     uint64_t next = store_scan(server->store, STORE_ALL_DATABASES, *cursor, SWEEP_LOOK, long_ago, gather, &s);
 
+    if (s.has_last_copy) {
+        set_swept_aside(server);
+        return PART_LATER;
+    }
     if (s.keys > 0 && !drop_gathered(server, local, &s))
         return PART_LATER;
     *dropped += s.keys;
@@ -454,7 +518,7 @@ static bool forget_swept(struct handover *h)
         opens |= h->closed[g];
         h->closed_len -= h->closed[g];
         h->leftovers_len -= h->leftovers[g];
-        h->leftovers[g] = h->closed[g] = h->swept[g] = false;
+        h->leftovers[g] = h->closed[g] = h->swept[g] = h->is_set_aside[g] = false;
     }
     h->swept_len = 0;
     return opens;
@@ -496,6 +560,8 @@ enum sweep_result handover_sweep(struct server *server, struct store_local *loca
     stretch_keep(server);
     if (put_guests_away(server, local))
         return SWEEP_OPENS;
+    if (h->has_stopped || !aside_may_drop(&h->aside, h->closed_len > 0))
+        return SWEEP_IDLE;
     /* granules that are left over from now on belong to the next sweep */
     if (h->swept_len == 0 && h->leftovers_len > 0)
         begin_sweep(server, all);
@@ -532,6 +598,7 @@ static void mark_guests(struct server *server, const struct routes *before, cons
         h->leftovers_len += !h->leftovers[g];
         h->leftovers[g] = true;
         h->items[g] = 0;
+        h->losses[g] = NO_FAILOVER;
     }
     joint_forget(server, next);
 }
@@ -598,6 +665,7 @@ void handover_recall(struct server *server, const uint32_t *items, unsigned gran
     for (unsigned g = 0; g < granules; g++) {
         h->leftovers[g] = true;
         h->items[g] = items[g];
+        h->losses[g] = NO_FAILOVER;
     }
 }
 
@@ -687,6 +755,7 @@ void handover_after(struct server *server, const struct routes *before, const st
         h->leftovers_len += !h->leftovers[g];
         h->leftovers[g] = true;
         h->items[g] = before->items[g];
+        h->losses[g] = losses_to_compare(server, before, g);
     }
     note_share(server, before, now);
     if (some)

@@ -8,6 +8,7 @@
 #include "server/nodes/handover/move.h"
 #include "server/nodes/handover/pulls.h"
 #include "server/nodes/handover/unpacker.h"
+#include "server/nodes/loss/aside.h"
 
 /* Which keys a BATCH lists. A round makes the passes in the order PASS_LASTING, PASS_USED, PASS_ALL. */
 enum pass { PASS_USED, PASS_ALL, PASS_LASTING };
@@ -78,12 +79,21 @@ struct handover {
     bool swept[GRANULES_MAX];      /* the granules that the current sweep drops */
     uint64_t sweep_at;             /* its position in the store */
     uint64_t sweep_dropped;
+    /* For the granules in `leftovers`: their loss count when this node last served them, or NO_FAILOVER. */
+    uint16_t losses[GRANULES_MAX];
+    bool is_set_aside[GRANULES_MAX]; /* their kept items are in a file, or on their way to it */
+    struct aside_job *aside;         /* the sweep waits for it */
+    bool has_stopped;                /* nothing is swept any more, because all kept items are set aside */
     /* If this node has become the owner of more granules lately: how many it had before, and until when
      * keep-memory grows with them. Otherwise 0. */
     unsigned usual_share;
     int64_t stretched_until_ms;
     unsigned granules, leftovers_len, closed_len, swept_len;
 };
+
+/* Selects the databases of the clients, and the items that wait for an acknowledgement, but no granule yet.
+ */
+struct aside_keys handover_own_keys(const struct server *server);
 
 /* Returns how many bytes may arrive at once at this rate. */
 static inline uint64_t rate_burst(const struct worker *w)

@@ -70,6 +70,21 @@ void hidden_release(struct server *server, unsigned owner)
     }
 }
 
+bool hidden_include(const struct server *server, unsigned owner, struct aside_keys *keys)
+{
+    bool some = false;
+
+    for (int db = 0; db < server->options.databases; db++) {
+        uint8_t hidden = hidden_find(server, owner, (unsigned)db, true);
+
+        if (hidden == 0)
+            continue;
+        some = keys->databases[hidden].is_included = true;
+        keys->databases[hidden].number = (uint8_t)db;
+    }
+    return some;
+}
+
 uint64_t hidden_count(struct server *server, bool is_kept)
 {
     const struct hidden *h = hidden_of(server);

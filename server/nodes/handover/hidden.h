@@ -8,6 +8,7 @@
 
 #include "server/client/state.h"
 #include "cluster/placement.h"
+#include "server/nodes/loss/aside.h"
 
 enum {
     HIDDEN_NOBODY,
@@ -37,6 +38,8 @@ void hidden_flush(struct server *server, unsigned owner, unsigned db);
 bool hidden_drop(struct server *server, unsigned owner, const struct group_drop *drop);
 /* Empties the databases of an owner, and lets others use them. */
 void hidden_release(struct server *server, unsigned owner);
+/* Adds the databases with the kept items of an owner to `keys`. Returns false if it has none. */
+bool hidden_include(const struct server *server, unsigned owner, struct aside_keys *keys);
 /* Returns how many items all estates have in their databases of this kind. */
 uint64_t hidden_count(struct server *server, bool is_kept);
 

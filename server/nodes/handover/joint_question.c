@@ -4,7 +4,9 @@
 #include <utlist.h>
 
 #include "server/base/gate.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/handover/joint_inside.h"
+#include "server/nodes/loss/losses.h"
 #include "server/store/eviction/moved.h"
 #include "protocol/key_names.h"
 
@@ -132,6 +134,7 @@ void joint_store_item(struct worker *w, const struct key *key, const struct parc
 void joint_note_lost(struct worker *w, const struct key *key)
 {
     counter_add(&w->counters, joined_lost, 1);
+    losses_add_key(control_losses(w->server), key->db, key_slice(key));
     store_note_lost_key(w->server->store, key, w->now);
 }
 

@@ -12,7 +12,9 @@
 #include "server/base/gate.h"
 #include "server/base/lock.h"
 #include "server/command/refuse.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/handover/move_inside.h"
+#include "server/nodes/loss/losses.h"
 #include "server/nodes/remote/link/link_now.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/eviction/moved.h"
@@ -196,8 +198,10 @@ bool move_store_item(struct worker *w, const struct parcel *parcel, uint64_t set
     enum store_status status =
         parcel_store(w->server->store, w->exec.local, parcel, w->now, settled, refused);
 
-    if (status != STORE_OK)
+    if (status != STORE_OK) {
+        losses_add_key(control_losses(w->server), parcel->db, parcel->key);
         parcel_note_lost(w->server->store, parcel, status, w->now, &w->log);
+    }
     return status == STORE_OK;
 }
 

@@ -1,6 +1,7 @@
 #include "server/nodes/handover/stopping.h"
 
 #include "cluster/slot.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover_inside.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/eviction/moved.h"
@@ -79,4 +80,15 @@ uint64_t stopping_count_lost(struct server *server, bool saves, bool is_pulled_f
     }
     /* These come last, because the workers may have sent more items during the scan. */
     return c.lost + count_frozen(server, is_pulled_from) + move_count_undelivered(server);
+}
+
+void stopping_set_aside(struct server *server)
+{
+    struct handover *h = server->handover;
+    struct aside_keys keys = handover_own_keys(server);
+
+    for (unsigned g = 0; g < h->granules; g++)
+        keys.granules[g] = !h->is_set_aside[g];
+    h->has_stopped = true;
+    (void)aside_begin(control_losses(server), &keys);
 }

@@ -246,7 +246,7 @@ static void free_void(struct estates *all)
         pthread_mutex_lock(&all->lock);
         is_void = e->state == ESTATE_VOID;
         pthread_mutex_unlock(&all->lock);
-        if (is_void)
+        if (is_void && replica_set_aside(e))
             free_estate(all, e);
     }
 }
@@ -468,6 +468,7 @@ static void forget_old(struct estates *all, int64_t now_ms)
     LOCKED(&all->lock);
 
     for (struct estate *e = all->all; r != NULL && e < all->all + HIDDEN_ESTATES; e++) {
+        replica_follow_losses(e, r);
         if ((e->state == ESTATE_OPEN || e->state == ESTATE_CLOSED) && !is_needed(e, r->view, now_ms)) {
             e->state = ESTATE_VOID;
             e->end = FEED_OVER;
@@ -574,6 +575,8 @@ static void give_up_all(struct estates *all)
         free(in);
     }
     all->inlets = NULL;
+    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++)
+        (void)replica_set_aside(e); /* control_stop() waits for the files */
 }
 
 static void *run(void *arg)

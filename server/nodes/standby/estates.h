@@ -32,6 +32,13 @@ struct estate {
     unsigned uses;                       /* granules with a legacy */
     bool has_guests_to_adopt;
 
+    /* ---- replica_aside.c ---- */
+    struct {
+        bool is_followed;                  /* `losses` is valid */
+        uint16_t losses[GRANULES_DEFAULT]; /* the loss count of each granule when the holder last had it */
+        struct aside_job *job;
+    } aside;
+
     /* ---- drops.c ---- */
     struct doubtful_drop *drops;
     size_t drops_bytes;
@@ -92,6 +99,13 @@ void drops_heard(struct estate *estate, int64_t sent_ms);
 /* Applies the drops that the holder may have missed. Returns false if some have to wait for room. */
 bool drops_apply(struct estate *estate);
 void drops_forget(struct estate *estate);
+
+/* ---- replica_aside.c; for the thread that frees replicas ---- */
+
+/* Call it regularly, with the lock. */
+void replica_follow_losses(struct estate *replica, const struct routes *routes);
+/* For a replica that has ended. Returns true when it may be freed; call it again until then. */
+bool replica_set_aside(struct estate *replica);
 
 /* ---- legacy.c ---- */
 

@@ -12,6 +12,7 @@
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/freezer.h"
 #include "server/nodes/handover/handover.h"
+#include "server/nodes/loss/losses.h"
 #include "server/nodes/near/joined.h"
 #include "server/nodes/standby/estates.h"
 #include "server/nodes/standby/standby_inside.h"
@@ -267,10 +268,12 @@ void standby_bring(struct worker *w, const struct key *key)
     if (!(how & HAS_ITEMS) || is_guest(all, how & OWNER, key) ||
         !take_out(w, how & OWNER, key, is_outdated ? NULL : &carried))
         return;
-    if (parcel_put_down(w->server->store, w->exec.local, &carried.parcel, key->db) == STORE_OK)
+    if (parcel_put_down(w->server->store, w->exec.local, &carried.parcel, key->db) == STORE_OK) {
         counter_add(&w->counters, standby_inherited, 1);
-    else
+    } else {
         counter_add(&w->counters, handover_lost, 1);
+        losses_add_key(control_losses(w->server), key->db, key_slice(key));
+    }
     parcel_release(&carried);
 }
 

@@ -1,6 +1,7 @@
 """The other node has no room for the keys of one that stops. The stop waits, and then says how many keys it has lost."""
 import re
 
+from cluster import KEPT_LOST
 from scenarios.common import room
 
 SETUP = {"nodes": 2, "options": {"maxmemory": "16mb", "maxmemory-policy": "noeviction", "cluster-drain-timeout": 8, "pack": "no"}}
@@ -15,7 +16,7 @@ def play(s):
     client = s.client(1)
     replies = [(client.send(["STRLEN", key]), client.reply())[1] for key in keys[500:]]
     assert {str(reply)[:5] for reply in replies} == {"22000", "-OOM "}
-    s.until_stopped(2)
+    s.until_stopped(2, code=KEPT_LOST)
     s.until_agreed()
     lost = room.missing(s, 1, keys)
     assert s.logged("cluster_stop_delayed", 2)

@@ -11,6 +11,8 @@ tests:
       - {series: 'corral_kept_limit_bytes{instance="a"}', values: 100x20}
       - {series: 'corral_kept_bytes{instance="well"}', values: 89x20}
       - {series: 'corral_kept_limit_bytes{instance="well"}', values: 100x20}
+      - {series: 'corral_kept_loss_reported{instance="a"}', values: 1x20}
+      - {series: 'corral_kept_loss_reported{instance="well"}', values: 1x10 0x10}
       - {series: 'corral_aof_failing{instance="a"}', values: 1x20}
       - {series: 'corral_aof_failing{instance="well"}', values: 0x19 1}
       - {series: 'corral_cluster_standby_percent{instance="a"}', values: 49x20}
@@ -31,6 +33,7 @@ tests:
           - {labels: '{alertname="CorralKeysLostInMove", instance="b"}', value: 1}
           - {labels: '{alertname="CorralKeysLostInMove", instance="c"}', value: 1}
           - {labels: '{alertname="CorralKeepMemoryNearlyFull", instance="a"}', value: 1}
+          - {labels: '{alertname="CorralKeptKeysLost", instance="a"}', value: 1}
           - {labels: '{alertname="CorralJournalFailing", instance="a"}', value: 1}
           - {labels: '{alertname="CorralKeptKeysUnprotected", instance="a"}', value: 1}
           - {labels: '{alertname="CorralSecondCopiesMissing", instance="a"}', value: 1}

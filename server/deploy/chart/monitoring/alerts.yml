@@ -50,6 +50,13 @@ groups:
           summary: "{{ $labels.instance }} refuses writes of kept keys, because it cannot write to its disk"
           runbook: "docs/TROUBLESHOOTING.md#corraljournalfailing"
           description: "The disk of appendonly is full or broken. corral status has the reason."
+      - alert: CorralKeptKeysLost
+        expr: corral_kept_loss_reported > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reports that kept keys were lost"
+          runbook: "docs/TROUBLESHOOTING.md#corralkeptkeyslost"
+          description: "If a file has the keys, `corral status` prints the command that restores them."
       - alert: CorralKeysLostInMove
         expr: >
           increase(corral_handover_lost_total[15m]) > 0

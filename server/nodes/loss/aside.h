@@ -1,0 +1,41 @@
+/* aside.h - writes the last copy of kept keys to a file before they are dropped.
+ *
+ * Rules:
+ * 1. The file is a backup (journal/backup.h). Only `corral restore` reads it, because its keys may have been
+ *    changed or deleted since.
+ * 2. A thread reads the keys from the store, one frame at a time. Meanwhile, the caller must neither serve
+ *    nor drop them.
+ * 3. The caller waits only for a limited time, and never for a sync. If it gives up, the file has the keys
+ *    that were read until then.
+ * 4. If the store has no such keys, there is neither a file nor a report. */
+#ifndef CORRAL_ASIDE_H
+#define CORRAL_ASIDE_H
+
+#include "cluster/placement.h"
+#include "server/nodes/loss/losses.h"
+
+/* A file is named NUMBER-KIND.corral. Later files have higher numbers, so they sort last. */
+#define ASIDE_ENDING ".corral"
+
+struct aside_keys {
+    const char *kind; /* "own" or "replica" */
+    bool granules[GRANULES_DEFAULT];
+    struct {
+        bool is_included;
+        uint8_t number; /* by which clients select it */
+    } databases[STORE_DATABASES_MAX];
+    bool skips_guests; /* leave out the keys that this node serves as the joint node */
+    span late;         /* the items expire so much later than they should */
+};
+
+struct aside_job;
+
+/* Returns NULL if no thread is available. The loss is then reported without a file. */
+struct aside_job *aside_begin(struct losses *losses, const struct aside_keys *keys);
+/* Call it at least ten times a second. Returns true, and sets *job to NULL, when the keys may be dropped.
+ * *job may be NULL already. `is_urgent` shortens the wait, because clients wait for these granules. */
+bool aside_may_drop(struct aside_job **job, bool is_urgent);
+/* Returns true if some caller waits for a job. */
+bool aside_is_awaited(const struct losses *losses);
+
+#endif

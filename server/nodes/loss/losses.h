@@ -1,0 +1,48 @@
+/* losses.h - counts and reports the kept keys that a cluster has lost.
+ *
+ * A node that drops the last copy of some keys knows their number, and writes them to a file (aside.h). A
+ * node that has to serve slots without their keys knows only the slots. The counters never fall, but the
+ * report ends when an operator clears it.
+ *
+ * Any thread may call these functions, and none of them waits for the disk after the start. */
+#ifndef CORRAL_LOSSES_H
+#define CORRAL_LOSSES_H
+
+#include "cluster/address.h"
+#include "server/client/state.h"
+
+struct losses;
+
+/* `own_file` is a path that no other node uses, or "". `node` is the address for clients. Reports the files
+ * that earlier processes have left. Returns NULL if memory is short. */
+struct losses *losses_new(struct server *server, const char *own_file, const struct address *node);
+/* Waits until all files are written. */
+void losses_finish(struct losses *losses);
+void losses_free(struct losses **losses);
+
+/* This node serves a granule without the keys that it had before. */
+void losses_add_granule(struct losses *losses, unsigned granule);
+/* Another node does so, and reports it. This one only needs it for CORRAL WHY. */
+void losses_note_granule(struct losses *losses, unsigned granule);
+/* A single key was lost on its way. Does nothing if it is not a kept one, or if `losses` is NULL. */
+void losses_add_key(struct losses *losses, unsigned db, struct slice name);
+/* Call it regularly. It logs one warning for all granules and single keys of a moment. */
+void losses_log(struct losses *losses);
+
+/* Returns true if the slot of this key has lost kept keys since the report was cleared. */
+bool losses_concern(struct losses *losses, struct slice name);
+
+struct loss_stats {
+    uint64_t keys, slots, keys_set_aside; /* since the start */
+    unsigned files;                       /* those that are not cleared */
+    bool is_reported;
+};
+struct loss_stats losses_stats(struct losses *losses);
+
+enum { LOSS_ADVICE_MAX = 400 };
+/* Writes a line of the report, counted from 0. Returns false if there is no such line. */
+bool losses_advice(struct losses *losses, unsigned line, char text[LOSS_ADVICE_MAX]);
+/* Ends the report. Its files stay, but get other names. Returns false if the disk is too busy for that. */
+bool losses_clear(struct losses *losses);
+
+#endif

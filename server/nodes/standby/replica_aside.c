@@ -1,0 +1,67 @@
+/* replica_aside.c - sets a replica aside before it is freed, if the cluster has gone on without its keys.
+ *
+ * A replica that was replaced, or whose keys another standby has taken over, is no loss. The loss counts of
+ * the granules (cluster/holders/holders.h) tell these cases apart. */
+#include "server/base/lock.h"
+#include "server/nodes/control/control.h"
+#include "server/nodes/control/routes.h"
+#include "server/nodes/loss/aside.h"
+#include "server/nodes/standby/estates.h"
+#include "server/nodes/standby/standby_inside.h"
+
+/* Returns NOBODY if the process does not live. */
+static uint16_t find_holder(const struct estate *e, const struct view *view)
+{
+    uint16_t member = view_find(view, &e->holder.id);
+
+    return view_lives(view, member) && routes_boots(&view->members[member]) == e->holder.boots ? member
+                                                                                               : NOBODY;
+}
+
+void replica_follow_losses(struct estate *e, const struct routes *r)
+{
+    uint16_t holder;
+
+    if (e->state != ESTATE_OPEN)
+        return;
+    holder = find_holder(e, r->view);
+    for (unsigned g = 0; g < GRANULES_DEFAULT; g++) {
+        if (!e->aside.is_followed || (holder != NOBODY && r->view->holder[g] == holder))
+            e->aside.losses[g] = r->losses[g];
+    }
+    e->aside.is_followed = true;
+}
+
+/* Returns true if there are such granules. If this node deletes the replica of a dead holder for lack of
+ * room, it does not wait for the loss counts. */
+static bool find_lost(const struct estate *e, bool *granules)
+{
+    const struct routes *r = routes_pin_current(e->server);
+    bool is_evicted = e->end == FEED_NO_ROOM && e->will != NULL && find_holder(e, r->view) == NOBODY;
+    bool some = false;
+
+    for (unsigned g = 0; g < GRANULES_DEFAULT; g++)
+        some |= granules[g] =
+            r->losses[g] != e->aside.losses[g] || (is_evicted && r->view->holder[g] == NOBODY);
+    routes_unpin(&r);
+    return some;
+}
+
+static struct aside_job *begin(struct estate *e)
+{
+    struct aside_keys keys = {.kind = "replica", .late = {ESTATE_LATE_MS}};
+
+    if (!find_lost(e, keys.granules) || !hidden_include(e->server, e->owner, &keys))
+        return NULL;
+    LOCKED(&e->server->standby->estates->lock);
+    (void)drops_apply(e); /* flushed keys are not lost */
+    return aside_begin(control_losses(e->server), &keys);
+}
+
+bool replica_set_aside(struct estate *e)
+{
+    if (e->aside.is_followed)
+        e->aside.job = begin(e);
+    e->aside.is_followed = false;
+    return aside_may_drop(&e->aside.job, false);
+}
