@@ -25,6 +25,7 @@
 #include "server/tool/restart.h"
 #include "server/tool/restore.h"
 #include "server/tool/status.h"
+#include "server/tool/survey/loss_reports.h"
 #include "server/tool/top.h"
 #include "server/tool/tunnel.h"
 #include "server/tool/up.h"
@@ -55,6 +56,7 @@ static const char usage[] =
     "  drain <node>       moves the keys of a node to the others, and then stops it\n"
     "  restart --all      restarts one node after the other\n"
     "  forget <id>        removes a failed node from the lists of all other nodes\n"
+    "  losses [--clear]   shows which kept keys were lost and how to restore them, or ends this report\n"
     "  voters --lost      chooses new voters if most of them have stopped for good. All keys are lost\n"
     "  keygen [file]      makes a key for the option cluster-secret-file\n"
     "  up <n>             runs n nodes on this machine, until Ctrl-C\n"
@@ -180,6 +182,7 @@ static const struct verb {
      "forget 07c37dfeb235213a872192d90877d0cd55635b91",
      "usage: corral forget <id>\n\n"
      "Removes a failed node from the lists of all other nodes, if it will not come back.\n"},
+    {"losses", 1, 2, do_losses, true, NULL, "losses --clear", losses_usage},
     {"voters", 2, 2, do_voters, false, "--lost", "voters --lost", voters_usage},
     {"keygen", 1, 2, do_keygen, false, NULL, "keygen cluster.key",
      "usage: corral keygen [file]\n\n"

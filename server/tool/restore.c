@@ -1,7 +1,9 @@
 #include "server/tool/restore.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +14,7 @@
 #include "server/command/dump/dump.h"
 #include "server/journal/core/record.h"
 #include "server/journal/replay.h"
+#include "server/nodes/loss/aside.h"
 #include "server/save/saved.h"
 #include "server/tool/import/item_transfer.h"
 
@@ -20,6 +23,8 @@ const char restore_usage[] =
     "Stores the keys and the functions of a backup that BGSAVE or SAVE has written. Keys that have expired\n"
     "since then are left out. For a cluster, name the files of all its nodes. The program needs as much\n"
     "memory as the keys of the largest file.\n\n"
+    "For a directory in which a node has set lost keys aside, it reads all files that end with .corral. If\n"
+    "several have the same key, the latest file wins.\n\n"
     "  --replace  also overwrites keys and libraries that the node has already\n"
     "  --check    only reads the files, and needs no node\n\n"
     "The command ends with 1 if a file is damaged, or if a key was not stored.\n";
@@ -29,7 +34,8 @@ enum { KEYS_AT_ONCE = 64, BYTES_AT_ONCE = 1 << 20, ERRORS_SHOWN = 10 };
 struct restoring {
     struct side side;
     bool replaces, only_checks;
-    char *keep; /* the node's option. NULL: it is not known */
+    bool has_read, has_unread; /* some file */
+    char *keep;                /* the node's option. NULL: it is not known */
     struct replay *file;
     unsigned db;
     uint64_t keys, libraries;
@@ -284,16 +290,42 @@ static bool restore(struct restoring *r, const char *path)
         fprintf(stderr, "corral: %s: %llu changes do not fit their keys, which are left out\n",
                 LOG_STRING(path), (unsigned long long)lost);
     r->refused += lost;
+    r->has_read = true;
     send_file(r);
     replay_end(&r->file);
     return true;
+}
+
+static int is_aside_file(const struct dirent *file)
+{
+    return fnmatch("*" ASIDE_ENDING, file->d_name, 0) == 0;
+}
+
+static void restore_file_or_directory(struct restoring *r, const char *path)
+{
+    struct dirent **files = NULL;
+    int count = scandir(path, &files, is_aside_file, versionsort);
+    char file[PATH_MAX + NAME_MAX + 2];
+
+    if (count == 0)
+        fprintf(stderr, "corral: cannot restore %s: no file in it ends with " ASIDE_ENDING "\n",
+                LOG_STRING(path));
+    r->has_unread |= count == 0 || (count < 0 && !restore(r, path));
+    for (int i = 0; i < count; i++) {
+        struct dirent *next = files[r->replaces ? i : count - 1 - i];
+
+        snprintf(file, sizeof file, "%s/%s", path, next->d_name);
+        r->has_unread |= !restore(r, file);
+        free(next);
+    }
+    free(files);
 }
 
 int do_restore(struct node *node, int argc, char **argv)
 {
     static struct restoring restoring;
     struct restoring *r = &restoring;
-    int files = 0, unread = 0;
+    int files = 0;
 
     for (int i = 1; i < argc; i++) {
         r->replaces |= strcmp(argv[i], "--replace") == 0;
@@ -311,12 +343,14 @@ int do_restore(struct node *node, int argc, char **argv)
     }
     if (!r->only_checks)
         connect_to(r, node);
-    for (int i = 1; i < argc; i++)
-        unread += argv[i][0] != '-' && !restore(r, argv[i]);
-    if (unread < files)
+    for (int i = 1; i < argc; i++) {
+        if (argv[i][0] != '-')
+            restore_file_or_directory(r, argv[i]);
+    }
+    if (r->has_read)
         report(r);
     if (!r->only_checks)
         side_close(&r->side);
     free(r->keep);
-    return unread > 0 || r->existing + r->refused > 0;
+    return r->has_unread || r->existing + r->refused > 0;
 }

@@ -128,6 +128,7 @@ static void show_findings(const redisReply *info)
     show_advice("misses", info, "misses_advice");
     show_advice("herds", info, "herd_advice");
     show_advice("warning", info, "config_advice");
+    show_advice("warning", info, "kept_loss_advice");
     show_advice("warning", info, "kept_advice");
     show_advice("warning", info, "clients_advice");
 }

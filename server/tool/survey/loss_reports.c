@@ -1,0 +1,74 @@
+#include "server/tool/survey/loss_reports.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/slot.h"
+#include "server/base/escape.h"
+#include "server/tool/node_list.h"
+
+const char losses_usage[] =
+    "usage: corral losses [--clear]\n\n"
+    "Shows what the nodes report about lost kept keys, and the commands that restore them. It exits with\n"
+    "1 if there is a report, or if a node cannot be asked.\n\n"
+    "  --clear  ends the reports and their alerts. The files stay, but get the ending .cleared\n";
+
+/* Returns NULL after it has printed an error. */
+static redisReply *ask_member(const struct member *m, redisContext *link, const char *command)
+{
+    redisReply *reply = link != NULL ? redisCommand(link, command) : NULL;
+
+    if (reply != NULL && reply->type != REDIS_REPLY_ERROR)
+        return reply;
+    fprintf(stderr, "corral: %s: %s\n", m->label, reply != NULL ? LOG_STRING(reply->str) : "no answer");
+    freeReplyObject(reply);
+    return NULL;
+}
+
+/* Returns true if the node reports no loss afterwards. Nodes of older releases never report one. */
+static bool visit(const struct member *m, redisContext *link, bool clears)
+{
+    redisReply *info = ask_member(m, link, "INFO persistence"), *cleared = NULL;
+    bool is_clear = info != NULL && figure(info, "kept_loss_reported") == 0;
+    char advice[VALUE_MAX];
+
+    if (info == NULL || is_clear) {
+        freeReplyObject(info);
+        return is_clear;
+    }
+    for (unsigned i = 0; !clears && nth_field(info, "kept_loss_advice", i, advice); i++)
+        printf("%s: %s\n", m->label, advice);
+    if (clears && (is_clear = (cleared = ask_member(m, link, "CORRAL LOSSES CLEAR")) != NULL))
+        printf("%s: the report is cleared\n", m->label);
+    freeReplyObject(cleared);
+    freeReplyObject(info);
+    return is_clear;
+}
+
+int do_losses(struct node *node, int argc, char **argv)
+{
+    struct members members;
+    bool is_clear = true;
+
+    if (argc > 1 && strcmp(argv[1], "--clear") != 0) {
+        fprintf(stderr, "corral: losses: '%s' was not expected; see corral losses --help\n",
+                LOG_STRING(argv[1]));
+        return 1;
+    }
+    members = members_ask_named(node, SLOTS);
+    for (const struct member *m = members.all; m < members.all + members.len; m++) {
+        struct node other = member_node(m, node->password);
+
+        is_clear &= visit(m,
+                          member_is_asked(m) ? node->link
+                          : try_link(&other) ? other.link
+                                             : NULL,
+                          argc > 1);
+        redisFree(other.link);
+    }
+    if (is_clear)
+        printf("no node reports lost kept keys\n");
+    free(members.all);
+    return !is_clear;
+}
