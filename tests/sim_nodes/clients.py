@@ -10,6 +10,7 @@ from groups import Groups
 from herds import Herds
 from jobs import Jobs
 from key_scans import KeyScans
+from last_copies import LastCopies
 from locks import Locks
 from news import News
 from protection import Protection
@@ -26,5 +27,6 @@ from writes import Writes
 
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
-    Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes)}
-SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes"]  # only for seeds in which keys survive a crash
+    Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes, LastCopies)}
+# Only for the seeds about kept keys
+SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes", "last_copies"]

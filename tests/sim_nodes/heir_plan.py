@@ -3,6 +3,7 @@ import heir_steps  # noqa: F401
 import locks
 import sessions
 import steps
+from loss_plan import LossPlan, is_about_losses
 from machine import ADDRESS
 from plan import KEPT, Plan
 from voter_plan import VoterPlan, is_about_voters
@@ -15,6 +16,8 @@ MORE_STEPS = ["crash_in_move"] * 3 + ["crash_of_joint_node", "set_clock"]
 
 
 def plan_of(seed):
+    if is_about_losses(seed):
+        return LossPlan(seed)
     return HeirPlan(seed) if is_about_heirs(seed) else VoterPlan(seed) if is_about_voters(seed) else Plan(seed)
 
 

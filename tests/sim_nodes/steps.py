@@ -36,6 +36,7 @@ PLANNED, FAULTS, DRILLS = {}, {}, {}  # a plan has drills only if its options an
 SINGLE = {}  # for a single node with appendonly: journal_steps.py
 HEIRS = {}   # for a cluster whose kept keys survive a crash: heir_steps.py
 VOTERS = {}  # for a cluster whose voters remember: voter_steps.py
+LOSSES = {}  # for a cluster that loses kept keys: loss_steps.py
 
 
 class Stuck(Exception):
@@ -65,6 +66,7 @@ class Weather:
         self.looks, self.away = [], set()  # for heir_steps.py: what nodes have said about their protection, and its victims
         self.declares_keys = False         # no undeclared keys and no flushes now
         self.bystanders = []               # the clients that voter_steps.py tells about its faults
+        self.last_copies = []              # the same for loss_steps.py
         self.threads, self.frozen = [], {}
         self.random, self.length = None, 0  # of the current step
 
@@ -89,7 +91,7 @@ class Weather:
         self.random, self.length = random.Random(step.dice), step.length
         self.say("step %d: %s" % (step.number, step.kind))
         if self.nodes.serving() or step.kind == "join":
-            {**PLANNED, **FAULTS, **DRILLS, **SINGLE, **HEIRS, **VOTERS}[step.kind](self)
+            {**PLANNED, **FAULTS, **DRILLS, **SINGLE, **HEIRS, **VOTERS, **LOSSES}[step.kind](self)
 
     def await_faults(self):
         """Waits for the end of all faults."""

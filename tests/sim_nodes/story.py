@@ -8,7 +8,8 @@ import lookout
 import world
 from ballast import Ballast
 from clients import WORKLOADS
-from cluster import Cluster
+from cluster import KEPT_LOST, Cluster
+from last_copies import false_alarms
 from machine import now, sleep
 from steps import Stuck, Weather
 
@@ -71,7 +72,7 @@ def tell_steps(plan, nodes, weather):
     weather.say("the nodes agree")
     weather.wait("the nodes did not serve all keys", lambda: all(serves(nodes, k) for k in nodes.running()))
     sleep(ENDING)
-    return judge(workloads)
+    return judge(workloads) + false_alarms(weather)
 
 
 def judge(workloads):
@@ -100,4 +101,4 @@ def bad_exits(nodes, weather):
         with contextlib.suppress(ValueError):  # it was killed first
             exits.remove((1, 1, False))
     return ["node %d ended with %d%s" % (k, code, "" if was_told else " by itself") for k, code, was_told in exits
-            if not was_told or code != 0 and not (code == 1 and weather.faulty)]
+            if not was_told or code != 0 and not (code in (1, KEPT_LOST) and weather.faulty)]

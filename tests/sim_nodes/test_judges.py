@@ -10,6 +10,7 @@ import copy_history  # noqa: E402
 import durable_history  # noqa: E402
 import fate_history  # noqa: E402
 import herd_history  # noqa: E402
+import last_copy_history  # noqa: E402
 import lock_history  # noqa: E402
 import news_history  # noqa: E402
 import page_history  # noqa: E402
@@ -405,6 +406,21 @@ class Bystanders(Judge):
 
     def test_nothing_excuses_an_old_value(self):
         self.finds("a value is old after a crash of voters", self.check(op(GET, 9, 1), {1, 3}, have_disks=False))
+
+
+class LastCopies(Judge):
+    def check(self, read, crashed=(), in_files=(), signs=last_copy_history.SIGNS):
+        return last_copy_history.check([([read], {"key": {1, 2}}, set(crashed), in_files, signs)])
+
+    def test_a_lost_key_is_in_a_file_unless_all_its_nodes_have_crashed(self):
+        self.finds("the last copy of a kept key was destroyed", self.check(miss(9), crashed=[1]))
+        self.finds(None, self.check(miss(9), crashed=[1, 2]))
+        self.finds(None, self.check(miss(9), in_files=["key"]))
+
+    def test_only_a_loss_is_reported(self):
+        self.finds("a loss of kept keys was not reported", self.check(miss(9), crashed=[1, 2], signs={"warning"}))
+        self.finds("a loss was reported, but no key is lost", self.check(op(GET, 9, 1)))
+        self.finds(None, self.check(op(GET, 9, 1), signs=set()))
 
 
 class Protection(Judge):

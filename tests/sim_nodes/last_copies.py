@@ -1,0 +1,90 @@
+"""last_copies.py - a client that writes a kept key into each granule before the faults of loss_steps.py. Afterwards, it
+looks for them in the cluster and in the files of the nodes."""
+import binascii
+import contextlib
+import itertools
+import pathlib
+import re
+
+import last_copy_history
+from caller import Callers
+from history import GET, MISS, OK, SET, Violation
+from machine import sleep
+
+KEEP = "last:*"
+ATTEMPTS = 20
+WARNING = re.compile(rb"warning event=kept_(?:keys_dropped|keys_lost|slots_lost)")
+
+
+def slot_of(key):
+    return binascii.crc_hqx(key.encode(), 0) % 16384
+
+
+def key_in_each_granule():
+    keys, names = {}, ("last:%d" % n for n in itertools.count())
+    while len(keys) < 1024:
+        key = next(names)
+        keys.setdefault(slot_of(key) // 16, key)
+    return list(keys.values())
+
+
+def aside_files(nodes):
+    return sorted(pathlib.Path(nodes.folder).glob("*.aside/*.corral"))
+
+
+def count_warnings(nodes):
+    return sum(len(WARNING.findall(log.read_bytes())) for log in pathlib.Path(nodes.folder).glob("log.*"))
+
+
+def false_alarms(weather):
+    """Returns complaints. It suits all seeds, because it needs no client."""
+    is_alarmed = count_warnings(weather.nodes) or aside_files(weather.nodes)
+    return ["a loss of kept keys was reported, but no step can have caused one"] * bool(is_alarmed and not weather.upsets)
+
+
+class LastCopies(Callers):
+    NAME = "last_copies"
+
+    def __init__(self, *scene):
+        super().__init__(*scene)
+        self.call, self.keys, self.incidents, self.old = self.caller(), key_in_each_granule(), [], []
+        self.weather.last_copies.append(self)
+
+    def send_all(self, kind, requests):
+        """The connection may lead to a process that has ended."""
+        for _ in range(ATTEMPTS):
+            operations = [o for at in range(0, len(requests), 128)
+                          for o in self.call.pipeline([(kind, words[1], [words]) for words in requests[at:at + 128]])]
+            if all(o.outcome == OK for o in operations):
+                return operations
+            sleep(0.1)
+        raise AssertionError("%s fails although the faults are over" % requests[0][0])
+
+    def holders(self):
+        nodes = self.weather.nodes
+        copies = {k: {k, nodes.heir_of(k)} - {None} for k in nodes.running()}
+        homes = {slot: nodes.node_at(node[0]) for first, last, node, *_ in nodes.ask(nodes.running()[0], "CLUSTER", "SLOTS")
+                 for slot in range(first, last + 1, 16)}
+        return {key: copies[homes[slot_of(key) // 16 * 16]] for key in self.keys}
+
+    @contextlib.contextmanager
+    def incident(self, crashed):
+        """The caller adds nodes to the set `crashed`."""
+        nodes, values = self.weather.nodes, {key: "<%s=%d>" % (key, len(self.incidents)) for key in self.keys}
+        self.send_all(SET, [["SET", *pair] for pair in values.items()])
+        holders, warnings = self.holders(), count_warnings(nodes)
+        yield
+        reads = [o._replace(outcome=OK if o.value else MISS) for o in self.send_all(GET, [["GET", key] for key in values])]
+        self.old += [o for o in reads if o.value and o.value not in (values[o.key], values[o.key].encode())]
+        written = b"".join(file.read_bytes() for file in aside_files(nodes))
+        signs = {"warning"} if count_warnings(nodes) > warnings else set()
+        signs |= {"report" for k in nodes.running() if nodes.fields(k, "persistence", "kept_").get("loss_reported") == "1"}
+        in_files = {key for key, value in values.items() if value.encode() in written}
+        self.incidents.append(last_copy_history.Incident(reads, holders, crashed, in_files, signs))
+        self.weather.say("  %d kept keys are lost, and %d are in %d files" % (
+            sum(o.outcome == MISS for o in reads), len(in_files), len(aside_files(nodes))))
+        for k in nodes.running():
+            nodes.ask(k, "CORRAL", "LOSSES", "CLEAR")
+
+    def wrong(self, upsets):
+        return last_copy_history.check(self.incidents) + [Violation(o.key, "a value is old", [o]) for o in self.old]
