@@ -26,6 +26,8 @@ static void fill_holders(struct routes *r)
 
         r->holders[g] = holder == r->self && holder != NOBODY ? ROUTE_HERE : holder;
         r->all_slots &= r->holders[g] == ROUTE_HERE;
+        if (holder == NOBODY)
+            r->unserved_since = r->since;
     }
 }
 
@@ -70,6 +72,8 @@ static void count_changes(const struct routes *before, struct routes *r)
         r->moved[g] = before->moved[g] + !is_with_the_same(before->view, r->view, g);
         r->generation[g] = before->generation[g] + has_other_items(before, r, g);
     }
+    if (before != NULL && before->unserved_since.ms != 0 && r->unserved_since.ms != 0)
+        r->unserved_since = before->unserved_since;
 }
 
 static struct routes *make_routes(const struct cluster_state *state)

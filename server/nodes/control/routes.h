@@ -21,6 +21,7 @@ struct routes {
     uint64_t version;        /* counts the tables of this node */
     const struct view *view; /* this table has a pin */
     instant since;           /* when this node began to use the epoch of the view */
+    instant unserved_since;  /* since when some granule has had no holder in the view; 0: all have one */
     uint16_t self;           /* index in view->members */
     bool all_slots;          /* this node serves all slots. For keys, ask routes_all_here() */
     bool pulls;              /* at least one granule has a source */

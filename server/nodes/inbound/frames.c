@@ -357,6 +357,16 @@ static bool needs_joint_node(struct exec *x, const struct entry *e)
     return place.joined;
 }
 
+/* Returns true if granules have had no holder for longer than a request waits. A node with a majority may
+ * still lack some leases, for example while it waits for an absent voter. A move takes much less time. */
+static bool has_long_unserved(const struct worker *w)
+{
+    instant begin = w->routes.routes->unserved_since;
+    span patience = {option_live(w->exec.options, cluster_forward_timeout)};
+
+    return begin.ms != 0 && !is_before(w->steady, after(begin, patience));
+}
+
 /* Without this, the other node would think that the key is moving, and go on asking. */
 static void put_cut_off(struct worker *w, const struct entry *e, struct out *out)
 {
@@ -364,6 +374,8 @@ static void put_cut_off(struct worker *w, const struct entry *e, struct out *out
         out_append(out, &(uint8_t){CUT_OFF_FROM_VOTERS}, 1);
     else if (joint_is_out_of_reach(w) && needs_joint_node(&w->exec, e))
         out_append(out, &(uint8_t){CUT_OFF_FROM_JOINT}, 1);
+    else if (has_long_unserved(w))
+        out_append(out, &(uint8_t){CUT_OFF_FROM_VOTERS}, 1);
 }
 
 /* Executes one frame for x->session and writes the answer, or nothing if the request has to wait. Returns

@@ -20,7 +20,7 @@ enum { ASK_LARGE_BYTES = 16 * 1024 /* from this size on, a reply is not copied *
 
 /* The byte behind PEER_NOT_MINE. Older nodes take each value for the first one. */
 enum cut_off {
-    CUT_OFF_FROM_VOTERS = 1, /* the node gets no serving leases */
+    CUT_OFF_FROM_VOTERS = 1, /* the node gets no serving leases, or has long seen granules without one */
     CUT_OFF_FROM_JOINT       /* it cannot reach the joint node, which has some of its keys */
 };
 
