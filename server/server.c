@@ -48,6 +48,7 @@
 #include "server/sentinel/sentinel.h"
 #include "server/herd/herd.h"
 #include "server/herd/protect.h"
+#include "server/nodes/loss/losses.h"
 #include "server/nodes/near/borrowed.h"
 #include "server/nodes/near/joined.h"
 #include "server/nodes/near/loans.h"
@@ -395,6 +396,8 @@ void server_free(struct server **server)
         close(s->spare_fd);
     aof_free(&s->aof);
     origins_free(s);
+    if (losses_are_writing(control_losses(s)))
+        return; /* a thread waits for a stuck disk, and may read the store until the process ends */
     control_free(s);
     standby_free(s);
     gate_free(&s->gate);
@@ -515,6 +518,7 @@ int server_run(struct server *server)
     /* Write the file even if threads could not be started, because the items that were read from it exist
      * nowhere else. */
     ok = (saved_write(server) || start_again_wanted()) && ok;
+    ok = (losses_finish(control_losses(server)) || start_again_wanted()) && ok;
     slow_jobs_finish();
     log_event(LOG_LEVEL_NOTICE, "stopped", "pid=%d", (int)getpid());
     if (ok && control_has_lost_in_drain(server) && !start_again_wanted())

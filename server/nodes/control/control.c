@@ -716,7 +716,6 @@ bool control_stop(struct server *server)
         pthread_join(c->thread, NULL);
         c->running = false;
     }
-    losses_finish(c->losses);
     state_writer_free(&c->writer);
     vote_writer_free(&c->votes);
     if (!cluster_took_majority(c->cluster)) {

@@ -4,12 +4,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "server/base/disk/frame_file.h"
 #include "server/base/escape.h"
 #include "server/base/lock.h"
 #include "server/base/log.h"
 #include "server/base/process/file_beside.h"
+#include "server/base/process/supervisor.h"
 #include "server/journal/core/journal_inside.h"
 #include "server/nodes/loss/losses_inside.h"
 #include "server/nodes/near/joined.h"
@@ -21,6 +23,9 @@ enum {
     URGENT_MS = 10 * 1000,
     MAX_WAIT_MS = 60 * 1000,
     LOOK_MS = 200, /* a longer time between two looks means that the whole process was frozen */
+    /* The exit also waits for the sync, which shows no progress. */
+    EXIT_STALLED_MS = 20 * 1000,
+    EXIT_LOOK_US = 5000,
 };
 
 /* ---- the thread ---- */
@@ -209,6 +214,12 @@ static void join(struct aside_job *job)
     job->has_thread = false;
 }
 
+static void begin_waiting(struct aside_job *job)
+{
+    job->looked_ms = clock_ticks_ms();
+    job->waited_ms = job->stalled_ms = 0;
+}
+
 /* `keys` is NULL for a job that nobody waits for. */
 static struct aside_job *start(struct losses *l, void *(*run)(void *), const struct aside_keys *keys)
 {
@@ -223,8 +234,7 @@ static struct aside_job *start(struct losses *l, void *(*run)(void *), const str
     job->losses = l;
     if (keys != NULL)
         job->keys = *keys;
-    job->looked_ms = clock_ticks_ms();
-    job->waited_ms = job->stalled_ms = 0;
+    begin_waiting(job);
     job->has_read = false;
     job->is_awaited = keys != NULL;
     job->is_running = true;
@@ -248,7 +258,7 @@ bool aside_begin_tidying(struct losses *l)
     return start(l, run_tidying, NULL) != NULL;
 }
 
-static bool has_timed_out(struct aside_job *job, bool is_urgent)
+static bool has_timed_out(struct aside_job *job, int64_t max_wait_ms, int64_t max_stalled_ms)
 {
     int64_t now_ms = clock_ticks_ms();
     int64_t passed_ms = now_ms - job->looked_ms < LOOK_MS ? now_ms - job->looked_ms : LOOK_MS;
@@ -256,7 +266,7 @@ static bool has_timed_out(struct aside_job *job, bool is_urgent)
     job->looked_ms = now_ms;
     job->waited_ms += passed_ms;
     job->stalled_ms = atomic_exchange(&job->has_progressed, false) ? 0 : job->stalled_ms + passed_ms;
-    return job->waited_ms >= (is_urgent ? URGENT_MS : MAX_WAIT_MS) || job->stalled_ms >= STALLED_MS;
+    return job->waited_ms >= max_wait_ms || job->stalled_ms >= max_stalled_ms;
 }
 
 bool aside_may_drop(struct aside_job **job, bool is_urgent)
@@ -264,7 +274,7 @@ bool aside_may_drop(struct aside_job **job, bool is_urgent)
     if (*job == NULL)
         return true;
     if (!(*job)->has_read) {
-        if (!has_timed_out(*job, is_urgent))
+        if (!has_timed_out(*job, is_urgent ? URGENT_MS : MAX_WAIT_MS, STALLED_MS))
             return false;
         log_failure((*job)->losses, "the disk is too slow, so the file will lack some keys");
     }
@@ -282,7 +292,41 @@ bool aside_is_awaited(const struct losses *l)
     return is_awaited;
 }
 
-void losses_finish(struct losses *l)
+bool losses_are_writing(const struct losses *l)
+{
+    bool is_writing = false;
+
+    for (unsigned i = 0; l != NULL && i < ASIDE_JOBS_MAX; i++)
+        is_writing |= l->jobs[i].is_running;
+    return is_writing;
+}
+
+static bool is_worth_waiting(struct losses *l)
+{
+    bool is_worth = false;
+
+    for (struct aside_job *job = l->jobs; job < l->jobs + ASIDE_JOBS_MAX; job++)
+        is_worth |= job->is_running && !has_timed_out(job, MAX_WAIT_MS, EXIT_STALLED_MS);
+    return is_worth;
+}
+
+bool losses_finish(struct losses *l)
+{
+    if (!losses_are_writing(l))
+        return true;
+    for (unsigned i = 0; i < ASIDE_JOBS_MAX; i++)
+        begin_waiting(&l->jobs[i]);
+    while (is_worth_waiting(l)) {
+        supervisor_ask_for_time();
+        usleep(EXIT_LOOK_US);
+    }
+    if (!losses_are_writing(l))
+        return true;
+    log_failure(l, "the disk is too slow, so the node exits before the file is complete");
+    return false;
+}
+
+void aside_join_all(struct losses *l)
 {
     for (unsigned i = 0; i < ASIDE_JOBS_MAX; i++)
         join(&l->jobs[i]);

@@ -68,7 +68,7 @@ void losses_free(struct losses **losses)
     *losses = NULL;
     if (l == NULL)
         return;
-    losses_finish(l);
+    aside_join_all(l);
     pthread_mutex_destroy(&l->starting);
     pthread_mutex_destroy(&l->lock);
     free(l);

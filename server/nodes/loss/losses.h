@@ -4,7 +4,7 @@
  * node that has to serve slots without their keys knows only the slots. The counters never fall, but the
  * report ends when an operator clears it.
  *
- * Any thread may call these functions, and none of them waits for the disk after the start. */
+ * Any thread may call these functions, and only losses_finish() waits for the disk after the start. */
 #ifndef CORRAL_LOSSES_H
 #define CORRAL_LOSSES_H
 
@@ -16,8 +16,10 @@ struct losses;
 /* `own_file` is a path that no other node uses, or "". `node` is the address for clients. Reports the files
  * that earlier processes have left. Returns NULL if memory is short. */
 struct losses *losses_new(struct server *server, const char *own_file, const struct address *node);
-/* Waits until all files are written. */
-void losses_finish(struct losses *losses);
+/* Before the exit: waits until all files are written. Returns false after a timeout. `losses` may be NULL. */
+bool losses_finish(struct losses *losses);
+/* Returns true if a thread still uses the store and `losses`, so that neither may be freed. Accepts NULL. */
+bool losses_are_writing(const struct losses *losses);
 void losses_free(struct losses **losses);
 
 /* This node serves a granule without the keys that it had before. */

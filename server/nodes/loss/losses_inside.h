@@ -62,6 +62,7 @@ void losses_add_file(struct losses *l, unsigned number, uint64_t keys);
 
 /* Lets a thread call aside_files_tidy(). Returns false if none is available. */
 bool aside_begin_tidying(struct losses *l);
+void aside_join_all(struct losses *l);
 
 /* ---- aside_files.c; these wait for the disk ---- */
 

@@ -1,0 +1,31 @@
+"""A node that stops waits for its file of lost keys, but only for a limited time."""
+import disk
+import world
+from last_copies import aside_files
+from machine import sleep
+from scenarios.common import aside
+
+SETUP = {**aside.SETUP, "nodes": 4, "state_files": False}
+SCHEDULES = 1
+
+
+def stop_with_stuck_file(s):
+    world.set_disk(4, *disk.FAULTS["stuck"])
+    aside.lose_keys(s, 4, 50)
+    s.until_agreed()
+    s.nodes.stop(4)
+
+
+def play(s):
+    stop_with_stuck_file(s)
+    sleep(10)
+    s.nodes.repair_disk(4)
+    s.until_stopped(4)
+    assert len(aside_files(s.nodes)) == 1
+
+    s.start(4)
+    s.until_voting()
+    stop_with_stuck_file(s)
+    with s.within(30):
+        s.until_stopped(4, code=1)
+    assert s.logged("exits before the file is complete", 4)
