@@ -19,14 +19,15 @@
 #include "server/tool/import/item_transfer.h"
 
 const char restore_usage[] =
-    "usage: corral restore <file>... [--replace] [--check]\n\n"
+    "usage: corral restore <file>... [--replace] [--check] [--kind=K]\n\n"
     "Stores the keys and the functions of a backup that BGSAVE or SAVE has written. Keys that have expired\n"
     "since then are left out. For a cluster, name the files of all its nodes. The program needs as much\n"
     "memory as the keys of the largest file.\n\n"
     "For a directory in which a node has set lost keys aside, it reads all files that end with .corral. If\n"
-    "several have the same key, the latest file wins.\n\n"
+    "several have the same key, the node's own copy wins over a replica, and then the latest file.\n\n"
     "  --replace  also overwrites keys and libraries that the node has already\n"
-    "  --check    only reads the files, and needs no node\n\n"
+    "  --check    only reads the files, and needs no node\n"
+    "  --kind=K   reads only the files of this kind from a directory: own or replica\n\n"
     "The command ends with 1 if a file is damaged, or if a key was not stored.\n";
 
 enum { KEYS_AT_ONCE = 64, BYTES_AT_ONCE = 1 << 20, ERRORS_SHOWN = 10 };
@@ -34,6 +35,7 @@ enum { KEYS_AT_ONCE = 64, BYTES_AT_ONCE = 1 << 20, ERRORS_SHOWN = 10 };
 struct restoring {
     struct side side;
     bool replaces, only_checks;
+    const char *kind;          /* NULL: all files of a directory */
     bool has_read, has_unread; /* some file */
     char *keep;                /* the node's option. NULL: it is not known */
     struct replay *file;
@@ -301,10 +303,18 @@ static int is_aside_file(const struct dirent *file)
     return fnmatch("*" ASIDE_ENDING, file->d_name, 0) == 0;
 }
 
+/* The file whose keys shall win comes last. */
+static int compare_files(const struct dirent **a, const struct dirent **b)
+{
+    int by_kind = (int)aside_kind_of((*b)->d_name) - (int)aside_kind_of((*a)->d_name);
+
+    return by_kind != 0 ? by_kind : versionsort(a, b);
+}
+
 static void restore_file_or_directory(struct restoring *r, const char *path)
 {
     struct dirent **files = NULL;
-    int count = scandir(path, &files, is_aside_file, versionsort);
+    int count = scandir(path, &files, is_aside_file, compare_files), chosen = 0;
     char file[PATH_MAX + NAME_MAX + 2];
 
     if (count == 0)
@@ -315,8 +325,16 @@ static void restore_file_or_directory(struct restoring *r, const char *path)
         struct dirent *next = files[r->replaces ? i : count - 1 - i];
 
         snprintf(file, sizeof file, "%s/%s", path, next->d_name);
-        r->has_unread |= !restore(r, file);
+        if (r->kind == NULL || strcmp(r->kind, aside_kind_name(aside_kind_of(next->d_name))) == 0) {
+            r->has_unread |= !restore(r, file);
+            chosen++;
+        }
         free(next);
+    }
+    if (count > 0 && chosen == 0) {
+        fprintf(stderr, "corral: cannot restore %s: no file in it is of the kind '%s'\n", LOG_STRING(path),
+                LOG_STRING(r->kind));
+        r->has_unread = true;
     }
     free(files);
 }
@@ -331,7 +349,10 @@ int do_restore(struct node *node, int argc, char **argv)
         r->replaces |= strcmp(argv[i], "--replace") == 0;
         r->only_checks |= strcmp(argv[i], "--check") == 0;
         files += argv[i][0] != '-';
-        if (argv[i][0] == '-' && strcmp(argv[i], "--replace") != 0 && strcmp(argv[i], "--check") != 0) {
+        if (strncmp(argv[i], ASIDE_KIND_OPTION, strlen(ASIDE_KIND_OPTION)) == 0) {
+            r->kind = argv[i] + strlen(ASIDE_KIND_OPTION);
+        } else if (argv[i][0] == '-' && strcmp(argv[i], "--replace") != 0 &&
+                   strcmp(argv[i], "--check") != 0) {
             fprintf(stderr, "corral: restore: '%s' was not expected; see corral restore --help\n",
                     LOG_STRING(argv[i]));
             return 1;

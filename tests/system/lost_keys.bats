@@ -78,3 +78,27 @@ begin()
     not grep -E 'event=kept_(keys|slots)_' "${LOGS[@]}"
     not compgen -G "$BATS_TEST_TMPDIR/*.aside"
 }
+
+@test "own keys are listed and restored before replicas" {
+    local directory=$BATS_TEST_TMPDIR/state.0.aside file
+
+    mkdir "$directory"
+    start_node --dir "$BATS_TEST_TMPDIR" --keep '*'
+    for file in 1-own 2-own 3-replica; do
+        is OK cli SET key "$file"
+        is OK cli SAVE
+        mv "$BATS_TEST_TMPDIR/backup.corral" "$directory/$file.corral"
+    done
+    is 1 cli DEL key
+    not corral restore "$directory"
+    is 2-own cli GET key
+    corral restore "$directory" --replace --kind=replica
+    is 3-replica cli GET key
+    corral restore "$directory" --replace
+    is 2-own cli GET key
+    not corral restore "$directory" --replace --kind=wrong
+
+    cp -r "$directory" "$BATS_TEST_TMPDIR/state.1.aside"
+    start_cluster 2 "${KEEP[@]}"
+    [ "$(corral losses | sed -n 's/.*--kind=//p' | xargs)" = 'own own replica replica' ]
+}

@@ -151,10 +151,11 @@ static void set_aside(struct aside_job *job, struct store_local *local, uint64_t
 
     snprintf(path, sizeof path, "%s/%06u-%s" ASIDE_ENDING, l->directory, number, job->keys.kind);
     if (write_file(&w, path)) {
-        log_event(LOG_LEVEL_WARNING, "kept_keys_set_aside", "keys=%llu of=%llu path=\"%s\" restore=\"%s\"",
+        log_event(LOG_LEVEL_WARNING, "kept_keys_set_aside",
+                  "keys=%llu of=%llu path=\"%s\" restore=\"%s " ASIDE_KIND_OPTION "%s\"",
                   (unsigned long long)w.keys, (unsigned long long)keys, LOG_STRING(path),
-                  LOG_STRING(l->command));
-        losses_add_file(l, number, w.keys);
+                  LOG_STRING(l->command), job->keys.kind);
+        losses_add_file(l, number, aside_kind_of(job->keys.kind), w.keys);
         aside_files_tidy(l);
     } else {
         log_failure(l, strerror(errno));

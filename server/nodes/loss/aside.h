@@ -11,14 +11,37 @@
 #ifndef CORRAL_ASIDE_H
 #define CORRAL_ASIDE_H
 
+#include <string.h>
+
 #include "cluster/placement.h"
 #include "server/nodes/loss/losses.h"
 
 /* A file is named NUMBER-KIND.corral. Later files have higher numbers, so they sort last. */
 #define ASIDE_ENDING ".corral"
 
+/* In the order in which they must be restored. A replica may lack the last changes. */
+enum aside_kind { ASIDE_OWN, ASIDE_REPLICA, ASIDE_KINDS };
+
+static inline const char *aside_kind_name(enum aside_kind kind)
+{
+    return (const char *[]){"own", "replica"}[kind];
+}
+
+/* `name` is the name of a kind, or of a file without its directory. The default is ASIDE_OWN. */
+static inline enum aside_kind aside_kind_of(const char *name)
+{
+    for (enum aside_kind kind = 0; kind < ASIDE_KINDS; kind++) {
+        if (strstr(name, aside_kind_name(kind)) != NULL)
+            return kind;
+    }
+    return ASIDE_OWN;
+}
+
+/* The option of `corral restore` that selects a kind. */
+#define ASIDE_KIND_OPTION "--kind="
+
 struct aside_keys {
-    const char *kind; /* "own" or "replica" */
+    const char *kind; /* see aside_kind_name() */
     bool granules[GRANULES_DEFAULT];
     struct {
         bool is_included;

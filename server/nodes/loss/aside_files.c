@@ -43,7 +43,7 @@ void aside_files_find(struct losses *l)
         if (number_of(files[i]) > l->last_begun)
             l->last_begun = number_of(files[i]);
         if (is_reported(files[i]))
-            losses_add_file(l, number_of(files[i]), 0);
+            losses_add_file(l, number_of(files[i]), aside_kind_of(files[i]->d_name), 0);
         else if (!is_finished(files[i]))
             (void)unlink(path);
     }

@@ -121,13 +121,14 @@ void losses_add_dropped(struct losses *l, const bool *granules, uint64_t keys)
         l->report.is_concerned[g] |= granules[g];
 }
 
-void losses_add_file(struct losses *l, unsigned number, uint64_t keys)
+void losses_add_file(struct losses *l, unsigned number, enum aside_kind kind, uint64_t keys)
 {
     LOCKED(&l->lock);
 
     l->keys_set_aside += keys;
     l->report.keys_set_aside += keys;
     l->report.files += l->report.files < ASIDE_FILES_MAX;
+    l->report.has_file[kind] = true;
     if (number > l->last_reported)
         l->last_reported = number;
 }
@@ -171,6 +172,13 @@ struct loss_stats losses_stats(struct losses *l)
                                is_reported(&l->report)};
 }
 
+static void advise_restore(const struct losses *l, enum aside_kind kind, const char *when,
+                           char text[LOSS_ADVICE_MAX])
+{
+    snprintf(text, LOSS_ADVICE_MAX, "%s, run on the node's machine: %.300s " ASIDE_KIND_OPTION "%s", when,
+             l->command, aside_kind_name(kind));
+}
+
 bool losses_advice(struct losses *l, unsigned line, char text[LOSS_ADVICE_MAX])
 {
     LOCKED(&l->lock);
@@ -183,9 +191,10 @@ bool losses_advice(struct losses *l, unsigned line, char text[LOSS_ADVICE_MAX])
     else if (r->keys > 0 && line-- == 0)
         snprintf(text, LOSS_ADVICE_MAX, "%llu kept keys were lost at %s, and %llu were set aside in files",
                  (unsigned long long)r->keys, l->node, (unsigned long long)r->keys_set_aside);
-    else if (r->files > 0 && line-- == 0)
-        snprintf(text, LOSS_ADVICE_MAX, "To bring lost keys back, run on the node's machine: %.340s",
-                 l->command);
+    else if (r->has_file[ASIDE_OWN] && line-- == 0)
+        advise_restore(l, ASIDE_OWN, "To bring lost keys back", text);
+    else if (r->has_file[ASIDE_REPLICA] && line-- == 0)
+        advise_restore(l, ASIDE_REPLICA, "After you have restored all nodes' own keys", text);
     else if (is_reported(r) && line == 0)
         snprintf(text, LOSS_ADVICE_MAX, "When you have dealt with the loss, type 'corral losses --clear'");
     else

@@ -26,6 +26,7 @@ struct aside_job {
 struct loss_report {
     uint64_t keys, keys_set_aside;
     unsigned files, granules;
+    bool has_file[ASIDE_KINDS];
     bool is_counted[GRANULES_DEFAULT];   /* in `granules` */
     bool is_concerned[GRANULES_DEFAULT]; /* also if another node reports it */
 };
@@ -56,7 +57,7 @@ static inline unsigned loss_granule_of(struct slice name)
 /* ---- losses.c ---- */
 
 void losses_add_dropped(struct losses *l, const bool *granules, uint64_t keys);
-void losses_add_file(struct losses *l, unsigned number, uint64_t keys);
+void losses_add_file(struct losses *l, unsigned number, enum aside_kind kind, uint64_t keys);
 
 /* ---- aside.c ---- */
 

@@ -6,6 +6,7 @@
 
 #include "cluster/slot.h"
 #include "server/base/escape.h"
+#include "server/nodes/loss/aside.h"
 #include "server/tool/node_list.h"
 
 const char losses_usage[] =
@@ -26,8 +27,18 @@ static redisReply *ask_member(const struct member *m, redisContext *link, const 
     return NULL;
 }
 
+/* The replica of a node's keys is at another node. So the commands for replicas go to `later`, and so does
+ * the advice that follows all commands. */
+static void show(const struct member *m, const char *advice, FILE *later)
+{
+    bool is_late =
+        strstr(advice, ASIDE_KIND_OPTION "replica") != NULL || strstr(advice, "losses --clear") != NULL;
+
+    fprintf(is_late ? later : stdout, "%s: %s\n", m->label, advice);
+}
+
 /* Returns true if the node reports no loss afterwards. Nodes of older releases never report one. */
-static bool visit(const struct member *m, redisContext *link, bool clears)
+static bool visit(const struct member *m, redisContext *link, bool clears, FILE *later)
 {
     redisReply *info = ask_member(m, link, "INFO persistence"), *cleared = NULL;
     bool is_clear = info != NULL && figure(info, "kept_loss_reported") == 0;
@@ -38,7 +49,7 @@ static bool visit(const struct member *m, redisContext *link, bool clears)
         return is_clear;
     }
     for (unsigned i = 0; !clears && nth_field(info, "kept_loss_advice", i, advice); i++)
-        printf("%s: %s\n", m->label, advice);
+        show(m, advice, later);
     if (clears && (is_clear = (cleared = ask_member(m, link, "CORRAL LOSSES CLEAR")) != NULL))
         printf("%s: the report is cleared\n", m->label);
     freeReplyObject(cleared);
@@ -50,10 +61,17 @@ int do_losses(struct node *node, int argc, char **argv)
 {
     struct members members;
     bool is_clear = true;
+    char *last_lines = NULL;
+    size_t len;
+    FILE *later;
 
     if (argc > 1 && strcmp(argv[1], "--clear") != 0) {
         fprintf(stderr, "corral: losses: '%s' was not expected; see corral losses --help\n",
                 LOG_STRING(argv[1]));
+        return 1;
+    }
+    if ((later = open_memstream(&last_lines, &len)) == NULL) {
+        perror("corral: losses");
         return 1;
     }
     members = members_ask_named(node, SLOTS);
@@ -64,9 +82,12 @@ int do_losses(struct node *node, int argc, char **argv)
                           member_is_asked(m) ? node->link
                           : try_link(&other) ? other.link
                                              : NULL,
-                          argc > 1);
+                          argc > 1, later);
         redisFree(other.link);
     }
+    if (fclose(later) == 0 && last_lines != NULL)
+        fputs(last_lines, stdout);
+    free(last_lines);
     if (is_clear)
         printf("no node reports lost kept keys\n");
     free(members.all);
