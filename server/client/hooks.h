@@ -235,8 +235,9 @@ struct hooks {
     /* Returns how many kept keys are lost if the node stops now. `saves`: its own keys go to the save-file.
      * `is_pulled_from`: other nodes still wait for items of granules that they have taken over. */
     uint64_t (*count_lost)(struct server *server, bool saves, bool is_pulled_from);
-    /* For a node that stops: begins to write the kept keys that it still has to a file. */
-    void (*set_all_aside)(struct server *server);
+    /* For a node that stops: begins to write the kept keys that it still has to a file.
+     * `is_unconfirmed`: its standby may have taken them over. */
+    void (*set_all_aside)(struct server *server, bool is_unconfirmed);
 };
 
 extern const struct hooks hooks; /* server/hooks.c */

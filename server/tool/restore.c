@@ -27,7 +27,7 @@ const char restore_usage[] =
     "several have the same key, the node's own copy wins over a replica, and then the latest file.\n\n"
     "  --replace  also overwrites keys and libraries that the node has already\n"
     "  --check    only reads the files, and needs no node\n"
-    "  --kind=K   reads only the files of this kind from a directory: own or replica\n\n"
+    "  --kind=K   reads only the files of this kind from a directory: own, unconfirmed or replica\n\n"
     "The command ends with 1 if a file is damaged, or if a key was not stored.\n";
 
 enum { KEYS_AT_ONCE = 64, BYTES_AT_ONCE = 1 << 20, ERRORS_SHOWN = 10 };

@@ -269,6 +269,12 @@ static void tell_delay(struct control *c, int64_t now)
         (long long)(c->drain_until_ms - now) / 1000, LOG_STRING(c->status.disk_advice));
 }
 
+/* If other nodes still pull keys, the drain has merely timed out. Otherwise, this node may be cut off. */
+static bool may_have_failed_over(struct control *c)
+{
+    return c->server->standby != NULL && !(somebody_is_there(c, 1) && cluster_pulled_from(c->cluster) > 0);
+}
+
 /* If the whole cluster stops, the option save-file decides whether its keys are written to the disk. */
 static void set_aside_at_stop(struct control *c)
 {
@@ -277,7 +283,7 @@ static void set_aside_at_stop(struct control *c)
         return;
     c->has_lost_in_drain = c->waited;
     if (!atomic_load(&c->server->saves_not))
-        hooks.set_all_aside(c->server);
+        hooks.set_all_aside(c->server, may_have_failed_over(c));
 }
 
 /* Looks whether the handover of a stopping node is complete or has taken too long, and then lets the server

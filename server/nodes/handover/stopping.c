@@ -82,13 +82,15 @@ uint64_t stopping_count_lost(struct server *server, bool saves, bool is_pulled_f
     return c.lost + count_frozen(server, is_pulled_from) + move_count_undelivered(server);
 }
 
-void stopping_set_aside(struct server *server)
+void stopping_set_aside(struct server *server, bool is_unconfirmed)
 {
     struct handover *h = server->handover;
     struct aside_keys keys = handover_own_keys(server);
 
     for (unsigned g = 0; g < h->granules; g++)
         keys.granules[g] = !h->is_set_aside[g];
+    if (is_unconfirmed)
+        keys.kind = aside_kind_name(ASIDE_UNCONFIRMED);
     h->has_stopped = true;
     (void)aside_begin(control_losses(server), &keys);
 }

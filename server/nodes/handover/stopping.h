@@ -10,6 +10,6 @@ enum departure stopping_look(struct server *server);
 /* Implements hooks.count_lost. */
 uint64_t stopping_count_lost(struct server *server, bool saves, bool is_pulled_from);
 /* Implements hooks.set_all_aside. */
-void stopping_set_aside(struct server *server);
+void stopping_set_aside(struct server *server, bool is_unconfirmed);
 
 #endif

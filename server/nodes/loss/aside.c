@@ -185,9 +185,11 @@ static void *run_writing(void *arg)
     if (count.local == NULL || !job->is_awaited) {
         report_without_file(job->losses, &job->keys, "there was no time or memory to count the keys");
     } else if (count.keys > 0) {
-        log_event(LOG_LEVEL_WARNING, "kept_keys_dropped",
-                  "kept_lost=%llu copy=%s: the cluster goes on without these keys",
-                  (unsigned long long)count.keys, job->keys.kind);
+        log_event(LOG_LEVEL_WARNING, "kept_keys_dropped", "kept_lost=%llu copy=%s: %s",
+                  (unsigned long long)count.keys, job->keys.kind,
+                  aside_kind_of(job->keys.kind) == ASIDE_UNCONFIRMED
+                      ? "a standby may have taken these keys over. Restore them only if they are missing"
+                      : "the cluster goes on without these keys");
         losses_add_dropped(job->losses, job->keys.granules, count.keys);
         set_aside(job, count.local, count.keys);
     }

@@ -19,12 +19,13 @@
 /* A file is named NUMBER-KIND.corral. Later files have higher numbers, so they sort last. */
 #define ASIDE_ENDING ".corral"
 
-/* In the order in which they must be restored. A replica may lack the last changes. */
-enum aside_kind { ASIDE_OWN, ASIDE_REPLICA, ASIDE_KINDS };
+/* In the order in which they must be restored. A replica may lack the last changes. Unconfirmed keys are
+ * those of a node that has stopped without knowing whether its standby has taken over. */
+enum aside_kind { ASIDE_OWN, ASIDE_UNCONFIRMED, ASIDE_REPLICA, ASIDE_KINDS };
 
 static inline const char *aside_kind_name(enum aside_kind kind)
 {
-    return (const char *[]){"own", "replica"}[kind];
+    return (const char *[]){"own", "unconfirmed", "replica"}[kind];
 }
 
 /* `name` is the name of a kind, or of a file without its directory. The default is ASIDE_OWN. */

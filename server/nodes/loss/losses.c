@@ -193,6 +193,13 @@ bool losses_advice(struct losses *l, unsigned line, char text[LOSS_ADVICE_MAX])
                  (unsigned long long)r->keys, l->node, (unsigned long long)r->keys_set_aside);
     else if (r->has_file[ASIDE_OWN] && line-- == 0)
         advise_restore(l, ASIDE_OWN, "To bring lost keys back", text);
+    else if (r->has_file[ASIDE_UNCONFIRMED] && line-- == 0)
+        snprintf(text, LOSS_ADVICE_MAX,
+                 "Node %s stopped with kept keys, but a standby may have taken them over. In that case, "
+                 "nothing is lost, and a restore would revive deleted keys",
+                 l->node);
+    else if (r->has_file[ASIDE_UNCONFIRMED] && line-- == 0)
+        advise_restore(l, ASIDE_UNCONFIRMED, "Only if these keys are missing", text);
     else if (r->has_file[ASIDE_REPLICA] && line-- == 0)
         advise_restore(l, ASIDE_REPLICA, "After you have restored all nodes' own keys", text);
     else if (is_reported(r) && line == 0)
