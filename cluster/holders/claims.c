@@ -273,7 +273,8 @@ static void answer_claim(struct cluster *c, const struct holder *by, const bool 
         claims_tell(c); /* at once, because no node serves these granules until the other one knows */
 }
 
-/* A taker without a lease may have been taken for dead. Its successor then needs the items of the giver. */
+/* A taker without a lease may have been taken for dead. Its successor then needs the items of the giver.
+ * And a loss count rises only with the lease, so the giver must not drop its items earlier. */
 static bool may_end_gift(const struct cluster *c, unsigned g)
 {
     return !heirs_exist(c) || leases_allow(c, g);

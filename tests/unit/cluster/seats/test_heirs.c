@@ -441,6 +441,32 @@ static void the_taker_refuses_an_estate_with_fewer_strikes(void **state)
     fleet_free(&f);
 }
 
+static bool has_kept_keys(void *owner, unsigned granule, bool had_holder)
+{
+    (void)owner;
+    (void)granule;
+    return had_holder;
+}
+
+/* Otherwise, the giver would drop the last copy of the items without setting it aside. */
+static void the_giver_learns_of_a_loss_before_the_gift_ends(void **state)
+{
+    struct gift gift;
+    struct fleet *f = with_gift(&(unsigned){0}, &gift);
+    struct cluster *giver = f->nodes[gift.giver].cluster, *taker = f->nodes[gift.taker].cluster;
+
+    (void)state;
+    taker->hooks.lost = has_kept_keys;
+    giver->leases->yielded[gift.granule].lineage = (struct lineage){0}; /* so the taker begins empty */
+    for (int64_t us = 0; giver->given[gift.granule].boots > 0; us += 50) {
+        assert_true(us < 10 * FLEET_SECOND);
+        fleet_run(f, 50);
+    }
+    assert_int_equal(cluster_counters(taker)->gifts_lost, 1);
+    assert_int_equal(holders_losses(holders_at(giver->table, gift.granule)->version), 1);
+    fleet_free(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -459,7 +485,8 @@ int main(void)
         cmocka_unit_test(a_gift_may_be_lower_than_an_earlier_lineage_of_the_taker),
         cmocka_unit_test(a_gift_survives_the_crash_of_the_givers_heir),
         cmocka_unit_test(an_offer_lasts_until_the_taker_knows_of_the_death),
-        cmocka_unit_test(the_taker_refuses_an_estate_with_fewer_strikes)};
+        cmocka_unit_test(the_taker_refuses_an_estate_with_fewer_strikes),
+        cmocka_unit_test(the_giver_learns_of_a_loss_before_the_gift_ends)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
