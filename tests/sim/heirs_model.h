@@ -11,6 +11,7 @@
 extern const struct model claim_model; /* which node the voters let serve a granule that is given away */
 extern const struct model item_model;  /* an item that moves with its granule */
 extern const struct model guest_model; /* a key that goes to the joint node and back */
+extern const struct model fence_model; /* a holder that loses contact with its standby */
 
 /* For a list of mistakes with names and descriptions. */
 #define MISTAKE_NAME(name, text) name,
