@@ -212,6 +212,14 @@ enum cluster_disk cluster_vote_disk(const struct cluster *);
  * no voters, if a majority of them answers, or if the node stops. */
 bool cluster_voters_are_lost(struct cluster *);
 
+/* Reports whether the option keep has rules. Only then does this node wait for the return of nodes that have
+ * vanished without a valid standby (seats/leases_wait.c). */
+void cluster_set_keeps_keys(struct cluster *, bool keeps_keys);
+/* Returns for how many granules it waits in this way. */
+unsigned cluster_awaited_granules(const struct cluster *);
+/* Reports that this node has flushed a database. */
+void cluster_flushed(struct cluster *);
+
 /* Computes the will, which has an element for each granule. */
 void cluster_will(const struct cluster *, struct bequest *will);
 /* Reports that all bound heirs have that will. Nothing may have happened in between. */

@@ -106,6 +106,20 @@ static void begin(struct cluster *c, unsigned g, const struct claim *claim)
     tenure_inherit(&c->leases->terms, &c->leases->tenures[g], &h->claim.bequest.lineage);
 }
 
+/* Returns true if the holder is dead, but may still return with its items. */
+static bool awaits_holder(const struct cluster *c, unsigned g)
+{
+    int64_t since_us = c->leases->heritage[g].missing_us;
+
+    return since_us != 0 &&
+           cluster_now(c) - since_us < wait_for_return_us(c, &holders_at(c->table, g)->holder);
+}
+
+static int64_t wait_for_donor_us(const struct cluster *c, unsigned g)
+{
+    return c->leases->heritage[g].was_flushed ? 0 : wait_for_return_us(c, &c->pull[g]);
+}
+
 bool heirs_decide(struct cluster *c, unsigned g)
 {
     const struct held *held = holders_at(c->table, g);
@@ -126,7 +140,7 @@ bool heirs_decide(struct cluster *c, unsigned g)
     if (c->leases->heritage[g].awaits_us != 0)
         return true;
     if (leases_giver(c, g)->boots > 0)
-        return cluster_now(c) - since_us < c->options.lease_us + LINEAGE_WAITS_US;
+        return cluster_now(c) - since_us < c->options.lease_us + LINEAGE_WAITS_US + wait_for_donor_us(c, g);
     /* A new node may have no record of the dead holder. It need not wait for its turn, because claims_wants()
      * has already waited until the members were calm. */
     if (cluster_life(c, &held->holder) == HOLDER_LIVES || held->holder.boots == 0)
@@ -136,7 +150,7 @@ bool heirs_decide(struct cluster *c, unsigned g)
     claim = c->leases->heritage[g].offer;
     if (!holder_equals(&claim.dead, &held->holder) ||
         lineage_compare(&claim.bequest.lineage, &c->leases->heritage[g].refused_offer) == 0)
-        return false;
+        return awaits_holder(c, g);
     begin(c, g, &claim);
     return true;
 }
@@ -159,6 +173,17 @@ bool heirs_receive(struct cluster *c, unsigned g, const struct lineage *gift)
     return true;
 }
 
+/* Returns true if the claim has only failed because a holder that counts as dead still renews its leases. */
+static bool may_succeed_later(const struct cluster *c, unsigned g)
+{
+    const struct tenure *t = &c->leases->tenures[g];
+    bool is_held = false;
+
+    for (unsigned v = 0; v < c->leases->terms.seats; v++)
+        is_held |= t->words[v].said == SAID_HELD;
+    return is_held && !tenure_is_hopeless(&c->leases->terms, t) && awaits_holder(c, g);
+}
+
 bool heirs_give_up(struct cluster *c, unsigned g, enum tenure_advice advice)
 {
     struct tenure *t = &c->leases->tenures[g];
@@ -172,8 +197,8 @@ bool heirs_give_up(struct cluster *c, unsigned g, enum tenure_advice advice)
         h->claim_us = cluster_now(c);
     if (advice == TENURE_GO_ON && !have_passed(c, h->claim_us, CLAIM_LASTS))
         return false;
-    if (h->claim.is_gift ||
-        cluster_life(c, &h->claim.dead) != HOLDER_LIVES) /* a holder that is back may fail again */
+    /* A holder that is back may fail again. */
+    if (h->claim.is_gift || (cluster_life(c, &h->claim.dead) != HOLDER_LIVES && !may_succeed_later(c, g)))
         *(h->claim.has_estate ? &h->refused : &h->refused_offer) = t->copied;
     since_us = h->claim.has_estate ? h->claim_us : 1; /* the others have had their turn before an offer */
     c->leases->released[g] = h->withdrawn = t->lineage;
@@ -224,11 +249,11 @@ void cluster_brought(struct cluster *c, uint16_t granule)
 /* ---- a giver or a taker has died ---------------------------------------- */
 
 /* Returns true if a wait goes on. It begins when `holds` becomes true, and *since_us is 0 before. */
-static bool waits(const struct cluster *c, int64_t *since_us, bool holds, int quarters)
+static bool waits(const struct cluster *c, int64_t *since_us, bool holds, int quarters, int64_t extra_us)
 {
     if (holds && *since_us == 0)
         *since_us = cluster_now(c);
-    if (!holds || have_passed(c, *since_us, quarters))
+    if (!holds || have_passed(c, *since_us + extra_us, quarters))
         *since_us = 0;
     return *since_us != 0;
 }
@@ -241,14 +266,16 @@ bool heirs_await_offer(struct cluster *c, unsigned g)
         return false;
     h = &c->leases->heritage[g];
     h->pulls_estate = h->pulls_estate && c->pull[g].boots > 0;
-    return waits(c, &h->awaits_us, is_dead(c, &c->pull[g]) && !h->pulls_estate, OTHERS_WAIT);
+    h->was_flushed = h->was_flushed && c->pull[g].boots > 0;
+    return waits(c, &h->awaits_us, is_dead(c, &c->pull[g]) && !h->pulls_estate, OTHERS_WAIT,
+                 wait_for_donor_us(c, g));
 }
 
 bool heirs_await_successor(struct cluster *c, unsigned g)
 {
-    return heirs_exist(c) &&
-           waits(c, &c->leases->heritage[g].lost_taker_us,
-                 is_dead(c, &c->given[g]) && c->leases->yielded[g].lineage.number > 0, GIVER_WAITS);
+    return heirs_exist(c) && waits(c, &c->leases->heritage[g].lost_taker_us,
+                                   is_dead(c, &c->given[g]) && c->leases->yielded[g].lineage.number > 0,
+                                   GIVER_WAITS, wait_for_return_us(c, &c->given[g]));
 }
 
 void heirs_follow(struct cluster *c, unsigned g)
@@ -382,6 +409,19 @@ static void send_offers(struct cluster *c, const struct node_id **to, const stru
     cluster_send(c, node, seat_written(&w));
 }
 
+/* Returns true if the granule waits for an absent node, although a standby would have taken over by now. */
+static bool note_absence(struct cluster *c, unsigned g)
+{
+    struct heritage *h = &c->leases->heritage[g];
+
+    if (c->state.view->holder[g] != NOBODY || !is_dead(c, &holders_at(c->table, g)->holder))
+        h->missing_us = 0;
+    else if (h->missing_us == 0 || !c->leases->has_quorum) /* this node may be the absent one */
+        h->missing_us = cluster_now(c);
+    return (awaits_holder(c, g) && have_passed(c, h->missing_us, CLAIM_LASTS)) ||
+           (h->awaits_us != 0 && have_passed(c, h->awaits_us, CLAIM_LASTS));
+}
+
 bool heirs_round(struct cluster *c)
 {
     const struct node_id *to[GRANULES_MAX];
@@ -391,9 +431,11 @@ bool heirs_round(struct cluster *c)
 
     if (!heirs_exist(c))
         return false;
+    c->leases->awaited = 0;
     for (unsigned g = 0; g < granules_of(c); g++) {
         const struct heritage *h = &c->leases->heritage[g];
 
+        c->leases->awaited += note_absence(c, g);
         heirs_follow(c, g);
         to[g] = offer_for(c, g, &items[g]);
         is_urgent |= to[g] != NULL || h->awaits_us != 0;

@@ -53,6 +53,8 @@ struct heritage {
     int64_t found_us;      /* since when it could claim the granule with an estate */
     int64_t awaits_us;     /* since when this node waits for an offer, because its giver is dead */
     int64_t lost_taker_us; /* since when it keeps the items for the successor of its dead taker */
+    int64_t missing_us;    /* since when the holder is dead */
+    bool was_flushed;      /* after the transfer to this node, but before the pull began */
     bool pulls_estate;     /* the source of the granule is the heir of its giver */
 };
 
@@ -148,6 +150,8 @@ struct leases {
     int64_t whole_us;          /* for leases_wait_for_items(): since when all granules have been served */
     struct cluster_kept *kept; /* what this voter has read from the save-file, until it starts */
     struct heritage *heritage; /* for each granule; NULL: the option standby is off */
+    bool keeps_keys;           /* see cluster_set_keeps_keys() */
+    unsigned awaited;          /* see cluster_awaited_granules() */
     bool must_rename;          /* cluster_rename() was called, and heirs_rename() has not done it yet */
     int64_t rename_us;         /* when it was called */
     struct seat_heard heard[VOTERS_MAX];
@@ -331,7 +335,9 @@ void sync_defer(struct cluster *, const struct address *to, const struct seat_me
 /* Returns true if the voter must be silent because of its disk. */
 bool sync_is_stuck(const struct cluster *);
 
-/* ---- leases_wait.c: some voters are absent ---- */
+/* ---- leases_wait.c: some voters or holders are absent ---- */
+/* Returns how much longer than usual this node waits for the items of that process, or 0. */
+int64_t wait_for_return_us(const struct cluster *, const struct holder *process);
 /* Called at the beginning of each round. */
 void wait_note_quorum(struct cluster *, int64_t now_us);
 /* For a granule that this node asks for, but does not serve: returns true if it must not give up yet. */

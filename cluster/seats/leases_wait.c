@@ -1,4 +1,4 @@
-/* leases_wait.c - waits for voters that are absent, because they may return with their vote files
+/* leases_wait.c - waits for absent nodes, because they may return with their vote files or their kept keys
  *
  * A node keeps its items, and a voter its reservations for standbys, while an absent voter could still decide
  * for them. Nobody serves these granules meanwhile, so the wait has a limit. It only delays decisions, and so
@@ -56,4 +56,37 @@ bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
     if (t->copied.number > 0)
         l->heritage[g].claim_us = now;
     return true;
+}
+
+/* ---- a node may return with the last copy of its kept keys ---- */
+
+/* A process that was declared dead may only be frozen or cut off. */
+int64_t wait_for_return_us(const struct cluster *c, const struct holder *process)
+{
+    const struct record *r;
+
+    if (!c->leases->keeps_keys || process->boots == 0)
+        return 0;
+    r = membership_find(c->members, &process->id, NULL);
+    if (r == NULL || r->incarnation >> 16 != process->boots || r->state == MEMBER_LEFT)
+        return 0;
+    return PROTECTED_WAIT * c->options.lease_us;
+}
+
+void cluster_set_keeps_keys(struct cluster *c, bool keeps_keys)
+{
+    if (c->leases != NULL)
+        c->leases->keeps_keys = keeps_keys;
+}
+
+unsigned cluster_awaited_granules(const struct cluster *c)
+{
+    return heirs_exist(c) ? c->leases->awaited : 0;
+}
+
+/* An absent donor misses the flush. The workers then ignore its items, but only if their pull has begun. */
+void cluster_flushed(struct cluster *c)
+{
+    for (unsigned g = 0; heirs_exist(c) && g < granules_of(c); g++)
+        c->leases->heritage[g].was_flushed |= c->pull[g].boots > 0 && c->source[g] == NOBODY;
 }

@@ -25,7 +25,7 @@ static void fill_bequest(const struct cluster *c, unsigned g, struct bequest *b)
     if (t->keeps && t->copied.number == 0) {
         b->lineage = t->lineage;
         b->items = t->items;
-        if (c->pull[g].boots > 0 && !l->heritage[g].pulls_estate && l->heritage[g].awaits_us == 0)
+        if (c->pull[g].boots > 0 && !l->heritage[g].pulls_estate)
             b->source = c->pull[g];
     } else if (is_giver(c, g)) {
         b->lineage = lineage_before_gift(&l->yielded[g].lineage);

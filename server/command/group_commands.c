@@ -123,7 +123,11 @@ static void reply_done(struct exec *x)
         group_reply_done(x);
         return;
     }
-    known_members_text(known_members(routes), text);
+    /* An absent donor has missed the drop. No node agrees with 0, so the command is not confirmed yet. */
+    if (x->server->standby != NULL && known_members_may_lack_donor(routes))
+        known_members_text(0, text);
+    else
+        known_members_text(known_members(routes), text);
     reply_raw(x, text, strlen(text));
 }
 

@@ -397,6 +397,8 @@ static void open_letters(struct control *c)
 
     for (size_t i = 0; i < count; i++)
         open_letter(c, &notices[i]);
+    if (atomic_exchange(&c->has_flushed, false))
+        cluster_flushed(c->cluster);
     for (unsigned word = 0; word < GRANULES_MAX / 64; word++) {
         /* Pairs with the release in control_pulled(). */
         uint64_t bits = atomic_exchange_explicit(&c->pulled[word], 0, memory_order_acquire);
@@ -430,10 +432,28 @@ static void show(struct control *c, int64_t now)
                     (int64_t)c->server->options.cluster_lease_ms * 5 / 4);
 }
 
+static void log_awaited(struct control *c)
+{
+    unsigned granules = cluster_awaited_granules(c->cluster);
+
+    if (granules > 0 && !c->awaits_holder && cluster_hears_voters(c->cluster)) {
+        c->awaits_holder = true;
+        log_event(LOG_LEVEL_WARNING, "holder_awaited",
+                  "granules=%u: a node has vanished without a valid replica, so its slots wait for it. "
+                  "If its process has ended, restart it or run \"corral forget\"",
+                  granules);
+    } else if (granules == 0 && c->awaits_holder) {
+        c->awaits_holder = false;
+        log_event(LOG_LEVEL_NOTICE, "holder_wait_ended", "granules=0: no slot waits for an absent node");
+    }
+}
+
 /* If an heir has failed, all items get a new lineage. Its will is worth nothing when a majority of the voters
  * knows this. */
 static void tend_heirs(struct control *c)
 {
+    cluster_set_keeps_keys(c->cluster, store_has_keep_rules(c->server->store));
+    log_awaited(c);
     if (c->striking && cluster_is_renamed(c->cluster)) {
         c->striking = false;
         hooks.struck(c->server);

@@ -77,6 +77,8 @@ bool control_is_alive(struct control *control, const struct node_id *id);
 void control_pulled(struct control *control, uint16_t granule);
 /* The same for the items of an estate. */
 void control_brought(struct control *control, uint16_t granule);
+/* This node has flushed a database. */
+void control_flushed(struct control *control);
 
 /* ---- statistics ---- */
 

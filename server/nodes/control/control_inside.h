@@ -81,10 +81,11 @@ struct control {
     /* The last node that has joined with weight 0, and until when a draining node waits for its weight. */
     struct node_id newcomer;
     int64_t newcomer_until_ms;
-    bool told_no_room; /* it has logged that the other nodes have no room */
-    bool waited;       /* the drain is over, and no operator has ended it early */
-    bool told_delay;   /* the log has said why the stop takes so long */
-    bool striking;     /* waits until the voters know the new lineages, see standby/standby.h */
+    bool told_no_room;  /* it has logged that the other nodes have no room */
+    bool waited;        /* the drain is over, and no operator has ended it early */
+    bool told_delay;    /* the log has said why the stop takes so long */
+    bool awaits_holder; /* the log has said so */
+    bool striking;      /* waits until the voters know the new lineages, see standby/standby.h */
     bool stop, left, members_changed, seeds_changed;
     struct first_share first_share;
     /* for consistency strict: until when each serving lease lasts, as reported by cluster.h */
@@ -111,6 +112,7 @@ struct control {
     size_t letter_count;
     _Atomic uint64_t pulled[GRANULES_MAX / 64];
     _Atomic uint64_t brought[GRANULES_MAX / 64]; /* the same for control_brought() */
+    _Atomic bool has_flushed;
     _Atomic bool draining;
     _Atomic int64_t failed_ms; /* when this node last declared another one dead; 0: never */
     _Atomic uint64_t letters_dropped;

@@ -5,6 +5,8 @@
 
 #include <xxhash.h>
 
+#include "cluster/cluster.h"
+
 uint64_t known_members(const struct routes *r)
 {
     uint64_t hash = 0;
@@ -16,6 +18,16 @@ uint64_t known_members(const struct routes *r)
             hash = XXH3_64bits_withSeed(&m->id, sizeof m->id, hash);
     }
     return hash;
+}
+
+/* A recipient that has no lease yet sees no holder. */
+bool known_members_may_lack_donor(const struct routes *r)
+{
+    for (unsigned g = 0; g < r->view->rules.granules; g++) {
+        if (r->source[g] == SOURCE_AWAITED || r->view->holder[g] == NOBODY)
+            return true;
+    }
+    return false;
 }
 
 void known_members_text(uint64_t members, char text[KNOWN_MEMBERS_TEXT])

@@ -176,6 +176,12 @@ void control_brought(struct control *c, uint16_t granule)
     eventfd_write(c->eventfd, 1);
 }
 
+void control_flushed(struct control *c)
+{
+    c->has_flushed = true;
+    eventfd_write(c->eventfd, 1);
+}
+
 void control_wake(struct control *c)
 {
     eventfd_write(c->eventfd, 1);

@@ -12,6 +12,7 @@
 
 #include "server/base/lock.h"
 #include "server/client/changes.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/standby/estates.h"
 #include "server/nodes/standby/standby_inside.h"
 
@@ -180,6 +181,8 @@ void standby_flushed(struct server *server, int db)
     if (server->standby == NULL)
         return;
     standby_spoils_source(server, GRANULES_MAX); /* this node pulls nothing more of the database */
+    if (server->control != NULL)
+        control_flushed(server->control);
     hidden_flush(server, HIDDEN_FREEZER, number);
     reach_open(server, number, NULL);
 }

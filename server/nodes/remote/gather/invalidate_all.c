@@ -105,7 +105,8 @@ bool everywhere_invalidate(struct exec *x, const struct request *rq)
     compare(x, g);
     if (!everywhere_add(x, g))
         return false;
-    open = everywhere_ask_to_delete(x, g, rq);
+    open = everywhere_ask_to_delete(x, g, rq) ||
+           (x->server->standby != NULL && known_members_may_lack_donor(x->worker->routes.routes));
     if (gather_waits(x, g, open))
         return false;
     g->lost = open;
