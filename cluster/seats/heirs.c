@@ -17,6 +17,10 @@ enum {
  * or be dead without anybody knowing. Neither takes less time if the leases are short. */
 enum { LINEAGE_WAITS_US = 8 * 1000 * 1000 };
 
+/* A claim skips so many numbers for each fence that its manifest counts. So if two standbys split the voters,
+ * the outdated one sees a higher number than its own, and withdraws (leases_wait.c). */
+enum { NUMBERS_PER_FENCE = 64 };
+
 static const struct holder nobody;
 
 static bool have_passed(const struct cluster *c, int64_t since_us, int quarters)
@@ -97,13 +101,17 @@ bool heirs_will_claim(const struct cluster *c, unsigned g)
 static void begin(struct cluster *c, unsigned g, const struct claim *claim)
 {
     struct heritage *h = &c->leases->heritage[g];
+    struct tenure *t = &c->leases->tenures[g];
+    uint64_t rank = claim->bequest.lineage.number + (uint64_t)NUMBERS_PER_FENCE * claim->bequest.strikes;
 
     if (!cluster_settled(c))
         return;
+    if (rank > t->highest.number)
+        t->highest = (struct lineage){.number = rank};
     h->claim = *claim;
     h->claim_us = cluster_now(c);
     h->offer = (struct claim){0};
-    tenure_inherit(&c->leases->terms, &c->leases->tenures[g], &h->claim.bequest.lineage);
+    tenure_inherit(&c->leases->terms, t, &h->claim.bequest.lineage);
 }
 
 /* Returns true if the holder is dead, but may still return with its items. */

@@ -29,13 +29,14 @@ void wait_note_quorum(struct cluster *c, int64_t now)
         l->seat.no_quorum_us = now;
 }
 
-/* If the holder is back, its standby must not wait, but withdraw. */
+/* If the holder is back, or a later standby has asked, a standby must not wait, but withdraw. */
 static bool is_undecided(const struct cluster *c, unsigned g, int64_t now)
 {
     const struct leases *l = c->leases;
     const struct tenure *t = &l->tenures[g];
 
-    if (t->copied.number > 0 && cluster_life(c, &l->heritage[g].claim.dead) == HOLDER_LIVES)
+    if (t->copied.number > 0 && (cluster_life(c, &l->heritage[g].claim.dead) == HOLDER_LIVES ||
+                                 t->highest.number > t->lineage.number))
         return false;
     return tenure_is_undecided(&l->terms, t, now);
 }

@@ -24,6 +24,7 @@ enum {
     CLAIM_LEASES = 6,       /* after a holder's death, its granules are claimed within this time */
     UNCONNECTED_MS = 10000, /* a holder that lives has struck this heir out by then */
     SILENT_MS = 120000,     /* the same if its end of the connection may have gone unnoticed */
+    SPARE_LEASES = 20,      /* longer than a holder defers a fence */
     RELIED_ON_MS = 1000,
     DROP_TRIES = 300, /* of a millisecond each */
     FULL_PART = 2,    /* while memory is short, at most one item in FULL_PART is a copy */
@@ -89,6 +90,21 @@ static bool is_fed(const struct estate *e)
     return e->inlet != NULL && clock_ticks_ms() - e->heard_ms < RELIED_ON_MS;
 }
 
+/* Returns true if there were any. The caller holds the lock. */
+static bool shed_spares(struct estates *all)
+{
+    bool some = false;
+
+    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
+        if ((e->state != ESTATE_OPEN && e->state != ESTATE_CLOSED) || e->spare_ms == 0 || e->uses > 0)
+            continue;
+        e->state = ESTATE_VOID;
+        e->end = FEED_OVER;
+        some = true;
+    }
+    return some;
+}
+
 /* The holder of an estate with a will may have died, and then this is the only copy of its keys. So such an
  * estate ends only with a message that the holder sends from now on. The caller holds the lock. */
 static void shed_one(struct estates *all)
@@ -120,7 +136,8 @@ static void measure(struct estates *all, bool must_shed)
         (kept <= most_kept_bytes(server, &stats) && !(must_shed && hidden > stats.capacity_bytes / 64)))
         return;
     LOCKED(&all->lock);
-    shed_one(all);
+    if (!shed_spares(all))
+        shed_one(all);
 }
 
 void standby_lacks_room(struct server *server)
@@ -268,11 +285,26 @@ static struct estate *begin_estate(struct estates *all, const struct holder *hol
     e->holder = *holder;
     e->session = session;
     e->applied = 0;
-    e->has_guests_to_adopt = false;
-    e->unwanted_ms = 0;
+    e->has_guests_to_adopt = e->is_superseded = false;
+    e->unwanted_ms = e->spare_ms = 0;
     e->needed_ms = clock_ticks_ms();
     memset(e->recent, 0, sizeof e->recent);
     return e;
+}
+
+/* The holder may vanish before its new full sync is complete, and the old replica may still be valid then.
+ * With min-replicas-to-write, the holder relies on that. The caller holds the lock. */
+static void abandon(struct estate *e)
+{
+    if (e->will == NULL || !store_has_keep_rules(e->server->store)) {
+        make_void(e, FEED_OVER);
+        return;
+    }
+    if (e->inlet != NULL)
+        close_inlet(e->inlet);
+    e->is_abandoned = option_live(&e->server->options, min_replicas_to_write) == 0;
+    if (e->is_abandoned)
+        e->spare_ms = clock_ticks_ms();
 }
 
 /* Returns the open estate of this session. A process that begins a new one has given up the others. */
@@ -288,7 +320,7 @@ static struct estate *find_session(struct estates *all, const struct holder *hol
         if (e->session == session)
             found = e;
         else if (is_new)
-            make_void(e, FEED_OVER);
+            abandon(e);
     }
     return found;
 }
@@ -305,6 +337,18 @@ static bool uses_estate_of(struct estates *all, const struct holder *holder)
     return e < all->all + HIDDEN_ESTATES;
 }
 
+static void make_room_for(struct estates *all, uint64_t bytes)
+{
+    bool fits = has_room_for(all->server, bytes);
+    unsigned used = 0;
+    LOCKED(&all->lock);
+
+    for (const struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++)
+        used += e->state != ESTATE_FREE;
+    if (!fits || used == HIDDEN_ESTATES)
+        (void)shed_spares(all);
+}
+
 static void greet(struct estates *all, struct inlet *in)
 {
     struct holder holder = {in->handshake.other, number_get(in->question + 8, 8)};
@@ -312,6 +356,8 @@ static void greet(struct estates *all, struct inlet *in)
     bool is_new = in->question[24] != 0;
     struct estate *e = find_session(all, &holder, session, is_new);
 
+    if (e == NULL && is_new)
+        make_room_for(all, number_get(in->question + 16, 8));
     free_void(all);
     if (e == NULL && (!is_new || server_is_stopping(all->server) || uses_estate_of(all, &holder))) {
         refuse(in, is_new ? FEED_DELETED : FEED_OVER);
@@ -325,6 +371,7 @@ static void greet(struct estates *all, struct inlet *in)
     if (e->inlet != NULL)
         close_inlet(e->inlet);
     e->inlet = in;
+    e->is_abandoned = false;
     e->heard_ms = clock_ticks_ms();
     in->estate = e;
     if (!put_status(in, FEED_GOES_ON))
@@ -332,6 +379,17 @@ static void greet(struct estates *all, struct inlet *in)
 }
 
 /* ---- messages ---- */
+
+/* A closed replica ends later, because a claim may still use it. The caller holds the lock. */
+static void supersede_others(struct estates *all, const struct estate *newest)
+{
+    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
+        if (e == newest || !holder_equals(&e->holder, &newest->holder))
+            continue;
+        e->is_superseded = true;
+        make_void(e, FEED_OVER);
+    }
+}
 
 static enum feed_status take_will(struct estates *all, struct estate *e, struct slice bytes)
 {
@@ -342,6 +400,8 @@ static enum feed_status take_will(struct estates *all, struct estate *e, struct 
         return FEED_DELETED;
     }
     LOCKED(&all->lock);
+    if (e->will == NULL)
+        supersede_others(all, e);
     free(e->will);
     e->will = will;
     return FEED_GOES_ON;
@@ -451,6 +511,8 @@ static bool is_needed(struct estate *e, const struct view *view, int64_t now_ms)
 
     if (e->state == ESTATE_OPEN && holder_lives) {
         e->needed_ms = now_ms;
+        if (e->is_abandoned)
+            return false;
         return now_ms - e->heard_ms < (e->inlet != NULL  ? SILENT_MS
                                        : e->will != NULL ? UNCONNECTED_MS
                                                          : RELIED_ON_MS);
@@ -462,6 +524,21 @@ static bool is_needed(struct estate *e, const struct view *view, int64_t now_ms)
     return now_ms - e->needed_ms < CLAIM_LEASES * (int64_t)e->server->options.cluster_lease_ms;
 }
 
+/* A holder that has stopped feeding this node may have no other replica yet. Only the voters know whether
+ * this one is still valid, so it stays for a while as a spare. */
+static bool may_stay(struct estate *e, const struct view *view, int64_t now_ms)
+{
+    if (is_needed(e, view, now_ms)) {
+        e->spare_ms = 0;
+        return true;
+    }
+    if (e->spare_ms == 0)
+        e->spare_ms = now_ms;
+    return e->will != NULL && !e->is_superseded && lives(view, &e->holder) &&
+           store_has_keep_rules(e->server->store) &&
+           now_ms - e->spare_ms < SPARE_LEASES * (int64_t)e->server->options.cluster_lease_ms;
+}
+
 static void forget_old(struct estates *all, int64_t now_ms)
 {
     const struct routes *r = routes_pin_current(all->server);
@@ -469,7 +546,7 @@ static void forget_old(struct estates *all, int64_t now_ms)
 
     for (struct estate *e = all->all; r != NULL && e < all->all + HIDDEN_ESTATES; e++) {
         replica_follow_losses(e, r);
-        if ((e->state == ESTATE_OPEN || e->state == ESTATE_CLOSED) && !is_needed(e, r->view, now_ms)) {
+        if ((e->state == ESTATE_OPEN || e->state == ESTATE_CLOSED) && !may_stay(e, r->view, now_ms)) {
             e->state = ESTATE_VOID;
             e->end = FEED_OVER;
         }

@@ -54,8 +54,9 @@ bool standby_bequest(struct server *server, const struct holder *dead, unsigned 
 
     if (e == NULL || e->is_applying || e->will->granules[granule].lineage.number == 0)
         return false;
-    if (e->state == ESTATE_OPEN) {
+    if (e->state == ESTATE_OPEN || e->spare_ms != 0) {
         e->state = ESTATE_CLOSED;
+        e->spare_ms = 0;
         e->needed_ms = clock_ticks_ms();
     }
     if (!drops_apply(e))

@@ -286,6 +286,16 @@ static uint16_t best_heir(struct worker *w, const struct routes *r)
     return r->view->members[r->self].weight == 0 || w->ticks_ms - s->wanted_ms < STEADY_MS ? present : best;
 }
 
+/* A node with a bad network takes healthy nodes for dead. So even without a candidate, it keeps its standby
+ * unless that wants to leave. */
+static bool must_release(struct worker *w, const struct feed *f, const struct view *view)
+{
+    uint16_t member = view_find(view, &f->heir.id);
+
+    return !serving_is_strict(&w->server->serving) ||
+           (member != NOBODY && view->members[member].state == VIEW_LEAVING);
+}
+
 static void choose(struct worker *w, const struct routes *r)
 {
     struct standby *s = w->server->standby;
@@ -298,7 +308,7 @@ static void choose(struct worker *w, const struct routes *r)
             unused = f;
         else if (is_for(f, r->view, best))
             is_fed = true;
-        else if (works(f) && (f->state != FEED_TOLD || best == NOBODY))
+        else if (works(f) && (f->state != FEED_TOLD || (best == NOBODY && must_release(w, f, r->view))))
             dismiss(f);
     }
     if (best != NOBODY && !is_fed && unused != NULL)
