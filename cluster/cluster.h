@@ -235,6 +235,12 @@ void cluster_brought(struct cluster *, uint16_t granule);
  * cluster_is_renamed() returns true when a majority of the voters knows the new lineages. */
 void cluster_rename(struct cluster *);
 bool cluster_is_renamed(const struct cluster *);
+/* Like cluster_rename(), but lets the serving leases end, and transfers the granules to this node itself. No
+ * voter learns the new data epochs before cluster_will_is_known(). */
+void cluster_transfer_to_self(struct cluster *);
+/* `needs_replica`: min-replicas-to-write is set. `defers_fence`: the last valid replica gets no new
+ * manifests, so this node must not change what it holds. */
+void cluster_set_replication(struct cluster *, bool needs_replica, bool defers_fence);
 
 /* Whether this node needs the permission of the voters to serve, and if not, why. */
 enum cluster_binding {

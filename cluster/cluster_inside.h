@@ -183,6 +183,8 @@ bool leases_agree(const struct cluster *, const struct node_id *other);
 bool leases_need_us(struct cluster *);
 /* Returns true if this node needs leases, and the option standby is on. The next seven are in heirs.c. */
 bool heirs_exist(const struct cluster *);
+/* Returns true if no transfer may begin; see cluster_set_replication(). */
+bool fence_is_deferred(const struct cluster *);
 /* Returns true if this node is claiming the granule with the items of a dead node, or is about to. */
 bool heirs_will_claim(const struct cluster *, unsigned granule);
 /* Returns true if a pull outlasts the lapse of its lease. The workers then remember which keys have arrived

@@ -194,7 +194,7 @@ static bool may_yield(const struct cluster *c, unsigned g, uint16_t to)
     const struct held *held = holders_at(c->table, g);
 
     return c->state.view->owner[g] == to && c->pull[g].boots == 0 && !heirs_bring(c, g) &&
-           held->version < HOLDERS_VERSION_MAX && leases_may_yield(c, g) &&
+           !fence_is_deferred(c) && held->version < HOLDERS_VERSION_MAX && leases_may_yield(c, g) &&
            leases_agree(c, &c->state.view->members[to].id);
 }
 
@@ -529,7 +529,7 @@ void claims_decide(struct cluster *c, int64_t now)
         c->claimed_us = now;
         /* If this node needs leases, the holder must know that before it gives granules away. */
         leases_bind(c);
-        if (leases_reach_most(c))
+        if (leases_reach_most(c) && !fence_is_deferred(c))
             send_claims(c);
         cluster_changed(c, CLUSTER_MEMBERS, NULL); /* granules without a holder may now be taken */
         arm_claims(c);

@@ -165,6 +165,8 @@ void leases_look(struct cluster *c)
             l->until_us[g] = now + UNBOUND_US;
         else if (!is_yielding(c, g))
             l->until_us[g] = tenure_until(&l->terms, t);
+        if (l->bound && l->expiry_us != 0 && l->until_us[g] > l->expiry_us)
+            l->until_us[g] = l->expiry_us;
         if (t->serving && l->until_us[g] < l->end_us)
             l->end_us = l->until_us[g];
         if (t->serving == l->served[g])
@@ -326,7 +328,7 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
     if ((c->left && l->will_save) || (l->from_file[g] && !c->learned))
         return;
     if (t->serving && !(c->left && !c->dirty)) {
-        if (tenure_advice(&l->terms, t, now) == TENURE_RENAME)
+        if (manifest_must_outbid(c, g, now))
             tenure_rename(&l->terms, t);
         return;
     }
@@ -396,6 +398,8 @@ void leases_decide(struct cluster *c, int64_t now)
         return;
     if (now >= leading_next_us(c))
         leading_decide(c, now);
+    if (c->leases->expiry_us != 0 && now >= c->leases->expiry_us)
+        c->leases->round_us = now;
     if (now < c->leases->round_us && now < c->leases->end_us)
         return;
     if (now >= c->leases->round_us) {

@@ -54,6 +54,7 @@ struct heritage {
     int64_t awaits_us;     /* since when this node waits for an offer, because its giver is dead */
     int64_t lost_taker_us; /* since when it keeps the items for the successor of its dead taker */
     int64_t missing_us;    /* since when the holder is dead */
+    int64_t outbid_us;     /* since when some voter has a later data epoch than the one that is served */
     bool was_flushed;      /* after the transfer to this node, but before the pull began */
     bool pulls_estate;     /* the source of the granule is the heir of its giver */
 };
@@ -154,6 +155,8 @@ struct leases {
     unsigned awaited;          /* see cluster_awaited_granules() */
     bool must_rename;          /* cluster_rename() was called, and heirs_rename() has not done it yet */
     int64_t rename_us;         /* when it was called */
+    int64_t expiry_us;         /* for cluster_transfer_to_self(): no lease lasts longer; 0: no limit */
+    bool needs_replica, defers_fence; /* see cluster_set_replication() */
     struct seat_heard heard[VOTERS_MAX];
     bool ask_all[VOTERS_MAX];     /* this voter's marks differ, so all granules need a new question */
     int64_t other_us[VOTERS_MAX]; /* when the voter last reported another list of voters; 0: never */
@@ -294,6 +297,8 @@ void leases_hear(struct cluster *, unsigned seat, const struct seat_message *);
 bool will_holds_back(const struct cluster *, unsigned granule);
 /* Gives the items new lineages if cluster_rename() has asked for this, and if it is possible now. */
 void heirs_rename(struct cluster *);
+/* For a served granule: returns true if it needs a new data epoch now, because a voter knows a later one. */
+bool manifest_must_outbid(struct cluster *, unsigned granule, int64_t now_us);
 
 /* ---- heirs.c: another node has died ---- */
 /* For a granule that this node wants and does not ask for yet: claims it with the items of a dead node, or

@@ -196,12 +196,18 @@ struct lineage tenure_release(struct tenure *t)
 
 /* ---- the tenure ------------------------------------------------------- */
 
+void serving_lease_end(struct tenure *t)
+{
+    CHECK(t->serving);
+    t->serving = false;
+    forget_answers(t);
+}
+
 bool tenure_lapse(const struct tenure_terms *terms, struct tenure *t, int64_t now)
 {
     if (!t->serving || now < t->bridge_us || is_granted(terms, t, now))
         return false;
-    t->serving = false;
-    forget_answers(t);
+    serving_lease_end(t);
     return true;
 }
 

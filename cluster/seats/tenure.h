@@ -108,6 +108,8 @@ bool tenure_is_vouched(const struct tenure_terms *, const struct tenure *, int64
 /* Returns true if the tenure has just ended. The node must then stop serving the granule and must not send
  * replies. */
 bool tenure_lapse(const struct tenure_terms *, struct tenure *, int64_t now_us);
+/* Ends the serving lease although its grants are still valid. The items stay. */
+void serving_lease_end(struct tenure *);
 /* Returns when the tenure will end if no voter answers any more, or 0 outside of a tenure. */
 int64_t tenure_until(const struct tenure_terms *, const struct tenure *);
 

@@ -3,6 +3,10 @@
  * HEIRS.md explains the protocol, and heirs.c is the other side. */
 #include "cluster/seats/leases_inside.h"
 
+#include "server/base/check.h"
+
+enum { WITHDRAWAL_LEASES = 3 }; /* a standby has withdrawn a failed claim by then */
+
 /* ---- the will ----------------------------------------------------------- */
 
 /* Returns true if the taker of this granule still pulls the items that this node has given it. */
@@ -115,11 +119,29 @@ static bool may_rename(const struct cluster *c)
                                    (!c->draining || voters_are_enough(&l->terms.sets, alive)));
 }
 
+/* The voters grant a transferred granule without waiting. So all that this node has promised under its
+ * leases, for example to nodes with near copies, must have expired before a standby learns of the transfer.
+ */
+static bool end_leases(struct cluster *c)
+{
+    struct leases *l = c->leases;
+
+    if (cluster_now(c) < l->expiry_us)
+        return false;
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        if (l->tenures[g].serving)
+            serving_lease_end(&l->tenures[g]);
+    }
+    l->expiry_us = 0;
+    leases_look(c);
+    return true;
+}
+
 void heirs_rename(struct cluster *c)
 {
     struct leases *l = c->leases;
 
-    if (!l->must_rename || !may_rename(c))
+    if (!l->must_rename || !(l->expiry_us != 0 ? end_leases(c) : may_rename(c)))
         return;
     l->must_rename = false;
     for (unsigned g = 0; g < granules_of(c); g++) {
@@ -139,6 +161,52 @@ void cluster_rename(struct cluster *c)
     c->leases->rename_us = cluster_now(c);
     heirs_rename(c);
     leases_now(c);
+}
+
+void cluster_transfer_to_self(struct cluster *c)
+{
+    struct leases *l = c->leases;
+
+    if (!leases_kept(c))
+        return;
+    CHECK(!l->must_rename && l->expiry_us == 0);
+    l->expiry_us = cluster_now(c);
+    for (unsigned g = 0; l->bound && g < granules_of(c); g++) {
+        if (l->tenures[g].serving && l->until_us[g] > l->expiry_us)
+            l->expiry_us = l->until_us[g];
+    }
+    cluster_rename(c);
+}
+
+void cluster_set_replication(struct cluster *c, bool needs_replica, bool defers_fence)
+{
+    if (c->leases == NULL)
+        return;
+    c->leases->needs_replica = needs_replica;
+    c->leases->defers_fence = defers_fence;
+}
+
+bool fence_is_deferred(const struct cluster *c)
+{
+    return heirs_exist(c) && c->leases->defers_fence;
+}
+
+/* No manifest covers the new data epoch at first. And the later one is usually a standby's failed claim,
+ * which will be withdrawn. */
+bool manifest_must_outbid(struct cluster *c, unsigned g, int64_t now)
+{
+    struct leases *l = c->leases;
+    bool is_outbid = tenure_advice(&l->terms, &l->tenures[g], now) == TENURE_RENAME;
+    struct heritage *h;
+
+    if (!l->needs_replica || !heirs_exist(c))
+        return is_outbid;
+    h = &l->heritage[g];
+    if (!is_outbid || l->defers_fence)
+        h->outbid_us = 0;
+    else if (h->outbid_us == 0)
+        h->outbid_us = now;
+    return h->outbid_us != 0 && now - h->outbid_us >= WITHDRAWAL_LEASES * c->options.lease_us;
 }
 
 bool cluster_is_renamed(const struct cluster *c)

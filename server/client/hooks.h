@@ -79,7 +79,15 @@ enum departure {
 struct will_news {
     const struct bequest *will;
     unsigned granules;
-    bool counts, is_recovering;
+    bool counts, is_recovering, has_quorum;
+};
+
+/* What the control thread has to do about a standby that has failed. */
+enum fence_task {
+    FENCE_NOTHING,
+    FENCE_AT_ONCE,     /* call cluster_rename() */
+    FENCE_IS_DEFERRED, /* begin no transfers */
+    FENCE_BY_TRANSFER  /* the same, and call cluster_transfer_to_self() */
 };
 
 enum joint_bring {
@@ -202,10 +210,10 @@ struct hooks {
     /* The key has left for the joint node, or has arrived there, without a note. */
     void (*may_lack_notes)(struct server *server, const struct key *key);
     /* The next five are for the control thread. bequeath() returns true if all bound heirs have this will.
-     * must_strike() returns true if all items need new lineages, and struck() is called when a majority of
-     * the voters knows them. cluster/cluster.h explains the others. */
+     * fence_task() may ask for new lineages, and struck() is called when cluster_is_renamed().
+     * cluster/cluster.h explains the others. */
     bool (*bequeath)(struct server *server, const struct will_news *news);
-    bool (*must_strike)(struct server *server);
+    enum fence_task (*fence_task)(struct server *server);
     void (*struck)(struct server *server);
     bool (*bequest)(struct server *server, const struct holder *dead, unsigned granule, struct bequest *out);
     void (*inherits)(struct server *server, unsigned granule, const struct holder *dead, enum legacy legacy);

@@ -448,6 +448,19 @@ static void log_awaited(struct control *c)
     }
 }
 
+static void begin_fence(struct control *c)
+{
+    enum fence_task task = hooks.fence_task(c->server);
+
+    cluster_set_replication(c->cluster, option_live(&c->server->options, min_replicas_to_write) != 0,
+                            task == FENCE_IS_DEFERRED || task == FENCE_BY_TRANSFER);
+    c->striking = task == FENCE_AT_ONCE || task == FENCE_BY_TRANSFER;
+    if (task == FENCE_AT_ONCE)
+        cluster_rename(c->cluster);
+    else if (task == FENCE_BY_TRANSFER)
+        cluster_transfer_to_self(c->cluster);
+}
+
 /* If an heir has failed, all items get a new lineage. Its will is worth nothing when a majority of the voters
  * knows this. */
 static void tend_heirs(struct control *c)
@@ -456,13 +469,12 @@ static void tend_heirs(struct control *c)
     log_awaited(c);
     if (c->striking && cluster_is_renamed(c->cluster)) {
         c->striking = false;
+        (void)publish_will(c); /* the next standby must get the new data epochs with its first manifest */
         hooks.struck(c->server);
         terms_look(c);
     }
-    if (!c->striking && hooks.must_strike(c->server)) {
-        c->striking = true;
-        cluster_rename(c->cluster);
-    }
+    if (!c->striking)
+        begin_fence(c);
     if (publish_will(c))
         cluster_will_is_known(c->cluster);
 }

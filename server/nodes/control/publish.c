@@ -177,7 +177,8 @@ bool publish_will(struct control *c)
     struct will_news news = {.will = will,
                              .granules = cluster_state(c->cluster)->view->rules.granules,
                              .counts = cluster_will_counts(c->cluster),
-                             .is_recovering = cluster_is_recovering(c->cluster)};
+                             .is_recovering = cluster_is_recovering(c->cluster),
+                             .has_quorum = cluster_hears_voters(c->cluster)};
 
     cluster_will(c->cluster, will);
     return hooks.bequeath(c->server, &news);

@@ -87,6 +87,7 @@ bool standby_bequeath(struct server *server, const struct will_news *news)
 
     revise(server, news);
     s->will_counts = news->counts;
+    s->has_quorum = news->has_quorum;
     if (s->is_recovering && !news->is_recovering) {
         s->recovered_version = s->version;
         s->recovered_group = journal_last(server->journal);

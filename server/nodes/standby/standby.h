@@ -57,7 +57,7 @@ void standby_protection(struct server *server, struct protection *out);
 unsigned standby_percent(struct server *server, const struct routes *routes);
 
 bool standby_bequeath(struct server *server, const struct will_news *news);
-bool standby_must_strike(struct server *server);
+enum fence_task standby_fence_task(struct server *server);
 void standby_struck(struct server *server);
 bool standby_bequest(struct server *server, const struct holder *dead, unsigned granule, struct bequest *out);
 void standby_inherits(struct server *server, unsigned granule, const struct holder *dead, enum legacy legacy);

@@ -24,7 +24,16 @@ struct standby {
 
     /* ---- succession.c ---- */
     struct feed feeds[FEEDS];
-    enum { STRIKE_NONE, STRIKE_WANTED, STRIKE_RUNS, STRIKE_DONE } strike;
+    /* Only a deferred fence has the two states that wait for the next standby. */
+    enum {
+        STRIKE_NONE,
+        FENCE_AWAITS_SYNC,
+        STRIKE_WANTED,
+        STRIKE_RUNS,
+        FENCE_AWAITS_MANIFEST,
+        STRIKE_DONE
+    } strike;
+    int64_t deferred_ms; /* since when a fence is deferred although there is a quorum; 0: none is deferred */
     struct feed *successor; /* the second feed with a will, while the heir changes */
     bool has_passed_will;   /* its barrier is behind that will */
     struct shunned shunned[SHUNNED];
@@ -38,6 +47,7 @@ struct standby {
     uint64_t renamed;                /* the last version with a lineage that no earlier will covers */
     uint64_t yielded;                /* the last version in which a granule was given away */
     bool will_counts, is_recovering; /* see struct will_news */
+    bool has_quorum;                 /* the same */
     uint64_t recovered_version;      /* of the will, when the last recovery ended */
     uint64_t recovered_group;        /* of the journal, at the same moment */
     uint32_t opened[GRANULES_MAX];   /* the `items` with which this node has last served each granule */

@@ -1,6 +1,7 @@
 /* succession.c - chooses this node's heir, binds it, changes it, and strikes it out; "The feed" in
  * cluster/HEIRS.md. */
 #include "cluster/heir.h"
+#include "server/base/check.h"
 #include "server/base/gate.h"
 #include "server/base/lock.h"
 #include "server/base/log.h"
@@ -16,6 +17,7 @@ enum {
     NO_ROOM_MS = 4000,
     NO_ROOM_DOUBLINGS = 4,
     PAUSED_MS = 500,
+    DEFERRAL_LEASES = 15,
     WINDOW = 64, /* unconfirmed messages. Later changes gather in the journal, where they need less memory */
 };
 
@@ -93,11 +95,51 @@ static void log_lost(const struct feed *f)
               id, (unsigned long long)copier_copies(f->server), f->failure);
 }
 
-/* New lineages make the wills of both heirs worthless. */
-static void strike(struct worker *w)
+static struct feed *fenced_feed(struct standby *s)
+{
+    return s->feeds[0].state == FEED_STRUCK   ? &s->feeds[0]
+           : s->feeds[1].state == FEED_STRUCK ? &s->feeds[1]
+                                              : NULL;
+}
+
+/* A closed port shows that the replica has ended with its process. */
+static bool may_defer_fence(const struct feed *f)
+{
+    struct server *server = f->server;
+
+    return option_live(&server->options, min_replicas_to_write) != 0 && store_has_keep_rules(server->store) &&
+           serving_is_strict(&server->serving) && !server_is_stopping(server) && !f->link.port_was_closed;
+}
+
+/* The waiting answers of moves become void. This must happen before anything more is committed. */
+static void publish_fence_count(struct server *server)
+{
+    server->strikes = server->standby->will.strikes;
+    server_wake_holders(server, NULL);
+}
+
+/* The next standby needs a feed. If two have failed, the older one alone can hold all commits back, because
+ * the newer one has at least the same changes if it has a manifest. */
+static void defer_fence(struct worker *w, struct feed *older)
 {
     struct standby *s = w->server->standby;
 
+    CHECK(older->state == FEED_STRUCK);
+    if (other_than(s, older)->state == FEED_STRUCK)
+        feed_end(other_than(s, older));
+    if (s->deferred_ms == 0)
+        s->deferred_ms = w->ticks_ms;
+    s->strike = FENCE_AWAITS_SYNC;
+}
+
+/* New lineages make the wills of both heirs worthless. */
+static void strike(struct worker *w, struct feed *failed)
+{
+    struct standby *s = w->server->standby;
+    struct feed *older = s->successor != NULL ? other_than(s, s->successor) : fenced_feed(s);
+
+    if (older == NULL)
+        older = failed;
     for (struct feed *f = s->feeds; f < s->feeds + FEEDS; f++) {
         if (f->state == FEED_UNUSED || !f->was_told)
             continue;
@@ -105,10 +147,15 @@ static void strike(struct worker *w)
         f->state = FEED_STRUCK;
     }
     s->successor = NULL;
-    s->strike = STRIKE_WANTED;
-    s->will.strikes = ++w->server->strikes;
+    s->will.strikes++;
+    if (may_defer_fence(older)) {
+        defer_fence(w, older);
+    } else {
+        s->deferred_ms = 0;
+        s->strike = STRIKE_WANTED;
+        publish_fence_count(w->server);
+    }
     counter_add(&w->counters, standby_struck_out, 1);
-    server_wake_holders(w->server, NULL);
     control_wake(w->server->control);
 }
 
@@ -145,7 +192,7 @@ static void end_if_over(struct worker *w, struct feed *f)
     if (f->was_told && !is_dismissed)
         log_lost(f);
     if (f->was_told && f->status == FEED_OVER)
-        strike(w);
+        strike(w, f);
     else
         end(w, f);
 }
@@ -246,6 +293,48 @@ static void advance(struct worker *w, struct feed *f)
     }
 }
 
+/* ---- a deferred fence ---- */
+
+static void end_deferral(struct worker *w)
+{
+    struct standby *s = w->server->standby;
+
+    publish_fence_count(w->server);
+    s->strike = s->strike == FENCE_AWAITS_SYNC ? STRIKE_WANTED : STRIKE_DONE;
+    s->deferred_ms = 0;
+    control_wake(w->server->control);
+}
+
+/* The failed standby stays valid until the next one has confirmed a manifest with the new data epochs.
+ * Without a quorum, this node serves nothing anyway, so that time does not count. */
+static void advance_deferred_fence(struct worker *w)
+{
+    struct standby *s = w->server->standby;
+    struct feed *old = fenced_feed(s), *next;
+
+    CHECK(old != NULL);
+    next = other_than(s, old);
+    if (!s->has_quorum)
+        s->deferred_ms = w->ticks_ms;
+    if (s->strike != FENCE_AWAITS_SYNC && s->strike != FENCE_AWAITS_MANIFEST)
+        return;
+    if (!may_defer_fence(old) || (works(next) && next->will_confirmed > 0)) {
+        end_deferral(w);
+    } else if (w->ticks_ms - s->deferred_ms >=
+               DEFERRAL_LEASES * (int64_t)w->server->options.cluster_lease_ms) {
+        log_event(LOG_LEVEL_WARNING, "standby_not_replaced",
+                  "standby=%s: no new replica was complete in time, so this node goes on without one",
+                  old->address);
+        end_deferral(w);
+    } else if (works(next) && next->state == FEED_BOUND && s->strike == FENCE_AWAITS_SYNC) {
+        s->strike = STRIKE_WANTED;
+        control_wake(w->server->control);
+    } else if (works(next) && next->state == FEED_BOUND) {
+        feed_collect(next);
+        tell_first_will(w, next, false);
+    }
+}
+
 /* ---- choosing ---- */
 
 struct candidates {
@@ -306,6 +395,8 @@ static void choose(struct worker *w, const struct routes *r)
     for (struct feed *f = s->feeds; f < s->feeds + FEEDS; f++) {
         if (f->state == FEED_UNUSED)
             unused = f;
+        else if (s->deferred_ms != 0) /* any standby will do, even the one that has failed */
+            continue;
         else if (is_for(f, r->view, best))
             is_fed = true;
         else if (works(f) && (f->state != FEED_TOLD || (best == NOBODY && must_release(w, f, r->view))))
@@ -355,6 +446,8 @@ bool succession_turn(struct worker *w)
     LOCKED(&s->lock);
     if (s->successor != NULL)
         go_on_with_change(s);
+    if (s->deferred_ms != 0)
+        advance_deferred_fence(w);
     look_at_feeds(w);
     return s->has_news;
 }
@@ -398,15 +491,15 @@ void succession_tick(struct worker *w)
 
 /* ---- for the control thread ---- */
 
-bool standby_must_strike(struct server *server)
+enum fence_task standby_fence_task(struct server *server)
 {
     struct standby *s = server->standby;
     LOCKED(&s->lock);
 
     if (s->strike != STRIKE_WANTED)
-        return false;
+        return s->deferred_ms != 0 ? FENCE_IS_DEFERRED : FENCE_NOTHING;
     s->strike = STRIKE_RUNS;
-    return true;
+    return s->deferred_ms != 0 ? FENCE_BY_TRANSFER : FENCE_AT_ONCE;
 }
 
 /* A granule that was given away has no new lineage. If the heir lacks its last changes, no client may learn
@@ -420,7 +513,8 @@ void standby_struck(struct server *server)
         if (f->state == FEED_STRUCK && f->will_confirmed < s->yielded && s->yielded > f->first_will)
             serving_lapsed(&server->serving);
     }
-    s->strike = STRIKE_DONE;
+    CHECK(s->strike == STRIKE_RUNS);
+    s->strike = s->deferred_ms != 0 ? FENCE_AWAITS_MANIFEST : STRIKE_DONE;
     s->has_news = true;
     worker_wake(server->workers[0]);
 }

@@ -101,7 +101,8 @@ static void fail(struct link *l, const char *why)
     if ((was_up && strcmp(why, strerror(ETIMEDOUT)) != 0) || strcmp(why, strerror(ECONNREFUSED)) == 0)
         control_link_refused(w->server->control, &l->node);
     link_take_down(l);
-    if (strcmp(why, strerror(ECONNREFUSED)) == 0)
+    l->port_was_closed = strcmp(why, strerror(ECONNREFUSED)) == 0;
+    if (l->port_was_closed)
         calls_process_ended(l);
     l->retry_ms = l->retry_ms == 0 ? RETRY_FIRST_MS : 2 * l->retry_ms;
     if (l->retry_ms > RETRY_MOST_MS)

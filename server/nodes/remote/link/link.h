@@ -123,13 +123,14 @@ struct link {
     /* A call was refused in this turn. So later ones are refused, too, unless they move keys. Otherwise a
      * short GET could overtake a long SET for the same key. */
     bool refuses;
-    size_t overfilled;  /* bytes that were queued although the buffer was full; see call_options */
-    bool has_hung_up;   /* the other node has closed this connection, so it reads no more frames */
-    bool had_error;     /* a script has got an error from this connection; link_now.c */
-    struct timer timer; /* for the calls; during the handshake, for the handshake */
-    instant greeted;    /* when HELLO was sent */
-    instant connects;   /* when the node began to connect */
-    instant retry_at;   /* earliest time for the next attempt to connect, in the state LINK_DOWN */
+    size_t overfilled;    /* bytes that were queued although the buffer was full; see call_options */
+    bool has_hung_up;     /* the other node has closed this connection, so it reads no more frames */
+    bool port_was_closed; /* that is why the link has failed last */
+    bool had_error;       /* a script has got an error from this connection; link_now.c */
+    struct timer timer;   /* for the calls; during the handshake, for the handshake */
+    instant greeted;      /* when HELLO was sent */
+    instant connects;     /* when the node began to connect */
+    instant retry_at;     /* earliest time for the next attempt to connect, in the state LINK_DOWN */
     unsigned retry_ms;
     /* For joint.c: the node has just refused a question about guests, and is likely to do so until then. */
     instant refuses_guests_until;
