@@ -28,7 +28,8 @@ def bytes_of(file, length):
 
 def failure(text):
     """Only these errors promise that nothing was done."""
-    undone = (b"nothing was done", b"cannot be executed", b"OOM", b"out of memory", b"EXECABORT", b"TRYAGAIN", b"BUSY")
+    undone = (b"nothing was done", b"cannot be executed", b"OOM", b"out of memory", b"EXECABORT", b"TRYAGAIN", b"BUSY",
+              b"NOREPLICAS")
     return REFUSED if any(words in text for words in undone) else UNKNOWN, text.decode(errors="replace")
 
 

@@ -1,5 +1,5 @@
 """heir_plan.py - the plan of every fourth seed: a cluster with `keep` and `standby`, whose nodes crash."""
-import heir_steps  # noqa: F401
+import illness_steps  # noqa: F401
 import locks
 import sessions
 import steps
@@ -11,8 +11,8 @@ from voter_plan import VoterPlan, is_about_voters
 # The clients that judge kept keys, and their shares of these seeds
 CLIENTS = {"sessions": 0.8, "durables": 0.4, "jobs": 0.4, "locks": 0.4, "wholes": 0.2, "counters": 0.15, "fates": 0.15,
            "resting": 0.15, "values": 0.1, "giants": 0.1, "watches": 0.05, "groups": 0.05}
-OPTIONS = ["pack", "near-copies", "cluster-transactions", "cluster-link-buffer", "notify-keyspace-events"]
-MORE_STEPS = ["crash_in_move"] * 3 + ["crash_of_joint_node", "set_clock"]
+OPTIONS = ["pack", "near-copies", "cluster-transactions", "cluster-link-buffer", "notify-keyspace-events", "cluster-secret-file"]
+MORE_STEPS = ["crash_in_move"] * 3 + ["crash_of_joint_node", "flapping_network", "set_clock"]
 
 
 def plan_of(seed):

@@ -1,7 +1,8 @@
 """heir_steps.py - failures that must lose no kept key (cluster/HEIRS.md). steps.py says what a step is.
 
-These steps do not overlap. Each one ends when the nodes agree and are protected again. If a victim says that it is not
-protected, its failure is an upset, and the step lasts until this is over, so that it excuses nothing else."""
+These steps do not overlap. Each one ends when the nodes agree and are protected again. In a calm cluster, nothing excuses
+a loss. During a move or after another failure, a failure is an upset unless the victim has said that it is protected. The
+step then lasts until the upset is over, so that it excuses nothing else."""
 import contextlib
 import glob
 import itertools
@@ -19,6 +20,7 @@ TAKEOVER = 12  # seconds for which a victim stays away at most
 SHORT = 0.5    # seconds for which an heir may freeze
 SETTLING = 1   # seconds after the nodes agree in which requests may still fail
 CONFUSED = 4   # further seconds in which a node that has returned may claim granules in vain
+CALM = 3       # seconds without a step after which a cluster must survive the faults of any one machine
 GLANCE = 0.02  # seconds between two looks at a node whose answer is about to change
 WAYS = ["is killed"] * 4 + ["loses its power", "loses its power", "freezes", "is cut off", "goes deaf"]
 
@@ -54,6 +56,10 @@ def await_protection(w):
             w.looks.pop()
             sleep(0.1)
     sleep(max([0] + [end - now() for _, end in w.upsets if end < math.inf]))
+
+
+def await_calm(w):
+    sleep(CALM)
 
 
 def heir_step(function):
@@ -108,17 +114,18 @@ def replace(w, k):
 
 
 @contextlib.contextmanager
-def crashed(w, k):
-    """Yields whether node K has said that it is protected."""
+def crashed(w, k, must_survive):
+    """Yields whether the kept keys must survive. The word of node K can only add to that."""
     how, reason = w.random.choice(WAYS), look(w, VICTIM, k)
     w.say("  node %d %s (%s)" % (k, how, reason))
-    with trouble(w, reason == PROTECTED, *[w.delays] * (how != "is killed")), failed(w, k, how):
-        yield reason == PROTECTED
+    must_survive = must_survive or reason == PROTECTED
+    with trouble(w, must_survive, *[w.delays] * (how != "is killed")), failed(w, k, how):
+        yield must_survive
 
 
-def crash(w, k):
+def crash(w, k, must_survive=False):
     """Node K fails. It returns early, or when the others have taken over. Then one of them may fail, too."""
-    with crashed(w, k) as was_protected:
+    with crashed(w, k, must_survive) as was_protected:
         if w.random.random() < 0.4:
             sleep(w.random.choice([0.05, 3, 3]) * w.random.random())
         elif within(TAKEOVER, lambda: w.nodes.is_settled(w.away)) and was_protected:
@@ -146,19 +153,22 @@ def heir_of(w, k):
 
 @heir_step
 def crash_of_home(w):
-    crash(w, w.other_than(joint_node(w)))
+    await_calm(w)
+    crash(w, w.other_than(joint_node(w)), must_survive=True)
 
 
 @heir_step
 def crash_of_joint_node(w):
-    crash(w, joint_node(w))
+    await_calm(w)
+    crash(w, joint_node(w), must_survive=True)
 
 
 @heir_step
 def crash_of_heir(w):
     """Afterwards, the node whose heir has failed may fail, too."""
     holder = w.random.choice([joint_node(w), w.one()])
-    crash(w, heir_of(w, holder))
+    await_calm(w)
+    crash(w, heir_of(w, holder), must_survive=True)
     if w.random.random() < 0.5 and all(end < now() for _, end in w.upsets):
         crash_when_protected(w, holder)
 
@@ -169,11 +179,12 @@ def crash_in_takeover(w):
     def held():
         return int(w.nodes.figures(heir).get("granules_held", 0))
 
+    await_calm(w)
     k = w.random.choice([joint_node(w), w.one()])
     heir, pause = heir_of(w, k), 0.002 + w.plan.latency
     own = held()
-    with crashed(w, k) as was_protected:
-        if was_protected and len(present(w)) >= ENOUGH and within(TAKEOVER, lambda: held() > own, pause):
+    with crashed(w, k, must_survive=True):
+        if len(present(w)) >= ENOUGH and within(TAKEOVER, lambda: held() > own, pause):
             crash_when_protected(w, heir, pause)
 
 

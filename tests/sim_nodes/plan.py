@@ -67,7 +67,8 @@ class Plan:
         if self.has_faults and self.nodes >= 4 and self.happens(0.25):  # only then, several nodes can be without a majority
             kinds += ["no_majority"] * 2
         if "cluster-secret-file" in self.options:
-            self.options["cluster-links"] = "clear"  # TLS is not simulated
+            if seed % 3 == 0:
+                self.options["cluster-links"] = "clear"
             kinds.append("change_secret")
         self.steps = [self.step(number, choose(kinds)) for number in range(1, self.random.randint(3, 8) + 1)]
         if "values" not in self.clients and any(step.kind == "no_majority" for step in self.steps):

@@ -1,4 +1,4 @@
-"""protection_history.py - checks that the nodes are protected, because the crash of an unprotected one excuses any loss.
+"""protection_history.py - checks that the nodes say that they are protected when they should be.
 
 The value of each Operation is what a node has answered: PROTECTED, or its kept_unprotected_reason.
 * VICTIM: the node fails directly afterwards.

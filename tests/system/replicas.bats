@@ -52,3 +52,22 @@ survive()
     start_member 3 "${options[@]}"
     wait "$story"
 }
+
+flap()
+{
+    local isolated=(unshare --map-root-user --net --pid --mount-proc --kill-child)
+
+    needs ip
+    needs nsenter
+    "${isolated[@]}" ip link add type veth || skip "this needs network namespaces"
+    cd "$BATS_TEST_TMPDIR" || return
+    "${isolated[@]}" "$BATS_TEST_DIRNAME/replicas/flapping.sh" "$@"
+}
+
+@test "a node whose network flaps loses no kept key" {
+    flap
+}
+
+@test "a node whose network flaps loses no kept key with min-replicas-to-write" {
+    flap --min-replicas-to-write 1
+}

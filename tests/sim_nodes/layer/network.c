@@ -25,6 +25,9 @@ enum {
 
 /* ---- packets ---- */
 
+/* OpenSSL has random numbers of its own, so the hash of the run gets only the lengths from such a process. */
+static bool uses_tls;
+
 static struct packet *packet_new(enum packet_kind kind, const void *data, size_t len)
 {
     struct packet *p = world_alloc(sizeof *p + len);
@@ -32,7 +35,7 @@ static struct packet *packet_new(enum packet_kind kind, const void *data, size_t
     *p = (struct packet){.kind = kind, .len = len};
     if (len > 0)
         memcpy(p->data, data, len);
-    world_note(XXH3_64bits(p->data, len));
+    world_note(uses_tls ? len : XXH3_64bits(p->data, len));
     return p;
 }
 
@@ -314,6 +317,7 @@ ssize_t net_send(struct file *s, const void *data, size_t len)
         return -take_error(s, EPIPE);
     if (s->connects || room == 0)
         return -EAGAIN;
+    uses_tls |= len >= 3 && memcmp(data, "\x16\x03", 2) == 0; /* the record of a handshake */
     for (len = len < room ? len : room; sent < len;) {
         /* now and then, even a short request arrives in two pieces */
         size_t most = world_random(64) == 0 ? 1 + (size_t)world_random((int64_t)len) : PACKET_MOST;
@@ -343,6 +347,14 @@ ssize_t net_receive(struct file *s, void *to, size_t room)
     }
     file_changed(s->peer);
     return (ssize_t)len;
+}
+
+ssize_t net_peek(struct file *s, void *to, size_t room)
+{
+    if (s->in.first == NULL || room == 0)
+        return net_receive(s, to, 0);
+    memcpy(to, s->in.first->data + s->in.first->taken, 1);
+    return 1;
 }
 
 void net_shut_down(struct file *s)

@@ -209,6 +209,7 @@ void net_connect(struct file *socket, struct place to);
 struct file *net_accept(struct file *listener);
 ssize_t net_send(struct file *socket, const void *data, size_t len);
 ssize_t net_receive(struct file *socket, void *to, size_t room);
+ssize_t net_peek(struct file *socket, void *to, size_t room); /* returns one byte at most */
 void net_send_datagram(struct file *socket, struct place to, const void *data, size_t len);
 void net_shut_down(struct file *socket);
 void net_close(struct file *socket);

@@ -172,9 +172,9 @@ WRAP(ssize_t, send, int fd, const void *data, size_t len, int flags)
 
 WRAP(ssize_t, recv, int fd, void *to, size_t room, int flags)
 {
-    ssize_t n = net_receive(socket_of(fd), to, room);
+    ssize_t n = (flags & MSG_PEEK ? net_peek : net_receive)(socket_of(fd), to, room);
 
-    if (flags & ~MSG_DONTWAIT)
+    if (flags & ~(MSG_DONTWAIT | MSG_PEEK))
         world_fail("a flag of recv() that is not simulated");
     thread_may_be_preempted();
     return result_of(n);

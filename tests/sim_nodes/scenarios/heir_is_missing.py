@@ -1,4 +1,5 @@
-"""If a node dies without a replica, the other nodes wait for its heir in vain. They still take over within 5 s."""
+"""If a node dies without a replica, the other nodes wait for its return, but only for 30 s."""
+from machine import sleep
 from scenarios.common import heirs, room
 
 SETUP = {"options": {**heirs.OPTIONS, "pack": "no"}}
@@ -13,6 +14,8 @@ def play(s):
     room.store(s, 1, s.some_keys_of(1, 1200, "kept:large:"), 20000)
     s.until(lambda: s.nodes.protection(1)["unprotected_reason"] == "no-room", 5)
     s.nodes.kill(1)
-    with s.within(5):
+    with s.within(33):
+        sleep(28)
+        assert not s.agree() and s.logged("event=holder_awaited")
         s.until_agreed()
         assert s.client(2)("SET", key, "value") == "OK"
