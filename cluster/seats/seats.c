@@ -6,7 +6,7 @@
 
 /* A reservation lasts a quarter of a lease. A node that waits for a granule asks four times in this time. */
 enum { RESERVED_PART = 4 };
-enum { CLAIM_LEASES = 3 }; /* an heir gives up after two leases, and its withdrawal may be late */
+enum { CLAIM_LEASES = 3 }; /* after an heir's last question, because its withdrawal may be late */
 
 int lineage_compare(const struct lineage *a, const struct lineage *b)
 {
@@ -285,7 +285,7 @@ struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_qu
         s->is_dirty |= serves && !(s->joint ? e->anew : e->vouches);
         e->vouches = e->vouches || serves;
         e->anew = e->anew || (s->joint && serves);
-        e->claim_us = q->serving ? 0 : e->claim_us;
+        e->claim_us = q->serving || e->claim_us == 0 ? 0 : now + CLAIM_LEASES * s->lease_us;
     } else if (order <= 0 || !is_free(s, e, asker, q, now) ||
                (q->copied.number > 0 && e->vouches && !has_copies(e, q))) {
         if (has_copies(e, q))
