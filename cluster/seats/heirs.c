@@ -210,6 +210,7 @@ bool heirs_give_up(struct cluster *c, unsigned g, enum tenure_advice advice)
         *(h->claim.has_estate ? &h->refused : &h->refused_offer) = t->copied;
     since_us = h->claim.has_estate ? h->claim_us : 1; /* the others have had their turn before an offer */
     c->leases->released[g] = h->withdrawn = t->lineage;
+    h->withdraws_us = cluster_now(c) + WITHDRAWAL_LEASES * c->options.lease_us;
     tenure_drop(t);
     t->since_us = since_us;
     leases_soon(c);

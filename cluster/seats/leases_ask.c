@@ -215,8 +215,8 @@ void leases_ask_seat(struct cluster *c, unsigned seat)
             return; /* this node will ask for more when the voter answers */
     }
     for (unsigned g = 0; l->heritage != NULL && g < granules_of(c); g++)
-        if (l->released[g].number > 0 && lineage_compare(&l->released[g], &l->heritage[g].withdrawn) == 0)
-            put(c, seat, &w, room, SEAT_WITHDRAW, &(struct seat_item){g, 0, l->released[g], 0});
+        if (renewal.asked_us < l->heritage[g].withdraws_us)
+            put(c, seat, &w, room, SEAT_WITHDRAW, &(struct seat_item){g, 0, l->heritage[g].withdrawn, 0});
     put(c, seat, &w, room, SEAT_WITHDRAW, NULL);
     for (unsigned g = 0; g < granules_of(c); g++)
         if (l->released[g].number > 0)

@@ -34,6 +34,9 @@ struct claim {
     bool is_gift;    /* no node has died; see heirs_receive() */
 };
 
+/* A standby gives a failed claim up within this time, and then repeats its withdrawal for as long. */
+enum { WITHDRAWAL_LEASES = 3 };
+
 /* What heirs.c and will.c know about one granule. Times are 0 while nothing waits. */
 struct heritage {
     struct lineage announced; /* all bound heirs know this lineage of the tenure */
@@ -41,6 +44,7 @@ struct heritage {
     struct claim claim;       /* valid while the tenure has `copied` */
     int64_t claim_us;
     struct lineage withdrawn; /* of the last claim that this node has given up */
+    int64_t withdraws_us;     /* until when it repeats that withdrawal */
     struct claim offer;       /* of the node that had given the granule to the dead one */
     /* The voters do not accept an estate with this lineage, and such an offer. A node that was wrongly
      * declared dead may leave a better one later. */

@@ -5,8 +5,6 @@
 
 #include "server/base/check.h"
 
-enum { WITHDRAWAL_LEASES = 3 }; /* a standby has withdrawn a failed claim by then */
-
 /* ---- the will ----------------------------------------------------------- */
 
 /* Returns true if the taker of this granule still pulls the items that this node has given it. */
