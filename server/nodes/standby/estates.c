@@ -90,13 +90,21 @@ static bool is_fed(const struct estate *e)
     return e->inlet != NULL && clock_ticks_ms() - e->heard_ms < RELIED_ON_MS;
 }
 
+/* A holder that defers its fence has no other valid replica. */
+static bool may_be_relied_on(const struct estate *e)
+{
+    return e->will != NULL && !e->is_superseded && !e->is_abandoned &&
+           option_live(&e->server->options, min_replicas_to_write) != 0;
+}
+
 /* Returns true if there were any. The caller holds the lock. */
 static bool shed_spares(struct estates *all)
 {
     bool some = false;
 
     for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
-        if ((e->state != ESTATE_OPEN && e->state != ESTATE_CLOSED) || e->spare_ms == 0 || e->uses > 0)
+        if ((e->state != ESTATE_OPEN && e->state != ESTATE_CLOSED) || e->spare_ms == 0 || e->uses > 0 ||
+            may_be_relied_on(e))
             continue;
         e->state = ESTATE_VOID;
         e->end = FEED_OVER;
@@ -294,7 +302,7 @@ static struct estate *begin_estate(struct estates *all, const struct holder *hol
 
 /* The holder may vanish before its new full sync is complete, and the old replica may still be valid then.
  * With min-replicas-to-write, the holder relies on that. The caller holds the lock. */
-static void abandon(struct estate *e)
+static void abandon(struct estate *e, enum feed_start start)
 {
     if (e->will == NULL || !store_has_keep_rules(e->server->store)) {
         make_void(e, FEED_OVER);
@@ -302,25 +310,27 @@ static void abandon(struct estate *e)
     }
     if (e->inlet != NULL)
         close_inlet(e->inlet);
-    e->is_abandoned = option_live(&e->server->options, min_replicas_to_write) == 0;
-    if (e->is_abandoned)
+    e->is_abandoned = start != FEED_IS_NEW_UNFENCED;
+    if (!e->is_abandoned)
+        e->spare_ms = 0; /* its time as a spare begins again */
+    else if (e->state == ESTATE_OPEN)
         e->spare_ms = clock_ticks_ms();
 }
 
 /* Returns the open estate of this session. A process that begins a new one has given up the others. */
 static struct estate *find_session(struct estates *all, const struct holder *holder, uint64_t session,
-                                   bool is_new)
+                                   enum feed_start start)
 {
     LOCKED(&all->lock);
     struct estate *found = NULL;
 
     for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
-        if (e->state != ESTATE_OPEN || !holder_equals(&e->holder, holder))
+        if ((e->state != ESTATE_OPEN && e->state != ESTATE_CLOSED) || !holder_equals(&e->holder, holder))
             continue;
-        if (e->session == session)
+        if (e->session == session && e->state == ESTATE_OPEN)
             found = e;
-        else if (is_new)
-            abandon(e);
+        else if (start != FEED_RESUMES)
+            abandon(e, start);
     }
     return found;
 }
@@ -353,8 +363,9 @@ static void greet(struct estates *all, struct inlet *in)
 {
     struct holder holder = {in->handshake.other, number_get(in->question + 8, 8)};
     uint64_t session = number_get(in->question, 8);
-    bool is_new = in->question[24] != 0;
-    struct estate *e = find_session(all, &holder, session, is_new);
+    enum feed_start start = in->question[24];
+    bool is_new = start != FEED_RESUMES;
+    struct estate *e = find_session(all, &holder, session, start);
 
     if (e == NULL && is_new)
         make_room_for(all, number_get(in->question + 16, 8));

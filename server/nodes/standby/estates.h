@@ -31,8 +31,8 @@ struct estate {
     _Atomic int64_t heard_ms, needed_ms; /* on the steady clock */
     unsigned uses;                       /* granules with a legacy */
     bool has_guests_to_adopt;
-    bool is_abandoned;  /* its holder has begun a new full sync with this node */
-    bool is_superseded; /* that sync is complete */
+    bool is_abandoned;  /* its holder has fenced it, and has begun a new full sync with this node */
+    bool is_superseded; /* a later full sync is complete */
     int64_t spare_ms;   /* since when it stays only if there is room; see may_stay(). 0: it is needed */
 
     /* ---- replica_aside.c ---- */

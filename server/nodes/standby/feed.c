@@ -137,6 +137,13 @@ static void on_ready(struct loop_source *source, unsigned events)
     succession_hear(((struct feed *)source)->server, (struct feed *)source);
 }
 
+static enum feed_start start_of(const struct feed *f)
+{
+    if (f->is_known)
+        return FEED_RESUMES;
+    return f->server->standby->deferred_ms != 0 ? FEED_IS_NEW_UNFENCED : FEED_IS_NEW;
+}
+
 static void on_connected(void *arg, int fd, struct tls_channel *tls)
 {
     struct feed *f = arg;
@@ -155,7 +162,7 @@ static void on_connected(void *arg, int fd, struct tls_channel *tls)
     to = peer_put_header(to, &(struct peer_header){.kind = PEER_FEED}, PEER_FEED_BYTES);
     to = number_put(to, f->session, 8);
     to = number_put(to, r->self != NOBODY ? routes_boots(&r->view->members[r->self]) : 0, 8);
-    out_commit(&f->wire.out, number_put(number_put(to, kept - hidden, 8), !f->is_known, 1));
+    out_commit(&f->wire.out, number_put(number_put(to, kept - hidden, 8), start_of(f), 1));
 }
 
 /* One attempt is enough, because a connection that breaks again at once shows a real fault. */

@@ -3,7 +3,7 @@
  * It begins as a data link with one frame, FEED (protocol/peer.h). Numbers are little-endian, and the number
  * in front of each field is its length in bytes:
  *
- *   FEED       8 session   8 boots of the holder   8 bytes of its kept keys   1 whether the session is new
+ *   FEED       8 session   8 boots of the holder   8 bytes of its kept keys   1 enum feed_start
  *   then       8 length of the body   1 enum feed_kind   8 number   8 time   8 other time   body
  *
  * The holder numbers its RECORDS and WILLs from 1. `time` is the sender's clock of items. The holder's `other
@@ -23,6 +23,13 @@
 #include "server/client/out.h"
 
 enum feed_kind { FEED_RECORDS = 1, FEED_WILL, FEED_BEAT, FEED_DISMISS, FEED_STATUS };
+
+/* A standby of 0.2.0 does not tell the last two apart. */
+enum feed_start {
+    FEED_RESUMES,
+    FEED_IS_NEW,
+    FEED_IS_NEW_UNFENCED /* the holder defers a fence, so it may rely on an earlier replica */
+};
 
 enum feed_status {
     FEED_GOES_ON,

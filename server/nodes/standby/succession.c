@@ -60,10 +60,12 @@ static struct shunned *least_shunned(struct standby *s)
     return least;
 }
 
+/* While a fence is deferred, the pauses do not grow, because each attempt tells the old standby that its
+ * replica is still needed. */
 static void shun(struct standby *s, const struct feed *f)
 {
     struct shunned *n = find_shunned(s, &f->heir);
-    unsigned before = n != NULL ? n->refusals : 0;
+    unsigned before = n != NULL && s->deferred_ms == 0 ? n->refusals : 0;
 
     if (n == NULL)
         n = least_shunned(s);
