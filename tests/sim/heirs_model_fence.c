@@ -6,7 +6,7 @@
  *
  * The key must survive while the holder lives. With min-replicas-to-write, it must also survive the crash.
  *
- * Assumed: no bounded wait runs out, the standbys have room, and a withdrawal arrives. */
+ * Assumed: the wait for the holder does not run out, and a withdrawal arrives. */
 #include "tests/sim/heirs_model.h"
 
 #include <stdint.h>
@@ -149,6 +149,19 @@ static bool holder_asks(void *state, unsigned variant)
     return true;
 }
 
+/* The holder may be wrong to take its standby for dead. A crash can then lose the key, but no value may be
+ * stale. */
+static bool deferral_ends(void *state, unsigned variant)
+{
+    struct fence *f = state;
+
+    (void)variant;
+    if (!holder_runs(f) || f->phase == STEADY)
+        return false;
+    f->needs_replica = false;
+    return true;
+}
+
 static bool holder_crashes(void *state, unsigned variant)
 {
     struct fence *f = state;
@@ -288,6 +301,7 @@ static const struct model_step steps[] = {
     {standby_claims, CLAIMS, "a standby gets a vote", false},
     {standby_withdraws, STANDBYS, "a standby withdraws its claim", false},
     {owner_begins_empty, 1, "the next owner begins empty", false},
+    {deferral_ends, 1, "the holder stops waiting for a new standby", true},
     {holder_crashes, 1, "the holder crashes", true},
     {voter_grants, REQUESTS, "a late request reaches a voter", true},
     {0}};

@@ -34,6 +34,7 @@ struct standby {
         STRIKE_DONE
     } strike;
     int64_t deferred_ms; /* since when a fence is deferred although there is a quorum; 0: none is deferred */
+    int64_t doubted_ms;  /* when the death of the failed standby was last in doubt */
     struct feed *successor; /* the second feed with a will, while the heir changes */
     bool has_passed_will;   /* its barrier is behind that will */
     struct shunned shunned[SHUNNED];

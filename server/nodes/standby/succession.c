@@ -18,6 +18,7 @@ enum {
     NO_ROOM_DOUBLINGS = 4,
     PAUSED_MS = 500,
     DEFERRAL_LEASES = 15,
+    DEAD_LEASES = 2, /* a standby that lives would have refuted its death by then */
     WINDOW = 64, /* unconfirmed messages. Later changes gather in the journal, where they need less memory */
 };
 
@@ -77,11 +78,16 @@ static void shun(struct standby *s, const struct feed *f)
                                 : NO_ROOM_MS << (before < NO_ROOM_DOUBLINGS ? before : NO_ROOM_DOUBLINGS));
 }
 
+static bool has_no_room(const struct shunned *n)
+{
+    return n != NULL && n->refusals > 0 && clock_ticks_ms() <= n->until_ms + FAILED_MS;
+}
+
 bool succession_lacks_room(const struct standby *s)
 {
     const struct shunned *n = s->shunned;
 
-    while (n < s->shunned + SHUNNED && (n->refusals == 0 || clock_ticks_ms() > n->until_ms + FAILED_MS))
+    while (n < s->shunned + SHUNNED && !has_no_room(n))
         n++;
     return n < s->shunned + SHUNNED;
 }
@@ -131,6 +137,7 @@ static void defer_fence(struct worker *w, struct feed *older)
         feed_end(other_than(s, older));
     if (s->deferred_ms == 0)
         s->deferred_ms = w->ticks_ms;
+    s->doubted_ms = w->ticks_ms;
     s->strike = FENCE_AWAITS_SYNC;
 }
 
@@ -337,6 +344,43 @@ static void advance_deferred_fence(struct worker *w)
     }
 }
 
+/* A second node that seems to have failed counts, too, because this node may be the ill one. */
+static bool has_other_candidate(struct server *server, const struct routes *r)
+{
+    struct standby *s = server->standby;
+    struct control_status status;
+
+    control_status(server->control, &status);
+    if (status.members[MEMBER_DEAD] > 1 || status.members[MEMBER_SUSPECT] > 0)
+        return true;
+    for (uint16_t i = 0; i < r->view->member_count; i++) {
+        const struct view_member *m = &r->view->members[i];
+
+        if (i != r->self && m->state == VIEW_ACTIVE && m->weight > 0 &&
+            !has_no_room(find_shunned(s, &(struct holder){m->id, routes_boots(m)})))
+            return true;
+    }
+    return false;
+}
+
+/* If the standby is dead and no node can replace it, the deferral only stalls clients. */
+static void end_futile_deferral(struct worker *w, const struct routes *r)
+{
+    struct standby *s = w->server->standby;
+    struct feed *old = fenced_feed(s), *next = other_than(s, old);
+    uint16_t failed = view_find(r->view, &old->heir.id);
+
+    if (!s->has_quorum || view_lives(r->view, failed))
+        s->doubted_ms = w->ticks_ms;
+    if (w->ticks_ms - s->doubted_ms < DEAD_LEASES * (int64_t)w->server->options.cluster_lease_ms ||
+        (works(next) && next->is_greeted) || has_other_candidate(w->server, r))
+        return;
+    log_event(LOG_LEVEL_WARNING, "standby_not_replaced",
+              "standby=%s: it is dead and no other node has room, so this node goes on without a replica",
+              old->address);
+    end_deferral(w);
+}
+
 /* ---- choosing ---- */
 
 struct candidates {
@@ -487,6 +531,10 @@ void succession_tick(struct worker *w)
     if (r->self == NOBODY)
         return;
     s->is_mixed = is_mixed(w->server, r);
+    if (has_paused)
+        s->doubted_ms = w->ticks_ms;
+    if (s->strike == FENCE_AWAITS_SYNC)
+        end_futile_deferral(w, r);
     if (s->successor == NULL)
         choose(w, r);
 }
