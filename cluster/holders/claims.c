@@ -516,8 +516,9 @@ static void drain_decide(struct cluster *c)
     if (!c->draining || c->left)
         return;
     /* Without a majority of the voters, this node serves nothing, and no other node can take its granules.
-     * So waiting is useless. */
-    if (!c->learned || membership_live(c->members) == 1 || leases_lost_most(c) ||
+     * So waiting is useless. But a donor may just have been frozen, and its recipients still wait for it. */
+    if (!c->learned || membership_live(c->members) == 1 ||
+        (leases_lost_most(c) && !(heirs_exist(c) && cluster_pulled_from(c) > 0)) ||
         (!holds_something(c) && !claims_are_open(c) && !leases_need_us(c) &&
          (c->hooks.may_leave == NULL || c->hooks.may_leave(c->hooks.owner))))
         cluster_leave(c);
