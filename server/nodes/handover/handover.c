@@ -178,6 +178,23 @@ static void give_up(struct worker *w, const struct key *key, uint64_t id)
     hooks.bring_copy(w, key); /* waits for a worker that is just bringing it */
 }
 
+static unsigned granule_of_key(const struct worker *w, const struct key *key)
+{
+    return routes_granule(w->routes.routes, slot_of_key(key_slice(key)));
+}
+
+/* Call it before a key that needs no pull is changed. A read that has missed may have left a lease. The key
+ * then seems to have arrived, but its old item could still come and undo a delete. */
+static void refuse_missed_item(struct worker *w, const struct key *key)
+{
+    const struct handover *h = w->server->handover;
+    unsigned granule = granule_of_key(w, key);
+
+    if (h->missed[granule] == h->gained[granule] && !store_keeps(w->server->store, key->db, key_slice(key)) &&
+        !handover_has_had(w, key))
+        give_up(w, key, pull_id(w, key));
+}
+
 /* ---- pulling items ---- */
 
 /* The keys of one TAKE that is under way. */
@@ -389,11 +406,26 @@ static void take_one(struct exec *x, const struct key *key, uint64_t id, uint16_
         not_sent(t);
 }
 
+/* The standby of a failed donor offers its items within 1.5 leases. The longer wait for the donor itself must
+ * not hold up the cache. */
+static bool is_donor_overdue(struct exec *x, const struct key *key)
+{
+    int64_t absent_ms = clock_ticks_ms() - x->server->handover->awaited_ms[granule_of_key(x->worker, key)];
+
+    if (absent_ms < (int64_t)x->server->options.cluster_lease_ms * 3 / 2)
+        return false;
+    return !store_keeps(x->store, key->db, key_slice(key)) ||
+           (exec_outcome(x) == PARK_WOKEN && since(x->steady, x->session->parked_first).ms >=
+                                                 option_live(x->options, cluster_forward_timeout));
+}
+
 /* A write that has waited in vain gives up the old value, unless that may be a lasting item. Only the source
  * knows whether the item has a TTL. No request goes on without a kept key, not even a read. */
-static enum handover_key stop_waiting(struct exec *x, const struct key *key, uint64_t id, bool reads)
+static enum handover_key stop_waiting(struct exec *x, const struct key *key, uint64_t id, bool reads,
+                                      bool is_late)
 {
-    bool is_late = exec_outcome(x) == PARK_TIMED_OUT || exec_outcome(x) == PARK_UNBLOCKED;
+    struct handover *h = x->server->handover;
+    unsigned granule = granule_of_key(x->worker, key);
 
     if (store_keeps(x->store, key->db, key_slice(key)))
         return HANDOVER_LATE;
@@ -401,6 +433,8 @@ static enum handover_key stop_waiting(struct exec *x, const struct key *key, uin
         return HANDOVER_LATE;
     if (!is_late || !reads)
         give_up(x->worker, key, id);
+    else
+        h->missed[granule] = h->gained[granule];
     return HANDOVER_HERE;
 }
 
@@ -408,22 +442,26 @@ enum handover_key handover_look_for(struct exec *x, struct slice name, bool read
 {
     struct handover *h = x->server->handover;
     uint16_t source = source_of(h, x->worker->routes.routes, x->db, name);
-    enum park_outcome outcome = exec_outcome(x);
+    bool is_late = exec_outcome(x) == PARK_TIMED_OUT || exec_outcome(x) == PARK_UNBLOCKED;
     struct key key;
     uint64_t id;
 
     if (source == NOBODY)
         return HANDOVER_HERE;
     key = store_key_in(x->store, x->db, name);
-    if (needs_no_pull(x->worker, &key, source))
+    if (needs_no_pull(x->worker, &key, source)) {
+        if (!reads)
+            refuse_missed_item(x->worker, &key);
         return HANDOVER_HERE;
+    }
     id = pull_id(x->worker, &key);
     if (pulls_is_settled(h->pulls, id))
         return HANDOVER_HERE;
     if (move_lacks_room(x->worker, key.hash))
         return HANDOVER_NO_ROOM;
-    if (!exec_may_park(x) || outcome == PARK_TIMED_OUT || outcome == PARK_UNBLOCKED)
-        return stop_waiting(x, &key, id, reads);
+    is_late = is_late || (source == SOURCE_AWAITED && is_donor_overdue(x, &key));
+    if (!exec_may_park(x) || is_late)
+        return stop_waiting(x, &key, id, reads, is_late);
     if (source == SOURCE_AWAITED)
         return HANDOVER_COMES;
     switch (pulls_begin(h->pulls, id, address_of(x->session))) {
@@ -432,7 +470,7 @@ enum handover_key handover_look_for(struct exec *x, struct slice name, bool read
     case PULLS_YOURS: take_one(x, &key, id, source); return HANDOVER_COMES;
     case PULLS_NO_MEMORY: break;
     }
-    return stop_waiting(x, &key, id, reads);
+    return stop_waiting(x, &key, id, reads, false);
 }
 
 bool handover_source_works(struct worker *w, struct slice name)
@@ -449,8 +487,12 @@ bool handover_is_settled(struct worker *w, const struct key *key)
     uint16_t source = source_of(h, w->routes.routes, key->db, key_slice(key));
     uint64_t id;
 
-    if (source == NOBODY || needs_no_pull(w, key, source))
+    if (source == NOBODY)
         return true;
+    if (needs_no_pull(w, key, source)) {
+        refuse_missed_item(w, key);
+        return true;
+    }
     id = pull_id(w, key);
     if (source == SOURCE_AWAITED)
         return pulls_is_settled(h->pulls, id);

@@ -68,6 +68,9 @@ struct handover {
     _Atomic uint32_t gained[GRANULES_MAX];
     /* the value of `gained` when all items of the granule had arrived */
     _Atomic uint32_t pulled[GRANULES_MAX];
+    /* the value of `gained` when a read has last missed a key that may still arrive */
+    _Atomic uint32_t missed[GRANULES_MAX];
+    _Atomic int64_t awaited_ms[GRANULES_MAX]; /* since when the source is SOURCE_AWAITED */
     /* For the control thread: granules that have moved away, and of which this node may still have items. */
     bool leftovers[GRANULES_MAX];
     /* For the granules in `leftovers`: the number that identifies their items (see cluster_state), if this
