@@ -32,17 +32,35 @@ void replica_follow_losses(struct estate *e, const struct routes *r)
     e->aside.is_followed = true;
 }
 
-/* Returns true if there are such granules. If this node deletes the replica of a dead holder for lack of
- * room, it does not wait for the loss counts. */
+static bool has_holder_left(const struct estate *e)
+{
+    struct control_status status;
+
+    control_status(e->server->control, &status);
+    for (size_t i = 0; i < status.absent.count; i++) {
+        if (node_id_equals(&status.absent.all[i].id, &e->holder.id))
+            return status.absent.all[i].state == MEMBER_LEFT;
+    }
+    return status.absent.count == CONTROL_NOTED_MAX && status.members[MEMBER_DEAD] == 0;
+}
+
+/* A holder that has left as planned saves its keys, or reports their loss itself. */
+static bool may_be_last_copy(const struct estate *e, const struct view *view)
+{
+    return e->will != NULL && !e->is_superseded && find_holder(e, view) == NOBODY &&
+           (e->end == FEED_NO_ROOM || !has_holder_left(e));
+}
+
+/* Returns true if there are such granules. If this node deletes the replica of a dead holder early, for
+ * example because it stops or has no room, it does not wait for the loss counts. */
 static bool find_lost(const struct estate *e, bool *granules)
 {
     const struct routes *r = routes_pin_current(e->server);
-    bool is_evicted = e->end == FEED_NO_ROOM && e->will != NULL && find_holder(e, r->view) == NOBODY;
+    bool is_last = may_be_last_copy(e, r->view);
     bool some = false;
 
     for (unsigned g = 0; g < GRANULES_DEFAULT; g++)
-        some |= granules[g] =
-            r->losses[g] != e->aside.losses[g] || (is_evicted && r->view->holder[g] == NOBODY);
+        some |= granules[g] = r->losses[g] != e->aside.losses[g] || (is_last && r->view->holder[g] == NOBODY);
     routes_unpin(&r);
     return some;
 }
