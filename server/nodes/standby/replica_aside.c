@@ -53,14 +53,20 @@ static bool may_be_last_copy(const struct estate *e, const struct view *view)
 
 /* Returns true if there are such granules. If this node deletes the replica of a dead holder early, for
  * example because it stops or has no room, it does not wait for the loss counts. */
-static bool find_lost(const struct estate *e, bool *granules)
+static bool find_lost(const struct estate *e, struct aside_keys *keys)
 {
     const struct routes *r = routes_pin_current(e->server);
     bool is_last = may_be_last_copy(e, r->view);
-    bool some = false;
+    bool some = false, is_certain = e->end == FEED_NO_ROOM;
 
-    for (unsigned g = 0; g < GRANULES_DEFAULT; g++)
-        some |= granules[g] = r->losses[g] != e->aside.losses[g] || (is_last && r->view->holder[g] == NOBODY);
+    for (unsigned g = 0; g < GRANULES_DEFAULT; g++) {
+        bool is_counted = r->losses[g] != e->aside.losses[g];
+
+        is_certain |= is_counted;
+        some |= keys->granules[g] = is_counted || (is_last && r->view->holder[g] == NOBODY);
+    }
+    if (!is_certain) /* the holder may return, or this node may be the one that is cut off */
+        keys->kind = aside_kind_name(ASIDE_UNCONFIRMED);
     routes_unpin(&r);
     return some;
 }
@@ -69,7 +75,7 @@ static struct aside_job *begin(struct estate *e)
 {
     struct aside_keys keys = {.kind = "replica", .late = {ESTATE_LATE_MS}};
 
-    if (!find_lost(e, keys.granules) || !hidden_include(e->server, e->owner, &keys))
+    if (!find_lost(e, &keys) || !hidden_include(e->server, e->owner, &keys))
         return NULL;
     LOCKED(&e->server->standby->estates->lock);
     (void)drops_apply(e); /* flushed keys are not lost */

@@ -13,7 +13,8 @@ def play(s):
         s.until_agreed(1, 2)
         s.nodes.stop(3)
         s.until_stopped(3, code=KEPT_LOST)
-    assert s.logged("a standby may have", 3) and len(aside_files(s.nodes)) == 1
+    assert s.logged("a standby may have", 3)
+    assert ["unconfirmed" in file.name for file in aside_files(s.nodes)] == [True, True]  # its keys and its replica
     queues.check()
     s.start(3)
     s.until_agreed()
