@@ -38,7 +38,10 @@ def count_warnings(nodes):
 
 def false_alarms(weather):
     """Returns complaints. It suits all seeds, because it needs no client."""
-    is_alarmed = count_warnings(weather.nodes) or aside_files(weather.nodes)
+    files = aside_files(weather.nodes)
+    # A node that stops during a fault cannot know whether the failover has succeeded, and says so.
+    excused = sum("unconfirmed" in file.name for file in files) if weather.faulty else 0
+    is_alarmed = max(count_warnings(weather.nodes), len(files)) > excused
     return ["a loss of kept keys was reported, but no step can have caused one"] * bool(is_alarmed and not weather.upsets)
 
 
