@@ -27,6 +27,7 @@
 #include "server/journal/core/heir_records.h"
 #include "server/nodes/handover/freezer.h"
 #include "server/nodes/handover/hidden.h"
+#include "server/store/pages.h"
 #include "cluster/cluster.h"
 
 enum {
@@ -44,15 +45,15 @@ enum {
 
 bool handover_init(struct server *server)
 {
-    struct handover *h = calloc(1, sizeof *h);
+    struct handover *h = pages_reserve(sizeof *h); /* most of its tables are never touched */
 
     if (h == NULL || (h->pulls = pulls_new()) == NULL || (h->moves = moves_new()) == NULL ||
         (h->unpacker = unpacker_new()) == NULL) {
         if (h != NULL) {
             pulls_free(&h->pulls);
             moves_free(&h->moves);
+            pages_release(h, sizeof *h);
         }
-        free(h);
         return false;
     }
     server->handover = h;
@@ -90,7 +91,7 @@ void handover_free(struct server *server)
     unpacker_free(&h->unpacker);
     moves_free(&h->moves);
     pulls_free(&h->pulls);
-    free(h);
+    pages_release(h, sizeof *h);
 }
 
 /* With the option standby, a granule keeps its source while its lease has lapsed. Items that are on their way
