@@ -23,7 +23,7 @@ const char restore_usage[] =
     "Stores the keys and the functions of a backup that BGSAVE or SAVE has written. Keys that have expired\n"
     "since then are left out. For a cluster, name the files of all its nodes. The program needs as much\n"
     "memory as the keys of the largest file.\n\n"
-    "For a directory in which a node has set lost keys aside, it reads all files that end with .corral. If\n"
+    "For a directory in which a node has set lost keys aside, it reads all these files. If\n"
     "several have the same key, the node's own copy wins over a replica, and then the latest file.\n\n"
     "  --replace  also overwrites keys and libraries that the node has already\n"
     "  --check    only reads the files, and needs no node\n"
@@ -300,7 +300,7 @@ static bool restore(struct restoring *r, const char *path)
 
 static int is_aside_file(const struct dirent *file)
 {
-    return fnmatch("*" ASIDE_ENDING, file->d_name, 0) == 0;
+    return fnmatch(ASIDE_PATTERN, file->d_name, 0) == 0;
 }
 
 /* The file whose keys shall win comes last. */
@@ -318,7 +318,8 @@ static void restore_file_or_directory(struct restoring *r, const char *path)
     char file[PATH_MAX + NAME_MAX + 2];
 
     if (count == 0)
-        fprintf(stderr, "corral: cannot restore %s: no file in it ends with " ASIDE_ENDING "\n",
+        fprintf(stderr,
+                "corral: cannot restore %s: it is a directory without keys that a node has set aside\n",
                 LOG_STRING(path));
     r->has_unread |= count == 0 || (count < 0 && !restore(r, path));
     for (int i = 0; i < count; i++) {

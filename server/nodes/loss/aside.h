@@ -17,7 +17,8 @@
 #include "server/nodes/loss/losses.h"
 
 /* A file is named NUMBER-KIND.corral. Later files have higher numbers, so they sort last. */
-#define ASIDE_ENDING ".corral"
+#define ASIDE_ENDING  ".corral"
+#define ASIDE_PATTERN "[0-9]*-*" ASIDE_ENDING
 
 /* In the order in which they must be restored. A replica may lack the last changes. Unconfirmed keys are
  * those of a node that has stopped without knowing whether its standby has taken over. */

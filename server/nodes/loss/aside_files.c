@@ -9,22 +9,21 @@
 #include "server/base/log.h"
 #include "server/nodes/loss/losses_inside.h"
 
-#define PATTERN "[0-9]*-*" ASIDE_ENDING
 #define CLEARED ".cleared"
 
 static int is_reported(const struct dirent *file)
 {
-    return fnmatch(PATTERN, file->d_name, 0) == 0;
+    return fnmatch(ASIDE_PATTERN, file->d_name, 0) == 0;
 }
 
 static int is_finished(const struct dirent *file)
 {
-    return is_reported(file) || fnmatch(PATTERN CLEARED, file->d_name, 0) == 0;
+    return is_reported(file) || fnmatch(ASIDE_PATTERN CLEARED, file->d_name, 0) == 0;
 }
 
 static int is_ours(const struct dirent *file)
 {
-    return is_finished(file) || fnmatch(PATTERN ".new", file->d_name, 0) == 0;
+    return is_finished(file) || fnmatch(ASIDE_PATTERN ".new", file->d_name, 0) == 0;
 }
 
 static unsigned number_of(const struct dirent *file)
