@@ -140,7 +140,7 @@ wait_at_third_node()
     exec 7<>"/dev/tcp/127.0.0.1/$PORT"
     printf 'GET page:1\r\n' >&7
     IFS= read -r -t 60 -u 7 _
-    printf 'GET page:1\r\nBLPOP none 0\r\n' | nc -N -w 60 127.0.0.1 "$PORT" >"$BATS_TEST_TMPDIR/got" 3>&- &
+    nc -N -w 60 127.0.0.1 "$PORT" <<<$'GET page:1\r\nBLPOP none 0\r' >"$BATS_TEST_TMPDIR/got" 3>&- &
     eventually is 1 info hung_up_clients
     printf 'SET page:1 x\r\n' >&7
     wait "$!"

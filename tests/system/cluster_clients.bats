@@ -622,7 +622,8 @@ head_of()
     redis-cli -p "${PORTS[1]}" MGET $(keys page: 9) x >"$OUT.1" 3>&- &
     STARTED+=("$!")
     for i in 1 4 7; do # so few keys that some node usually gets a request for a single one
-        memcache_of 2 "get page:$i page:$((i + 1)) page:$((i + 2)) x" >"$OUT.2.$i" 3>&- &
+        # In one write, because a quit that arrives later ends the wait.
+        nc -w 600 127.0.0.1 "${MC_PORTS[2]}" <<<"get page:$i page:$((i + 1)) page:$((i + 2)) x"$'\r\nquit\r' >"$OUT.2.$i" 3>&- &
         STARTED+=("$!")
     done
     PORT=${PORTS[1]} eventually some_wait 1
@@ -644,7 +645,7 @@ some_wait()
 
 values_of()
 {
-    grep -h '^v' "$@"
+    grep -h '^v' "$@" | tr -d '\r'
 }
 
 @test "MGET loads missing keys from the origin, and each key only once" {

@@ -34,7 +34,8 @@ ask_memcached_later()
 {
     local file=$1
 
-    { printf '%s\r\n' "$2"; printf 'quit\r\n'; } | nc -w 600 127.0.0.1 "$MC_PORT" >"$file" 3>&- &
+    # In one write, because a quit that arrives later ends the wait.
+    nc -w 600 127.0.0.1 "$MC_PORT" <<<"$2"$'\r\nquit\r' >"$file" 3>&- &
     STARTED+=("$!")
 }
 
@@ -130,7 +131,7 @@ said()
     ask_memcached_later "$BATS_TEST_TMPDIR/third" 'get page:1'
     eventually ledger_is herd_parked_now 2
     # This client closes its sending half. It still gets the value, but no lease.
-    printf 'GET page:1\r\nPING\r\n' | nc -N -w 600 127.0.0.1 "$PORT" >"$BATS_TEST_TMPDIR/fourth" 3>&- &
+    nc -N -w 600 127.0.0.1 "$PORT" <<<$'GET page:1\r\nPING\r' >"$BATS_TEST_TMPDIR/fourth" 3>&- &
     STARTED+=("$!")
     eventually is 1 info hung_up_clients
     is 2 ledger herd_parked_now
