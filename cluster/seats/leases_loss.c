@@ -2,7 +2,7 @@
  *
  * A node that returns with outdated items must know whether they are the last copy. Their data epoch does not
  * say so, because a failover raises it, too. So the new holder raises the granule's loss count (holders.h).
- * It waits until it has the lease, because a standby may still win before that. */
+ * The holder does so only once it has the lease, because a standby may still win before that. */
 #include "cluster/seats/leases_inside.h"
 
 static bool is_reported(const struct cluster *c, unsigned g, bool had_holder)
