@@ -5,6 +5,8 @@
 #include "cluster/holders/holders.h"
 #include "cluster/seats/seats.h"
 
+enum transfer_role { TRANSFER_NONE, TRANSFER_RECIPIENT, TRANSFER_DONOR };
+
 /* The part of a will that concerns one granule. In a holder, boots 0 means that there is none. */
 struct bequest {
     struct lineage lineage; /* number 0: the node has nothing of this granule */
@@ -12,6 +14,10 @@ struct bequest {
     struct holder taker;    /* has got the granule, and still pulls its items */
     uint32_t items;         /* only at the holder: identifies the items, like in struct cluster_state */
     bool has_items;         /* the items of the estate belong to this lineage */
+    uint8_t transfer;       /* only at the holder: enum transfer_role, also before it knows the data epoch */
+    /* Only at the standby: the holder has flushed a database during its pull, and the standby has not flushed
+     * it as a donor of this granule. */
+    bool lacks_flush;
     /* The last two are only set at the heir, and are the same for all granules. */
     bool is_second;   /* a former heir may still have the will, and goes first */
     uint32_t strikes; /* how many heirs the node had struck out */

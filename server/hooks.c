@@ -258,6 +258,7 @@ const struct hooks hooks = {
     .key_event = events_changed,
     .before_flush = handover_flush,
     .after_flush = standby_flushed,
+    .has_flushed = standby_has_flushed,
     .before_drop = standby_drops,
     .after_drop = standby_dropped,
     .bring_copy = standby_bring,

@@ -123,11 +123,6 @@ static bool awaits_holder(const struct cluster *c, unsigned g)
            cluster_now(c) - since_us < wait_for_return_us(c, &holders_at(c->table, g)->holder);
 }
 
-static int64_t wait_for_donor_us(const struct cluster *c, unsigned g)
-{
-    return c->leases->heritage[g].was_flushed ? 0 : wait_for_return_us(c, &c->pull[g]);
-}
-
 bool heirs_decide(struct cluster *c, unsigned g)
 {
     const struct held *held = holders_at(c->table, g);
@@ -148,7 +143,8 @@ bool heirs_decide(struct cluster *c, unsigned g)
     if (c->leases->heritage[g].awaits_us != 0)
         return true;
     if (leases_giver(c, g)->boots > 0)
-        return cluster_now(c) - since_us < c->options.lease_us + LINEAGE_WAITS_US + wait_for_donor_us(c, g);
+        return cluster_now(c) - since_us <
+               c->options.lease_us + LINEAGE_WAITS_US + wait_for_return_us(c, &c->pull[g]);
     /* A new node may have no record of the dead holder. It need not wait for its turn, because claims_wants()
      * has already waited until the members were calm. */
     if (cluster_life(c, &held->holder) == HOLDER_LIVES || held->holder.boots == 0)
@@ -223,7 +219,9 @@ void heirs_won(struct cluster *c, unsigned g)
     struct holder source = h->claim.bequest.source;
     bool was_giver = is_self(c, &source) && holder_equals(&c->given[g], &h->claim.dead);
 
-    if (was_giver) /* the items that the dead node has not pulled are valid again */
+    if (was_giver && h->claim.bequest.lacks_flush)
+        loss_expect(c, g);
+    else if (was_giver) /* the items that the dead node has not pulled are valid again */
         c->leases->tenures[g].items = c->leases->yielded[g].items;
     loss_give_up_on(c, g, &source);
     if (is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)
@@ -275,9 +273,8 @@ bool heirs_await_offer(struct cluster *c, unsigned g)
         return false;
     h = &c->leases->heritage[g];
     h->pulls_estate = h->pulls_estate && c->pull[g].boots > 0;
-    h->was_flushed = h->was_flushed && c->pull[g].boots > 0;
     return waits(c, &h->awaits_us, is_dead(c, &c->pull[g]) && !h->pulls_estate, OTHERS_WAIT,
-                 wait_for_donor_us(c, g));
+                 wait_for_return_us(c, &c->pull[g]));
 }
 
 bool heirs_await_successor(struct cluster *c, unsigned g)
@@ -326,6 +323,8 @@ static void hear(struct cluster *c, const struct holder *from, const struct seat
     struct holder dead = c->pull[g];
 
     if (item->flags == SEAT_UNUSED) {
+        if (holder_equals(from, &h->stale_donor))
+            return;
         h->offer = (struct claim){.dead = holders_at(c->table, g)->holder,
                                   .bequest = {.lineage = item->lineage, .source = *from}};
     } else if (accepts_estate(c, item)) {

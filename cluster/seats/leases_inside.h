@@ -43,9 +43,10 @@ struct heritage {
     struct lineage gift;      /* with which this node has got the granule */
     struct claim claim;       /* valid while the tenure has `copied` */
     int64_t claim_us;
-    struct lineage withdrawn; /* of the last claim that this node has given up */
-    int64_t withdraws_us;     /* until when it repeats that withdrawal */
-    struct claim offer;       /* of the node that had given the granule to the dead one */
+    struct lineage withdrawn;  /* of the last claim that this node has given up */
+    int64_t withdraws_us;      /* until when it repeats that withdrawal */
+    struct claim offer;        /* of the node that had given the granule to the dead one */
+    struct holder stale_donor; /* was absent during a flush, so its offer is refused */
     /* The voters do not accept an estate with this lineage, and such an offer. A node that was wrongly
      * declared dead may leave a better one later. */
     struct lineage refused, refused_offer;
@@ -59,7 +60,6 @@ struct heritage {
     int64_t lost_taker_us; /* since when it keeps the items for the successor of its dead taker */
     int64_t missing_us;    /* since when the holder is dead */
     int64_t outbid_us;     /* since when some voter has a later data epoch than the one that is served */
-    bool was_flushed;      /* after the transfer to this node, but before the pull began */
     bool pulls_estate;     /* the source of the granule is the heir of its giver */
 };
 

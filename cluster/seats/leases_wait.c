@@ -85,9 +85,14 @@ unsigned cluster_awaited_granules(const struct cluster *c)
     return heirs_exist(c) ? c->leases->awaited : 0;
 }
 
-/* An absent donor misses the flush. The workers then ignore its items, but only if their pull has begun. */
+/* An absent donor misses the flush. Its recipient knows which databases to leave out, but a node that would
+ * replace this recipient does not. */
 void cluster_flushed(struct cluster *c)
 {
-    for (unsigned g = 0; heirs_exist(c) && g < granules_of(c); g++)
-        c->leases->heritage[g].was_flushed |= c->pull[g].boots > 0 && c->source[g] == NOBODY;
+    for (unsigned g = 0; heirs_exist(c) && g < granules_of(c); g++) {
+        const struct holder *donor = &holders_at(c->table, g)->source;
+
+        if (donor->boots > 0 && cluster_life(c, donor) == HOLDER_DEAD)
+            c->leases->heritage[g].stale_donor = *donor;
+    }
 }

@@ -24,6 +24,7 @@ static void fill_bequest(const struct cluster *c, unsigned g, struct bequest *b)
     const struct leases *l = c->leases;
     const struct tenure *t = &l->tenures[g];
 
+    b->transfer = c->pull[g].boots > 0 ? TRANSFER_RECIPIENT : is_giver(c, g) ? TRANSFER_DONOR : TRANSFER_NONE;
     if (t->keeps && t->copied.number == 0) {
         b->lineage = t->lineage;
         b->items = t->items;

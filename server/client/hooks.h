@@ -144,7 +144,11 @@ struct hooks {
     /* Also drops items that are being received from other nodes, and copies at other nodes. `db` is the
      * store's number, or CHANGES_ALL_DATABASES. */
     void (*before_flush)(struct server *server, int db);
-    void (*after_flush)(struct server *server, int db);
+    /* `is_local`: the other nodes are not asked to flush. */
+    void (*after_flush)(struct server *server, int db, bool is_local);
+    /* With the option standby: returns true if this node has this role in a transfer of the granule, and has
+     * flushed the database since the transfer began. */
+    bool (*has_flushed)(struct server *server, unsigned db, unsigned granule, enum transfer_role role);
     /* The same for groups of keys. The first returns false if the store cannot note more groups. */
     bool (*before_drop)(struct server *server, const struct group_drop *drop);
     void (*after_drop)(struct server *server, const struct group_drop *drop);

@@ -143,7 +143,7 @@ static void flush(struct exec *x, struct exec *by, int db, instant now)
     else
         store_flush_db(x->store, (unsigned)db, now);
     journal_flushed(x, db == CHANGES_ALL_DATABASES ? STORE_ALL_DATABASES : (unsigned)db);
-    hooks.after_flush(x->server, db);
+    hooks.after_flush(x->server, db, by != NULL && by->session->redirects);
     changes_flushed(x->server, by, db);
 }
 

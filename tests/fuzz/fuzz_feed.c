@@ -28,9 +28,10 @@ static void check_will(struct slice body)
         return;
     for (unsigned g = 0; g < GRANULES_MAX; g++)
         is_second |= first.granules[g].is_second;
-    will_put(&out, &first, is_second);
+    will_put(&out, &first, is_second, FEED_KNOWS_FLUSHES);
     HOLDS(out.len <= body.len && will_take((struct slice){out.data, out.len}, &second));
     HOLDS(first.strikes == second.strikes && first.host == second.host);
+    HOLDS(memcmp(&first.flushes, &second.flushes, sizeof first.flushes) == 0);
     for (unsigned g = 0; g < GRANULES_MAX; g++) {
         if (first.granules[g].lineage.number != 0)
             HOLDS(is_same_bequest(&first.granules[g], &second.granules[g]));

@@ -690,9 +690,12 @@ void handover_before(struct server *server, const struct routes *before, struct 
         CHECK(g < GRANULES_DEFAULT);
         atomic_fetch_add_explicit(&h->gained[g], 1, memory_order_relaxed);
         for (unsigned db = 0; db < STORE_DATABASES_MAX; db++) {
+            bool is_void = server->standby != NULL && !server_db_is_hidden(server, db) &&
+                           hooks.has_flushed(server, db, g, TRANSFER_RECIPIENT);
+
             /* Most of the table is never written, and so needs no memory. */
-            if (atomic_load_explicit(&h->void_source[db][g], memory_order_relaxed))
-                atomic_store_explicit(&h->void_source[db][g], false, memory_order_relaxed);
+            if (atomic_load_explicit(&h->void_source[db][g], memory_order_relaxed) != is_void)
+                atomic_store_explicit(&h->void_source[db][g], is_void, memory_order_relaxed);
         }
     }
 }

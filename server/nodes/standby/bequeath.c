@@ -44,7 +44,8 @@ static bool is_same(const struct bequest *a, const struct bequest *b)
 
 static bool is_empty(const struct bequest *b)
 {
-    return b->lineage.number == 0 && b->source.boots == 0 && b->taker.boots == 0;
+    return b->lineage.number == 0 && b->source.boots == 0 && b->taker.boots == 0 &&
+           b->transfer == TRANSFER_NONE;
 }
 
 static void revise(struct server *server, const struct will_news *news)
@@ -60,6 +61,9 @@ static void revise(struct server *server, const struct will_news *news)
         if (is_empty(&news->will[g]) && is_empty(was)) /* most granules belong to other nodes */
             continue;
         b = news->will[g];
+        if (b.transfer != was->transfer)
+            flushes_forget(&s->will.flushes, g);
+        was->transfer = b.transfer;
         b.has_items = b.lineage.number > 0 && b.items == s->opened[g];
         if (s->is_spoilt[g])
             b.source = nobody;
@@ -120,6 +124,52 @@ void standby_spoils_source(struct server *server, unsigned granule)
         tell_heirs(server, true);
     }
     guarantee_update(server);
+}
+
+/* ---- flushes during a transfer ---- */
+
+void manifest_note_flush(struct server *server, unsigned db)
+{
+    struct standby *s = server->standby;
+    unsigned first = db == STORE_ALL_DATABASES ? 0 : db;
+    unsigned end = db == STORE_ALL_DATABASES ? (unsigned)server->options.databases : db + 1;
+    bool differs = false;
+    LOCKED(&s->lock);
+
+    for (unsigned g = 0; g < GRANULES_MAX; g++) {
+        const struct bequest *b = &s->will.granules[g];
+
+        for (unsigned d = first; b->transfer != TRANSFER_NONE && d < end; d++) {
+            differs |= b->source.boots > 0 && !flushes_have(&s->will.flushes, d, g);
+            flushes_add(&s->will.flushes, d, g);
+        }
+    }
+    if (differs) {
+        s->version++;
+        tell_heirs(server, true);
+    }
+    guarantee_update(server);
+}
+
+void manifest_inherit_flushes(struct server *server, unsigned g, const bool *databases)
+{
+    struct standby *s = server->standby;
+    LOCKED(&s->lock);
+
+    flushes_forget(&s->will.flushes, g);
+    s->will.granules[g].transfer = TRANSFER_RECIPIENT; /* or revise() would forget them */
+    for (unsigned db = 0; db < STORE_DATABASES_MAX; db++) {
+        if (databases[db])
+            flushes_add(&s->will.flushes, db, g);
+    }
+}
+
+bool standby_has_flushed(struct server *server, unsigned db, unsigned g, enum transfer_role role)
+{
+    struct standby *s = server->standby;
+    LOCKED(&s->lock);
+
+    return s->will.granules[g].transfer == role && flushes_have(&s->will.flushes, db, g);
 }
 
 /* ---- new routes ---- */

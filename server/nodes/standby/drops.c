@@ -174,13 +174,16 @@ static void reach_open(struct server *server, unsigned db, const struct group_dr
     }
 }
 
-void standby_flushed(struct server *server, int db)
+/* After a local flush, a donor that is this node's standby could not use the items that it still has. */
+void standby_flushed(struct server *server, int db, bool is_local)
 {
     unsigned number = db == CHANGES_ALL_DATABASES ? STORE_ALL_DATABASES : (unsigned)db;
 
     if (server->standby == NULL)
         return;
-    standby_spoils_source(server, GRANULES_MAX); /* this node pulls nothing more of the database */
+    manifest_note_flush(server, number);
+    if (is_local)
+        standby_spoils_source(server, GRANULES_MAX);
     if (server->control != NULL)
         control_flushed(server->control);
     hidden_flush(server, HIDDEN_FREEZER, number);

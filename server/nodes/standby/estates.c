@@ -221,14 +221,16 @@ static void close_inlet(struct inlet *in)
 static bool put_status(struct inlet *in, enum feed_status status)
 {
     const struct estate *e = in->estate;
+    const size_t bytes = FEED_STATUS_BYTES + 1;
     struct feed_message m = {
-        FEED_STATUS, e != NULL ? e->applied : 0, clock_items().ms, in->read_ms, {NULL, FEED_STATUS_BYTES}};
+        FEED_STATUS, e != NULL ? e->applied : 0, clock_items().ms, in->read_ms, {NULL, bytes}};
     uint8_t *to;
 
     feed_put_head(&in->wire.out, &m);
-    to = number_put(out_room(&in->wire.out, FEED_STATUS_BYTES), status, 1);
+    to = number_put(out_room(&in->wire.out, bytes), status, 1);
     to = number_put(to, in->estates->is_full, 1);
-    out_commit(&in->wire.out, number_put(to, e != NULL ? replay_report(e->replay).copies_refused : 0, 8));
+    to = number_put(to, e != NULL ? replay_report(e->replay).copies_refused : 0, 8);
+    out_commit(&in->wire.out, number_put(to, FEED_KNOWS_FLUSHES, 1));
     return feed_wire_send(&in->wire);
 }
 

@@ -91,7 +91,7 @@ void feed_tell(struct feed *f, const struct will *will, uint64_t version, bool i
     struct feed_entry *e = calloc(1, sizeof *e);
 
     if (e != NULL)
-        will_put(&e->will, will, is_second);
+        will_put(&e->will, will, is_second, f->features);
     if (e == NULL || e->will.failed || f->failure != NULL) {
         note_failure(f, "there is not enough memory");
         if (e != NULL)
@@ -323,6 +323,7 @@ static void hear(struct feed *f, const struct feed_message *m)
         f->unsent = f->first;
     f->is_greeted = f->is_known = true;
     f->is_full = m->body.data[1] != 0;
+    f->features = m->body.len > FEED_STATUS_BYTES ? m->body.data[FEED_STATUS_BYTES] : 0;
     f->lacks = number_get(m->body.data + 2, 8);
     f->waits_ms = f->first != f->unsent || f->unsent_part > 0 || f->is_asked_to_go ? clock_ticks_ms() : 0;
     note_times(f, m);

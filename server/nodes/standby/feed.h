@@ -51,6 +51,7 @@ struct feed {
     int64_t ahead_ms; /* the heir's clock of items is ahead of this node's by at least so much */
     uint64_t lacks;   /* copies for which the heir had no room */
     bool is_full;
+    unsigned features; /* of the standby: enum feed_feature */
 };
 
 /* Returns false if memory is short. */

@@ -15,6 +15,7 @@ enum {
     WILL_HEAD = 13,
     HOLDER_BYTES = sizeof(struct node_id) + 8,
     BEQUEST_BYTES = 23 + 2 * HOLDER_BYTES,
+    FLUSHES_FOLLOW = UINT16_MAX, /* in place of a granule */
 };
 
 /* ---- the will ---- */
@@ -25,8 +26,25 @@ static uint8_t *put_holder(uint8_t *to, const struct holder *h)
     return number_put(to + sizeof h->id, h->boots, 8);
 }
 
-void will_put(struct out *out, const struct will *will, bool is_second)
+static void put_flushes(struct out *out, const struct flushes *f)
 {
+    static const uint8_t none[FLUSHES_ROW_BYTES];
+
+    if (memcmp(f->any, none, sizeof none) == 0)
+        return;
+    out_commit(out, number_put(out_room(out, 2), FLUSHES_FOLLOW, 2));
+    for (unsigned db = 0; db < STORE_DATABASES_MAX; db++) {
+        if (memcmp(f->rows[db], none, sizeof none) == 0)
+            continue;
+        out_commit(out, number_put(out_room(out, 1), db, 1));
+        out_append(out, f->rows[db], sizeof none);
+    }
+}
+
+void will_put(struct out *out, const struct will *will, bool is_second, unsigned features)
+{
+    static const struct holder nobody;
+    bool knows_flushes = features & FEED_KNOWS_FLUSHES;
     uint8_t *to = number_put(out_room(out, WILL_HEAD), will->strikes, 4);
 
     out_commit(out, number_put(number_put(to, will->host, 8), is_second, 1));
@@ -38,8 +56,12 @@ void will_put(struct out *out, const struct will *will, bool is_second)
         to = number_put(out_room(out, BEQUEST_BYTES), g, 2);
         to = number_put(number_put(number_put(to, b->lineage.number, 8), b->lineage.founder, 8),
                         b->lineage.gifts, 4);
-        out_commit(out, put_holder(put_holder(number_put(to, b->has_items, 1), &b->source), &b->taker));
+        to = put_holder(number_put(to, b->has_items, 1),
+                        knows_flushes || !flushes_have_any(&will->flushes, g) ? &b->source : &nobody);
+        out_commit(out, put_holder(to, &b->taker));
     }
+    if (knows_flushes)
+        put_flushes(out, &will->flushes);
 }
 
 static struct holder holder_at(const uint8_t *at)
@@ -50,18 +72,36 @@ static struct holder holder_at(const uint8_t *at)
     return h;
 }
 
+static bool take_flushes(const uint8_t *at, const uint8_t *end, struct flushes *f)
+{
+    if (at == end || (end - at) % (1 + FLUSHES_ROW_BYTES) != 0)
+        return false;
+    for (; at < end; at += 1 + FLUSHES_ROW_BYTES) {
+        for (unsigned g = 0; g < GRANULES_MAX; g++) {
+            if (at[1 + g / 8] >> g % 8 & 1)
+                flushes_add(f, at[0], g);
+        }
+    }
+    return true;
+}
+
 bool will_take(struct slice bytes, struct will *will)
 {
-    if (bytes.len < WILL_HEAD || (bytes.len - WILL_HEAD) % BEQUEST_BYTES != 0)
+    const uint8_t *at, *end;
+
+    if (bytes.len < WILL_HEAD)
         return false;
+    end = bytes.data + bytes.len;
     memset(will, 0, sizeof *will);
     will->strikes = (uint32_t)number_get(bytes.data, 4);
     will->host = number_get(bytes.data + 4, 8);
-    for (const uint8_t *at = bytes.data + WILL_HEAD; at < bytes.data + bytes.len; at += BEQUEST_BYTES) {
+    for (at = bytes.data + WILL_HEAD; end - at >= BEQUEST_BYTES; at += BEQUEST_BYTES) {
         uint64_t g = number_get(at, 2);
         struct lineage lineage = {number_get(at + 2, 8), number_get(at + 10, 8),
                                   (uint32_t)number_get(at + 18, 4)};
 
+        if (g == FLUSHES_FOLLOW)
+            return take_flushes(at + 2, end, &will->flushes);
         /* A lineage must be small enough to be raised. */
         if (g >= GRANULES_MAX || lineage.number > INT64_MAX / 2 || lineage.gifts > INT32_MAX / 2)
             return false;
@@ -72,7 +112,7 @@ bool will_take(struct slice bytes, struct will *will)
                                              .is_second = bytes.data[WILL_HEAD - 1] != 0,
                                              .strikes = will->strikes};
     }
-    return true;
+    return at == end;
 }
 
 /* ---- messages ---- */

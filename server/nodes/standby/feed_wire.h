@@ -12,8 +12,12 @@
  * After a new connection, the holder goes on behind that number.
  *
  *   STATUS     1 enum feed_status   1 whether it wants no more copies   8 copies for which it had no room
+ *              [1 enum feed_feature]
  *   WILL       4 strikes   8 host   1 is_second, then for each granule with a bequest:
- *              2 granule   8 number   8 founder   4 gifts   1 has_items   28 source   28 taker */
+ *              2 granule   8 number   8 founder   4 gifts   1 has_items   28 source   28 taker
+ *              [2 FLUSHES_FOLLOW, then for each flushed database: 1 database   128 a bit for each granule]
+ *
+ * A standby of 0.2.0 sends no features. Only one with FEED_KNOWS_FLUSHES gets the last part of a WILL. */
 #ifndef CORRAL_FEED_WIRE_H
 #define CORRAL_FEED_WIRE_H
 
@@ -21,6 +25,7 @@
 #include "cluster/will.h"
 #include "server/base/loop.h"
 #include "server/client/out.h"
+#include "server/nodes/standby/flushes.h"
 
 enum feed_kind { FEED_RECORDS = 1, FEED_WILL, FEED_BEAT, FEED_DISMISS, FEED_STATUS };
 
@@ -38,6 +43,8 @@ enum feed_status {
     FEED_NO_ROOM  /* the same, for lack of memory */
 };
 
+enum feed_feature { FEED_KNOWS_FLUSHES = 1 };
+
 enum { FEED_HEAD = 33, FEED_STATUS_BYTES = 10 };
 
 struct feed_message {
@@ -51,9 +58,11 @@ struct will {
     uint32_t strikes;
     uint64_t host; /* of the guests that belong to granule 0 */
     struct bequest granules[GRANULES_MAX];
+    struct flushes flushes;
 };
 
-void will_put(struct out *out, const struct will *will, bool is_second);
+/* Without FEED_KNOWS_FLUSHES in `features`, a granule with a flush is written without its source. */
+void will_put(struct out *out, const struct will *will, bool is_second, unsigned features);
 /* Returns false if the bytes are malformed. */
 bool will_take(struct slice bytes, struct will *will);
 

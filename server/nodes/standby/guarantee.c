@@ -28,6 +28,16 @@ static bool is_recovering(const struct server *server, const struct feed *heir)
            journal_settled(server->journal) < s->recovered_group;
 }
 
+/* A standby of 0.2.0 does not continue a pull after a flush. */
+static bool misses_donor(const struct standby *s, const struct feed *standby)
+{
+    for (unsigned g = 0; !(standby->features & FEED_KNOWS_FLUSHES) && g < GRANULES_MAX; g++) {
+        if (flushes_have_any(&s->will.flushes, g) && s->will.granules[g].source.boots > 0)
+            return true;
+    }
+    return s->spoilt > 0;
+}
+
 static enum protection_gap lasting_gap(struct server *server)
 {
     struct standby *s = server->standby;
@@ -41,7 +51,8 @@ static enum protection_gap lasting_gap(struct server *server)
         return GAP_OTHER_NODE;
     if (!s->will_counts)
         return GAP_VOTERS;
-    return is_recovering(server, heir) || s->spoilt > 0 || s->lacks_frozen ? GAP_RECOVERING : GAP_NONE;
+    return is_recovering(server, heir) || misses_donor(s, heir) || s->lacks_frozen ? GAP_RECOVERING
+                                                                                   : GAP_NONE;
 }
 
 static bool has_bequests(const struct standby *s)

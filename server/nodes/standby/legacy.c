@@ -47,7 +47,15 @@ static struct estate *find(struct estates *all, const struct holder *dead, bool 
     return found;
 }
 
-bool standby_bequest(struct server *server, const struct holder *dead, unsigned granule, struct bequest *out)
+/* Says for each database whether the holder had flushed it during its pull of the granule. */
+static void copy_flushes(const struct estate *e, unsigned g, bool *databases)
+{
+    for (unsigned db = 0; flushes_have_any(&e->will->flushes, g) && db < STORE_DATABASES_MAX; db++)
+        databases[db] = e->will->granules[g].source.boots > 0 && flushes_have(&e->will->flushes, db, g);
+}
+
+static bool close_replica(struct server *server, const struct holder *dead, unsigned granule,
+                          struct bequest *out, bool *flushed)
 {
     LOCKED(&server->standby->estates->lock);
     struct estate *e = find(server->standby->estates, dead, false);
@@ -62,10 +70,23 @@ bool standby_bequest(struct server *server, const struct holder *dead, unsigned 
     if (!drops_apply(e))
         return false;
     *out = e->will->granules[granule];
+    copy_flushes(e, granule, flushed);
     return true;
 }
 
-static void set_legacy(struct server *server, unsigned g, const struct holder *dead, enum legacy legacy)
+bool standby_bequest(struct server *server, const struct holder *dead, unsigned granule, struct bequest *out)
+{
+    bool flushed[STORE_DATABASES_MAX] = {false};
+
+    if (!close_replica(server, dead, granule, out, flushed))
+        return false;
+    for (unsigned db = 0; db < STORE_DATABASES_MAX; db++)
+        out->lacks_flush |= flushed[db] && !standby_has_flushed(server, db, granule, TRANSFER_DONOR);
+    return true;
+}
+
+static void set_legacy(struct server *server, unsigned g, const struct holder *dead, enum legacy legacy,
+                       bool *flushed)
 {
     struct estates *all = server->standby->estates;
     _Atomic uint8_t *offered = &hidden_of(server)->offered[g];
@@ -86,6 +107,7 @@ static void set_legacy(struct server *server, unsigned g, const struct holder *d
         return;
     }
     e->uses++;
+    copy_flushes(e, g, flushed);
     if (legacy == LEGACY_OFFERED)
         *offered = (uint8_t)e->owner;
     else
@@ -121,8 +143,11 @@ static void end_offer(struct server *server, unsigned g)
 void standby_inherits(struct server *server, unsigned g, const struct holder *dead, enum legacy legacy)
 {
     bool was_offered = hidden_of(server)->offered[g] != HIDDEN_NOBODY;
+    bool flushed[STORE_DATABASES_MAX] = {false};
 
-    set_legacy(server, g, dead, legacy);
+    set_legacy(server, g, dead, legacy, flushed);
+    if (legacy == LEGACY_SERVED)
+        manifest_inherit_flushes(server, g, flushed);
     if (was_offered)
         end_offer(server, g);
 }

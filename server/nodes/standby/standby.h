@@ -45,7 +45,8 @@ void standby_adopt(struct conn *link, const struct handshake *handshake, struct 
 
 /* ---- the functions of client/hooks.h ---- */
 
-void standby_flushed(struct server *server, int db);
+void standby_flushed(struct server *server, int db, bool is_local);
+bool standby_has_flushed(struct server *server, unsigned db, unsigned granule, enum transfer_role role);
 bool standby_drops(struct server *server, const struct group_drop *drop);
 void standby_dropped(struct server *server, const struct group_drop *drop);
 void standby_bring(struct worker *worker, const struct key *key);

@@ -71,6 +71,11 @@ struct standby {
 
 /* Worker 0 calls this when more groups of the journal are settled. */
 void standby_settled(struct server *server);
+/* This node has flushed a database, which may be STORE_ALL_DATABASES. */
+void manifest_note_flush(struct server *server, unsigned db);
+/* This node has taken over a granule. `databases` says for each one whether the dead holder had flushed it.
+ */
+void manifest_inherit_flushes(struct server *server, unsigned granule, const bool *databases);
 /* Removes the notes of pulls that have ended. */
 void bequeath_tick(struct worker *w);
 

@@ -77,10 +77,14 @@ def join_slowly(s, voters=3):
     return queues
 
 
+def hurry_all(s):
+    for k in s.nodes.running():
+        s.until(lambda k=k: s.nodes.ask(k, "CONFIG", "SET", "cluster-handover-rate", "64mb"))
+
+
 def hurry(s):
     assert s.total("cluster_granules_pulling") > 0
-    for k in s.nodes.running():
-        s.configure(k, "cluster-handover-rate", "64mb")
+    hurry_all(s)
 
 
 def until_yielded(s, givers, cause):

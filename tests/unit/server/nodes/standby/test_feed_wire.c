@@ -41,7 +41,7 @@ static void a_will_arrives_with_all_its_fields(void **state)
                                            .taker = {{{8, 9}}, 10},
                                            .items = 11,
                                            .has_items = true};
-    will_put(&out, &sent, true);
+    will_put(&out, &sent, true, FEED_KNOWS_FLUSHES);
     assert_int_equal(out.len, WILL_HEAD + 2 * BEQUEST);
     assert_memory_equal(out.data, "\3\0\0\0\376\377\377\377\377\377\377\377\1\0\0\1", WILL_HEAD + 3);
     assert_true(takes(out.len));
@@ -59,7 +59,7 @@ static void a_will_that_is_cut_is_refused(void **state)
 {
     (void)state;
     sent.granules[5].lineage.number = 1;
-    will_put(&out, &sent, false);
+    will_put(&out, &sent, false, FEED_KNOWS_FLUSHES);
     for (size_t len = 0; len <= out.len; len++)
         assert_int_equal(takes(len), len == WILL_HEAD || len == out.len);
     assert_false(got.granules[5].is_second);
@@ -71,13 +71,32 @@ static void a_will_with_numbers_that_are_too_large_is_refused(void **state)
 
     (void)state;
     sent.granules[5].lineage.number = 1;
-    will_put(&out, &sent, false);
+    will_put(&out, &sent, false, FEED_KNOWS_FLUSHES);
     for (size_t i = 0; i < sizeof highest_bytes / sizeof *highest_bytes; i++) {
         out.data[WILL_HEAD + highest_bytes[i]] = 0x7f;
         assert_false(takes(out.len));
         out.data[WILL_HEAD + highest_bytes[i]] = 0;
         assert_true(takes(out.len));
     }
+}
+
+static void a_standby_gets_the_flushes_or_no_source(void **state)
+{
+    (void)state;
+    sent.granules[5] = sent.granules[LAST] = (struct bequest){.lineage.number = 1, .source = {{{5, 6}}, 7}};
+    flushes_add(&sent.flushes, 0, LAST);
+    flushes_add(&sent.flushes, 200, LAST);
+    will_put(&out, &sent, false, FEED_KNOWS_FLUSHES);
+    assert_false(takes(out.len - 1));
+    assert_true(takes(out.len));
+    assert_memory_equal(&got.flushes, &sent.flushes, sizeof got.flushes);
+    assert_int_equal(got.granules[LAST].source.boots, 7);
+
+    out_free(&out);
+    will_put(&out, &sent, false, 0);
+    assert_int_equal(out.len, WILL_HEAD + 2 * BEQUEST); /* the format of 0.2.0 */
+    assert_true(takes(out.len));
+    assert_true(got.granules[5].source.boots == 7 && got.granules[LAST].source.boots == 0);
 }
 
 static void put_message(struct out *to, uint64_t number, struct slice body)
@@ -116,6 +135,7 @@ int main(void)
         cmocka_unit_test_teardown(a_will_arrives_with_all_its_fields, clear),
         cmocka_unit_test_teardown(a_will_that_is_cut_is_refused, clear),
         cmocka_unit_test_teardown(a_will_with_numbers_that_are_too_large_is_refused, clear),
+        cmocka_unit_test_teardown(a_standby_gets_the_flushes_or_no_source, clear),
         cmocka_unit_test_teardown(only_whole_messages_are_cut, clear),
     };
 
