@@ -3,22 +3,27 @@
  * All nodes execute these commands, each at its own time. An open estate must not follow this node, because
  * its holder may have written the key again since. It gets the drop through the journal. But the holder may
  * be dead, or may have struck this heir out. So this node remembers its own drop as *doubtful*, and applies
- * it if it closes the estate while it is in doubt. */
+ * it if it closes the estate while it is in doubt. If the list becomes too long, it closes the estate early.
+ * That stays valid unless the holder returns, which then has to fence this standby. */
 #include <stdlib.h>
 #include <string.h>
 
 #include <utlist.h>
 #include <xxhash.h>
 
+#include "server/base/check.h"
 #include "server/base/lock.h"
 #include "server/client/changes.h"
 #include "server/nodes/control/control.h"
+#include "server/nodes/standby/drop_scan.h"
 #include "server/nodes/standby/estates.h"
 #include "server/nodes/standby/standby_inside.h"
 
 enum {
     SAME_MS = 5000, /* two nodes execute the same command within this time */
     DOUBTFUL_BYTES = 1 << 20,
+    DOUBTFUL_BYTES_MOST = 8 * DOUBTFUL_BYTES, /* the heir's thread may be too busy to close the estate */
+    NOTED_BYTES = 16 * 1024, /* a longer list is left to a scan, so that it does not fill the store's notes */
 };
 
 struct doubtful_drop {
@@ -58,16 +63,60 @@ static void forget(struct estate *e, struct doubtful_drop *d)
 
 bool drops_apply(struct estate *e)
 {
-    while (e->drops != NULL &&
+    while (e->drops != NULL && e->drops_bytes <= NOTED_BYTES &&
            apply(e->server, e->owner, e->drops->db, e->drops->drop.len > 0 ? &e->drops->drop : NULL))
         forget(e, e->drops);
-    return e->drops == NULL;
+    return e->drops == NULL && e->scan == NULL;
 }
 
 void drops_forget(struct estate *e)
 {
     while (e->drops != NULL)
         forget(e, e->drops);
+    drop_scan_free(&e->scan);
+}
+
+/* If memory is short, the list stays for the next attempt. */
+static void begin_scan(struct estate *e)
+{
+    struct drop_scan *scan = drop_scan_new(e->server, e->owner);
+
+    for (const struct doubtful_drop *d = e->drops; d != NULL && scan != NULL; d = d->next) {
+        if (d->drop.len == 0)
+            hidden_flush(e->server, e->owner, d->db);
+        else if (!drop_scan_add(scan, &d->drop))
+            drop_scan_free(&scan);
+    }
+    if (scan != NULL)
+        drops_forget(e);
+    e->scan = scan;
+}
+
+void drops_tend(struct estate *e)
+{
+    if (e->state == ESTATE_OPEN && e->drops_bytes > DOUBTFUL_BYTES)
+        e->state = ESTATE_CLOSED;
+    if (e->state != ESTATE_CLOSED || e->scan != NULL || drops_apply(e))
+        return;
+    CHECK(e->uses == 0);
+    begin_scan(e);
+}
+
+bool drops_scan(struct estates *all)
+{
+    bool more = false;
+
+    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
+        if (e->scan == NULL)
+            continue;
+        if (drop_scan_step(e->scan, all->local)) {
+            more = true;
+            continue;
+        }
+        LOCKED(&all->lock);
+        drop_scan_free(&e->scan);
+    }
+    return more;
 }
 
 void drops_came(struct estate *e, unsigned db, const struct group_drop *drop)
@@ -125,7 +174,7 @@ static bool remember(struct estate *e, unsigned db, const struct group_drop *dro
 
     for (unsigned i = 0; i < count; i++)
         bytes += drop->names[i].len;
-    if ((e->drops != NULL && e->drops_bytes + bytes > DOUBTFUL_BYTES) || (d = malloc(bytes)) == NULL)
+    if ((e->drops != NULL && e->drops_bytes + bytes > DOUBTFUL_BYTES_MOST) || (d = malloc(bytes)) == NULL)
         return false;
     *d = (struct doubtful_drop){.hash = hash, .ms = now_ms, .bytes = bytes, .db = db};
     if (drop != NULL)

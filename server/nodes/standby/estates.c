@@ -559,6 +559,7 @@ static void forget_old(struct estates *all, int64_t now_ms)
 
     for (struct estate *e = all->all; r != NULL && e < all->all + HIDDEN_ESTATES; e++) {
         replica_follow_losses(e, r);
+        drops_tend(e);
         if ((e->state == ESTATE_OPEN || e->state == ESTATE_CLOSED) && !may_stay(e, r->view, now_ms)) {
             e->state = ESTATE_VOID;
             e->end = FEED_OVER;
@@ -675,7 +676,7 @@ static void *run(void *arg)
 
     pthread_setname_np(pthread_self(), "heir");
     while (!all->stops) {
-        loop_run(all->loop, loop_wait(all->loop, TICK_MS));
+        loop_run(all->loop, loop_wait(all->loop, drops_scan(all) ? 0 : TICK_MS));
         tick(all);
     }
     give_up_all(all);

@@ -45,6 +45,7 @@ struct estate {
     /* ---- drops.c ---- */
     struct doubtful_drop *drops;
     size_t drops_bytes;
+    struct drop_scan *scan; /* applies drops that have left the list. Only the heir's thread changes it */
     struct recent_drop {
         uint64_t hash;
         int64_t ms;
@@ -99,9 +100,13 @@ void estates_free(struct estates **estates);
 void drops_came(struct estate *estate, unsigned db, const struct group_drop *drop);
 /* The holder has sent a message at this time of this node's clock of items. */
 void drops_heard(struct estate *estate, int64_t sent_ms);
-/* Applies the drops that the holder may have missed. Returns false if some have to wait for room. */
+/* Applies the drops that the holder may have missed. Returns false if some have to wait for a scan. */
 bool drops_apply(struct estate *estate);
+/* For the heir's thread: closes a replica with too many such drops, and begins the scan if one is needed. */
+void drops_tend(struct estate *estate);
 void drops_forget(struct estate *estate);
+/* For the heir's thread, without the lock: continues all scans. Returns true if some are not finished. */
+bool drops_scan(struct estates *estates);
 
 /* ---- replica_aside.c; for the thread that frees replicas ---- */
 

@@ -9,6 +9,7 @@
  *                 guarantee.c   says whether the kept keys are protected
  *   as an heir    estates.c     a thread that applies the feeds of other nodes
  *                 drops.c       lets FLUSHALL and INVALIDATE reach them
+ *                 drop_scan.c   applies INVALIDATEs for which the store has no room
  *                 legacy.c      uses an estate when its holder is dead
  *
  * Worker 0 does the holder's work. The heir has a thread of its own, because a script may wait for a node
