@@ -442,17 +442,32 @@ static void send_tellings(struct cluster *c)
     }
 }
 
+/* Returns true if the voters have not yet granted this node its share of a dead node's granules. It could not
+ * serve those of living nodes either. Without standbys, their items would be lost if it crashed meanwhile. */
+static bool awaits_failover(const struct cluster *c)
+{
+    const struct view *view = c->state.view;
+
+    for (unsigned g = 0; leases_rule(c) && !heirs_exist(c) && g < granules_of(c); g++) {
+        if (view->owner[g] == c->state.self && view->holder[g] == NOBODY &&
+            cluster_life(c, &holders_at(c->table, g)->holder) == HOLDER_DEAD)
+            return true;
+    }
+    return false;
+}
+
 /* Asks the present holders for the granules that this node should have. */
 static void send_claims(struct cluster *c)
 {
     const struct view *view = c->state.view;
     uint64_t boots = cluster_self(c).boots;
+    bool is_failing_over = awaits_failover(c);
 
     for (uint16_t member = 0; member < view->member_count; member++) {
         uint8_t room[DATAGRAM_MAX];
         struct holder_writer w;
 
-        if (member == c->state.self)
+        if (member == c->state.self || (is_failing_over && !c->draining && view->members[member].weight > 0))
             continue;
         holder_write_list(&w, room, sizeof room, HOLDER_CLAIM, granules_of(c), boots);
         for (unsigned g = 0; g < granules_of(c); g++) {
