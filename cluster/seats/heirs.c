@@ -227,6 +227,10 @@ void heirs_won(struct cluster *c, unsigned g)
     if (is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)
         source = nobody;
     claims_won(c, g, &source);
+    if (h->claim.has_estate) {
+        c->leases->succeeded = h->claim.dead;
+        c->leases->succeeded_us = cluster_now(c);
+    }
     h->gift = h->claim.is_gift ? h->claim.bequest.lineage : (struct lineage){0};
     h->awaits_us = 0;
     h->pulls_estate = false;

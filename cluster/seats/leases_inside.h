@@ -156,10 +156,12 @@ struct leases {
     struct cluster_kept *kept; /* what this voter has read from the save-file, until it starts */
     struct heritage *heritage; /* for each granule; NULL: the option standby is off */
     bool keeps_keys;           /* see cluster_set_keeps_keys() */
-    unsigned awaited;          /* see cluster_awaited_granules() */
-    bool must_rename;          /* cluster_rename() was called, and heirs_rename() has not done it yet */
-    int64_t rename_us;         /* when it was called */
-    int64_t expiry_us;         /* for cluster_transfer_to_self(): no lease lasts longer; 0: no limit */
+    struct holder succeeded;   /* the last dead node of which this one has taken over a granule */
+    int64_t succeeded_us;
+    unsigned awaited;  /* see cluster_awaited_granules() */
+    bool must_rename;  /* cluster_rename() was called, and heirs_rename() has not done it yet */
+    int64_t rename_us; /* when it was called */
+    int64_t expiry_us; /* for cluster_transfer_to_self(): no lease lasts longer; 0: no limit */
     bool needs_replica, defers_fence; /* see cluster_set_replication() */
     struct seat_heard heard[VOTERS_MAX];
     bool ask_all[VOTERS_MAX];     /* this voter's marks differ, so all granules need a new question */

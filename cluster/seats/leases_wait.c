@@ -41,6 +41,18 @@ static bool is_undecided(const struct cluster *c, unsigned g, int64_t now)
     return tenure_is_undecided(&l->terms, t, now);
 }
 
+/* A standby that serves a part of a replica must get the rest, too. A majority of the voters keeps the holder
+ * out meanwhile (rule 8 of seats.h). */
+static bool completes_takeover(const struct cluster *c, unsigned g, int64_t now)
+{
+    const struct leases *l = c->leases;
+
+    return l->tenures[g].copied.number > 0 && l->heritage[g].claim.has_estate &&
+           holder_equals(&l->heritage[g].claim.dead, &l->succeeded) &&
+           now - l->succeeded_us < TAKEOVER_LEASES * c->options.lease_us &&
+           !tenure_is_hopeless(&l->terms, &l->tenures[g]);
+}
+
 /* Without a quorum, this node asks for nothing and keeps no other node waiting (whose_turn()). So that time
  * does not count. */
 bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
@@ -48,6 +60,8 @@ bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
     struct leases *l = c->leases;
     struct tenure *t = &l->tenures[g];
 
+    if (completes_takeover(c, g, now))
+        return true;
     if (!is_undecided(c, g, now))
         return false;
     if (t->undecided_us == 0 || (l->had_most && !l->has_quorum))

@@ -217,10 +217,62 @@ static bool is_vouched_for(const struct seat_entry *e, uint64_t holder)
     return e->holder == holder && e->vouches && e->until_us > e->before_us;
 }
 
+/* Returns true if a takeover runs from this holder, or by this standby. The other argument is 0. */
+static bool is_taken_over(const struct seat *s, uint64_t holder, uint64_t standby, int64_t now)
+{
+    for (const struct takeover *t = s->takeovers; t < s->takeovers + TAKEOVERS_MAX; t++) {
+        if (now < t->until_us && (t->holder == holder || t->standby == standby))
+            return true;
+    }
+    return false;
+}
+
+static void begin_takeover(struct seat *s, uint64_t holder, uint64_t standby, int64_t now)
+{
+    struct takeover *place = s->takeovers;
+
+    for (struct takeover *t = s->takeovers; t < s->takeovers + TAKEOVERS_MAX; t++) {
+        if (t->holder == holder) {
+            place = t;
+            break;
+        }
+        place = t->until_us < place->until_us ? t : place;
+    }
+    *place = (struct takeover){holder, standby, now, now, now + TAKEOVER_LEASES * s->lease_us};
+}
+
+/* A standby renews at least in every second round, and asks for all that it still claims in each round. */
+static void note_renewal(struct seat *s, uint64_t asker, int64_t now)
+{
+    for (struct takeover *t = s->takeovers; t < s->takeovers + TAKEOVERS_MAX; t++) {
+        if (t->standby != asker)
+            continue;
+        if (now - t->heard_us > s->lease_us / 4 * 3)
+            t->contact_us = now;
+        t->heard_us = now;
+        if (now - t->contact_us >= s->lease_us)
+            t->until_us = 0;
+    }
+}
+
+static void end_takeovers(struct seat *s, uint64_t standby)
+{
+    for (struct takeover *t = s->takeovers; t < s->takeovers + TAKEOVERS_MAX; t++) {
+        if (t->standby == standby)
+            t->until_us = 0;
+    }
+}
+
+static bool is_ceded(const struct seat *s, const struct seat_entry *e, int64_t now)
+{
+    return now < e->ceded_us || (e->ceded_us != 0 && is_taken_over(s, e->holder, 0, now));
+}
+
 /* Includes grants that end soon, because those of one holder may end a round apart. Leaves out fresh grants,
  * because the holder may be a giver that is still alive. */
-static void side_with_heir(struct seat *s, uint64_t holder, int64_t now)
+static void side_with_heir(struct seat *s, uint64_t holder, uint64_t standby, int64_t now)
 {
+    begin_takeover(s, holder, standby, now);
     for (struct seat_entry *e = s->entries; e < s->entries + s->granules; e++)
         if (is_vouched_for(e, holder) && e->until_us - now < s->lease_us / 2)
             e->ceded_us = now + s->lease_us;
@@ -229,7 +281,7 @@ static void side_with_heir(struct seat *s, uint64_t holder, int64_t now)
 static void side_with_holder(struct seat *s, uint64_t holder, int64_t now)
 {
     for (struct seat_entry *e = s->entries; e < s->entries + s->granules; e++)
-        if (is_vouched_for(e, holder) && now >= e->ceded_us)
+        if (is_vouched_for(e, holder) && !is_ceded(s, e, now))
             e->until_us = now + s->lease_us;
 }
 
@@ -240,7 +292,7 @@ static bool may_return(struct seat *s, const struct seat_entry *e, uint64_t aske
 {
     if (s->heirs_us == 0 || q->serving || q->copied.number > 0 || !is_vouched_for(e, asker))
         return true;
-    if (now < e->ceded_us)
+    if (is_ceded(s, e, now))
         return false;
     if (e->until_us - now < s->lease_us / 2) /* so only the first of its questions does this */
         side_with_holder(s, asker, now);
@@ -249,10 +301,12 @@ static bool may_return(struct seat *s, const struct seat_entry *e, uint64_t aske
 
 /* Returns true if an heir's claim is still open, and the question may come from the former holder. If the
  * former entry had no vouch, any node may be that holder. */
-static bool awaits_claim(const struct seat_entry *e, uint64_t asker, const struct seat_question *q,
-                         int64_t now)
+static bool awaits_claim(const struct seat *s, const struct seat_entry *e, uint64_t asker,
+                         const struct seat_question *q, int64_t now)
 {
-    return now < e->claim_us && e->until_us > e->before_us && !q->serving && q->copied.number == 0 &&
+    bool is_open = now < e->claim_us || (e->claim_us != 0 && is_taken_over(s, 0, e->holder, now));
+
+    return is_open && e->until_us > e->before_us && !q->serving && q->copied.number == 0 &&
            (!e->former.vouches || asker == e->former.holder ||
             lineage_continues(&q->lineage, &e->former.lineage));
 }
@@ -290,11 +344,11 @@ struct seat_answer seat_ask(struct seat *s, uint64_t asker, const struct seat_qu
                (q->copied.number > 0 && e->vouches && !has_copies(e, q))) {
         if (has_copies(e, q))
             e->reserved_us = now + s->lease_us / RESERVED_PART;
-        return (struct seat_answer){.lineage = e->lineage, .is_withheld = awaits_claim(e, asker, q, now)};
+        return (struct seat_answer){.lineage = e->lineage, .is_withheld = awaits_claim(s, e, asker, q, now)};
     } else {
         same = unchanged || lineage_continues(&e->lineage, &q->lineage) || has_copies(e, q);
         if (has_copies(e, q) && e->holder != asker && now >= e->until_us)
-            side_with_heir(s, e->holder, now);
+            side_with_heir(s, e->holder, asker, now);
         note_claim(s, e, q->copied.number > 0 && e->holder != asker, now);
         if (e->holder != asker)
             e->before_us = 0;
@@ -328,6 +382,7 @@ bool seat_renew(struct seat *s, uint64_t asker, uint64_t marks, int64_t now)
     uint64_t ours = 0;
 
     look_at_clock(s, now);
+    note_renewal(s, asker, now);
     for (unsigned g = 0; g < s->granules; g++) {
         if (!is_renewed(s, &s->entries[g], asker))
             continue;
@@ -363,6 +418,7 @@ void seat_withdraw(struct seat *s, uint64_t asker, unsigned granule, const struc
 
     CHECK(granule < s->granules);
     e = &s->entries[granule];
+    end_takeovers(s, asker);
     if (e->claim_us == 0 || e->holder != asker || lineage_compare(&e->lineage, lineage) != 0)
         return;
     *e = (struct seat_entry){.lineage = e->former.lineage,

@@ -31,7 +31,9 @@
  * these granules for the nodes that have saved their items. Without a vote file, it uses the entries once.
  * (8) If a holder returns while its heir asks, a voter sides with whichever asks first, for all granules of
  * that holder. So the same node gets a majority for each. The holder may have changes that the heir lacks,
- * and half of an atomic request must not survive.
+ * and half of an atomic request must not survive. The first grant to an heir thus decides about its whole
+ * replica: the holder gets nothing until the heir has withdrawn, or has had a lease of contact with the
+ * voter to ask for the rest. If the heir stays silent, this ends after TAKEOVER_LEASES.
  * (9) The voters may be split so that neither gets a majority. An heir that gives up without having served
  * *withdraws* its claim, and the voter restores its former entry, as if the questions of the heir had been
  * lost. While the claim may be open, the voter gives the former holder no answer, because a refusal would
@@ -50,7 +52,9 @@
 
 enum {
     SEATS_MAX = 5,
-    SEAT_DRIFT = 11 /* chronyd corrects a clock by making it up to one part in 12 slower or faster */
+    TAKEOVERS_MAX = 4,    /* at a time. The holders of further ones are kept out for only a lease */
+    TAKEOVER_LEASES = 10, /* shorter than a holder waits for voters; see leases_wait.c */
+    SEAT_DRIFT = 11       /* chronyd corrects a clock by making it up to one part in 12 slower or faster */
 };
 
 /* Identifies the items of a granule. A node that starts without items takes a number above all that it has
@@ -126,6 +130,14 @@ struct seat_entry {
     uint64_t restored_mark;    /* the mark that came from the vote file; only for seat_check() */
 };
 
+/* A voter has sided with a standby against a holder; see rule (8). */
+struct takeover {
+    uint64_t holder, standby;
+    int64_t heard_us;   /* the standby's last grant or renewal */
+    int64_t contact_us; /* its last grant, or the first renewal after a silence */
+    int64_t until_us;   /* 0: it has ended */
+};
+
 struct seat {
     struct seat_entry *entries;
     unsigned granules;
@@ -139,6 +151,7 @@ struct seat {
     /* The last time at which no standby could ask, because there was no quorum. `heirs_us` counts from then
      * at the earliest. The caller sets this. */
     int64_t no_quorum_us;
+    struct takeover takeovers[TAKEOVERS_MAX];
     uint64_t mark, first_mark;
     bool is_durable;          /* a vote file may exist, so rule (10) applies */
     bool is_dirty;            /* some vote has changed since the last write began */

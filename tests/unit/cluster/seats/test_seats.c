@@ -145,8 +145,38 @@ static void a_voter_sides_with_the_holder_or_its_heir_for_all_granules(void **st
         if (heir_is_first)
             assert_true(
                 seat_ask(&seats[0], ALICE, &(struct seat_question){1, its, false, 0, none}, now).is_withheld);
-        now += T; /* the first one has not asked for the rest */
+        now += heir_is_first ? TAKEOVER_LEASES * T : T; /* the first one has not asked for the rest */
         assert_true(heir_is_first ? grants(ALICE, 1, its, none) : grants(BOB, 1, heirs, its));
+    }
+}
+
+/* Bob has got one of Alice's two granules, and is then silent for a while. */
+static void a_takeover_ends_when_the_standby_has_had_time_or_withdraws(void **state)
+{
+    struct lineage its = lineage(1, ALICE, 0), heirs = lineage(2, BOB, 0), none = {0};
+
+    for (int withdraws = 0; withdraws < 2; withdraws++) {
+        set_up(state);
+        seats[0].heirs_us = T;
+        for (unsigned g = 0; g < 2; g++) {
+            struct seat_question q = {g, its, true, 0, none};
+
+            q.mark = seat_ask(&seats[0], ALICE, &q, now).mark;
+            assert_true(seat_ask(&seats[0], ALICE, &q, now).vouches);
+        }
+        now += T;
+        assert_true(grants(BOB, 0, heirs, its));
+        now += 5 * T;
+        for (unsigned g = 0; g < 2; g++)
+            assert_true(
+                seat_ask(&seats[0], ALICE, &(struct seat_question){g, its, false, 0, none}, now).is_withheld);
+        if (withdraws)
+            seat_withdraw(&seats[0], BOB, 0, &heirs, now);
+        for (int renewal = 0; !withdraws && renewal < 3; renewal++, now += T / 2) {
+            assert_false(grants(ALICE, 1, its, none));
+            (void)seat_renew(&seats[0], BOB, 0, now);
+        }
+        assert_true(grants(ALICE, 1, its, none));
     }
 }
 
@@ -499,6 +529,7 @@ int main(void)
                                        TEST(a_grant_that_runs_out_is_reserved_for_heirs),
                                        TEST(a_node_that_serves_need_not_wait_for_heirs),
                                        TEST(a_voter_sides_with_the_holder_or_its_heir_for_all_granules),
+                                       TEST(a_takeover_ends_when_the_standby_has_had_time_or_withdraws),
                                        TEST(a_withdrawn_claim_leaves_no_trace),
                                        TEST(a_voter_that_does_not_vouch_grants_to_any_heir),
                                        TEST(copies_with_more_gifts_count_at_once),
