@@ -1,8 +1,8 @@
 """heir_steps.py - failures that must lose no kept key (cluster/HEIRS.md). steps.py says what a step is.
 
-These steps do not overlap. Each one ends when the nodes agree and are protected again. In a calm cluster, nothing excuses
-a loss. During a move or after another failure, a failure is an upset unless the victim has said that it is protected. The
-step then lasts until the upset is over, so that it excuses nothing else."""
+These steps do not overlap. Each one ends when the nodes agree and are protected again. Nothing excuses a loss after
+the failure of one machine, not even during a move. A second machine fails as soon as it says that it is protected again, and
+is taken at its word."""
 import contextlib
 import glob
 import itertools
@@ -13,7 +13,7 @@ import steps
 from history import OK, Operation
 from machine import Thread, now, sleep
 from protection_history import ALLOWED, HICCUP, JOIN, PROTECTED, RETURNS, SOON, VICTIM
-from steps import AFTERMATH, HEIRS, between, change_routes_by, set_frozen, step
+from steps import HEIRS, between, change_routes_by, set_frozen, step
 
 ENOUGH = 3     # nodes, so that a majority of the voters survives a crash
 TAKEOVER = 12  # seconds for which a victim stays away at most
@@ -73,9 +73,9 @@ def heir_step(function):
 
 
 @contextlib.contextmanager
-def trouble(w, is_survived, *lists):
+def trouble(w, *lists):
     """Lasts until the nodes agree again."""
-    with w.during(w.faulty, *[w.survived] * is_survived, *lists, aftermath=SETTLING if is_survived else AFTERMATH):
+    with w.during(w.faulty, w.survived, *lists, aftermath=SETTLING):
         yield
         w.wait("the nodes did not agree", lambda: w.nodes.is_settled(w.away))
 
@@ -110,25 +110,25 @@ def replace(w, k):
     w.say("  node %d has lost its state file" % k)
     w.has_replaced = True
     for path in glob.glob(os.path.join(w.nodes.folder, "state.%d*" % k)):
-        os.remove(path)
+        if not os.path.isdir(path):  # the keys that were set aside
+            os.remove(path)
 
 
 @contextlib.contextmanager
-def crashed(w, k, must_survive):
-    """Yields whether the kept keys must survive. The word of node K can only add to that."""
+def crashed(w, k):
+    """The kept keys must survive, whatever node K says."""
     how, reason = w.random.choice(WAYS), look(w, VICTIM, k)
     w.say("  node %d %s (%s)" % (k, how, reason))
-    must_survive = must_survive or reason == PROTECTED
-    with trouble(w, must_survive, *[w.delays] * (how != "is killed")), failed(w, k, how):
-        yield must_survive
+    with trouble(w, *[w.delays] * (how != "is killed")), failed(w, k, how):
+        yield
 
 
-def crash(w, k, must_survive=False):
+def crash(w, k):
     """Node K fails. It returns early, or when the others have taken over. Then one of them may fail, too."""
-    with crashed(w, k, must_survive) as was_protected:
+    with crashed(w, k):
         if w.random.random() < 0.4:
             sleep(w.random.choice([0.05, 3, 3]) * w.random.random())
-        elif within(TAKEOVER, lambda: w.nodes.is_settled(w.away)) and was_protected:
+        elif within(TAKEOVER, lambda: w.nodes.is_settled(w.away)):
             if len(w.away) == 1 and len(present(w)) > ENOUGH and w.random.random() < 0.4:
                 crash_when_protected(w, w.random.choice(present(w)))
 
@@ -154,13 +154,13 @@ def heir_of(w, k):
 @heir_step
 def crash_of_home(w):
     await_calm(w)
-    crash(w, w.other_than(joint_node(w)), must_survive=True)
+    crash(w, w.other_than(joint_node(w)))
 
 
 @heir_step
 def crash_of_joint_node(w):
     await_calm(w)
-    crash(w, joint_node(w), must_survive=True)
+    crash(w, joint_node(w))
 
 
 @heir_step
@@ -168,8 +168,8 @@ def crash_of_heir(w):
     """Afterwards, the node whose heir has failed may fail, too."""
     holder = w.random.choice([joint_node(w), w.one()])
     await_calm(w)
-    crash(w, heir_of(w, holder), must_survive=True)
-    if w.random.random() < 0.5 and all(end < now() for _, end in w.upsets):
+    crash(w, heir_of(w, holder))
+    if w.random.random() < 0.5:
         crash_when_protected(w, holder)
 
 
@@ -183,7 +183,7 @@ def crash_in_takeover(w):
     k = w.random.choice([joint_node(w), w.one()])
     heir, pause = heir_of(w, k), 0.002 + w.plan.latency
     own = held()
-    with crashed(w, k, must_survive=True):
+    with crashed(w, k):
         if len(present(w)) >= ENOUGH and within(TAKEOVER, lambda: held() > own, pause):
             crash_when_protected(w, heir, pause)
 
@@ -193,7 +193,7 @@ def outage(w):
     """No node reaches another one. All processes go on, so nothing may be lost."""
     routes, seconds = list(itertools.permutations(w.nodes.places, 2)), w.random.uniform(0.5, 6)
     w.say("  the whole network fails for %.3f s" % seconds)
-    with trouble(w, True, w.delays):
+    with trouble(w, w.delays):
         change_routes_by(1, routes, cuts=1)
         sleep(seconds)
         change_routes_by(-1, routes, cuts=1)
@@ -265,8 +265,8 @@ def crash_in_move(w):
 
 @contextlib.contextmanager
 def undisturbed(w):
-    """Avoids what leaves a node unprotected for a moment: a flush while it pulls keys, a script that fetches an undeclared
-    key to another node than the joint one, or a node that was frozen or cut off and still takes others for dead."""
+    """Avoids what leaves a node unprotected for a moment: a script that fetches an undeclared key to another node than
+    the joint one, or a node that was frozen or cut off and still takes others for dead."""
     w.declares_keys = True
     sleep(max([SETTLING] + [end + CONFUSED - now() for _, end in w.delays]))
     yield
@@ -299,7 +299,7 @@ def calm_move(w):
 @heir_step
 def hiccup(w):
     holder = w.one()
-    with undisturbed(w), trouble(w, True):
+    with undisturbed(w), trouble(w):
         heir, thaw = heir_of(w, holder), now() + SHORT
         w.say("  node %d, the heir of node %d, is frozen for %g s" % (heir, holder, SHORT))
         set_frozen(w, heir, 1)
@@ -319,7 +319,7 @@ def broken_connections(w):
         w.start(absent(w)[0])
         await_moment(w, yields)
     w.say("  the connections of node %d break" % k)
-    with trouble(w, True):
+    with trouble(w):
         for _ in range(w.random.randint(1, 8)):
             steps.break_connections(w, k)
             sleep(w.random.uniform(0, 0.2))

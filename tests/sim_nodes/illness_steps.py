@@ -4,7 +4,7 @@ Nothing that a node says excuses a loss here. Each series begins in a calm clust
 waiting for the machine, or runs with min-replicas-to-write and may end with its death."""
 import contextlib
 
-from heir_steps import await_calm, await_protection, crash, failed, heir_of, heir_step, joint_node, trouble, within
+from heir_steps import TAKEOVER, await_calm, await_protection, crash, failed, heir_of, heir_step, joint_node, trouble, within
 from machine import now, sleep
 from steps import between, change_routes_by
 
@@ -62,7 +62,7 @@ def suffer(w, k, illness, needs_replica):
     """After the illness, node K vanishes for longer than a failover takes."""
     limit, dies = now() + LONGEST, needs_replica and w.random.random() < 0.7
     w.say("  min-replicas-to-write is %d" % needs_replica)
-    with trouble(w, True, w.delays):
+    with trouble(w, w.delays):
         require_replicas(w, int(needs_replica))
         with illness(w, k):
             how = w.random.choice(["is killed", "loses its power"] if dies else WAYS)
@@ -78,7 +78,28 @@ def fall_ill(w, illness):
     if w.random.random() < 0.25:
         await_protection(w)
         if within(5, lambda: w.nodes.ask(k, "WAIT", 1, 100) == 1):
-            crash(w, k, must_survive=True)
+            crash(w, k)
+
+
+@heir_step
+def bad_link_in_takeover(w):
+    """A standby loses packets to another node while it takes over. That link then fails, and the holder returns."""
+    def held():
+        return int(w.nodes.figures(standby).get("granules_held", 0))
+
+    await_calm(w)
+    k = w.one()
+    standby = heir_of(w, k)
+    others, own = [node for node in w.nodes.running() if node not in (k, standby)], held()
+    if len(others) < 2:
+        return
+    other = w.random.choice(others)
+    w.say("  node %d is cut off, and its standby, node %d, has a bad link to node %d" % (k, standby, other))
+    with trouble(w, w.delays):
+        with failed(w, k, "is cut off"), changed([(standby, other)], loss=50):
+            within(TAKEOVER, lambda: held() > own, 0.002 + w.plan.latency)
+        with changed(between([standby], [other]), cuts=1):
+            sleep(w.random.uniform(1, 8))
 
 
 @heir_step

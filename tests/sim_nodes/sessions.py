@@ -16,6 +16,7 @@ KEYS = 8         # that a client changes at the same time
 DELETED = 3      # keys that it still reads after their DEL
 PAUSE = 0.08     # seconds at most between two requests of a client
 SWEEP_PAUSE = 1  # the same for the client of the cache
+LONG_TAGS = [str(n).ljust(400, "x") for n in range(45)]  # a standby applies so much by a scan
 CALL = "return redis.call(unpack(ARGV))"
 
 # In the requests, K is the key, N a number, and M a member, which begins with this number. `members` parses a reply.
@@ -117,11 +118,11 @@ class Sessions(Callers):
         session.history.append(o._replace(value=[int(member.partition(b"-")[0]) for member in members]))
 
     def sweep(self, call):
-        drops = self.dice.sample([["FLUSHDB"], ["INVALIDATE", "PREFIX", "page:"], ["INVALIDATE", "TAG", "pages"]], 2)
+        drops = self.dice.sample([["FLUSHDB"], ["INVALIDATE", "PREFIX", "page:"], ["INVALIDATE", "TAG", "pages"],
+                                  ["INVALIDATE", "TAG", "pages", *LONG_TAGS]], 2)
         while not self.over.wait(call.dice.uniform(0, SWEEP_PAUSE)):
             call("SET", "page:*", *(["SET", "page:%d" % n, "text", "TAGS", "pages"] for n in range(5)))
-            if (drop := call.dice.choice(drops)) != ["FLUSHDB"] or not self.weather.declares_keys:
-                call("DROP", "page:*", drop)
+            call("DROP", "page:*", call.dice.choice(drops))
 
     def wrong(self, upsets):
         for call, every in self.owners:

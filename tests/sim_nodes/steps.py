@@ -64,7 +64,7 @@ class Weather:
         self.failing_syncs = []
         self.has_replaced = False  # a node has come back without its state file
         self.looks, self.away = [], set()  # for heir_steps.py: what nodes have said about their protection, and its victims
-        self.declares_keys = False         # no undeclared keys and no flushes now
+        self.declares_keys = False         # no undeclared keys now
         self.bystanders = []               # the clients that voter_steps.py tells about its faults
         self.last_copies = []              # the same for loss_steps.py
         self.threads, self.frozen = [], {}
