@@ -5,6 +5,8 @@
  * heir, and then the owner. */
 #include "cluster/seats/leases_inside.h"
 
+#include "server/base/check.h"
+
 /* These count in quarters of a lease. The heir has won after one lease at the latest. */
 enum {
     SECOND_WAITS = 5,
@@ -104,6 +106,7 @@ static void begin(struct cluster *c, unsigned g, const struct claim *claim)
     struct tenure *t = &c->leases->tenures[g];
     uint64_t rank = claim->bequest.lineage.number + (uint64_t)NUMBERS_PER_FENCE * claim->bequest.strikes;
 
+    CHECK(!t->serving && claim->bequest.lineage.number > 0);
     if (!cluster_settled(c))
         return;
     if (rank > t->highest.number)
@@ -196,6 +199,7 @@ bool heirs_give_up(struct cluster *c, unsigned g, enum tenure_advice advice)
 
     if (t->copied.number == 0)
         return false;
+    CHECK(!t->serving); /* after a withdrawal, the voters vouch for the former holder again */
     h = &c->leases->heritage[g];
     if (!leases_reach_most(c))
         h->claim_us = cluster_now(c);
@@ -219,6 +223,7 @@ void heirs_won(struct cluster *c, unsigned g)
     struct holder source = h->claim.bequest.source;
     bool was_giver = is_self(c, &source) && holder_equals(&c->given[g], &h->claim.dead);
 
+    CHECK(lineage_compare(&c->leases->tenures[g].copied, &h->claim.bequest.lineage) == 0);
     if (was_giver && h->claim.bequest.lacks_flush)
         loss_expect(c, g);
     else if (was_giver) /* the items that the dead node has not pulled are valid again */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "protocol/key_names.h"
+#include "server/base/check.h"
 #include "server/base/lock.h"
 #include "server/journal/core/heir_records.h"
 #include "server/nodes/handover/handover_inside.h"
@@ -100,6 +101,7 @@ static void put(struct server *server, struct store_local *local, const struct k
     struct note note = {.party = kind, .number = is_inherited, .local = (uint64_t)clock_ticks_ms()};
     uint8_t db = hidden_create(server, HIDDEN_FREEZER, key->db, true);
 
+    CHECK(kind == PEER_TAKE || kind == PEER_JOIN || kind == PEER_BACK);
     if (kind != PEER_BACK && freezer_has(server, key, PEER_BACK))
         forget_guest(server, local, key, parcel != NULL && !is_inherited);
     if (notes_get(server->notes, NOTE_FROZEN, key, NULL))

@@ -18,6 +18,7 @@
 #include "server/nodes/standby/drop_scan.h"
 #include "server/nodes/standby/estates.h"
 #include "server/nodes/standby/standby_inside.h"
+#include "server/nodes/standby/transitions.h"
 
 enum {
     SAME_MS = 5000, /* two nodes execute the same command within this time */
@@ -95,7 +96,7 @@ static void begin_scan(struct estate *e)
 void drops_tend(struct estate *e)
 {
     if (e->state == ESTATE_OPEN && e->drops_bytes > DOUBTFUL_BYTES)
-        e->state = ESTATE_CLOSED;
+        replica_set_state(e, ESTATE_CLOSED);
     if (e->state != ESTATE_CLOSED || e->scan != NULL || drops_apply(e))
         return;
     CHECK(e->uses == 0);
@@ -217,7 +218,7 @@ static void reach_open(struct server *server, unsigned db, const struct group_dr
             hidden_flush(server, e->owner, db); /* a miss is better than an old value */
         } else if (e->state == ESTATE_OPEN && !has_come(e, hash, now_ms) &&
                    !remember(e, db, drop, hash, now_ms)) {
-            e->state = ESTATE_VOID;
+            replica_set_state(e, ESTATE_VOID);
             e->end = FEED_DELETED;
         }
     }

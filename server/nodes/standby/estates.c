@@ -9,12 +9,14 @@
 #include <utlist.h>
 
 #include "protocol/key_names.h"
+#include "server/base/check.h"
 #include "server/base/lock.h"
 #include "server/command/databases.h"
 #include "server/net/conn.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/standby/standby_inside.h"
+#include "server/nodes/standby/transitions.h"
 #include "server/tls/channel.h"
 
 enum {
@@ -72,7 +74,7 @@ static void make_void(struct estate *e, enum feed_status why)
 {
     if (e->state != ESTATE_OPEN)
         return;
-    e->state = ESTATE_VOID;
+    replica_set_state(e, ESTATE_VOID);
     e->end = why;
 }
 
@@ -106,7 +108,7 @@ static bool shed_spares(struct estates *all)
         if ((e->state != ESTATE_OPEN && e->state != ESTATE_CLOSED) || e->spare_ms == 0 || e->uses > 0 ||
             may_be_relied_on(e))
             continue;
-        e->state = ESTATE_VOID;
+        replica_set_state(e, ESTATE_VOID);
         e->end = FEED_OVER;
         some = true;
     }
@@ -262,7 +264,7 @@ static void free_estate(struct estates *all, struct estate *e)
     drops_forget(e);
     free(e->will);
     e->will = NULL;
-    e->state = ESTATE_FREE;
+    replica_set_state(e, ESTATE_FREE);
 }
 
 static void free_void(struct estates *all)
@@ -291,7 +293,7 @@ static struct estate *begin_estate(struct estates *all, const struct holder *hol
     calls.arg = e;
     if ((e->replay = replay_begin_estate(all->server, all->local, &calls)) == NULL)
         return NULL;
-    e->state = ESTATE_OPEN;
+    replica_set_state(e, ESTATE_OPEN);
     e->holder = *holder;
     e->session = session;
     e->applied = 0;
@@ -444,6 +446,7 @@ static enum feed_status take(struct estates *all, struct estate *e, const struct
         return FEED_GOES_ON;
     if ((m->kind != FEED_RECORDS && m->kind != FEED_WILL) || m->number != e->applied + 1)
         return FEED_DELETED;
+    CHECK(e->is_applying && e->uses == 0);
     e->applied++;
     return m->kind == FEED_WILL ? take_will(all, e, m->body) : take_records(all, e, m);
 }
@@ -561,7 +564,7 @@ static void forget_old(struct estates *all, int64_t now_ms)
         replica_follow_losses(e, r);
         drops_tend(e);
         if ((e->state == ESTATE_OPEN || e->state == ESTATE_CLOSED) && !may_stay(e, r->view, now_ms)) {
-            e->state = ESTATE_VOID;
+            replica_set_state(e, ESTATE_VOID);
             e->end = FEED_OVER;
         }
     }

@@ -15,8 +15,10 @@
 
 enum { ESTATE_LATE_MS = 3000, RECENT_DROPS = 32 };
 
+enum replica_state { ESTATE_FREE, ESTATE_OPEN, ESTATE_CLOSED, ESTATE_VOID };
+
 struct estate {
-    enum { ESTATE_FREE, ESTATE_OPEN, ESTATE_CLOSED, ESTATE_VOID } state;
+    enum replica_state state;
     enum feed_status end; /* what the holder is told about a void estate */
     struct server *server;
     unsigned owner; /* see handover/hidden.h */

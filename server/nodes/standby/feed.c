@@ -9,6 +9,7 @@
 #include "server/base/lock.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/standby/standby_inside.h"
+#include "server/nodes/standby/transitions.h"
 
 enum {
     PATIENCE_MS = 1000,
@@ -207,7 +208,7 @@ bool feed_begin(struct feed *f, struct worker *w, const struct view_member *heir
                        .ahead_ms = INT64_MIN};
     if ((f->reader = journal_subscribe(w->server->journal, &wish)) == NULL)
         return false;
-    f->state = FEED_WALKS;
+    feed_set_state(f, FEED_WALKS);
     routes_address(heir, f->address);
     randombytes_buf(&f->session, sizeof f->session);
     connect_again(f, w);
@@ -222,7 +223,7 @@ void feed_end(struct feed *f)
     while (f->first != NULL)
         dequeue(f, false);
     journal_unsubscribe(&f->reader);
-    f->state = FEED_UNUSED;
+    feed_set_state(f, FEED_UNUSED);
 }
 
 /* ---- sending ---- */

@@ -5,6 +5,7 @@
  * instead, from where other nodes get them. */
 #include "cluster/slot.h"
 #include "protocol/key_names.h"
+#include "server/base/check.h"
 #include "server/base/gate.h"
 #include "server/base/lock.h"
 #include "server/journal/core/heir_records.h"
@@ -16,6 +17,7 @@
 #include "server/nodes/near/joined.h"
 #include "server/nodes/standby/estates.h"
 #include "server/nodes/standby/standby_inside.h"
+#include "server/nodes/standby/transitions.h"
 
 /* The parts of estates->inherited. */
 enum {
@@ -63,12 +65,13 @@ static bool close_replica(struct server *server, const struct holder *dead, unsi
     if (e == NULL || e->is_applying || e->will->granules[granule].lineage.number == 0)
         return false;
     if (e->state == ESTATE_OPEN || e->spare_ms != 0) {
-        e->state = ESTATE_CLOSED;
+        replica_set_state(e, ESTATE_CLOSED);
         e->spare_ms = 0;
         e->needed_ms = clock_ticks_ms();
     }
     if (!drops_apply(e))
         return false;
+    CHECK(e->state == ESTATE_CLOSED);
     *out = e->will->granules[granule];
     copy_flushes(e, granule, flushed);
     return true;
@@ -97,8 +100,10 @@ static void set_legacy(struct server *server, unsigned g, const struct holder *d
     all->inherited[g] = *offered = 0;
     all->has_notes_to_take[g] = false;
     all->is_brought[g] = false;
-    if (before != HIDDEN_NOBODY)
+    if (before != HIDDEN_NOBODY) {
+        CHECK(estate_of(all, before)->uses > 0);
         estate_of(all, before)->uses--;
+    }
     if (legacy == LEGACY_NONE)
         return;
     if (e == NULL) {

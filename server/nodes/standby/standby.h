@@ -7,6 +7,7 @@
  *                 bequeath.c    keeps the will and the notes in step with the routes
  *                 copier.c      copies the keys that are not kept
  *                 guarantee.c   says whether the kept keys are protected
+ *                 transitions.c checks the states of feeds, fences and replicas
  *   as an heir    estates.c     a thread that applies the feeds of other nodes
  *                 drops.c       lets FLUSHALL and INVALIDATE reach them
  *                 drop_scan.c   applies INVALIDATEs for which the store has no room

@@ -17,6 +17,16 @@ struct shunned {
     unsigned refusals; /* in a row, for lack of room */
 };
 
+/* Only a deferred fence has the two states that wait for the next standby. */
+enum fence_state {
+    STRIKE_NONE,
+    FENCE_AWAITS_SYNC,
+    STRIKE_WANTED,
+    STRIKE_RUNS,
+    FENCE_AWAITS_MANIFEST,
+    STRIKE_DONE
+};
+
 struct standby {
     pthread_mutex_t lock;
     _Atomic bool has_news; /* worker 0 has to look at the feeds */
@@ -24,15 +34,7 @@ struct standby {
 
     /* ---- succession.c ---- */
     struct feed feeds[FEEDS];
-    /* Only a deferred fence has the two states that wait for the next standby. */
-    enum {
-        STRIKE_NONE,
-        FENCE_AWAITS_SYNC,
-        STRIKE_WANTED,
-        STRIKE_RUNS,
-        FENCE_AWAITS_MANIFEST,
-        STRIKE_DONE
-    } strike;
+    enum fence_state strike;
     int64_t deferred_ms; /* since when a fence is deferred although there is a quorum; 0: none is deferred */
     int64_t doubted_ms;  /* when the death of the failed standby was last in doubt */
     struct feed *successor; /* the second feed with a will, while the heir changes */

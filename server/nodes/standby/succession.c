@@ -10,6 +10,7 @@
 #include "server/nodes/handover/freezer.h"
 #include "server/nodes/remote/ask/rule_news.h"
 #include "server/nodes/standby/standby_inside.h"
+#include "server/nodes/standby/transitions.h"
 
 enum {
     STEADY_MS = 500,  /* a working heir is replaced only if another one has been better for so long */
@@ -138,7 +139,7 @@ static void defer_fence(struct worker *w, struct feed *older)
     if (s->deferred_ms == 0)
         s->deferred_ms = w->ticks_ms;
     s->doubted_ms = w->ticks_ms;
-    s->strike = FENCE_AWAITS_SYNC;
+    fence_set_state(s, FENCE_AWAITS_SYNC);
 }
 
 /* New lineages make the wills of both heirs worthless. */
@@ -153,7 +154,7 @@ static void strike(struct worker *w, struct feed *failed)
         if (f->state == FEED_UNUSED || !f->was_told)
             continue;
         feed_fail(f, "the other heir has failed");
-        f->state = FEED_STRUCK;
+        feed_set_state(f, FEED_STRUCK);
     }
     s->successor = NULL;
     s->will.strikes++;
@@ -161,7 +162,7 @@ static void strike(struct worker *w, struct feed *failed)
         defer_fence(w, older);
     } else {
         s->deferred_ms = 0;
-        s->strike = STRIKE_WANTED;
+        fence_set_state(s, STRIKE_WANTED);
         publish_fence_count(w->server);
     }
     counter_add(&w->counters, standby_struck_out, 1);
@@ -173,6 +174,8 @@ static void end(struct worker *w, struct feed *f)
     struct standby *s = w->server->standby;
     struct feed *other = other_than(s, f);
 
+    /* Commits no longer wait for this standby. So it must have no manifest, no replica, or be fenced. */
+    CHECK(!f->was_told || f->status != FEED_OVER || (f->state == FEED_STRUCK && s->strike == STRIKE_DONE));
     if (s->successor != NULL && other->state == FEED_TOLD) {
         other->barrier = UINT64_MAX;
         feed_collect(other);
@@ -210,7 +213,7 @@ static void dismiss(struct feed *f)
 {
     if (f->barrier == UINT64_MAX)
         f->barrier = f->numbered;
-    f->state = FEED_DISMISSED;
+    feed_set_state(f, FEED_DISMISSED);
 }
 
 /* ---- a new heir ---- */
@@ -230,7 +233,7 @@ static void bind_heir(struct worker *w, struct feed *f)
     gate_leave(w->server->gate, w->index);
     LOCKED(&s->lock);
     if (ok)
-        f->state = FEED_BOUND;
+        feed_set_state(f, FEED_BOUND);
     else
         feed_fail(f, "there is not enough memory");
 }
@@ -241,7 +244,7 @@ static void tell_first_will(struct worker *w, struct feed *f, bool is_second)
     struct shunned *n = find_shunned(s, &f->heir);
 
     feed_tell(f, &s->will, s->version, is_second);
-    f->state = FEED_TOLD;
+    feed_set_state(f, FEED_TOLD);
     s->lacks_frozen = freezer_has_inherited(w->server);
     if (n != NULL)
         n->until_ms = 0;
@@ -309,7 +312,7 @@ static void end_deferral(struct worker *w)
     struct standby *s = w->server->standby;
 
     publish_fence_count(w->server);
-    s->strike = s->strike == FENCE_AWAITS_SYNC ? STRIKE_WANTED : STRIKE_DONE;
+    fence_set_state(s, s->strike == FENCE_AWAITS_SYNC ? STRIKE_WANTED : STRIKE_DONE);
     s->deferred_ms = 0;
     control_wake(w->server->control);
 }
@@ -336,7 +339,7 @@ static void advance_deferred_fence(struct worker *w)
                   old->address);
         end_deferral(w);
     } else if (works(next) && next->state == FEED_BOUND && s->strike == FENCE_AWAITS_SYNC) {
-        s->strike = STRIKE_WANTED;
+        fence_set_state(s, STRIKE_WANTED);
         control_wake(w->server->control);
     } else if (works(next) && next->state == FEED_BOUND) {
         feed_collect(next);
@@ -478,7 +481,8 @@ static void look_at_feeds(struct worker *w)
         end_if_over(w, f);
     }
     if (s->strike == STRIKE_DONE && s->feeds[0].state != FEED_STRUCK && s->feeds[1].state != FEED_STRUCK)
-        s->strike = STRIKE_NONE;
+        fence_set_state(s, STRIKE_NONE);
+    replication_check(s);
     guarantee_update(w->server);
 }
 
@@ -548,7 +552,7 @@ enum fence_task standby_fence_task(struct server *server)
 
     if (s->strike != STRIKE_WANTED)
         return s->deferred_ms != 0 ? FENCE_IS_DEFERRED : FENCE_NOTHING;
-    s->strike = STRIKE_RUNS;
+    fence_set_state(s, STRIKE_RUNS);
     return s->deferred_ms != 0 ? FENCE_BY_TRANSFER : FENCE_AT_ONCE;
 }
 
@@ -563,8 +567,7 @@ void standby_struck(struct server *server)
         if (f->state == FEED_STRUCK && f->will_confirmed < s->yielded && s->yielded > f->first_will)
             serving_lapsed(&server->serving);
     }
-    CHECK(s->strike == STRIKE_RUNS);
-    s->strike = s->deferred_ms != 0 ? FENCE_AWAITS_MANIFEST : STRIKE_DONE;
+    fence_set_state(s, s->deferred_ms != 0 ? FENCE_AWAITS_MANIFEST : STRIKE_DONE);
     s->has_news = true;
     worker_wake(server->workers[0]);
 }
