@@ -24,7 +24,7 @@ static uint8_t *put_bytes(uint8_t *p, const void *bytes, size_t n)
 /* What the frames of each kind may contain besides id and epoch. */
 static const struct shape {
     bool known, asks, timed, greets;
-    uint16_t needs;
+    uint64_t needs;
     size_t least, most; /* length of the body */
 } shapes[] = {
 #define MESSAGE(name, kind, bits, ...)                                                                       \
@@ -39,7 +39,7 @@ static const struct shape *shape_of(unsigned kind)
     return kind < sizeof shapes / sizeof shapes[0] && shapes[kind].known ? &shapes[kind] : NULL;
 }
 
-unsigned peer_needs(enum peer_kind kind)
+uint64_t peer_needs(enum peer_kind kind)
 {
     return shapes[kind].needs;
 }
@@ -205,10 +205,13 @@ uint8_t *peer_put_hello(uint8_t *p, const struct peer_hello *hello)
 
 uint8_t *peer_put_challenge(uint8_t *p, const struct peer_challenge *c)
 {
-    p = put32(put_greeting(p, PEER_CHALLENGE, PEER_CHALLENGE_BYTES), c->version);
+    p = put32(
+        put_greeting(p, PEER_CHALLENGE, c->features != 0 ? PEER_LONG_CHALLENGE_BYTES : PEER_CHALLENGE_BYTES),
+        c->version);
     p = put_bytes(p, c->node, sizeof c->node);
     p = put_bytes(p, c->nonce, sizeof c->nonce);
-    return put_bytes(put32(p, c->key), c->proof, sizeof c->proof);
+    p = put_bytes(put32(p, c->key), c->proof, sizeof c->proof);
+    return c->features != 0 ? put_bytes(number_put(p, c->features, 8), c->salt, sizeof c->salt) : p;
 }
 
 uint8_t *peer_put_proof(uint8_t *p, const struct peer_proof *proof)
@@ -217,8 +220,7 @@ uint8_t *peer_put_proof(uint8_t *p, const struct peer_proof *proof)
     return put_bytes(p, proof->proof, sizeof proof->proof);
 }
 
-/* These marks are at the beginning of the nonce. The clock's value is between the first two marks. The
- * remaining bytes are still random enough. */
+/* These marks are at the beginning of the nonce. The clock's value is between the first two marks. */
 static const uint8_t clock_mark[8] = {'m', 'y', ' ', 'c', 'l', 'o', 'c', 'k'},
                      flags_mark[4] = {0xff, 'n', 'e', 'w'}, seal_mark[4] = {'s', 'e', 'a', 'l'},
                      loans_mark[4] = {'l', 'e', 'n', 'd'}, joins_mark[3] = "jn";
@@ -266,6 +268,19 @@ bool peer_nonce_seals(const uint8_t nonce[PEER_NONCE_BYTES])
     return memcmp(nonce + SEAL_AT, seal_mark, sizeof seal_mark) == 0;
 }
 
+/* A HELLO has no clock, so 20 bytes of its nonce stay random. */
+static const uint8_t features_mark[8] = {'f', 'e', 'a', 't', 'u', 'r', 'e', 's'};
+
+void peer_nonce_ask_features(uint8_t nonce[PEER_NONCE_BYTES])
+{
+    put_bytes(nonce, features_mark, sizeof features_mark);
+}
+
+bool peer_nonce_asks_features(const uint8_t nonce[PEER_NONCE_BYTES])
+{
+    return memcmp(nonce, features_mark, sizeof features_mark) == 0;
+}
+
 static const uint8_t *take_bytes(const uint8_t *p, void *to, size_t n)
 {
     memcpy(to, p, n);
@@ -289,14 +304,18 @@ bool peer_challenge_decode(struct slice body, struct peer_challenge *out)
 {
     const uint8_t *p = body.data;
 
-    if (body.len != PEER_CHALLENGE_BYTES)
+    if (body.len != PEER_CHALLENGE_BYTES && body.len != PEER_LONG_CHALLENGE_BYTES)
         return false;
-    out->version = get32(p);
+    *out = (struct peer_challenge){.version = get32(p)};
     p = take_bytes(p + 4, out->node, sizeof out->node);
     p = take_bytes(p, out->nonce, sizeof out->nonce);
     out->key = get32(p);
-    take_bytes(p + 4, out->proof, sizeof out->proof);
-    return true;
+    p = take_bytes(p + 4, out->proof, sizeof out->proof);
+    if (body.len == PEER_CHALLENGE_BYTES)
+        return true;
+    out->features = number_get(p, 8);
+    take_bytes(p + 8, out->salt, sizeof out->salt);
+    return out->features != 0;
 }
 
 bool peer_proof_decode(struct slice body, struct peer_proof *out)

@@ -23,7 +23,7 @@
  *                a list follows the reply. For each key: 4 length   name. At the end: 4 length of the list
  *   ANSWER to a BUNDLE   1 status, then for each request: 4 length   1 status   the reply
  *   HELLO        4 version   16 cluster   20 node id   32 nonce
- *   CHALLENGE    4 version   20 node id   32 nonce   4 key id   32 proof
+ *   CHALLENGE    4 version   20 node id   32 nonce   4 key id   32 proof   [8 features   16 salt]
  *   PROOF        4 key id   32 proof
  *   PARKED, FORGET   empty
  *   other kinds  see the headers that messages.def names
@@ -33,9 +33,12 @@
  * refuses all others.
  *
  * During an upgrade of the cluster, nodes also talk to older versions, which close a link that brings an
- * unknown frame. So a node announces what it understands (enum peer_knows). The nonce of its CHALLENGE also
- * contains its clock; without it, no PEER_BY_CLOCK is sent. For older nodes, these bytes look like random
- * numbers. In the same way, the nonces of HELLO and CHALLENGE say whether a node encrypts the link. */
+ * unknown frame. So a node announces its features (enum peer_knows) in its CHALLENGE. It does this only if
+ * the nonce of the HELLO asks for them, because nodes up to 0.2.0 refuse a longer CHALLENGE.
+ *
+ * Those nodes use marks in the nonces instead, which look like random numbers to still older ones: for their
+ * clock, without which no PEER_BY_CLOCK is sent, for three features, and for encryption. Add no further mark.
+ * The marks leave only 5 random bytes in the nonce of a CHALLENGE, which is why it also has a salt. */
 #ifndef CORRAL_PEER_H
 #define CORRAL_PEER_H
 
@@ -51,8 +54,10 @@ enum {
     PEER_PROOF_BYTES = 32,
     PEER_HELLO_BYTES = 4 + PEER_CLUSTER_BYTES + PEER_NODE_BYTES + PEER_NONCE_BYTES,
     PEER_CHALLENGE_BYTES = 4 + PEER_NODE_BYTES + PEER_NONCE_BYTES + 4 + PEER_PROOF_BYTES,
+    PEER_SALT_BYTES = 16,
+    PEER_LONG_CHALLENGE_BYTES = PEER_CHALLENGE_BYTES + 8 + PEER_SALT_BYTES,
     PEER_PROOF_BODY_BYTES = 4 + PEER_PROOF_BYTES,
-    PEER_GREETING_MAX = PEER_HEADER + PEER_CHALLENGE_BYTES, /* the longest frame of a handshake */
+    PEER_GREETING_MAX = PEER_HEADER + PEER_LONG_CHALLENGE_BYTES, /* the longest frame of a handshake */
     PEER_REQUEST_HEAD = 16,
     PEER_FEED_BYTES = 25,
 };
@@ -87,8 +92,9 @@ enum peer_kind {
 };
 enum { PEER_BUNDLE_MOST = 32 };
 
-/* What a node understands. The lowest eight bits are in each ANSWER, and the others in the nonce of its
- * CHALLENGE. */
+/* The features of a node. A CHALLENGE has room for 64. For nodes up to 0.2.0, the lowest eight are also in
+ * each ANSWER, and the next three in the nonce. The two for bundles change while a link is up, so they are
+ * only in an ANSWER. */
 enum peer_knows {
     PEER_KNOWS_BUNDLES = 1,
     PEER_KNOWS_EVENTS = 4,        /* 2 and 8 were used for copies */
@@ -103,12 +109,12 @@ enum peer_knows {
     PEER_KNOWS_IN_ANSWER = 255,
     PEER_KNOWS_FLAGS = 1 << 8, /* all PEER_FLAGS */
     PEER_KNOWS_LOANS = 1 << 9,
-    PEER_KNOWS_JOINS = 1 << 10
+    PEER_KNOWS_JOINS = 1 << 10 /* the next feature takes the next bit */
 };
-/* The bits of all messages, as far as they are in an ANSWER. */
+/* The features of this version. */
 enum {
-    PEER_KNOWS_MESSAGES = 0
-#define MESSAGE(name, kind, needs, ...) | ((needs)&PEER_KNOWS_IN_ANSWER)
+    PEER_FEATURES = PEER_KNOWS_FLAGS | PEER_KNOWS_FOLLOWS | PEER_KNOWS_SCANS | PEER_KNOWS_HEIRS
+#define MESSAGE(name, kind, needs, ...) | (needs)
 #include "protocol/messages.def"
 };
 
@@ -167,7 +173,7 @@ struct peer_header {
 };
 
 /* Returns the bits of enum peer_knows that a node must have announced to get such a message. */
-unsigned peer_needs(enum peer_kind kind);
+uint64_t peer_needs(enum peer_kind kind);
 
 /* Returns the length of the body. */
 static inline size_t peer_body(const struct peer_header *h)
@@ -218,6 +224,8 @@ struct peer_challenge {
     uint8_t node[PEER_NODE_BYTES], nonce[PEER_NONCE_BYTES];
     uint32_t key;
     uint8_t proof[PEER_PROOF_BYTES];
+    uint64_t features; /* 0: the CHALLENGE is short, and has no salt either */
+    uint8_t salt[PEER_SALT_BYTES];
 };
 struct peer_proof {
     uint32_t key;
@@ -234,6 +242,9 @@ unsigned peer_nonce_knows(const uint8_t nonce[PEER_NONCE_BYTES]);
  * the nonces, so an attacker between the nodes cannot remove the mark. */
 void peer_nonce_put_seal(uint8_t nonce[PEER_NONCE_BYTES]);
 bool peer_nonce_seals(const uint8_t nonce[PEER_NONCE_BYTES]);
+/* With this mark in its HELLO, a node asks for a CHALLENGE with features. */
+void peer_nonce_ask_features(uint8_t nonce[PEER_NONCE_BYTES]);
+bool peer_nonce_asks_features(const uint8_t nonce[PEER_NONCE_BYTES]);
 /* Write complete frames. The caller provides PEER_GREETING_MAX bytes. */
 uint8_t *peer_put_hello(uint8_t *p, const struct peer_hello *hello);
 uint8_t *peer_put_challenge(uint8_t *p, const struct peer_challenge *challenge);

@@ -58,7 +58,10 @@ static void check_greeting(const struct peer_header *h, struct slice body, const
         HOLDS(peer_hello_decode(body, &hello));
         end = peer_put_hello(room, &hello);
     } else if (h->kind == PEER_CHALLENGE) {
-        HOLDS(peer_challenge_decode(body, &challenge));
+        if (!peer_challenge_decode(body, &challenge)) {
+            HOLDS(body.len != PEER_CHALLENGE_BYTES);
+            return;
+        }
         end = peer_put_challenge(room, &challenge);
     } else {
         HOLDS(peer_proof_decode(body, &proof));

@@ -63,9 +63,8 @@ struct move {
     struct move_options options;
     uint64_t number;
     instant until;
-    struct call *call; /* the question or a PING; NULL: move_tick() has to go on */
-    bool has_pinged;
-    bool is_wrapped; /* the last question was a MOVE */
+    struct call *call; /* the question, or the wait for the link; NULL: move_tick() has to go on */
+    bool is_wrapped;   /* the last question was a MOVE */
     /* With the option standby, a finished move stays in the list until its items are settled. */
     bool is_finished;
     /* The answer was lost. The move holds back the floor until the giver knows this, or has forgotten it. */
@@ -400,32 +399,25 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
     return call;
 }
 
-static void on_ping(void *arg, struct call *call, const struct call_answer *answer);
+static void on_connected(void *arg, struct call *call, const struct call_answer *answer);
 static void on_answer(void *arg, struct call *call, const struct call_answer *answer);
 
-/* Sends the question. A new link does not know yet whether the giver understands MOVE, so it gets a PING
- * first. */
+/* Sends the question. Its form depends on the features of the giver, so it may have to wait for the link. */
 static void ask(struct move *m, uint16_t member)
 {
     struct worker *w = m->worker;
     struct call_options o = {
         .kind = m->options.kind, .patience_ms = PATIENCE_MS, .done = on_answer, .arg = m};
     const struct link *l = links_to(w->links, member);
-    bool is_known = l != NULL && l->state == LINK_UP && (m->has_pinged || (l->knows & PEER_KNOWS_IN_ANSWER));
-    struct slice word = slice_of("ping");
 
-    m->has_pinged = false;
-    m->is_wrapped = !m->options.bare && is_known && link_takes(l, PEER_MOVE);
+    m->is_wrapped = !m->options.bare && link_is_up(l) && link_takes(l, PEER_MOVE);
     if (m->is_wrapped) {
         m->call = send_wrapped(w, member, m, m->options.urge, &o);
-    } else if (is_known || m->options.bare) {
+    } else if (link_is_up(l) || m->options.bare) {
         m->call = call_message(w, member, (struct slice){m->body, m->len}, &o);
     } else {
-        o.kind = PEER_REQUEST;
-        o.flags = PEER_LOCAL;
-        o.prepares_move = true;
-        o.done = on_ping;
-        m->call = call_begin(w, member, &(struct request){.argv = &word, .argc = 1}, &o);
+        o.done = on_connected;
+        m->call = call_connect(w, member, &o);
     }
 }
 
@@ -575,7 +567,7 @@ static void on_answer(void *arg, struct call *call, const struct call_answer *an
         finish(m, answer);
 }
 
-static void on_ping(void *arg, struct call *call, const struct call_answer *answer)
+static void on_connected(void *arg, struct call *call, const struct call_answer *answer)
 {
     struct move *m = arg;
     struct worker *w = m->worker;
@@ -584,8 +576,7 @@ static void on_ping(void *arg, struct call *call, const struct call_answer *answ
     (void)call;
     m->call = NULL;
     enter(w);
-    m->has_pinged = answer->end == CALL_ANSWERED;
-    if (m->has_pinged && !m->is_stored && !has_lost_its_host(m) &&
+    if (answer->end == CALL_ANSWERED && !m->is_stored && !has_lost_its_host(m) &&
         (member = member_of(w, m->giver)) != NOBODY) {
         ask(m, member);
     } else if (!is_worth_repeating(m)) {
@@ -835,16 +826,8 @@ static bool ask_instead(struct worker *w, struct move *m, uint16_t member, int64
     struct second_question q = {w, m};
     struct call_options o = {.patience_ms = PATIENCE_MS, .done = on_second_answer, .arg = &q};
     const struct link *l = links_to(w->links, member);
-    struct slice word = slice_of("ping");
 
-    if (l == NULL || m->options.bare)
-        return false;
-    if (!(l->knows & PEER_KNOWS_IN_ANSWER)) {
-        o = (struct call_options){.kind = PEER_REQUEST, .flags = PEER_LOCAL, .patience_ms = PATIENCE_MS};
-        return await_or_forget(call_begin(w, member, &(struct request){.argv = &word, .argc = 1}, &o),
-                               most_ms);
-    }
-    if (!link_takes(l, PEER_MOVE))
+    if (!link_is_up(l) || !link_takes(l, PEER_MOVE) || m->options.bare)
         return false;
     m->in_doubt = true;
     if (!await_or_forget(send_wrapped(w, member, m, URGE_UTMOST, &o), most_ms))

@@ -190,7 +190,7 @@ struct peer_header inbound_answer_header(const struct worker *w, const struct pe
                                 .time_ms = asked->flags & PEER_BY_CLOCK ? (uint32_t)w->steady.ms : 0,
                                 .epoch = inbound_epoch(w),
                                 .knows =
-                                    PEER_KNOWS_MESSAGES | PEER_KNOWS_FOLLOWS | PEER_KNOWS_SCANS |
+                                    (PEER_FEATURES & PEER_KNOWS_IN_ANSWER) |
                                     (takes_bundles(w) ? PEER_KNOWS_BUNDLES | PEER_KNOWS_TEXT_BUNDLES : 0)};
 }
 

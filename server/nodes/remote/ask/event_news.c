@@ -114,23 +114,16 @@ static void on_told(void *arg, struct call *call, const struct call_answer *answ
         try_again(arg);
 }
 
-/* Tells one node. If it is not known whether it understands the message, it gets a PING first. */
+/* Tells one node, or tries again when its link is up. */
 static void tell(struct links *links, uint16_t member, struct slice message)
 {
-    struct call_options options = {.patience_ms = PATIENCE_MS, .done = on_told, .arg = links};
+    struct call_options options = {
+        .kind = PEER_EVENTS, .patience_ms = PATIENCE_MS, .done = on_told, .arg = links};
     const struct link *l = links_to(links, member);
-    struct slice word = slice_of("ping");
 
-    if (link_takes(l, PEER_EVENTS)) {
-        options.kind = PEER_EVENTS;
-        if (call_message(links->worker, member, message, &options) == NULL)
-            try_again(links);
-    } else if (l != NULL && !(l->knows & PEER_KNOWS_IN_ANSWER)) {
-        options.kind = PEER_REQUEST;
-        options.flags = PEER_LOCAL;
-        (void)call_begin(links->worker, member, &(struct request){.argv = &word, .argc = 1}, &options);
+    if (link_takes(l, PEER_EVENTS) ? call_message(links->worker, member, message, &options) == NULL
+                                   : !link_is_up(l))
         try_again(links);
-    }
 }
 
 /* Returns true if this worker has to tell the other nodes what has changed. All versions only increase, but

@@ -183,14 +183,14 @@ struct question {
     struct worker *worker;
     uint64_t generation, number;
     uint16_t member;
-    bool probes;
+    bool connects; /* it only waits for the link */
     instant asked;
 };
 
-static void note_answer(const struct question *q, const struct call *call, const struct call_answer *answer)
+static void note_answer(const struct question *q, const struct call_answer *answer)
 {
     struct knowledge *k = knowledge_of(q->worker);
-    bool is_valid = !q->probes && answer->end == CALL_ANSWERED && answer->bytes.len >= ANSWER_BYTES;
+    bool is_valid = !q->connects && answer->end == CALL_ANSWERED && answer->bytes.len >= ANSWER_BYTES;
     struct peer *p;
 
     k->has_answers = true;
@@ -205,33 +205,31 @@ static void note_answer(const struct question *q, const struct call *call, const
     p->is_protected = is_valid && answer->bytes.data[0] == 1;
     p->question = q->number;
     p->asked = q->asked;
-    if (q->probes && (answer->end == CALL_ANSWERED || answer->end == CALL_NOT_MINE) &&
-        link_takes(call->link, PEER_PROTECTION))
+    if (q->connects && answer->end == CALL_ANSWERED)
         p->asked = (instant){0}; /* the real question follows without a pause */
 }
 
 static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
 {
-    note_answer(arg, call, answer);
+    (void)call;
+    note_answer(arg, answer);
     free(arg);
 }
 
-/* Only an answer tells which messages a node understands, so the first question may be an empty BATCH, which
- * all versions refuse without harm. */
+/* A node that is too old for the question counts as unprotected. */
 static void ask(struct worker *w, struct knowledge *k, uint16_t member)
 {
-    struct question *q = malloc(sizeof *q);
-    bool probes = !link_takes(links_find(w->links, member), PEER_PROTECTION);
-    struct call_options o = {.kind = probes ? PEER_BATCH : PEER_PROTECTION,
-                             .patience_ms = PATIENCE_MS,
-                             .done = on_answer,
-                             .arg = q};
+    const struct link *l = links_to(w->links, member);
+    struct question *q = !link_is_up(l) || link_takes(l, PEER_PROTECTION) ? malloc(sizeof *q) : NULL;
+    struct call_options o = {
+        .kind = PEER_PROTECTION, .patience_ms = PATIENCE_MS, .done = on_answer, .arg = q};
 
     if (q == NULL)
         return;
-    *q = (struct question){w, k->generation, ++k->questions, member, probes, w->steady};
+    *q = (struct question){w, k->generation, ++k->questions, member, !link_is_up(l), w->steady};
     counter_add(&w->counters, standby_asked, 1);
-    k->peers[member].is_asked = call_message(w, member, (struct slice){0}, &o) != NULL;
+    k->peers[member].is_asked =
+        (q->connects ? call_connect(w, member, &o) : call_message(w, member, (struct slice){0}, &o)) != NULL;
     if (!k->peers[member].is_asked)
         free(q);
 }

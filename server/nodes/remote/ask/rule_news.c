@@ -15,15 +15,12 @@ enum {
     DIFFERENCE_MS = 1000,
 };
 
-enum peer_version { VERSION_UNKNOWN, VERSION_OLD, VERSION_NEW };
-
-/* What this node knows about one process. */
+/* What this node knows about one process to which a link has been up. */
 struct peer {
     struct node_id id;
     uint64_t boots;
     UT_hash_handle hh;
-    enum peer_version version;
-    bool asking, knows_heirs;
+    bool asking, knows_rules, knows_heirs;
     uint64_t told;               /* the generation of this node's rules that it has confirmed; 0: none */
     struct rules_summary theirs; /* generation 0: not known */
 };
@@ -39,7 +36,7 @@ struct asking {
     struct server *server;
     struct node_id id;
     uint64_t boots;
-    uint64_t generation; /* 0: the call only finds out the version */
+    uint64_t generation;
 };
 
 struct rule_news *rule_news_new(void)
@@ -97,14 +94,22 @@ void rule_news_free(struct rule_news **news)
     free(n);
 }
 
-/* Returns NULL if memory is short. */
-static struct peer *find_or_add(struct rule_news *n, const struct view_member *m)
+/* Returns NULL if the link to a new process is not up yet, or if memory is short. */
+static struct peer *find_or_add(struct worker *w, struct rule_news *n, uint16_t member)
 {
+    const struct view_member *m = &w->routes.routes->view->members[member];
     struct peer *p = find(n, &m->id);
+    const struct link *l;
 
-    if (p != NULL || (p = malloc(sizeof *p)) == NULL)
+    if (p != NULL)
         return p;
-    *p = (struct peer){.id = m->id, .boots = routes_boots(m)};
+    l = links_to(w->links, member);
+    if (!link_is_up(l) || l->incarnation >> 16 != routes_boots(m) || (p = malloc(sizeof *p)) == NULL)
+        return NULL;
+    *p = (struct peer){.id = m->id,
+                       .boots = routes_boots(m),
+                       .knows_rules = link_takes(l, PEER_RULES),
+                       .knows_heirs = link_knows(l, PEER_KNOWS_HEIRS)};
     HASH_ADD(hh, n->peers, id, sizeof p->id, p);
     if (p->hh.tbl != NULL)
         return p;
@@ -124,7 +129,7 @@ bool rule_news_has_compared(struct server *server, const struct view_member *m)
     LOCKED(&server->rule_news->lock);
     const struct peer *p = find_process(server->rule_news, &m->id, routes_boots(m));
 
-    return p != NULL && (p->version == VERSION_OLD || p->told != 0);
+    return p != NULL && (!p->knows_rules || p->told != 0);
 }
 
 enum peer_standby rule_news_standby_of(struct server *server, const struct view_member *m)
@@ -132,7 +137,7 @@ enum peer_standby rule_news_standby_of(struct server *server, const struct view_
     LOCKED(&server->rule_news->lock);
     const struct peer *p = find_process(server->rule_news, &m->id, routes_boots(m));
 
-    if (p == NULL || p->version == VERSION_UNKNOWN || (p->knows_heirs && p->theirs.generation == 0))
+    if (p == NULL || (p->knows_heirs && p->theirs.generation == 0))
         return PEER_STANDBY_UNKNOWN;
     return p->knows_heirs && p->theirs.digests[KEY_RULE_STANDBY] != 0 ? PEER_HAS_STANDBY : PEER_LACKS_STANDBY;
 }
@@ -154,22 +159,17 @@ enum peer_status rule_news_serve(struct worker *w, const struct node_question *q
     return PEER_OK;
 }
 
-static void note_answer(const struct asking *a, const struct call *call, const struct call_answer *answer)
+static void note_answer(const struct asking *a, const struct call_answer *answer)
 {
     struct rule_news *n = a->server->rule_news;
     struct rules_summary theirs;
-    bool has_rules = a->generation != 0 && answer->end == CALL_ANSWERED &&
-                     key_rules_take(a->server, answer->bytes, &theirs);
+    bool has_rules = answer->end == CALL_ANSWERED && key_rules_take(a->server, answer->bytes, &theirs);
     LOCKED(&n->lock);
     struct peer *p = find_process(n, &a->id, a->boots);
 
     if (p == NULL)
         return;
     p->asking = false;
-    if (answer->end == CALL_ANSWERED || answer->end == CALL_NOT_MINE) {
-        p->version = link_takes(call->link, PEER_RULES) ? VERSION_NEW : VERSION_OLD;
-        p->knows_heirs = link_knows(call->link, PEER_KNOWS_HEIRS);
-    }
     if (has_rules) {
         p->told = a->generation;
         note_rules(p, &theirs);
@@ -178,24 +178,19 @@ static void note_answer(const struct asking *a, const struct call *call, const s
 
 static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
 {
-    note_answer(arg, call, answer);
+    (void)call;
+    note_answer(arg, answer);
     free(arg);
 }
 
-/* Only an answer tells which messages a node understands. So an unknown node first gets an empty BATCH, which
- * all versions refuse without harm. A PING would wait during CLIENT PAUSE. */
 static void ask(struct worker *w, uint16_t member, struct peer *p, struct slice rules, uint64_t generation)
 {
-    bool probes = p->version == VERSION_UNKNOWN;
     struct asking *a = malloc(sizeof *a);
-    struct call_options o = {
-        .kind = probes ? PEER_BATCH : PEER_RULES, .patience_ms = PATIENCE_MS, .done = on_answer, .arg = a};
+    struct call_options o = {.kind = PEER_RULES, .patience_ms = PATIENCE_MS, .done = on_answer, .arg = a};
 
     if (a == NULL)
         return;
-    *a = (struct asking){w->server, p->id, p->boots, probes ? 0 : generation};
-    if (probes)
-        rules = (struct slice){0};
+    *a = (struct asking){w->server, p->id, p->boots, generation};
     p->asking = call_message(w, member, rules, &o) != NULL;
     if (!p->asking)
         free(a);
@@ -208,9 +203,9 @@ static void ask_all(struct worker *w, const struct routes *r, struct slice rules
 
     forget_gone(n, r->view);
     for (uint16_t i = 0; i < r->view->member_count; i++) {
-        struct peer *p = i != r->self && view_lives(r->view, i) ? find_or_add(n, &r->view->members[i]) : NULL;
+        struct peer *p = i != r->self && view_lives(r->view, i) ? find_or_add(w, n, i) : NULL;
 
-        if (p != NULL && !p->asking && p->version != VERSION_OLD && p->told != generation)
+        if (p != NULL && !p->asking && p->knows_rules && p->told != generation)
             ask(w, i, p, rules, generation);
     }
 }
@@ -271,7 +266,7 @@ static bool is_new(struct rule_news *n, const struct view_member *m)
     LOCKED(&n->lock);
     const struct peer *p = find_process(n, &m->id, routes_boots(m));
 
-    return p != NULL && p->version == VERSION_NEW;
+    return p != NULL && p->knows_rules;
 }
 
 static void tell_old_node(struct worker *w, uint16_t member, const struct request *rq)

@@ -170,7 +170,7 @@ void calls_answered(struct link *l, const struct peer_header *h, struct slice bo
     span waited = {0};
     struct slice reply = {body.data + 1, body.len - 1}, reads = {0};
 
-    l->knows = (uint16_t)((l->knows & ~PEER_KNOWS_IN_ANSWER) | h->knows);
+    l->knows = (l->knows & ~(uint64_t)PEER_KNOWS_IN_ANSWER) | h->knows;
     if (status == PEER_CLOSING)
         link_end(l);
     if (c == NULL) {
@@ -197,7 +197,7 @@ void calls_answered(struct link *l, const struct peer_header *h, struct slice bo
 
 static void ring_at(struct link *l, instant deadline)
 {
-    if (l->state == LINK_CONNECTING || l->state == LINK_GREETING)
+    if (l->state == LINK_CONNECTING || l->state == LINK_GREETING || l->state == LINK_PROBING)
         return; /* the timer belongs to the handshake until the link is up; then the calls are checked */
     if (deadline.ms != 0 && (l->timer.place == 0 || is_before(deadline, l->timer.due)))
         timers_set(&l->links->worker->timers, &l->timer, deadline);
@@ -599,8 +599,7 @@ static struct call *end_soon(struct links *links, struct call *c, bool refused)
 static bool moves_keys(const struct call_options *call)
 {
     return call->kind == PEER_TAKE || call->kind == PEER_BATCH || call->kind == PEER_JOIN ||
-           call->kind == PEER_BACK || call->kind == PEER_SPARED || call->kind == PEER_MOVE ||
-           call->prepares_move;
+           call->kind == PEER_BACK || call->kind == PEER_SPARED || call->kind == PEER_MOVE;
 }
 
 /* Returns false if the call has to be refused. */
@@ -683,6 +682,32 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
     link_touch(l);
     counter_add(w->exec.counters, call_sent, 1);
     return c;
+}
+
+struct call *call_connect(struct worker *w, uint16_t to, const struct call_options *o)
+{
+    struct link *l = links_to(w->links, to);
+    struct call *c = l != NULL ? take_slot(w->links) : NULL;
+
+    if (c == NULL)
+        return NULL;
+    CHECK(l->state != LINK_UP);
+    *c = (struct call){.id = c->id, .done = o->done, .arg = o->arg, .began_now = w->now};
+    if (l->state == LINK_DOWN)
+        return end_soon(w->links, c, false);
+    c->link = l;
+    DL_APPEND(l->connecting, c);
+    return c;
+}
+
+void calls_connected(struct link *l, enum call_end end)
+{
+    for (struct call *c; (c = l->connecting) != NULL;) {
+        DL_DELETE(l->connecting, c);
+        if (c->done != NULL)
+            c->done(c->arg, c, &(struct call_answer){.end = end, .written = c->began_now});
+        free_slot(l->links, c);
+    }
 }
 
 struct call *call_begin(struct worker *w, uint16_t to, const struct request *rq, const struct call_options *o)

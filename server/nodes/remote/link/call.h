@@ -88,7 +88,6 @@ struct call_options {
      * do not set this, because a popped element could be lost with the link. For them, it is probed only when
      * the answer to their timeout is overdue. */
     bool probes;
-    bool prepares_move; /* it is the PING before a message that moves keys, see rule 5 */
     /* A number for the client, so that the other node can tell clients apart; 0: no particular client. */
     uint64_t asker;
     /* Called exactly once, unless the caller uses call_forget(). It may take notes and wake connections,
@@ -112,6 +111,9 @@ struct call *call_bundle(struct worker *w, uint16_t to, const struct request *co
  * to NULL if there is nothing to write. */
 struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct call_options *options,
                        uint8_t **body);
+/* For a link that is not up: sends nothing, and ends with CALL_ANSWERED as soon as the link is up, so that
+ * its features are known. If the handshake fails, it ends with CALL_UNSENT. It uses only `done` and `arg`. */
+struct call *call_connect(struct worker *w, uint16_t to, const struct call_options *options);
 /* Returns how a request ends with this status in its answer. */
 enum call_end call_end_of(uint8_t status);
 /* Like call_begin(), for a message that is not a client's request. */

@@ -2,6 +2,7 @@
 
 #include <sodium.h>
 
+#include "protocol/key_names.h"
 #include "server/client/state.h"
 #include "server/nodes/control/control.h"
 #include "server/tls/seal.h"
@@ -23,8 +24,10 @@ struct handshake_self handshake_self_of(const struct server *server, instant ste
 {
     const struct control *control = server->control;
     int links = option_live(&server->options, cluster_links);
-    struct handshake_self self = {
-        .id = *control_self(control), .secrets = control_secrets(control), .steady = steady};
+    struct handshake_self self = {.id = *control_self(control),
+                                  .secrets = control_secrets(control),
+                                  .steady = steady,
+                                  .features = PEER_FEATURES};
 
     memcpy(self.cluster, control_identity(control)->id, sizeof self.cluster);
     self.must_seal = links == LINKS_SEALED;
@@ -70,6 +73,13 @@ static void prove(const struct handshake *h, const struct handshake_self *self, 
     crypto_generichash_update(&state, answerer->bytes, sizeof answerer->bytes);
     crypto_generichash_update(&state, h->asker_nonce, sizeof h->asker_nonce);
     crypto_generichash_update(&state, h->answerer_nonce, sizeof h->answerer_nonce);
+    if (h->features != 0) {
+        uint8_t features[8];
+
+        number_put(features, h->features, sizeof features);
+        crypto_generichash_update(&state, features, sizeof features);
+        crypto_generichash_update(&state, h->salt, sizeof h->salt);
+    }
     crypto_generichash_final(&state, proof, PEER_PROOF_BYTES);
 }
 
@@ -78,6 +88,8 @@ void handshake_begin(struct handshake *h, const struct handshake_self *self, uin
     struct peer_hello hello = {.version = PEER_VERSION};
 
     randombytes_buf(h->asker_nonce, sizeof h->asker_nonce);
+    if (self->features != 0)
+        peer_nonce_ask_features(h->asker_nonce);
     if (self->may_seal)
         peer_nonce_put_seal(h->asker_nonce);
     memcpy(hello.cluster, self->cluster, sizeof hello.cluster);
@@ -110,6 +122,9 @@ enum handshake_fault handshake_greeted(struct handshake *h, const struct handsha
     peer_nonce_put_clock(h->answerer_nonce, (uint32_t)self->steady.ms);
     if (h->seals)
         peer_nonce_put_seal(h->answerer_nonce);
+    challenge.features = h->features = peer_nonce_asks_features(hello.nonce) ? self->features : 0;
+    randombytes_buf(h->salt, sizeof h->salt);
+    memcpy(challenge.salt, h->salt, sizeof challenge.salt);
     memcpy(challenge.node, self->id.bytes, sizeof challenge.node);
     memcpy(challenge.nonce, h->answerer_nonce, sizeof challenge.nonce);
     secrets_current(self->secrets, &challenge.key, key);
@@ -138,6 +153,8 @@ enum handshake_fault handshake_challenged(struct handshake *h, const struct hand
     if (!secrets_find(self->secrets, challenge.key, key))
         return HANDSHAKE_KEY;
     memcpy(h->answerer_nonce, challenge.nonce, sizeof challenge.nonce);
+    memcpy(h->salt, challenge.salt, sizeof challenge.salt);
+    h->features = challenge.features;
     prove(h, self, key, ANSWERER, &self->id, &h->other, expected);
     proof.key = challenge.key;
     prove(h, self, key, ASKER, &self->id, &h->other, proof.proof);

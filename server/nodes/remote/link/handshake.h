@@ -2,7 +2,7 @@
  *
  *   asker                                      answerer
  *   HELLO version, cluster, id, nonce    ->
- *                                        <-    CHALLENGE version, id, nonce, key id, proof
+ *                                        <-    CHALLENGE version, id, nonce, key id, proof, features, salt
  *   PROOF key id, proof                  ->
  *   requests ...
  *
@@ -10,11 +10,12 @@
  * (server/tls/seal.h). Both nodes compute the key for it from all of the above and from the cluster's key.
  *
  * A proof is a BLAKE2b hash with a key of the cluster's keyring. It covers the role of the sender, the
- * cluster, both ids and both nonces. So each node shows that it has the key. An attacker can neither replay
- * recorded proofs nor send a proof back to the node that made it. The answerer chooses the key, and the asker
- * must have this key in its keyring. So keys can be changed while the cluster runs (cluster/keyring.h).
+ * cluster, both ids, both nonces, the features and the salt. So each node shows that it has the key. An
+ * attacker can neither replay recorded proofs nor send a proof back to the node that made it. The answerer
+ * chooses the key, and the asker must have this key in its keyring. So keys can be changed while the cluster
+ * runs (cluster/keyring.h).
  *
- * Nodes of older versions do not support encryption, and treat the whole nonce as random numbers. An
+ * Nodes up to 0.2.0 send no features and no salt, and still older ones do not support encryption. An
  * attacker could change a HELLO or a CHALLENGE on its way, so that each node takes the other for an old
  * one. But the proofs cover the nonces, so the handshake then fails. */
 #ifndef CORRAL_HANDSHAKE_H
@@ -30,9 +31,10 @@ struct handshake_self {
     uint8_t cluster[PEER_CLUSTER_BYTES];
     struct node_id id;
     struct secrets *secrets;
-    instant steady; /* the time of its steady clock; the answerer sends it, see peer_clock.h */
-    bool may_seal;  /* encrypt the link if the other node supports it */
-    bool must_seal; /* refuse the link if the other node does not encrypt */
+    instant steady;    /* the time of its steady clock; the answerer sends it, see peer_clock.h */
+    uint64_t features; /* enum peer_knows. 0: it behaves like a node of 0.2.0, for tests */
+    bool may_seal;     /* encrypt the link if the other node supports it */
+    bool must_seal;    /* refuse the link if the other node does not encrypt */
 };
 
 struct server;
@@ -57,6 +59,8 @@ struct handshake {
     struct node_id other; /* for the asker: the node that it expects */
     uint32_t key;         /* the key that the other node used for its proof */
     uint8_t asker_nonce[PEER_NONCE_BYTES], answerer_nonce[PEER_NONCE_BYTES];
+    uint64_t features; /* of the answerer; 0: one of the nodes is too old to exchange them */
+    uint8_t salt[PEER_SALT_BYTES];
     bool seals;                     /* the data after the CHALLENGE is encrypted */
     uint8_t seal[PEER_PROOF_BYTES]; /* the key for that; the user of the key must wipe it */
 };

@@ -75,6 +75,7 @@ void link_take_down(struct link *l)
     l->rest_len = 0;
     blob_unpin(&l->big);
     calls_lost(l, sent);
+    calls_connected(l, CALL_UNSENT);
     l->links->ending -= l->ends; /* only now, because notice.c looks at it */
     l->ends = l->withdraws = false;
     l->has_hung_up = l->had_error = false;
@@ -366,15 +367,12 @@ void link_free_apart(struct link *l)
     out_free(&l->out);
 }
 
-static void is_up(struct link *l)
+static void on_up(struct link *l)
 {
     struct worker *w = l->links->worker;
 
-    if (l->hand_over != NULL) {
-        hand_over(l);
-        return;
-    }
     l->state = LINK_UP;
+    l->met = true;
     l->links->old += !link_knows(l, PEER_KNOWS_FLAGS);
     l->retry_ms = 0;
     l->down_since_ms = 0;
@@ -385,6 +383,33 @@ static void is_up(struct link *l)
     link_touch(l);
     if (w->index == 0)
         script_text_tell(w, &l->node);
+    calls_connected(l, CALL_ANSWERED);
+}
+
+/* Sends the last frame of the handshake. A node up to 0.2.0 shows some features only in its answers. So it
+ * also gets an empty BATCH, which it refuses without harm, even during CLIENT PAUSE. Returns false if the
+ * link has ended. */
+static bool send_proof(struct link *l)
+{
+    bool probes = l->handshake.features == 0 && l->hand_over == NULL;
+    uint8_t *end = l->proof + l->proof_len;
+
+    _Static_assert(2 * PEER_HEADER + PEER_PROOF_BODY_BYTES <= sizeof l->proof, "the probe fits");
+    if (probes)
+        end = peer_put_header(end, &(struct peer_header){.kind = PEER_BATCH, .id = PEER_NO_CALL}, 0);
+    if (!send_greeting(l, l->proof, end)) {
+        fail(l, strerror(errno));
+        return false;
+    }
+    if (probes) {
+        l->state = LINK_PROBING;
+        listen_to(l, LOOP_READ);
+    } else if (l->hand_over != NULL) {
+        hand_over(l);
+    } else {
+        on_up(l);
+    }
+    return true;
 }
 
 /* Continues the TLS handshake. Returns false if the link has ended. */
@@ -398,13 +423,8 @@ static bool seal_on(struct link *l)
     case TLS_GONE:
     case TLS_FAILED: fail(l, tls_failure(l->seal)); return false;
     }
-    if (!send_greeting(l, l->proof, l->proof + l->proof_len)) {
-        fail(l, strerror(errno));
-        return false;
-    }
     counter_add(l->links->worker->exec.counters, link_sealed, 1);
-    is_up(l);
-    return true;
+    return send_proof(l);
 }
 
 /* Begins to encrypt the link. The PROOF is the first encrypted frame. Returns false if the link has ended. */
@@ -420,8 +440,7 @@ static bool seal(struct link *l)
     return seal_on(l);
 }
 
-/* Handles the other node's part of the handshake. Its random number also says which features that node
- * has. */
+/* Handles the other node's part of the handshake. */
 static bool greeted(struct link *l, const struct peer_header *h, struct slice body)
 {
     uint8_t *end = l->proof;
@@ -441,16 +460,8 @@ static bool greeted(struct link *l, const struct peer_header *h, struct slice bo
         peer_clock_heard(&l->clock, shows, w->steady);
         (void)peer_clock_answered(&l->clock, shows, l->greeted, w->steady);
     }
-    l->knows = (uint16_t)peer_nonce_knows(l->handshake.answerer_nonce);
-    l->met = true;
-    if (l->handshake.seals)
-        return seal(l);
-    if (!send_greeting(l, l->proof, end)) {
-        fail(l, strerror(errno));
-        return false;
-    }
-    is_up(l);
-    return true;
+    l->knows = l->handshake.features | peer_nonce_knows(l->handshake.answerer_nonce);
+    return l->handshake.seals ? seal(l) : send_proof(l);
 }
 
 /* Returns true if the handshake may take longer because the other node is busy. */
@@ -485,6 +496,10 @@ static bool take_frame(struct link *l, const struct peer_header *h, struct slice
     if (l->state == LINK_GREETING)
         return greeted(l, h, body);
     if (h->kind == PEER_ANSWER) {
+        if (l->state == LINK_PROBING) {
+            l->knows |= h->knows;
+            on_up(l);
+        }
         calls_answered(l, h, body, blob);
         return true;
     }

@@ -40,6 +40,7 @@ enum link_state {
     LINK_CONNECTING, /* TCP connects */
     LINK_GREETING,   /* HELLO was sent */
     LINK_SEALING,    /* the other node has proven its identity, and the TLS handshake is under way */
+    LINK_PROBING,    /* the other node is too old to send its features, so it has to answer a probe */
     LINK_UP
 };
 
@@ -99,7 +100,7 @@ struct link {
     void *hand_over_arg;
     bool met;          /* the link was up once */
     uint32_t serial;   /* see links_serial() */
-    uint16_t knows;    /* enum peer_knows, from the handshake and the last answer */
+    uint64_t knows;    /* enum peer_knows; complete as soon as the link is up */
     struct out out;    /* frames to send, without those of the handshake */
     uint64_t out_base; /* position of the first byte of `out` in all bytes that were ever queued */
     struct link *dirty_next;
@@ -117,8 +118,9 @@ struct link {
     struct blob *big; /* a large incomplete frame; the blob has room for all of it */
     size_t big_len;
     struct link_kept kept;
-    struct call *calls;     /* the oldest one is the first */
-    struct call *abandoned; /* see rule 7 */
+    struct call *calls;      /* the oldest one is the first */
+    struct call *connecting; /* see call_connect() */
+    struct call *abandoned;  /* see rule 7 */
     uint32_t abandoned_len;
     /* A call was refused in this turn. So later ones are refused, too, unless they move keys. Otherwise a
      * short GET could overtake a long SET for the same key. */
@@ -155,7 +157,7 @@ struct link {
 };
 
 /* Returns true if the other node has announced these bits of enum peer_knows. `link` may be NULL. */
-static inline bool link_knows(const struct link *link, unsigned bits)
+static inline bool link_knows(const struct link *link, uint64_t bits)
 {
     return link != NULL && (link->knows & bits) == bits;
 }
@@ -164,6 +166,12 @@ static inline bool link_knows(const struct link *link, unsigned bits)
 static inline bool link_takes(const struct link *link, enum peer_kind kind)
 {
     return link_knows(link, peer_needs(kind));
+}
+
+/* Returns true if link_knows() and link_takes() are right for the present process of the other node. */
+static inline bool link_is_up(const struct link *link)
+{
+    return link != NULL && link->state == LINK_UP;
 }
 
 /* All links of one worker. */
@@ -303,6 +311,8 @@ void calls_answered(struct link *link, const struct peer_header *header, struct 
 /* The link is up: writes the deadlines into the frames that have waited for this, because they depend on
  * the clock of the other node. */
 void calls_stamp(struct link *link);
+/* Ends the calls of call_connect(), because the link is up or has failed. */
+void calls_connected(struct link *link, enum call_end end);
 bool calls_parked(struct link *link, const struct peer_header *header);
 /* The link has ended: ends all its calls but the strays. `sent` is the number of queued bytes that were
  * given to the kernel. */

@@ -300,7 +300,8 @@ static uint32_t check_link(const struct link *l)
     CHECK(l->state != LINK_DOWN || (l->calls == NULL && l->abandoned == NULL && !l->dirty && !l->ends));
     CHECK(l->state == LINK_UP || !l->dirty);
     CHECK((l->abandoned != NULL) == (l->abandoned_len > 0));
-    CHECK((l->seal != NULL) == ((l->state == LINK_UP && l->handshake.seals) || l->state == LINK_SEALING));
+    CHECK((l->seal != NULL) == (l->state >= LINK_SEALING && l->handshake.seals));
+    CHECK(l->connecting == NULL || (l->state != LINK_DOWN && l->state != LINK_UP));
     CHECK((l->rest != NULL) == (l->rest_len > 0) && (l->rest == NULL || l->big == NULL));
     CHECK(!l->ends || l->ends_at <= l->out_base + l->out.len);
     for (const struct call *c = l->calls; c != NULL; c = c->next, calls++) {
@@ -309,6 +310,8 @@ static uint32_t check_link(const struct link *l)
         CHECK(c->at >= at && c->at < l->out_base + l->out.len);
         at = c->at;
     }
+    for (const struct call *c = l->connecting; c != NULL; c = c->next)
+        calls++;
     return calls;
 }
 

@@ -18,7 +18,7 @@ struct side {
 
 static struct side side_of(char name, const char *cluster)
 {
-    struct side s = {.self.secrets = secrets_new()};
+    struct side s = {.self = {.secrets = secrets_new(), .features = UINT64_C(1) << 63 | PEER_FEATURES}};
 
     assert_non_null(s.self.secrets);
     assert_true(secrets_derive(s.self.secrets, cluster, "", true, 1));
@@ -167,7 +167,7 @@ static void any_changed_bit_is_noticed(void **state)
     (void)state;
     say_hello(&a, &b, &f[0]);
     assert_int_equal(greet(&b, &f[0], &f[1]), HANDSHAKE_OK);
-    for (size_t i = PEER_HEADER; i < PEER_HEADER + PEER_CHALLENGE_BYTES; i++) {
+    for (size_t i = PEER_HEADER; i < PEER_HEADER + PEER_LONG_CHALLENGE_BYTES; i++) {
         f[1].bytes[i] ^= 4;
         assert_int_not_equal(challenge(&a, &f[1], &f[2]), HANDSHAKE_OK);
         f[1].bytes[i] ^= 4;
@@ -279,6 +279,37 @@ static void an_attacker_cannot_turn_encryption_off(void **state)
     secrets_free(&b.self.secrets);
 }
 
+static void features_are_exchanged_only_between_new_nodes(void **state)
+{
+    (void)state;
+    for (unsigned old = 0; old < 4; old++) {
+        struct side a = side_of('a', "ours"), b = side_of('b', "ours");
+
+        a.self.features *= !(old & 1);
+        b.self.features *= !(old & 2);
+        assert_int_equal(shake(&a, &b, NULL), HANDSHAKE_OK);
+        assert_int_equal(a.handshake.features, old == 0 ? b.self.features : 0);
+        secrets_free(&a.self.secrets);
+        secrets_free(&b.self.secrets);
+    }
+}
+
+static void an_attacker_cannot_remove_the_features_and_the_salt(void **state)
+{
+    struct side a = side_of('a', "ours"), b = side_of('b', "ours");
+    struct frame f[3];
+
+    (void)state;
+    assert_int_equal(shake(&a, &b, NULL), HANDSHAKE_OK);
+    say_hello(&a, &b, &f[0]);
+    assert_int_equal(greet(&b, &f[0], &f[1]), HANDSHAKE_OK);
+    assert_memory_not_equal(a.handshake.salt, b.handshake.salt, PEER_SALT_BYTES); /* it is new each time */
+    f[1].body.len = PEER_CHALLENGE_BYTES;
+    assert_int_equal(challenge(&a, &f[1], &f[2]), HANDSHAKE_PROOF);
+    secrets_free(&a.self.secrets);
+    secrets_free(&b.self.secrets);
+}
+
 static void messages_in_a_wrong_order_are_refused(void **state)
 {
     struct side a = side_of('a', "ours"), b = side_of('b', "ours");
@@ -307,6 +338,8 @@ int main(void)
         cmocka_unit_test(both_nodes_encrypt_with_the_same_key_or_not_at_all),
         cmocka_unit_test(a_node_that_must_encrypt_refuses_others),
         cmocka_unit_test(an_attacker_cannot_turn_encryption_off),
+        cmocka_unit_test(features_are_exchanged_only_between_new_nodes),
+        cmocka_unit_test(an_attacker_cannot_remove_the_features_and_the_salt),
         cmocka_unit_test(messages_in_a_wrong_order_are_refused),
     };
 
