@@ -1,0 +1,49 @@
+/* tracking_inside.h - the state that tracking.c and tracking_bcast.c share. */
+#ifndef CORRAL_TRACKING_INSIDE_H
+#define CORRAL_TRACKING_INSIDE_H
+
+#include "server/client/state.h"
+#include "server/push/tracking.h"
+
+enum { STRIPES = 64 };
+
+struct stripe {
+    _Alignas(64) pthread_mutex_t lock;
+    struct tracked *keys; /* in the order in which they were added */
+};
+
+struct tracking {
+    struct server *server;
+    _Atomic uint64_t clients, keys, items, bytes;
+    _Atomic uint64_t broadcast; /* number of clients in BCAST mode */
+    _Atomic unsigned next_victim;
+    pthread_mutex_t prefixes_lock;
+    struct tracking_prefix *prefixes;
+    /* Number of names, and number of all uses by clients. */
+    _Atomic uint64_t prefixes_len, prefixes_used;
+    _Atomic uint64_t prefix_bytes; /* length of all names */
+    _Atomic uint64_t wide_version; /* changes when a prefix with `wide` is added or removed */
+    struct stripe stripes[STRIPES];
+};
+
+#define COUNT(field)  atomic_load_explicit(&t->field, memory_order_relaxed)
+#define ADD(field, n) atomic_fetch_add_explicit(&t->field, (uint64_t)(n), memory_order_relaxed)
+#define SUB(field, n) atomic_fetch_sub_explicit(&t->field, (uint64_t)(n), memory_order_relaxed)
+
+/* The header of each name in worker->bcast. The name follows it. */
+struct changed_key {
+    uint32_t len;
+    bool own; /* changed by the client bcast_writer, which uses NOLOOP */
+};
+
+static inline uint64_t bytes_max(struct tracking *t)
+{
+    enum { SHARE = 4 }; /* at most one quarter of maxmemory */
+
+    return server_at_most(t->server, option_live(&t->server->options, tracking_table_max_memory), SHARE);
+}
+
+/* Removes a client from all its prefixes, and frees its list of them. */
+void tracking_remove_prefixes(struct tracking *t, struct push *push);
+
+#endif
