@@ -1,4 +1,4 @@
-/* handover_inside.h - what handover.c and handover_give.c share: the state of all transfers. */
+/* handover_inside.h - what handover.c and the handover_*.c files share: the state of all transfers. */
 #ifndef CORRAL_HANDOVER_PRIVATE_H
 #define CORRAL_HANDOVER_PRIVATE_H
 
@@ -97,6 +97,13 @@ struct handover {
 /* Selects the databases of the clients, and the items that wait for an acknowledgement, but no granule yet.
  */
 struct aside_keys handover_own_keys(const struct server *server);
+
+/* Lists all items, also expired ones, because they may be in their grace. */
+static const instant long_ago = {0};
+
+/* Raises keep-memory while this node serves more granules than usual, and lowers it again afterwards. The
+ * control thread calls it regularly. */
+void handover_update_keep_limit(struct server *server);
 
 /* Returns how many bytes may arrive at once at this rate. */
 static inline uint64_t rate_burst(const struct worker *w)

@@ -1,0 +1,295 @@
+/* handover_sweep.c - drops the items of granules that other nodes serve now. If a kept item may be the last
+ * copy, it is written to a file first. Only the control thread runs this. */
+#include <string.h>
+
+#include "cluster/slot.h"
+#include "server/base/gate.h"
+#include "server/base/log.h"
+#include "server/nodes/control/control.h"
+#include "server/nodes/handover/freezer.h"
+#include "server/nodes/handover/handover_inside.h"
+#include "server/nodes/handover/hidden.h"
+#include "server/nodes/handover/hosting.h"
+#include "server/nodes/near/joined.h"
+#include "server/store/eviction/moved.h"
+
+enum {
+    SWEEP_LOOK = 512, /* number of slots of the store that one part of a sweep searches */
+    SWEEP_STEPS = 32, /* number of parts that are done at a time */
+    SWEEP_BYTES = 128 * 1024,
+};
+
+/* ---- the last copy of kept items ---- */
+
+static bool must_set_aside(const struct server *server, unsigned g)
+{
+    const struct handover *h = server->handover;
+    const struct routes *r = atomic_load(&server->routes); /* only this thread replaces the routes */
+
+    return h->swept[g] && !h->is_set_aside[g] && h->losses[g] != r->losses[g];
+}
+
+static bool is_last_copy(const struct server *server, const struct scan_item *item, unsigned g)
+{
+    if (!must_set_aside(server, g))
+        return false;
+    if (server_db_is_hidden(server, item->db))
+        return server->notes != NULL && hidden_of(server)->owners[item->db] == HIDDEN_FREEZER;
+    return store_keeps(server->store, item->db, item->key);
+}
+
+struct aside_keys handover_own_keys(const struct server *server)
+{
+    struct aside_keys keys = {.kind = "own"};
+
+    for (int number = 0; number < server->options.databases; number++) {
+        uint8_t db = server->databases[number];
+
+        keys.databases[db].is_included = true;
+        keys.databases[db].number = (uint8_t)number;
+    }
+    if (server->notes != NULL)
+        (void)hidden_include(server, HIDDEN_FREEZER, &keys);
+    return keys;
+}
+
+static void set_swept_aside(struct server *server)
+{
+    struct handover *h = server->handover;
+    struct aside_keys keys = handover_own_keys(server);
+
+    keys.skips_guests = true;
+    for (unsigned g = 0; g < h->granules; g++) {
+        keys.granules[g] = must_set_aside(server, g);
+        h->is_set_aside[g] |= keys.granules[g];
+    }
+    h->aside = aside_begin(control_losses(server), &keys);
+}
+
+/* ---- dropping items ---- */
+
+/* The keys that were found in one search. They are stored first, because the store must not be called
+ * during the search. */
+struct sweeping {
+    const struct server *server;
+    struct joined *joined;
+    unsigned granule_slots;
+    const bool *granules;
+    uint8_t *names;
+    size_t len;
+    unsigned keys;
+    bool full, has_last_copy;
+};
+
+/* Collects the names of items that must be deleted, because other nodes serve their granules now. */
+static void gather(void *arg, const struct scan_item *item)
+{
+    struct sweeping *s = arg;
+    unsigned slot = slot_of_key(item->key), g = slot / s->granule_slots;
+
+    if (!s->granules[g] ||
+        (joined_in_slot(s->joined, slot) && joined_has_item(s->joined, item->db, item->key)))
+        return;
+    s->has_last_copy |= is_last_copy(s->server, item, g);
+    if (server_db_is_hidden(s->server, item->db))
+        return;
+    if (s->len + KEY_NAME_HEAD + item->key.len > SWEEP_BYTES) {
+        s->full = true;
+        return;
+    }
+    s->len = (size_t)(key_name_put(s->names + s->len, item->db, item->key) - s->names);
+    s->keys++;
+}
+
+/* Returns false if a worker keeps the gate closed for a long time. */
+static bool drop_gathered(struct server *server, struct store_local *local, const struct sweeping *s)
+{
+    struct slice names = {s->names, s->len}, name;
+    instant now = clock_items();
+    uint8_t db;
+
+    if (!gate_visit_soon(server->gate))
+        return false;
+    for (unsigned i = 0; i < s->keys && key_name_cut(&names, &db, &name); i++) {
+        struct key key = store_key_in(server->store, db, name);
+        struct store_edit edit;
+
+        if (joined_has_item(s->joined, db, name)) /* since it was gathered */
+            continue;
+        store_edit_begin(server->store, local, &key, now, &edit);
+        store_edit_drop_moved(&edit);
+        store_edit_end(&edit);
+    }
+    gate_depart(server->gate);
+    return true;
+}
+
+enum part { PART_LAST, PART_MORE, PART_LATER };
+
+/* Drops the items of these granules in the next part of the store. */
+static enum part drop_some(struct server *server, struct store_local *local, const bool *granules,
+                           uint64_t *cursor, uint64_t *dropped)
+{
+    static uint8_t names[SWEEP_BYTES]; /* only the control thread uses it */
+    struct sweeping s = {.server = server,
+                         .joined = server->joined,
+                         .granule_slots = SLOTS / server->handover->granules,
+                         .granules = granules,
+                         .names = names};
+    uint64_t next = store_scan(server->store, STORE_ALL_DATABASES, *cursor, SWEEP_LOOK, long_ago, gather, &s);
+
+    if (s.has_last_copy) {
+        set_swept_aside(server);
+        return PART_LATER;
+    }
+    if (s.keys > 0 && !drop_gathered(server, local, &s))
+        return PART_LATER;
+    *dropped += s.keys;
+    if (s.full) /* search the same part again, because it has more keys than fit into `names` */
+        return PART_MORE;
+    *cursor = next;
+    return next == 0 ? PART_LAST : PART_MORE;
+}
+
+static bool is_swept(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const struct handover *h = arg;
+
+    (void)db;
+    return note->party == PEER_TAKE && h->swept[slot_of_key(name) / (SLOTS / h->granules)];
+}
+
+/* Another node has inherited the key while it was at the joint node. */
+static bool has_other_home(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    struct server *server = arg;
+    const struct routes *r = atomic_load(&server->routes); /* only this thread replaces the routes */
+    unsigned g = routes_granule(r, slot_of_key(name));
+
+    (void)db;
+    (void)note;
+    return server->handover->swept[g] && r->view->holder[g] != NOBODY && r->view->holder[g] != r->self;
+}
+
+/* Drops the frozen items that no other node has confirmed. Returns false if it has to be called again. */
+static bool drop_frozen(struct server *server, struct store_local *local)
+{
+    if (notes_count(server->notes, NOTE_FROZEN) + notes_count(server->notes, NOTE_AWAY) == 0)
+        return true;
+    if (!gate_visit_soon(server->gate))
+        return false;
+    freezer_drop_some(server, local, is_swept, server->handover);
+    freezer_forget_stays(server, local, has_other_home, server);
+    gate_depart(server->gate);
+    return true;
+}
+
+static bool is_in_the_way(void *arg, struct slice name)
+{
+    const struct handover *h = arg;
+
+    return h->has_guests[slot_of_key(name) / (SLOTS / h->granules)];
+}
+
+/* Puts away the guests whose slots this node is about to serve. Returns true if there were such granules. */
+static bool put_guests_away(struct server *server, struct store_local *local)
+{
+    struct handover *h = server->handover;
+    struct out names = {0};
+    struct slice name;
+    uint8_t db;
+
+    if (memchr(h->has_guests, 1, h->granules) == NULL || !gate_visit_soon(server->gate))
+        return false;
+    joined_dismiss(server->joined, is_in_the_way, h, &names);
+    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
+        struct key key = store_key_in(server->store, db, name);
+
+        hosting_put_away(server, local, &key);
+        joined_forget(server->joined, db, name);
+    }
+    gate_depart(server->gate);
+    if (!names.failed)
+        memset(h->has_guests, 0, sizeof h->has_guests);
+    out_free(&names);
+    return true;
+}
+
+static void log_dropped(unsigned granules, uint64_t keys)
+{
+    if (keys > 0)
+        log_event(LOG_LEVEL_NOTICE, "leftovers_dropped", "granules=%u keys=%llu", granules,
+                  (unsigned long long)keys);
+}
+
+/* Ends a sweep. Returns true if this node can now serve some of the granules. */
+static bool forget_swept(struct handover *h)
+{
+    bool opens = false;
+
+    for (unsigned g = 0; g < h->granules; g++) {
+        if (!h->swept[g])
+            continue;
+        opens |= h->closed[g];
+        h->closed_len -= h->closed[g];
+        h->leftovers_len -= h->leftovers[g];
+        h->leftovers[g] = h->closed[g] = h->swept[g] = h->is_set_aside[g] = false;
+    }
+    h->swept_len = 0;
+    return opens;
+}
+
+static bool is_in_sweep(void *arg, struct slice name)
+{
+    const struct handover *h = arg;
+
+    return h->swept[slot_of_key(name) / (SLOTS / h->granules)];
+}
+
+/* Chooses the granules to sweep. Those that this node is about to serve come first. If no node serves a
+ * granule now, and this node may serve its items again, they stay. */
+static void begin_sweep(struct server *server, bool all)
+{
+    struct handover *h = server->handover;
+    const struct routes *r = atomic_load(&server->routes); /* only this thread replaces the routes */
+
+    h->sweep_at = h->sweep_dropped = 0;
+    for (unsigned g = 0; g < h->granules; g++) {
+        bool waits = h->items[g] != 0 && r->holders[g] == ROUTE_NOBODY;
+
+        h->swept[g] = h->closed_len > 0 ? h->closed[g] : all && h->leftovers[g] && !waits;
+        h->swept_len += h->swept[g];
+        if (h->swept[g])
+            h->items[g] = 0;
+    }
+    if (h->swept_len > 0)
+        joined_outdate(server->joined, is_in_sweep, h);
+}
+
+enum sweep_result handover_sweep(struct server *server, struct store_local *local, bool all)
+{
+    struct handover *h = server->handover;
+    enum part part = PART_MORE;
+
+    handover_update_keep_limit(server);
+    if (put_guests_away(server, local))
+        return SWEEP_OPENS;
+    if (h->has_stopped || !aside_may_drop(&h->aside, h->closed_len > 0))
+        return SWEEP_IDLE;
+    /* granules that are left over from now on belong to the next sweep */
+    if (h->swept_len == 0 && h->leftovers_len > 0)
+        begin_sweep(server, all);
+    if (h->swept_len == 0)
+        return memchr(h->has_guests, 1, h->granules) != NULL ? SWEEP_MORE : SWEEP_IDLE;
+    for (unsigned i = 0; i < SWEEP_STEPS && part == PART_MORE; i++)
+        part = drop_some(server, local, h->swept, &h->sweep_at, &h->sweep_dropped);
+    if (part != PART_LAST || !drop_frozen(server, local))
+        return SWEEP_MORE;
+    log_dropped(h->swept_len, h->sweep_dropped);
+    return forget_swept(h) ? SWEEP_OPENS : SWEEP_MORE;
+}
+
+bool handover_has_old_items(const struct server *server, unsigned granule)
+{
+    return server->handover->closed[granule];
+}
