@@ -95,6 +95,21 @@ static void fill_exec(struct worker *w)
     };
 }
 
+static bool open_links(struct worker *w)
+{
+    return (w->links = links_new(w)) != NULL && (w->links->inbound = inbound_state_new()) != NULL &&
+           (w->links->joint = joint_state_new()) != NULL;
+}
+
+static void free_links(struct worker *w)
+{
+    if (w->links == NULL)
+        return;
+    free(w->links->inbound);
+    free(w->links->joint);
+    links_free(&w->links);
+}
+
 struct worker *worker_new(struct server *server, unsigned index)
 {
     struct worker *w = aligned_alloc(COUNTERS_ALIGN, sizeof *w);
@@ -111,7 +126,7 @@ struct worker *worker_new(struct server *server, unsigned index)
     if (w->exec.local == NULL || (w->loop = loop_new()) == NULL || (w->batch = batch_new()) == NULL ||
         (w->figures = figures_new()) == NULL || (w->input = malloc(WORKER_INPUT_BYTES)) == NULL ||
         (w->stage = malloc((size_t)LOOP_GROUP * WORKER_STAGE_BYTES)) == NULL ||
-        (server->options.cluster_enabled && (w->links = links_new(w)) == NULL))
+        (server->options.cluster_enabled && !open_links(w)))
         goto fail;
     if ((w->inbox.eventfd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) < 0 ||
         !loop_add(w->loop, w->inbox.eventfd, LOOP_READ, &w->inbox.source))
@@ -132,7 +147,7 @@ void worker_free(struct worker **worker)
     if (w == NULL)
         return;
     CHECK(w->conns == NULL && w->pushes == NULL);
-    links_free(&w->links);
+    free_links(w);
     move_end_all(w);
     interpreter_free(&w->interpreter);
     post_box_clear(&w->inbox.post);

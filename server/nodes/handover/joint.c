@@ -158,8 +158,9 @@ bool joint_is_hopeless(struct exec *x, const struct command *c, const struct req
 
     if (ask_all_nodes_stop(x) && (homes.some_missing || joined_is_shut(x->server->joined)))
         return true;
-    return homes.some_out_of_reach || ((homes.some_missing || homes.some_refuse) &&
-                                       is_before(x->session->parked_first, x->worker->links->homeless_until));
+    return homes.some_out_of_reach ||
+           ((homes.some_missing || homes.some_refuse) &&
+            is_before(x->session->parked_first, x->worker->links->joint->homeless_until));
 }
 
 /* Does not use x->steady, because the last attempt of a script may have taken long. */
@@ -168,7 +169,7 @@ void joint_waited_in_vain(struct exec *x, const struct command *c, const struct 
     struct homes homes = homes_of(x, c, rq);
 
     if (homes.some_missing || homes.some_refuse)
-        x->worker->links->homeless_until = after(clock_steady(), (span){JOINT_CONNECT_MS});
+        x->worker->links->joint->homeless_until = after(clock_steady(), (span){JOINT_CONNECT_MS});
 }
 
 /* Returns how long the request may wait in all. A home keeps the keys of a granule that is about to move,
@@ -435,8 +436,9 @@ static bool needs_all_nodes(struct exec *x, const struct command *c)
                (!joint_has_links(x->worker) || joined_coming(x->server->joined) > 0);
     /* A script may need undeclared keys of any node after it has written something, and cannot begin again
      * then. Most scripts do not, so a slow connection delays them only for a moment. */
-    return command_is_script(c) && (joint_is_connecting(x->worker, JOINT_CONNECT_MS) ||
-                                    (x->worker->links->ending > 0 && x->worker->links->scripts_ask_all));
+    return command_is_script(c) &&
+           (joint_is_connecting(x->worker, JOINT_CONNECT_MS) ||
+            (x->worker->links->ending > 0 && x->worker->links->joint->scripts_ask_all));
 }
 
 bool joint_may_run(struct exec *x, const struct command *c, const struct request *rq)
@@ -446,9 +448,9 @@ bool joint_may_run(struct exec *x, const struct command *c, const struct request
     const struct routes *r = x->worker->routes.routes;
     bool may_bring = r->holders[0] == ROUTE_HERE || (command_is_script(c) && !x->session->redirects);
 
-    links->placed.command = c;
-    links->placed.request = rq;
-    links->placed.version = joined_version(j);
+    links->joint->placed.command = c;
+    links->joint->placed.request = rq;
+    links->joint->placed.version = joined_version(j);
     if (joint_script_waits(x, c, rq))
         return false;
     if (((may_bring && !routes_all_here(x->server, r)) || r->pulls) && needs_all_nodes(x, c) &&
@@ -481,7 +483,7 @@ static void check_key(void *arg, struct slice name)
 
 void joint_done(struct exec *x)
 {
-    x->worker->links->placed.command = NULL;
+    x->worker->links->joint->placed.command = NULL;
 }
 
 bool joint_serves(struct exec *x, const struct command *c, const struct request *rq)
@@ -508,24 +510,29 @@ bool joint_still_here(struct exec *x)
     struct joined *j = x->server->joined;
     struct check check = {x, true};
 
-    if (links == NULL || links->placed.command == NULL || x->worker->routes.routes == NULL)
+    if (links == NULL || links->joint->placed.command == NULL || x->worker->routes.routes == NULL)
         return true;
-    if (joint_script_lets_items_go(x, links->placed.command, links->placed.request))
+    if (joint_script_lets_items_go(x, links->joint->placed.command, links->joint->placed.request))
         return false;
-    if (joined_version(j) == links->placed.version && joined_sizes(j).guests == 0)
+    if (joined_version(j) == links->joint->placed.version && joined_sizes(j).guests == 0)
         return true;
-    if (empties(links->placed.command))
+    if (empties(links->joint->placed.command))
         check.all = joined_sizes(j).away == 0;
-    else if (x->session->gather != NULL && links->placed.command->asks == ASK_BY_QUEUE)
+    else if (x->session->gather != NULL && links->joint->placed.command->asks == ASK_BY_QUEUE)
         check.all = split_is_here(x, x->session->transaction);
-    else if (!executes_nothing(x, links->placed.command))
-        keys_each(x, links->placed.command, links->placed.request, check_key, &check);
+    else if (!executes_nothing(x, links->joint->placed.command))
+        keys_each(x, links->joint->placed.command, links->joint->placed.request, check_key, &check);
     if (check.all)
         return true;
     x->alone = false; /* so that the request may wait */
-    joint_wait(x, links->placed.command, links->placed.request);
+    joint_wait(x, links->joint->placed.command, links->joint->placed.request);
     x->alone = true;
-    if (x->session->parked == PARK_NOT && links->placed.command->asks == ASK_BY_QUEUE)
+    if (x->session->parked == PARK_NOT && links->joint->placed.command->asks == ASK_BY_QUEUE)
         transaction_end(x->server, x->session); /* EXEC was refused */
     return false;
+}
+
+struct joint_state *joint_state_new(void)
+{
+    return calloc(1, sizeof(struct joint_state));
 }

@@ -104,4 +104,7 @@ void joint_follow(struct server *server, const struct routes *before, const stru
 /* Forgets the guests whose slots this node will serve by the routes `next`. */
 void joint_forget(struct server *server, const struct routes *next);
 
+/* Returns the state of this module for one worker, or NULL if memory is short. Release it with free(). */
+struct joint_state *joint_state_new(void);
+
 #endif

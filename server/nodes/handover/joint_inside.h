@@ -16,6 +16,22 @@
 #include "server/nodes/near/borrowed.h"
 #include "server/nodes/remote/link/link.h"
 
+/* The state of this module in each worker. */
+struct joint_state {
+    /* For joint.c: a request has just waited in vain for a key that no node serves, or that its home refuses.
+     * Those that begin before this time do not wait for such keys. */
+    instant homeless_until;
+    instant moves_began; /* for joint_script.c: since when scripts wait for moving slots; ms 0: they do not */
+    bool scripts_ask_all; /* some script has asked all nodes when it could not start again */
+    /* The current request, and joined_version() when its keys were found here. */
+    struct {
+        const struct command *command;
+        const struct request *request;
+        uint64_t version;
+    } placed;
+    int64_t renews_none_until_ms; /* see joint_keeps_declared() */
+};
+
 enum {
     JOINT_PROCESS_BYTES = 8,
     JOINT_LOOK_MS = 2,      /* between two looks for keys that are on their way */

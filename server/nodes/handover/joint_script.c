@@ -98,8 +98,9 @@ bool joint_keeps_declared(struct exec *x, const struct command *c, const struct 
 {
     struct links *links = x->worker->links;
 
-    if (clock_ticks_ms() >= links->renews_none_until_ms && are_guests(x, c, rq) && !bring_now(x, c, rq))
-        links->renews_none_until_ms = clock_ticks_ms() + option_live(x->options, cluster_lease_ms);
+    if (clock_ticks_ms() >= links->joint->renews_none_until_ms && are_guests(x, c, rq) &&
+        !bring_now(x, c, rq))
+        links->joint->renews_none_until_ms = clock_ticks_ms() + option_live(x->options, cluster_lease_ms);
     return are_guests(x, c, rq);
 }
 
@@ -165,7 +166,7 @@ enum joint_bring joint_connect(struct exec *x, bool restarts)
         return JOINT_REFUSED;
     if (node != ROUTE_HERE)
         return go_to_joint_node(x, restarts);
-    x->worker->links->scripts_ask_all |= !restarts;
+    x->worker->links->joint->scripts_ask_all |= !restarts;
     /* While a key is on its way to this node, neither this node nor the previous one has it. So the script
      * waits until all keys have arrived. But other requests may bring more keys all the time, so it does not
      * wait for ever. */
@@ -182,9 +183,10 @@ bool joint_is_guest(const struct exec *x, struct slice name)
 
 void joint_note_script(struct exec *x, bool restarts)
 {
-    const struct request *rq = x->worker->links->placed.request;
+    const struct request *rq = x->worker->links->joint->placed.request;
 
-    if (x->worker->links->placed.command == NULL || !command_is_script(x->worker->links->placed.command))
+    if (x->worker->links->joint->placed.command == NULL ||
+        !command_is_script(x->worker->links->joint->placed.command))
         return;
     joined_note_script(x->server->joined, rq->argv[1]);
     if (!restarts)
@@ -229,7 +231,7 @@ bool joint_script_has_priority(const struct worker *w)
 
 bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq)
 {
-    instant *began = &x->worker->links->moves_began;
+    instant *began = &x->worker->links->joint->moves_began;
     span most = {MOVES_WAIT_MS + option_live(x->options, cluster_forward_timeout)};
     bool slots_move = x->worker->routes.routes->view->moving > 0;
 
@@ -324,8 +326,8 @@ static void await_item(void *arg, struct slice name)
     /* The request has waited for its declared keys before it began, and may have deleted them since. */
     a->name = name;
     a->declared = false;
-    if (links->placed.command != NULL)
-        keys_each(x, links->placed.command, links->placed.request, compare_name, a);
+    if (links->joint->placed.command != NULL)
+        keys_each(x, links->joint->placed.command, links->joint->placed.request, compare_name, a);
     if (!a->declared)
         a->all = a->all && a->now && handover_settle_now(x->worker, &key, bring_ms(x));
 }

@@ -226,17 +226,29 @@ void inbound_withdraw(struct conn *c)
 
 /* ---- links ---- */
 
+struct inbound_state {
+    uint64_t inbound_keys; /* value of link_demands() at the last check */
+    /* The links whose nodes have not proven their identity yet. */
+    struct inbound *strangers;
+    uint32_t strangers_len;
+};
+
+struct inbound_state *inbound_state_new(void)
+{
+    return calloc(1, sizeof(struct inbound_state));
+}
+
 /* Adds a link whose node has not proven its identity yet. The oldest one is the first in the list. */
 static void list_stranger(struct links *links, struct inbound *h)
 {
-    DL_APPEND2(links->strangers, h, prev_stranger, next_stranger);
-    links->strangers_len++;
+    DL_APPEND2(links->inbound->strangers, h, prev_stranger, next_stranger);
+    links->inbound->strangers_len++;
 }
 
 static void unlist_stranger(struct links *links, struct inbound *h)
 {
-    DL_DELETE2(links->strangers, h, prev_stranger, next_stranger);
-    links->strangers_len--;
+    DL_DELETE2(links->inbound->strangers, h, prev_stranger, next_stranger);
+    links->inbound->strangers_len--;
 }
 
 bool inbound_open(struct conn *link)
@@ -408,13 +420,13 @@ void inbound_turn(struct worker *w)
     uint32_t most = (uint32_t)option_live(w->exec.options, cluster_strangers_max);
     uint64_t demands = link_demands(w->server);
 
-    while (w->links->strangers_len > most) {
+    while (w->links->inbound->strangers_len > most) {
         counter_add(w->exec.counters, link_rejected, 1);
-        conn_close(w->links->strangers->link);
+        conn_close(w->links->inbound->strangers->link);
     }
-    if (demands != w->links->inbound_keys)
+    if (demands != w->links->inbound->inbound_keys)
         follow_keys(w);
-    w->links->inbound_keys = demands;
+    w->links->inbound->inbound_keys = demands;
 }
 
 /* ---- for tests ---- */

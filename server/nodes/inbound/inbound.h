@@ -31,6 +31,9 @@
 struct conn;
 struct worker;
 
+/* Returns the state of this module for one worker, or NULL if memory is short. Release it with free(). */
+struct inbound_state *inbound_state_new(void);
+
 /* In a cluster, call it at the end of each turn of the worker's event loop. Closes the oldest links
  * without a proven identity if there are too many, and ends links whose key was removed. */
 void inbound_turn(struct worker *worker);

@@ -17,7 +17,8 @@ struct inbound {
     bool greeted, proven;
     /* the key of this link was removed: begin no more requests */
     bool ends;
-    struct inbound *next_stranger, *prev_stranger; /* in links->strangers, until the identity is proven */
+    struct inbound *next_stranger,
+        *prev_stranger; /* in inbound_state.strangers, until the identity is proven */
     /* the remote request whose session executes the next frame */
     struct conn *spare;
     struct conn *waiting; /* requests that have to wait */

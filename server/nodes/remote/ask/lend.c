@@ -319,7 +319,7 @@ bool lend_ready(struct exec *x, const struct command *c, const struct request *r
     /* such a command waits for the gate after this check, so no new loans may begin */
     if ((c->flags & CMD_EXCLUSIVE) || is_script(c)) {
         loans_hold(l, x->worker->index);
-        x->worker->links->holds_loans = true;
+        x->worker->links->lend.holds_loans = true;
     }
     if (!loans_some(l))
         return true;
@@ -361,8 +361,8 @@ bool lend_script_writes(struct exec *x, const struct command *c, const struct re
 
 void lend_done(struct exec *x)
 {
-    if (!x->worker->links->holds_loans)
+    if (!x->worker->links->lend.holds_loans)
         return;
-    x->worker->links->holds_loans = false;
+    x->worker->links->lend.holds_loans = false;
     loans_go_on(x->server->loans, x->worker->index);
 }

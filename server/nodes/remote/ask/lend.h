@@ -51,4 +51,9 @@ bool lend_read(struct slice body, struct lend_answer *out);
 struct slice lend_question(uint8_t *room, uint64_t ticket, struct slice key);
 bool lend_read_ticket(struct slice body, uint64_t *ticket);
 
+/* The state of this module in each worker. */
+struct lend_state {
+    bool holds_loans; /* the current request keeps other nodes from getting new loans */
+};
+
 #endif

@@ -51,7 +51,7 @@ void script_text_keep(struct worker *w, const struct command *c, const struct re
     if (c == NULL || !has_text(c) || rq->argc < 2)
         return;
     hash = XXH3_64bits_withSeed(rq->argv[1].data, rq->argv[1].len, scripts_age(w->server));
-    kept = &w->links->kept_scripts[hash % LINKS_KEPT_SCRIPTS];
+    kept = &w->links->scripts.kept_scripts[hash % LINKS_KEPT_SCRIPTS];
     if (*kept == hash || (script = scripts_add(w->server, rq->argv[1], false)) == NULL)
         return;
     *kept = hash;

@@ -37,4 +37,10 @@ void script_text_in_queue(struct worker *worker, struct transaction *t, bool tog
 /* Sends all loaded scripts and functions to a node. Call it when the link to this node is up. */
 void script_text_tell(struct worker *worker, const struct node_id *node);
 
+/* The state of this module in each worker. */
+enum { LINKS_KEPT_SCRIPTS = 64 };
+struct script_text_state {
+    uint64_t kept_scripts[LINKS_KEPT_SCRIPTS]; /* hashes of texts that this node has */
+};
+
 #endif

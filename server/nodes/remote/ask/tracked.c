@@ -101,7 +101,7 @@ static void note_keys(struct exec *x, const struct command *c, const struct requ
 {
     r->noted = true;
     r->told = told_so_far(x);
-    r->heard = x->worker->links->heard;
+    r->heard = x->worker->links->tracked.heard;
     if (!has_prefixes(x))
         (void)each_tracked(x, c, rq, tracking_note);
 }
@@ -129,7 +129,7 @@ static void note_script_reads(struct exec *x, const struct tracked_request *r)
         /* The entry of a link proves nothing, because another request may just have made it. */
         if (sure && (has_prefixes(x) || (x->asked == NULL && tracking_is_noted(x, name))))
             continue;
-        if (sure && r->heard == x->worker->links->heard)
+        if (sure && r->heard == x->worker->links->tracked.heard)
             tracking_note(x, name);
         else
             tracking_repeat(x, name);
@@ -236,7 +236,7 @@ void tracked_begin(struct link *l)
 
     if (l->tracks)
         return;
-    l->tracks = l->links->watch = true;
+    l->tracks = l->links->tracked.watch = true;
     l->watched = w->steady;
     l->heard_until = after(w->steady, (span){option_live(w->exec.options, cluster_lease_ms)});
 }
@@ -258,7 +258,7 @@ bool tracked_heard(struct link *l, struct slice body)
     size_t count = 0;
     bool sound = true;
 
-    l->links->heard++;
+    l->links->tracked.heard++;
     for (unsigned i = 0; i < 8; i++)
         writer |= (uint64_t)body.data[1 + i] << 8 * i;
     if (writer != 0)
@@ -384,21 +384,22 @@ void tracked_turn(struct links *links)
     struct worker *w = links->worker;
     const struct routes *routes = w->routes.routes;
     uint64_t version = w->index == 0 ? tracking_wide_version(w->server->tracking) : 0;
-    bool news = routes != NULL &&
-                (version != links->prefixes || (version != 0 && routes->version != links->followed_by));
+    bool news = routes != NULL && (version != links->tracked.prefixes ||
+                                   (version != 0 && routes->version != links->tracked.followed_by));
 
-    if (routes == NULL || (!news && (!links->watch || is_before(w->steady, links->look_at))))
+    if (routes == NULL || (!news && (!links->tracked.watch || is_before(w->steady, links->tracked.look_at))))
         return;
-    links->look_at = after(w->steady, (span){option_live(w->exec.options, cluster_lease_ms) / QUESTIONS / 4});
-    links->prefixes = version;
-    links->followed_by = routes->version;
-    links->watch = false;
+    links->tracked.look_at =
+        after(w->steady, (span){option_live(w->exec.options, cluster_lease_ms) / QUESTIONS / 4});
+    links->tracked.prefixes = version;
+    links->tracked.followed_by = routes->version;
+    links->tracked.watch = false;
     for (uint16_t i = 0; i < routes->view->member_count; i++) {
         struct link *l;
 
         if (i == routes->self || routes->view->members[i].state == VIEW_FAILED)
             continue;
         if ((l = version != 0 ? links_to(links, i) : links_find(links, i)) != NULL)
-            links->watch |= look_at(links, l, i, version);
+            links->tracked.watch |= look_at(links, l, i, version);
     }
 }

@@ -51,4 +51,12 @@ void tracked_lost(struct link *link);
 /* Call it in each turn of the worker. */
 void tracked_turn(struct links *links);
 
+/* The state of this module in each worker. */
+struct tracked_state {
+    uint64_t heard;                 /* number of INVALID frames so far */
+    uint64_t prefixes, followed_by; /* versions of the prefixes and of the routes at the last check */
+    bool watch;                     /* some links had to be asked at the last check */
+    instant look_at;
+};
+
 #endif

@@ -31,6 +31,10 @@
 #include "server/client/out.h"
 #include "server/client/state.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/remote/ask/event_news.h"
+#include "server/nodes/remote/ask/lend.h"
+#include "server/nodes/remote/ask/script_text.h"
+#include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/link/call.h"
 #include "server/nodes/remote/link/handshake.h"
 #include "server/nodes/remote/link/peer_clock.h"
@@ -175,7 +179,6 @@ static inline bool link_is_up(const struct link *link)
 }
 
 /* All links of one worker. */
-enum { LINKS_KEPT_SCRIPTS = 64 };
 struct links {
     struct worker *worker;
     struct link *by_node;
@@ -197,38 +200,18 @@ struct links {
     /* The writes of broken links (rule 6), and the timer that checks them. */
     struct call *strays;
     struct timer strays_timer;
-    /* For inbound/inbound.c, which handles links from other nodes: the same value, and the links whose
-     * nodes have not proven their identity yet. */
-    uint64_t inbound_keys;
-    struct inbound *strangers;
-    uint32_t strangers_len;
-    /* For joint.c: a request has just waited in vain for a key that no node serves, or that its home refuses.
-     * Those that begin before this time do not wait for such keys. */
-    instant homeless_until;
-    instant moves_began; /* for joint_script.c: since when scripts wait for moving slots; ms 0: they do not */
-    bool scripts_ask_all;   /* some script has asked all nodes when it could not start again */
+    uint32_t old; /* number of links that are up, to nodes that do not understand all flags */
+    /* What other modules keep for each worker. Only the module that defines a type uses its fields. */
     struct notice *notices; /* for notice.c: those that wait for the next link */
-    uint32_t old;           /* number of links that are up, to nodes that do not understand all flags */
     struct taken *taken;    /* for put_back.c */
     struct near *near;      /* for near.c; NULL until it is needed */
-    bool holds_loans;       /* for lend.c: the current request keeps other nodes from getting new loans */
-    struct {                /* for event_news.c */
-        bool again;         /* a node did not get the last message */
-        instant look_at;    /* when to send it again */
-    } news;
-    uint64_t kept_scripts[LINKS_KEPT_SCRIPTS]; /* for script_text.c: hashes of texts that this node has */
-    /* For handover/joint.c: the current request, and joined_version() when its keys were found here. */
-    struct {
-        const struct command *command;
-        const struct request *request;
-        uint64_t version;
-    } placed;
-    int64_t renews_none_until_ms; /* see joint_keeps_declared() */
-    /* For tracked.c. */
-    uint64_t heard;                 /* number of INVALID frames so far */
-    uint64_t prefixes, followed_by; /* versions of the prefixes and of the routes at the last check */
-    bool watch;                     /* some links had to be asked at the last check */
-    instant look_at;
+    struct lend_state lend;
+    struct event_news_state news;
+    struct tracked_state tracked;
+    struct script_text_state scripts;
+    /* These two belong to higher layers, so the worker creates and frees them. */
+    struct inbound_state *inbound;
+    struct joint_state *joint;
 };
 
 /* Returns a number that changes whenever links may have to end, because a key was removed or because links
