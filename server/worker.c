@@ -653,6 +653,24 @@ static void describe_work(const void *worker, struct crash_text *to)
     crash_add(to, s != NULL ? s->address : "");
 }
 
+void worker_turn(struct worker *w, int n)
+{
+    worker_look_at_clock(w);
+    turn(w, n);
+    if (w->has_dictionary)
+        pack_values(w);
+    if (w->store_busy || w->ticks_ms >= w->next_tick_ms)
+        worker_tick(w);
+    if (w->left != NULL)
+        push_forget_some(w);
+    if (w->happened.len > 0)
+        event_news_send(w->links);
+    push_flush(w);
+    w->blob_fades = blob_fade();
+    if (__builtin_expect(w->server->standby != NULL, 0))
+        w->copies_wait = standby_turn(w);
+}
+
 void worker_run(struct worker *w)
 {
     int n = 0;
@@ -666,20 +684,7 @@ void worker_run(struct worker *w)
     crash_report_thread(describe_work, w);
     while (!stopping(w)) {
         n = wait_for_work(w, n);
-        worker_look_at_clock(w);
-        turn(w, n);
-        if (w->has_dictionary)
-            pack_values(w);
-        if (w->store_busy || w->ticks_ms >= w->next_tick_ms)
-            worker_tick(w);
-        if (w->left != NULL)
-            push_forget_some(w);
-        if (w->happened.len > 0)
-            event_news_send(w->links);
-        push_flush(w);
-        w->blob_fades = blob_fade();
-        if (__builtin_expect(w->server->standby != NULL, 0))
-            w->copies_wait = standby_turn(w);
+        worker_turn(w, n);
     }
     if (w->index == 0) {
         saved_close(w->server);
