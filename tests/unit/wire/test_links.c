@@ -80,7 +80,7 @@ static void learn_id(void)
 
 static int start_node(void **state)
 {
-    char log[96], ports[4][8];
+    char log[96], ports[4][8], opens[32];
     char *argv[] = {program,  "--port",
                     ports[0], "--memcache-port",
                     "0",      "--threads",
@@ -92,7 +92,8 @@ static int start_node(void **state)
                     secret,   "--cluster-strangers-max",
                     "4",      "--requirepass",
                     "",       "--cluster-lease-ms",
-                    "20000",  NULL};
+                    "20000",  "--cluster-opens",
+                    opens,    NULL};
 
     (void)state;
     umask(077);
@@ -109,6 +110,8 @@ static int start_node(void **state)
     snprintf(ports[1], 8, "%d", cluster_port);
     snprintf(ports[2], 8, "%d", link_port);
     snprintf(ports[3], 8, "%d", spawn_free_port());
+    /* Without this, or if it starts later, the node waits for the leases of an older cluster. */
+    snprintf(opens, sizeof opens, "%.3f", (double)clock_now_us() / 1e6 + 1);
     assert_true(spawn_start(&node, argv, port, log));
     learn_id();
     return 0;
