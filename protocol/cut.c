@@ -71,7 +71,7 @@ bool cut_array(struct slice *left, size_t *count)
     struct slice rest = *left, line;
     int64_t number;
 
-    if (!cut_line(&rest, &line) || line.len == 0 || strchr("*~>", line.data[0]) == NULL ||
+    if (!cut_line(&rest, &line) || line.len == 0 || memchr("*~>", line.data[0], 3) == NULL ||
         !number_after_type(line, &number) || number < 0)
         return false;
     *count = (size_t)number;
