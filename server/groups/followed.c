@@ -576,12 +576,13 @@ static bool read_answer(const struct followed *f, const struct limit *l, struct 
     memcpy(copy, text.data, text.len);
     copy[text.len] = '\0';
     if (sscanf(copy, "%lld %lld %llx %llx %40s %40s", &age, &settled_for, &prefixes, &to, out->system,
-               out->by) != 6)
+               out->by) != 6 ||
+        age < 0 || settled_for < 0)
         return false;
     out->seen_ms = sent.ms - age;
     out->to = to;
     *settled_ms = now.ms - settled_for;
-    return age >= 0 && out->seen_ms > 0 && *settled_ms < f->began_ms && prefixes == hash_of_prefixes(l);
+    return out->seen_ms > 0 && *settled_ms < f->began_ms && prefixes == hash_of_prefixes(l);
 }
 
 bool followed_adopt(struct followed *f, const char *name, struct slice text, instant sent, instant now)
