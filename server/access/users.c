@@ -53,7 +53,8 @@ struct user *user_from_line(const struct catalogue *catalogue, struct slice line
     struct user *user = user_new((struct slice){line.data, name_len});
     struct rights_error err;
 
-    if (user != NULL && blank != NULL && (user->line = strndup((const char *)line.data, line.len)) != NULL)
+    if (user != NULL && blank != NULL && memchr(line.data, '\0', line.len) == NULL &&
+        (user->line = strndup((const char *)line.data, line.len)) != NULL)
         user->rights = rights_new(catalogue, user->line + name_len, false, NULL, 0, &err);
     return user != NULL ? user : user_pin(&nobody);
 }

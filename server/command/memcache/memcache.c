@@ -138,10 +138,14 @@ static void store(struct exec *x, const struct request *rq, enum memcache_how ho
         .how = how, .key_len = rq->argv[1].len, .data = rq->data, .backing = x->backing};
     enum memcache_outcome outcome;
     struct memcache_store line;
+    const char *error = memcache_store_decode(rq, how == HOW_CAS, &line);
     struct store_edit edit;
 
-    /* the parser has already checked the line */
-    CHECK(memcache_store_decode(rq, how == HOW_CAS, &line) == NULL);
+    /* The parser has already checked the line, unless another node has sent it. */
+    if (error != NULL) {
+        reply_line(x, error);
+        return;
+    }
     put.flags = line.flags;
     put.expires = memcache_expiry(x->now, line.exptime);
     put.has_cas = how == HOW_CAS;

@@ -181,8 +181,13 @@ void mc_lease_set(struct exec *x, struct request *rq)
     struct store_edit edit;
     enum lease_fill fill;
     uint32_t took_ms = 0;
+    const char *error = memcache_lease_decode(rq, &line);
 
-    CHECK(memcache_lease_decode(rq, &line) == NULL); /* the parser has already checked the line */
+    /* The parser has already checked the line, unless another node has sent it. */
+    if (error != NULL) {
+        reply_line(x, error);
+        return;
+    }
     value.flags = line.flags;
     value.expires = memcache_expiry(x->now, line.exptime);
     exec_edit(x, rq, 1, &edit);

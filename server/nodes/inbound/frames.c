@@ -1,4 +1,5 @@
 /* frames.c - reads the requests of other nodes from frames, executes them, and writes their answers. */
+#include "protocol/memcache_binary.h"
 #include "server/nodes/inbound/inbound_inside.h"
 
 #include <stdlib.h>
@@ -75,6 +76,18 @@ static void assume_user(struct worker *w, struct inbound *h, struct session *s,
 
 enum took { TOOK_REQUEST, TOOK_OTHER, TOOK_FULL, TOOK_BROKEN };
 
+/* The handlers of memcached's binary protocol rely on words as binary_parse() makes them. */
+static bool is_binary_packet(const struct request *rq)
+{
+    struct binary_header h;
+
+    if (rq->argv[0].len < BINARY_HEADER)
+        return false;
+    h = binary_header_decode(rq->argv[0].data);
+    return rq->argv[0].len == (size_t)BINARY_HEADER + h.extras_len && h.key_len <= BINARY_KEY_MAX &&
+           h.key_len == (rq->argc > 1 ? rq->argv[1].len : 0);
+}
+
 /* Adds a request to the batch. After PARSE_ARGV_FULL, the next entry contains the number of its words. */
 static inline enum parse_status add_request(struct batch *b, const struct peer_header *header,
                                             struct slice body)
@@ -88,6 +101,8 @@ static inline enum parse_status add_request(struct batch *b, const struct peer_h
     status = peer_request_decode(body, &e->request, &asked->asker);
     if (status != PARSE_DONE)
         return status;
+    if (header->dialect == PEER_BINARY && !is_binary_packet(&e->request))
+        return PARSE_BROKEN;
     asked->writer = asked->asker;
     asked->header = *header;
     asked->status = PEER_OK;
@@ -149,7 +164,7 @@ static enum took take_transaction(struct worker *w, struct batch *b, const struc
 {
     struct entry *e = &b->entries[b->len];
 
-    if (header->db >= (unsigned)w->exec.options->databases)
+    if (header->db >= (unsigned)w->exec.options->databases || header->dialect > PEER_RESP3)
         return TOOK_BROKEN;
     if (b->words_len == b->words_cap) {
         if (b->len > 0)
