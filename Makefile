@@ -325,7 +325,9 @@ $(FUZZ_TARGETS): $(OBJ)/fuzz/%: $(OBJ)/tests/fuzz/fuzz_%.o $(LIB) $(filter %.o,$
 	$(call SAY,link)$(CC) $(LDFLAGS) $(TEST_LDFLAGS) -o $@ $(filter-out $(LIB) $(FUZZER),$^) $(FUZZER) $(LIB) $(LIBS)
 
 SIMULATOR = $(filter-out $(OBJ)/bench/sim/main.o,$(SIM_OBJECTS))
-$(addprefix $(OBJ)/fuzz/,script parcel journal estate feed notes move): LIBS := $(HIREDIS_LIBS) $(LIBS)
+WHOLE_NODE_TARGETS = $(addprefix $(OBJ)/fuzz/,inbound answers feed_connection)
+$(addprefix $(OBJ)/fuzz/,script parcel journal estate feed feed_status notes move) $(WHOLE_NODE_TARGETS): LIBS := $(HIREDIS_LIBS) $(LIBS)
+$(WHOLE_NODE_TARGETS): LDFLAGS += -Wl,--wrap=ticks_calibrate
 $(OBJ)/fuzz/trace: LIBS := $(ZLIB_LIBS) $(ZSTD_LIBS) $(LIBS)
 $(OBJ)/fuzz/trace: $(SIMULATOR)
 
