@@ -504,7 +504,7 @@ docs: ## write docs/OPTIONS.md and docs/COUNTERS.md from the source code
 
 # This uses `find` and not git, so that it also works without a git checkout.
 C_FILES = $(shell find protocol server cluster tests bench -name '*.[ch]' | sort)
-SCRIPTS = $(shell find configure .ci/run docs tests bench -type f \( -name configure -o -name run -o -name bats -o -name floors -o -name names -o -name 'run-*' -o -name '*.sh' -o -path '*/documents/*' \
+SCRIPTS = $(shell find configure .ci docs tests bench -type f \( -name configure -o -name run -o -name nightly -o -name bats -o -name floors -o -name names -o -name 'run-*' -o -name '*.sh' -o -path '*/documents/*' \
                                                              -o -name '*.bash' \) | sort)
 # If a source includes a header before anything else, the build has shown that the header compiles alone.
 HEADERS_BUILT_ALONE = $(shell awk 'FNR == 1 { first = 1 } /^\#/ { if (first && $$2 ~ /^"/) print substr($$2, 2, length($$2) - 2); first = 0 }' \
