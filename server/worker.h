@@ -10,8 +10,8 @@ void worker_free(struct worker **worker);
 
 /* Runs the loop until the server stops, then closes the connections. */
 void worker_run(struct worker *worker);
-/* One iteration of that loop: handles the `events` that loop_wait() has returned, and all work that is due.
- * Tests call it to run a node step by step. */
+/* Runs one iteration of the loop: handles the `events` that loop_wait() has returned, and all work that is
+ * due. Tests call it to run a node step by step. */
 void worker_turn(struct worker *worker, int events);
 
 #endif
