@@ -63,10 +63,11 @@ static inline span peer_clock_answered(struct peer_clock *c, uint32_t shows, ins
     return (span){0};
 }
 
-/* Returns what the other clock shows, at least, when the clock of this node shows `when`. */
+/* Returns what the other clock shows, at least, when the clock of this node shows `when`. Both clocks are
+ * rounded to milliseconds, so `ahead` may be up to one too high. */
 static inline uint32_t peer_clock_at(const struct peer_clock *c, instant when, instant steady)
 {
-    return (uint32_t)when.ms + c->ahead - (uint32_t)(since(steady, c->heard).ms / PEER_CLOCK_DRIFT);
+    return (uint32_t)when.ms + c->ahead - 1 - (uint32_t)(since(steady, c->heard).ms / PEER_CLOCK_DRIFT);
 }
 
 /* Returns how much time is left until `until`, by the clock of this node. 0 or less: this time has passed. */

@@ -54,7 +54,7 @@ static void a_deadline_is_the_same_on_both_nodes(void **state)
         uint32_t until = peer_clock_at(&c, deadline, now);
         int64_t left = peer_clock_left(until, there(&p, at + age)).ms;
 
-        assert_true(peer_clock_left(until, there(&p, at + age + 2000)).ms <= 2); /* tolerance for rounding */
+        assert_true(peer_clock_left(until, there(&p, at + age + 2000)).ms <= 1); /* tolerance for rounding */
         /* The deadline is not much earlier there: only by the delay of the report, and by the possible drift
          * of the clocks. */
         assert_true(left >= 2000 - delay - 2 * age / PEER_CLOCK_DRIFT - 4);
