@@ -742,6 +742,16 @@ bool control_start(struct server *server)
     return c->running;
 }
 
+/* It is safe to give up, because no answer of this voter has relied on a write that is not complete. */
+static void finish_writes(struct control *c)
+{
+    enum { MAX_WAIT_MS = 10 * 1000 };
+    int64_t deadline_ms = clock_ticks_ms() + MAX_WAIT_MS;
+
+    state_writer_free(&c->writer, deadline_ms);
+    vote_writer_free(&c->votes, deadline_ms);
+}
+
 bool control_stop(struct server *server)
 {
     struct control *c = server->control;
@@ -754,8 +764,7 @@ bool control_stop(struct server *server)
         pthread_join(c->thread, NULL);
         c->running = false;
     }
-    state_writer_free(&c->writer);
-    vote_writer_free(&c->votes);
+    finish_writes(c);
     if (!cluster_took_majority(c->cluster)) {
         if (cluster_may_have_taken_majority(c->cluster))
             log_event(
@@ -778,7 +787,7 @@ void control_free(struct server *server)
     if (c == NULL)
         return;
     routes_unpin(&c->before_closing);
-    vote_writer_free(&c->votes);
+    finish_writes(c);
     cluster_free(&c->cluster);
     losses_free(&c->losses);
     real_transport_free(&c->transport);

@@ -7,13 +7,13 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/eventfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "server/base/lock.h"
 #include "server/base/log.h"
 #include "server/base/process/libc_gaps.h"
+#include "server/nodes/control/disk_thread.h"
 #include "server/nodes/control/state_voters.h"
 
 enum {
@@ -237,14 +237,11 @@ static bool write_with_spare(const char *path, const struct state *state)
 /* ---- the writing thread ---- */
 
 struct state_writer {
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t given;
-    bool waits, stop;
+    struct disk_thread *thread;
+    char *path;
+    pthread_mutex_t lock; /* for the rest */
     struct state state;
     struct state_written written;
-    int done;
-    char *path;
 };
 
 /* Writes the file, and logs if the disk behaves differently than at the last attempt. */
@@ -279,30 +276,20 @@ static void attempt(const char *path, const struct state *state, struct state_wr
     }
 }
 
-/* The thread that writes the state file, so that the control thread does not wait for the disk. */
-static void *write_all(void *arg)
+static void write_latest(void *arg)
 {
     struct state_writer *w = arg;
-    struct state_written written = {.disk = CLUSTER_DISK_WORKS};
+    struct state_written written;
+    struct state state;
 
-    pthread_setname_np(pthread_self(), "state-file");
     pthread_mutex_lock(&w->lock);
-    while (w->waits || !w->stop) {
-        struct state state = w->state;
-
-        if (!w->waits) {
-            pthread_cond_wait(&w->given, &w->lock);
-            continue;
-        }
-        w->waits = false;
-        pthread_mutex_unlock(&w->lock);
-        attempt(w->path, &state, &written);
-        pthread_mutex_lock(&w->lock);
-        w->written = written;
-        eventfd_write(w->done, 1);
-    }
+    state = w->state;
+    written = w->written;
     pthread_mutex_unlock(&w->lock);
-    return NULL;
+    attempt(w->path, &state, &written);
+    pthread_mutex_lock(&w->lock);
+    w->written = written;
+    pthread_mutex_unlock(&w->lock);
 }
 
 struct state_written state_writer_report(struct state_writer *w)
@@ -320,40 +307,34 @@ struct state_writer *state_writer_new(const char *path, int done)
         free(w);
         return NULL;
     }
-    w->done = done;
+    w->written.disk = CLUSTER_DISK_WORKS;
     pthread_mutex_init(&w->lock, NULL);
-    pthread_cond_init(&w->given, NULL);
-    if (pthread_create(&w->thread, NULL, write_all, w) == 0)
-        return w;
-    pthread_cond_destroy(&w->given);
-    pthread_mutex_destroy(&w->lock);
-    free(w->path);
-    free(w);
-    return NULL;
+    if ((w->thread = disk_thread_new("state-file", write_latest, w, done)) == NULL)
+        state_writer_free(&w, 0);
+    return w;
 }
 
 void state_writer_give(struct state_writer *w, const struct state *state)
 {
     pthread_mutex_lock(&w->lock);
     w->state = *state;
-    w->waits = true;
-    pthread_cond_signal(&w->given);
     pthread_mutex_unlock(&w->lock);
+    disk_thread_wake(w->thread);
 }
 
-void state_writer_free(struct state_writer **writer)
+void state_writer_free(struct state_writer **writer, int64_t deadline_ms)
 {
     struct state_writer *w = *writer;
 
     *writer = NULL;
     if (w == NULL)
         return;
-    pthread_mutex_lock(&w->lock);
-    w->stop = true;
-    pthread_cond_signal(&w->given);
-    pthread_mutex_unlock(&w->lock);
-    pthread_join(w->thread, NULL);
-    pthread_cond_destroy(&w->given);
+    if (!disk_thread_free(&w->thread, deadline_ms)) {
+        log_event(LOG_LEVEL_WARNING, "cluster_file_not_written",
+                  "path=%s reason=\"a write hangs\": this node exits without waiting for it. Repair the disk",
+                  w->path);
+        return;
+    }
     pthread_mutex_destroy(&w->lock);
     free(w->path);
     free(w);

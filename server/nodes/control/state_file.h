@@ -63,8 +63,9 @@ struct state_written {
     char why[96];           /* why the disk is full or fails */
 };
 struct state_written state_writer_report(struct state_writer *writer);
-/* Waits until the last state was written, or until writing it has failed. */
-void state_writer_free(struct state_writer **writer);
+/* Waits until the last state was written, or writing it has failed, but at most until this time of
+ * clock_ticks_ms(). */
+void state_writer_free(struct state_writer **writer, int64_t deadline_ms);
 /* Copies the state. If several states wait, only the last one is written. Of several failures in a row,
  * only the first is logged. */
 void state_writer_give(struct state_writer *writer, const struct state *state);

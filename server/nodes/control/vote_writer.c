@@ -6,13 +6,13 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/eventfd.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "cluster/seats/vote_file.h"
-#include "server/base/lock.h"
 #include "server/base/log.h"
+#include "server/nodes/control/disk_thread.h"
 
 struct vote_writer {
     char path[PATH_MAX + sizeof ".votes"];
@@ -21,9 +21,7 @@ struct vote_writer {
     size_t len;
 
     /* Only for the control thread. */
-    pthread_t thread;
-    bool has_thread;
-    enum vote_task running;
+    struct disk_thread *thread;
     int write_error;
     enum cluster_disk logged;
 
@@ -33,13 +31,10 @@ struct vote_writer {
     bool is_name_synced;
     bool is_removed; /* durably, and no votes were written since */
 
-    pthread_mutex_t lock; /* for the next four fields */
-    pthread_cond_t given;
-    enum vote_task task;
+    /* During a task, the control thread only reads `running`. */
+    enum vote_task running;
     int error;
-    bool stop;
-
-    uint8_t bytes[]; /* during a task, they belong to the writing thread */
+    uint8_t bytes[];
 };
 
 /* ---- the writing thread ---- */
@@ -155,65 +150,30 @@ static int do_task(struct vote_writer *w, enum vote_task task)
     return task == VOTES_WRITE ? write_file(w) : remove_file(w);
 }
 
-static void *run(void *arg)
+static void run_task(void *arg)
 {
     struct vote_writer *w = arg;
 
-    pthread_setname_np(pthread_self(), "vote-file");
-    pthread_mutex_lock(&w->lock);
-    while (w->task != VOTES_IDLE || !w->stop) {
-        enum vote_task task = w->task;
-        int error;
-
-        if (task == VOTES_IDLE) {
-            pthread_cond_wait(&w->given, &w->lock);
-            continue;
-        }
-        pthread_mutex_unlock(&w->lock);
-        error = do_task(w, task);
-        pthread_mutex_lock(&w->lock);
-        w->error = error;
-        w->task = VOTES_IDLE;
-        eventfd_write(w->done, 1);
-    }
-    pthread_mutex_unlock(&w->lock);
-    return NULL;
+    w->error = do_task(w, w->running);
 }
 
 /* ---- the control thread ---- */
 
-static void begin_task(struct vote_writer *w)
-{
-    LOCKED(&w->lock);
-
-    w->task = w->running;
-    pthread_cond_signal(&w->given);
-}
-
-static bool has_ended(struct vote_writer *w, int *error)
-{
-    LOCKED(&w->lock);
-
-    *error = w->error;
-    return w->task == VOTES_IDLE;
-}
-
 enum vote_task vote_writer_turn(struct vote_writer *w, struct cluster *cluster, bool protects_keys)
 {
     enum vote_task succeeded = VOTES_IDLE, next;
-    int error;
 
-    if (w->running != VOTES_IDLE && has_ended(w, &error)) {
+    if (w->running != VOTES_IDLE && disk_thread_is_idle(w->thread)) {
         if (w->running == VOTES_WRITE)
-            w->write_error = error;
-        if (error == 0)
+            w->write_error = w->error;
+        if (w->error == 0)
             succeeded = w->running;
         w->running = VOTES_IDLE;
-        cluster_vote_task_done(cluster, error == 0);
+        cluster_vote_task_done(cluster, w->error == 0);
     }
     if ((next = cluster_vote_task(cluster, protects_keys, w->bytes)) != VOTES_IDLE) {
         w->running = next;
-        begin_task(w);
+        disk_thread_wake(w->thread);
     }
     return succeeded;
 }
@@ -268,8 +228,6 @@ struct vote_writer *vote_writer_new(const char *state_path, unsigned granules, i
     w->directory = open_directory(w);
     w->done = done;
     w->len = vote_file_bytes(granules);
-    pthread_mutex_init(&w->lock, NULL);
-    pthread_cond_init(&w->given, NULL);
     file->has_writer = true;
     read_file(w, file);
     return w;
@@ -277,25 +235,23 @@ struct vote_writer *vote_writer_new(const char *state_path, unsigned granules, i
 
 bool vote_writer_start(struct vote_writer *w)
 {
-    return w->has_thread = pthread_create(&w->thread, NULL, run, w) == 0;
+    return (w->thread = disk_thread_new("vote-file", run_task, w, w->done)) != NULL;
 }
 
-void vote_writer_free(struct vote_writer **writer)
+void vote_writer_free(struct vote_writer **writer, int64_t deadline_ms)
 {
     struct vote_writer *w = *writer;
 
     *writer = NULL;
     if (w == NULL)
         return;
-    pthread_mutex_lock(&w->lock);
-    w->stop = true;
-    pthread_cond_signal(&w->given);
-    pthread_mutex_unlock(&w->lock);
-    if (w->has_thread)
-        pthread_join(w->thread, NULL);
+    if (!disk_thread_free(&w->thread, deadline_ms)) {
+        log_event(LOG_LEVEL_WARNING, "cluster_votes_not_written",
+                  "path=%s reason=\"a write hangs\": this node exits without waiting for it. Repair the disk",
+                  w->path);
+        return;
+    }
     if (w->directory >= 0)
         close(w->directory);
-    pthread_cond_destroy(&w->given);
-    pthread_mutex_destroy(&w->lock);
     free(w);
 }

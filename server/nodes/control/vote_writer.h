@@ -17,8 +17,8 @@ struct vote_writer *vote_writer_new(const char *state_path, unsigned granules, i
                                     struct vote_file *file);
 /* Returns false if the thread cannot be started. */
 bool vote_writer_start(struct vote_writer *);
-/* Waits for the end of the present task. */
-void vote_writer_free(struct vote_writer **);
+/* Waits for the end of the present task, but at most until this time of clock_ticks_ms(). */
+void vote_writer_free(struct vote_writer **, int64_t deadline_ms);
 
 /* Call it in each turn of the control thread. Reports a task that has ended to the cluster, and begins the
  * next one. Returns the task that has succeeded, or VOTES_IDLE. */

@@ -175,7 +175,7 @@ static void the_latest_state_is_written(void **state)
     assert_non_null(w);
     for (s.boots = 1; s.boots < 50; s.boots++)
         state_writer_give(w, &s);
-    state_writer_free(&w);
+    state_writer_free(&w, INT64_MAX);
     assert_null(w);
     assert_int_equal(state_read(path, &after, err, sizeof err), STATE_READ);
     assert_int_equal(after.boots, 49);
@@ -214,7 +214,7 @@ static void the_spare_file_is_used_while_the_disk_is_full(void **state)
     expect_written(w, done, &s, CLUSTER_DISK_FAILS, 3);
     assert_int_equal(rmdir(beside), 0);
     expect_written(w, done, &s, CLUSTER_DISK_WORKS, 5);
-    state_writer_free(&w);
+    state_writer_free(&w, INT64_MAX);
     close(done);
 }
 
