@@ -434,11 +434,6 @@ uint64_t membership_epoch_heard(const struct membership *m)
     return m->epoch_heard;
 }
 
-uint64_t membership_substitute_boots(const struct membership *m)
-{
-    return m->substitute_boots;
-}
-
 void membership_set_weight(struct membership *m, uint16_t weight)
 {
     struct record self = roster_at(m->roster, SELF)->record;

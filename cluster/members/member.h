@@ -142,9 +142,6 @@ enum { MEMBER_FOLLOW_US = 200 * 1000 };
 void membership_tell_vitals(struct membership *, struct vitals);
 /* Returns the highest epoch that this node has received; 0: none. */
 uint64_t membership_epoch_heard(const struct membership *);
-/* Returns the latest start of another node at the address of this one that any node has reported; 0: none.
- * This includes dead nodes, which do not become members. */
-uint64_t membership_substitute_boots(const struct membership *);
 void membership_set_weight(struct membership *, uint16_t weight);
 /* Reports a reply on the data link. The node then needs no probe for one period. */
 void membership_vouch(struct membership *, const struct node_id *);

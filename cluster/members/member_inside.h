@@ -58,7 +58,6 @@ struct membership {
     struct rumours *rumours;
     struct vitals vitals;
     uint64_t epoch_heard;
-    uint64_t substitute_boots; /* see membership_substitute_boots() */
     struct health health;
     int64_t alarm_us;
 

@@ -363,9 +363,6 @@ unsigned records_told(struct membership *m, const struct record *told, const str
 
     if (member == SELF)
         return told_of_self(m, told);
-    if (told->incarnation >> 16 > m->substitute_boots &&
-        address_equals(&told->address, &roster_at(m->roster, SELF)->record.address))
-        m->substitute_boots = told->incarnation >> 16;
     if (member == NO_MEMBER)
         return told_of_new(m, told, by);
     known = &roster_at(m->roster, member)->record;

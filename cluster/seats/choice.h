@@ -30,11 +30,17 @@ struct choice {
     struct ballot promised, accepted;
     struct voters_record next; /* valid if accepted.round > 0 */
 };
+/* For each of the first seeds: the voter that this node has seen there. All zeroes: none. */
+struct seed_voters {
+    uint64_t list; /* a hash of these seeds */
+    struct node_id voter[SEATS_MAX];
+};
 /* What a voter has to keep over a restart. `list` is a hash of the record. */
 struct voters_memory {
     struct voters_record record;
     uint64_t list;
     struct choice choice;
+    struct seed_voters seeds;
 };
 /* Returns false if the voter has promised a higher ballot. */
 bool choice_promise(struct choice *, const struct ballot *);

@@ -14,6 +14,15 @@ int64_t leases_gone_us(const struct cluster *c, int64_t since_us)
 
 /* ---- the voters ----------------------------------------------------------- */
 
+/* No leases precede record 0, so the end of the voter's silence is enough there. */
+static bool has_waited(const struct cluster *c)
+{
+    const struct leases *l = c->leases;
+
+    return cluster_now(c) >=
+           (l->memory.record.number == 0 ? l->seat.silent_until_us : leases_gone_us(c, l->voted_us));
+}
+
 /* Returns false if there is no answer. A node without a state file takes no part. After a restart, it would
  * know only the voters in cluster-seeds, and could begin another cluster with them. If the promise is still
  * being written to the disk, the leader will ask again. */
@@ -24,8 +33,7 @@ static bool take_part(struct cluster *c, const struct voter_message *m, struct v
     struct ballot promised = choice->promised, accepted = choice->accepted;
     bool accepts = m->type == VOTER_ACCEPT, yes;
 
-    if (c->hooks.remember == NULL || m->list != l->memory.list || !leases_is_voter(c) ||
-        cluster_now(c) < leases_gone_us(c, l->voted_us) ||
+    if (c->hooks.remember == NULL || m->list != l->memory.list || !leases_is_voter(c) || !has_waited(c) ||
         (accepts && !voters_may_follow(&l->memory.record, &m->record)))
         return false;
     yes = accepts ? choice_accept(choice, &m->ballot, &m->record) : choice_promise(choice, &m->ballot);

@@ -97,7 +97,7 @@ struct vote_sync {
     uint64_t change;     /* the last change that it writes */
     bool protects_keys;  /* see cluster_vote_task() */
     bool was_valid;      /* the file was read or synced, and not removed since */
-    bool lacks_place;    /* at the last write, no name in cluster-seeds had the address of this node */
+    bool votes_count;    /* see rule (5) */
     bool has_failed;     /* the last write */
     /* Since when grants wait, and since when tasks run, without any task that has succeeded. 0: they do not.
      */
@@ -106,12 +106,11 @@ struct vote_sync {
     struct deferred_grant *deferred; /* for each granule */
 };
 
-/* As which of the voters in cluster-seeds this node has made the entries that it has read from a file. */
+/* As which of the voters in cluster-seeds this node has made the entries that it has read from a save-file.
+ */
 struct recalled_place {
     bool is_unchecked;
     unsigned place;
-    uint64_t boots; /* of the process that has made them; 0: unknown */
-    int64_t met_us; /* since when a majority of the voters lives; 0: it does not */
 };
 
 struct leases {
@@ -215,6 +214,8 @@ struct leases_others leases_others(const struct cluster *);
 void leases_unclear(struct cluster *);
 
 /* ---- leases_voters.c: which nodes are the voters ---- */
+/* Returns the living node at the address of one of the first seeds, or NULL. */
+const struct record *leases_at_seed(const struct cluster *, unsigned seed);
 /* Returns the living node that is this voter, or NULL. */
 const struct record *leases_who_has(const struct cluster *, unsigned seat);
 struct address leases_seat_at(const struct cluster *, unsigned seat);
@@ -225,6 +226,9 @@ unsigned leases_seat_of(const struct cluster *, const struct origin *);
 struct voters_record leases_record(const struct cluster *);
 /* Uses this record from now on, if it replaces the present one. */
 void leases_adopt(struct cluster *, const struct voters_record *);
+/* Numbers this record as the successor of voters that are lost, and tells all nodes. They drop their items.
+ */
+void leases_replace_lost(struct cluster *, struct voters_record *);
 /* Called at the start: uses what this node remembers. */
 void leases_recall(struct cluster *);
 /* Writes l->memory to the disk. */
@@ -233,6 +237,17 @@ void leases_remember(struct cluster *);
 bool leases_differ(const struct cluster *, const struct vitals *theirs);
 /* Returns true if this node is a voter by its own record. */
 bool leases_is_voter(const struct cluster *);
+
+/* ---- leases_seeds.c: the voters and the first seeds ---- */
+/* Returns true if the first voters are about to choose a record that names them by their ids. */
+bool seeds_need_record(const struct cluster *);
+/* Notes which voter is at each of the first seeds. Returns true if the state file has to be written. */
+bool seeds_note_voters(struct cluster *);
+/* Returns true if this node has started without a record, or as a voter at one of the first seeds. */
+bool seeds_may_substitute(const struct cluster *);
+bool seeds_have_substitute(const struct cluster *, unsigned voter);
+/* Replaces the voters if a majority of them has substitutes. */
+void seeds_recover(struct cluster *);
 
 /* ---- leases_notes.c: what the nodes say about themselves as possible voters ---- */
 /* Returns true if this node could be a voter now. */
@@ -329,9 +344,6 @@ int64_t leases_held_until_us(const struct cluster *);
  * items from before. The voters must not change meanwhile, because the next ones could not vouch for these
  * items. */
 bool leases_wait_for_items(struct cluster *);
-/* Returns which of the voters in cluster-seeds this node is, by its address. If it is none, or if the address
- * of that seed is not known yet, returns their number. */
-unsigned leases_own_place(const struct cluster *);
 /* Returns false if the voter must not answer yet. */
 bool leases_know_place(struct cluster *);
 

@@ -50,7 +50,9 @@ void leases_leave(struct cluster *c)
             tenure_drop(&l->tenures[g]);
 }
 
-unsigned leases_own_place(const struct cluster *c)
+/* Returns which of the voters in cluster-seeds this node is, by its address. If it is none, or if the address
+ * of that seed is not known yet, returns their number. */
+static unsigned place_of(const struct cluster *c)
 {
     const struct address *self = &membership_find(c->members, &c->self, NULL)->address;
     unsigned seat = 0;
@@ -83,7 +85,7 @@ struct cluster_kept *cluster_keep(struct cluster *c)
     k->id = c->self;
     k->granules = granules_of(c);
     k->list = l->seat.list;
-    k->place = leases_own_place(c);
+    k->place = place_of(c);
     for (unsigned g = 0; g < k->granules; g++) {
         k->granule[g].seat = seat_keep(&l->seat, g);
         if (l->tenures[g].copied.number == 0)
@@ -117,8 +119,6 @@ void cluster_recall(struct cluster *c, struct cluster_kept *kept, uint32_t *item
  * it, and begins without its entries. */
 static bool fits(const struct cluster *c, const struct cluster_kept *k)
 {
-    if (c->leases->recalled.is_unchecked && c->leases->recalled.place != k->place)
-        return false;
     return k->list == c->leases->list && (c->leases->record.number > 0 ? node_id_equals(&k->id, &c->self)
                                                                        : k->place < c->options.seat_count);
 }
@@ -130,58 +130,22 @@ void leases_recall_seat(struct cluster *c)
 
     for (unsigned g = 0; recalls && g < granules_of(c); g++)
         seat_recall(&l->seat, g, &l->kept->granule[g].seat, HOLD_LEASES * c->options.lease_us);
-    if (recalls && l->record.number == 0 && !l->recalled.is_unchecked)
+    if (recalls && l->record.number == 0)
         l->recalled = (struct recalled_place){.is_unchecked = true, .place = l->kept->place};
     free(l->kept);
     l->kept = NULL;
-    if (l->voted_record > 0)
-        (void)leases_know_place(c);
-}
-
-/* Returns true if another node has run at the address of this one since the vote file was written. */
-static bool was_substituted(const struct cluster *c)
-{
-    uint64_t boots = c->leases->recalled.boots;
-
-    return boots != 0 && membership_substitute_boots(c->members) > boots;
-}
-
-/* Returns true if a majority of the voters has had time to report a substitute. This time usually passes
- * while one of them is still silent after its start. */
-static bool has_met_voters(struct cluster *c)
-{
-    struct leases *l = c->leases;
-    uint32_t living = 0;
-
-    for (unsigned s = 0; s < l->record.count; s++)
-        living |= (uint32_t)(leases_who_has(c, s) != NULL) << s;
-    if (!voters_are_enough(&l->terms.sets, living))
-        l->recalled.met_us = 0;
-    else if (l->recalled.met_us == 0)
-        l->recalled.met_us = cluster_now(c);
-    return l->recalled.met_us != 0 && cluster_now(c) - l->recalled.met_us >= c->options.lease_us / 2;
 }
 
 /* In record 0, a voter is known by its address. So this node must not answer with the entries that it had at
- * another address, or if another node has voted at this one meanwhile. */
+ * another address. */
 bool leases_know_place(struct cluster *c)
 {
     struct leases *l = c->leases;
     unsigned place;
 
-    if (was_substituted(c)) {
-        if (l->recalled.is_unchecked)
-            voter_forget(&l->seat);
-        else /* the report comes late, so there may be grants */
-            voter_start_over(&l->seat, cluster_now(c));
-        l->recalled = (struct recalled_place){.is_unchecked = false};
-        return false;
-    }
     if (!l->recalled.is_unchecked)
         return true;
-    if (l->recalled.boots != 0 && !has_met_voters(c))
-        return false;
-    if ((place = leases_own_place(c)) == c->options.seat_count && l->voted_record == 0)
+    if ((place = place_of(c)) == c->options.seat_count && l->voted_record == 0)
         return false;
     if (place != l->recalled.place)
         voter_forget(&l->seat);

@@ -19,6 +19,7 @@
 enum {
     SECOND = 1000 * 1000,
     LOOK_US = SECOND,
+    FIRST_LOOK_US = SECOND / 20, /* while the first record is due, because no vote survives a crash before */
     GONE_US = 60 * SECOND,
     GROW_US = 10 * SECOND,
     SEARCH_US = 60 * SECOND,   /* between two searches for the change of a former leader */
@@ -90,7 +91,7 @@ static bool must_go(struct cluster *c, const struct voters_record *present, unsi
     }
     if (*gone_us == 0)
         *gone_us = now;
-    return now - *gone_us >= GONE_US || has_left(c, present, seat) ||
+    return now - *gone_us >= GONE_US || has_left(c, present, seat) || seeds_have_substitute(c, seat) ||
            (present->number > 0 ? is_taken(c, &present->voter[seat].at) : lists_differ(c));
 }
 
@@ -232,8 +233,8 @@ unsigned leading_crowded_zone(const struct cluster *c, char name[ZONE_MAX + 1])
     const char *zone;
     struct wish w;
 
-    if (voters_are_joint(&c->leases->record) || !list_voters(c, &w) ||
-        (zone = majority_zone(c, &w)) == NULL || !zones_suffice(c, w.count))
+    if ((voters_are_joint(&c->leases->record) && !voters_only_get_ids(&c->leases->record)) ||
+        !list_voters(c, &w) || (zone = majority_zone(c, &w)) == NULL || !zones_suffice(c, w.count))
         return 0;
     memcpy(name, zone, strlen(zone) + 1);
     return count_in_zone(c, &w, zone);
@@ -425,6 +426,12 @@ static void look_at_voters(struct cluster *c, int64_t now)
         lead->search_us = 0;
         return;
     }
+    if (seeds_need_record(c) && list_voters(c, &w)) { /* no vouch ends, so there is no need to wait */
+        next = voters_joint(&present, w.voter, w.count);
+        lead->searches = false;
+        choose_record(c, &next);
+        return;
+    }
     if ((voters_are_joint(&present) && waits_for_heirs(c, now)) || leases_wait_for_items(c) ||
         now < leases_gone_us(c, c->leases->terms.adopted_us))
         return;
@@ -453,7 +460,10 @@ void leading_decide(struct cluster *c, int64_t now)
     choose_decide(c, now);
     if (now < lead->look_us)
         return;
-    lead->look_us = now + LOOK_US;
+    lead->look_us = now + (seeds_need_record(c) && notes_are_complete(c) ? FIRST_LOOK_US : LOOK_US);
+    if (seeds_note_voters(c))
+        leases_remember(c);
+    seeds_recover(c);
     if (!lead->active)
         look_at_voters(c, now);
     if (now < ripe_us && ripe_us < lead->look_us)
@@ -636,11 +646,9 @@ bool cluster_voters_are_lost(struct cluster *c)
         if (r->state == MEMBER_ALIVE && !has(&w, &r->id) && notes_of(c, r) != NULL &&
             !notes_say(c, r, NODE_STOPS) && !notes_say(c, r, NODE_FORGETS))
             add(&w, &r->id, &r->address);
-    next.number = (c->leases->record.number / VOTERS_LOST_STEP + 1) * VOTERS_LOST_STEP;
     next.count = w.count == 3 ? 3 : 1;
     memcpy(next.voter, w.voter, next.count * sizeof *next.voter);
-    leases_adopt(c, &next);
-    notes_tell_all(c);
+    leases_replace_lost(c, &next);
     cluster_arm(c);
     return true;
 }

@@ -34,8 +34,13 @@ void leases_say(struct cluster *c, const struct address *to, const struct voter_
 /* Returns what this node says about itself, except NODE_MOVES. */
 static unsigned own_flags(const struct cluster *c)
 {
-    return (notes_self_is_ready(c) ? NODE_IS_READY : 0U) | (c->draining || c->left ? NODE_STOPS : 0U) |
-           (forgets(c) ? NODE_FORGETS : 0U) | (c->leases->disk != CLUSTER_DISK_WORKS ? NODE_DISK_IS_BAD : 0U);
+    bool stops = c->draining || c->left;
+    bool needs_file = sync_is_needed(c) && !forgets(c) && c->leases->saved > 0 && !stops;
+
+    return (notes_self_is_ready(c) ? NODE_IS_READY : 0U) | (stops ? NODE_STOPS : 0U) |
+           (forgets(c) ? NODE_FORGETS : 0U) |
+           (c->leases->disk != CLUSTER_DISK_WORKS ? NODE_DISK_IS_BAD : 0U) |
+           (needs_file ? NODE_NEEDS_VOTE_FILE : 0U) | (seeds_may_substitute(c) ? NODE_MAY_SUBSTITUTE : 0U);
 }
 
 static void tell(struct cluster *c, const struct address *to, bool asks)
@@ -193,6 +198,8 @@ void notes_hear(struct cluster *c, const struct origin *from, const struct voter
         return;
     if ((m->flags & NODE_STOPS) && !(note->flags & NODE_STOPS))
         c->leases->leading.look_us = cluster_now(c); /* this may be a voter */
+    if (c->leases->record.number == 0 && (m->flags & ~note->flags & NODE_NEEDS_VOTE_FILE))
+        c->leases->leading.look_us = cluster_now(c);
     *note = (struct voter_note){r->incarnation >> 16, m->list, cluster_now(c), m->flags};
     if (m->record.number > 0)
         leases_adopt(c, &m->record);

@@ -8,7 +8,10 @@
  * (3) A plain cache of up to three nodes has no vote file. It could not replace a voter whose disk hangs,
  * and a crash of two nodes costs most of its keys anyway.
  * (4) After a failed write, a voter removes the file, and goes on without it when the removal is durable.
- * But if the cluster protects keys, a voter never gives up a file that has been valid. */
+ * But if the cluster protects keys, a voter never gives up a file that has been valid.
+ * (5) Votes in a file count only when no substitute can vote any more (leases_seeds.c). So the file is made
+ * only after all voters have answered under a record with node ids. An older file says record 0 until then.
+ */
 #include "server/base/check.h"
 
 #include "cluster/seats/leases_inside.h"
@@ -30,7 +33,7 @@ static bool is_current(const struct cluster *c, const struct vote_sector *s)
 {
     const struct leases *l = c->leases;
 
-    if (s->granules != granules_of(c) || (s->record == 0 && s->place >= c->options.seat_count))
+    if (s->granules != granules_of(c) || s->record == 0)
         return false;
     return s->list == l->list ||
            (s->record + 1 == l->record.number && l->record.number % VOTERS_LOST_STEP != 0);
@@ -44,9 +47,7 @@ static void restore_sector(struct cluster *c, const struct vote_sector *s)
         voter_restore(&l->seat, s->first + i, &s->votes[i], s->list != l->list);
         c->counters.votes_restored += s->votes[i].data_epoch.number > 0;
     }
-    l->sync.was_valid = true;
-    if (s->record == 0)
-        l->recalled = (struct recalled_place){.is_unchecked = true, .place = s->place, .boots = s->boots};
+    l->sync.was_valid = l->sync.votes_count = true;
 }
 
 void sync_start(struct cluster *c)
@@ -63,12 +64,6 @@ void sync_start(struct cluster *c)
             s.boots >= file->valid_from && is_current(c, &s))
             restore_sector(c, &s);
     file->bytes = NULL;
-    /* The substitute of a single first voter is a quorum by itself, so it may have served without a witness.
-     */
-    if (l->recalled.is_unchecked && c->options.seat_count == 1) {
-        voter_forget(&l->seat);
-        l->recalled = (struct recalled_place){.is_unchecked = false};
-    }
 }
 
 /* ---- grants that wait for the disk ---- */
@@ -164,6 +159,15 @@ bool sync_is_needed(const struct cluster *c)
     return is_possible(c) && (c->leases->sync.protects_keys || membership_live(c->members) > SMALL_CLUSTER);
 }
 
+/* A voter answers under a record only when its state file has it, so it never returns to record 0. */
+static bool all_have_left_record_0(const struct leases *l)
+{
+    for (unsigned s = 0; s < l->record.count; s++)
+        if (l->heard[s].last_us <= l->terms.adopted_us)
+            return false;
+    return l->voted_record > 0;
+}
+
 static enum vote_task next_task(const struct cluster *c, int64_t now)
 {
     const struct leases *l = c->leases;
@@ -172,7 +176,7 @@ static enum vote_task next_task(const struct cluster *c, int64_t now)
     bool gives_up = s->has_failed && !(s->protects_keys && s->was_valid);
 
     if (!l->seat.is_durable)
-        return is_needed && now >= s->again_us ? VOTES_WRITE : VOTES_IDLE;
+        return is_needed && s->votes_count && now >= s->again_us ? VOTES_WRITE : VOTES_IDLE;
     if (now >= s->again_us && (!is_possible(c) || gives_up || (!is_needed && has_shrunk(c, now))))
         return VOTES_REMOVE;
     return l->seat.is_dirty && now >= s->retry_us ? VOTES_WRITE : VOTES_IDLE;
@@ -182,9 +186,9 @@ static void encode(const struct cluster *c, uint8_t *bytes)
 {
     const struct leases *l = c->leases;
     struct vote_sector s = {.granules = granules_of(c),
-                            .place = l->recalled.is_unchecked ? l->recalled.place : leases_own_place(c),
+                            .place = VOTE_NO_PLACE,
                             .boots = cluster_self(c).boots,
-                            .record = l->voted_record,
+                            .record = l->sync.votes_count ? l->voted_record : 0,
                             .list = l->seat.list};
 
     for (; s.first < s.granules; s.first += VOTES_PER_SECTOR) {
@@ -205,11 +209,8 @@ enum vote_task cluster_vote_task(struct cluster *c, bool protects_keys, uint8_t 
         return VOTES_IDLE;
     s = &l->sync;
     s->protects_keys = protects_keys;
-    /* A write would date the entries to this start, and so hide a substitute from the next one. */
-    if (l->recalled.boots != 0 && is_possible(c) && !leases_know_place(c) && l->recalled.is_unchecked)
-        return VOTES_IDLE;
-    if (s->lacks_place && leases_own_place(c) < c->options.seat_count)
-        l->seat.is_dirty = true;
+    if (!s->votes_count && all_have_left_record_0(l))
+        s->votes_count = l->seat.is_dirty = true;
     if (s->blocked_us == 0 && l->seat.synced < l->seat.changes)
         s->blocked_us = now;
     if (s->task != VOTES_IDLE || (s->task = next_task(c, now)) == VOTES_IDLE)
@@ -218,7 +219,6 @@ enum vote_task cluster_vote_task(struct cluster *c, bool protects_keys, uint8_t 
         s->busy_us = now;
     if (s->task == VOTES_WRITE) {
         s->change = voter_begin_sync(&l->seat);
-        s->lacks_place = l->voted_record == 0 && leases_own_place(c) == c->options.seat_count;
         encode(c, bytes);
     }
     return s->task;

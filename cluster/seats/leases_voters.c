@@ -14,19 +14,25 @@ static bool is_named_by_address(const struct cluster *c)
     return c->leases->record.number == 0;
 }
 
-const struct record *leases_who_has(const struct cluster *c, unsigned seat)
+const struct record *leases_at_seed(const struct cluster *c, unsigned seed)
 {
     const struct record *r;
     uint32_t cursor = 0;
 
-    if (!is_named_by_address(c)) {
-        r = membership_find(c->members, &c->leases->record.voter[seat].id, NULL);
-        return r != NULL && r->state <= MEMBER_SUSPECT ? r : NULL;
-    }
     while ((r = membership_next(c->members, &cursor)) != NULL)
-        if (r->state <= MEMBER_SUSPECT && address_equals(&r->address, &c->options.seats[seat]))
+        if (r->state <= MEMBER_SUSPECT && address_equals(&r->address, &c->options.seats[seed]))
             return r;
     return NULL;
+}
+
+const struct record *leases_who_has(const struct cluster *c, unsigned seat)
+{
+    const struct record *r;
+
+    if (is_named_by_address(c))
+        return leases_at_seed(c, seat);
+    r = membership_find(c->members, &c->leases->record.voter[seat].id, NULL);
+    return r != NULL && r->state <= MEMBER_SUSPECT ? r : NULL;
 }
 
 struct address leases_seat_at(const struct cluster *c, unsigned seat)
@@ -102,6 +108,8 @@ void cluster_remembered(struct cluster *c, uint64_t save)
     if (l->seat.list == l->memory.list)
         return;
     seat_adopt(&l->seat, l->memory.list, voters_are_joint(&l->memory.record));
+    if (voters_only_get_ids(&l->memory.record))
+        voter_keep_vouches(&l->seat);
     l->voted_us = cluster_now(c);
     l->voted_record = l->memory.record.number;
     (void)leases_know_place(c);
@@ -193,7 +201,8 @@ void leases_adopt(struct cluster *c, const struct voters_record *next)
     l->terms.adopted_us = cluster_now(c);
     l->unclear = false;
     l->leading.active = false;
-    l->memory = (struct voters_memory){.record = *next, .list = l->list};
+    l->memory = (struct voters_memory){.record = *next, .list = l->list, .seeds = l->memory.seeds};
+    (void)seeds_note_voters(c);
     if (lost)
         start_over(c);
     leases_remember(c);
@@ -202,6 +211,13 @@ void leases_adopt(struct cluster *c, const struct voters_record *next)
         l->round_us = cluster_now(c) + 1;
     if (c->hooks.voters != NULL)
         c->hooks.voters(c->hooks.owner, next);
+}
+
+void leases_replace_lost(struct cluster *c, struct voters_record *next)
+{
+    next->number = (c->leases->record.number / VOTERS_LOST_STEP + 1) * VOTERS_LOST_STEP;
+    leases_adopt(c, next);
+    notes_tell_all(c);
 }
 
 bool leases_differ(const struct cluster *c, const struct vitals *theirs)
@@ -241,4 +257,7 @@ void leases_recall(struct cluster *c)
     l->memory = (struct voters_memory){.record = l->record, .list = l->list};
     if (c->options.memory.list == l->list)
         l->memory.choice = c->options.memory.choice;
+    if (c->options.memory.seeds.list == l->first_list)
+        l->memory.seeds = c->options.memory.seeds;
+    l->memory.seeds.list = l->first_list;
 }

@@ -60,6 +60,15 @@ void seat_adopt(struct seat *s, uint64_t list, bool joint)
     }
 }
 
+void voter_keep_vouches(struct seat *s)
+{
+    CHECK(s->joint);
+    for (struct seat_entry *e = s->entries; e < s->entries + s->granules; e++) {
+        e->anew = e->vouches;
+        e->former.anew = e->former.vouches;
+    }
+}
+
 static void note_change(struct seat *s, struct seat_entry *e)
 {
     s->is_dirty = true;

@@ -180,6 +180,8 @@ void seat_start(struct seat *, struct seat_entry *entries, unsigned granules, ui
 
 /* The voters have changed. `list` is the hash of the new record. */
 void seat_adopt(struct seat *, uint64_t list, bool joint);
+/* Call it after seat_adopt() if the joint record follows record 0 and has the same voters. No vouch ends. */
+void voter_keep_vouches(struct seat *);
 
 /* Forgets all entries, and is silent as after a start. */
 void voter_start_over(struct seat *, int64_t now_us);

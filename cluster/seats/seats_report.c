@@ -159,7 +159,7 @@ void cluster_voters(const struct cluster *c, struct cluster_voters *out)
     out->crowded_voters = leading_crowded_zone(c, out->crowded_zone);
     out->enough = cluster_hears_voters(c);
     /* `corral restart` waits until all voters vouch. It must also wait for the end of a change. */
-    if (c->leases->terms.sets.old != 0 && out->vouching == out->seats)
+    if ((c->leases->terms.sets.old != 0 || seeds_need_record(c)) && out->vouching == out->seats)
         out->vouching--;
     out->joint = c->leases->terms.sets.old != 0;
     for (unsigned s = 0; s < out->seats; s++) {

@@ -18,11 +18,11 @@
 #include "cluster/node_id.h"
 #include "cluster/seats/seats.h"
 
-enum { VOTE_SECTOR_BYTES = 512, VOTES_PER_SECTOR = 12 };
+enum { VOTE_SECTOR_BYTES = 512, VOTES_PER_SECTOR = 12, VOTE_NO_PLACE = 255 };
 
 struct vote_sector {
     unsigned first, granules; /* the granule of votes[0], and the number of all granules */
-    unsigned place;           /* which of the voters in cluster-seeds the node was; their number: none */
+    unsigned place;           /* VOTE_NO_PLACE. Other values are read, but mean nothing */
     uint64_t boots;           /* names the start of the node that has written the sector */
     uint64_t record, list;    /* the number and the hash of its record of voters */
     struct vote votes[VOTES_PER_SECTOR];

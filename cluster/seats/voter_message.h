@@ -38,7 +38,9 @@ enum {
     NODE_FORGETS = 8,
     NODE_MOVES = 16, /* granules are on the way to or from the node */
     /* its disk is full or fails. Without NODE_FORGETS, it still writes its state file */
-    NODE_DISK_IS_BAD = 32
+    NODE_DISK_IS_BAD = 32,
+    NODE_NEEDS_VOTE_FILE = 64, /* as a voter; it can also write its state file, and does not stop */
+    NODE_MAY_SUBSTITUTE = 128  /* see leases_seeds.c */
 };
 
 struct voter_message {

@@ -44,6 +44,11 @@ static inline bool voters_are_joint(const struct voters_record *r)
 {
     return voters_sets(r).old != 0;
 }
+/* Returns true if this joint record follows record 0, and has the same voters. */
+static inline bool voters_only_get_ids(const struct voters_record *r)
+{
+    return r->number == 1 && voters_sets(r).old == voters_sets(r).now;
+}
 /* Returns the place of this node among the voters, or `count` if it is none. */
 unsigned voters_find(const struct voters_record *, const struct node_id *);
 /* Returns a hash of the whole record. Nodes and voters compare it, so that only those with the same record

@@ -173,15 +173,27 @@ static struct seat_answer ask_seat(const struct game *g, struct game_place *p, c
 
 static void send(struct game *g, const struct letter *l);
 
+static bool votes_count(const struct game *g, unsigned voter)
+{
+    if (!g->by_address || g->mistake == VOTES_BY_ADDRESS)
+        return true;
+    for (unsigned s = 0; s < g->seats; s++)
+        if (g->place[s].seat.list == 0 && (s == voter || g->mistake != VOTES_TOO_EARLY))
+            return false;
+    return true;
+}
+
 /* Begins a write of the vote file, or ends the one that runs. */
 static void step_disk(struct game *g, unsigned voter)
 {
     struct game_place *p = &g->place[voter];
 
+    if (p->is_substitute)
+        return;
     p->is_syncing = !p->is_syncing;
     if (p->is_syncing) {
-        p->written =
-            (struct game_votes){true, voter_vote(&p->seat, 0), p->seat.list, voter_begin_sync(&p->seat)};
+        p->written = (struct game_votes){votes_count(g, voter), voter_vote(&p->seat, 0), p->seat.list,
+                                         voter_begin_sync(&p->seat)};
         return;
     }
     SAY("voter %u has synced its votes", voter);
@@ -745,11 +757,23 @@ static void start_with_votes(struct game *g, unsigned voter)
 {
     struct game_place *p = &g->place[voter];
 
-    start_seat(g, voter, p->seat.list);
+    start_seat(g, voter, p->is_substitute ? p->absent_list : p->seat.list);
+    p->is_substitute = false;
     p->seat.is_durable = p->seat.is_dirty = p->written.is_valid;
     if (p->written.is_valid && (p->written.list + 1 >= p->seat.list || g->mistake == VOTES_OF_ANY_RECORD))
         voter_restore(&p->seat, 0, &p->written.vote, p->written.list != p->seat.list);
     seat_check(&p->seat);
+}
+
+void game_substitutes(struct game *g, unsigned voter)
+{
+    struct game_place *p = &g->place[voter];
+
+    SAY("a substitute replaces voter %u", voter);
+    if (!p->is_substitute)
+        p->absent_list = p->seat.list;
+    p->is_substitute = true;
+    start_seat(g, voter, 0);
 }
 
 void game_crashes_voter(struct game *g, unsigned voter, bool loses_power)
@@ -770,6 +794,8 @@ void game_resumes_seat(struct game *g, unsigned seat)
 {
     struct game_place *p = &g->place[seat];
 
+    if (p->is_substitute)
+        return;
     SAY("seat %u stops as planned, and starts again", seat);
     p->file = seat_keep(&p->seat, 0);
     p->file_list = p->seat.list;
@@ -811,6 +837,8 @@ static bool is_ripe(const struct game *g)
 
         yes |= (uint32_t)(p->seat.list == g->last_record && clock_now(g, &p->clock) - p->adopted_us >= least)
                << s;
+        if (p->is_substitute) /* it could begin a second cluster with voters that miss the next record */
+            return false;
     }
     return voters_are_enough(sets, yes);
 }
@@ -838,6 +866,8 @@ void game_voter_gets(struct game *g, unsigned seat, unsigned record)
         return;
     SAY("seat %u gets record %u", seat, record);
     seat_adopt(&p->seat, record, g->record[record].old != 0);
+    if (record == 1 && g->record[1].old == g->record[1].now)
+        voter_keep_vouches(&p->seat);
     if (g->mistake == OLD_VOUCHES) {
         p->entry.vouches = vouches;
         p->entry.anew = vouches && p->seat.joint;
@@ -880,7 +910,7 @@ static void change_voters(struct game *g, unsigned node)
     unsigned record = g->last_record - pick(g, 2) * (g->last_record > 0);
 
     switch (pick(g, 6)) {
-    case 0: game_chooses(g, some_voters(g)); break;
+    case 0: game_chooses(g, g->by_address && g->last_record == 0 ? g->record[0].now : some_voters(g)); break;
     case 1: game_node_gets(g, node, record); break;
     default: game_voter_gets(g, pick(g, GAME_PLACES), record); break;
     }
@@ -975,7 +1005,9 @@ static void move_copies(struct game *g, unsigned node)
 
 static void move_votes(struct game *g, unsigned voter)
 {
-    if (pick(g, 3) == 0)
+    if (g->by_address && g->last_record == 0 && pick(g, 4) == 0)
+        game_substitutes(g, voter);
+    else if (pick(g, 3) == 0)
         game_crashes_voter(g, voter, pick(g, 3) > 0);
     else
         step_disk(g, voter);
@@ -1050,6 +1082,7 @@ void game_start(struct game *g, uint64_t number, enum game_mistake mistake, unsi
         g->weight[i] = weights[pick(g, 4)] + (i < 3 ? least : 0);
         g->weights += g->weight[i];
     }
+    g->by_address = number % 4 == 0;
     g->record[0].now = (1U << g->seats) - 1;
     for (unsigned s = 0; s < GAME_PLACES; s++) {
         start_seat(g, s, 0);

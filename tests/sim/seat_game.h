@@ -8,7 +8,8 @@
  * read or acknowledged before.
  *
  * Voters and nodes can also stop as planned. Then they keep their entries and items in files, and use them
- * after the next start. A voter may also have a vote file, of which a crash loses what was not synced.
+ * after the next start. A voter may also have a vote file, of which a crash loses what was not synced. A
+ * substitute may run at its address meanwhile (cluster/seats/leases_seeds.c).
  *
  * A node can also have an heir, which keeps a copy of its value (cluster/seats/heirs.c). The game checks that
  * no heir serves an old copy. Its rules for copies are those of server/standby: the result of a change is
@@ -64,6 +65,8 @@
     X(VOTES_UNSYNCED, "a voter sends a grant before its vote file has it")                                   \
     X(VOTES_OUTDATED, "a voter uses its vote file although it has run without the file since")               \
     X(VOTES_OF_ANY_RECORD, "a voter uses votes from any earlier record of voters")                           \
+    X(VOTES_BY_ADDRESS, "a voter uses votes that it has written while voters were known by address")         \
+    X(VOTES_TOO_EARLY, "a voter uses votes that it has written while another one still had record 0")        \
     X(ITEMS_TOO_OLD, "a node serves after it has saved its items")                                           \
     X(COPIES_OF_ANY, "a voter vouches for copies of items that have another lineage now")                    \
     X(COPIES_UNVOUCHED, "a voter vouches for copies of items for which it does not vouch itself")            \
@@ -181,6 +184,8 @@ struct game_place {
     uint64_t file_list;
     struct game_votes synced, written; /* its vote file on the disk, and in the page cache */
     bool is_syncing;
+    bool is_substitute;       /* the files are those of the absent voter */
+    uint64_t absent_list;     /* and this is its record */
     struct letter deferred;   /* a grant that waits for a sync */
     uint64_t deferred_change; /* 0: none does */
 };
@@ -192,6 +197,7 @@ struct game {
     int64_t now_us;
     unsigned nodes, seats; /* `seats` is the number of voters in the first record */
     struct voter_sets record[GAME_RECORDS];
+    bool by_address;      /* any process at the address of a first voter may vote under record 0 */
     unsigned last_record; /* the latest one that was chosen */
     struct game_node node[GAME_NODES_MAX];
     struct game_place place[GAME_PLACES];
@@ -229,7 +235,9 @@ void game_replies(struct game *, unsigned node);
 void game_restarts_seat(struct game *, unsigned seat);
 /* Writes and syncs the vote file. The voter has one from then on. */
 void game_syncs_votes(struct game *, unsigned voter);
-/* The next process uses the vote file. */
+/* The voter crashes, and a process without files runs at its address. */
+void game_substitutes(struct game *, unsigned voter);
+/* The next process uses the vote file. It replaces a substitute, too. */
 void game_crashes_voter(struct game *, unsigned voter, bool loses_power);
 void game_restarts_node(struct game *, unsigned node);
 /* These stop as planned, and start again with their files. */

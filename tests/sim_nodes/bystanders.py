@@ -4,12 +4,13 @@ import contextlib
 
 import bystander_history
 from caller import Callers
-from history import GET, MISS, OK, SET
+from history import GET, MISS, OK, SET, UNKNOWN
 from machine import sleep
 
 KEYS = ["bystander:%s:%d" % (kind, n) for kind in ("kept", "cache") for n in range(150)]
 KEEP = "bystander:kept:*"
 ATTEMPTS = 20
+SAMPLE = 10  # overwrite() takes every tenth key
 
 
 class Bystanders(Callers):
@@ -35,6 +36,15 @@ class Bystanders(Callers):
         for key in KEYS:
             slot = binascii.crc_hqx(key.encode(), 0) % 16384
             homes[key].update(nodes.node_at(node[0]) for first, last, node, *_ in ranges if first <= slot <= last)
+
+    def overwrite(self, k):
+        """Tries to give all keys a new value at node K. If that fails, a key may have either value."""
+        incident, value = self.incidents[-1], -len(self.incidents)
+        for n, key in enumerate(KEYS):
+            if n % SAMPLE == 0:
+                is_done = self.weather.nodes.ask(k, "SET", key, value, patience=0.2) == "OK"
+                incident.writes[n] = incident.writes[n]._replace(value=value, outcome=OK if is_done else UNKNOWN)
+        self.note_homes(k)
 
     def note_victim(self, k):
         """Call it just before node K stops or crashes."""

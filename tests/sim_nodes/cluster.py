@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import ctypes
 import os
+import pathlib
 import random
 import shutil
 import signal
@@ -151,6 +152,23 @@ class Cluster:
         for name in os.listdir(self.folder):
             if name.startswith(("state.%d" % k, "items.%d" % k)):
                 (shutil.rmtree if name.endswith(".aside") else os.remove)(os.path.join(self.folder, name))
+
+    @contextlib.contextmanager
+    def unmounted(self, k):
+        """Node K is down, and lacks its state file and its vote file meanwhile. It is killed before they return."""
+        def files():
+            return [path for path in pathlib.Path(self.folder).glob("state.%d*" % k) if path.is_file()]
+
+        self.has_replaced = True
+        contents = {path: path.read_bytes() for path in files()}
+        for path in contents:
+            path.unlink()
+        yield
+        self.kill(k)
+        for path in files():
+            path.unlink()
+        for path, content in contents.items():
+            path.write_bytes(content)
 
     def ask(self, k, *words, patience=1):
         """Returns the reply of node K, or None after an error."""

@@ -1,4 +1,4 @@
-"""voter_steps.py - a majority of the voters fails, and returns with its disks. steps.py says what a step is.
+"""voter_steps.py - a majority of the voters fails, and returns with its disks or without them. steps.py says what a step is.
 
 Each step begins after a fixed time of calm. Its second fault does not wait until the cluster has recovered from the first."""
 import contextlib
@@ -7,7 +7,7 @@ import re
 import disk
 import world
 from machine import sleep
-from steps import VOTERS, step
+from steps import VOTERS, between, change_routes_by, step
 
 CALM = 5  # seconds
 
@@ -93,3 +93,36 @@ def crash_with_bad_disk(w, voters):
     if w.random.random() < 0.6:
         crash(w, k)
     w.nodes.repair_disk(k)
+
+
+@voter_step
+def majority_loses_files(w, voters):
+    """The cluster must serve again without an operator, unless these voters are not the first seeds. Any key may be lost."""
+    majority = [k for k in voters if k in w.nodes.seeds][:w.random.choice([2, 2, 3])]
+    if len(majority) < 2:
+        return
+    for k in w.nodes.running():
+        announce(w, k, "may lose its keys")
+    for k in majority:
+        crash(w, k)
+        w.nodes.replace_machine(k)
+
+
+@voter_step
+def volume_is_not_mounted(w, voters):
+    """One voter is cut off. The second one runs without its files, and all witnesses are down when the files are back."""
+    cut, unmounted = voters[:2]
+    routes = between([cut], w.nodes.places)
+    announce(w, cut, "is cut off")
+    crash(w, unmounted)
+    change_routes_by(1, routes, cuts=1)
+    with w.nodes.unmounted(unmounted):
+        w.start(unmounted)
+        sleep(w.random.choice([3, 15, 45]))
+        for client in w.bystanders:
+            client.overwrite(unmounted)
+        for k in set(w.nodes.running()) - {cut}:
+            crash(w, k)
+    w.start(unmounted)
+    change_routes_by(-1, routes, cuts=1)
+    sleep(CALM)

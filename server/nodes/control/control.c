@@ -350,6 +350,11 @@ static void on_voters(void *owner, const struct voters_record *record)
     }
     log_event(LOG_LEVEL_NOTICE, "cluster_voters", "record=%llu complete=%d voters=\"%s\"",
               (unsigned long long)record->number, !voters_are_joint(record), text);
+    if (record->number % VOTERS_LOST_STEP == 0)
+        log_event(
+            LOG_LEVEL_WARNING, "cluster_begins_empty",
+            "reason=\"a majority of the voters is lost, or has returned without its cluster-config-file\": "
+            "no voter can confirm the keys, so all nodes drop them");
 }
 
 /* ---- hooks of cluster.h for standby copies ---- */

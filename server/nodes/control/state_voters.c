@@ -25,6 +25,22 @@ static size_t print_voters(const struct voters_record *r, char *text, size_t roo
     return len;
 }
 
+static size_t print_seed_voters(const struct seed_voters *seeds, char *text, size_t room)
+{
+    static const struct node_id unknown;
+    size_t len = 0;
+
+    for (unsigned s = 0; s < SEATS_MAX; s++) {
+        char id[NODE_ID_TEXT + 1] = "";
+
+        node_id_to_text(&seeds->voter[s], id);
+        if (!node_id_equals(&seeds->voter[s], &unknown))
+            len += (size_t)snprintf(text + len, room - len, "seed-voter %" PRIu64 " %u %s\n", seeds->list, s,
+                                    id);
+    }
+    return len;
+}
+
 size_t state_print_voters(const struct voters_memory *m, char text[STATE_VOTERS_BYTES])
 {
     const size_t room = STATE_VOTERS_BYTES;
@@ -44,7 +60,7 @@ size_t state_print_voters(const struct voters_memory *m, char text[STATE_VOTERS_
                              m->choice.accepted.round, m->choice.accepted.leader, m->choice.next.number);
         len += print_voters(&m->choice.next, text + len, room - len);
     }
-    return len;
+    return len + print_seed_voters(&m->seeds, text + len, room - len);
 }
 
 /* ---- reading ---- */
@@ -63,6 +79,15 @@ static bool read_voter(const char *value, struct voters_record *r)
     return v->sets > 0;
 }
 
+static bool read_seed_voter(const char *value, struct seed_voters *seeds)
+{
+    char id[NODE_ID_TEXT + 1];
+    unsigned s;
+
+    return sscanf(value, "%" SCNu64 " %u %40s", &seeds->list, &s, id) == 3 && s < SEATS_MAX &&
+           node_id_from_text(slice_of(id), &seeds->voter[s]);
+}
+
 bool state_read_voters(const char *word, const char *value, struct voters_memory *m)
 {
     struct choice *c = &m->choice;
@@ -75,6 +100,8 @@ bool state_read_voters(const char *word, const char *value, struct voters_memory
         return sscanf(value, "%" SCNu64 " %" SCNu64, &c->accepted.round, &c->accepted.leader) == 2;
     if (strcmp(word, "next") == 0)
         return sscanf(value, "%" SCNu64, &c->next.number) == 1;
+    if (strcmp(word, "seed-voter") == 0)
+        return read_seed_voter(value, &m->seeds);
     if (strcmp(word, "voter") == 0)
         return read_voter(value, c->next.number > 0 ? &c->next : &m->record);
     return true;

@@ -5,6 +5,7 @@
  *   promised ROUND LEADER      a ballot for the next record, see choice.h
  *   accepted ROUND LEADER
  *   next 4                     the record that was accepted, followed by its voters
+ *   seed-voter HASH 0 ID       the voter that this node has seen at the first of the seeds with this hash
  *
  * Each line is short, because older versions refuse a file with long lines. */
 #ifndef CORRAL_STATE_VOTERS_H
@@ -12,7 +13,10 @@
 
 #include "cluster/seats/choice.h"
 
-enum { STATE_VOTERS_BYTES = 256 + 2 * VOTERS_MAX * (NODE_ID_TEXT + ADDRESS_TEXT_MAX + 16) };
+enum {
+    STATE_VOTERS_BYTES =
+        256 + 2 * VOTERS_MAX * (NODE_ID_TEXT + ADDRESS_TEXT_MAX + 16) + SEATS_MAX * (NODE_ID_TEXT + 40)
+};
 /* Returns the number of bytes. */
 size_t state_print_voters(const struct voters_memory *, char text[STATE_VOTERS_BYTES]);
 /* Reads a line that begins with this word. Returns false if it is damaged. Skips unknown words. */

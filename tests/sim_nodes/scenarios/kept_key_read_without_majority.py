@@ -5,6 +5,7 @@ SETUP = {"options": {"keep": "kept:* noreply* db:1"}}
 
 
 def play(s):
+    s.until_voting()
     kept, cached, local = s.key_of(2, "kept:"), s.key_of(2), s.key_of(1)
     s.store(2, [kept, cached], "value")
     with s.cut([1]):

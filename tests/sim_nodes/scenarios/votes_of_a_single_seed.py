@@ -7,7 +7,8 @@ SCHEDULES = 1
 
 def play(s):
     s.until_voting(1)
-    with substitutes.overwritten_keys_of(s, 2) as keys:
-        pass
+    keys = substitutes.Keys(s, 2)
+    with keys.substituted():
+        assert keys.is_overwritten
     s.start(1)
-    substitutes.check(s, 2, keys)
+    assert "old" not in keys.values()

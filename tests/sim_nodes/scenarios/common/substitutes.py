@@ -1,31 +1,36 @@
 """substitutes.py - node 1 runs without its files for a while, as if its volume were not mounted."""
 import contextlib
-import pathlib
 
-from machine import sleep
+from machine import now, sleep
+
+LONGEST_WAIT = 45  # seconds; longer than the cluster waits for any node
 
 
-@contextlib.contextmanager
-def overwritten_keys_of(s, k):
-    """Node K is cut off while the substitute gives its keys new values. Yields these keys while K is still cut off. Node 1
-    is then down, and has its old files again."""
-    keys = s.some_keys_of(k, 50, "kept:")
-    s.store(k, keys, "old")
-    sleep(1)
-    s.nodes.kill(1)
-    files = {path: path.read_bytes() for path in pathlib.Path(s.nodes.folder).glob("state.1*")}
-    with s.cut([k], [other for other in s.nodes.places if other != k]):
-        s.nodes.replace_machine(1)
-        s.start(1)
-        s.until_agreed(*(other for other in s.nodes.running() if other != k))
-        s.store(1, keys, "new")
+class Keys:
+    """Kept keys of node K."""
+
+    def __init__(self, s, k):
+        self.s, self.k, self.names, self.is_overwritten = s, k, s.some_keys_of(k, 50, "kept:"), False
+        s.store(k, self.names, "old")
+        sleep(1)
+
+    @contextlib.contextmanager
+    def substituted(self):
+        """Node K is cut off while the substitute tries to overwrite its keys. Yields while K is still cut off. Node 1 is then
+        down, and has its old files again."""
+        s = self.s
         s.nodes.kill(1)
-        sleep(8)
-        for path, content in files.items():
-            path.write_bytes(content)
-        yield keys
+        with s.cut([self.k]):
+            with s.nodes.unmounted(1):
+                s.start(1)
+                limit, others = now() + LONGEST_WAIT, set(s.nodes.running()) - {self.k}
+                s.until(lambda: now() > limit or s.agree(*others), 2 * LONGEST_WAIT, look=0.5)
+                self.is_overwritten = s.agree(*others)
+                if self.is_overwritten:
+                    s.store(1, self.names, "new")
+            sleep(8)
+            yield
 
-
-def check(s, k, keys):
-    s.until_agreed()
-    assert "old" not in s.read(k, keys)
+    def values(self):
+        self.s.until_agreed()
+        return set(self.s.read(self.k, self.names))

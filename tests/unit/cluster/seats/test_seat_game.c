@@ -514,6 +514,25 @@ static void votes_of_an_early_record(struct game *g)
     asks(g, A, "0");
 }
 
+/* Voter 1 misses the first record, and lets B serve together with a substitute of voter 0. */
+static void substitute_beside_a_late_voter(struct game *g)
+{
+    g->by_address = true;
+    serves_and_writes(g, A, "012");
+    assert_true(game_chooses(g, 7));
+    voters_get(g, "02", 1);
+    gets(g, A, 1);
+    game_syncs_votes(g, 0);
+    game_substitutes(g, 0);
+    lease_ends(g);
+    lease_ends(g); /* and so does the reservation for a standby */
+    serves_and_writes(g, B, "01");
+    game_crashes_voter(g, 0, true);
+    game_syncs_votes(g, 0);
+    lease_ends(g);
+    asks(g, A, "02");
+}
+
 static const struct {
     void (*tell)(struct game *);
     bool a_is_first, one_voter;
@@ -533,6 +552,7 @@ static const struct {
                                  [BRIDGE_SERVES] = {lease_of_the_previous_voter, true, true},
                                  [ANSWERS_KEPT] = {answer_of_the_previous_voter, true, true},
                                  [VOTES_OF_ANY_RECORD] = {votes_of_an_early_record, true, true},
+                                 [VOTES_TOO_EARLY] = {substitute_beside_a_late_voter, true, false},
                                  [OLD_VOUCHES] = {there_and_back, true, true},
                                  [COPIES_UNVOUCHED] = {copies_of_a_forgotten_grant, true, false},
                                  [COPIES_ONE_SEAT] = {one_seat_knows, true, false},

@@ -103,6 +103,8 @@ static void a_voter_remembers_what_it_has_promised(void **state)
     assert_int_equal(state_read(path, &after, err, sizeof err), STATE_READ);
     assert_memory_equal(&after.voters, &before.voters, sizeof after.voters);
     before.voters.record = joint();
+    before.voters.seeds.list = UINT64_MAX;
+    before.voters.seeds.voter[SEATS_MAX - 1] = before.voters.record.voter[1].id;
     before.voters.choice.accepted = before.voters.choice.promised;
     before.voters.choice.next = voters_final(&before.voters.record);
     assert_true(state_write(path, &before, err, sizeof err));
@@ -133,6 +135,7 @@ static void a_damaged_file_is_an_error(void **state)
     (void)state;
     expect_wrong("", "no id");
     expect_wrong(ID, "no boots");
+    expect_wrong(ID "boots 1\nseed-voter 7 5 00112233445566778899aabbccddeeff00112233\n", "line 3");
     expect_wrong("boots 1\n", "no id");
     expect_wrong(ID "boots 1", "line 2 has no end");
     expect_wrong(ID "boots -1\n", "line 2");

@@ -1,0 +1,33 @@
+"""Node 2 cannot write the first record, and restarts without it. So it forms a quorum with a substitute, and the files of the
+others must not confirm any keys."""
+import pathlib
+
+import disk
+import world
+from machine import sleep
+from scenarios.common import substitutes
+
+SETUP = {}
+SCHEDULES = 1
+
+
+def play(s):
+    s.until_voting()
+    sleep(3)
+    state = pathlib.Path(s.nodes.folder, "state.2")
+    synced = state.read_bytes()
+    world.set_disk(2, *disk.FAULTS["stuck"])
+    s.configure(1, "keep", "kept:*")
+    s.until_logged(3, "complete=1")
+    keys = substitutes.Keys(s, 3)
+    s.nodes.kill(2)
+    s.nodes.repair_disk(2)
+    state.write_bytes(synced)
+    with s.cut([3]):
+        s.nodes.kill(1)
+        s.start(2)
+        with keys.substituted():
+            assert keys.is_overwritten
+            s.nodes.kill(2)
+            s.start(1)
+    assert "old" not in keys.values()
