@@ -86,7 +86,7 @@ bool seeds_may_substitute(const struct cluster *c)
 }
 
 /* Returns the voters that are absent while another node has their seed address, with one bit for each. */
-static uint32_t displaced_voters(const struct cluster *c, bool only_by_substitutes)
+static uint32_t displaced_voters(const struct cluster *c, bool needs_substitute)
 {
     const struct leases *l = c->leases;
     uint32_t voters = 0;
@@ -96,7 +96,7 @@ static uint32_t displaced_voters(const struct cluster *c, bool only_by_substitut
         const struct record *there = leases_at_seed(c, s);
 
         if (there != NULL && is_voter(c, noted) && find_living(c, noted) == NULL &&
-            (!only_by_substitutes || notes_say(c, there, NODE_MAY_SUBSTITUTE)))
+            (!needs_substitute || notes_say(c, there, NODE_MAY_SUBSTITUTE)))
             voters |= 1U << voters_find(&l->record, noted);
     }
     return voters;

@@ -136,6 +136,16 @@ static void count_bad_disks(const struct cluster *c, struct cluster_voters *out)
     }
 }
 
+/* The first record has a time limit here, because a node of an old version or a bad disk can prevent it. */
+static bool voters_change(const struct cluster *c)
+{
+    enum { FIRST_RECORD_LEASES = 3 };
+
+    return c->leases->terms.sets.old != 0 ||
+           (cluster_now(c) - c->members_us < FIRST_RECORD_LEASES * c->options.lease_us &&
+            seeds_need_record(c));
+}
+
 bool cluster_is_bound(const struct cluster *c)
 {
     return leases_rule(c);
@@ -159,7 +169,7 @@ void cluster_voters(const struct cluster *c, struct cluster_voters *out)
     out->crowded_voters = leading_crowded_zone(c, out->crowded_zone);
     out->enough = cluster_hears_voters(c);
     /* `corral restart` waits until all voters vouch. It must also wait for the end of a change. */
-    if ((c->leases->terms.sets.old != 0 || seeds_need_record(c)) && out->vouching == out->seats)
+    if (voters_change(c) && out->vouching == out->seats)
         out->vouching--;
     out->joint = c->leases->terms.sets.old != 0;
     for (unsigned s = 0; s < out->seats; s++) {

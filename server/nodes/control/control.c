@@ -747,7 +747,7 @@ bool control_start(struct server *server)
     return c->running;
 }
 
-/* It is safe to give up, because no answer of this voter has relied on a write that is not complete. */
+/* Giving up is safe, because no answer of this voter has relied on an incomplete write. */
 static void finish_writes(struct control *c)
 {
     enum { MAX_WAIT_MS = 10 * 1000 };
