@@ -108,21 +108,41 @@ def majority_loses_files(w, voters):
         w.nodes.replace_machine(k)
 
 
-@voter_step
-def volume_is_not_mounted(w, voters):
-    """One voter is cut off. The second one runs without its files, and all witnesses are down when the files are back."""
-    cut, unmounted = voters[:2]
+@contextlib.contextmanager
+def outvoted(w, cut, forgetful):
+    """One voter is cut off with its keys, which the block may overwrite. Afterwards, it meets only the forgetful one."""
     routes = between([cut], w.nodes.places)
     announce(w, cut, "is cut off")
-    crash(w, unmounted)
     change_routes_by(1, routes, cuts=1)
-    with w.nodes.unmounted(unmounted):
-        w.start(unmounted)
-        sleep(w.random.choice([3, 15, 45]))
-        for client in w.bystanders:
-            client.overwrite(unmounted)
-        for k in set(w.nodes.running()) - {cut}:
-            crash(w, k)
-    w.start(unmounted)
+    yield
+    w.start(forgetful)
     change_routes_by(-1, routes, cuts=1)
     sleep(CALM)
+
+
+def overwrite_and_crash(w, cut, k):
+    sleep(w.random.choice([4, 12, 45]))
+    for client in w.bystanders:
+        client.overwrite(k)
+    for other in sorted(set(w.nodes.running()) - {cut}):
+        crash(w, other)
+
+
+@voter_step
+def cut_with_bad_disk(w, voters):
+    cut, k = voters[:2]
+    how = w.random.choice(["slow", "stuck", "stuck"])
+    w.say("  the disk of node %d is %s" % (k, how))
+    world.set_disk(k, *disk.FAULTS[how])
+    with outvoted(w, cut, k):
+        overwrite_and_crash(w, cut, k)
+        w.nodes.repair_disk(k)
+
+
+@voter_step
+def cut_with_missing_volume(w, voters):
+    cut, k = voters[:2]
+    crash(w, k)
+    with outvoted(w, cut, k), w.nodes.unmounted(k):
+        w.start(k)
+        overwrite_and_crash(w, cut, k)

@@ -1,4 +1,6 @@
 """A calm cluster writes no votes, and does not notice that all its disks are stuck."""
+import os
+
 import disk
 import world
 from machine import sleep
@@ -9,10 +11,13 @@ SCHEDULES = 1
 
 
 def play(s):
+    def times_of_writes():
+        return [os.stat(s.nodes.vote_file(k)).st_mtime_ns for k in s.nodes.places]
+
     heirs.begin(s)
     queues = heirs.Queues(s)
     sleep(1)
-    syncs = s.total("cluster_vote_syncs")
+    syncs, times = s.total("cluster_vote_syncs"), times_of_writes()
     for k in s.nodes.places:
         world.set_disk(k, *disk.FAULTS["stuck"])
     for _ in range(7):
@@ -23,4 +28,4 @@ def play(s):
     for k in s.nodes.places:
         s.nodes.repair_disk(k)
     sleep(1)
-    assert s.total("cluster_vote_syncs") == syncs > 0
+    assert s.total("cluster_vote_syncs") == syncs > 0 and times_of_writes() == times

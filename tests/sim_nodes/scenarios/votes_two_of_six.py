@@ -1,10 +1,10 @@
-"""In a plain cache, a crash of two nodes costs only their own keys. The schedules 1 to 15 crash each pair."""
+"""In a plain cache, a crash of two nodes costs only their own keys. Each schedule crashes another pair."""
 import itertools
 
 from machine import sleep
 
 SETUP = {"nodes": 6, "sync_time": 0.005}
-SCHEDULES = 1
+SCHEDULES = 15
 
 
 def play(s):
