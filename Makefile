@@ -12,7 +12,7 @@ endif
 .DELETE_ON_ERROR:
 .SUFFIXES:
 .PHONY: all deps run check test test-long test-size sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction placement \
-        lab docs install \
+        test-faults test-upgrade bench-failover lab docs install \
         deb dist manifest test-bats clean help FORCE
 
 DEPS_BUILD = gcc libc6-dev make pkg-config libjemalloc-dev libxxhash-dev libhiredis-dev libcurl4-openssl-dev \
@@ -398,6 +398,12 @@ test-bats: all ## play a few quick files of the system tests with the real bats:
 test-size: all ## test with a million keys, and with collections of a million members (some minutes)
 	@CORRAL_BIN="$(CURDIR)/$(BIN)" CORRAL_ROOT="$(CURDIR)" tests/bats $(if $(ONLY),-f "$(ONLY)") tests/size/size.bats
 
+test-faults: all ## test that crashes and bad networks of real nodes lose no kept key (some minutes)
+	@CORRAL_BIN="$(CURDIR)/$(BIN)" tests/real_nodes/faults $(ONLY)
+
+test-upgrade: all ## test a rolling upgrade from the programs in BEFORE=DIRECTORY, the way back, and a second upgrade
+	@CORRAL_BIN="$(CURDIR)/$(BIN)" tests/real_nodes/upgrade "$(BEFORE)"
+
 LONG ?= 20
 
 test-long: ## run the random tests with new seeds and LONG times as many requests (an hour)
@@ -485,6 +491,9 @@ placement: $(OBJ)/tests/cluster/test_placement_figures ## measure how evenly 3 t
 
 bench-cluster: all ## measure a cluster of real nodes, and compare it with serf and redis (as root). Writes obj/reports/cluster.md
 	@python3 bench/cluster.py
+
+bench-failover: all ## compare the time of a failover with that of the programs in BEFORE=DIRECTORY
+	@CORRAL_BIN="$(CURDIR)/$(BIN)" tests/real_nodes/failover "$(BEFORE)" $(TRIALS)
 
 bench-eviction: all $(OBJ)/fast_clock.so ## compare the hit ratios of Corral, redis and memcached. Writes obj/reports/eviction.md
 	@BENCH_FAST_CLOCK=$(OBJ)/fast_clock.so bench/eviction.sh $(TRACES)
