@@ -188,6 +188,8 @@ static void leave(struct control *c)
 {
     if (c->left)
         return;
+    c->state_due_ms = 0; /* like in drain(), which a node skips if it has only just started */
+    identity_keep(c, now_ms());
     c->left = true;
     (void)borrowed_close(c->server->borrowed);
     wait_for_loans(c);
