@@ -7,11 +7,13 @@
 
 #include "server/base/check.h"
 #include "server/evict/policies.h"
+#include "server/evict/search_limit.h"
 
 struct evict_policy {
     const struct evict_host *host;
     uint64_t count;
-    uint64_t dice; /* only for policy_random.c */
+    uint64_t dice;              /* only for policy_random.c */
+    struct search_limit search; /* only for policy_clock.c */
 };
 
 static inline void counted_admitted(struct evict_policy *p, evict_id id, uint64_t hash, uint32_t weight,
@@ -19,6 +21,7 @@ static inline void counted_admitted(struct evict_policy *p, evict_id id, uint64_
 {
     (void)id, (void)hash, (void)weight, (void)queue;
     p->count++;
+    search_reset(&p->search);
 }
 
 static inline void counted_adopted(struct evict_policy *p, uint64_t count, uint64_t weight)

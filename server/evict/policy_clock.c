@@ -3,22 +3,24 @@
  * Rules:
  * (1) When an item reaches the old end, it is evicted if it was not hit. Otherwise, it goes back to the
  *     new end, and its hit bits are cleared.
- * (2) The number of hits does not matter: three hits also give only one more round. */
+ * (2) The number of hits does not matter: three hits also give only one more round.
+ * (3) If a search takes too long (search_limit.h), the oldest item is evicted whatever its hits. */
 #include "server/evict/counted.h"
 
 static evict_id clock_victim(struct evict_policy *p)
 {
     const struct evict_host *host = p->host;
 
-    /* After one round, all hit bits are cleared. But readers may set them again in the meantime, so the
-     * loop also counts the items. */
-    for (uint64_t left = p->count; left > 0; left--) {
+    for (unsigned left = search_steps(&p->search); left > 0; left--) {
         evict_id id = evict_host_oldest(host, 0);
 
-        if (id == EVICT_NOBODY || evict_host_hits(host, id) == 0)
+        if (id == EVICT_NOBODY || evict_host_hits(host, id) == 0) {
+            search_reset(&p->search);
             return id;
+        }
         evict_host_requeue(host, id, 0, 0);
     }
+    search_gave_up(&p->search);
     return evict_host_oldest(host, 0);
 }
 

@@ -19,6 +19,7 @@
  *     it.
  * (6) The oldest item of M gets another round with one hit less. If it has no hits left, it is evicted
  *     without a ghost.
+ * (7) If a search takes too long (search_limit.h), the oldest item of S is evicted whatever its hits.
  *
  * Unlike s3fifo, this policy uses lists, which need 8 bytes for each item. Otherwise, items would have to
  * be copied in the log each time they move on. */
@@ -26,6 +27,7 @@
 #include "server/evict/evict_list.h"
 #include "server/evict/policies.h"
 #include "server/evict/prints.h"
+#include "server/evict/search_limit.h"
 #include "server/evict/small_queue.h"
 
 enum { IN_WINDOW, IN_SMALL, IN_MAIN, LISTS };
@@ -39,6 +41,7 @@ struct evict_policy {
     bool known; /* true if the ghost remembers the new key */
     struct evict_list lists[LISTS];
     struct warming warming;
+    struct search_limit search;
 };
 
 static bool clock2q_begin(struct evict_policy *p, const struct evict_config *config)
@@ -93,7 +96,7 @@ static void leave_window(struct evict_policy *p)
 {
     uint64_t most = small_share(p) / WINDOW_OF_SMALL;
 
-    while (p->lists[IN_WINDOW].weight > most)
+    for (unsigned left = SEARCH_STEPS; left > 0 && p->lists[IN_WINDOW].weight > most; left--)
         move_to(p, p->lists[IN_WINDOW].tail, IN_SMALL, 0);
 }
 
@@ -118,6 +121,7 @@ static void clock2q_admitted(struct evict_policy *p, evict_id id, uint64_t hash,
     set_mark(p, id, list, 0);
     p->known = false;
     warming_admitted(&p->warming, weight);
+    search_reset(&p->search);
     leave_window(p);
 }
 
@@ -134,24 +138,33 @@ static void clock2q_touched(struct evict_policy *p, evict_id id)
         set_mark(p, id, list_of(p, id), hits + 1);
 }
 
+/* Returns the list of the oldest item that is not in M, or M if there is none. */
+static unsigned first_list(const struct evict_policy *p)
+{
+    return p->lists[IN_SMALL].count > 0 ? IN_SMALL : p->lists[IN_WINDOW].count > 0 ? IN_WINDOW : IN_MAIN;
+}
+
 static evict_id clock2q_victim(struct evict_policy *p)
 {
     uint64_t share = p->capacity - small_share(p);
 
     leave_window(p);
-    for (;;) {
-        bool main_pays =
-            p->lists[IN_WINDOW].count + p->lists[IN_SMALL].count == 0 || p->lists[IN_MAIN].weight > share;
-        unsigned from = main_pays ? IN_MAIN : p->lists[IN_SMALL].count > 0 ? IN_SMALL : IN_WINDOW;
+    for (unsigned left = search_steps(&p->search); left > 0; left--) {
+        unsigned from = p->lists[IN_MAIN].weight > share ? IN_MAIN : first_list(p);
+        bool main_pays = from == IN_MAIN;
         evict_id id = p->lists[from].tail;
         unsigned hits = id != EVICT_NOBODY ? hits_of(p, id) : 0;
 
-        if (hits == 0)
+        if (hits == 0) {
+            search_reset(&p->search);
             return id;
+        }
         if (!main_pays && p->warming.in_vain != 0)
             warming_left(&p->warming, evict_host_weight(p->host, id), false, p->capacity);
         move_to(p, id, IN_MAIN, main_pays ? hits - 1 : 0);
     }
+    search_gave_up(&p->search);
+    return p->lists[first_list(p)].tail;
 }
 
 static void clock2q_gone(struct evict_policy *p, evict_id id, uint64_t hash, uint32_t weight, unsigned queue,

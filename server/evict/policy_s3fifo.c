@@ -14,11 +14,13 @@
  *     it is evicted, and the ghost remembers it.
  * (4) The oldest item of M gets another round with one hit less. If it has no hits left, it is evicted
  *     without a ghost.
+ * (5) If a search takes too long (search_limit.h), the oldest item of S is evicted whatever its hits.
  *
  * small_queue.h computes the sizes of S and of the ghost. */
 #include "server/base/check.h"
 #include "server/evict/policies.h"
 #include "server/evict/prints.h"
+#include "server/evict/search_limit.h"
 #include "server/evict/small_queue.h"
 
 enum { QUEUE_SMALL, QUEUE_MAIN };
@@ -31,6 +33,7 @@ struct evict_policy {
     uint64_t weight[2]; /* of each queue */
     uint64_t count[2];
     struct warming warming;
+    struct search_limit search;
 };
 
 static bool s3fifo_begin(struct evict_policy *p, const struct evict_config *config)
@@ -63,6 +66,7 @@ static void s3fifo_admitted(struct evict_policy *p, evict_id id, uint64_t hash, 
     p->weight[queue] += weight;
     p->count[queue]++;
     warming_admitted(&p->warming, weight);
+    search_reset(&p->search);
 }
 
 static void s3fifo_unasked(struct evict_policy *p, uint32_t weight)
@@ -117,21 +121,21 @@ static evict_id s3fifo_victim(struct evict_policy *p)
 {
     const struct evict_host *host = p->host;
     uint64_t share = main_share(p);
-    /* Every step moves an item out of S, or removes a hit from an item of M. So the loop would end by
-     * itself, but readers may add hits in the meantime. Therefore, it also counts the steps. */
-    uint64_t left = p->count[QUEUE_SMALL] + EVICT_HITS_MAX * (p->count[QUEUE_SMALL] + p->count[QUEUE_MAIN]);
 
-    for (; left > 0; left--) {
+    for (unsigned left = search_steps(&p->search); left > 0; left--) {
         bool main_pays = p->weight[QUEUE_MAIN] > share || p->count[QUEUE_SMALL] == 0;
         evict_id id = evict_host_oldest(host, main_pays ? QUEUE_MAIN : QUEUE_SMALL);
 
         if (id == EVICT_NOBODY)
-            break;
-        id = main_pays ? main_gives(p, id) : small_gives(p, id);
-        if (id != EVICT_NOBODY)
             return id;
+        id = main_pays ? main_gives(p, id) : small_gives(p, id);
+        if (id != EVICT_NOBODY) {
+            search_reset(&p->search);
+            return id;
+        }
     }
-    return evict_host_oldest(host, p->count[QUEUE_MAIN] > 0 ? QUEUE_MAIN : QUEUE_SMALL);
+    search_gave_up(&p->search);
+    return evict_host_oldest(host, p->count[QUEUE_SMALL] > 0 ? QUEUE_SMALL : QUEUE_MAIN);
 }
 
 static void s3fifo_gone(struct evict_policy *p, evict_id id, uint64_t hash, uint32_t weight, unsigned queue,

@@ -9,17 +9,20 @@
  *     evicted.
  * (4) Then the hand continues with the next item towards the head. It does the same if its current item
  *     is removed for another reason.
+ * (5) If a search takes too long (search_limit.h), the item at the hand is evicted whatever its hits.
  *
  * Items are removed from the middle, so the list needs links. A hit only changes the hit bits of the
  * host. */
 #include "server/base/check.h"
 #include "server/evict/evict_list.h"
 #include "server/evict/policies.h"
+#include "server/evict/search_limit.h"
 
 struct evict_policy {
     const struct evict_host *host;
     struct evict_list list;
     evict_id hand; /* the next item to visit. EVICT_NOBODY: start at the tail */
+    struct search_limit search;
 };
 
 static void sieve_admitted(struct evict_policy *p, evict_id id, uint64_t hash, uint32_t weight,
@@ -27,23 +30,25 @@ static void sieve_admitted(struct evict_policy *p, evict_id id, uint64_t hash, u
 {
     (void)hash, (void)queue;
     list_push_head(&p->list, p->host->nodes, id, weight);
+    search_reset(&p->search);
 }
 
 static evict_id sieve_victim(struct evict_policy *p)
 {
     const struct evict_host *host = p->host;
     evict_id id = p->hand != EVICT_NOBODY ? p->hand : p->list.tail;
+    unsigned left = search_steps(&p->search);
 
-    /* After one round, all hit bits are cleared. But readers may set them again in the meantime, so the
-     * loop also counts the items. */
-    for (uint64_t left = p->list.count; left > 0; left--) {
-        if (evict_host_hits(host, id) == 0)
-            break;
+    for (; left > 0 && id != EVICT_NOBODY && evict_host_hits(host, id) != 0; left--) {
         evict_host_set_hits(host, id, 0);
         id = node_prev(host->nodes, id);
         if (id == EVICT_NOBODY)
             id = p->list.tail;
     }
+    if (left > 0)
+        search_reset(&p->search);
+    else
+        search_gave_up(&p->search);
     p->hand = id;
     return id;
 }
