@@ -48,7 +48,8 @@ REPLAY_INLINE unsigned evict_host_cost(const struct evict_host *host, evict_id i
 }
 REPLAY_INLINE uint64_t evict_host_hash(const struct evict_host *host, evict_id id)
 {
-    return host_hash(replay_of(host), id);
+    (void)host;
+    return replay_mix(id); /* this one is for sketches and random choices, never for a ghost list */
 }
 REPLAY_INLINE evict_id evict_host_any(const struct evict_host *host, uint64_t dice)
 {
@@ -94,7 +95,8 @@ REPLAY_INLINE void fetch_ahead(const struct replay *r, uint32_t far, uint32_t ne
     if (TYPE.queues > 0)
         __builtin_prefetch(&r->links[far], 1);
 #if defined(CORRAL_EVICT_GHOST_H) || defined(CORRAL_EVICT_PRINTS_H)
-    __builtin_prefetch(&r->ghosts[far], 1);
+    for (unsigned i = 0; i < r->ghost_lists; i++)
+        __builtin_prefetch(&r->ghosts[i][far], 1);
 #endif
 #ifdef CORRAL_EVICT_STAMPS_H
     __builtin_prefetch(stamps_at(r->policy->stamps, far), 1);

@@ -22,6 +22,8 @@
 enum { REPLAY_HITS = 3, REPLAY_QUEUE = 4, REPLAY_RESIDENT = 8 };
 _Static_assert((int)REPLAY_HITS == (int)EVICT_HITS_MAX && (int)EVICT_QUEUES_MAX == 2, "they fit");
 
+enum { REPLAY_GHOST_LISTS_MAX = 8 };
+
 struct replay_link {
     uint32_t newer, older; /* neighbours in the queue */
 };
@@ -58,8 +60,9 @@ struct replay {
     /* For any(): the items in the cache in any order, and the index of each one. */
     uint32_t *residents, *place;
     uint32_t resident_count;
-    uint32_t *ghosts;        /* by key, for bench/dense/; NULL if the policy is not compiled */
-    unsigned ghost_lists;    /* the number of ghost lists that share this array */
+    /* by key, one for each ghost list of a compiled policy (bench/dense/) */
+    uint32_t *ghosts[REPLAY_GHOST_LISTS_MAX];
+    unsigned ghost_lists;
     uint32_t *next_use;      /* by key; NULL if the next requests are unknown */
     int64_t *expires;        /* by key; NULL if no key expires */
     uint8_t *costs;          /* by key, as classes of evict_cost.h; NULL if all are unknown */
@@ -73,6 +76,9 @@ struct replay {
 
 /* The replay that this thread is creating. The create() function of its policy uses it. */
 extern _Thread_local struct replay *replay_being_made;
+/* Returns a zeroed array by key for one ghost list of that replay, which also frees it. Returns NULL if there
+ * is not enough memory. */
+uint32_t *replay_new_ghost_array(void);
 
 /* In replay_auto.c: used if the type is replay_auto. */
 bool replay_make_auto(struct replay *, uint64_t seed);

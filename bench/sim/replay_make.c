@@ -98,6 +98,14 @@ static void *make_array(size_t count, size_t size)
     return at;
 }
 
+uint32_t *replay_new_ghost_array(void)
+{
+    struct replay *r = replay_being_made;
+
+    CHECK(r != NULL && r->ghost_lists < REPLAY_GHOST_LISTS_MAX);
+    return r->ghosts[r->ghost_lists++] = make_array((size_t)r->unique + 1, sizeof(uint32_t));
+}
+
 static bool make_arrays(struct replay *r, const struct evict_type *type, unsigned with)
 {
     bool is_auto = type == &replay_auto, picks_any = type->queues == 0 && !type->linked && !is_auto;
@@ -114,7 +122,6 @@ static bool make_arrays(struct replay *r, const struct evict_type *type, unsigne
         {type->queues > 0 || is_auto, (void **)&r->links, sizeof(r->links[0])},
         {picks_any, (void **)&r->residents, sizeof(r->residents[0])},
         {picks_any, (void **)&r->place, sizeof(r->place[0])},
-        {r->compiled != NULL, (void **)&r->ghosts, sizeof(r->ghosts[0])},
     };
 
     for (size_t i = 0; i < sizeof(arrays) / sizeof(arrays[0]); i++)
@@ -184,7 +191,8 @@ void replay_free(struct replay **rp)
     free(r->costs);
     free(r->links);
     free(r->residents);
-    free(r->ghosts);
+    for (unsigned i = 0; i < r->ghost_lists; i++)
+        free(r->ghosts[i]);
     free(r->place);
     free(r);
     *rp = NULL;

@@ -3,7 +3,7 @@
  *   hash: | (11 bits) | bucket: 32 | print: 21 |
  *
  *   bucket, one cache line with 16 entries:
- *           | print: 21 | stamp: 11 |
+ *           | print: 21 | stamp: 11 |, or | print: 18 | tag: 3 | stamp: 11 |
  *
  * Rules:
  * (1) An entry consists of a print and the stamp of the epoch in which it was added. An epoch ends when
@@ -56,18 +56,21 @@ _Static_assert(sizeof(struct bucket) == 64, "one cache line");
 struct table {
     struct bucket *buckets; /* NULL if there is no table */
     uint32_t count;
-    uint32_t born; /* the epoch with the stamp 0 */
-    uint64_t last; /* the last epoch of its entries */
+    uint32_t print_mask; /* the bits of an entry that are its print */
+    uint32_t born;       /* the epoch with the stamp 0 */
+    uint64_t last;       /* the last epoch of its entries */
     uint64_t entries;
 };
 
 struct epoch {
     uint64_t weight, entries; /* without those that were taken */
+    uint64_t began_at;        /* prints.added when the epoch began */
 };
 
 struct prints {
     uint64_t capacity;
     uint64_t weight, entries; /* sums of all epochs in the ring */
+    uint64_t added;           /* weight of all entries that were ever added */
     uint64_t grain;           /* weight of one epoch */
     uint64_t oldest, newest;  /* numbers of epochs. newest - oldest < EPOCHS */
     struct epoch ring[EPOCHS];
@@ -139,7 +142,8 @@ static struct bucket *first_bucket(const struct table *t, uint64_t hash)
 
 static struct bucket *other_bucket(const struct table *t, const struct bucket *b, uint32_t entry)
 {
-    uint32_t mixed = (entry >> STAMP_BITS) * UINT32_C(0x9E3779B1), at = (uint32_t)(b - t->buckets);
+    uint32_t mixed = ((entry & t->print_mask) >> STAMP_BITS) * UINT32_C(0x9E3779B1),
+             at = (uint32_t)(b - t->buckets);
     uint32_t sum = (uint32_t)((uint64_t)mixed * t->count >> 32);
 
     return &t->buckets[sum >= at ? sum - at : sum + t->count - at];
@@ -181,9 +185,10 @@ static unsigned oldest_slot(const struct prints *p, const struct bucket *b)
 
 /* If there is no free place, this replaces the oldest entry of a bucket. The weight of the old entry still
  * counts until its epoch is dropped. */
-static void place(const struct prints *p, uint64_t hash)
+static void place(const struct prints *p, uint64_t hash, unsigned tag)
 {
-    uint32_t entry = (uint32_t)hash << STAMP_BITS | stamp_aged(p, &p->tables[0], 0);
+    uint32_t print = (uint32_t)hash << STAMP_BITS & p->tables[0].print_mask;
+    uint32_t entry = print | tag << STAMP_BITS | stamp_aged(p, &p->tables[0], 0);
     struct bucket *a = first_bucket(&p->tables[0], hash), *b = other_bucket(&p->tables[0], a, entry);
     unsigned a_room = free_slots(p, &p->tables[0], a), b_room = free_slots(p, &p->tables[0], b);
 
@@ -198,7 +203,7 @@ static void place(const struct prints *p, uint64_t hash)
 /* Returns a mask with the slot of the print, or 0 if it is not in this bucket. */
 static unsigned find_in(const struct prints *p, const struct table *t, const struct bucket *b, uint32_t print)
 {
-    unsigned found = slots_near(b, print | (STAMPS - 1), ~(uint32_t)(STAMPS - 1), 1);
+    unsigned found = slots_near(b, print | ~t->print_mask, t->print_mask, 1);
 
     return found != 0 ? found & live_slots(p, t, b) : 0;
 }
@@ -244,6 +249,7 @@ static void begin_epoch(struct prints *p)
     const struct table *t = &p->tables[0];
 
     p->newest++;
+    p->ring[p->newest % EPOCHS].began_at = p->added;
     for (uint32_t left = t->count / SWEEP + 1; left > 0; left--) {
         struct bucket *b = &t->buckets[p->sweep_next];
 
@@ -265,7 +271,7 @@ static void drop_oldest_epoch(struct prints *p)
         table_free(t);
     p->weight -= e->weight;
     p->entries -= e->entries;
-    *e = (struct epoch){0, 0};
+    *e = (struct epoch){0};
     if (p->oldest == p->newest)
         begin_epoch(p);
     p->oldest++;
@@ -283,6 +289,7 @@ static void next_epoch(struct prints *p)
 /* Begins a new table, at the start of an epoch. If there is not enough memory, nothing changes. */
 static void renew(struct prints *p, uint64_t count)
 {
+    uint32_t print_mask = p->tables[0].print_mask;
     struct bucket *buckets = count <= UINT32_MAX ? calloc(count, sizeof(struct bucket)) : NULL;
 
     if (buckets == NULL)
@@ -294,7 +301,7 @@ static void renew(struct prints *p, uint64_t count)
         table_free(&p->tables[0]);
     memmove(&p->tables[1], &p->tables[0], (TABLES - 1) * sizeof(struct table));
     /* the zeros are old stamps */
-    p->tables[0] = (struct table){buckets, (uint32_t)count, (uint32_t)p->newest - AGE_FREE, 0, 0};
+    p->tables[0] = (struct table){buckets, (uint32_t)count, print_mask, (uint32_t)p->newest - AGE_FREE, 0, 0};
     advise(&p->tables[0], MADV_HUGEPAGE);
     p->sweep_next = 0;
 }
@@ -336,18 +343,29 @@ static void fit(struct prints *p, uint64_t weight)
 
 /* ---- the functions of prints.h ---- */
 
-struct prints *prints_new(uint64_t capacity)
+static struct prints *new_with_tags(uint64_t capacity, unsigned tag_bits)
 {
     struct prints *p = calloc(1, sizeof(*p));
 
     if (p == NULL)
         return NULL;
+    p->tables[0].print_mask = UINT32_MAX << (STAMP_BITS + tag_bits);
     renew(p, BUCKETS_FIRST);
     if (p->tables[0].buckets == NULL)
         prints_free(&p);
     else
         prints_set_capacity(p, capacity);
     return p;
+}
+
+struct prints *prints_new(uint64_t capacity)
+{
+    return new_with_tags(capacity, 0);
+}
+
+struct prints *prints_new_tagged(uint64_t capacity)
+{
+    return new_with_tags(capacity, PRINT_TAG_BITS);
 }
 
 void prints_free(struct prints **pp)
@@ -360,18 +378,19 @@ void prints_free(struct prints **pp)
     *pp = NULL;
 }
 
-void prints_add(struct prints *p, uint64_t hash, uint32_t weight)
+void prints_add_tagged(struct prints *p, uint64_t hash, uint32_t weight, unsigned tag)
 {
     struct epoch *e;
 
     if (weight > p->capacity)
         return;
     fit(p, weight);
-    place(p, hash);
+    place(p, hash, tag);
     e = &p->ring[p->newest % EPOCHS];
     e->weight += weight;
     e->entries++;
     p->weight += weight;
+    p->added += weight;
     p->entries++;
     p->tables[0].entries++;
     if (e->weight < p->grain)
@@ -380,17 +399,56 @@ void prints_add(struct prints *p, uint64_t hash, uint32_t weight)
     check_size(p);
 }
 
-bool prints_take(struct prints *p, uint64_t hash, uint32_t weight)
+/* Searches all tables. Returns the entry and sets *table, or returns NULL. */
+static inline uint32_t *find_anywhere(struct prints *p, uint64_t hash, struct table **table)
 {
-    struct table *t = p->tables;
-    uint32_t *entry = NULL;
+    for (struct table *t = p->tables; t < p->tables + TABLES; t++) {
+        uint32_t *entry = t->buckets != NULL ? find(p, t, hash) : NULL;
+
+        if (entry != NULL) {
+            *table = t;
+            return entry;
+        }
+    }
+    return NULL;
+}
+
+static struct epoch *epoch_of(struct prints *p, const struct table *t, uint32_t entry)
+{
+    return &p->ring[(p->newest - age_of(p, t, entry)) % EPOCHS];
+}
+
+static struct print describe(struct prints *p, const struct table *t, uint32_t entry)
+{
+    return (struct print){.found = true,
+                          .tag = (uint8_t)((entry & ~t->print_mask) >> STAMP_BITS),
+                          .age = p->added - epoch_of(p, t, entry)->began_at};
+}
+
+struct print prints_set_tag_bits(struct prints *p, uint64_t hash, unsigned bits)
+{
+    struct table *t;
+    uint32_t *entry = find_anywhere(p, hash, &t);
+    struct print print;
+
+    if (entry == NULL)
+        return (struct print){0};
+    print = describe(p, t, *entry);
+    *entry |= bits << STAMP_BITS;
+    return print;
+}
+
+struct print prints_take_tagged(struct prints *p, uint64_t hash, uint32_t weight)
+{
+    struct table *t;
+    uint32_t *entry = find_anywhere(p, hash, &t);
+    struct print print;
     struct epoch *e;
 
-    while (t < p->tables + TABLES && (t->buckets == NULL || (entry = find(p, t, hash)) == NULL))
-        t++;
     if (entry == NULL)
-        return false;
-    e = &p->ring[(p->newest - age_of(p, t, *entry)) % EPOCHS];
+        return (struct print){0};
+    print = describe(p, t, *entry);
+    e = epoch_of(p, t, *entry);
     *entry = stamp_aged(p, t, AGE_FREE);
     if (weight > e->weight)
         weight = (uint32_t)e->weight; /* the item is larger now than when it was evicted */
@@ -400,7 +458,7 @@ bool prints_take(struct prints *p, uint64_t hash, uint32_t weight)
     p->entries--;
     if (--t->entries == 0 && t > p->tables)
         table_free(t);
-    return true;
+    return print;
 }
 
 void prints_set_capacity(struct prints *p, uint64_t capacity)

@@ -13,15 +13,37 @@
 
 struct prints;
 
+enum { PRINT_TAG_BITS = 3 };
+
+/* What is remembered about a key. */
+struct print {
+    bool found;
+    uint8_t tag;
+    uint64_t age; /* the weight that was added since the key's group began, including the key */
+};
+
 /* Remembers items with a total weight of up to `capacity`. Returns NULL if there is not enough memory. */
 struct prints *prints_new(uint64_t capacity);
+/* The same, but each key has a tag. Its bits are taken from the fingerprint, so about one new key in 9,000 is
+ * confused. */
+struct prints *prints_new_tagged(uint64_t capacity);
 void prints_free(struct prints **);
 /* Adds a key. All 64 bits of the hash must be well mixed. */
-void prints_add(struct prints *, uint64_t hash, uint32_t weight);
+void prints_add_tagged(struct prints *, uint64_t hash, uint32_t weight, unsigned tag);
+static inline void prints_add(struct prints *p, uint64_t hash, uint32_t weight)
+{
+    prints_add_tagged(p, hash, weight, 0);
+}
 /* Loads the memory that prints_add() and prints_take() will need for this hash. */
 void prints_prefetch(const struct prints *prints, uint64_t hash);
-/* Returns true if the key was remembered, and removes it. `weight` is the current weight of the item. */
-bool prints_take(struct prints *, uint64_t hash, uint32_t weight);
+/* Looks up a key, and removes it. `weight` is the current weight of the item. */
+struct print prints_take_tagged(struct prints *, uint64_t hash, uint32_t weight);
+static inline bool prints_take(struct prints *p, uint64_t hash, uint32_t weight)
+{
+    return prints_take_tagged(p, hash, weight).found;
+}
+/* Looks up a key, and sets these bits in its tag. The result has the old tag. */
+struct print prints_set_tag_bits(struct prints *, uint64_t hash, unsigned bits);
 /* Changes the capacity, and removes surplus entries. */
 void prints_set_capacity(struct prints *, uint64_t capacity);
 uint64_t prints_weight(const struct prints *);

@@ -5,12 +5,7 @@
  * (replay_compiled.c). The functions are the same, but the "hash" is the key, and an array by key replaces
  * the hash table. So two keys are never confused, and a lookup is a single load that can be prefetched.
  *
- * All ghost lists of a policy share one array, because a key is in at most one of them:
- *
- *   by key: | which ghost list: 2 | place in its ring + 1: 30 |, or 0 if the key is in none
- *
- * ghost_new() does not get the number of keys. Therefore it uses the array of the replay that is being
- * created (replay_being_made). */
+ * Each ghost list has its own array, because a key may be in several of them. */
 #ifndef CORRAL_EVICT_GHOST_H
 #define CORRAL_EVICT_GHOST_H
 
@@ -19,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { GHOST_PLACE_BITS = 30, GHOST_RING_MIN = 1024, GHOST_LISTS_MAX = 3 };
+enum { GHOST_RING_MIN = 1024, GHOST_RING_MAX = 1 << 30 };
 
 struct ghost_entry {
     uint32_t key; /* 0 if the entry was removed (a hole) */
@@ -27,9 +22,7 @@ struct ghost_entry {
 };
 
 struct ghost {
-    uint32_t *places; /* by key; the array belongs to the replay */
-    /* the number of this ghost list, shifted to its position in an entry of `places` */
-    uint32_t mark;
+    uint32_t *places;         /* by key: the place in the ring + 1, or 0. The array belongs to the replay */
     struct ghost_entry *ring; /* has `size` entries */
     uint64_t *stamps;         /* one for each entry of the ring, or NULL */
     bool stamped;
@@ -42,11 +35,10 @@ REPLAY_INLINE struct ghost *ghost_new(void)
 {
     struct ghost *g = calloc(1, sizeof(*g));
 
-    if (g == NULL)
+    if (g != NULL && (g->places = replay_new_ghost_array()) == NULL) {
+        free(g);
         return NULL;
-    CHECK(replay_being_made != NULL && replay_being_made->ghost_lists < GHOST_LISTS_MAX);
-    g->places = replay_being_made->ghosts;
-    g->mark = ++replay_being_made->ghost_lists << GHOST_PLACE_BITS;
+    }
     return g;
 }
 
@@ -95,7 +87,7 @@ static __attribute__((noinline)) void ghost_rebuild(struct ghost *g)
 
     if (size < GHOST_RING_MIN)
         size = GHOST_RING_MIN;
-    CHECK(size < 1u << GHOST_PLACE_BITS);
+    CHECK(size < GHOST_RING_MAX);
     ring = calloc(size, sizeof(ring[0]));
     CHECK(ring != NULL); /* without memory, the simulator has no useful result, so it may stop here */
     if (g->stamped) {
@@ -110,7 +102,7 @@ static __attribute__((noinline)) void ghost_rebuild(struct ghost *g)
         ring[to] = g->ring[at];
         if (g->stamped)
             stamps[to] = g->stamps[at];
-        g->places[ring[to].key] = g->mark | (to + 1);
+        g->places[ring[to].key] = to + 1;
         to++;
     }
     free(g->ring);
@@ -130,7 +122,7 @@ REPLAY_INLINE uint32_t ghost_append(struct ghost *g, uint64_t key, uint32_t weig
         ghost_rebuild(g);
     at = g->last++ & (g->size - 1);
     g->ring[at] = (struct ghost_entry){(uint32_t)key, ghost_rounded(weight)};
-    g->places[key] = g->mark | (at + 1);
+    g->places[key] = at + 1;
     g->count++;
     g->weight += g->ring[at].weight;
     return at;
@@ -155,7 +147,7 @@ REPLAY_INLINE uint64_t ghost_oldest_stamp(const struct ghost *g)
 
 REPLAY_INLINE bool ghost_has(const struct ghost *g, uint64_t key)
 {
-    return g->places[key] >> GHOST_PLACE_BITS == g->mark >> GHOST_PLACE_BITS;
+    return g->places[key] != 0;
 }
 
 REPLAY_INLINE void ghost_forget(struct ghost *g, struct ghost_entry *entry)
@@ -213,7 +205,7 @@ static inline void ghost_check(const struct ghost *g)
 
         if (g->ring[at].key == 0)
             continue;
-        CHECK(g->places[g->ring[at].key] == (g->mark | (at + 1)));
+        CHECK(g->places[g->ring[at].key] == at + 1);
         count++;
         weight += g->ring[at].weight;
     }

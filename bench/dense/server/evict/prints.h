@@ -13,15 +13,22 @@
 
 #include <stdlib.h>
 
-enum { PRINT_EPOCHS = 896, PRINT_GRAINS = 448 };
+enum { PRINT_EPOCHS = 896, PRINT_GRAINS = 448, PRINT_TAG_BITS = 3 };
+
+struct print {
+    bool found;
+    uint8_t tag;
+    uint64_t age;
+};
 
 struct prints {
     /* by key; the array belongs to the replay. The epoch in which the key was added + 1, or 0 if the key was
      * not added or was taken */
     uint32_t *epochs;
-    uint64_t capacity, weight, grain;
+    uint8_t *tags; /* by key, or NULL */
+    uint64_t capacity, weight, grain, added;
     uint32_t oldest, newest; /* as in prints.c, but with 2^32 epochs. No replay has so many evictions */
-    uint64_t epoch_weight[PRINT_EPOCHS];
+    uint64_t epoch_weight[PRINT_EPOCHS], began_at[PRINT_EPOCHS];
 };
 
 static inline void prints_set_grain(struct prints *p, uint64_t capacity)
@@ -36,16 +43,36 @@ static inline struct prints *prints_new(uint64_t capacity)
 
     if (p == NULL)
         return NULL;
-    CHECK(replay_being_made != NULL);
-    p->epochs = replay_being_made->ghosts;
+    if ((p->epochs = replay_new_ghost_array()) == NULL) {
+        free(p);
+        return NULL;
+    }
     prints_set_grain(p, capacity);
     return p;
 }
 
 static inline void prints_free(struct prints **pp)
 {
+    if (*pp != NULL)
+        free((*pp)->tags);
     free(*pp);
     *pp = NULL;
+}
+
+static inline struct prints *prints_new_tagged(uint64_t capacity)
+{
+    struct prints *p = prints_new(capacity);
+
+    if (p != NULL && (p->tags = calloc((size_t)replay_being_made->unique + 1, 1)) == NULL)
+        prints_free(&p);
+    return p;
+}
+
+REPLAY_INLINE void prints_begin_epoch(struct prints *p)
+{
+    p->newest++;
+    CHECK(p->newest < UINT32_MAX);
+    p->began_at[p->newest % PRINT_EPOCHS] = p->added;
 }
 
 REPLAY_INLINE void prints_drop_oldest_epoch(struct prints *p)
@@ -55,7 +82,7 @@ REPLAY_INLINE void prints_drop_oldest_epoch(struct prints *p)
     p->weight -= *weight;
     *weight = 0;
     if (p->oldest == p->newest)
-        p->newest++;
+        prints_begin_epoch(p);
     p->oldest++;
 }
 
@@ -77,13 +104,19 @@ REPLAY_INLINE void prints_add(struct prints *p, uint64_t key, uint32_t weight)
     }
     p->epochs[key] = p->newest + 1;
     p->weight += weight;
+    p->added += weight;
     *epoch += weight;
     if (*epoch < p->grain)
         return;
     if (p->newest - p->oldest == PRINT_EPOCHS - 1)
         prints_drop_oldest_epoch(p);
-    p->newest++;
-    CHECK(p->newest < UINT32_MAX);
+    prints_begin_epoch(p);
+}
+
+REPLAY_INLINE void prints_add_tagged(struct prints *p, uint64_t key, uint32_t weight, unsigned tag)
+{
+    p->tags[key] = (uint8_t)tag;
+    prints_add(p, key, weight);
 }
 
 REPLAY_INLINE void prints_prefetch(const struct prints *p, uint64_t key)
@@ -105,6 +138,26 @@ REPLAY_INLINE bool prints_take(struct prints *p, uint64_t key, uint32_t weight)
     *left -= weight;
     p->weight -= weight;
     return true;
+}
+
+REPLAY_INLINE struct print prints_set_tag_bits(struct prints *p, uint64_t key, unsigned bits)
+{
+    uint32_t epoch = p->epochs[key];
+    struct print print = {0};
+
+    if (epoch > p->oldest) {
+        print = (struct print){true, p->tags[key], p->added - p->began_at[(epoch - 1) % PRINT_EPOCHS]};
+        p->tags[key] |= (uint8_t)bits;
+    }
+    return print;
+}
+
+REPLAY_INLINE struct print prints_take_tagged(struct prints *p, uint64_t key, uint32_t weight)
+{
+    struct print print = prints_set_tag_bits(p, key, 0);
+
+    (void)prints_take(p, key, weight);
+    return print;
 }
 
 static inline void prints_set_capacity(struct prints *p, uint64_t capacity)
