@@ -103,7 +103,7 @@ bool replay_drop(struct replay *r, uint32_t key)
         shadows_dropped(r->shadows, host_hash(r, key));
     if (!replay_holds(r, key))
         return false;
-    replay_leave(r, r->type, key, EVICT_REMOVED);
+    replay_leave(r, r->type, key, EVICT_INVALIDATED);
     return true;
 }
 

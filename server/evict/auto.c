@@ -8,8 +8,8 @@
 #include <stdlib.h>
 
 static const struct evict_type *const candidates[AUTO_CANDIDATES] = {
-    &evict_clock2q,  &evict_s3fifo, &evict_lru,   &evict_arc,
-    &evict_wtinylfu, &evict_lfu,    &evict_sieve, &evict_lirs};
+    &evict_clock2q, &evict_s3fifo, &evict_lru,  &evict_arc,      &evict_wtinylfu,
+    &evict_lfu,     &evict_sieve,  &evict_lirs, &evict_adaptive, &evict_gdsf};
 
 /* EPOCH_TURNS: reads per item in one epoch. CONFIRM_EPOCHS: so many epochs in a row must recommend the
  * same change. REST_EPOCHS: minimum number of epochs between two changes.

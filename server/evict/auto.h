@@ -1,6 +1,6 @@
 /* auto.h - chooses the best eviction policy for the current requests (allkeys-auto).
  *
- * There are eight candidates. For each of them, a shadow (shadow.h) sees the same sample of the requests.
+ * There are ten candidates. For each of them, a shadow (shadow.h) sees the same sample of the requests.
  * The time is divided into epochs. An epoch ends after four times as many reads as there are items. Then
  * the candidate with the fewest misses is determined. Older misses count less and less. The cache changes
  * to this candidate if all of these are true:
@@ -21,7 +21,7 @@
 
 struct evict_auto;
 
-enum { AUTO_CANDIDATES = 8 };
+enum { AUTO_CANDIDATES = 10 };
 
 /* Returns candidate i, i < AUTO_CANDIDATES. auto begins with the first one. */
 const struct evict_type *auto_candidate(unsigned i);

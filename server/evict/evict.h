@@ -8,8 +8,8 @@
  *
  * There are two kinds of policies:
  *
- *   with queues (fifo, clock, s3fifo): they need no memory for each item. The
- *     host keeps the items in FIFO queues; `queues` says how many. A hit only
+ *   with queues (fifo, clock, s3fifo, adaptive): they need no memory for each item.
+ *     The host keeps the items in FIFO queues; `queues` says how many. A hit only
  *     raises the hit bits of the item (0..3). The host does this without
  *     calling the policy.
  *   linked (all others, except random): the host provides one 64-bit node for
@@ -35,14 +35,17 @@ enum { EVICT_NOBODY = 0, EVICT_HITS_MAX = 3, EVICT_QUEUES_MAX = 2 };
 
 enum evict_reason {
     EVICT_EVICTED, /* the policy has chosen the item, and may keep its key as a ghost */
-    EVICT_REMOVED  /* deleted, expired or flushed. The policy forgets the item */
+    /* deleted by a client, or expired. The key may still be popular, so the policy may keep it as a ghost */
+    EVICT_INVALIDATED,
+    EVICT_REMOVED /* flushed or moved away. The policy forgets the item */
 };
 
 /* The functions and data that the host provides to a policy. The kind of policy that needs them is in
  * brackets. */
 struct evict_host {
     void *ctx;
-    /* Returns the oldest item of a queue, or EVICT_NOBODY if the queue is empty. (with queues) */
+    /* Returns the oldest item of a queue, or EVICT_NOBODY if the queue is empty. The policy passes only the
+     * latest result to the other functions, and returns no other item as its victim. (with queues) */
     evict_id (*oldest)(void *ctx, unsigned queue);
     /* Moves an item to the newest end of a queue and replaces its hit bits. The item may get another id.
      * Then the old one is no longer valid. (with queues) */
@@ -137,6 +140,9 @@ struct evict_type {
 
     /* This key will probably arrive or be evicted soon, so the policy may prefetch its ghost. May be NULL. */
     void (*expects)(const struct evict_policy *p, uint64_t hash);
+    /* A read has missed this key. The host may report this late, and may leave it out if it stores the key
+     * next. May be NULL. */
+    void (*missed)(struct evict_policy *p, uint64_t hash);
     /* Call this before a new item enters the cache. The policy looks for its ghost, adapts itself, and
      * returns the queue for the item (0 if it has no queues). */
     unsigned (*arriving)(struct evict_policy *p, uint64_t hash, uint32_t weight);
@@ -152,7 +158,7 @@ struct evict_type {
     /* The item was hit. NULL if the hit bits are enough for this policy. */
     void (*touched)(struct evict_policy *p, evict_id id);
     /* Returns the item to evict next, or EVICT_NOBODY if there is none. The item stays in the cache until
-     * gone(). */
+     * gone(). The work for this must not grow with the number of items, see search_limit.h. */
     evict_id (*victim)(struct evict_policy *p);
     /* The item is being removed. Its id and its node stay valid during this call. */
     void (*gone)(struct evict_policy *p, evict_id id, uint64_t hash, uint32_t weight, unsigned queue,

@@ -423,11 +423,11 @@ static void touch_everywhere(struct shadows *all, uint32_t id)
 
 /* ---- the sample ---- */
 
-static void drop_everywhere(struct shadows *all, uint32_t id)
+static void drop_everywhere(struct shadows *all, uint32_t id, enum evict_reason why)
 {
     for (unsigned i = 0; i < all->count; i++)
         if (holds(&all->shadows[i], id))
-            leave(&all->shadows[i], id, EVICT_REMOVED);
+            leave(&all->shadows[i], id, why);
     forget_if_unheld(all, id);
 }
 
@@ -468,7 +468,7 @@ static void thin_out(struct shadows *all)
     all->thin++;
     for (uint32_t id = 1; id <= all->entries_used; id++)
         if (all->entries[id].holders != 0 && shadow_draw(all->entries[id].hash) >= shadows_threshold(all))
-            drop_everywhere(all, id);
+            drop_everywhere(all, id, EVICT_REMOVED);
     fit(all);
     fade_sampled(all, .5); /* an old read represents half as many reads as a new one */
 }
@@ -568,7 +568,7 @@ static bool has_expired(struct shadows *all, uint32_t id, int64_t now)
 {
     if (id == 0 || all->entries[id].expires == 0 || all->entries[id].expires > now)
         return false;
-    drop_everywhere(all, id);
+    drop_everywhere(all, id, EVICT_INVALIDATED);
     return true;
 }
 
@@ -580,7 +580,7 @@ static uint32_t settle(struct shadows *all, uint32_t id, const struct shadow_ite
 
     if (is_too_heavy(all, item->weight)) {
         if (id != 0)
-            drop_everywhere(all, id);
+            drop_everywhere(all, id, EVICT_REMOVED);
         return 0;
     }
     if (id == 0)
@@ -663,6 +663,12 @@ void shadows_missed(struct shadows *all, const struct shadow_item *item, int64_t
     if (has_expired(all, id, now))
         return;
     count_read(all, item->hash, id != 0 ? all->entries[id].holders : 0);
+    for (unsigned i = 0; i < all->count; i++) {
+        struct shadow *s = &all->shadows[i];
+
+        if (s->kind.type->missed != NULL && (id == 0 || !holds(s, id)))
+            s->kind.type->missed(s->policy, item->hash);
+    }
     if (id == 0)
         return;
     touch_everywhere(all, id);
@@ -701,14 +707,14 @@ void shadows_dropped(struct shadows *all, uint64_t hash)
     uint32_t id = in_sample(all, hash) ? find(all, hash) : 0;
 
     if (id != 0)
-        drop_everywhere(all, id);
+        drop_everywhere(all, id, EVICT_INVALIDATED);
 }
 
 void shadows_flushed(struct shadows *all)
 {
     for (uint32_t id = 1; id <= all->entries_used; id++)
         if (all->entries[id].holders != 0)
-            drop_everywhere(all, id);
+            drop_everywhere(all, id, EVICT_REMOVED);
     for (unsigned i = 0; i < all->count; i++)
         all->shadows[i].full = false;
 }
@@ -717,7 +723,7 @@ void shadows_flushed_db(struct shadows *all, uint8_t db)
 {
     for (uint32_t id = 1; id <= all->entries_used; id++)
         if (all->entries[id].holders != 0 && all->entries[id].db == db)
-            drop_everywhere(all, id);
+            drop_everywhere(all, id, EVICT_REMOVED);
 }
 
 void shadows_count_reads(struct shadows *all, uint64_t reads)

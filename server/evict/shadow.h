@@ -23,7 +23,7 @@
 
 struct shadows;
 
-enum { SHADOWS_MAX = 13, SHADOW_ITEMS_MIN = 64 };
+enum { SHADOWS_MAX = 15, SHADOW_ITEMS_MIN = 64 };
 
 /* Which items a policy may evict. The others stay. If they fill the cache, no new item is stored. */
 enum shadow_scope { SHADOW_EVICTS_NONE, SHADOW_EVICTS_EXPIRING, SHADOW_EVICTS_ALL };

@@ -171,7 +171,7 @@ static uint32_t work(struct shard *s)
         if (item_has_expiry(&f.shape) && !is_before(s->now, shard_expires(s, &f)) &&
             !expiry_must_wait(s, f.hash)) {
             s->stats.expired++;
-            shard_drop(s, &f, EVICT_REMOVED);
+            shard_drop(s, &f, EVICT_INVALIDATED);
             shard_tell_of(s, &f, CHANGE_EXPIRED);
             continue;
         }

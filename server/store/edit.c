@@ -205,7 +205,7 @@ void store_edit_begin(struct store *store, struct store_local *local, const stru
     }
     if (f.ref != 0 && item_has_expiry(&f.shape) && !is_before(now, shard_expires(s, &f))) {
         s->stats.expired++;
-        shard_drop(s, &f, EVICT_REMOVED);
+        shard_drop(s, &f, EVICT_INVALIDATED);
         shard_tell_of(s, &f, CHANGE_EXPIRED);
         e->expired = true;
         e->lapsed = (f.shape.meta & ITEM_PENDING) != 0 && (f.shape.meta & ITEM_META_STATE) != ITEM_PENDING;
@@ -247,12 +247,12 @@ bool store_edit_observe(const struct store_edit *e, const struct store_observer 
     return is_new;
 }
 
-void edit_drop_quietly(struct store_edit *e)
+static void drop_quietly(struct store_edit *e, enum evict_reason why)
 {
     struct found f = find_for(e);
 
     if (f.ref != 0)
-        shard_drop(e->shard, &f, EVICT_REMOVED);
+        shard_drop(e->shard, &f, why);
     if (__builtin_expect(e->shard->sampled, 0))
         sampling_dropped(e);
     f.ref = 0;
@@ -260,20 +260,30 @@ void edit_drop_quietly(struct store_edit *e)
     edit_show(e, &f);
 }
 
-void store_edit_drop_moved(struct store_edit *e)
+void edit_drop_quietly(struct store_edit *e)
+{
+    drop_quietly(e, EVICT_REMOVED);
+}
+
+static void drop_and_tell(struct store_edit *e, enum evict_reason why)
 {
     bool found = e->found || e->graced;
 
-    edit_drop_quietly(e);
+    drop_quietly(e, why);
     if (found)
         tell(e, CHANGE_REMOVED);
+}
+
+void store_edit_drop_moved(struct store_edit *e)
+{
+    drop_and_tell(e, EVICT_REMOVED);
 }
 
 void store_edit_drop(struct store_edit *e)
 {
     if ((e->found || e->graced) && !(e->state & (ITEM_STALE | ITEM_PENDING | ITEM_NEGATIVE)))
         removals_note_by_client(e, REMOVAL_DELETED);
-    store_edit_drop_moved(e);
+    drop_and_tell(e, EVICT_INVALIDATED);
 }
 
 /* Stores the same item again, with the changes in `v`. A large value is not copied, because the new item

@@ -92,7 +92,7 @@ static void remove_expired(struct shard *s, item_ref ref, uint64_t hash)
     struct found f = shard_at(s, index_find_ref(&s->index, hash, ref), hash);
     bool hidden = shard_hides(s) && dropped_has(s, f.place.id, f.item, &f.shape);
 
-    shard_drop(s, &f, EVICT_REMOVED);
+    shard_drop(s, &f, EVICT_INVALIDATED);
     if (hidden)
         return;
     s->stats.expired++;

@@ -141,19 +141,20 @@ static uint32_t stable_version(struct shard *s, struct bucket *home)
     }
 }
 
+/* Notes a hit of the item at `ref` for the policy, or a miss if `ref` is 0. */
 static void remember_touch(struct store_local *local, struct shard *s, const struct key *key, item_ref ref)
 {
     struct touch_ring *ring = &local->rings[s - local->store->shards];
 
     if (ring->count == TOUCH_RING) {
         if (pthread_mutex_trylock(&s->lock) != 0)
-            /* another thread has the lock. This hit is lost, which makes the policy slightly less
+            /* another thread has the lock. This read is lost, which makes the policy slightly less
              * accurate */
             return;
         shard_drain_touches(s, ring);
         pthread_mutex_unlock(&s->lock);
     }
-    ring->touches[ring->count++] = (struct touch){(uint32_t)key->hash, (uint8_t)(key->hash >> 32), ref};
+    ring->touches[ring->count++] = (struct touch){(uint32_t)key->hash, (uint32_t)(key->hash >> 32), ref};
 }
 
 /* Reports a hit to the shadows. If the item has no value yet, it counts as a miss. */
@@ -175,17 +176,20 @@ static void sample_hit(struct store_local *local, const struct key *key, const s
 }
 
 /* `cause` is why the key is missing, or REMOVAL_UNKNOWN if the shard has no item with this key. */
-static void sample_miss(struct store_local *local, const struct shard *s, const struct key *key, instant now,
+static void sample_miss(struct store_local *local, struct shard *s, const struct key *key, instant now,
                         enum removal_cause cause)
 {
     enum { OPEN_MISSES_MOST = 4096 }; /* many misses are never followed by a value */
+    unsigned wants = atomic_load_explicit(&s->wants, memory_order_relaxed);
 
     local->open_misses += local->open_misses < OPEN_MISSES_MOST;
     if (__builtin_expect(removals_sample(key->hash), 0))
         removals_missed(local, key, now, cause);
     if (__builtin_expect(--local->misses_to_probe < 0, 0))
         removals_probe(local, key, now, cause);
-    if (__builtin_expect(atomic_load_explicit(&s->wants, memory_order_relaxed) & WANTS_SAMPLES, 0))
+    if ((wants & WANTS_MISSES) && cause == REMOVAL_UNKNOWN)
+        remember_touch(local, s, key, 0);
+    if (__builtin_expect(wants & WANTS_SAMPLES, 0))
         sampling_missed(local, key, now);
 }
 
@@ -275,7 +279,7 @@ peek_plain(struct shard *s, const struct key *key, instant now, bool count_hit, 
     uint32_t match = bucket_match(home, index_tag(key->hash)) & bucket_items_mask(home);
 
     if (match == 0 || (version & 1) != 0 || key->len >= ITEM_KEY_LONG || key->db != 0 || shard_hides(s) ||
-        atomic_load_explicit(&s->wants, memory_order_relaxed) != 0)
+        (atomic_load_explicit(&s->wants, memory_order_relaxed) & (WANTS_TOUCHES | WANTS_SAMPLES)) != 0)
         return false;
     unsigned slot = (unsigned)__builtin_ctz(match);
     item_ref ref = racy_load32(&home->refs[slot]);

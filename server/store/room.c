@@ -228,6 +228,10 @@ bool shard_evict_one(struct shard *s)
         s->stats.expired++;
     else
         s->stats.evicted++;
+    if (!s->has_evicted) {
+        s->has_evicted = true;
+        shard_say_wants(s);
+    }
     shard_drop(s, &f, why);
     shard_tell_of(s, &f, expired ? CHANGE_EXPIRED : CHANGE_EVICTED);
     return true;

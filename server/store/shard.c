@@ -367,14 +367,19 @@ void shard_drain_touches(struct shard *s, struct touch_ring *ring)
     uint32_t count = ring->count;
 
     ring->count = 0;
-    if (s->type == NULL || s->type->touched == NULL)
+    if (s->type == NULL)
         return;
     for (uint32_t i = 0; i < count; i++) {
         const struct touch *t = &ring->touches[i];
-        uint64_t hash = (uint64_t)t->tag << 32 | t->hash_low;
-        struct found f = shard_at(s, index_find_ref(&s->index, hash, t->ref), hash);
-        if (f.ref != 0)
-            shard_touch(s, &f);
+        uint64_t hash = (uint64_t)t->hash_high << 32 | t->hash_low;
+
+        if (t->ref == 0 && s->type->missed != NULL) {
+            s->type->missed(s->policy, hash);
+        } else if (t->ref != 0 && s->type->touched != NULL) {
+            struct found f = shard_at(s, index_find_ref(&s->index, hash, t->ref), hash);
+            if (f.ref != 0)
+                shard_touch(s, &f);
+        }
     }
 }
 
@@ -418,6 +423,7 @@ void shard_say_wants(struct shard *s)
 {
     unsigned wants = s->type != NULL && s->type->touched != NULL ? WANTS_TOUCHES : 0;
 
+    wants |= s->has_evicted && s->type != NULL && s->type->missed != NULL ? WANTS_MISSES : 0;
     wants |= s->sampled ? WANTS_SAMPLES : 0;
     atomic_store_explicit(&s->wants, (uint8_t)wants, memory_order_relaxed);
 }

@@ -34,23 +34,22 @@
 #include "server/store/segment.h"
 
 enum {
-    TOUCH_RING = 32,       /* hits that a worker collects before it reports them to a linked policy */
+    TOUCH_RING = 32,       /* hits or misses that a worker collects before it reports them to the policy */
     EVICTED_TOGETHER = 16, /* see shard_make_room() */
     SEGMENT_FRACTION = 8,  /* an item larger than 1/8 of a segment becomes a blob */
 };
 
-enum wants { WANTS_TOUCHES = 1, WANTS_SAMPLES = 2 };
+enum wants { WANTS_TOUCHES = 1, WANTS_SAMPLES = 2, WANTS_MISSES = 4 };
 enum hides {
     HIDES_FLUSHED = 0x1ff, /* number of databases that still have flushed items, see flushed.h */
     HIDES_DROPPED = 0x200, /* some items may belong to dropped groups, see dropped.h */
     HIDES_AGED = 0x400,    /* some items may be older than the limit on their age, see aged.c */
 };
 
-/* One hit that the policy does not know yet. */
+/* One hit or miss that the policy does not know yet. */
 struct touch {
-    uint32_t hash_low; /* these bits of the hash are enough to find the bucket */
-    uint8_t tag;
-    item_ref ref;
+    uint32_t hash_low, hash_high; /* two halves, so that the struct needs no padding */
+    item_ref ref;                 /* 0: a miss */
 };
 struct touch_ring {
     uint32_t count;
@@ -139,6 +138,15 @@ struct overdue_names {
     struct overdue *names[OVERDUE_MAX];
 };
 
+/* An item and its place in the index. */
+struct found {
+    uint64_t hash;
+    struct index_place place;
+    item_ref ref; /* 0: not found */
+    uint8_t *item;
+    struct item_shape shape;
+};
+
 /* An item that the policy looks at soon, see evict_host.c. */
 struct coming {
     item_ref ref;
@@ -205,14 +213,16 @@ struct shard {
     const struct gate *gate;   /* knows the keys that are claimed, see own_writes.h; may be NULL */
     struct own_keys *own_keys; /* what running requests have written, see own_writes.h */
     struct evict_host host;
-    /* Evictions write these two fields, so they are apart from those that each write reads. */
+    /* Evictions write these fields, so they are apart from those that each write reads. */
     _Alignas(
         64) struct coming ahead[EVICT_QUEUES_MAX][2]; /* the oldest item of each queue, and the next one */
     struct eviction_batch *batch;                     /* NULL: items are evicted one by one */
+    struct found oldest;                              /* the item that a policy with queues is looking at */
 
     _Alignas(64) struct store *store;
     uint64_t nodes_bytes;     /* reserved addresses for host.nodes */
     bool sampled;             /* the shadows need samples, see sampling.h */
+    bool has_evicted;         /* the policy may have ghosts, so misses can teach it */
     uint64_t capacity;        /* the part of the budget that live items may use */
     uint64_t policy_capacity; /* the part of it that the policy may use, because nothing is kept there */
     uint64_t blob_bytes;
@@ -260,15 +270,6 @@ static inline unsigned shard_flushes(const struct shard *s)
     return atomic_load_explicit(&s->hides, memory_order_relaxed) & HIDES_FLUSHED;
 }
 
-/* An item and its place in the index. */
-struct found {
-    uint64_t hash;
-    struct index_place place;
-    item_ref ref; /* 0: not found */
-    uint8_t *item;
-    struct item_shape shape;
-};
-
 /* `memory` is the highest share that the shard can ever get. UINT64_MAX: as much as it can address.
  * Returns false if there is not enough memory. */
 bool shard_init(struct shard *s, struct segment_pool *pool, uint64_t seed, uint64_t memory);
@@ -284,7 +285,7 @@ static inline uint64_t shard_room_least(const struct shard *s)
 /* Returns the capacity that the shard would have with this policy. `overhead` is the memory that the
  * policy needs for each byte of items. */
 uint64_t shard_capacity_with(const struct shard *s, const struct evict_type *type, double overhead);
-/* Updates s->wants. Call this after a change of the policy or of s->sampled. */
+/* Updates s->wants. Call this after a change of the policy, of s->sampled or of s->has_evicted. */
 void shard_say_wants(struct shard *s);
 /* Replaces the policy. The new policy decides at once. It gradually receives the existing items, coldest
  * first (policy_change.h). If an earlier change is still running, it ends here, and its knowledge of the
@@ -477,7 +478,7 @@ void shard_note_due(struct shard *s, const struct found *f);
 double shard_next_due(const struct found *f);
 /* Reports a hit to the policy. */
 void shard_touch(struct shard *s, const struct found *f);
-/* Reports the hits that a worker has collected to the policy. */
+/* Reports the hits and misses that a worker has collected to the policy. */
 void shard_drain_touches(struct shard *s, struct touch_ring *ring);
 
 /* ---- compact.c ---- */

@@ -754,7 +754,7 @@ struct store_db_count {
 };
 struct store_db_count store_db_count(struct store *store, unsigned db);
 /* The results of the shadows. */
-enum { STORE_CURVE_POINTS = 5, STORE_AUTO_CANDIDATES = 8 };
+enum { STORE_CURVE_POINTS = 5, STORE_AUTO_CANDIDATES = 10 };
 struct store_shadow_report {
     bool follows;              /* the store chooses the policy itself: `chosen` and `candidates` are valid */
     bool curve;                /* `points` is valid */

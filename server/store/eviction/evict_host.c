@@ -100,22 +100,25 @@ static void follow_scout(struct shard *s, unsigned queue, item_ref ref)
     s->ahead[queue][0] = next->items[next->at++];
 }
 
-static uint64_t hash_known(const struct shard *s, item_ref ref)
-{
-    for (unsigned queue = 0; queue < EVICT_QUEUES_MAX; queue++)
-        if (is_known(s, &s->ahead[queue][0], ref))
-            return s->ahead[queue][0].hash;
-    return shard_hash_of(s, ref);
-}
-
 /* ---- items ---- */
+
+/* A policy with queues only asks about the item that oldest() has just found. */
+static const struct found *queued(const struct shard *s, evict_id id)
+{
+    CHECK(id == s->oldest.ref);
+    return &s->oldest;
+}
 
 slot_id shard_slot_of_id(struct shard *s, evict_id id, struct found *f)
 {
-    item_ref ref = by_slot(s) ? index_ref(&s->index, id) : id;
-    uint64_t hash = hash_known(s, ref);
+    if (by_slot(s)) {
+        item_ref ref = index_ref(&s->index, id);
+        uint64_t hash = shard_hash_of(s, ref);
 
-    *f = shard_at(s, index_find_ref(&s->index, hash, ref), hash);
+        *f = shard_at(s, index_find_ref(&s->index, hash, ref), hash);
+    } else {
+        *f = *queued(s, id);
+    }
     return f->place.id;
 }
 
@@ -152,45 +155,52 @@ static evict_id oldest(void *ctx, unsigned queue)
 {
     struct shard *s = ctx;
     item_ref ref = shard_oldest(s, queue);
+    struct found *f = &s->oldest;
 
-    if (ref == 0 || is_known(s, &s->ahead[queue][0], ref))
-        return ref;
-    if (s->batch != NULL)
-        follow_scout(s, queue, ref);
-    else
-        look_ahead(s, queue, ref);
+    if (ref == 0)
+        return EVICT_NOBODY;
+    if (!is_known(s, &s->ahead[queue][0], ref)) {
+        if (s->batch != NULL)
+            follow_scout(s, queue, ref);
+        else
+            look_ahead(s, queue, ref);
+    }
+    f->hash = s->ahead[queue][0].hash;
+    f->place = index_find_ref(&s->index, f->hash, ref);
+    CHECK(f->place.id != 0);
+    f->ref = ref;
+    f->item = segment_item(&s->log, ref);
+    item_read(f->item, &f->shape);
     return ref;
 }
 
 static void requeue(void *ctx, evict_id id, unsigned queue, unsigned hits)
 {
     struct shard *s = ctx;
-    struct found f;
+    const struct found *f = queued(s, id);
 
-    CHECK(shard_slot_of_id(s, id, &f) != 0);
     /* The open segment of the other queue may be older than the item's segment. If its 32 bits cannot
      * store the item's expiry, a new segment is necessary. */
     uint32_t newest = s->log.queues[queue].newest;
-    if (newest != 0 && s->log.segments[newest].state == SEGMENT_OPEN && !shard_expiry_fits(s, &f, newest))
+    if (newest != 0 && s->log.segments[newest].state == SEGMENT_OPEN && !shard_expiry_fits(s, f, newest))
         segment_seal(&s->log, queue);
     /* The old segment is freed soon, so this may use the spare segment. */
-    item_ref to = segment_append(&s->log, queue, f.shape.size, s->now, 0);
+    item_ref to = segment_append(&s->log, queue, f->shape.size, s->now, 0);
     if (to == 0) {
         uint32_t limit = s->log.limit;
         s->log.limit = UINT32_MAX; /* exceed the limit by one segment, until the old one is empty */
-        to = segment_append(&s->log, queue, f.shape.size, s->now, 0);
+        to = segment_append(&s->log, queue, f->shape.size, s->now, 0);
         s->log.limit = limit;
         CHECK(to != 0);
     }
-    index_set_hits(&s->index, f.place.id, hits);
-    shard_relocate(s, &f, to);
+    index_set_hits(&s->index, f->place.id, hits);
+    shard_relocate(s, f, to);
 }
 
 static unsigned hits_of(void *ctx, evict_id id)
 {
     struct shard *s = ctx;
-    struct found f;
-    slot_id slot = by_slot(s) ? id : shard_slot_of_id(s, id, &f);
+    slot_id slot = by_slot(s) ? id : queued(s, id)->place.id;
 
     return bucket_hits(index_bucket(&s->index, slot), slot_of(slot));
 }
@@ -198,9 +208,8 @@ static unsigned hits_of(void *ctx, evict_id id)
 static void set_hits(void *ctx, evict_id id, unsigned hits)
 {
     struct shard *s = ctx;
-    struct found f;
 
-    index_set_hits(&s->index, by_slot(s) ? id : shard_slot_of_id(s, id, &f), hits);
+    index_set_hits(&s->index, by_slot(s) ? id : queued(s, id)->place.id, hits);
 }
 
 static struct found look(struct shard *s, evict_id id)
@@ -215,7 +224,11 @@ static struct found look(struct shard *s, evict_id id)
 
 static uint32_t weight_of(void *ctx, evict_id id)
 {
-    struct found f = look(ctx, id);
+    struct shard *s = ctx;
+
+    if (!by_slot(s))
+        return (uint32_t)shard_weight_of(queued(s, id));
+    struct found f = look(s, id);
     return (uint32_t)shard_weight_of(&f);
 }
 
@@ -229,7 +242,7 @@ static int64_t expires_of(void *ctx, evict_id id)
 static uint64_t hash_of(void *ctx, evict_id id)
 {
     struct shard *s = ctx;
-    return hash_known(s, by_slot(s) ? index_ref(&s->index, id) : id);
+    return by_slot(s) ? shard_hash_of(s, index_ref(&s->index, id)) : queued(s, id)->hash;
 }
 
 /* Returns the cost of the item if it is the one that is being stored. Otherwise, there is no new cost,
