@@ -7,8 +7,8 @@
  * (1) An entry exists as long as at least one shadow has the key.
  * (2) All shadows see the same requests in the same order. But a shadow never stores an item that is
  *     heavier than its capacity.
- * (3) If the shadow of scale 1 has more than `items` keys, or if the table is full, the sample is halved:
- *     the keys that are not in it any more are forgotten, and all capacities are halved. If all shadows
+ * (3) If the first shadow of scale 1 has more than `items` keys, or if the table is full, the sample is
+ * halved: the keys that are not in it any more are forgotten, and all capacities are halved. If all shadows
  *     of scale 1 are full, but have less than a quarter of `items`, the sample is doubled, and the window
  *     starts again.
  * (4) If not all keys are in the sample (R < 1), items that are heavier than an eighth of the shadow of
@@ -488,11 +488,13 @@ static void thicken(struct shadows *all)
     shadows_forget_window(all);
 }
 
+/* Only the first shadow of scale 1 counts. Another one may prefer small items, and hold several times as
+ * many. If it decided, the sample would be too small for the large items. */
 static bool outgrown(const struct shadows *all)
 {
     for (unsigned i = 0; i < all->count; i++)
-        if (all->shadows[i].kind.scale == 1 && all->shadows[i].count > all->items)
-            return true;
+        if (all->shadows[i].kind.scale == 1)
+            return all->shadows[i].count > all->items;
     return false;
 }
 
