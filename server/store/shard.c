@@ -362,6 +362,11 @@ void shard_touch(struct shard *s, const struct found *f)
         s->type->touched(s->policy, f->place.id);
 }
 
+static uint64_t hash_of_touch(const struct touch *t)
+{
+    return (uint64_t)t->hash_high << 32 | t->hash_low;
+}
+
 void shard_drain_touches(struct shard *s, struct touch_ring *ring)
 {
     uint32_t count = ring->count;
@@ -369,9 +374,11 @@ void shard_drain_touches(struct shard *s, struct touch_ring *ring)
     ring->count = 0;
     if (s->type == NULL)
         return;
+    for (uint32_t i = 1; i < count && s->type->missed != NULL; i++) /* so the waits for the ghosts overlap */
+        shard_prefetch_ghost(s, hash_of_touch(&ring->touches[i]));
     for (uint32_t i = 0; i < count; i++) {
         const struct touch *t = &ring->touches[i];
-        uint64_t hash = (uint64_t)t->hash_high << 32 | t->hash_low;
+        uint64_t hash = hash_of_touch(t);
 
         if (t->ref == 0 && s->type->missed != NULL) {
             s->type->missed(s->policy, hash);

@@ -18,43 +18,43 @@ static bool is_known(const struct shard *s, const struct coming *c, item_ref ref
     return c->ref == ref && c->generation == s->log.segments[segment_of(&s->log, ref)].generation;
 }
 
-static struct coming learn(const struct shard *s, item_ref ref)
+static struct coming learn(const struct shard *s, item_ref ref, const struct item_shape *shape)
 {
-    return (struct coming){ref, s->log.segments[segment_of(&s->log, ref)].generation, shard_hash_of(s, ref)};
+    uint64_t hash =
+        key_hash(segment_item(&s->log, ref) + shape->key_at, shape->key_len, s->seed, item_db(shape));
+
+    return (struct coming){ref, s->log.segments[segment_of(&s->log, ref)].generation, hash};
 }
 
-/* Returns the next live item of the segment, if it is near. Returns 0 if there is none. */
-static item_ref next_after(const struct shard *s, item_ref ref)
+/* Returns the next live item of the segment, if it is near. Its ref is 0 if there is none. */
+static struct coming next_after(const struct shard *s, const struct found *f)
 {
-    enum { DEAD_MOST = 4 };
-    uint32_t number = segment_of(&s->log, ref), at = segment_offset(&s->log, ref);
+    enum { LOOKED_AT_MOST = 4 };
+    uint32_t number = segment_of(&s->log, f->ref), at = segment_offset(&s->log, f->ref) + f->shape.size;
     struct item_shape shape;
 
-    for (unsigned i = 0; i <= DEAD_MOST; i++) {
-        item_read(segment_item(&s->log, segment_ref(&s->log, number, at)), &shape);
-        if (i > 0 && !(word0_flags(shape.word0) & ITEM_DEAD))
-            return segment_ref(&s->log, number, at);
-        at += shape.size;
-        if (at >= s->log.segments[number].used)
-            break;
+    for (unsigned i = 0; i < LOOKED_AT_MOST && at < s->log.segments[number].used; i++, at += shape.size) {
+        item_ref ref = segment_ref(&s->log, number, at);
+
+        item_read(segment_item(&s->log, ref), &shape);
+        if (!(word0_flags(shape.word0) & ITEM_DEAD))
+            return learn(s, ref, &shape);
     }
-    return 0;
+    return (struct coming){0};
 }
 
-/* `ref` is the oldest item of the queue. */
-static void look_ahead(struct shard *s, unsigned queue, item_ref ref)
+/* `f` is the oldest item of the queue. */
+static void look_ahead(struct shard *s, unsigned queue, const struct found *f)
 {
     struct coming *c = s->ahead[queue];
-    item_ref next = next_after(s, ref);
 
-    c[0] = is_known(s, &c[1], ref) ? c[1] : learn(s, ref);
-    c[1] = (struct coming){0};
-    if (next == 0)
+    c[0] = is_known(s, &c[1], f->ref) ? c[1] : learn(s, f->ref, &f->shape);
+    c[1] = next_after(s, f);
+    if (c[1].ref == 0)
         return;
-    c[1] = learn(s, next);
     shard_prefetch_bucket(s, c[1].hash);
     shard_prefetch_ghost(s, c[1].hash);
-    __builtin_prefetch(segment_item(&s->log, next) + 192); /* where the item after it probably begins */
+    __builtin_prefetch(segment_item(&s->log, c[1].ref) + 192); /* where the item after it probably begins */
 }
 
 /* Prefetches what the policy needs for the item at `ref` and the following ones of its segment, as far as the
@@ -77,7 +77,7 @@ static void scout(struct shard *s, struct scouted *next, item_ref ref)
         item_read(segment_item(&s->log, ref), &shape);
         if (word0_flags(shape.word0) & ITEM_DEAD)
             continue;
-        struct coming c = next->items[next->len++] = learn(s, ref);
+        struct coming c = next->items[next->len++] = learn(s, ref, &shape);
         prefetch_to_write(segment_item(&s->log, ref));
         prefetch_to_write(
             home_bucket(s, atomic_load_explicit(&s->index.shape, memory_order_relaxed), c.hash));
@@ -159,18 +159,18 @@ static evict_id oldest(void *ctx, unsigned queue)
 
     if (ref == 0)
         return EVICT_NOBODY;
+    f->ref = ref;
+    f->item = segment_item(&s->log, ref);
+    item_read(f->item, &f->shape);
     if (!is_known(s, &s->ahead[queue][0], ref)) {
         if (s->batch != NULL)
             follow_scout(s, queue, ref);
         else
-            look_ahead(s, queue, ref);
+            look_ahead(s, queue, f);
     }
     f->hash = s->ahead[queue][0].hash;
     f->place = index_find_ref(&s->index, f->hash, ref);
     CHECK(f->place.id != 0);
-    f->ref = ref;
-    f->item = segment_item(&s->log, ref);
-    item_read(f->item, &f->shape);
     return ref;
 }
 
