@@ -30,6 +30,7 @@
 #include "server/evict/ghost.h"
 #include "server/evict/evict_list.h"
 #include "server/evict/policies.h"
+#include "server/evict/search_limit.h"
 #include "server/evict/stamps.h"
 
 enum { IS_LIR = 1, IS_HIR = 2, HAS_STAMP = 4 }; /* the mark of a node */
@@ -105,9 +106,12 @@ static void trim_ghosts(struct evict_policy *p)
 {
     uint64_t most = GHOSTS_PER_ITEM * (p->lir.count + p->hir.count), from = bottom(p);
 
-    while (ghost_count(p->ghosts) > 0 &&
-           (ghost_oldest_stamp(p->ghosts) < from || ghost_count(p->ghosts) > most))
+    /* One hit of the oldest LIR item can make all ghosts obsolete. Then later calls drop the rest. */
+    for (unsigned left = SEARCH_STEPS; left > 0 && ghost_count(p->ghosts) > 0; left--) {
+        if (ghost_oldest_stamp(p->ghosts) >= from && ghost_count(p->ghosts) <= most)
+            return;
         ghost_drop_oldest(p->ghosts);
+    }
 }
 
 static void push(struct evict_policy *p, uint8_t mark, evict_id id, uint32_t weight)
