@@ -37,7 +37,8 @@ static evict_id sieve_victim(struct evict_policy *p)
 {
     const struct evict_host *host = p->host;
     evict_id id = p->hand != EVICT_NOBODY ? p->hand : p->list.tail;
-    unsigned left = search_steps(&p->search);
+    /* The hand often meets long runs of popular items, and a step moves nothing. So it may go further. */
+    unsigned left = 4 * search_steps(&p->search);
 
     for (; left > 0 && id != EVICT_NOBODY && evict_host_hits(host, id) != 0; left--) {
         evict_host_set_hits(host, id, 0);
