@@ -8,7 +8,7 @@
 enum { PLACES = 1 << 14, LONGEST_MS = 60 * 1000, AHEAD_MS = 1000 };
 
 struct fetch_times {
-    /* 32 bits of the hash, and the time in ms in the other 32 bits; 0: free. */
+    /* | hash: 24 | keys: 8 | time in ms: 32 |, or 0 if the place is free */
     _Atomic uint64_t places[PLACES];
 };
 
@@ -39,30 +39,34 @@ static uint32_t age_of(uint64_t place, instant steady)
 
 static bool is_of(uint64_t place, uint64_t hash)
 {
-    return place != 0 && place >> 32 == hash >> 32;
+    return place != 0 && place >> 40 == hash >> 40;
 }
 
-void fetch_times_missed(struct fetch_times *t, uint64_t hash, instant steady)
+void fetch_times_missed(struct fetch_times *t, uint64_t hash, uint32_t keys, instant steady)
 {
     _Atomic uint64_t *at = place_of(t, hash);
     uint64_t place = atomic_load_explicit(at, memory_order_relaxed);
 
     if (is_of(place, hash) && age_of(place, steady) <= LONGEST_MS)
         return;
-    atomic_store_explicit(at, hash >> 32 << 32 | (uint32_t)steady.ms, memory_order_relaxed);
+    if (keys > FETCH_KEYS_MAX)
+        keys = FETCH_KEYS_MAX;
+    atomic_store_explicit(at, hash >> 40 << 40 | (uint64_t)keys << 32 | (uint32_t)steady.ms,
+                          memory_order_relaxed);
 }
 
-uint32_t fetch_times_take(struct fetch_times *t, uint64_t hash, instant steady)
+struct fetch_time fetch_times_take(struct fetch_times *t, uint64_t hash, instant steady)
 {
     _Atomic uint64_t *at = place_of(t, hash);
     uint64_t place = atomic_load_explicit(at, memory_order_relaxed);
+    const struct fetch_time unknown = {0, 1};
     uint32_t ms;
 
     if (!is_of(place, hash))
-        return 0;
+        return unknown;
     atomic_store_explicit(at, 0, memory_order_relaxed);
     ms = age_of(place, steady);
     if (ms > LONGEST_MS)
-        return 0;
-    return ms > 0 ? ms : 1;
+        return unknown;
+    return (struct fetch_time){ms > 0 ? ms : 1, (uint8_t)(place >> 32)};
 }

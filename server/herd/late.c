@@ -269,16 +269,20 @@ static bool carries_over(const struct store_edit *before, const struct store_val
 }
 
 /* Returns the duration of the fetch for the eviction policy. It was measured by the client with the token, by
- * the origin or by protect_came_slow(), or it is the time since the lease was granted, or since the miss. */
+ * the origin or by protect_came_slow(), or it is the time since the lease was granted, or since the miss.
+ * Keys that a client has missed together share this time. */
 static uint32_t fetch_took(struct server *server, const struct store_edit *before,
                            const struct store_value *value)
 {
-    uint32_t missed =
+    struct fetch_time missed =
         fetch_times_take(server->herd->fetch_times, before->key.hash, store_edit_steady(before));
+    uint32_t ms = value->herd.fill_ms;
 
-    if (value->herd.fill_ms > 0)
-        return value->herd.fill_ms;
-    return lease_is_out(before) ? lease_took(before) : missed;
+    if (ms == 0)
+        ms = lease_is_out(before) ? lease_took(before) : missed.ms;
+    if (missed.keys > 1 && comes_from_client(&before->key))
+        return (uint32_t)(((uint64_t)ms + missed.keys - 1) / missed.keys);
+    return ms;
 }
 
 /* Called under the lock of the shard. */

@@ -342,13 +342,20 @@ static bool is_ignored(struct exec *x, const struct key *key, const struct known
     return !fetching_may_be_old(f, &by);
 }
 
-/* Starts to measure the time of the fetch for the eviction policy. */
+/* Starts to measure the time of the fetch for the eviction policy. A request for several keys knows only at
+ * its end how many of them share this time. */
 static void note_miss(struct exec *x, const struct key *key)
 {
     const struct herd_rules *rules = herd_rules_now(x->server);
+    struct several_keys *several = x->several_keys;
 
-    if (rules != NULL && rules->measures && key->db != DATABASE_OF_NOTHING)
-        fetch_times_missed(x->server->herd->fetch_times, key->hash, x->steady);
+    if (rules == NULL || !rules->measures || key->db == DATABASE_OF_NOTHING)
+        return;
+    if (several != NULL && several->timed_len < PROTECT_MISSED_MAX)
+        several->timed[several->timed_len++] = key->hash;
+    else
+        fetch_times_missed(x->server->herd->fetch_times, key->hash,
+                           several != NULL ? ++several->timed_len : 1, x->steady);
 }
 
 /* Records that a stale value was returned. For a request with several keys, this happens at the end, because
@@ -507,6 +514,8 @@ static void load_all(struct exec *x, struct several_keys *several)
 
 bool protect_end(struct exec *x, struct several_keys *several)
 {
+    for (uint32_t i = 0; i < several->timed_len && i < PROTECT_MISSED_MAX; i++)
+        fetch_times_missed(x->server->herd->fetch_times, several->timed[i], several->timed_len, x->steady);
     if (x->session->parked == PARK_NOT && several->missed_len > 0)
         load_all(x, several);
     x->several_keys = NULL;

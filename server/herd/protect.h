@@ -107,6 +107,9 @@ struct several_keys {
     /* Keys that were answered with an expired value, which are recorded at the end. */
     unsigned stale_len;
     struct key stale[PROTECT_STALE_MAX];
+    /* For fetch_times.h: the number of all misses, and the hashes of the first ones. */
+    uint32_t timed_len;
+    uint64_t timed[PROTECT_MISSED_MAX];
 };
 static inline void protect_begin(struct exec *x, struct several_keys *several)
 {
@@ -116,7 +119,7 @@ static inline void protect_begin(struct exec *x, struct several_keys *several)
     several->misses = x->counters->keyspace_misses;
     several->expired = x->counters->expired_on_read;
     several->mc_expired = x->counters->mc_get_expired;
-    several->missed_len = several->stale_len = 0;
+    several->missed_len = several->stale_len = several->timed_len = 0;
     several->has_place = false;
     x->several_keys = several;
 }

@@ -187,10 +187,36 @@ for start in range(0, count, 50):
 END
 }
 
+# filled_together PREFIX SECONDS: misses 100 keys with one MGET, and stores them after so many seconds
+filled_together()
+{
+    local value key
+    printf -v value '%01000d' 0
+    cli MGET "$1":{1..100} >/dev/null
+    sleep "$2"
+    for key in "$1":{1..100}; do
+        echo "SET $key $value"
+    done | cli >/dev/null
+}
+
 # left PREFIX: prints how many keys with this prefix exist
 left()
 {
     cli --scan --pattern "$1:*" | wc -l
+}
+
+@test "allkeys-cost divides the time of a query among the keys of one MGET" {
+    start_node --maxmemory 8mb --maxmemory-policy allkeys-cost --threads 1 --pack no
+    filled_together row 1
+    filled list 100 0.3
+    # A row costs about 10 ms, and a list 300 ms. Keys of 1 ms slowly push out both, the cheaper ones first.
+    local round
+    for round in {1..100}; do
+        filled "quick$round" 5000 0
+        [ "$(left row)" -ge 50 ] || break
+    done
+    [ "$(left row)" -lt 50 ]
+    [ "$(left list)" -ge 90 ]
 }
 
 @test "allkeys-cost keeps keys that took long to load" {
