@@ -64,7 +64,6 @@ struct table {
 
 struct epoch {
     uint64_t weight, entries; /* without those that were taken */
-    uint64_t began_at;        /* prints.added when the epoch began */
 };
 
 struct prints {
@@ -76,6 +75,8 @@ struct prints {
     struct epoch ring[EPOCHS];
     struct table tables[TABLES]; /* the newest one gets all new entries, and comes first */
     uint32_t sweep_next;
+    bool tagged;
+    uint64_t began_at[]; /* only if tagged: for each epoch of the ring, `added` at its start */
 };
 
 /* Returns the stamp of the epoch that was `age` epochs ago. */
@@ -249,7 +250,8 @@ static void begin_epoch(struct prints *p)
     const struct table *t = &p->tables[0];
 
     p->newest++;
-    p->ring[p->newest % EPOCHS].began_at = p->added;
+    if (p->tagged)
+        p->began_at[p->newest % EPOCHS] = p->added;
     for (uint32_t left = t->count / SWEEP + 1; left > 0; left--) {
         struct bucket *b = &t->buckets[p->sweep_next];
 
@@ -343,13 +345,19 @@ static void fit(struct prints *p, uint64_t weight)
 
 /* ---- the functions of prints.h ---- */
 
-static struct prints *new_with_tags(uint64_t capacity, unsigned tag_bits)
+static size_t struct_bytes(bool tagged)
 {
-    struct prints *p = calloc(1, sizeof(*p));
+    return sizeof(struct prints) + (tagged ? EPOCHS * sizeof(uint64_t) : 0);
+}
+
+static struct prints *create(uint64_t capacity, bool tagged)
+{
+    struct prints *p = calloc(1, struct_bytes(tagged));
 
     if (p == NULL)
         return NULL;
-    p->tables[0].print_mask = UINT32_MAX << (STAMP_BITS + tag_bits);
+    p->tagged = tagged;
+    p->tables[0].print_mask = UINT32_MAX << (STAMP_BITS + (tagged ? PRINT_TAG_BITS : 0));
     renew(p, BUCKETS_FIRST);
     if (p->tables[0].buckets == NULL)
         prints_free(&p);
@@ -360,12 +368,12 @@ static struct prints *new_with_tags(uint64_t capacity, unsigned tag_bits)
 
 struct prints *prints_new(uint64_t capacity)
 {
-    return new_with_tags(capacity, 0);
+    return create(capacity, false);
 }
 
 struct prints *prints_new_tagged(uint64_t capacity)
 {
-    return new_with_tags(capacity, PRINT_TAG_BITS);
+    return create(capacity, true);
 }
 
 void prints_free(struct prints **pp)
@@ -413,16 +421,17 @@ static inline uint32_t *find_anywhere(struct prints *p, uint64_t hash, struct ta
     return NULL;
 }
 
-static struct epoch *epoch_of(struct prints *p, const struct table *t, uint32_t entry)
+/* Returns the place of the entry's epoch in the ring. */
+static uint64_t epoch_of(const struct prints *p, const struct table *t, uint32_t entry)
 {
-    return &p->ring[(p->newest - age_of(p, t, entry)) % EPOCHS];
+    return (p->newest - age_of(p, t, entry)) % EPOCHS;
 }
 
-static struct print describe(struct prints *p, const struct table *t, uint32_t entry)
+static struct print describe(const struct prints *p, const struct table *t, uint32_t entry)
 {
     return (struct print){.found = true,
                           .tag = (uint8_t)((entry & ~t->print_mask) >> STAMP_BITS),
-                          .age = p->added - epoch_of(p, t, entry)->began_at};
+                          .age = p->tagged ? p->added - p->began_at[epoch_of(p, t, entry)] : 0};
 }
 
 struct print prints_set_tag_bits(struct prints *p, uint64_t hash, unsigned bits)
@@ -448,7 +457,7 @@ struct print prints_take_tagged(struct prints *p, uint64_t hash, uint32_t weight
     if (entry == NULL)
         return (struct print){0};
     print = describe(p, t, *entry);
-    e = epoch_of(p, t, *entry);
+    e = &p->ring[epoch_of(p, t, *entry)];
     *entry = stamp_aged(p, t, AGE_FREE);
     if (weight > e->weight)
         weight = (uint32_t)e->weight; /* the item is larger now than when it was evicted */
@@ -497,7 +506,7 @@ uint64_t prints_count(const struct prints *p)
 
 size_t prints_bytes(const struct prints *p)
 {
-    size_t bytes = sizeof(*p);
+    size_t bytes = struct_bytes(p->tagged);
 
     /* A small table counts only as far as it is used. Otherwise, the smallest caches would seem to need more
      * memory for each item than larger ones. */

@@ -24,8 +24,8 @@ struct print {
 
 /* Remembers items with a total weight of up to `capacity`. Returns NULL if there is not enough memory. */
 struct prints *prints_new(uint64_t capacity);
-/* The same, but each key has a tag. Its bits are taken from the fingerprint, so about one new key in 9,000 is
- * confused. */
+/* The same, but each key has a tag and an age. The bits of the tag are taken from the fingerprint, so about
+ * one new key in 9,000 is confused. */
 struct prints *prints_new_tagged(uint64_t capacity);
 void prints_free(struct prints **);
 /* Adds a key. All 64 bits of the hash must be well mixed. */

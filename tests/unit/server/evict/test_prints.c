@@ -217,6 +217,28 @@ static void a_bad_hash_loses_entries_but_needs_no_more_memory(void **state)
     prints_free(&p);
 }
 
+static void tags_and_ages_survive_in_a_large_table(void **state)
+{
+    enum { KEYS = 100000 };
+    struct prints *p = prints_new_tagged(KEYS);
+    unsigned right = 0;
+
+    (void)state;
+    for (uint64_t key = 0; key < KEYS; key++)
+        prints_add_tagged(p, hash_of(key), 1, key % 4);
+    for (uint64_t key = 0; key < KEYS; key += 2)
+        (void)prints_set_tag_bits(p, hash_of(key), 4);
+    for (uint64_t key = 0; key < KEYS; key++) {
+        struct print print = prints_take_tagged(p, hash_of(key), 1);
+
+        right += print.found && print.tag == (key % 4 | (key % 2 == 0 ? 4 : 0)) && print.age >= KEYS - key &&
+                 print.age < KEYS - key + KEYS / 400;
+    }
+    assert_in_range(right, KEYS - KEYS / 500, KEYS);
+    prints_check(p);
+    prints_free(&p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -229,6 +251,7 @@ int main(void)
         cmocka_unit_test(the_table_shrinks_with_its_capacity),
         cmocka_unit_test(the_table_shrinks_in_small_steps),
         cmocka_unit_test(weights_can_change_after_the_eviction),
+        cmocka_unit_test(tags_and_ages_survive_in_a_large_table),
         cmocka_unit_test(a_bad_hash_loses_entries_but_needs_no_more_memory),
     };
 
