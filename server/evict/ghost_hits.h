@@ -10,8 +10,9 @@
  * (2) The step of (1) is multiplied by the share of the victims of the main queue M that do not return. If
  *     all of them return, as in a loop, M has no memory to spare.
  * (3) A ghost hit of M shrinks S. If M is full of keys that nobody reads any more, this never happens.
- * (4) One hit in S is evidence that a key is popular only if such victims return clearly more often than
- *     those of M. They do not if, for example, the application reads back each value that it has stored. */
+ * (4) Is one hit in S enough for M? To find out, a few items with one hit are evicted as probes. It is enough
+ * if they return at least as often as the victims of M, and clearly more often than all victims of S. They do
+ *     not if, for example, the application reads back each value that it has stored. */
 #ifndef CORRAL_EVICT_GHOST_HITS_H
 #define CORRAL_EVICT_GHOST_HITS_H
 
@@ -19,9 +20,9 @@
 #include <stdint.h>
 
 enum victim_kind {
-    VICTIM_SMALL,    /* from S */
-    VICTIM_HIT_ONCE, /* from S, although rule (4) could have saved it */
-    VICTIM_MAIN      /* from M */
+    VICTIM_SMALL, /* from S */
+    VICTIM_PROBE, /* from S, for rule (4) */
+    VICTIM_MAIN   /* from M */
 };
 
 enum {
@@ -30,7 +31,7 @@ enum {
     RECENT_PART = 20, /* a ghost counts a quarter after this part of the capacity was evicted behind it */
     BOOST_MAX = 16,   /* a step is at most this much larger because its queue evicts little */
     STEP_PART = 64,   /* a step is at most this part of the capacity */
-    HIT_ONCE_PART = 8 /* the victims of rule (4) are counted over this part of the capacity */
+    PROBES_PART = 16  /* probes are counted until they weigh this part of the capacity */
 };
 
 /* Counts some items, and how many of them were requested. Halving all numbers makes older items count less.
@@ -54,45 +55,43 @@ static inline void tally_halve(struct tally *t)
  */
 static inline bool tally_outdoes(const struct tally *a, const struct tally *b, double factor)
 {
-    return b->weight == 0 ||
-           (double)a->hits * (double)b->weight >= factor * (double)b->hits * (double)a->weight;
+    return (double)a->hits * (double)b->weight >= factor * (double)b->hits * (double)a->weight;
 }
 
 struct ghost_hits {
-    uint64_t extra;              /* weight by which S may exceed its usual share */
-    struct tally all;            /* the latest victims of both queues */
-    uint64_t all_from_main;      /* the part of all.weight that M has evicted */
-    struct tally main, hit_once; /* these fade only while there are new victims of their kind */
+    uint64_t extra;           /* weight by which S may exceed its usual share */
+    struct tally small, main; /* the latest victims of each queue, over the same time */
+    /* These two fade only while there are new victims of their kind, so they also describe a queue that
+     * evicts little. */
+    struct tally main_lasting, probes;
 };
 
 static inline void ghost_hits_evicted(struct ghost_hits *g, enum victim_kind kind, uint32_t weight,
                                       uint64_t capacity)
 {
-    tally_add(&g->all, weight);
+    tally_add(kind == VICTIM_MAIN ? &g->main : &g->small, weight);
     if (kind == VICTIM_MAIN) {
-        g->all_from_main += weight;
-        tally_add(&g->main, weight);
-        if (g->main.weight > capacity)
-            tally_halve(&g->main);
-    } else if (kind == VICTIM_HIT_ONCE) {
-        tally_add(&g->hit_once, weight);
-        if (g->hit_once.weight > capacity / HIT_ONCE_PART)
-            tally_halve(&g->hit_once);
+        tally_add(&g->main_lasting, weight);
+        if (g->main_lasting.weight > capacity)
+            tally_halve(&g->main_lasting);
+    } else if (kind == VICTIM_PROBE) {
+        tally_add(&g->probes, weight);
+        if (g->probes.weight > capacity / PROBES_PART)
+            tally_halve(&g->probes);
     }
-    if (g->all.weight > capacity) {
-        tally_halve(&g->all);
-        g->all_from_main /= 2;
+    if (g->small.weight + g->main.weight > capacity) {
+        tally_halve(&g->small);
+        tally_halve(&g->main);
     }
 }
 
-/* Returns the weight of `items` average victims, multiplied by how rare the victims of one queue are. This
- * queue has evicted `evicted` of g->all.weight. */
-static inline uint64_t ghost_hits_step(const struct ghost_hits *g, double items, uint64_t evicted,
+/* Returns the weight of `items` average victims, multiplied by how rare the victims of this queue are. */
+static inline uint64_t ghost_hits_step(const struct ghost_hits *g, const struct tally *queue, double items,
                                        uint64_t capacity)
 {
-    double all = (double)g->all.weight;
-    double boost = evicted * BOOST_MAX > g->all.weight ? all / (double)evicted : BOOST_MAX;
-    double step = g->all.items > 0 ? items * boost * all / (double)g->all.items : 0;
+    uint64_t weight = g->small.weight + g->main.weight, victims = g->small.items + g->main.items;
+    double boost = queue->weight * BOOST_MAX > weight ? (double)weight / (double)queue->weight : BOOST_MAX;
+    double step = victims > 0 ? items * boost * (double)weight / (double)victims : 0;
 
     return step * STEP_PART < (double)capacity ? (uint64_t)(step + .5) : capacity / STEP_PART + 1;
 }
@@ -108,28 +107,31 @@ static inline void ghost_hits_fit(struct ghost_hits *g, uint64_t capacity)
 static inline void ghost_hits_count(struct ghost_hits *g, enum victim_kind kind, uint64_t age,
                                     uint64_t capacity)
 {
-    if (kind == VICTIM_MAIN) {
-        uint64_t step = ghost_hits_step(g, SHRINK_ITEMS, g->all_from_main, capacity);
+    const struct tally *of_main = &g->main_lasting;
 
-        g->main.hits++;
+    if (kind == VICTIM_MAIN) {
+        uint64_t step = ghost_hits_step(g, &g->main, SHRINK_ITEMS, capacity);
+
+        g->main_lasting.hits++;
         g->extra -= step < g->extra ? step : g->extra;
         return;
     }
-    g->hit_once.hits += kind == VICTIM_HIT_ONCE;
-    if (g->main.hits > g->main.items)
+    g->small.hits++;
+    g->probes.hits += kind == VICTIM_PROBE;
+    if (of_main->hits > of_main->items)
         return;
     double recent = (double)(capacity + 1) / (double)(capacity + 1 + age * RECENT_PART);
-    double spare = 1 - (double)g->main.hits / (double)(g->main.items + 1);
+    double spare = 1 - (double)of_main->hits / (double)(of_main->items + 1);
 
-    g->extra +=
-        ghost_hits_step(g, GROW_ITEMS * recent * recent * spare, g->all.weight - g->all_from_main, capacity);
+    g->extra += ghost_hits_step(g, &g->small, GROW_ITEMS * recent * recent * spare, capacity);
     ghost_hits_fit(g, capacity);
 }
 
 /* Rule (4). */
-static inline bool ghost_hits_trust_one_hit(const struct ghost_hits *g)
+static inline bool ghost_hits_one_is_enough(const struct ghost_hits *g)
 {
-    return tally_outdoes(&g->hit_once, &g->main, 1.5);
+    return g->probes.hits > 0 && tally_outdoes(&g->probes, &g->main_lasting, 1) &&
+           tally_outdoes(&g->probes, &g->small, 1.25);
 }
 
 #endif

@@ -14,7 +14,7 @@
  *       rank       hits
  *       3 or more  0, if items of this rank get twice as many hits for each byte as larger ones; otherwise 1
  *       1, 2       1
- *       0, -1      1 while the ghost hits show that one hit is enough; otherwise 2
+ *       0, -1      2, or 1 while the ghost hits show that this is enough
  *       less       3
  *
  * (4) The oldest item of M gets another round with one hit less, or is evicted if it has none. An item of
@@ -37,8 +37,7 @@ enum {
     RANK_TINY = 3, /* from this rank on, an item may need no hit */
     /* Each round copies an item in the log. With 4, there are 2 to 3 % fewer misses, but 50 % more copies. */
     RANK_AGING_MAX = 3,
-    /* While one hit is enough, one in so many of these items is evicted anyway, to see whether it returns. */
-    PROBE_EVERY = 32,
+    PROBE_EVERY = 32, /* one in so many items with one hit is evicted as a probe, see ghost_hits.h */
 };
 /* The tag of a ghost is its enum victim_kind, plus this bit if it cannot be a ghost hit any more. */
 enum { GHOST_COUNTED = 4 };
@@ -52,8 +51,8 @@ struct evict_policy {
     uint64_t count[2];
     struct warming warming;
     struct search_limit search;
-    evict_id hit_once; /* the last victim, if it is a VICTIM_HIT_ONCE */
-    unsigned probes;   /* counts the items for PROBE_EVERY */
+    evict_id probe;    /* the last victim, if it is a probe */
+    unsigned hit_once; /* counts the items for PROBE_EVERY */
     struct ghost_hits learned;
     struct usual_size usual;
     uint64_t round, round_left; /* how often M has turned, and how many items this round has left */
@@ -158,9 +157,11 @@ static bool is_promoted(struct evict_policy *p, evict_id id, uint32_t weight)
         return rank >= RANK_TINY && tally_outdoes(peers, &p->larger, 2);
     if (rank < -1)
         return hits == EVICT_HITS_MAX;
-    if (rank > 0 || hits > 1 || (ghost_hits_trust_one_hit(&p->learned) && ++p->probes % PROBE_EVERY != 0))
+    if (rank > 0 || hits > 1)
         return true;
-    p->hit_once = id;
+    if (++p->hit_once % PROBE_EVERY != 0)
+        return ghost_hits_one_is_enough(&p->learned);
+    p->probe = id;
     return false;
 }
 
@@ -212,7 +213,7 @@ static evict_id adaptive_victim(struct evict_policy *p)
 {
     uint64_t share = main_share(p);
 
-    p->hit_once = EVICT_NOBODY;
+    p->probe = EVICT_NOBODY;
     for (unsigned left = search_steps(&p->search); left > 0; left--) {
         bool main_pays = p->weight[QUEUE_MAIN] > share || p->count[QUEUE_SMALL] == 0;
         evict_id id = evict_host_oldest(p->host, main_pays ? QUEUE_MAIN : QUEUE_SMALL);
@@ -234,7 +235,7 @@ static void adaptive_gone(struct evict_policy *p, evict_id id, uint64_t hash, ui
     p->count[queue]--;
     if (why == EVICT_EVICTED) {
         enum victim_kind kind = queue == QUEUE_MAIN ? VICTIM_MAIN
-                                : id == p->hit_once ? VICTIM_HIT_ONCE
+                                : id == p->probe    ? VICTIM_PROBE
                                                     : VICTIM_SMALL;
 
         prints_add_tagged(p->ghost, hash, weight, kind);
@@ -270,7 +271,7 @@ static void adaptive_check(const struct evict_policy *p)
 {
     for (unsigned queue = QUEUE_SMALL; queue <= QUEUE_MAIN; queue++)
         CHECK((evict_host_oldest(p->host, queue) == EVICT_NOBODY) == (p->count[queue] == 0));
-    CHECK(main_share(p) <= p->capacity && p->learned.all_from_main <= p->learned.all.weight);
+    CHECK(main_share(p) <= p->capacity);
     prints_check(p->ghost);
 }
 
