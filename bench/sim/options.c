@@ -22,7 +22,7 @@ static const char help[] =
     "in brackets. If you have no trace, try: corral-sim --workload all\n"
     "\n"
     "  --workload LIST   built-in synthetic workloads instead of a trace: zipf scans loop shift sizes,\n"
-    "                    or all. The defaults are then lru, lfu, arc, s3fifo and optimum, at 9 sizes\n"
+    "                    or all. The defaults are then lru, lfu, arc, adaptive and optimum, at 9 sizes\n"
     "  --seed N          the seed of their random numbers (1)\n"
     "  --policies LIST   names of policies, separated by commas (all)\n"
     "  --sizes LIST      sizes of the cache: a share of all different keys or of their bytes, a\n"
@@ -303,7 +303,7 @@ static bool add_defaults(struct sim_options *o)
 {
     bool is_synthetic = o->workload_count > 0;
 
-    return (o->policy_count > 0 || parse_policies(o, is_synthetic ? "lru,lfu,arc,s3fifo,optimum" : "all")) &&
+    return (o->policy_count > 0 || parse_policies(o, is_synthetic ? "lru,lfu,arc,adaptive,optimum" : "all")) &&
            (o->size_count > 0 ||
             parse_sizes(o, is_synthetic ? "1%,2%,4%,7%,10%,20%,40%,70%,100%" : "0.1%,1%,10%"));
 }

@@ -106,12 +106,15 @@ class Plan:
         if self.is_full and self.options.get("cluster-handover-rate") == "64kb":
             self.options["cluster-handover-rate"] = "512kb"  # otherwise each planned stop takes a minute
         self.evicts = self.is_full and how == "evict"
+        dice = random.Random("policy: %d" % self.seed)
+        if self.is_full and dice.random() < 0.3:  # the other seeds have the default, allkeys-adaptive
+            self.options.setdefault("maxmemory-policy", dice.choice(["allkeys-s3fifo", "allkeys-lru"]))
 
     def keeps(self, key):
         return any(key.startswith(word[:-1]) for word in self.options.get("keep", "").split())
 
     def may_evict(self, key):
-        return self.is_full and not self.keeps(key) and "maxmemory-policy" not in self.options
+        return self.is_full and not self.keeps(key) and self.options.get("maxmemory-policy") != "noeviction"
 
     def choose_sizes(self):
         """`sizes` has the options of the nodes that differ from the others."""

@@ -50,11 +50,11 @@ kept()
 @test "CONFIG SET keep also counts for existing keys, and a queue sees the right policy" {
     start_node --maxmemory 64mb --pack no
     make_sessions_and_jobs
-    is allkeys-s3fifo eval "cli -n 1 CONFIG GET maxmemory-policy | tail -n 1"
+    is allkeys-adaptive eval "cli -n 1 CONFIG GET maxmemory-policy | tail -n 1"
     is OK cli CONFIG SET keep "db:1 session:*"
     eventually kept 501
     is noeviction eval "cli -n 1 CONFIG GET maxmemory-policy | tail -n 1"
-    is allkeys-s3fifo eval "cli CONFIG GET maxmemory-policy | tail -n 1"
+    is allkeys-adaptive eval "cli CONFIG GET maxmemory-policy | tail -n 1"
     fill_cache
     kept 501
     refused cli CONFIG SET keep "session"

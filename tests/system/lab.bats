@@ -15,7 +15,7 @@ misses() { awk -F, -v policy="$2" '$1 == policy { print $5 }' "out/$1/report.csv
 @test "the workloads compare LRU, LFU, ARC and the default with the optimum, and are labelled as synthetic" {
     sim --workload all --out out >table
     grep '^Miss ratios on synthetic workloads' table
-    grep -E '^workload +cache +lru +lfu +arc +s3fifo +optimum$' table
+    grep -E '^workload +cache +lru +lfu +arc +adaptive +optimum$' table
     grep -q synthetic out/report.html
     is 50 grep -c '<polyline' out/report.html # five policies in five pictures, for screens and for phones
     for workload in zipf scans loop shift sizes; do

@@ -124,7 +124,7 @@ memcache_set_big()
 @test "the policy can be changed at any time, and all items stay" {
     start_node --maxmemory 64mb
     fill 20000 >/dev/null
-    for policy in $(policies) allkeys-s3fifo; do
+    for policy in $(policies) allkeys-adaptive; do
         is OK cli CONFIG SET maxmemory-policy "$policy"
         is 20000 cli DBSIZE
     done

@@ -108,7 +108,7 @@ END
 # hardly matter.
 @test "the hit ratio of a node is the one that the simulator predicts" {
     some_keys 200000 40000 >keys
-    for policy in s3fifo lru lfu; do
+    for policy in adaptive s3fifo lru lfu; do
         start_node --maxmemory 64mb --maxmemory-policy allkeys-$policy
         live=$(replay keys --port "$PORT" --pipeline 32 --value-size 4000 | member hit_ratio)
         items=$(cli DBSIZE)

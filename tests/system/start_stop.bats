@@ -168,7 +168,7 @@ refused_in_4_gb()
     local policy
 
     INSIDE=(bash -c 'ulimit -d 500000 && exec "$0" "$@"')
-    for policy in allkeys-s3fifo allkeys-lru; do
+    for policy in allkeys-adaptive allkeys-lru; do
         PORT= MC_PORT=
         start_node --maxmemory 64mb --maxmemory-policy "$policy"
         load_with --preload --seconds 0 --keys 400000 --value-size 300

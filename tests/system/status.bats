@@ -31,7 +31,7 @@ start_with_sessions()
         use "$i"
         eventually status_has '^kept .*, 300 keys and 300 replicas$'
         eventually status_has '^keys +300, 0 of them'
-        eventually status_has '^memory .* of 3.0 GiB .* policy allkeys-s3fifo$'
+        eventually status_has '^memory .* of 3.0 GiB .* policy allkeys-adaptive$'
         eventually status_has "^This node only \(127.0.0.1:$PORT\)$"
         eventually status_has "^share .* of the slots, $(info db0 | sed 's/keys=\([0-9]*\),.*/\1/') keys"
     done
@@ -48,7 +48,7 @@ start_with_sessions()
     needs chromium
     start_with_sessions --http-port "$HTTP_PORT"
     herd
-    browser 'Totals of 3 nodes' '300 kept keys and 300 replicas' 'policy allkeys-s3fifo' '1 let through'
+    browser 'Totals of 3 nodes' '300 kept keys and 300 replicas' 'policy allkeys-adaptive' '1 let through'
     is OK at 0 CONFIG SET maxmemory-policy allkeys-arc
     kill -KILL "${PIDS[1]}"
     browser "DEGRADED: 127.0.0.1:${PORTS[1]} is down" 'The eviction policies differ'
@@ -59,7 +59,7 @@ start_with_sessions()
     run -0 corral config set maxmemory-policy arc
     [[ $output == *'only this node has changed'*--all* ]]
     eventually status_has '^warning +the eviction policies differ'
-    eventually status_has "127.0.0.1:${PORTS[2]} has allkeys-s3fifo$"
+    eventually status_has "127.0.0.1:${PORTS[2]} has allkeys-adaptive$"
     run -1 corral config set --all maxmemory-policy nonsense
     is 'maxmemory-policy is now LFU at 3 of 3 nodes' corral config set --all maxmemory-policy LFU
     for i in 0 1 2; do

@@ -2,7 +2,7 @@
  * the server.
  *
  * Both get the same requests, weights, deletes and limits. Some policies recognise removed keys by a hash and
- * may confuse two keys. With so few keys, this happens only to one pair, so one of these two is left out. */
+ * may confuse two keys. With so few keys, this happens only to two pairs, so one key of each is left out. */
 #include "bench/sim/belady.h"
 #include "bench/sim/optimum.h"
 #include "bench/sim/replay.h"
@@ -13,7 +13,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-enum { KEYS = 8000, CONFUSED = 2536, REQUESTS = 400000 };
+enum { KEYS = 8000, CONFUSED = 2536, CONFUSED_IF_TAGGED = 3973, REQUESTS = 400000 };
 
 struct victims {
     uint32_t keys[REQUESTS];
@@ -45,7 +45,7 @@ static int make_requests(void **state)
         b = a % KEYS;
         keys[i] =
             1 + (uint32_t)(i % 40000 < 5000 ? (i * 3) % KEYS : (b * b / KEYS * b / KEYS + i / 200) % KEYS);
-        keys[i] += keys[i] == CONFUSED;
+        keys[i] += keys[i] == CONFUSED || keys[i] == CONFUSED_IF_TAGGED;
         sizes[i] = 20 + keys[i] % 7 * 60 + (keys[i] % 50 == 0 ? 3000000 : 0) + (a % 101 == 0 ? 1 : 0);
     }
     return 0;

@@ -7,6 +7,7 @@
  * evict.h allows: ids are random, and they change at every requeue and sometimes in between. */
 #include "server/evict/evict_cost.h"
 #include "server/evict/evict.h"
+#include "server/evict/search_limit.h"
 #include "server/filter/bloom.h"
 #include "server/filter/sketch.h"
 
@@ -77,6 +78,21 @@ struct world {
 
 /* ---- the models ---- */
 
+struct counts {
+    uint64_t weight, items, hits;
+};
+
+/* What the model of adaptive needs beside its rows. */
+struct learning {
+    char ghost_from[KEYS + 1]; /* 's', 'm', or '1' for a probe with one hit */
+    bool ghost_counted[KEYS + 1];
+    uint64_t ghost_since[KEYS + 1], ghosts_added;
+    uint64_t extra, passed, round, round_left;
+    struct counts from_small, from_main, main, once, by_rank[7];
+    int64_t usual, based_on, batch, deviation;
+    unsigned probes, victim_hit_once;
+};
+
 struct model {
     const struct rules *rules;
     const struct world *world;
@@ -98,6 +114,8 @@ struct model {
     struct bloom *door;    /* the doorkeeper of wtinylfu */
     uint64_t window_max, protected_max, hit_count, requests, rolls;
     double ratio_before, step;
+    struct learning learning;
+    bool invalidated;   /* the key that leaves now was deleted or has expired */
     struct row evicted; /* keys that were evicted in this step */
 };
 
@@ -361,15 +379,19 @@ static void s3fifo_enter(struct model *m, unsigned key)
 {
     row_push(m->found == '1' ? &m->b : &m->a, key);
 }
-static unsigned s3fifo_victim(struct model *m)
+static uint64_t s3fifo_small(const struct model *m)
 {
     uint64_t small = m->capacity / 10;
     uint64_t floor = (row_weight(m, &m->a) + row_weight(m, &m->b)) / (m->a.n + m->b.n) * 32;
 
     if (floor > m->capacity / 2)
         floor = m->capacity / 2;
-    if (small < floor)
-        small = floor;
+    return small > floor ? small : floor;
+}
+static unsigned s3fifo_victim(struct model *m)
+{
+    uint64_t small = s3fifo_small(m);
+
     for (;;) {
         bool from_main = m->a.n == 0 || row_weight(m, &m->b) > m->capacity - small;
         struct row *from = from_main ? &m->b : &m->a;
@@ -397,6 +419,175 @@ static void s3fifo_leave(struct model *m, unsigned key, bool evicted)
 static void s3fifo_settle(struct model *m)
 {
     s3fifo_trim(m, 0);
+}
+
+/* adaptive: the rows are those of s3fifo. */
+static void counts_halve(struct counts *c)
+{
+    *c = (struct counts){c->weight / 2, (c->items + 1) / 2, c->hits / 2};
+}
+static void counts_add(struct counts *c, uint32_t weight, uint64_t weight_max)
+{
+    c->weight += weight;
+    c->items++;
+    if (c->weight > weight_max)
+        counts_halve(c);
+}
+static int adaptive_rank(struct model *m, unsigned key)
+{
+    struct learning *l = &m->learning;
+    int64_t weight = m->world->weight[key], power = 1, log = 0, capacity = (int64_t)m->capacity;
+    int rank = 6;
+
+    for (; 2 * power <= weight; power *= 2)
+        log += 65536;
+    log += weight * 65536 / power;
+    while (l->usual - log < rank * 65536 - 32768)
+        rank--;
+    rank = l->based_on > 0 ? rank : 0;
+    l->deviation += (log - l->usual) * weight;
+    if ((l->batch += weight) > capacity / 256) {
+        l->based_on = (l->based_on < capacity ? l->based_on : capacity) + l->batch;
+        l->usual += l->deviation / l->based_on;
+        l->deviation = l->batch = 0;
+    }
+    return rank;
+}
+static uint64_t adaptive_step(const struct model *m, double items, uint64_t evicted)
+{
+    const struct counts *small = &m->learning.from_small, *large = &m->learning.from_main;
+    const struct counts *all =
+        &(struct counts){small->weight + large->weight, small->items + large->items, 0};
+    double rarity = 16 * evicted > all->weight ? (double)all->weight / (double)evicted : 16;
+    double step = items * rarity * (double)all->weight / (double)all->items;
+
+    return step < (double)m->capacity / 64 ? (uint64_t)(step + .5) : m->capacity / 64 + 1;
+}
+static void adaptive_settle(struct model *m)
+{
+    s3fifo_trim(m, 0);
+    if (m->learning.extra > m->capacity / 10 * 8)
+        m->learning.extra = m->capacity / 10 * 8;
+}
+static void adaptive_missed(struct model *m, unsigned key)
+{
+    struct learning *l = &m->learning;
+
+    if (row_find(&m->ghost_a, key) < 0 || l->ghost_counted[key])
+        return;
+    l->ghost_counted[key] = true;
+    l->once.hits += l->ghost_from[key] == '1';
+    l->from_small.hits += l->ghost_from[key] != 'm';
+    if (l->ghost_from[key] == 'm') {
+        uint64_t step = adaptive_step(m, 8, l->from_main.weight);
+
+        l->main.hits++;
+        l->extra = l->extra > step ? l->extra - step : 0;
+    } else if (l->main.hits <= l->main.items) {
+        double whole = (double)m->capacity + 1;
+        double recent = whole / (whole + 20 * (double)(l->ghosts_added - l->ghost_since[key]));
+        double spare = 1 - (double)l->main.hits / (double)(l->main.items + 1);
+
+        l->extra += adaptive_step(m, 32 * recent * recent * spare, l->from_small.weight);
+        adaptive_settle(m);
+    }
+}
+static void adaptive_arriving(struct model *m, unsigned key)
+{
+    adaptive_missed(m, key);
+    m->found = row_remove(&m->ghost_a, key) && m->learning.ghost_from[key] != 'm' ? '1' : 'n';
+}
+/* Returns the hits that the oldest item of S needs. */
+static unsigned adaptive_needs(struct model *m, unsigned key)
+{
+    struct learning *l = &m->learning;
+    int rank = adaptive_rank(m, key);
+    struct counts *peers = &l->by_rank[rank >= 3 ? rank : 0], *larger = &l->by_rank[0];
+
+    counts_add(peers, m->world->weight[key], UINT64_MAX);
+    peers->hits += m->hits[key] > 0;
+    if ((l->passed += m->world->weight[key]) > m->capacity) {
+        l->passed = 0;
+        for (unsigned i = 0; i < 7; i++)
+            counts_halve(&l->by_rank[i]);
+    }
+    if (rank >= 3 && peers->hits * larger->weight >= 2 * larger->hits * peers->weight)
+        return 0;
+    if (rank >= 1 || rank < -1)
+        return rank >= 1 ? 1 : 3;
+    if (m->hits[key] != 1)
+        return 2;
+    if (++l->probes % 32 == 0)
+        l->victim_hit_once = key;
+    else if (l->once.hits > 0 && l->once.hits * l->main.weight >= l->main.hits * l->once.weight &&
+             4 * l->once.hits * l->from_small.weight >= 5 * l->from_small.hits * l->once.weight)
+        return 1;
+    return 2;
+}
+/* Returns the hits that the oldest item of M loses. */
+static unsigned adaptive_loses(struct model *m, unsigned key)
+{
+    static const unsigned rounds[] = {1, 2, 4, 8, 8, 8, 8};
+    struct learning *l = &m->learning;
+    int rank = adaptive_rank(m, key);
+
+    if (l->round_left == 0) {
+        l->round_left = m->b.n;
+        l->round++;
+    }
+    l->round_left--;
+    return rank < 0 ? (unsigned)(1 - rank) : (l->round + hash_of(key)) % rounds[rank] == 0;
+}
+static unsigned adaptive_victim(struct model *m)
+{
+    uint64_t small = m->capacity / 10 + m->learning.extra;
+
+    if (small < s3fifo_small(m))
+        small = s3fifo_small(m);
+    m->learning.victim_hit_once = 0;
+    for (unsigned steps = 0; steps < SEARCH_STEPS; steps++) {
+        bool from_main = m->a.n == 0 || row_weight(m, &m->b) > m->capacity - small;
+        struct row *from = from_main ? &m->b : &m->a;
+        unsigned key = from->key[0], lost = from_main ? adaptive_loses(m, key) : EVICT_HITS_MAX;
+
+        if (from_main ? m->hits[key] == 0 && lost > 0 : m->hits[key] < adaptive_needs(m, key))
+            return key;
+        m->hits[key] = m->hits[key] > lost ? m->hits[key] - lost : 0;
+        row_remove(from, key);
+        row_push(&m->b, key);
+    }
+    return m->a.n > 0 ? m->a.key[0] : m->b.key[0];
+}
+static void adaptive_leave(struct model *m, unsigned key, bool evicted)
+{
+    struct learning *l = &m->learning;
+    uint32_t weight = m->world->weight[key];
+    bool was_main = !row_remove(&m->a, key);
+
+    if (was_main)
+        assert_true(row_remove(&m->b, key));
+    if (!evicted && !(was_main && m->invalidated))
+        return;
+    l->ghost_from[key] = !evicted ? 's' : was_main ? 'm' : key == l->victim_hit_once ? '1' : 's';
+    l->ghost_counted[key] = !evicted;
+    if (weight <= m->capacity * 9 / 10) {
+        s3fifo_trim(m, weight);
+        m->ghost_weight[key] = weight;
+        row_push(&m->ghost_a, key);
+        l->ghost_since[key] = l->ghosts_added;
+        l->ghosts_added += weight;
+    }
+    if (!evicted)
+        return;
+    if (l->ghost_from[key] == '1')
+        counts_add(&l->once, weight, m->capacity / 16);
+    if (was_main)
+        counts_add(&l->main, weight, m->capacity);
+    counts_add(was_main ? &l->from_main : &l->from_small, weight, UINT64_MAX);
+    if (l->from_small.weight + l->from_main.weight > m->capacity) {
+        counts_halve(&l->from_small);
+        counts_halve(&l->from_main);
+    }
 }
 
 /* clock2q: c = window, a = the rest of S, b = M. The ghost is like that of s3fifo. */
@@ -871,6 +1062,8 @@ static const struct rules models[] = {
     {"arc", arc_arriving, arc_enter, arc_hit, arc_victim, arc_leave, arc_settle, arc_order, NULL, NULL},
     {"s3fifo", s3fifo_arriving, s3fifo_enter, hit_nothing, s3fifo_victim, s3fifo_leave, s3fifo_settle, NULL,
      NULL, NULL},
+    {"adaptive", adaptive_arriving, s3fifo_enter, hit_nothing, adaptive_victim, adaptive_leave,
+     adaptive_settle, NULL, NULL, NULL},
     {"clock2q", s3fifo_arriving, clock2q_enter, clock2q_hit, clock2q_victim, clock2q_leave, s3fifo_settle,
      clock2q_order, NULL, NULL},
     {"twoq", s3fifo_arriving, s3fifo_enter, twoq_hit, twoq_victim, twoq_leave, twoq_settle, arc_order, NULL,
@@ -1108,10 +1301,10 @@ static void cache_get(struct cache *c, unsigned key)
     c->type->admitted(c->policy, id, hash_of(key), weight, queue);
 }
 
-static void cache_drop(struct cache *c, unsigned key)
+static void cache_drop(struct cache *c, unsigned key, enum evict_reason why)
 {
     if (c->id_of[key] != EVICT_NOBODY)
-        cache_leave(c, c->id_of[key], EVICT_REMOVED);
+        cache_leave(c, c->id_of[key], why);
 }
 
 /* Call this after the weight of the key has changed. */
@@ -1175,17 +1368,31 @@ static int64_t new_expiry(void)
     return (int64_t)dice(1 << 20) << 24 | serial++; /* all expiries are different */
 }
 
-static void step(struct cache *c, struct model *m, struct world *w, bool weighted)
+enum weights { WEIGHTS_EQUAL, WEIGHTS_SIMILAR, WEIGHTS_FAR_APART };
+
+static uint32_t new_weight(enum weights weights)
 {
+    if (weights == WEIGHTS_FAR_APART)
+        return dice(3) == 0 ? 20 + dice(25) : 1 + dice(4);
+    return weights == WEIGHTS_SIMILAR ? 1 + dice(WEIGHT_MAX) : 1;
+}
+
+static void step(struct cache *c, struct model *m, struct world *w, enum weights weights)
+{
+    bool weighted = weights != WEIGHTS_EQUAL;
     unsigned key = dice(20) == 0 ? 1 + dice(KEYS) : popular_key(), what = dice(1000);
 
-    if (what < 860) {
+    if (what < 100 && c->type->missed != NULL && c->id_of[key] == EVICT_NOBODY) { /* no store follows */
+        c->type->missed(c->policy, hash_of(key));
+        adaptive_missed(m, key);
+    } else if (what < 860) {
         if (c->id_of[key] == EVICT_NOBODY)
             w->expires[key] = new_expiry();
         cache_get(c, key);
         model_get(m, key);
     } else if (what < 900) {
-        cache_drop(c, key);
+        m->invalidated = what % 2 == 0;
+        cache_drop(c, key, m->invalidated ? EVICT_INVALIDATED : EVICT_REMOVED);
         model_drop(m, key);
     } else if (what < 940) {
         cache_rename(c, key);
@@ -1194,7 +1401,7 @@ static void step(struct cache *c, struct model *m, struct world *w, bool weighte
         if (c->type->expiry_changed != NULL)
             c->type->expiry_changed(c->policy, c->id_of[key]);
     } else if (what < 997 && weighted && c->id_of[key] != EVICT_NOBODY) {
-        w->weight[key] = 1 + dice(WEIGHT_MAX);
+        w->weight[key] = new_weight(weights);
         cache_reweigh(c, key);
         if (m->rules->reweighed != NULL)
             m->rules->reweighed(m, key);
@@ -1211,9 +1418,9 @@ static void step(struct cache *c, struct model *m, struct world *w, bool weighte
     }
 }
 
-static void compare(const struct rules *rules, bool weighted, uint64_t seed)
+static void compare(const struct rules *rules, enum weights weights, uint64_t seed)
 {
-    uint64_t capacity = weighted ? 300 : 80;
+    uint64_t capacity = weights != WEIGHTS_EQUAL ? 300 : 80;
     struct world *w = calloc(1, sizeof(*w));
     struct model *m = calloc(1, sizeof(*m));
     struct cache *c;
@@ -1221,7 +1428,7 @@ static void compare(const struct rules *rules, bool weighted, uint64_t seed)
     assert_true(w != NULL && m != NULL);
     dice_state = seed;
     for (unsigned key = 1; key <= KEYS; key++)
-        w->weight[key] = weighted ? 1 + dice(WEIGHT_MAX) : 1;
+        w->weight[key] = new_weight(weights);
     m->rules = rules;
     m->world = w;
     m->capacity = capacity;
@@ -1229,7 +1436,7 @@ static void compare(const struct rules *rules, bool weighted, uint64_t seed)
     c = cache_new(rules->name, w, capacity, seed);
     for (int i = 0; i < STEPS; i++) {
         c->evicted.n = m->evicted.n = 0;
-        step(c, m, w, weighted);
+        step(c, m, w, weights);
         assert_int_equal(c->evicted.n, m->evicted.n);
         for (unsigned k = 0; k < c->evicted.n; k++)
             assert_int_equal(c->evicted.key[k], m->evicted.key[k]);
@@ -1239,7 +1446,7 @@ static void compare(const struct rules *rules, bool weighted, uint64_t seed)
     }
     for (unsigned key = 1; key <= KEYS; key++) {
         assert_int_equal(c->id_of[key] != EVICT_NOBODY, m->resident[key]);
-        cache_drop(c, key);
+        cache_drop(c, key, EVICT_REMOVED);
         c->type->check(c->policy);
     }
     assert_int_equal(c->type->victim(c->policy), EVICT_NOBODY);
@@ -1255,8 +1462,10 @@ static void policies_evict_what_their_models_evict(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof(models) / sizeof(models[0]); i++)
         for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-            compare(&models[i], false, seed);
-            compare(&models[i], true, seed + 100);
+            compare(&models[i], WEIGHTS_EQUAL, seed);
+            compare(&models[i], WEIGHTS_SIMILAR, seed + 100);
+            if (models[i].victim == adaptive_victim)
+                compare(&models[i], WEIGHTS_FAR_APART, seed + 200);
         }
 }
 
@@ -1373,7 +1582,7 @@ static void every_row_is_found_by_its_name(void **state)
         assert_true(t->linked == (t->moved != NULL));
         assert_true(t->linked == (t->each_cold_first != NULL));
     }
-    assert_int_equal(i, 16);
+    assert_int_equal(i, 17);
     assert_string_equal(evict_type_find("wtinylfu-doorkeeper")->name, "wtinylfu-doorkeeper");
     assert_null(evict_type_find("mru"));
 }

@@ -264,7 +264,7 @@ static double overhead_at(const char *policy, uint32_t items)
 
 static void small_shadows_show_the_overhead_of_a_policy(void **state)
 {
-    static const char *const names[] = {"s3fifo", "arc", "twoq", "wtinylfu", "lru", "sieve"};
+    static const char *const names[] = {"s3fifo", "adaptive", "arc", "twoq", "wtinylfu", "lru", "sieve"};
 
     (void)state;
     for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
@@ -411,6 +411,25 @@ static void auto_follows_the_traffic(void **state)
     replay_free(&r);
 }
 
+static void auto_notices_that_sizes_differ(void **state)
+{
+    enum { ROWS = 20000, LENGTH = 300000 };
+    static const uint32_t sizes[] = {100, 100, 100, 400, 400, 400, 3000, 30000};
+    struct replay *r = replay_new(&replay_auto, 10000000, ROWS, 1, REPLAY_WEIGHTS);
+    struct auto_figures f;
+
+    (void)state;
+    for (unsigned i = 0; i < LENGTH; i++) {
+        uint32_t key = 1 + roll(1 + roll(ROWS));
+
+        (void)replay_get(r, key, sizes[key % 8]);
+    }
+    auto_figures(replay_autos(r), &f);
+    assert_true(f.now == evict_type_find("gdsf") || f.now == evict_type_find("adaptive"));
+    replay_check(r);
+    replay_free(&r);
+}
+
 /* The limits: 2 % more misses than the best candidate on average, 5 % for each trace, and 4 % more than
  * LRU. */
 static void auto_has_few_more_misses_than_the_best_policy(void **state)
@@ -461,6 +480,7 @@ int main(void)
         cmocka_unit_test(items_that_cannot_be_evicted_stay),
         cmocka_unit_test(a_new_policy_resets_only_its_own_shadow),
         cmocka_unit_test(auto_follows_the_traffic),
+        cmocka_unit_test(auto_notices_that_sizes_differ),
         cmocka_unit_test(auto_has_few_more_misses_than_the_best_policy),
     };
 

@@ -107,6 +107,26 @@ static void miss_ratios_are_the_published_ones(void **state)
     assert_true(as_expected);
 }
 
+/* The default has no published results. It must not lose what S3-FIFO has gained over LRU. */
+static void adaptive_is_nearly_as_good_as_s3fifo(void **state)
+{
+    (void)state;
+    for (size_t f = 0; f < FILES; f++) {
+        struct trace *t = open_trace(files[f].path, files[f].format);
+
+        if (t == NULL)
+            skip();
+        for (int c = 0; c < 2; c++) {
+            const struct cell *cell = &files[f].cells[c];
+            double got = replay_miss_ratio(t, evict_type_find("adaptive"), cell->capacity, false);
+
+            print_message("%s at %llu: %.4f\n", files[f].path, (unsigned long long)cell->capacity, got);
+            assert_true(got <= cell->miss_ratio[S3FIFO] * 1.02);
+        }
+        trace_free(&t);
+    }
+}
+
 /* The published results are from an implementation with other constants for the size of the window
  * (policy_wtinylfu.c). So ours may have any number of misses less, but hardly more. */
 static void wtinylfu_is_nearly_as_good_as_published(void **state)
@@ -232,7 +252,7 @@ static int print_tables(void)
 
 int main(int argc, char **argv)
 {
-    struct CMUnitTest tests[FILES + 4];
+    struct CMUnitTest tests[FILES + 5];
     size_t n = 0;
 
     if (argc > 1 && strcmp(argv[1], "--speed") == 0)
@@ -240,6 +260,7 @@ int main(int argc, char **argv)
     for (; n < FILES; n++)
         tests[n] = (struct CMUnitTest){files[n].path, miss_ratios_are_the_published_ones, NULL, NULL,
                                        (void *)(uintptr_t)&files[n]};
+    tests[n++] = (struct CMUnitTest)cmocka_unit_test(adaptive_is_nearly_as_good_as_s3fifo);
     tests[n++] = (struct CMUnitTest)cmocka_unit_test(wtinylfu_is_nearly_as_good_as_published);
     tests[n++] = (struct CMUnitTest)cmocka_unit_test(lru_misses_everything_in_a_loop);
     tests[n++] = (struct CMUnitTest)cmocka_unit_test(ratios_by_bytes_are_those_that_were_published);

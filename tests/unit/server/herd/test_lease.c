@@ -36,7 +36,7 @@ static int setup(void **state)
                                   .workers = 1,
                                   .segment_bytes = 256 * 1024,
                                   .scope = EVICT_ALLKEYS,
-                                  .policy = evict_type_find("s3fifo"),
+                                  .policy = evict_type_find("adaptive"),
                                   .seed = 7};
     char err[200];
 

@@ -110,7 +110,7 @@ static void defaults_are_the_documented_ones(void **state)
     assert_string_equal(o.unixsocket, "");
     assert_int_equal(o.unixsocketperm, 0700);
     assert_true(o.maxmemory == (size_t)1024 * MIB);
-    assert_string_equal(o.maxmemory_policy, "allkeys-s3fifo");
+    assert_string_equal(o.maxmemory_policy, "allkeys-adaptive");
     assert_true(o.max_item_size == (size_t)64 * MIB);
     assert_int_equal(o.threads, 0);
     assert_int_equal(o.loglevel, 2); /* notice */
@@ -215,7 +215,7 @@ static void the_policy_list_can_be_decided_elsewhere(void **state)
     assert_non_null(strstr(err.text, "volatile-ttl"));
     o.policy_ok = only_lru;
     assert_int_equal(options_set(&o, "maxmemory-policy", "allkeys-lfu", &err), OPTION_BAD_VALUE);
-    assert_string_equal(o.maxmemory_policy, "allkeys-s3fifo");
+    assert_string_equal(o.maxmemory_policy, "allkeys-adaptive");
     expect_set("maxmemory-policy", "Allkeys-LRU", "allkeys-lru");
 }
 

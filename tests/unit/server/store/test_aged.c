@@ -32,7 +32,7 @@ static struct rig rig_new(uint64_t seed)
                                   .shards = 2,
                                   .workers = 1,
                                   .scope = EVICT_ALLKEYS,
-                                  .policy = evict_type_find("s3fifo"),
+                                  .policy = evict_type_find("adaptive"),
                                   .seed = seed};
     struct rig r = rig_open(&config);
 

@@ -70,7 +70,7 @@ static void the_length_of_a_collection_decides_where_it_is_stored(void **state)
     struct rig r;
 
     (void)state;
-    rig_new(&r, 64 * MIB, "s3fifo");
+    rig_new(&r, 64 * MIB, "adaptive");
     assert_int_equal(put(&r, "small", STORE_COLLECTION_PACKED_MAX, ITEM_COLLECTION), STORE_OK);
     assert_int_equal(put(&r, "large", STORE_COLLECTION_PACKED_MAX + 1, ITEM_COLLECTION), STORE_OK);
     open_at(&r, "small", &edit);
@@ -91,7 +91,8 @@ static void the_length_of_a_collection_decides_where_it_is_stored(void **state)
 /* This must also work while a reader has pinned the old bytes. All policies must learn the new weight. */
 static void a_collection_can_grow_and_shrink(void **state)
 {
-    static const char *const policies[] = {"s3fifo", "lru", "arc", "lfu", "gdsf", "wtinylfu", "lirs", NULL};
+    static const char *const policies[] = {"s3fifo",   "lru",  "arc", "lfu",     "gdsf",
+                                           "wtinylfu", "lirs", NULL,  "adaptive"};
     struct store_stats before, after;
     struct store_edit edit;
     struct rig r;

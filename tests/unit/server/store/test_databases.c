@@ -237,7 +237,7 @@ static void databases_do_not_mix(void **state)
 {
     (void)state;
     for (unsigned shards = 1; shards <= 4; shards *= 4) {
-        struct rig *r = rig_new(UINT64_C(1024) * MIB, "s3fifo", shards);
+        struct rig *r = rig_new(UINT64_C(1024) * MIB, "adaptive", shards);
         struct store_stats stats;
 
         churn(r, 60000, true);
@@ -250,7 +250,7 @@ static void databases_do_not_mix(void **state)
 
 static void the_observer_is_told_about_every_eviction(void **state)
 {
-    static const char *const names[] = {"s3fifo", "lru", "arc", "random", "sieve", "lfu"};
+    static const char *const names[] = {"s3fifo", "lru", "arc", "random", "sieve", "lfu", "adaptive"};
 
     (void)state;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
@@ -266,7 +266,7 @@ static void the_observer_is_told_about_every_eviction(void **state)
 
 static void a_new_policy_and_a_lower_limit_keep_databases(void **state)
 {
-    struct rig *r = rig_new(UINT64_C(256) * MIB, "s3fifo", 1);
+    struct rig *r = rig_new(UINT64_C(256) * MIB, "adaptive", 1);
 
     (void)state;
     churn(r, 10000, true);
@@ -409,7 +409,7 @@ static void *write_along(void *arg)
 
 static void a_flush_does_not_affect_other_databases(void **state)
 {
-    struct rig *r = rig_new(UINT64_C(512) * MIB, "s3fifo", 2);
+    struct rig *r = rig_new(UINT64_C(512) * MIB, "adaptive", 2);
     struct load loads[2] = {{r->store, 1, false, r->now}, {r->store, 3, false, r->now}};
     pthread_t threads[2];
 

@@ -295,7 +295,7 @@ static void tick_to_the_end(struct rig *r)
 
 static void dropped_items_do_not_come_back(void **state)
 {
-    static const char *const policies[] = {"s3fifo", "lru", "random"};
+    static const char *const policies[] = {"s3fifo", "lru", "random", "adaptive"};
 
     (void)state;
     for (size_t p = 0; p < sizeof policies / sizeof *policies; p++) {
@@ -324,7 +324,7 @@ static void dropped_items_do_not_come_back(void **state)
 static void dropping_is_quick_for_any_number_of_items(void **state)
 {
     enum { MANY = 50000 };
-    struct rig *r = rig_new("s3fifo", 2);
+    struct rig *r = rig_new("adaptive", 2);
     static const uint8_t value[500];
     struct store_value v = {.head = {value, sizeof value}};
     struct store_stats before, after_it;
@@ -359,7 +359,7 @@ static void dropping_is_quick_for_any_number_of_items(void **state)
  * stale values is over. */
 static void stale_values_stay_for_their_grace(void **state)
 {
-    struct rig *r = rig_new("s3fifo", 1);
+    struct rig *r = rig_new("adaptive", 1);
     struct slice name = slice_of("page:");
     struct key key = store_key(r->store, slice_of("page:1"));
     struct store_value v = {.head = slice_of("old")};
@@ -403,7 +403,7 @@ static void stale_values_stay_for_their_grace(void **state)
  * is true even if other nodes have not noted the drop yet. */
 static void items_that_are_stored_after_a_drop_stay(void **state)
 {
-    struct rig *r = rig_new("s3fifo", 1);
+    struct rig *r = rig_new("adaptive", 1);
     struct slice red = slice_of("red");
     const struct group_drop open = {.kind = GROUP_TAG, .names = &red, .len = 1, .begun_by = 7};
     const struct store_tags tags = {.len = 1, .tags = {group_tag(red)}},
@@ -428,7 +428,7 @@ static void items_that_are_stored_after_a_drop_stay(void **state)
  * possible again. */
 static void too_many_groups_are_refused(void **state)
 {
-    struct rig *r = rig_new("s3fifo", 2);
+    struct rig *r = rig_new("adaptive", 2);
     struct slice name;
     char text[GROUPS_LENGTHS_MOST + 2];
     unsigned n = 0;
@@ -485,7 +485,7 @@ static void name_lengths(struct slice *names, unsigned n)
 static void groups_are_dropped_together(void **state)
 {
     enum { MOST = GROUPS_LENGTHS_MOST };
-    struct rig *r = rig_new("s3fifo", 1);
+    struct rig *r = rig_new("adaptive", 1);
     struct slice names[MOST + 1];
     const struct group_drop most = {.kind = GROUP_PREFIX, .names = names, .len = MOST};
     struct store_value v = {.head = slice_of("value")};
@@ -516,7 +516,7 @@ static void groups_are_dropped_together(void **state)
 /* After a refused drop, the next walk does not wait for the end of the pause. */
 static void a_refused_drop_ends_the_pause(void **state)
 {
-    struct rig *r = rig_new("s3fifo", 1);
+    struct rig *r = rig_new("adaptive", 1);
     struct slice names[GROUPS_LENGTHS_MOST + 1];
 
     (void)state;
@@ -553,7 +553,7 @@ static void store_small(struct rig *r, unsigned n)
 static void dropped_items_are_evicted_first(void **state)
 {
     enum { SMALL = 100000, ROUNDS = 4 };
-    static const char *const policies[] = {NULL, "s3fifo", "lru"};
+    static const char *const policies[] = {NULL, "s3fifo", "lru", "adaptive"};
 
     (void)state;
     for (size_t p = 0; p < sizeof policies / sizeof *policies; p++) {

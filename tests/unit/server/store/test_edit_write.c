@@ -131,7 +131,7 @@ static void a_missing_or_hidden_value_counts_as_empty(void **state)
 /* The address of a value shows whether it was copied. */
 static void a_value_of_the_same_length_stays_where_it_is(void **state)
 {
-    struct rig r = rig_new(64 * MIB, "s3fifo");
+    struct rig r = rig_new(64 * MIB, "adaptive");
 
     (void)state;
     for (size_t len = SMALL; len <= LARGE; len += LARGE - SMALL) {
@@ -148,7 +148,7 @@ static void a_value_of_the_same_length_stays_where_it_is(void **state)
 /* The item may get 4 more bytes before its value, if these could not be used otherwise. */
 static void a_value_up_to_its_first_length_stays_where_it_is(void **state)
 {
-    struct rig r = rig_new(64 * MIB, "s3fifo");
+    struct rig r = rig_new(64 * MIB, "adaptive");
     const uint8_t *at;
 
     (void)state;
@@ -187,7 +187,7 @@ static void readers_of_a_large_value_keep_the_old_bytes(void **state)
 
 static void growing_in_small_steps_copies_rarely(void **state)
 {
-    struct rig r = rig_new(64 * MIB, "s3fifo");
+    struct rig r = rig_new(64 * MIB, "adaptive");
     unsigned copies = 0;
 
     (void)state;

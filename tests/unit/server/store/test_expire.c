@@ -75,7 +75,7 @@ static struct store_stats stats_of(struct rig *r)
 static void an_item_gets_room_for_an_expiry_when_it_needs_it(void **state)
 {
     enum { SMALL = 4 + 11 + 7 + 2, WIDE = SMALL + 4 };
-    struct rig r = rig_new(64 * MIB, EVICT_ALLKEYS, "s3fifo");
+    struct rig r = rig_new(64 * MIB, EVICT_ALLKEYS, "adaptive");
     instant never = {0}, soon = after(r.now, (span){1000}), later = after(r.now, (span){2000});
 
     (void)state;
@@ -141,7 +141,7 @@ static void a_full_store_accepts_every_expiry_and_evicts_nothing_for_it(void **s
  * free memory to move them. */
 static void a_store_that_became_strict_still_accepts_expiries(void **state)
 {
-    struct rig r = rig_new(8 * MIB, EVICT_ALLKEYS, "s3fifo");
+    struct rig r = rig_new(8 * MIB, EVICT_ALLKEYS, "adaptive");
     unsigned keys = fill(&r), found = 0;
     uint64_t items;
 
@@ -175,7 +175,7 @@ static void an_expiry_does_not_count_as_a_use(void **state)
 /* Only the expiry changes, in place. Otherwise, each EXPIRE would copy the value, and end its second copy. */
 static void tags_and_grace_stay_when_the_expiry_changes(void **state)
 {
-    struct rig r = rig_new(8 * MIB, EVICT_ALLKEYS, "s3fifo");
+    struct rig r = rig_new(8 * MIB, EVICT_ALLKEYS, "adaptive");
     struct store_tags tags = {2, {11, 12}}, kept;
     struct store_value v = {.head = slice_of("a value"),
                             .expires = after(r.now, (span){1000}),

@@ -15,7 +15,7 @@ static struct rig rig_new(enum evict_scope scope, unsigned shards)
                                   .shards = shards,
                                   .workers = 1,
                                   .scope = scope,
-                                  .policy = scope == EVICT_NOTHING ? NULL : evict_type_find("s3fifo"),
+                                  .policy = scope == EVICT_NOTHING ? NULL : evict_type_find("adaptive"),
                                   .seed = 7};
 
     return rig_open(&config);

@@ -36,7 +36,7 @@ static void rig_new(struct rig *r, uint64_t memory)
                                   .shards = 1,
                                   .workers = 1,
                                   .scope = EVICT_ALLKEYS,
-                                  .policy = evict_type_find("s3fifo")};
+                                  .policy = evict_type_find("adaptive")};
     char err[256];
 
     *r = (struct rig){.store = store_new(&config, err, sizeof err)};

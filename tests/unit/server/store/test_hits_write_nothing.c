@@ -83,7 +83,7 @@ static void test_hits(void **state)
                                   .workers = WORKERS,
                                   .seed = 7,
                                   .scope = EVICT_ALLKEYS,
-                                  .policy = evict_type_find("s3fifo")};
+                                  .policy = evict_type_find("adaptive")};
     char err[200] = "";
     struct store *store = store_new(&config, err, sizeof err), store_before;
     struct store_local *one, *other;

@@ -119,7 +119,7 @@ static void kept_keys_stay_with_every_policy(void **state)
 
 static void more_than_keep_memory_is_refused(void **state)
 {
-    struct rig r = rig_with(EVICT_ALLKEYS, "s3fifo");
+    struct rig r = rig_with(EVICT_ALLKEYS, "adaptive");
     unsigned stored = 0;
 
     (void)state;
@@ -140,8 +140,9 @@ static void more_than_keep_memory_is_refused(void **state)
 /* New rules also count for what is there, and a new policy does not evict what is kept. */
 static void rules_and_policies_change(void **state)
 {
-    static const char *const policies[] = {"lru", "s3fifo", "arc", "fifo", "random", "clock", "lfu"};
-    struct rig r = rig_with(EVICT_ALLKEYS, "s3fifo");
+    static const char *const policies[] = {"lru",    "s3fifo", "arc", "fifo",
+                                           "random", "clock",  "lfu", "adaptive"};
+    struct rig r = rig_with(EVICT_ALLKEYS, "adaptive");
 
     (void)state;
     for (unsigned n = 0; n < SESSIONS; n++)

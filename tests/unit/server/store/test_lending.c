@@ -79,7 +79,7 @@ static uint64_t held(struct rig *r)
 
 static void any_policy_makes_room_for_a_large_value(void **state)
 {
-    static const char *const policies[] = {"s3fifo", "lru", "lfu", "arc", "random"};
+    static const char *const policies[] = {"s3fifo", "lru", "lfu", "arc", "random", "adaptive"};
 
     (void)state;
     for (size_t i = 0; i < sizeof policies / sizeof *policies; i++) {
@@ -142,7 +142,7 @@ static void without_evictions_free_memory_is_still_used(void **state)
 static void no_value_is_evicted_while_there_is_room(void **state)
 {
     enum { VALUES = 24, SIZE = 1500000 };
-    struct rig r = rig_new(EVICT_ALLKEYS, "s3fifo");
+    struct rig r = rig_new(EVICT_ALLKEYS, "adaptive");
     unsigned there = 0;
 
     (void)state;

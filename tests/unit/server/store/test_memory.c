@@ -107,7 +107,7 @@ static void large_values_get_memory_only_after_evictions(void **state)
  * long. */
 static void the_store_frees_as_much_as_others_allocate(void **state)
 {
-    static const char *const policies[] = {"s3fifo", "lru", "random"};
+    static const char *const policies[] = {"s3fifo", "lru", "random", "adaptive"};
 
     (void)state;
     for (size_t p = 0; p < sizeof policies / sizeof policies[0]; p++)
@@ -136,7 +136,7 @@ static void large_values_are_freed_within_the_limit(void **state)
 {
     (void)state;
     for (unsigned shards = 1; shards <= 4; shards *= 4) {
-        struct rig r = rig_new(64 * MIB, "s3fifo", shards);
+        struct rig r = rig_new(64 * MIB, "adaptive", shards);
         for (uint32_t k = 0; k < 1000; k++)
             put(&r, "small", k, 100);
         /* there are no large values, and no other items are evicted instead */
@@ -168,7 +168,7 @@ static void drop(struct rig *r, const char *kind, uint32_t k)
 /* Nine of ten keys are deleted, all over the log. Their memory is returned, and the others stay. */
 static void the_memory_of_deleted_keys_is_returned(void **state)
 {
-    static const char *const policies[] = {"s3fifo", "lru", "random"};
+    static const char *const policies[] = {"s3fifo", "lru", "random", "adaptive"};
 
     (void)state;
     for (size_t p = 0; p < sizeof policies / sizeof policies[0]; p++) {

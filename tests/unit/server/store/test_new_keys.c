@@ -187,12 +187,12 @@ static void a_large_value_is_not_evicted_for_itself(void **state)
 
 /* ---- jobs that warm the cache ---- */
 
-static const char *const with_small_queue[] = {"s3fifo", "clock2q"};
+static const char *const with_small_queue[] = {"s3fifo", "clock2q", "adaptive"};
 
 static void a_job_can_warm_a_full_cache(void **state)
 {
     (void)state;
-    for (unsigned i = 0; i < 2; i++) {
+    for (unsigned i = 0; i < sizeof with_small_queue / sizeof *with_small_queue; i++) {
         struct rig r = rig_full(evict_type_find(with_small_queue[i]), EVICT_ALLKEYS);
 
         for (uint32_t k = OLD; k < OLD + FITS * 3 / 2; k++) /* the old keys were in use until now */
@@ -207,7 +207,7 @@ static void a_job_can_warm_a_full_cache(void **state)
 static void a_scan_does_not_count_as_warming(void **state)
 {
     (void)state;
-    for (unsigned i = 0; i < 2; i++) {
+    for (unsigned i = 0; i < sizeof with_small_queue / sizeof *with_small_queue; i++) {
         struct rig r = rig_full(evict_type_find(with_small_queue[i]), EVICT_ALLKEYS);
 
         read_all(&r, NEW, 2 * FITS);
@@ -221,7 +221,7 @@ static void endless_writes_that_nobody_reads_do_not_keep_their_room(void **state
     enum { POPULAR = FITS * 3 / 4, ROUNDS = 6 };
 
     (void)state;
-    for (unsigned i = 0; i < 2; i++) {
+    for (unsigned i = 0; i < sizeof with_small_queue / sizeof *with_small_queue; i++) {
         struct rig r = rig_full(evict_type_find(with_small_queue[i]), EVICT_ALLKEYS);
         uint32_t junk = OTHER;
 

@@ -263,7 +263,7 @@ static void learn(struct rig *r)
 
 static void readers_get_plain_values(void **state)
 {
-    static const char *const policies[] = {"s3fifo", "lru", "fifo", "gdsf", "arc", "wtinylfu"};
+    static const char *const policies[] = {"s3fifo", "lru", "fifo", "gdsf", "arc", "wtinylfu", "adaptive"};
 
     (void)state;
     for (unsigned p = 0; p < sizeof policies / sizeof *policies; p++) {
@@ -384,7 +384,7 @@ static void assert_value(struct rig *r, const char *name, struct slice value)
 
 static void writers_pack_nothing(void **state)
 {
-    struct rig *r = packed_rig(64 * MIB, "s3fifo");
+    struct rig *r = packed_rig(64 * MIB, "adaptive");
 
     (void)state;
     assert_int_equal(store_pack_need(r->local), PACK_NEED_NONE);
@@ -401,7 +401,7 @@ static void writers_pack_nothing(void **state)
 
 static void a_value_in_the_place_of_an_incompressible_one_is_packed(void **state)
 {
-    struct rig *r = packed_rig(64 * MIB, "s3fifo");
+    struct rig *r = packed_rig(64 * MIB, "adaptive");
     uint8_t value[600];
 
     (void)state;
@@ -515,7 +515,7 @@ static void one_request_stores_more_than_fits_plain(void **state)
 static void pages_are_packed_and_thawed(void **state)
 {
     static uint8_t page[PACK_VALUE_MAX + 1];
-    struct rig *r = packed_rig(64 * MIB, "s3fifo");
+    struct rig *r = packed_rig(64 * MIB, "adaptive");
     struct slice longest = {page, make_value(r, 1, sizeof page, page) - 1}, too_long = {page, sizeof page};
 
     (void)state;
@@ -560,7 +560,7 @@ static void read_few_often(struct rig *r, bool thaws)
 
 static void only_values_with_many_reads_are_thawed(void **state)
 {
-    struct rig *r = packed_rig(64 * MIB, "s3fifo");
+    struct rig *r = packed_rig(64 * MIB, "adaptive");
 
     (void)state;
     read_few_often(r, true);
@@ -571,7 +571,7 @@ static void only_values_with_many_reads_are_thawed(void **state)
     assert_int_equal(stats_of(r).packed, 10000);
     rig_free(r);
 
-    r = packed_rig(64 * MIB, "s3fifo");
+    r = packed_rig(64 * MIB, "adaptive");
     assert_true(store_set_policy(r->store, EVICT_NOTHING, NULL));
     read_few_often(r, true);
     assert_int_equal(stats_of(r).thawed, 0);

@@ -21,7 +21,7 @@ static struct rig rig_new(void)
                                   .shards = 2,
                                   .workers = 1,
                                   .scope = EVICT_ALLKEYS,
-                                  .policy = evict_type_find("s3fifo"),
+                                  .policy = evict_type_find("adaptive"),
                                   .seed = 9};
 
     return rig_open(&config);

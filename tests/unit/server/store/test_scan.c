@@ -29,7 +29,7 @@ static struct rig rig_new(unsigned shards)
                                   .workers = 1,
                                   .segment_bytes = 256 * 1024,
                                   .scope = EVICT_ALLKEYS,
-                                  .policy = evict_type_find("s3fifo"),
+                                  .policy = evict_type_find("adaptive"),
                                   .seed = 11};
 
     return rig_open(&config);

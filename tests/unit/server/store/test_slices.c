@@ -67,7 +67,7 @@ static void a_change_of_policy_does_not_finish_the_one_before(void **state)
     assert_true(store_set_policy(r.store, EVICT_ALLKEYS, evict_type_find("arc")));
     assert_int_equal(not_handed_over(&r), ITEMS);
     store_check(r.store);
-    assert_true(store_set_policy(r.store, EVICT_ALLKEYS, evict_type_find("s3fifo")));
+    assert_true(store_set_policy(r.store, EVICT_ALLKEYS, evict_type_find("adaptive")));
     assert_int_equal(not_handed_over(&r), 0); /* this policy identifies items by their place in the log */
     store_check(r.store);
     assert_true(store_set_policy(r.store, EVICT_ALLKEYS, evict_type_find("lru")));

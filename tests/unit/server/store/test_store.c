@@ -282,7 +282,7 @@ static void with_enough_memory_the_store_agrees_with_a_model(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 3; seed++) {
-        struct rig *r = rig_new(UINT64_C(512) * MIB, EVICT_ALLKEYS, "s3fifo", seed == 3 ? 4 : 1, seed);
+        struct rig *r = rig_new(UINT64_C(512) * MIB, EVICT_ALLKEYS, "adaptive", seed == 3 ? 4 : 1, seed);
         r->roomy = true;
         churn(r, rounds(20000));
         struct store_stats stats;
@@ -298,13 +298,13 @@ static void with_little_memory_no_read_returns_a_wrong_value(void **state)
     static const struct {
         enum evict_scope scope;
         const char *policy;
-    } all[] = {{EVICT_ALLKEYS, "s3fifo"},  {EVICT_ALLKEYS, "fifo"},    {EVICT_ALLKEYS, "clock"},
-               {EVICT_ALLKEYS, "lru"},     {EVICT_ALLKEYS, "lfu"},     {EVICT_ALLKEYS, "arc"},
-               {EVICT_ALLKEYS, "sieve"},   {EVICT_ALLKEYS, "random"},  {EVICT_ALLKEYS, "twoq"},
-               {EVICT_ALLKEYS, "slru"},    {EVICT_ALLKEYS, "lirs"},    {EVICT_ALLKEYS, "wtinylfu"},
-               {EVICT_ALLKEYS, "gdsf"},    {EVICT_ALLKEYS, "clock2q"}, {EVICT_ALLKEYS, "cost"},
-               {EVICT_VOLATILE, "lru"},    {EVICT_VOLATILE, "lfu"},    {EVICT_VOLATILE, "ttl"},
-               {EVICT_VOLATILE, "random"}, {EVICT_NOTHING, NULL}};
+    } all[] = {{EVICT_ALLKEYS, "s3fifo"},   {EVICT_ALLKEYS, "adaptive"}, {EVICT_ALLKEYS, "fifo"},
+               {EVICT_ALLKEYS, "clock"},    {EVICT_ALLKEYS, "lru"},      {EVICT_ALLKEYS, "lfu"},
+               {EVICT_ALLKEYS, "arc"},      {EVICT_ALLKEYS, "sieve"},    {EVICT_ALLKEYS, "random"},
+               {EVICT_ALLKEYS, "twoq"},     {EVICT_ALLKEYS, "slru"},     {EVICT_ALLKEYS, "lirs"},
+               {EVICT_ALLKEYS, "wtinylfu"}, {EVICT_ALLKEYS, "gdsf"},     {EVICT_ALLKEYS, "clock2q"},
+               {EVICT_ALLKEYS, "cost"},     {EVICT_VOLATILE, "lru"},     {EVICT_VOLATILE, "lfu"},
+               {EVICT_VOLATILE, "ttl"},     {EVICT_VOLATILE, "random"},  {EVICT_NOTHING, NULL}};
     (void)state;
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         struct rig *r = rig_new(5 * MIB, all[i].scope, all[i].policy, 1, i + 1);
@@ -411,9 +411,9 @@ static void a_new_policy_gets_the_least_used_items_first(void **state)
 
 static void a_new_policy_or_limit_drops_no_items_that_fit(void **state)
 {
-    static const char *const names[] = {"lru",  "s3fifo", "arc",      "sieve",  "clock",
-                                        "lfu",  "s3fifo", "fifo",     "random", "lirs",
-                                        "twoq", "gdsf",   "wtinylfu", "slru",   "wtinylfu-doorkeeper"};
+    static const char *const names[] = {"lru",  "s3fifo",   "arc",      "sieve",  "clock",
+                                        "lfu",  "adaptive", "fifo",     "random", "lirs",
+                                        "twoq", "gdsf",     "wtinylfu", "slru",   "wtinylfu-doorkeeper"};
     (void)state;
     struct rig *r = rig_new(UINT64_C(256) * MIB, EVICT_ALLKEYS, "s3fifo", 1, 9);
     r->roomy = true;
@@ -730,7 +730,7 @@ static void mass_expiry_returns_memory(void **state)
 {
     enum { N = 300000 };
     (void)state;
-    struct rig *r = rig_new(UINT64_C(512) * MIB, EVICT_ALLKEYS, "s3fifo", 1, 5);
+    struct rig *r = rig_new(UINT64_C(512) * MIB, EVICT_ALLKEYS, "adaptive", 1, 5);
     struct store_stats stats;
     uint8_t value[100] = {0};
 
@@ -768,8 +768,8 @@ static void mass_expiry_returns_memory(void **state)
  * the old items as long as the new ones are not used again, and that is correct. */
 static void the_sizes_of_values_can_change_while_memory_is_full(void **state)
 {
-    static const char *const names[] = {"s3fifo", "lru", "arc",    "fifo", "clock",
-                                        "sieve",  "lfu", "random", "twoq"};
+    static const char *const names[] = {"adaptive", "s3fifo", "lru", "arc",    "fifo",
+                                        "clock",    "sieve",  "lfu", "random", "twoq"};
     (void)state;
     for (size_t p = 0; p < sizeof names / sizeof names[0]; p++) {
         struct rig *r = rig_new(UINT64_C(24) * MIB, EVICT_ALLKEYS, names[p], 1, 5);

@@ -319,7 +319,7 @@ static void storm(const char *policy, uint64_t memory, enum disturbance disturba
 static void readers_see_complete_and_current_values(void **state)
 {
     (void)state;
-    storm("s3fifo", UINT64_C(6) * MIB, DISTURB_NOTHING);
+    storm("adaptive", UINT64_C(6) * MIB, DISTURB_NOTHING);
     storm("lru", UINT64_C(6) * MIB, DISTURB_NOTHING);
     storm("arc", UINT64_C(64) * MIB, DISTURB_NOTHING);
 }
@@ -333,14 +333,14 @@ static void readers_are_right_while_auto_changes_the_policy(void **state)
 static void readers_are_right_during_new_policies_and_flushes(void **state)
 {
     (void)state;
-    storm("s3fifo", UINT64_C(8) * MIB, DISTURB_POLICIES);
+    storm("adaptive", UINT64_C(8) * MIB, DISTURB_POLICIES);
 }
 
 static void readers_are_right_while_dictionaries_are_replaced(void **state)
 {
     (void)state;
     if (pack_missing() == NULL)
-        storm("s3fifo", UINT64_C(4) * MIB, DISTURB_DICTIONARIES);
+        storm("adaptive", UINT64_C(4) * MIB, DISTURB_DICTIONARIES);
 }
 
 /* With an argument, only the tests run whose names match it. */
