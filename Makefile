@@ -11,7 +11,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: all deps run check test test-long test-size sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction placement \
+.PHONY: all deps run check test test-long test-size sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction bench-workloads placement \
         test-faults test-upgrade bench-failover lab docs install \
         deb dist manifest test-bats clean help FORCE
 
@@ -497,6 +497,9 @@ bench-failover: all ## compare the time of a failover with that of the programs 
 
 bench-eviction: all $(OBJ)/fast_clock.so ## compare the hit ratios of Corral, redis and memcached. Writes obj/reports/eviction.md
 	@BENCH_FAST_CLOCK=$(OBJ)/fast_clock.so bench/eviction.sh $(TRACES)
+
+bench-workloads: all $(OBJ)/fast_clock.so ## count the misses of Corral, redis and memcached after a deploy, with sessions, and more
+	@bench/eviction_workloads.py
 
 # Replays a trace or the built-in workloads, and writes a report for the browser.
 lab: $(BIN)/corral-sim ## compare eviction policies on synthetic workloads, or on your own traffic: make lab TRACE=path [LAB_ARGS='--sizes curve']

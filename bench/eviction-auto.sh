@@ -5,7 +5,7 @@
 set -eu
 
 sizes=${AUTO_SIZES:-0.3%,1%,3%,10%,20%,40%}
-policies=s3fifo,clock2q,lru,lfu,arc,twoq,slru,lirs,wtinylfu,sieve,auto
+policies=adaptive,s3fifo,clock2q,lru,lfu,arc,twoq,slru,lirs,wtinylfu,sieve,auto
 out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
 

@@ -25,7 +25,7 @@ cd "$(dirname "$0")/.." || exit 1
 
 CHOSEN=$*
 DATA=${BENCH_TRACES:-${CORRAL_TRACES:-../shared/traces}}
-POLICIES=${BENCH_POLICIES:-s3fifo lru arc wtinylfu gdsf}
+POLICIES=${BENCH_POLICIES:-adaptive s3fifo lru arc wtinylfu gdsf}
 PIPELINE=${BENCH_PIPELINE:-64}
 CORRALD=${BENCH_CORRALD:-bin/corrald}
 LOAD=${BENCH_LOAD:-bin/corral-load}
