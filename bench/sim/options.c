@@ -303,7 +303,8 @@ static bool add_defaults(struct sim_options *o)
 {
     bool is_synthetic = o->workload_count > 0;
 
-    return (o->policy_count > 0 || parse_policies(o, is_synthetic ? "lru,lfu,arc,adaptive,optimum" : "all")) &&
+    return (o->policy_count > 0 ||
+            parse_policies(o, is_synthetic ? "lru,lfu,arc,adaptive,optimum" : "all")) &&
            (o->size_count > 0 ||
             parse_sizes(o, is_synthetic ? "1%,2%,4%,7%,10%,20%,40%,70%,100%" : "0.1%,1%,10%"));
 }

@@ -51,11 +51,10 @@ static inline void tally_halve(struct tally *t)
     *t = (struct tally){t->weight / 2, (t->items + 1) / 2, t->hits / 2};
 }
 
-/* Returns true if `a` has at least `factor` times as many hits for each byte as `b`, or if either is empty.
- */
+/* Returns true if `a` has hits, and at least `factor` times as many for each byte as `b`. */
 static inline bool tally_outdoes(const struct tally *a, const struct tally *b, double factor)
 {
-    return (double)a->hits * (double)b->weight >= factor * (double)b->hits * (double)a->weight;
+    return a->hits > 0 && (double)a->hits * (double)b->weight >= factor * (double)b->hits * (double)a->weight;
 }
 
 struct ghost_hits {
@@ -130,8 +129,7 @@ static inline void ghost_hits_count(struct ghost_hits *g, enum victim_kind kind,
 /* Rule (4). */
 static inline bool ghost_hits_one_is_enough(const struct ghost_hits *g)
 {
-    return g->probes.hits > 0 && tally_outdoes(&g->probes, &g->main_lasting, 1) &&
-           tally_outdoes(&g->probes, &g->small, 1.25);
+    return tally_outdoes(&g->probes, &g->main_lasting, 1) && tally_outdoes(&g->probes, &g->small, 1.25);
 }
 
 #endif

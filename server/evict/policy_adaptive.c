@@ -12,7 +12,7 @@
  * (3) The oldest item of S moves to M if it has enough hits. Otherwise, it is evicted.
  *
  *       rank       hits
- *       3 or more  0, if items of this rank get twice as many hits for each byte as larger ones; otherwise 1
+ *       3 or more  0, if items of this rank get twice as many hits for each byte as all in S; otherwise 1
  *       1, 2       1
  *       0, -1      2, or 1 while the ghost hits show that this is enough
  *       less       3
@@ -56,10 +56,9 @@ struct evict_policy {
     struct ghost_hits learned;
     struct usual_size usual;
     uint64_t round, round_left; /* how often M has turned, and how many items this round has left */
-    /* The items that have reached the end of S, and how many of them were hit: those below RANK_TINY, and
-     * those of each further rank. `passed` is the weight of all of them. */
-    uint64_t passed;
-    struct tally larger, tiny[SIZE_RANK_MAX - RANK_TINY + 1];
+    /* The items that have reached the end of S, and how many of them were hit: all of them, and those of each
+     * rank from RANK_TINY on. */
+    struct tally passed, tiny[SIZE_RANK_MAX - RANK_TINY + 1];
 };
 
 static bool adaptive_begin(struct evict_policy *p, const struct evict_config *config)
@@ -130,20 +129,20 @@ static uint64_t main_share(const struct evict_policy *p)
     return p->capacity - (learned > least ? learned : least);
 }
 
-/* Counts an item at the end of S. Returns the tally of its rank. */
-static const struct tally *count_passed(struct evict_policy *p, int rank, uint32_t weight, unsigned hits)
+/* Counts an item at the end of S. */
+static void count_passed(struct evict_policy *p, int rank, uint32_t weight, unsigned hits)
 {
-    struct tally *t = rank < RANK_TINY ? &p->larger : &p->tiny[rank - RANK_TINY];
-
-    tally_add(t, weight);
-    t->hits += hits > 0;
-    if ((p->passed += weight) > p->capacity) {
-        p->passed = 0;
-        tally_halve(&p->larger);
+    tally_add(&p->passed, weight);
+    p->passed.hits += hits > 0;
+    if (rank >= RANK_TINY) {
+        tally_add(&p->tiny[rank - RANK_TINY], weight);
+        p->tiny[rank - RANK_TINY].hits += hits > 0;
+    }
+    if (p->passed.weight / 2 > p->capacity) {
+        tally_halve(&p->passed);
         for (int r = RANK_TINY; r <= SIZE_RANK_MAX; r++)
             tally_halve(&p->tiny[r - RANK_TINY]);
     }
-    return t;
 }
 
 /* Rule (3): returns true if the oldest item of S moves to M. */
@@ -151,10 +150,10 @@ static bool is_promoted(struct evict_policy *p, evict_id id, uint32_t weight)
 {
     unsigned hits = evict_host_hits(p->host, id);
     int rank = size_rank(&p->usual, weight, p->capacity);
-    const struct tally *peers = count_passed(p, rank, weight, hits);
 
+    count_passed(p, rank, weight, hits);
     if (hits == 0)
-        return rank >= RANK_TINY && tally_outdoes(peers, &p->larger, 2);
+        return rank >= RANK_TINY && tally_outdoes(&p->tiny[rank - RANK_TINY], &p->passed, 2);
     if (rank < -1)
         return hits == EVICT_HITS_MAX;
     if (rank > 0 || hits > 1)

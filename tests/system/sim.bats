@@ -761,7 +761,9 @@ near()
     [ -d "$traces" ] || skip "no $traces: set CORRAL_TRACES to where the traces are"
     sim "$traces/arc_oltp.txt.zst" --sizes 1%,10% --out compiled.d >/dev/null
     sim "$traces/arc_oltp.txt.zst" --sizes 1%,10% --as-served --out served.d >/dev/null
-    # The server confuses about one key in 70,000 with an evicted one.
+    # The server confuses about one key in 70,000 with an evicted one. adaptive confuses one in 9,000, and learns
+    # from them, so its later decisions differ, too.
     paste -d, <(cut -d, -f1,2,5 compiled.d/report.csv) <(cut -d, -f5 served.d/report.csv) |
-        awk -F, 'NR > 1 && ($3 - $4 > 20 || $4 - $3 > 20) { print; bad = 1 } END { exit bad }'
+        awk -F, '{ most = $1 == "adaptive" ? $3 / 200 : 20 }
+            NR > 1 && ($3 - $4 > most || $4 - $3 > most) { print; bad = 1 } END { exit bad }'
 }

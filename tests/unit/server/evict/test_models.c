@@ -87,8 +87,8 @@ struct learning {
     char ghost_from[KEYS + 1]; /* 's', 'm', or '1' for a probe with one hit */
     bool ghost_counted[KEYS + 1];
     uint64_t ghost_since[KEYS + 1], ghosts_added;
-    uint64_t extra, passed, round, round_left;
-    struct counts from_small, from_main, main, once, by_rank[7];
+    uint64_t extra, round, round_left;
+    struct counts from_small, from_main, main, once, passed, by_rank[7];
     int64_t usual, based_on, batch, deviation;
     unsigned probes, victim_hit_once;
 };
@@ -502,16 +502,18 @@ static unsigned adaptive_needs(struct model *m, unsigned key)
 {
     struct learning *l = &m->learning;
     int rank = adaptive_rank(m, key);
-    struct counts *peers = &l->by_rank[rank >= 3 ? rank : 0], *larger = &l->by_rank[0];
+    struct counts *all = &l->passed, *peers = &l->by_rank[rank > 0 ? rank : 0];
 
+    counts_add(all, m->world->weight[key], UINT64_MAX);
     counts_add(peers, m->world->weight[key], UINT64_MAX);
+    all->hits += m->hits[key] > 0;
     peers->hits += m->hits[key] > 0;
-    if ((l->passed += m->world->weight[key]) > m->capacity) {
-        l->passed = 0;
+    if (all->weight > 2 * m->capacity + 1) {
+        counts_halve(all);
         for (unsigned i = 0; i < 7; i++)
             counts_halve(&l->by_rank[i]);
     }
-    if (rank >= 3 && peers->hits * larger->weight >= 2 * larger->hits * peers->weight)
+    if (rank >= 3 && peers->hits > 0 && peers->hits * all->weight >= 2 * all->hits * peers->weight)
         return 0;
     if (rank >= 1 || rank < -1)
         return rank >= 1 ? 1 : 3;

@@ -10,7 +10,7 @@
 
 /* About FITS values of VALUE bytes fit into the store. Rows are numbered from 1, all other keys from OTHER.
  */
-enum { MIB = 1 << 20, VALUE = 1000, FITS = 7000, ROWS = 60000, OTHER = 1000000 };
+enum { MIB = 1 << 20, VALUE = 1000, HUGE_VALUE = 4 * MIB, FITS = 7000, ROWS = 60000, OTHER = 1000000 };
 
 typedef uint32_t workload(struct rig *r);
 
@@ -22,7 +22,7 @@ static struct key key_of(struct rig *r, char text[16], uint32_t k)
 /* A size of 0 deletes the key. */
 static void put(struct rig *r, uint32_t k, size_t size)
 {
-    static const uint8_t bytes[16 * VALUE];
+    static const uint8_t bytes[HUGE_VALUE];
     char text[16];
     struct key key = key_of(r, text, k);
     struct store_edit e;
@@ -41,7 +41,7 @@ static bool misses(struct rig *r, uint32_t k)
     struct key key = key_of(r, text, k);
     struct store_peek peek;
 
-    return store_peek(r->store, r->local, &key, r->now, true, &peek) == PEEK_MISS;
+    return store_look(r->store, r->local, &key, r->now, true, &peek) == PEEK_MISS;
 }
 
 /* Reads a key, and stores it after a miss. Returns true after a miss. */
@@ -62,7 +62,7 @@ static uint32_t any_row(struct rig *r)
 static uint32_t play(workload *w, const char *policy)
 {
     struct store_config config = {.memory_max = 8 * MIB,
-                                  .item_max = MIB,
+                                  .item_max = 2 * HUGE_VALUE,
                                   .shards = 1,
                                   .workers = 1,
                                   .scope = EVICT_ALLKEYS,
@@ -249,6 +249,25 @@ static void small_values_that_nobody_reads_do_not_stay(void **state)
     expect_at_most(rows_among_small_keys_that_never_return, 104, "s3fifo");
 }
 
+static uint32_t rows_beside_a_huge_value(struct rig *r)
+{
+    uint32_t missed = 0;
+
+    for (uint32_t i = 0; i < 40 * FITS; i++) {
+        missed += load(r, any_row(r), VALUE) && i >= 20 * FITS;
+        if (i % 50 == 0)
+            load(r, OTHER, HUGE_VALUE);
+    }
+    return missed;
+}
+
+/* Compared with this value, all rows are tiny. They must still earn their place in the main queue. */
+static void one_huge_value_does_not_spoil_the_ranks(void **state)
+{
+    (void)state;
+    expect_at_most(rows_beside_a_huge_value, 102, "s3fifo");
+}
+
 /* ---- deletes ---- */
 
 static uint32_t popular_key_is_lost_after_a_delete(struct rig *r)
@@ -282,6 +301,7 @@ int main(void)
         cmocka_unit_test(a_hit_that_every_key_gets_does_not_count),
         cmocka_unit_test(small_values_stay_longer),
         cmocka_unit_test(small_values_that_nobody_reads_do_not_stay),
+        cmocka_unit_test(one_huge_value_does_not_spoil_the_ranks),
         cmocka_unit_test(a_deleted_key_returns_to_the_main_queue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
