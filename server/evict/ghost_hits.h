@@ -9,10 +9,10 @@
  *     never grow for keys that are all read after the same long delay.
  * (2) The step of (1) is multiplied by the share of the victims of the main queue M that do not return. If
  *     all of them return, as in a loop, M has no memory to spare.
- * (3) A ghost hit of M shrinks S. If M is full of keys that nobody reads any more, this never happens.
- * (4) Is one hit in S enough for M? To find out, a few items with one hit are evicted as probes. It is enough
- * if they return at least as often as the victims of M, and clearly more often than all victims of S. They do
- *     not if, for example, the application reads back each value that it has stored. */
+ * (3) A ghost hit of M shrinks S. If M is full of keys that are no longer read, this never happens.
+ * (4) A few items that reach the end of S with one hit are evicted as probes. One hit is enough for M if the
+ *     probes return at least as often as the victims of M, and clearly more often than all victims of S. They
+ *     do not if, for example, the application reads back each value that it has stored. */
 #ifndef CORRAL_EVICT_GHOST_HITS_H
 #define CORRAL_EVICT_GHOST_HITS_H
 
@@ -34,58 +34,57 @@ enum {
     PROBES_PART = 16  /* probes are counted until they weigh this part of the capacity */
 };
 
-/* Counts some items, and how many of them were requested. Halving all numbers makes older items count less.
- */
-struct tally {
+/* Counts items, and how many of them were requested. Halving all numbers makes older items count less. */
+struct hit_rate {
     uint64_t weight, items, hits;
 };
 
-static inline void tally_add(struct tally *t, uint32_t weight)
+static inline void hit_rate_add(struct hit_rate *t, uint32_t weight)
 {
     t->weight += weight;
     t->items++;
 }
 
-static inline void tally_halve(struct tally *t)
+static inline void hit_rate_halve(struct hit_rate *t)
 {
-    *t = (struct tally){t->weight / 2, (t->items + 1) / 2, t->hits / 2};
+    *t = (struct hit_rate){t->weight / 2, (t->items + 1) / 2, t->hits / 2};
 }
 
 /* Returns true if `a` has hits, and at least `factor` times as many for each byte as `b`. */
-static inline bool tally_outdoes(const struct tally *a, const struct tally *b, double factor)
+static inline bool hit_rate_beats(const struct hit_rate *a, const struct hit_rate *b, double factor)
 {
     return a->hits > 0 && (double)a->hits * (double)b->weight >= factor * (double)b->hits * (double)a->weight;
 }
 
 struct ghost_hits {
-    uint64_t extra;           /* weight by which S may exceed its usual share */
-    struct tally small, main; /* the latest victims of each queue, over the same time */
+    uint64_t extra;              /* weight by which S may exceed its usual share */
+    struct hit_rate small, main; /* the latest victims of each queue, over the same time */
     /* These two fade only while there are new victims of their kind, so they also describe a queue that
      * evicts little. */
-    struct tally main_lasting, probes;
+    struct hit_rate main_lasting, probes;
 };
 
 static inline void ghost_hits_evicted(struct ghost_hits *g, enum victim_kind kind, uint32_t weight,
                                       uint64_t capacity)
 {
-    tally_add(kind == VICTIM_MAIN ? &g->main : &g->small, weight);
+    hit_rate_add(kind == VICTIM_MAIN ? &g->main : &g->small, weight);
     if (kind == VICTIM_MAIN) {
-        tally_add(&g->main_lasting, weight);
+        hit_rate_add(&g->main_lasting, weight);
         if (g->main_lasting.weight > capacity)
-            tally_halve(&g->main_lasting);
+            hit_rate_halve(&g->main_lasting);
     } else if (kind == VICTIM_PROBE) {
-        tally_add(&g->probes, weight);
+        hit_rate_add(&g->probes, weight);
         if (g->probes.weight > capacity / PROBES_PART)
-            tally_halve(&g->probes);
+            hit_rate_halve(&g->probes);
     }
     if (g->small.weight + g->main.weight > capacity) {
-        tally_halve(&g->small);
-        tally_halve(&g->main);
+        hit_rate_halve(&g->small);
+        hit_rate_halve(&g->main);
     }
 }
 
 /* Returns the weight of `items` average victims, multiplied by how rare the victims of this queue are. */
-static inline uint64_t ghost_hits_step(const struct ghost_hits *g, const struct tally *queue, double items,
+static inline uint64_t ghost_hits_step(const struct ghost_hits *g, const struct hit_rate *queue, double items,
                                        uint64_t capacity)
 {
     uint64_t weight = g->small.weight + g->main.weight, victims = g->small.items + g->main.items;
@@ -106,7 +105,7 @@ static inline void ghost_hits_fit(struct ghost_hits *g, uint64_t capacity)
 static inline void ghost_hits_count(struct ghost_hits *g, enum victim_kind kind, uint64_t age,
                                     uint64_t capacity)
 {
-    const struct tally *of_main = &g->main_lasting;
+    const struct hit_rate *of_main = &g->main_lasting;
 
     if (kind == VICTIM_MAIN) {
         uint64_t step = ghost_hits_step(g, &g->main, SHRINK_ITEMS, capacity);
@@ -129,7 +128,7 @@ static inline void ghost_hits_count(struct ghost_hits *g, enum victim_kind kind,
 /* Rule (4). */
 static inline bool ghost_hits_one_is_enough(const struct ghost_hits *g)
 {
-    return tally_outdoes(&g->probes, &g->main_lasting, 1) && tally_outdoes(&g->probes, &g->small, 1.25);
+    return hit_rate_beats(&g->probes, &g->main_lasting, 1) && hit_rate_beats(&g->probes, &g->small, 1.25);
 }
 
 #endif

@@ -58,7 +58,7 @@ struct evict_policy {
     uint64_t round, round_left; /* how often M has turned, and how many items this round has left */
     /* The items that have reached the end of S, and how many of them were hit: all of them, and those of each
      * rank from RANK_TINY on. */
-    struct tally passed, tiny[SIZE_RANK_MAX - RANK_TINY + 1];
+    struct hit_rate passed, tiny[SIZE_RANK_MAX - RANK_TINY + 1];
 };
 
 static bool adaptive_begin(struct evict_policy *p, const struct evict_config *config)
@@ -132,16 +132,16 @@ static uint64_t main_share(const struct evict_policy *p)
 /* Counts an item at the end of S. */
 static void count_passed(struct evict_policy *p, int rank, uint32_t weight, unsigned hits)
 {
-    tally_add(&p->passed, weight);
+    hit_rate_add(&p->passed, weight);
     p->passed.hits += hits > 0;
     if (rank >= RANK_TINY) {
-        tally_add(&p->tiny[rank - RANK_TINY], weight);
+        hit_rate_add(&p->tiny[rank - RANK_TINY], weight);
         p->tiny[rank - RANK_TINY].hits += hits > 0;
     }
     if (p->passed.weight / 2 > p->capacity) {
-        tally_halve(&p->passed);
+        hit_rate_halve(&p->passed);
         for (int r = RANK_TINY; r <= SIZE_RANK_MAX; r++)
-            tally_halve(&p->tiny[r - RANK_TINY]);
+            hit_rate_halve(&p->tiny[r - RANK_TINY]);
     }
 }
 
@@ -153,7 +153,7 @@ static bool is_promoted(struct evict_policy *p, evict_id id, uint32_t weight)
 
     count_passed(p, rank, weight, hits);
     if (hits == 0)
-        return rank >= RANK_TINY && tally_outdoes(&p->tiny[rank - RANK_TINY], &p->passed, 2);
+        return rank >= RANK_TINY && hit_rate_beats(&p->tiny[rank - RANK_TINY], &p->passed, 2);
     if (rank < -1)
         return hits == EVICT_HITS_MAX;
     if (rank > 0 || hits > 1)

@@ -15,7 +15,7 @@ struct prints;
 
 enum { PRINT_TAG_BITS = 3 };
 
-/* What is remembered about a key. */
+/* The result of a lookup. */
 struct print {
     bool found;
     uint8_t tag;
