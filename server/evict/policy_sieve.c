@@ -23,6 +23,7 @@ struct evict_policy {
     struct evict_list list;
     evict_id hand; /* the next item to visit. EVICT_NOBODY: start at the tail */
     struct search_limit search;
+    bool gave_up; /* in the last search */
 };
 
 static void sieve_admitted(struct evict_policy *p, evict_id id, uint64_t hash, uint32_t weight,
@@ -37,8 +38,9 @@ static evict_id sieve_victim(struct evict_policy *p)
 {
     const struct evict_host *host = p->host;
     evict_id id = p->hand != EVICT_NOBODY ? p->hand : p->list.tail;
-    /* The hand often meets long runs of popular items, and a step moves nothing. So it may go further. */
-    unsigned left = 4 * search_steps(&p->search);
+    /* The hand often meets long runs of popular items, and a step moves nothing. So it may go further,
+     * unless this has just failed. */
+    unsigned left = search_steps(&p->search) * (p->gave_up ? 1 : 4);
 
     for (; left > 0 && id != EVICT_NOBODY && evict_host_hits(host, id) != 0; left--) {
         evict_host_set_hits(host, id, 0);
@@ -46,10 +48,11 @@ static evict_id sieve_victim(struct evict_policy *p)
         if (id == EVICT_NOBODY)
             id = p->list.tail;
     }
-    if (left > 0)
-        search_reset(&p->search);
-    else
+    p->gave_up = left == 0;
+    if (p->gave_up)
         search_gave_up(&p->search);
+    else
+        search_reset(&p->search);
     p->hand = id;
     return id;
 }
