@@ -499,7 +499,7 @@ bench-eviction: all $(OBJ)/fast_clock.so ## compare the hit ratios of Corral, re
 	@BENCH_FAST_CLOCK=$(OBJ)/fast_clock.so bench/eviction.sh $(TRACES)
 
 bench-workloads: all $(OBJ)/fast_clock.so ## count the misses of Corral, redis and memcached after a deploy, with sessions, and more
-	@bench/eviction_workloads.py
+	@bench/eviction/workloads.py
 
 # Replays a trace or the built-in workloads, and writes a report for the browser.
 lab: $(BIN)/corral-sim ## compare eviction policies on synthetic workloads, or on your own traffic: make lab TRACE=path [LAB_ARGS='--sizes curve']

@@ -1,5 +1,4 @@
-/* policy_adaptive.c - S3-FIFO with a small queue that adapts to the traffic, and a preference for small
- * items.
+/* policy_adaptive.c - S3-FIFO that adapts its small queue to the traffic, and prefers small items.
  *
  * It has the queues S and M of policy_s3fifo.c, so it needs no memory for each item, and a hit only sets two
  * bits. ghost_hits.h learns how large S should be, and size_rank.h gives each item a rank for its size.

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""eviction_workloads.py - counts the misses of synthetic applications with Corral, Redis and memcached.
+"""workloads.py - counts the misses of synthetic applications with Corral, Redis and memcached.
 
-    bench/eviction_workloads.py [WORKLOAD...]    prints a table. Needs obj/fast_clock.so (make bench-workloads)
+    bench/eviction/workloads.py [WORKLOAD...]    prints a table. Needs obj/fast_clock.so (make bench-workloads)
 
     BENCH_POLICIES      Corral's policies       (adaptive s3fifo)
     BENCH_CORRALD       the server to measure   (bin/corrald)
@@ -20,7 +20,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 RESIDENT_MIB, VALUE = 64, 4000
 FITS = 13000  # about so many values of this size fit into each server
 NOISE = random.Random(1).randbytes(1 << 18)
