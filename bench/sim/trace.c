@@ -10,6 +10,7 @@
 #include "bench/sim/trace.h"
 #include "server/base/escape.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,6 +30,8 @@ static const uint8_t widths[PARTS] = {4, 4, 1, 8, 4, 4, 4};
 /* A column may use this fraction of the memory before it moves to a file. The keys have the rest. */
 enum { PARTS_OF_MEMORY = 32 };
 
+static const double COST_SCALE_MAX = 1e18;
+
 struct loading {
     struct sim_trace trace; /* must be the first field, because callers have a pointer to it */
     struct column_store parts[PARTS];
@@ -43,6 +46,8 @@ struct loading {
     bool lost_times;               /* there is no room for them */
     bool disorder;                 /* some requests are older than those before them */
     int64_t latest;                /* the highest time so far */
+    double cost_scale;             /* the lowest power of ten that makes all costs whole numbers */
+    double highest_cost;
     uint64_t memory_max;
     uint64_t threshold; /* keys with a hash below this value belong to the sample */
     double next_word;   /* when to print the next progress message */
@@ -148,12 +153,26 @@ static bool put_time(struct loading *l, int64_t time)
     return !l->lost_times || (!l->disorder && l->parts[TTLS].size == 0);
 }
 
+/* The column contains floats until make_costs_whole() knows all of them. */
+static bool put_cost(struct loading *l, double cost)
+{
+    float rounded = (float)cost;
+    uint32_t bits;
+
+    while (l->cost_scale < COST_SCALE_MAX &&
+           fabs(cost * l->cost_scale - round(cost * l->cost_scale)) > cost * l->cost_scale * 1e-9)
+        l->cost_scale *= 10;
+    l->highest_cost = fmax(l->highest_cost, cost);
+    memcpy(&bits, &rounded, sizeof(bits));
+    return put(l, COSTS, bits);
+}
+
 static bool keep(struct loading *l, const struct request *q)
 {
     uint32_t key = number_of(l, q->key);
 
     if (key == 0 || !put(l, KEYS, key) || !put(l, SIZES, q->size) || !put(l, OPS, q->op) ||
-        !put(l, TTLS, q->ttl < UINT32_MAX ? q->ttl : 0) || !put(l, COSTS, q->cost) || !put_time(l, q->time))
+        !put(l, TTLS, q->ttl < UINT32_MAX ? q->ttl : 0) || !put_cost(l, q->cost) || !put_time(l, q->time))
         return false;
     l->trace.requests++;
     return true;
@@ -281,6 +300,21 @@ static void convert_times(struct sim_trace *t)
         t->times[i] /= (int64_t)t->time_unit;
 }
 
+/* Policies count costs in whole numbers. 0.002 and 0.3 become 2 and 300, so that the unit does not matter. */
+static void make_costs_whole(struct loading *l)
+{
+    uint32_t *costs = l->trace.costs;
+
+    while (l->highest_cost * l->cost_scale >= UINT32_MAX)
+        l->cost_scale /= 10;
+    for (uint64_t i = 0; costs != NULL && i < l->trace.requests; i++) {
+        float cost;
+
+        memcpy(&cost, &costs[i], sizeof(cost));
+        costs[i] = cost > 0 ? (uint32_t)fmin(fmax(round(cost * l->cost_scale), 1), UINT32_MAX) : 0;
+    }
+}
+
 /* Adds what a request inherits from earlier ones of its key, for example the size. */
 static void know(struct sim_trace *t, uint64_t i, struct known *k)
 {
@@ -389,6 +423,7 @@ static bool finish(struct loading *l)
     t->ops = column_of(l, OPS);
     t->ttls = column_of(l, TTLS);
     t->costs = column_of(l, COSTS);
+    make_costs_whole(l);
     if (!know_all(t, l->has_urls))
         return false;
     t->has_sizes = t->sizes != NULL;
@@ -413,6 +448,7 @@ static struct loading *begin_loading(const struct sim_trace_options *o)
     if (l == NULL)
         return NULL;
     l->options = o;
+    l->cost_scale = 1;
     l->memory_max = o->memory_max;
     l->threshold = o->sample >= 1 ? UINT64_MAX : (uint64_t)(o->sample * 18446744073709551615.0);
     return l;

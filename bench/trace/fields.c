@@ -1,5 +1,6 @@
 #include "bench/trace/fields.h"
 
+#include <math.h>
 #include <string.h>
 #include <strings.h>
 
@@ -291,6 +292,26 @@ enum number field_number(struct field f, uint64_t *value)
     }
     *value = v;
     return NUMBER_WHOLE;
+}
+
+enum number field_real(struct field f, double *value)
+{
+    struct digits d = {.count = 0};
+    struct field rest;
+    uint64_t whole = 0;
+    enum number kind = field_number(f, &whole);
+    int exponent;
+
+    *value = (double)whole;
+    if (kind != NUMBER_DECIMALS)
+        return kind;
+    take_digits(field_trim(f), &d, &rest);
+    take_exponent(rest, &exponent);
+    *value = 0;
+    for (int i = 0; i < d.count; i++)
+        *value = *value * 10 + (d.digit[i] - '0');
+    *value /= pow(10, d.count - d.whole - exponent);
+    return kind;
 }
 
 /* ---- dates ---- */

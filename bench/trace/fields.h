@@ -33,6 +33,8 @@ enum number {
 };
 /* Reads a number with up to 19 digits, which must not be negative. */
 enum number field_number(struct field, uint64_t *value);
+/* The same, but keeps the decimals. */
+enum number field_real(struct field, double *value);
 
 /* DATE_ORDER: the order is unclear, for example in 01/02/2024 */
 enum date { DATE_NONE, DATE_OK, DATE_ORDER };

@@ -10,7 +10,7 @@ struct request {
     uint64_t size; /* bytes of key and value, or 0 if the trace does not contain sizes */
     uint64_t ttl;  /* in seconds, or 0 if there is none */
     /* cost of loading the key from its origin, in any unit; 0 if the trace does not contain costs */
-    uint64_t cost;
+    double cost;
     enum request_op op;
 };
 

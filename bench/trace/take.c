@@ -4,6 +4,7 @@
 #include "bench/trace/weblog.h"
 #include "server/base/escape.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -230,19 +231,26 @@ bool take_ttl(struct reader *r, struct field f, unsigned column, uint64_t *ttl)
     return true;
 }
 
-/* Only the proportions of the costs matter, so any unit is allowed. Fractions are rounded up to one. Writes
- * have no cost, because they do not load a value from the origin. */
-bool take_cost(struct reader *r, struct field f, unsigned column, uint64_t *cost)
+/* Where semicolons separate the columns, 1.250 and 1,250 may both mean a little more than one, or more than a
+ * thousand. */
+static bool has_two_meanings(const struct reader *r, struct field f, double value)
 {
-    enum number number;
+    return r->separator == ';' && value >= 1 && f.len > 4 && f.len < 8 &&
+           strchr(".,", f.at[f.len - 4]) != NULL && isdigit((unsigned char)f.at[f.len - 2]) &&
+           isdigit((unsigned char)f.at[f.len - 3]);
+}
 
+/* Only the proportions of the costs matter, so any unit is allowed. Writes have no cost, because they do not
+ * load a value from the origin. */
+bool take_cost(struct reader *r, struct field f, unsigned column, double *cost)
+{
     if (f.len == 0)
         return true;
-    number = field_number(f, cost);
-    if (number == NUMBER_NONE || (number == NUMBER_EITHER && r->separator == ';') || *cost >= UINT32_MAX)
+    if (field_real(f, cost) == NUMBER_NONE || *cost >= UINT32_MAX)
         return reader_complain(r, column, "a cost is expected, as a number below 2^32", f);
-    *cost += number == NUMBER_DECIMALS;
-    return true;
+    return !has_two_meanings(r, f, *cost) ||
+           reader_complain(r, column, "a cost that has thousands or decimals: write it like 1250 or 1.2500",
+                           f);
 }
 
 bool take_count(struct reader *r, struct field f, unsigned column, uint64_t *count)

@@ -26,7 +26,7 @@ bool take_time(struct reader *, struct field, unsigned column, int64_t *time);
 bool take_size(struct reader *, struct field, unsigned column, uint64_t unit, uint64_t *size);
 bool take_op(struct reader *, struct field, unsigned column, enum request_op *op);
 bool take_ttl(struct reader *, struct field, unsigned column, uint64_t *ttl);
-bool take_cost(struct reader *, struct field, unsigned column, uint64_t *cost);
+bool take_cost(struct reader *, struct field, unsigned column, double *cost);
 bool take_count(struct reader *, struct field, unsigned column, uint64_t *count);
 
 #endif
