@@ -28,17 +28,42 @@ static bool is_web_log(const struct column_name *names, unsigned count)
                                                  best_name(names, count, COLUMN_STATUS, true) < count);
 }
 
-bool header_choose(struct reader *r, const struct column_name *names, unsigned count)
+/* Tables and JSON that are made from the Common Log Format keep its names: host, ident, user. There, `host`
+ * is the visitor, unless another column is. */
+static void judge_host(struct reader *r, struct column_name *names, unsigned count)
+{
+    bool has_visitor = best_name(names, count, COLUMN_VISITOR, true) < count;
+    bool has_login = best_name(names, count, COLUMN_LOGIN, true) < count;
+    unsigned host = best_name(names, count, COLUMN_HOST, true);
+
+    r->doubts_hosts = host < count && names[host].may_be_visitor && !has_visitor;
+    if (!r->doubts_hosts)
+        return;
+    names[host].column = COLUMN_NONE;
+    if (has_login || best_name(names, count, COLUMN_HOST, true) < count)
+        r->doubts_hosts = false;
+    else
+        names[host].column = COLUMN_HOST;
+}
+
+static bool is_used(enum column column, bool in_web_logs)
+{
+    return column != (in_web_logs ? COLUMN_KEY : COLUMN_URL) && column != COLUMN_VISITOR &&
+           column != COLUMN_LOGIN;
+}
+
+bool header_choose(struct reader *r, struct column_name *names, unsigned count)
 {
     bool in_web_logs = is_web_log(names, count), has_key = false;
 
+    judge_host(r, names, count);
     memset(r->columns, 0, sizeof(r->columns)); /* COLUMN_NONE */
     r->column_count = count;
     r->time_unit = r->ttl_unit = r->size_unit = 0;
     for (enum column column = COLUMN_NONE + 1; column < COLUMN_KINDS; column++) {
         unsigned i = best_name(names, count, column, in_web_logs);
 
-        if (i == count || column == (in_web_logs ? COLUMN_KEY : COLUMN_URL))
+        if (i == count || !is_used(column, in_web_logs))
             continue;
         r->columns[i] = column;
         has_key |= column == COLUMN_KEY || column == COLUMN_URL;

@@ -77,7 +77,8 @@ static bool add_column(struct reader *r, struct field path, uint64_t hash)
     struct column_name name;
 
     if (!name_column(path, &name) || name.column == COLUMN_NONE || name.column == COLUMN_KEY ||
-        name.column == COLUMN_URL || (name.in_web_logs && !r->in_web_logs) || r->column_count == COLUMNS_MAX)
+        name.may_be_visitor || name.column == COLUMN_URL || (name.in_web_logs && !r->in_web_logs) ||
+        r->column_count == COLUMNS_MAX)
         return false;
     for (unsigned i = 0; i < r->column_count; i++)
         if (r->columns[i] == name.column)

@@ -60,6 +60,20 @@ static const struct {
     {"responsecode", COLUMN_STATUS, true},
     {"downstreamstatus", COLUMN_STATUS, true},
     {"httpresponsestatuscode", COLUMN_STATUS, true},
+    {"code", COLUMN_CODE, true},
+    {"response", COLUMN_CODE, true},
+    {"remote", COLUMN_VISITOR, true},
+    {"remoteaddr", COLUMN_VISITOR, true},
+    {"remoteip", COLUMN_VISITOR, true},
+    {"remotehost", COLUMN_VISITOR, true},
+    {"client", COLUMN_VISITOR, true},
+    {"clientip", COLUMN_VISITOR, true},
+    {"ip", COLUMN_VISITOR, true},
+    {"user", COLUMN_LOGIN, true},
+    {"logname", COLUMN_LOGIN, true},
+    {"ident", COLUMN_LOGIN, true},
+    {"rfc931", COLUMN_LOGIN, true},
+    {"authuser", COLUMN_LOGIN, true},
     {"size", COLUMN_SIZE, false},
     {"objsize", COLUMN_SIZE, false},
     {"objectsize", COLUMN_SIZE, false},
@@ -137,8 +151,10 @@ static bool find_column(struct field f, struct column_name *found)
     plain[len] = '\0';
     for (unsigned i = 0; i < LENGTH(columns); i++)
         if (strcmp(columns[i].name, plain) == 0) {
-            *found = (struct column_name){
-                .column = columns[i].column, .rank = i, .in_web_logs = columns[i].in_web_logs};
+            *found = (struct column_name){.column = columns[i].column,
+                                          .rank = i,
+                                          .in_web_logs = columns[i].in_web_logs,
+                                          .may_be_visitor = strcmp(plain, "host") == 0};
             return true;
         }
     return false;

@@ -14,6 +14,10 @@ enum column {
     COLUMN_QUERY,
     COLUMN_METHOD, /* of HTTP */
     COLUMN_STATUS,
+    COLUMN_CODE, /* the status, if the row has a method and no other status */
+    /* These two only tell what a column named `host` means, see header.c. */
+    COLUMN_VISITOR,
+    COLUMN_LOGIN,
     COLUMN_SIZE,
     COLUMN_KEY_SIZE, /* added to the size */
     COLUMN_OP,
@@ -30,7 +34,8 @@ struct column_name {
     /* The unit in the name of the column, or 0 if there is none. For names like "time_ms" and "ttl (s)":
      * units per second. For "size (KB)": bytes per unit. */
     uint64_t unit;
-    bool in_web_logs; /* the name has this meaning only if there is a COLUMN_URL, too */
+    bool in_web_logs;    /* the name has this meaning only if there is a COLUMN_URL, too */
+    bool may_be_visitor; /* in the Common Log Format, `host` is the client */
 };
 
 /* Finds the meaning of a column name. Upper and lower case are equal, and words may be separated by blanks, _

@@ -28,6 +28,7 @@
 #include "server/base/escape.h"
 
 #include <errno.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -46,9 +47,17 @@ static bool may_be_missing(const struct reader *r, enum column column, enum requ
            (r->format == FORMAT_IBM || op == REQUEST_DELETE || op == REQUEST_OTHER);
 }
 
+static bool has_digit(struct field f)
+{
+    for (size_t i = 0; i < f.len; i++)
+        if (f.at[i] >= '0' && f.at[i] <= '9')
+            return true;
+    return false;
+}
+
 static bool table_row(struct reader *r, const struct field *fields, unsigned n, struct request *q)
 {
-    struct field method = {"", 0}, status = {"", 0};
+    struct field method = {"", 0}, status = {"", 0}, code = {"", 0};
     uint64_t key_size = 0;
     bool ok = true, has_size = false;
 
@@ -66,11 +75,9 @@ static bool table_row(struct reader *r, const struct field *fields, unsigned n, 
         case COLUMN_TIME: ok = take_time(r, fields[i], i + 1, &q->time); break;
         case COLUMN_KEY: ok = take_key(r, fields[i], i + 1, &q->key); break;
         case COLUMN_URL: ok = take_url(r, fields[i], i + 1, q, &method); break;
-        case COLUMN_HOST:
-        case COLUMN_QUERY:
-            r->has_hosts |= r->columns[i] == COLUMN_HOST && fields[i].len > 0;
-            ok = fields[i].len == 0 || take_key(r, fields[i], i + 1, &q->key);
-            break;
+        case COLUMN_HOST: ok = take_host(r, fields[i], i + 1, &q->key); break;
+        case COLUMN_QUERY: ok = fields[i].len == 0 || take_key(r, fields[i], i + 1, &q->key); break;
+        case COLUMN_CODE: code = fields[i]; break;
         case COLUMN_METHOD: method = fields[i].len > 0 ? fields[i] : method; break;
         case COLUMN_STATUS: status = fields[i]; break;
         case COLUMN_SIZE: ok = take_size(r, fields[i], i + 1, r->size_unit, &q->size); break;
@@ -79,12 +86,16 @@ static bool table_row(struct reader *r, const struct field *fields, unsigned n, 
         case COLUMN_TTL: ok = take_ttl(r, fields[i], i + 1, &q->ttl); break;
         case COLUMN_COUNT: ok = take_count(r, fields[i], i + 1, &r->times); break;
         case COLUMN_COST: ok = take_cost(r, fields[i], i + 1, &q->cost); break;
+        case COLUMN_VISITOR:
+        case COLUMN_LOGIN:
         case COLUMN_NONE:
         case COLUMN_KINDS: break;
         }
     }
     if (q->size > 0 && q->size + key_size <= UINT32_MAX)
         q->size += key_size;
+    if (status.len == 0 && method.len > 0 && code.len == 3 && has_digit(code))
+        status = code;
     if (r->in_web_logs)
         take_answer(method, status, has_size, q);
     return ok;
@@ -137,14 +148,6 @@ static bool is_word_for_total(struct field f)
     f.len -= f.len > 0 && f.at[f.len - 1] == ':';
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
         if (field_is(f, words[i]))
-            return true;
-    return false;
-}
-
-static bool has_digit(struct field f)
-{
-    for (size_t i = 0; i < f.len; i++)
-        if (f.at[i] >= '0' && f.at[i] <= '9')
             return true;
     return false;
 }
@@ -451,6 +454,23 @@ static void describe_unused(const struct reader *r, FILE *f)
         fputc('.', f);
 }
 
+/* Few servers have as many names as they have visitors. */
+static void describe_hosts(const struct reader *r, FILE *f)
+{
+    enum { MANY = 50 };
+    double bits = 0;
+
+    for (unsigned i = 0; i < HOSTS_SEEN / 64; i++)
+        bits += __builtin_popcountll(r->hosts[i]);
+    if (bits > MANY)
+        fprintf(
+            f,
+            "%sThe trace has %s %.0f different hosts. If these are visitors, the result is wrong: remove or "
+            "rename `host`.",
+            ftell(f) > 0 ? " " : "", bits < HOSTS_SEEN ? "about" : "over",
+            -HOSTS_SEEN * log(1 - fmin(bits, HOSTS_SEEN - 1) / HOSTS_SEEN));
+}
+
 void reader_describe_key(const struct reader *r, char *to, size_t room)
 {
     unsigned count = key_columns(r), told = 0;
@@ -472,6 +492,7 @@ void reader_describe_key(const struct reader *r, char *to, size_t room)
             }
         fprintf(f, " together are the key.");
     }
+    describe_hosts(r, f);
     describe_unused(r, f);
     fclose(f);
 }

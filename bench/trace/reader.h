@@ -6,7 +6,7 @@
 #include "bench/trace/order.h"
 #include "bench/trace/read.h"
 
-enum { MEMBERS_SEEN = 4096 };
+enum { MEMBERS_SEEN = 4096, HOSTS_SEEN = 4096 };
 
 struct reader {
     struct input *in;
@@ -20,6 +20,9 @@ struct reader {
     uint64_t members[COLUMNS_MAX], seen[MEMBERS_SEEN / 64];
     bool in_web_logs; /* the key is a URL */
     bool has_hosts;
+    /* The column of the host may contain visitors. Then `hosts` has a bit for each value, to count them. */
+    bool doubts_hosts;
+    uint64_t hosts[HOSTS_SEEN / 64];
     /* hash of the line with the column names, because files that were concatenated repeat this line */
     uint64_t header;
     size_t header_len;

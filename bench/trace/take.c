@@ -4,6 +4,7 @@
 #include "bench/trace/weblog.h"
 #include "server/base/escape.h"
 
+#include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
@@ -79,6 +80,31 @@ bool take_url(struct reader *r, struct field f, unsigned column, struct request 
     }
     r->has_hosts |= f.at[0] != '/' && memmem(f.at, f.len, "://", 3) != NULL;
     return take_key(r, f, column, &q->key);
+}
+
+static bool is_address(struct field f)
+{
+    char text[INET6_ADDRSTRLEN];
+    struct in6_addr ignored;
+
+    if (f.len >= sizeof(text))
+        return false;
+    memcpy(text, f.at, f.len);
+    text[f.len] = '\0';
+    return inet_pton(AF_INET, text, &ignored) == 1 || inet_pton(AF_INET6, text, &ignored) == 1;
+}
+
+bool take_host(struct reader *r, struct field f, unsigned column, uint64_t *key)
+{
+    if (f.len == 0 || (r->doubts_hosts && is_address(f)))
+        return true;
+    if (r->doubts_hosts) {
+        uint64_t bit = XXH3_64bits(f.at, f.len) % HOSTS_SEEN;
+
+        r->hosts[bit / 64] |= UINT64_C(1) << bit % 64;
+    }
+    r->has_hosts = true;
+    return take_key(r, f, column, key);
 }
 
 /* Accepts "200 OK", too. */

@@ -17,6 +17,8 @@ bool take_key(struct reader *, struct field, unsigned column, uint64_t *key);
 /* Also accepts "GET /page HTTP/1.1". *method is then the first word. If the field is empty, for example
  * because a client has sent garbage, the row is no request. */
 bool take_url(struct reader *, struct field, unsigned column, struct request *, struct field *method);
+/* Adds the host to the key, unless it is the address of a visitor. The field may be empty. */
+bool take_host(struct reader *, struct field, unsigned column, uint64_t *key);
 /* Decides by the method and the status whether a cache in front of the web server could have answered. Both
  * may be empty. `has_size`: the row contains a size, which may be 0. */
 void take_answer(struct field method, struct field status, bool has_size, struct request *);
