@@ -85,19 +85,19 @@ void monitor_stop(struct server *server, struct session *session)
 
 /* ---- lines ---- */
 
-static void add_byte(struct out *line, uint8_t byte)
+/* Writes up to four bytes, and returns their end. */
+static uint8_t *put_byte(uint8_t *p, uint8_t byte)
 {
     static const char named[] = {['\n'] = 'n', ['\r'] = 'r', ['\t'] = 't', ['\a'] = 'a', ['\b'] = 'b'};
-    uint8_t *p = out_room(line, 4);
 
     if (byte == '"' || byte == '\\') {
         *p++ = '\\';
         *p++ = byte;
+    } else if (byte >= ' ' && byte <= '~') {
+        *p++ = byte;
     } else if (byte < sizeof named && named[byte] != 0) {
         *p++ = '\\';
         *p++ = (uint8_t)named[byte];
-    } else if (byte >= ' ' && byte <= '~') {
-        *p++ = byte;
     } else {
         static const char hex[] = "0123456789abcdef";
 
@@ -106,7 +106,20 @@ static void add_byte(struct out *line, uint8_t byte)
         *p++ = (uint8_t)hex[byte >> 4];
         *p++ = (uint8_t)hex[byte & 15];
     }
-    out_commit(line, p);
+    return p;
+}
+
+static void add_bytes(struct out *line, const uint8_t *bytes, size_t len)
+{
+    enum { PIECE = 64 };
+
+    for (size_t from = 0; from < len; from += PIECE) {
+        uint8_t *p = out_room(line, 4 * PIECE);
+
+        for (size_t i = from; i < len && i < from + PIECE; i++)
+            p = put_byte(p, bytes[i]);
+        out_commit(line, p);
+    }
 }
 
 static void add_text(struct out *line, const char *text)
@@ -120,8 +133,7 @@ static void add_word(struct out *line, struct slice word)
     char more[48];
 
     add_text(line, " \"");
-    for (size_t i = 0; i < shown; i++)
-        add_byte(line, word.data[i]);
+    add_bytes(line, word.data, shown);
     if (shown < word.len) {
         snprintf(more, sizeof more, "... (%zu more bytes)", word.len - shown);
         add_text(line, more);
