@@ -53,14 +53,14 @@ struct passage {
 
 static void show_monitors(struct exec *x, const struct entry *e)
 {
-    struct slice words[2];
+    struct binary_words words;
     struct request line;
 
     if (x->session->dialect == DIALECT_RESP) {
         monitor_executed(x, e->command, &e->request);
         return;
     }
-    line = x->session->binary ? binary_in_words(&e->request, words) : e->request;
+    line = x->session->binary ? binary_in_words(&e->request, &words) : e->request;
     monitor_executed(x, NULL, &line);
 }
 

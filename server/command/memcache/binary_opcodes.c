@@ -221,14 +221,23 @@ void binary_answer_written(struct exec *x, const struct request *rq, bool found)
         binary_reply_done(x, &h, 0);
 }
 
-struct request binary_in_words(const struct request *rq, struct slice words[2])
+struct request binary_in_words(const struct request *rq, struct binary_words *room)
 {
+    enum { RELATIVE_MAX = 30 * 24 * 3600 };
     const struct command *command = binary_command(rq);
-    bool secret =
-        command == NULL || (verb_of(binary_header_decode(rq->argv[0].data).opcode)->marks & FOR_ALL);
+    struct binary_header h = binary_header_decode(rq->argv[0].data);
+    bool secret = command == NULL || (verb_of(h.opcode)->marks & FOR_ALL);
+    uint32_t seconds = !secret && h.extras_len == STORE_EXTRAS ? binary_u32(binary_extras(rq) + 4) : 0;
+    struct slice *words = room->words;
 
     words[0] = slice_of(command != NULL ? command->name : "verbosity");
     words[1] = rq->argc > 1 ? rq->argv[1] : (struct slice){0};
+    if (seconds > 0) {
+        words[2] = rq->data;
+        words[3] = slice_of(seconds > RELATIVE_MAX ? "EXAT" : "EX");
+        words[4] = (struct slice){room->seconds, u64_to_text(room->seconds, seconds)};
+        return (struct request){.argv = words, .argc = 5, .argv_max = 5};
+    }
     return (struct request){
         .argv = words, .argc = rq->argc, .argv_max = 2, .data = secret ? slice_of("") : rq->data};
 }

@@ -27,8 +27,13 @@ void binary_execute(struct exec *x, struct request *rq);
  * large. */
 void binary_refused(struct exec *x, struct request *rq);
 /* Translates a packet into a line of the text protocol, for MONITOR. Quiet opcodes look like the others, and
- * passwords are left out. The result points into `words`. */
-struct request binary_in_words(const struct request *rq, struct slice words[2]);
+ * passwords are left out. The expiry time of a value follows it, like in redis's SET. The result points into
+ * `room`. */
+struct binary_words {
+    struct slice words[5];
+    uint8_t seconds[20];
+};
+struct request binary_in_words(const struct request *rq, struct binary_words *room);
 /* Replies that the origin of a key has failed. `text` is the reason. */
 void binary_refuse_origin(struct exec *x, const struct request *rq, const char *text);
 /* Replies that the user does not have the right to send this request. */
