@@ -91,7 +91,8 @@ static const struct arg_row ROWS[] = {
      "only wait until the server has no items, at most so long, and report the time"},
     {OPT_AWAIT_FROM, "await-from", "TIME", "with --await-empty: count the time from this Unix time on"},
     {OPT_FORMAT, "format", "NAME",
-     "replay: format of the trace: keys csv tr lis twitter oracle ibm msr weblog json (detected)"},
+     "replay: format of the trace: keys csv tr lis twitter oracle ibm msr weblog json recording monitor "
+     "watch (detected)"},
     {OPT_COLUMNS, "columns", "LIST", "replay: the columns of a table, for example time,key,-,size"},
     {OPT_OPS, "ops", "LIST",
      "replay: the meaning of the operations 0, 1, 2 ..., for example put,get,delete,head"},

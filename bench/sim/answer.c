@@ -1,25 +1,20 @@
 /* answer.c - writes the recommendation in two sentences: the best policy and cache size, and what twice the
  * memory would bring.
  *
- * The recommended size is at the bend of the lowest curve. There, the cache has most of the possible benefit
- * for little memory (Satopää, Albrecht, Irwin, Raghavan: "Finding a 'Kneedle' in a Haystack", 2011; but with
- * linear sizes, because memory is paid by its size). If policies differ by less than half a percent, they
- * count as equal. Then the first one in the table is recommended. The table begins with the default
- * policy.
+ * The recommended size is the smallest one whose misses are within a tenth of the fewest. The bend of a curve
+ * is no such size: if popularity follows Zipf's law, each doubling of the memory saves about the same number
+ * of misses, so the bend depends only on the sizes that were simulated.
  *
- * Every curve has a bend, even if all its sizes are too small. So a size at which most reads miss is not
- * recommended while a larger one does better. */
+ * If policies differ by less than half a percent, they count as equal. Then the first one in the table is
+ * recommended. The table begins with the default policy. */
+#include "bench/sim/node_memory.h"
 #include "bench/sim/report_inside.h"
 
 #include <math.h>
 #include <string.h>
 
-static const double EQUAL = 1.005, MOST = .5;
-
-double cell_share(const struct cell *c, enum measure m)
-{
-    return m == MISSES ? c->miss_ratio : m == MISSED_BYTES ? c->byte_miss_ratio : c->work_ratio;
-}
+static const double EQUAL = 1.005;
+static const double DOUBT_MAX = .015, DISAGREEMENT_MAX = .02, WORTH_DOUBLING = .02;
 
 bool has_measure(const struct sim_report *r, enum measure m)
 {
@@ -33,9 +28,13 @@ enum measure main_measure(const struct sim_report *r)
 
 double size_share(const struct sim_report *r, uint64_t size)
 {
-    double whole = r->by_bytes ? (double)r->trace->footprint : (double)r->trace->unique;
+    const struct sim_trace *t = r->trace;
+    double whole = r->run.by_bytes ? (double)t->footprint : (double)t->unique;
 
-    return whole > 0 ? (double)size * r->sample / whole : 0;
+    if (r->run.of_maxmemory)
+        return node_room(t, default_policy(), (double)size) /
+               node_room_for_all(t, default_policy(), r->run.packed);
+    return whole > 0 ? (double)size * t->sample / whole : 0;
 }
 
 const char *bytes_text(uint64_t bytes, char to[SIZE_TEXT_MAX])
@@ -52,7 +51,7 @@ const char *bytes_text(uint64_t bytes, char to[SIZE_TEXT_MAX])
 
 const char *size_text(const struct sim_report *r, uint64_t size, char to[SIZE_TEXT_MAX])
 {
-    if (r->by_bytes)
+    if (r->run.by_bytes)
         return bytes_text(size, to);
     snprintf(to, SIZE_TEXT_MAX, "%llu", (unsigned long long)size);
     return to;
@@ -80,92 +79,113 @@ bool is_best(const struct sim_report *r, unsigned policy, unsigned size, enum me
     return can_be_had(c) && cell_share(c, m) <= best_at(r, size, m);
 }
 
-static bool is_good(const struct sim_report *r, unsigned policy, unsigned size, enum measure m)
+const struct cell *good_cell_at(const struct sim_report *r, unsigned size, enum measure m)
 {
-    const struct cell *c = cell_at(r, policy, size);
-
-    return can_be_had(c) && cell_share(c, m) <= best_at(r, size, m) * EQUAL;
+    for (unsigned p = 0; p < r->policies; p++)
+        if (can_be_had(cell_at(r, p, size)) &&
+            cell_share(cell_at(r, p, size), m) <= best_at(r, size, m) * EQUAL)
+            return cell_at(r, p, size);
+    return NULL;
 }
 
-static unsigned bend(const struct sim_report *r, enum measure m)
+/* If most reads miss, the hits are what counts. */
+static bool is_nearly_as_good(double share, double least)
 {
-    double most = 0, least = 2, largest = (double)cell_at(r, 0, r->sizes - 1)->capacity, height = -1;
-    unsigned at = 0;
+    return share <= least + .1 * fmin(least, 1 - least) + .002;
+}
 
-    for (unsigned s = 0; s < r->sizes; s++) {
-        double share = best_at(r, s, m);
+static double least_share(const struct sim_report *r, enum measure m)
+{
+    double least = 2;
 
-        most = share > most ? share : most;
-        least = share < least ? share : least;
-    }
-    for (unsigned s = 0; s < r->sizes && most > least; s++) {
-        double saved = (most - best_at(r, s, m)) / (most - least);
-        double above = saved - (double)cell_at(r, 0, s)->capacity / largest;
-
-        if (above > height) {
-            height = above;
-            at = s;
-        }
-    }
-    while (at + 1 < r->sizes && best_at(r, at, m) > MOST && best_at(r, at, m) > least * EQUAL)
-        at++;
-    return at;
+    for (unsigned s = 0; s < r->sizes; s++)
+        least = fmin(least, best_at(r, s, m));
+    return least;
 }
 
 /* Returns true if nearly every read misses with every policy and size. This is the case if no key comes
  * twice, or if the keys repeat in a loop that is larger than the largest cache. */
 static bool nothing_helps(const struct sim_report *r, enum measure m)
 {
-    double best = 2;
-
-    for (unsigned s = 0; s < r->sizes; s++)
-        best = best_at(r, s, m) < best ? best_at(r, s, m) : best;
-    return best >= .995 && best <= 1;
+    return least_share(r, m) >= .995 && least_share(r, m) <= 1;
 }
 
 const struct cell *report_choice(const struct sim_report *r)
 {
     enum measure m = main_measure(r);
-    unsigned size = bend(r, m);
+    double least = least_share(r, m);
 
-    if (r->trace->reads == 0 || r->trace->workload != NULL || nothing_helps(r, m))
+    if (r->cells[0].reads == 0 || r->trace->workload != NULL || nothing_helps(r, m) || least > 1)
         return NULL;
-    for (unsigned p = 0; p < r->policies; p++)
-        if (is_good(r, p, size, m))
-            return cell_at(r, p, size);
+    for (unsigned s = 0; s < r->sizes; s++)
+        if (is_nearly_as_good(best_at(r, s, m), least))
+            return good_cell_at(r, s, m);
     return NULL;
 }
 
-static unsigned good_at(const struct sim_report *r, unsigned policy, enum measure m, const bool *covered)
+bool is_in_doubt(const struct cell *c)
 {
-    unsigned good = 0;
-
-    for (unsigned s = 0; s < r->sizes; s++)
-        good += !covered[s] && is_good(r, policy, s, m);
-    return good;
+    return c->doubt > DOUBT_MAX;
 }
 
-/* Begins with the recommended policy. Then it adds the policy that is good at most of the remaining sizes,
- * until all sizes are covered. */
-unsigned worth_choosing(const struct sim_report *r, enum measure m, unsigned *policies, unsigned room)
+bool is_too_short_for(const struct cell *c)
 {
-    bool covered[REPORT_SIZES_MAX] = {false};
-    const struct cell *choice = report_choice(r);
-    unsigned n = 0;
+    return c->late_doubt > DOUBT_MAX;
+}
 
-    while (n < room) {
-        unsigned best = choice != NULL ? (unsigned)(choice - r->cells) / r->sizes : 0;
+/* Pipelined reads of one key may share a fill, so the limit is generous. */
+bool lacks_fills(const struct sim_report *r)
+{
+    const struct sim_trace *t = r->trace;
+    double reads = t->facts.hits + t->facts.misses;
 
-        for (unsigned p = 0; p < r->policies && n > 0; p++)
-            if (good_at(r, p, m, covered) > good_at(r, best, m, covered))
-                best = p;
-        if (choice == NULL || (n > 0 && good_at(r, best, m, covered) == 0))
-            break;
-        for (unsigned s = 0; s < r->sizes; s++)
-            covered[s] = covered[s] || is_good(r, best, s, m);
-        policies[n++] = best;
-    }
-    return n;
+    return reads > 0 && t->facts.origins == 0 &&
+           t->facts.misses / reads > 1.5 * t->seen_misses + DISAGREEMENT_MAX;
+}
+
+bool is_contradicted(const struct sim_report *r)
+{
+    const struct recording_facts *facts = &r->trace->facts;
+    const struct cell *c = r->as_recorded;
+    double real, most;
+
+    if (c == NULL || !c->done)
+        return lacks_fills(r);
+    real = facts->misses / (facts->hits + facts->misses);
+    most = DISAGREEMENT_MAX + c->error[MISSES];
+    return real > c->ratio[MISSES] + most || real < c->ratio[MISSES] - c->doubt - most;
+}
+
+static const struct cell *doubled(const struct sim_report *r)
+{
+    return r->doubled != NULL && r->doubled->done ? r->doubled : NULL;
+}
+
+enum verdict report_verdict(const struct sim_report *r)
+{
+    const struct cell *choice = report_choice(r), *twice = doubled(r);
+    enum measure m = main_measure(r);
+
+    if (choice == NULL || is_contradicted(r))
+        return NO_VERDICT;
+    if (twice != NULL && twice->capacity > cell_at(r, 0, r->sizes - 1)->capacity &&
+        cell_share(choice, m) - cell_share(twice, m) > WORTH_DOUBLING)
+        return TOO_SMALL;
+    return is_too_short_for(choice) || (twice != NULL && is_too_short_for(twice)) ? AT_LEAST : ENOUGH;
+}
+
+/* A policy may prefer small items, so their number counts if the cache was full. */
+uint64_t cell_maxmemory(const struct sim_report *r, const struct cell *c)
+{
+    const struct sim_trace *t = r->trace;
+    double all = node_room_for_all(t, c->type, r->run.packed),
+           room = all * size_share(r, c->capacity) / r->run.packed;
+
+    if (r->run.of_maxmemory)
+        return c->capacity;
+    if (r->run.by_bytes && t->has_sizes && c->evicted > 0)
+        room = (double)c->capacity + (double)c->items / t->sample * node_item_overhead(t, c->type);
+    return node_maxmemory(t, c->type, fmin(room, all));
 }
 
 static const struct cell *lru_beside(const struct sim_report *r, const struct cell *choice)
@@ -185,11 +205,11 @@ static const char *what_is_counted(enum measure m)
 /* Writes a text like "64 MiB (1 % of all bytes)". */
 static void write_size(FILE *f, const struct sim_report *r, uint64_t size)
 {
-    const char *all = r->by_bytes ? "all bytes" : "all keys";
+    const char *all = r->run.by_bytes ? "all bytes" : "all keys";
     double share = size_share(r, size);
     char text[SIZE_TEXT_MAX];
 
-    fprintf(f, "%s%s (", size_text(r, size, text), r->by_bytes ? "" : size == 1 ? " object" : " objects");
+    fprintf(f, "%s%s (", size_text(r, size, text), r->run.by_bytes ? "" : size == 1 ? " object" : " objects");
     if (share > 1)
         fprintf(f, "more than %s)", all);
     else
@@ -201,41 +221,51 @@ static void write_no_choice(FILE *f, const struct sim_report *r, uint64_t larges
     fprintf(f, "No policy helps: up to ");
     write_size(f, r, largest);
     fprintf(f, " nearly 100 %% %s.", what_is_counted(main_measure(r)));
-    if (size_share(r, largest) < 1)
+    if (size_share(r, largest) < .999)
         fprintf(f, " Larger caches may help: try --sizes curve.");
 }
 
-/* Writes how large the option `maxmemory` of a node must be for this cache. Each item needs some bytes
- * besides its key and value (docs/OPERATIONS.md#memory), and the node itself takes 4 MB, and 1 MB for each
- * thread. */
-static void write_maxmemory(FILE *f, const struct sim_report *r, const struct cell *c, bool is_advice)
+static void write_maxmemory(FILE *f, const struct sim_report *r, const struct cell *c)
 {
-    enum { KB = 1 << 10, MB = 1 << 20, NODE_MB = 8 };
-    const struct sim_trace *t = r->trace;
-    double bytes = (t->has_sizes ? (double)t->footprint / t->unique : KB) * r->packed;
-    double items = r->by_bytes ? (double)c->capacity / bytes : (double)c->capacity,
-           all = t->unique / r->sample;
-    double extra = (c->type->linked ? 29 : 19) + (t->ttls != NULL ? 4 : 0);
+    static const char *const texts[] = {
+        [TOO_SMALL] = "Choose a larger cache: --sizes curve shows how large. This one needs a maxmemory of",
+        [AT_LEAST] = "Set maxmemory to at least",
+        [ENOUGH] = "Set maxmemory to"};
+    enum verdict verdict = report_verdict(r);
 
-    items = items < all ? items : all;
-    fprintf(f, " %s %.0fmb%s.", is_advice ? "Set maxmemory to" : "This one needs a maxmemory of",
-            ceil(items * (bytes + extra) / MB) + NODE_MB,
-            t->has_sizes ? "" : " if a key and its value take 1 KB");
+    fprintf(f, " %s %llumb%s%s%s.", texts[verdict], (unsigned long long)(cell_maxmemory(r, c) >> 20),
+            r->trace->facts.nodes > 1 ? " on each node" : "",
+            r->trace->has_sizes ? "" : " if a key and its value take 1 KB",
+            verdict == AT_LEAST ? ": the trace is too short to tell whether more would help" : "");
+}
+
+static void write_doubled(FILE *f, const struct sim_report *r, double now)
+{
+    double then = cell_share(r->doubled, main_measure(r));
+
+    if (now > 0 && then < now * .99)
+        fprintf(f, " Twice the memory would leave %.1f %%, another %.0f %% less.", 100 * then,
+                100 * (1 - then / now));
+    else if (!is_too_short_for(r->doubled))
+        fprintf(f, " Twice the memory would change almost nothing.");
 }
 
 void report_answer(FILE *f, const struct sim_report *r)
 {
     enum measure m = main_measure(r);
     const struct cell *choice = report_choice(r), *lru;
-    double now, then;
-    bool is_too_small;
+    double now;
 
     if (r->trace->workload != NULL)
         fprintf(f, "A synthetic workload (seed %llu): %s.", (unsigned long long)r->trace->seed,
                 r->trace->workload->description);
+    else if (is_contradicted(r))
+        fprintf(f, "The simulation does not match the recorded server, so there is no advice.");
+    else if (r->trace->reads > 0 && r->cells[0].done && r->cells[0].reads == 0)
+        fprintf(f, "All reads are in the warm-up: try --warm-up 0.");
     else if (r->trace->reads > 0 && nothing_helps(r, m))
         write_no_choice(f, r, cell_at(r, 0, r->sizes - 1)->capacity);
-    if (choice == NULL)
+    if (report_verdict(r) == NO_VERDICT)
         return;
     now = cell_share(choice, m);
     fprintf(f, "With ");
@@ -249,14 +279,7 @@ void report_answer(FILE *f, const struct sim_report *r)
     else if (lru != NULL)
         fprintf(f, ", as with lru");
     fprintf(f, ".");
-    then = r->doubled != NULL && r->doubled->done ? cell_share(r->doubled, m) : -1;
-    if (then >= 0 && now > 0 && then < now * .99)
-        fprintf(f, " Twice the memory would leave %.1f %%, another %.0f %% less.", 100 * then,
-                100 * (1 - then / now));
-    else if (then >= 0)
-        fprintf(f, " Twice the memory would change almost nothing.");
-    is_too_small = now > MOST && then >= 0 && then < now * .99;
-    if (is_too_small)
-        fprintf(f, " Choose a larger cache: --sizes curve shows how large.");
-    write_maxmemory(f, r, choice, !is_too_small);
+    if (doubled(r) != NULL)
+        write_doubled(f, r, now);
+    write_maxmemory(f, r, choice);
 }

@@ -142,6 +142,8 @@ static evict_id size_victim(struct evict_policy *p)
     evict_id worst = EVICT_NOBODY;
     double most = -1;
 
+    if (replay_next_use(p->host->ctx, BELADY_NOW) > p->now)
+        p->now = replay_next_use(p->host->ctx, BELADY_NOW);
     for (unsigned i = 0; p->count > 0 && i < CANDIDATES; i++) {
         uint32_t next;
         double cost;

@@ -1,10 +1,10 @@
 /* curves.c - draws the misses by cache size, with one curve for each policy.
  *
- * A few curves have a colour and a mark: those of the policies that are worth choosing. lru has the colour of
- * the text, because everyone knows it. Policies that know the future have dashed lines. All others are grey.
- * The names are at one end of the curves, where these are further apart, and are moved if they would overlap.
- * If the pointer is at a size, the picture shows its values. This uses only CSS, because a page without
- * scripts can be stored and sent anywhere. */
+ * The default policy, LRU, LFU and ARC always have the same colours and marks. If another policy is
+ * recommended, it has the colour of the text. Policies that know the future have dashed lines. All others are
+ * grey. The names are at one end of the curves, where these are further apart, and are moved if they would
+ * overlap. If the pointer is at a size, the picture shows its values. This uses only CSS, because a page
+ * without scripts can be stored and sent anywhere. */
 #include "bench/sim/report_inside.h"
 
 #include <math.h>
@@ -49,19 +49,39 @@ static double y_of(const struct curves *c, const struct cell *cell)
 static void choose_looks(struct curves *c)
 {
     static const char *const colours[COLOURS] = {"c0", "c1", "c2", "c3"};
-    unsigned chosen[COLOURS], n = worth_choosing(c->report, c->measure, chosen, COLOURS);
+    const char *const marked[COLOURS] = {default_policy()->name, "lru", "lfu", "arc"};
+    const struct cell *choice = report_choice(c->report);
 
-    for (unsigned p = 0; p < policies_shown(c->report); p++)
-        c->look[p] = knows_future(cell_at(c->report, p, 0))          ? "future"
-                     : strcmp(policy_name(c->report, p), "lru") == 0 ? "known"
-                                                                     : "grey";
-    /* Synthetic workloads are shown side by side, so a policy keeps its colour in all of them. */
-    for (unsigned p = 0; c->report->trace->workload != NULL && p < policies_shown(c->report); p++)
-        if (n < COLOURS && strcmp(c->look[p], "grey") == 0)
-            chosen[n++] = p;
-    for (unsigned i = 0; i < n; i++)
-        if (chosen[i] < POLICIES_SHOWN)
-            c->look[chosen[i]] = colours[i];
+    for (unsigned p = 0; p < policies_shown(c->report); p++) {
+        const struct cell *cell = cell_at(c->report, p, 0);
+
+        c->look[p] = knows_future(cell)                             ? "future"
+                     : choice != NULL && choice->type == cell->type ? "chosen"
+                                                                    : "grey";
+        for (unsigned i = 0; i < COLOURS; i++)
+            if (strcmp(cell->type->name, marked[i]) == 0)
+                c->look[p] = colours[i];
+    }
+}
+
+/* Shades the sizes for which the trace is too short. */
+static void write_doubt(FILE *f, const struct curves *c)
+{
+    const struct sim_report *r = c->report;
+    const struct cell *good;
+    unsigned first = r->sizes;
+    double left, right = x_of(c, r->sizes - 1);
+
+    while (first > 0 && (good = good_cell_at(r, first - 1, MISSES)) != NULL && is_too_short_for(good))
+        first--;
+    if (first == r->sizes || r->sizes == 1 || r->trace->workload != NULL)
+        return;
+    left = first > 0 ? (x_of(c, first - 1) + x_of(c, first)) / 2 : x_of(c, 0);
+    fprintf(f,
+            "<rect class=\"doubt\" x=\"%.1f\" y=\"%d\" width=\"%.1f\" height=\"%d\"/><text class=\"ink\" "
+            "x=\"%.1f\" "
+            "y=\"%d\" text-anchor=\"end\">trace too short</text>\n",
+            left, TOP, right - left, PLOT_HEIGHT, right - 4, TOP + 14);
 }
 
 /* Returns the distance between the highest and the lowest curve at this size. */
@@ -95,7 +115,7 @@ static double choose_range(struct curves *c)
     c->high = most;
     c->low = least > most / 2 ? least : 0;
     c->names_left = spread(c, 0) > 2 * spread(c, r->sizes - 1);
-    c->from = c->names_left ? RIGHT : LEFT;
+    c->from = c->names_left ? c->shape->margin : LEFT;
     return picture_range(&c->low, &c->high);
 }
 
@@ -105,14 +125,17 @@ static void write_sizes(FILE *f, const struct curves *c)
     unsigned step = (r->sizes - 1) / c->shape->names + 1;
     char text[SIZE_TEXT_MAX];
 
-    for (unsigned s = 0; s < r->sizes; s += step)
+    for (unsigned s = (r->sizes - 1) % step; s < r->sizes; s += step)
         fprintf(f,
                 "<path class=\"rule\" d=\"M%.1f %dV%d\"/><text class=\"ink\" x=\"%.1f\" y=\"%d\" "
                 "text-anchor=\"middle\">%s</text>\n",
                 x_of(c, s), TOP, PICTURE_HEIGHT - BOTTOM, x_of(c, s), PICTURE_HEIGHT - BOTTOM + 18,
                 size_text(r, cell_at(r, 0, s)->capacity, text));
-    fprintf(f, "<text class=\"ink\" x=\"%d\" y=\"%d\" text-anchor=\"middle\">cache size, %s</text>\n",
-            (int)c->from + plot_width(c->shape) / 2, PICTURE_HEIGHT - 8, r->by_bytes ? "bytes" : "objects");
+    fprintf(f, "<text class=\"ink\" x=\"%d\" y=\"%d\" text-anchor=\"middle\">%s</text>\n",
+            (int)c->from + plot_width(c->shape) / 2, PICTURE_HEIGHT - 8,
+            r->run.of_maxmemory ? "maxmemory"
+            : r->run.by_bytes   ? "cache size, bytes"
+                                : "cache size, objects");
 }
 
 /* Each colour also has its own shape, for print and for readers who cannot distinguish the colours. */
@@ -122,7 +145,7 @@ static void write_mark(FILE *f, const char *look, double x, double y)
                                                 "m-3.5-3.5h7v7h-7z", "m0-5l5 8.5h-10z",
                                                 "m0-5.5l4.5 5.5l-4.5 5.5l-4.5-5.5z"};
 
-    if (look[0] == 'c')
+    if (look[0] == 'c' && look[2] == '\0')
         fprintf(f, "<path class=\"dot %s\" d=\"M%.1f %.1f%s\"/>\n", look, x, y, shapes[look[1] - '0']);
 }
 
@@ -151,7 +174,7 @@ static void write_choice(FILE *f, const struct curves *c)
     const struct cell *choice = report_choice(r);
     unsigned at = choice != NULL ? (unsigned)(choice - r->cells) : 0;
 
-    if (choice != NULL && c->measure == main_measure(r))
+    if (report_verdict(r) != NO_VERDICT && c->measure == main_measure(r))
         fprintf(f, "<circle class=\"choice %s\" r=\"6\" cx=\"%.1f\" cy=\"%.1f\"/>\n",
                 at / r->sizes < POLICIES_SHOWN ? c->look[at / r->sizes] : "grey", x_of(c, at % r->sizes),
                 y_of(c, choice));
@@ -196,12 +219,21 @@ static void move_apart(struct label *labels, unsigned n)
             labels[blocks[b].from + i].shown = blocks[b].top + i * room;
 }
 
+static const char *label_of(const struct curves *c, unsigned policy, char to[SIZE_TEXT_MAX])
+{
+    if (cell_at(c->report, policy, 0)->type != default_policy())
+        return policy_name(c->report, policy);
+    snprintf(to, SIZE_TEXT_MAX, "%s (default)", default_policy()->name);
+    return c->shape == &shape_narrow ? "default" : to;
+}
+
 static void write_names(FILE *f, const struct curves *c)
 {
     const struct sim_report *r = c->report;
     struct label labels[POLICIES_SHOWN] = {{0}};
     unsigned n = 0, size = c->names_left ? 0 : r->sizes - 1;
     double x = x_of(c, size), way = c->names_left ? -1 : 1;
+    char text[SIZE_TEXT_MAX];
 
     for (unsigned p = 0; p < policies_shown(r); p++)
         if (cell_at(r, p, size)->done)
@@ -214,7 +246,7 @@ static void write_names(FILE *f, const struct curves *c)
                 "y=\"%.1f\" text-anchor=\"%s\">%s</text>\n",
                 x + 3 * way, labels[i].at, x + 20 * way, labels[i].shown, c->look[labels[i].policy],
                 x + 31 * way, labels[i].shown + 4, c->names_left ? "end" : "start",
-                policy_name(r, labels[i].policy));
+                label_of(c, labels[i].policy, text));
         write_mark(f, c->look[labels[i].policy], x + 24 * way, labels[i].shown);
     }
 }
@@ -264,7 +296,7 @@ void curves_write(FILE *f, const struct sim_report *r, enum measure m, const str
     static const char *const labels[MEASURES] = {"misses by cache size", "missed bytes by cache size",
                                                  "the origin's work by cache size"};
     /* The grey curves come first, so that they do not cover the others. */
-    static const char *const order[] = {"grey", "future", "known", "c3", "c2", "c1", "c0"};
+    static const char *const order[] = {"grey", "future", "chosen", "c3", "c2", "c1", "c0"};
     struct curves c = {.report = r, .shape = shape, .measure = m};
     double step;
 
@@ -275,6 +307,7 @@ void curves_write(FILE *f, const struct sim_report *r, enum measure m, const str
     picture_begin(f, labels[m], shape);
     picture_shares(f, c.low, c.high, step, c.from, shape);
     write_sizes(f, &c);
+    write_doubt(f, &c);
     for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++)
         for (unsigned p = 0; p < policies_shown(r); p++)
             if (strcmp(c.look[p], order[i]) == 0)

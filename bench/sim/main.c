@@ -3,8 +3,11 @@
  *
  * The policies are the same code that a node uses (server/evict/), so the results are valid for a node. */
 #include "bench/sim/belady.h"
+#include "bench/sim/node_memory.h"
 #include "bench/sim/options.h"
 #include "bench/sim/overview.h"
+#include "bench/sim/packing.h"
+#include "bench/sim/sizes.h"
 #include "server/base/escape.h"
 #include "server/base/machine.h"
 #include "server/base/process/standard_streams.h"
@@ -15,32 +18,6 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <time.h>
-
-static int ascending(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-    return (x > y) - (x < y);
-}
-
-/* Calculates the sizes in bytes or objects of the whole trace, in ascending order and without duplicates. */
-static unsigned work_out_sizes(const struct sim_options *o, const struct sim_trace *t, bool by_bytes,
-                               uint64_t *sizes)
-{
-    double whole = (by_bytes ? (double)t->footprint : (double)t->unique) / o->trace.sample;
-    unsigned n = 0;
-
-    for (unsigned i = 0; i < o->size_count; i++) {
-        sizes[i] = o->sizes[i].amount > 0 ? o->sizes[i].amount : (uint64_t)(o->sizes[i].share * whole);
-        if (sizes[i] == 0)
-            sizes[i] = 1;
-    }
-    qsort(sizes, o->size_count, sizeof(sizes[0]), ascending);
-    for (unsigned i = 0; i < o->size_count; i++)
-        if (n == 0 || sizes[n - 1] != sizes[i])
-            sizes[n++] = sizes[i];
-    return n;
-}
 
 static double now(void)
 {
@@ -68,20 +45,6 @@ static bool wants_future(const struct sim_options *o)
             o->policies[i] == &sim_optimum)
             return true;
     return false;
-}
-
-/* Simulates the recommended policy with twice the memory for the answer, because this size is usually not in
- * the table. */
-static void run_doubled(const struct sim_trace *t, struct sim_report *report, struct cell *doubled,
-                        const struct sim_run_options *options)
-{
-    const struct cell *choice = report_choice(report);
-
-    if (choice == NULL)
-        return;
-    *doubled = (struct cell){.type = choice->type, .capacity = choice->capacity * 2};
-    sim_run(t, doubled, 1, options);
-    report->doubled = doubled;
 }
 
 /* Prints an error and returns false if some results are missing. */
@@ -118,7 +81,7 @@ static char *shown_name(const char *path, unsigned count)
 struct simulation {
     struct sim_trace *trace;
     char *name;
-    struct cell *cells, doubled;
+    struct cell *cells, doubled, as_recorded;
     struct sim_report report;
 };
 
@@ -129,25 +92,93 @@ static void simulation_clear(struct simulation *s)
     free(s->cells);
 }
 
+/* Only the cells in the advice are worth a second simulation. */
+static void check_history(struct simulation *s)
+{
+    const struct sim_report *r = &s->report;
+    struct cell *cells[2 * SIZES_MAX];
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < r->policies * r->sizes && n < 2 * SIZES_MAX; i++)
+        if (report_advises_on(r, &s->cells[i]))
+            cells[n++] = &s->cells[i];
+    sim_check_history(s->trace, cells, n, &r->run);
+}
+
+/* Returns a cell of the table, or simulates it into `spare`. */
+static const struct cell *find_or_run(const struct simulation *s, struct cell *spare,
+                                      const struct sim_run_options *run)
+{
+    for (unsigned i = 0; run == &s->report.run && i < s->report.policies * s->report.sizes; i++)
+        if (s->cells[i].type == spare->type && s->cells[i].capacity == spare->capacity &&
+            report_advises_on(&s->report, &s->cells[i]))
+            return &s->cells[i];
+    sim_run(s->trace, spare, 1, run);
+    sim_check_history(s->trace, &spare, 1, run);
+    return spare;
+}
+
+/* The advice needs two more cells: the recorded node, to check the simulation, and twice the recommended
+ * size. */
+static void run_extras(const struct sim_options *o, struct simulation *s)
+{
+    const struct recording_facts *facts = &s->trace->facts;
+    const struct sim_run_options *run = &s->report.run;
+    struct sim_run_options as_recorded = *run;
+    const struct cell *choice;
+
+    as_recorded.by_bytes = as_recorded.of_maxmemory = true;
+    if (o->packed > 0)
+        packing_as_recorded(s->trace, &as_recorded);
+    as_recorded.warm_up = .5;
+    s->as_recorded = (struct cell){.type = node_policy(s->trace), .capacity = (uint64_t)facts->maxmemory};
+    if (s->as_recorded.type != NULL && facts->maxmemory > 0 && facts->hits + facts->misses > 0) {
+        bool is_same = run->of_maxmemory && o->packed < 0 && run->warm_up == as_recorded.warm_up;
+
+        s->report.as_recorded = find_or_run(s, &s->as_recorded, is_same ? run : &as_recorded);
+    }
+    if ((choice = report_choice(&s->report)) == NULL)
+        return;
+    s->doubled = (struct cell){.type = choice->type, .capacity = choice->capacity * 2};
+    s->report.doubled = find_or_run(s, &s->doubled, run);
+}
+
+/* Published results count all requests, so there is no warm-up for sizes in their terms. A recording begins
+ * in the middle of the traffic, so it always gets one. */
+static struct sim_run_options run_options(const struct sim_options *o, const struct sim_trace *t)
+{
+    bool of_maxmemory = sizes_are_maxmemory(o, t);
+    bool is_cold = t->workload != NULL || (o->has_sizes && !of_maxmemory && t->facts.server[0] == '\0');
+
+    struct sim_run_options run = {.by_bytes = of_maxmemory ||
+                                              (o->by != NULL ? strcmp(o->by, "bytes") == 0 : t->has_sizes),
+                                  .of_maxmemory = of_maxmemory,
+                                  .packed = o->packed,
+                                  .warm_up = o->warm_up >= 0 ? o->warm_up
+                                             : is_cold       ? 0
+                                                             : .5,
+                                  .as_served = o->as_served,
+                                  .threads = o->threads,
+                                  .quiet = o->trace.quiet};
+
+    if (o->packed < 0)
+        packing_as_recorded(t, &run);
+    return run;
+}
+
 /* Simulates each policy at each size. Returns false if memory is short. */
 static bool run_cells(const struct sim_options *o, struct simulation *s, double read_seconds)
 {
     const struct sim_trace *t = s->trace;
-    bool by_bytes = o->by != NULL ? strcmp(o->by, "bytes") == 0 : t->has_sizes;
-    const struct evict_type *optimum = by_bytes && t->has_sizes ? &sim_beladysize : &sim_belady;
+    struct sim_run_options run = run_options(o, t);
+    const struct evict_type *optimum = run.by_bytes && t->has_sizes ? &sim_beladysize : &sim_belady;
     uint64_t sizes[SIZES_MAX] = {0};
-    unsigned size_count = work_out_sizes(o, t, by_bytes, sizes), count = o->policy_count * size_count;
-    struct sim_run_options run = {.by_bytes = by_bytes,
-                                  .sample = o->trace.sample,
-                                  .packed = o->packed,
-                                  .as_served = o->as_served,
-                                  .threads = o->threads,
-                                  .quiet = o->trace.quiet};
+    unsigned size_count = sizes_choose(o, t, &run, sizes), count = o->policy_count * size_count;
     double start = now();
 
     if ((s->cells = calloc(count, sizeof(s->cells[0]))) == NULL)
         return false;
-    if (by_bytes && !t->has_sizes)
+    if (run.by_bytes && !run.of_maxmemory && !t->has_sizes)
         fprintf(stderr, "corral-sim: this trace has no sizes, so every object counts as 1\n");
     for (unsigned i = 0; i < count; i++) {
         const struct evict_type *type = o->policies[i / size_count];
@@ -158,16 +189,14 @@ static bool run_cells(const struct sim_options *o, struct simulation *s, double 
     sim_run(t, s->cells, count, &run);
     s->report = (struct sim_report){.trace = t,
                                     .name = s->name != NULL ? s->name : "trace",
-                                    .by_bytes = by_bytes,
-                                    .sample = o->trace.sample,
-                                    .packed = o->packed,
-                                    .threads = o->threads,
+                                    .run = run,
                                     .read_seconds = read_seconds,
                                     .run_seconds = now() - start,
                                     .policies = o->policy_count,
                                     .sizes = size_count,
                                     .cells = s->cells};
-    run_doubled(t, &s->report, &s->doubled, &run);
+    check_history(s);
+    run_extras(o, s);
     return true;
 }
 
@@ -217,7 +246,8 @@ static bool report_workloads(const struct sim_options *o)
 
 int main(int argc, char **argv)
 {
-    struct sim_options o = {.trace = {.sample = 1}, .packed = 1, .seed = 1, .threads = machine_cores("")};
+    struct sim_options o = {
+        .trace = {.sample = 1}, .packed = -1, .warm_up = -1, .seed = 1, .threads = machine_cores("")};
 
     standard_streams_open();
     for (int i = 1; i < argc; i++) {

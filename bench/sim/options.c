@@ -17,20 +17,26 @@ static const char help[] =
     "usage: corral-sim TRACE... [option]...\n"
     "\n"
     "Replays a trace of requests with several eviction policies and cache sizes, and prints how\n"
-    "many reads miss. The policies are those of corrald's option maxmemory-policy. TRACE is a file,\n"
-    "also with gzip or zstd, or - for standard input. Several files are read as one. Defaults are\n"
-    "in brackets. If you have no trace, try: corral-sim --workload all\n"
+    "many reads miss, and which maxmemory and maxmemory-policy to choose. TRACE is a file of 'corral\n"
+    "record', the output of MONITOR, a web server's log or a table, also with gzip or zstd, or - for\n"
+    "standard input. Several files are read as one. Defaults are in brackets. If you have no trace,\n"
+    "try: corral-sim --workload all\n"
     "\n"
     "  --workload LIST   built-in synthetic workloads instead of a trace: zipf scans loop shift sizes,\n"
-    "                    or all. The defaults are then lru, lfu, arc, adaptive and optimum, at 9 sizes\n"
+    "                    or all. The defaults are then lru, lfu, arc, Corral's default policy and\n"
+    "                    optimum, at 9 sizes\n"
     "  --seed N          the seed of their random numbers (1)\n"
-    "  --policies LIST   names of policies, separated by commas (all)\n"
+    "  --policies LIST   names of policies, separated by commas. 'default' is corrald's default (all)\n"
     "  --sizes LIST      sizes of the cache: a share of all different keys or of their bytes, a\n"
     "                    number, or a size with kb, mb or gb. 'curve' means 20 sizes from 0.1% to\n"
-    "                    100% (0.1%,1%,10%)\n"
+    "                    100% (10 sizes in this range, or multiples of a recorded server's maxmemory)\n"
+    "  --maxmemory LIST  instead of --sizes: values of a node's option maxmemory, like 256mb,1gb\n"
+    "  --warm-up SHARE   do not count this share of the trace, in which the empty cache fills (50%. With\n"
+    "                    --workload or --sizes, 0%, unless the trace is from 'corral record')\n"
     "  --by bytes|objects  whether sizes count bytes or keys (bytes if the trace has sizes)\n"
     "  --out DIR         write report.html, report.csv, report.json and pictures into this folder\n"
-    "  --format NAME     keys csv tr lis twitter oracle ibm msr weblog json (detected)\n"
+    "  --format NAME     keys csv tr lis twitter oracle ibm msr weblog json recording monitor watch\n"
+    "                    (detected)\n"
     "  --columns LIST    the columns of a table, for example time,key,-,size. They can be time key\n"
     "                    size key_size op ttl count cost, or - for any other (from its first line).\n"
     "                    If several columns are named key, they are one key together\n"
@@ -44,7 +50,8 @@ static const char help[] =
     "                    the machine's memory)\n"
     "  --threads N       number of threads (one for each core)\n"
     "  --packed R        simulate a cache in which each item takes only the share R of its size, like with\n"
-    "                    corrald's option pack. 'corral pack-try' says what share to expect (1)\n"
+    "                    corrald's option pack. 'corral pack-try' says what share to expect (1, or what\n"
+    "                    'corral record' has measured)\n"
     "  --as-served       remember evicted keys by a short hash, as a node does. This is slower, and the\n"
     "                    result is nearly always the same\n"
     "  --quiet           print no progress\n"
@@ -103,6 +110,8 @@ static const struct evict_type *find_policy(const char *typed, size_t len)
             return oracles[i];
     if (is_name("wtinylfu-doorkeeper", typed, len))
         return evict_type_find("wtinylfu-doorkeeper");
+    if (is_name("default", typed, len))
+        return default_policy();
     if (is_name("2q", typed, len))
         return evict_type_find("twoq");
     return is_name(sim_optimum.name, typed, len) ? &sim_optimum : NULL;
@@ -226,13 +235,39 @@ static bool parse_number(const char *option, const char *text, double low, doubl
     return true;
 }
 
+static bool parse_maxmemory(struct sim_options *o, const char *text)
+{
+    const uint64_t least = 10 << 20;
+
+    o->size_count = 0;
+    for (const char *at = text;; at++) {
+        size_t len = strcspn(at, ",");
+        struct size_asked size = {0};
+
+        if (o->size_count == SIZES_MAX || !parse_amount(at, len, &size.amount) || size.amount < least)
+            return complain("--maxmemory", text, "write up to 64 sizes of at least 10mb, like 256mb,1gb");
+        o->sizes[o->size_count++] = size;
+        if (*(at += len) == '\0')
+            return true;
+    }
+}
+
+static bool parse_warm_up(struct sim_options *o, const char *text)
+{
+    char *end;
+
+    o->warm_up = strtod(text, &end) / (strchr(text, '%') != NULL ? 100 : 1);
+    return (end != text && strcmp(end + (*end == '%'), "") == 0 && o->warm_up >= 0 && o->warm_up <= .99) ||
+           complain("--warm-up", text, "write a share from 0% to 99%");
+}
+
 /* Prints an error and returns false if there is no such option. */
 static bool is_option(const char *name)
 {
-    static const char *const names[] = {"--policies", "--sizes",   "--by",        "--out",    "--format",
-                                        "--columns",  "--ops",     "--time-unit", "--size-0", "--sample",
-                                        "--memory",   "--threads", "--as-served", "--quiet",  "--help",
-                                        "--version",  "--packed",  "--workload",  "--seed"};
+    static const char *const names[] = {
+        "--policies",  "--sizes",   "--by",     "--out",      "--format",  "--columns",   "--ops",
+        "--time-unit", "--size-0",  "--sample", "--memory",   "--threads", "--as-served", "--quiet",
+        "--help",      "--version", "--packed", "--workload", "--seed",    "--maxmemory", "--warm-up"};
     struct nearest near = nearest_to(name);
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
@@ -253,8 +288,15 @@ static bool parse_option(struct sim_options *o, const char *name, const char *va
 
     if (strcmp(name, "--policies") == 0)
         return parse_policies(o, value);
-    if (strcmp(name, "--sizes") == 0)
-        return parse_sizes(o, value);
+    if (strcmp(name, "--sizes") == 0 || strcmp(name, "--maxmemory") == 0) {
+        if (o->has_sizes && o->of_maxmemory != (strcmp(name, "--maxmemory") == 0))
+            return complain(name, value, "give either --sizes or --maxmemory, not both");
+        o->has_sizes = true;
+        o->of_maxmemory = strcmp(name, "--maxmemory") == 0;
+        return o->of_maxmemory ? parse_maxmemory(o, value) : parse_sizes(o, value);
+    }
+    if (strcmp(name, "--warm-up") == 0)
+        return parse_warm_up(o, value);
     if (strcmp(name, "--workload") == 0)
         return parse_workloads(o, value);
     if (strcmp(name, "--seed") == 0) {
@@ -303,10 +345,11 @@ static bool add_defaults(struct sim_options *o)
 {
     bool is_synthetic = o->workload_count > 0;
 
-    return (o->policy_count > 0 ||
-            parse_policies(o, is_synthetic ? "lru,lfu,arc,adaptive,optimum" : "all")) &&
-           (o->size_count > 0 ||
-            parse_sizes(o, is_synthetic ? "1%,2%,4%,7%,10%,20%,40%,70%,100%" : "0.1%,1%,10%"));
+    if (o->of_maxmemory && o->by != NULL && strcmp(o->by, "bytes") != 0)
+        return complain("--by", o->by, "--maxmemory counts bytes");
+    return (o->policy_count > 0 || parse_policies(o, is_synthetic ? "lru,lfu,arc,default,optimum" : "all")) &&
+           (o->size_count > 0 || parse_sizes(o, is_synthetic ? "1%,2%,4%,7%,10%,20%,40%,70%,100%"
+                                                             : "0.1%,0.3%,1%,3%,10%,20%,35%,50%,70%,100%"));
 }
 
 bool sim_options_read(struct sim_options *o, int argc, char **argv)

@@ -20,9 +20,11 @@ struct sim_options {
     unsigned policy_count;
     struct size_asked sizes[SIZES_MAX];
     unsigned size_count;
+    bool has_sizes;    /* they are from --sizes or --maxmemory, and not the default */
+    bool of_maxmemory; /* they are from --maxmemory */
     const char *by, *out;
     bool as_served;
-    double packed; /* see run.h */
+    double packed, warm_up; /* see run.h. Negative: as the trace suggests */
     unsigned threads;
     char **paths;
     unsigned path_count;

@@ -27,7 +27,7 @@ static unsigned table_size(const struct sim_report *r)
 /* If all policies miss every read, none is the winner. */
 static bool wins(const struct sim_report *r, unsigned policy, unsigned size)
 {
-    return is_best(r, policy, size, MISSES) && cell_at(r, policy, size)->miss_ratio < 1;
+    return is_best(r, policy, size, MISSES) && cell_at(r, policy, size)->ratio[MISSES] < 1;
 }
 
 static void write_caption(FILE *f, const struct overview *o)
@@ -36,10 +36,10 @@ static void write_caption(FILE *f, const struct overview *o)
 
     fprintf(f, "Miss ratios on synthetic workloads (%llu reads each, seed %llu",
             (unsigned long long)r->trace->reads_all, (unsigned long long)r->trace->seed);
-    if (r->sample < 1)
-        fprintf(f, ", a sample of %.3g of the keys", r->sample);
-    if (r->packed < 1)
-        fprintf(f, ", values compressed to %.3g", r->packed);
+    if (r->trace->sample < 1)
+        fprintf(f, ", a sample of %.3g of the keys", r->trace->sample);
+    if (r->run.packed < 1)
+        fprintf(f, ", values compressed to %.3g", r->run.packed);
     fputc(')', f);
 }
 
@@ -50,7 +50,7 @@ static void write_legend(FILE *f, const struct overview *o, const char *between)
 
     for (unsigned p = 0; p < o->reports[0]->policies; p++)
         has_oracle |= knows_future(cell_at(o->reports[0], p, 0));
-    fprintf(f, "The cache size is a share of all data. Corral's default is %s.%s", evict_type_at(0)->name,
+    fprintf(f, "The cache size is a share of all data. Corral's default is %s.%s", default_policy()->name,
             between);
     if (has_oracle)
         fprintf(f, "The optimum (Belady) knows the future. With mixed sizes, it is an approximation.%s",
@@ -73,7 +73,7 @@ static void print_row(const struct overview *o, const struct sim_report *r)
 
     printf("%-8s %5.3g%% ", r->name, 100 * share_at(r, size));
     for (unsigned p = 0; p < r->policies; p++) {
-        printf(" %*.1f%%", column_width(o, p) - 1, 100 * cell_at(r, p, size)->miss_ratio);
+        printf(" %*.1f%%", column_width(o, p) - 1, 100 * cell_at(r, p, size)->ratio[MISSES]);
         fputs(wins(r, p, size) ? "*" : p + 1 < r->policies ? " " : "", stdout);
     }
     putchar('\n');
@@ -110,7 +110,7 @@ static void write_table(FILE *f, const struct overview *o)
         fprintf(f, "</tr>\n<tr><th scope=\"row\">%s</th><td>%.3g%%</td>", r->name, 100 * share_at(r, size));
         for (unsigned p = 0; p < r->policies; p++)
             fprintf(f, "<td%s>%.1f%%</td>", wins(r, p, size) ? " class=\"best\"" : "",
-                    100 * cell_at(r, p, size)->miss_ratio);
+                    100 * cell_at(r, p, size)->ratio[MISSES]);
     }
     fputs("</tr></table></div>\n", f);
 }

@@ -31,6 +31,9 @@ void page_write_head(FILE *f, const char *title)
           "font-variant-numeric:tabular-nums}td,th{padding:.2rem .6rem;text-align:right;border-bottom:1px "
           "solid "
           "#ddd}th:first-child{text-align:left}.best{font-weight:700;color:#0060c0}.wide{overflow-x:auto}"
+          ".warning{border-left:4px solid "
+          "#c85000;padding-left:.8rem;white-space:pre-line}pre{background:#8882;padding:.5rem "
+          ".8rem;width:fit-content;user-select:all}"
           "summary{cursor:pointer;margin:.4rem 0}"
           "th:first-child{position:sticky;left:0;background:#fff}"
           "svg{width:100%;height:auto;overflow:visible}.narrow{display:none}"
@@ -43,21 +46,45 @@ void page_write_head(FILE *f, const char *title)
     fputs("</h1>\n", f);
 }
 
-static void write_answer(FILE *f, const struct sim_report *r)
+/* Writes the plain text of `write` between two tags, unless it is empty. */
+static void write_text(FILE *f, const struct sim_report *r, void (*write)(FILE *, const struct sim_report *),
+                       const char *before, const char *after)
 {
-    char *answer = NULL;
+    char *plain = NULL;
     size_t len;
-    FILE *text = open_memstream(&answer, &len);
+    FILE *text = open_memstream(&plain, &len);
 
     if (text == NULL)
         return;
-    report_answer(text, r);
+    write(text, r);
     if (fclose(text) == 0 && len > 0) {
-        fputs("<p class=\"answer\">", f);
-        write_escaped(f, answer);
-        fputs("</p>\n", f);
+        fputs(before, f);
+        write_escaped(f, plain);
+        fprintf(f, "%s\n", after);
     }
-    free(answer);
+    free(plain);
+}
+
+static void write_advice(FILE *f, const struct sim_report *r)
+{
+    struct advice_table table;
+
+    advice_make_table(r, &table);
+    write_text(f, r, report_answer, "<p class=\"answer\">", "</p>");
+    write_text(f, r, advice_write_warnings, "<p class=\"warning\">", "</p>");
+    if (table.rows > 0)
+        page_begin_table(f, "Memory against miss ratio");
+    for (unsigned row = 0; row < table.rows; row++) {
+        fputs(row > 0 && row == table.chosen ? "<tr class=\"best\">" : "<tr>", f);
+        for (unsigned c = 0; c < table.columns; c++)
+            fprintf(f, row == 0 || c == 0 ? "<th>%s</th>" : "<td>%s</td>", table.text[row][c]);
+        fputs(row + 1 < table.rows ? "</tr>\n" : "</tr></table></div>\n", f);
+    }
+    write_text(f, r, advice_write_notes, "<p class=\"small\">", "</p>");
+    if (table.chosen == 0)
+        return;
+    fprintf(f, "<p>%s</p>", advice_settings_heading(r));
+    write_text(f, r, advice_write_settings, "<pre>", "</pre>");
 }
 
 /* Wide tables can be scrolled, also with the keyboard. */
@@ -151,17 +178,18 @@ static void write_facts(FILE *f, const struct sim_report *r)
     char text[SIZE_TEXT_MAX];
 
     fprintf(f, "<p class=\"small\">%llu requests (%llu reads) of %u distinct keys, read as %s",
-            (unsigned long long)t->requests, (unsigned long long)t->reads, t->unique, t->format);
+            (unsigned long long)(t->requests - t->lookups), (unsigned long long)t->reads, t->unique,
+            t->format);
     if (t->has_sizes)
         fprintf(f, "; all keys together %s", bytes_text(t->footprint, text));
     fprintf(f, ". %s", t->key_text);
     if (t->size_text[0] != '\0')
         fprintf(f, " %s", t->size_text);
-    if (r->sample < 1)
+    if (r->trace->sample < 1)
         fprintf(f,
                 " A sample of %.3g of the keys: 95 of 100 such samples come within %.4f or less of the whole "
                 "trace.",
-                r->sample, report_widest_error(r));
+                r->trace->sample, report_widest_error(r, MISSES));
     fprintf(f, "</p>\n");
 }
 
@@ -183,7 +211,7 @@ void page_write(FILE *f, const struct sim_report *r)
                  {MISSED_BYTES, "Bytes that miss"}};
 
     page_write_head(f, r->name);
-    write_answer(f, r);
+    write_advice(f, r);
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
         if (has_measure(r, parts[i].measure)) {
             fprintf(f, "<h2>%s</h2>\n", parts[i].title);
@@ -193,10 +221,9 @@ void page_write(FILE *f, const struct sim_report *r)
             "<p class=\"small\">%s%s Move the pointer "
             "over the picture to see the values. The tables below contain them too, with the lowest at each "
             "size in bold.</p>\n",
-            r->trace->workload != NULL
-                ? ""
-                : "The ring marks the recommendation. Choose from the coloured policies: at each size, one "
-                  "of them is the best, or within half a percent of the best.",
+            r->trace->workload != NULL ? ""
+                                       : "The coloured curves are Corral's default, LRU, LFU and ARC. The "
+                                         "ring marks the recommendation.",
             has_future(r) ? " Dashed lines know the future, so they show the best possible result." : "");
     write_facts(f, r);
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)

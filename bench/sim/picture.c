@@ -9,7 +9,7 @@ static const char style[] =
     "<style>.ink,.name{fill:#222;font:12px system-ui,sans-serif}.rule,.lead{stroke:#ddd;fill:none}"
     ".curve{fill:none;stroke-width:1.2;stroke-linejoin:round;stroke:#c3c3c3}.dot{fill:#c3c3c3}.name.grey{"
     "fill:#707070}"
-    ".curve.known{stroke:#222;stroke-width:1.8}.dot.known{fill:#222}"
+    ".curve.chosen{stroke:#222;stroke-width:1.8}.dot.chosen{fill:#222}"
     ".curve.future{stroke:#777;stroke-dasharray:5 4}.name.future{fill:#707070}.dot.future{fill:#777}"
     ".c0,.c1,.c2,.c3{stroke-width:2.8}.name{stroke:none}.dot{stroke:none}"
     ".name.c0,.name.c1,.name.c2,.name.c3{font-weight:600}"
@@ -17,21 +17,22 @@ static const char style[] =
     ".curve.c1{stroke:#c85000}.name.c1,.dot.c1{fill:#c85000}"
     ".curve.c2{stroke:#00805a}.name.c2,.dot.c2{fill:#00805a}"
     ".curve.c3{stroke:#a03a9a}.name.c3,.dot.c3{fill:#a03a9a}"
-    ".choice{fill:#fff;stroke-width:2.8}.choice.c0{stroke:#0060c0}"
+    ".choice{fill:#fff;stroke:#222;stroke-width:2.8}.doubt{fill:#888;opacity:.14}"
     ".strip{fill:transparent}.values{visibility:hidden;pointer-events:none}.at:hover "
     ".values{visibility:visible}"
     ".pointer{stroke:#888}.box{fill:#fff;stroke:#bbb}.bar{fill:#0060c0}"
     "@media(prefers-color-scheme:dark){.ink,.name{fill:#ddd}.rule,.lead{stroke:#3a3d3f}"
-    ".curve{stroke:#5a5e61}.dot{fill:#5a5e61}.name.grey,.name.future{fill:#8a8e91}.curve.known{stroke:#ddd}."
-    "dot.known{"
+    ".curve{stroke:#5a5e61}.dot{fill:#5a5e61}.name.grey,.name.future{fill:#8a8e91}.curve.chosen{stroke:#ddd}."
+    "dot.chosen{"
     "fill:#ddd}"
-    ".choice{fill:#181a1b}.choice.c0{stroke:#6db3ff}"
+    ".choice{fill:#181a1b;stroke:#ddd}"
     ".curve.c0{stroke:#6db3ff}.name.c0,.dot.c0,.bar{fill:#6db3ff}"
     ".curve.c1{stroke:#ff9a57}.name.c1,.dot.c1{fill:#ff9a57}"
     ".curve.c2{stroke:#3fd0a0}.name.c2,.dot.c2{fill:#3fd0a0}"
     ".curve.c3{stroke:#e08bdb}.name.c3,.dot.c3{fill:#e08bdb}.box{fill:#222526;stroke:#555}}</style>\n";
 
-const struct shape shape_wide = {.width = 900, .names = 8}, shape_narrow = {.width = 420, .names = 4};
+const struct shape shape_wide = {.width = 900, .margin = 168, .names = 8},
+                   shape_narrow = {.width = 420, .margin = 106, .names = 4};
 
 double on_axis(double value, double low, double high, double pixels)
 {
@@ -110,7 +111,7 @@ void reuse_write(FILE *f, const struct sim_report *r, const struct shape *shape)
     fprintf(f,
             "\n<text class=\"ink\" x=\"%d\" y=\"%d\" text-anchor=\"middle\">requests since the key's last "
             "use</text></svg>\n",
-            (LEFT + shape->width - RIGHT) / 2, PICTURE_HEIGHT - 8);
+            (LEFT + shape->width - shape->margin) / 2, PICTURE_HEIGHT - 8);
 }
 
 /* Both axes are logarithmic, so a power law is a straight line. */
@@ -126,7 +127,7 @@ void popularity_write(FILE *f, const struct sim_report *r, const struct shape *s
         fprintf(f,
                 "<path class=\"rule\" d=\"M%d %.1fH%d\"/><text class=\"ink\" x=\"%d\" y=\"%.1f\" "
                 "text-anchor=\"end\">1e%u</text>\n",
-                LEFT, y, shape->width - RIGHT, LEFT - 6, y + 4, i);
+                LEFT, y, shape->width - shape->margin, LEFT - 6, y + 4, i);
     }
     for (unsigned i = 0; i <= (unsigned)ranks; i++)
         fprintf(f, "<text class=\"ink\" x=\"%.1f\" y=\"%d\" text-anchor=\"middle\">1e%u</text>",
@@ -142,5 +143,5 @@ void popularity_write(FILE *f, const struct sim_report *r, const struct shape *s
     fprintf(
         f,
         "\"/>\n<text class=\"ink\" x=\"%d\" y=\"%d\" text-anchor=\"middle\">rank of the key</text></svg>\n",
-        (LEFT + shape->width - RIGHT) / 2, PICTURE_HEIGHT - 8);
+        (LEFT + shape->width - shape->margin) / 2, PICTURE_HEIGHT - 8);
 }

@@ -38,17 +38,43 @@ static void print_matrix(const struct sim_report *r, const char *title, enum mea
             printf("\n");
         }
     }
+    if (r->trace->sample < 1 && m != MISSES)
+        printf("these have an error of up to %.4f in 95 of 100 samples\n", report_widest_error(r, m));
+}
+
+static void print_advice(const struct sim_report *r)
+{
+    struct advice_table table;
+    int widths[ADVICE_COLUMNS_MAX] = {0};
+
+    advice_make_table(r, &table);
+    for (unsigned row = 0; row < table.rows; row++)
+        for (unsigned c = 0; c < table.columns; c++)
+            widths[c] = (int)fmax(widths[c], (double)strlen(table.text[row][c]));
+    for (unsigned row = 0; row < table.rows; row++) {
+        printf("%s", row == 0 ? "\n " : row == table.chosen ? ">" : " ");
+        for (unsigned c = 0; c < table.columns; c++)
+            printf("%*s", widths[c] + (c > 0 ? 3 : 1), table.text[row][c]);
+        printf("\n");
+    }
+    if (table.rows > 0)
+        printf("\n");
+    advice_write_notes(stdout, r);
+    advice_write_warnings(stdout, r);
+    if (table.chosen == 0)
+        return;
+    printf("\n%s\n\n", advice_settings_heading(r));
+    advice_write_settings(stdout, r);
 }
 
 enum { SAMPLED_OBJECTS_MIN = 256 };
 
-double report_widest_error(const struct sim_report *r)
+double report_widest_error(const struct sim_report *r, enum measure m)
 {
     double most = 0;
 
     for (unsigned i = 0; i < r->policies * r->sizes; i++)
-        if (r->cells[i].error > most)
-            most = r->cells[i].error;
+        most = fmax(most, r->cells[i].error[m]);
     return most;
 }
 
@@ -71,12 +97,12 @@ void report_table(const struct sim_report *r)
     double cpu = 0;
 
     printf("%s: %s, %llu requests (%llu reads), %u distinct keys", r->name, t->format,
-           (unsigned long long)t->requests, (unsigned long long)t->reads, t->unique);
+           (unsigned long long)(t->requests - t->lookups), (unsigned long long)t->reads, t->unique);
     if (t->has_sizes)
         printf(", %s", bytes_text(t->footprint, text));
-    if (t->is_sorted)
+    if (t->is_sorted && !t->is_server_log)
         printf(", sorted by time");
-    if (t->ttls != NULL)
+    if (t->ttls != NULL && !t->is_server_log)
         printf(t->unit_guessed ? ", times probably in %s" : ", times in %s", time_unit_name(t->time_unit));
     if (t->passed_over > 0)
         printf(", %llu rows without a value passed over", (unsigned long long)t->passed_over);
@@ -85,19 +111,20 @@ void report_table(const struct sim_report *r)
         printf("%s\n", t->key_text);
     if (t->size_text[0] != '\0')
         printf("%s\n", t->size_text);
-    if (r->packed < 1)
-        printf("values are packed: each item takes %.3g of its size\n", r->packed);
-    if (r->sample < 1)
+    if (r->run.packed < 1)
+        printf("values are packed: each item takes %.3g of its size\n", r->run.packed);
+    if (r->trace->sample < 1)
         printf("a sample of %.3g of the keys; 95 of 100 such samples come within %.4f or less of the whole "
                "trace\n",
-               r->sample, report_widest_error(r));
-    if (r->sample < 1 && fewest_objects(r) < SAMPLED_OBJECTS_MIN)
+               r->trace->sample, report_widest_error(r, MISSES));
+    if (r->trace->sample < 1 && fewest_objects(r) < SAMPLED_OBJECTS_MIN)
         printf("the smallest cache is simulated with only %.0f objects: below about %d, its error is larger "
                "than that\n",
                fewest_objects(r), SAMPLED_OBJECTS_MIN);
     printf("\n");
     report_answer(stdout, r);
     printf("\n");
+    print_advice(r);
     print_matrix(r, "miss ratio", MISSES);
     if (t->has_sizes)
         print_matrix(r, "by bytes", MISSED_BYTES);
@@ -108,11 +135,11 @@ void report_table(const struct sim_report *r)
         cpu += r->cells[i].seconds;
     }
     printf("\n* lowest of those that do not know the future");
-    if (t->ttls != NULL && t->reads > 0)
+    if (t->ttls != NULL && r->cells[0].reads > 0)
         printf("; misses of expired keys: %.4f of reads, mean of all cells",
-               (double)expired / ((double)t->reads * r->policies * r->sizes));
+               (double)expired / ((double)r->cells[0].reads * r->policies * r->sizes));
     printf("\nread in %.2f s; %.0f M simulated requests in %.2f s on %u threads, %.1f M/s per core\n",
-           r->read_seconds, total_requests(r) / 1e6, r->run_seconds, r->threads,
+           r->read_seconds, total_requests(r) / 1e6, r->run_seconds, r->run.threads,
            cpu > 0 ? total_requests(r) / cpu / 1e6 : 0);
 }
 
@@ -154,9 +181,9 @@ static void write_csv(FILE *f, const struct sim_report *r)
         if (c->done)
             fprintf(f, "%s,%llu,%.6f,%llu,%llu,%llu,%.6f,%.6f,%.6f,%llu,%.1f,%.6f\n", c->type->name,
                     (unsigned long long)c->capacity, size_share(r, c->capacity), (unsigned long long)c->reads,
-                    (unsigned long long)c->misses, (unsigned long long)c->expired, c->miss_ratio,
-                    c->byte_miss_ratio, c->error, (unsigned long long)c->evicted,
-                    c->seconds * 1e9 / (double)r->trace->requests, c->work_ratio);
+                    (unsigned long long)c->misses, (unsigned long long)c->expired, c->ratio[MISSES],
+                    c->ratio[MISSED_BYTES], c->error[MISSES], (unsigned long long)c->evicted,
+                    c->seconds * 1e9 / (double)r->trace->requests, c->ratio[ORIGIN_WORK]);
     }
 }
 
@@ -183,9 +210,10 @@ static void write_json(FILE *f, const struct sim_report *r)
     write_quoted(f, r->name);
     fprintf(f,
             ", \"format\": \"%s\", \"requests\": %llu, \"reads\": %llu, \"keys\": %u, \"footprint\": %llu,\n"
-            " \"by\": \"%s\", \"sample\": %.6f, \"cells\": [",
+            " \"by\": \"%s\", \"sample\": %.6f, \"warm_up\": %.3f, \"packed\": %.4f, \"cells\": [",
             t->format, (unsigned long long)t->requests, (unsigned long long)t->reads, t->unique,
-            (unsigned long long)t->footprint, r->by_bytes ? "bytes" : "objects", r->sample);
+            (unsigned long long)t->footprint, r->run.by_bytes ? "bytes" : "objects", r->trace->sample,
+            r->run.warm_up, r->run.packed);
     for (unsigned i = 0; i < r->policies * r->sizes; i++) {
         const struct cell *c = &r->cells[i];
 
@@ -194,13 +222,22 @@ static void write_json(FILE *f, const struct sim_report *r)
         fprintf(
             f,
             "%s\n  {\"policy\": \"%s\", \"size\": %llu, \"miss_ratio\": %.6f, \"byte_miss_ratio\": %.6f, "
-            "\"error\": %.6f, \"misses\": %llu, \"expired\": %llu, \"evicted\": %llu, \"origin_work\": %.6f}",
-            comma, c->type->name, (unsigned long long)c->capacity, c->miss_ratio, c->byte_miss_ratio,
-            c->error, (unsigned long long)c->misses, (unsigned long long)c->expired,
-            (unsigned long long)c->evicted, c->work_ratio);
+            "\"error\": %.6f, \"misses\": %llu, \"expired\": %llu, \"evicted\": %llu, \"origin_work\": %.6f, "
+            "\"maxmemory\": %llu, \"miss_ratio_least\": %.6f}",
+            comma, c->type->name, (unsigned long long)c->capacity, c->ratio[MISSES], c->ratio[MISSED_BYTES],
+            c->error[MISSES], (unsigned long long)c->misses, (unsigned long long)c->expired,
+            (unsigned long long)c->evicted, c->ratio[ORIGIN_WORK], (unsigned long long)cell_maxmemory(r, c),
+            c->ratio[MISSES] - c->doubt);
         comma = ",";
     }
-    fprintf(f, "\n]}\n");
+    fprintf(f, "\n]");
+    if (r->as_recorded != NULL && r->as_recorded->done)
+        fprintf(
+            f,
+            ",\n \"node\": {\"policy\": \"%s\", \"maxmemory\": %.0f, \"counted\": %.6f, \"simulated\": %.6f}",
+            r->as_recorded->type->name, t->facts.maxmemory,
+            t->facts.misses / (t->facts.hits + t->facts.misses), r->as_recorded->ratio[MISSES]);
+    fprintf(f, "}\n");
 }
 
 /* ---- writing the report ---- */

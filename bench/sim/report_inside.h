@@ -1,5 +1,6 @@
 /* report_inside.h - shared by the files that write a report: report.c writes the files, page.c the HTML page,
- * curves.c and picture.c its pictures, answer.c the recommendation at its beginning. */
+ * curves.c and picture.c its pictures, answer.c the recommendation at its beginning, and advice.c the table
+ * and the warnings below it. */
 #ifndef CORRAL_BENCH_SIM_REPORT_INSIDE_H
 #define CORRAL_BENCH_SIM_REPORT_INSIDE_H
 
@@ -21,9 +22,10 @@ static inline bool knows_future(const struct cell *c)
     return c->type == &sim_belady || c->type == &sim_beladysize;
 }
 
-/* Three ways to compare policies. Each is a fraction of the value that there would be without a cache. */
-enum measure { MISSES, MISSED_BYTES, ORIGIN_WORK, MEASURES };
-double cell_share(const struct cell *c, enum measure m);
+static inline double cell_share(const struct cell *c, enum measure m)
+{
+    return c->ratio[m];
+}
 /* Returns true if the trace contains the necessary data. */
 bool has_measure(const struct sim_report *r, enum measure m);
 /* Returns the measure by which policies are compared: the cost of the origin if the trace contains costs,
@@ -41,14 +43,47 @@ double best_at(const struct sim_report *r, unsigned size, enum measure m);
 /* Returns true if this policy has that lowest value. */
 bool is_best(const struct sim_report *r, unsigned policy, unsigned size, enum measure m);
 
-/* In answer.c: finds at most `room` policies, so that at every size one of them is a good choice. The first
- * one is the recommended policy, if there is one. */
-unsigned worth_choosing(const struct sim_report *r, enum measure m, unsigned *policies, unsigned room);
+/* Returns the policy to take at this size: the first one that is as good as the best. NULL if there is none.
+ */
+const struct cell *good_cell_at(const struct sim_report *r, unsigned size, enum measure m);
+/* Returns the maxmemory that a node needs for this cache. */
+uint64_t cell_maxmemory(const struct sim_report *r, const struct cell *c);
+/* Returns true if a warm cache may have clearly fewer misses than this one. */
+bool is_in_doubt(const struct cell *c);
+/* Returns true if a warm-up does not change that, because the trace is too short. */
+bool is_too_short_for(const struct cell *c);
+/* Returns true if the server has counted many more misses than the trace has fills. */
+bool lacks_fills(const struct sim_report *r);
+/* Returns true if the simulation does not fit the misses that the recorded server has counted. */
+bool is_contradicted(const struct sim_report *r);
+
+enum verdict {
+    NO_VERDICT, /* there is no choice, or it cannot be trusted */
+    TOO_SMALL,  /* a larger cache than all that were simulated is clearly better */
+    AT_LEAST,   /* the trace is too short to tell how much more memory helps */
+    ENOUGH
+};
+enum verdict report_verdict(const struct sim_report *r);
+
+/* advice.c */
+enum { ADVICE_ROWS_MAX = 8, ADVICE_COLUMNS_MAX = 4, ADVICE_TEXT_MAX = 64 };
+/* Memory against miss ratio. The first row has the headings. There are no rows if there is no advice. */
+struct advice_table {
+    unsigned rows, columns, chosen; /* chosen: the recommended row, or 0 */
+    char text[1 + ADVICE_ROWS_MAX][ADVICE_COLUMNS_MAX][ADVICE_TEXT_MAX];
+};
+void advice_make_table(const struct sim_report *r, struct advice_table *);
+/* Each function writes lines of plain text, or nothing. */
+void advice_write_notes(FILE *f, const struct sim_report *r);    /* what the figures mean */
+void advice_write_warnings(FILE *f, const struct sim_report *r); /* why they may be wrong */
+void advice_write_settings(FILE *f, const struct sim_report *r); /* for a configuration file */
+const char *advice_settings_heading(const struct sim_report *r);
 
 /* A picture is scaled to the width of the page, including its text. So there is a narrow version for
  * phones. */
 struct shape {
     int width;
+    int margin;     /* for the names of the curves */
     unsigned names; /* how many names fit on the horizontal axis */
 };
 extern const struct shape shape_wide, shape_narrow;
@@ -57,11 +92,11 @@ extern const struct shape shape_wide, shape_narrow;
 void curves_write(FILE *f, const struct sim_report *r, enum measure m, const struct shape *shape);
 
 /* picture.c */
-enum { PICTURE_HEIGHT = 440, LEFT = 56, RIGHT = 106, TOP = 16, BOTTOM = 46 };
+enum { PICTURE_HEIGHT = 440, LEFT = 56, TOP = 16, BOTTOM = 46 };
 enum { PLOT_HEIGHT = PICTURE_HEIGHT - TOP - BOTTOM };
 static inline int plot_width(const struct shape *shape)
 {
-    return shape->width - LEFT - RIGHT;
+    return shape->width - LEFT - shape->margin;
 }
 void picture_begin(FILE *f, const char *label, const struct shape *shape);
 /* Converts a value between `low` and `high` to a position on an axis with this number of pixels. */

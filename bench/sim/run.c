@@ -6,8 +6,8 @@
  * 1. If a read finds an expired key, the key is deleted, and the read is a miss that counts as "expired".
  *    After each miss, the key is stored, like a typical client of a cache does.
  * 2. A write stores the key and does not count as a read. A delete removes the key.
- * 3. Expired keys are deleted when their second is over, like in a server, so they do not take memory from
- *    other keys. The lists of keys for each second form a wheel.
+ * 3. Expired keys are deleted when their second or tick is over, like in a server, so they do not take memory
+ *    from other keys. The lists of keys for each second form a wheel.
  *
  * A sample with the fraction R of the keys is simulated with a cache of R times the size (SHARDS:
  * Waldspurger, Park, Garthwaite, Ahmad: "Efficient MRC construction with SHARDS", FAST 2015). The number of
@@ -16,8 +16,9 @@
  * calculated like for a total that is estimated from a sample of clusters, where a cluster is all misses of
  * one key: sqrt((1 - R) sum misses_k^2) / (R reads). This does not include the error because a small cache
  * behaves slightly differently from a large one. So the sample should be large enough that some hundred
- * objects fit into the cache. */
+ * objects fit into the cache. Missed bytes and the origin's work are corrected in the same way. */
 #include "bench/sim/belady.h"
+#include "bench/sim/node_memory.h"
 #include "bench/sim/optimum.h"
 #include "bench/sim/replay.h"
 #include "bench/sim/run.h"
@@ -31,14 +32,14 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { WHEEL = 4096, CHUNK = 1 << 16 };
+enum { WHEEL = 4096 };
 
 struct run {
     const struct sim_trace *trace;
     struct cell **order;
     unsigned count;
-    bool by_bytes, as_served;
-    double sample, packed;
+    struct sim_run_options options;
+    double packed[SIM_PACKED_PLAIN + 1]; /* by the value in the trace */
     atomic_uint next;
     atomic_ullong requests; /* finished requests of all cells */
 };
@@ -118,15 +119,41 @@ struct pass {
     struct run *run;
     struct cell *cell;
     struct replay *replay;
-    struct optimum *optimum; /* used instead of `replay` */
-    struct wheel *wheel;     /* NULL if there are no times to live */
-    uint8_t *gone;           /* by key: the key was deleted because it had expired */
-    uint32_t *misses;        /* by key; only for a sample */
-    bool simple;             /* no operations and no sample: many requests in one call */
-    bool optimal;            /* the policy is belady and every weight is 1 */
+    struct optimum *optimum;   /* used instead of `replay` */
+    struct wheel *wheel;       /* NULL if there are no times to live */
+    uint8_t *gone;             /* by key: the key was deleted because it had expired */
+    float (*missed)[MEASURES]; /* by key; only for a sample */
+    unsigned overhead;         /* of an item in a node */
+    bool simple;               /* no operations and no sample: many requests in one call */
+    bool optimal;              /* the policy is belady and every weight is 1 */
 };
 
-static void store(struct pass *p, uint64_t i, uint32_t key)
+/* Returns true if the weights are packed sizes. Otherwise, the capacity grows instead. */
+static bool packs_each(const struct sim_run_options *o)
+{
+    return o->of_maxmemory || (o->by_bytes && o->packed_power > 0);
+}
+
+static double packed_bytes(const struct pass *p, uint64_t i)
+{
+    const struct sim_trace *t = p->run->trace;
+    const struct sim_run_options *o = &p->run->options;
+    double size = t->sizes != NULL ? t->sizes[i] : SIZE_UNKNOWN_BYTES;
+
+    return size * (o->packed_power > 0 ? p->run->packed[t->packed[i]] : o->packed);
+}
+
+static uint32_t weight_of(const struct pass *p, uint64_t i)
+{
+    const struct sim_trace *t = p->run->trace;
+    const struct sim_run_options *o = &p->run->options;
+
+    if (!packs_each(o))
+        return o->by_bytes && t->sizes != NULL ? t->sizes[i] : 1;
+    return (uint32_t)fmin(fmax(packed_bytes(p, i) + (o->of_maxmemory ? p->overhead : 0) + .5, 1), UINT32_MAX);
+}
+
+static void set_ttl(struct pass *p, uint64_t i, uint32_t key)
 {
     const struct sim_trace *t = p->run->trace;
 
@@ -138,13 +165,56 @@ static void store(struct pass *p, uint64_t i, uint32_t key)
         wheel_add(p->wheel, p->replay, key, t->times[i] + t->ttls[i]);
 }
 
+static void count_miss(struct pass *p, uint64_t i, uint32_t key)
+{
+    const struct sim_trace *t = p->run->trace;
+    uint32_t size = t->sizes != NULL ? t->sizes[i] : 1, cost = t->costs != NULL ? t->costs[i] : 0;
+
+    p->cell->misses++;
+    p->cell->miss_bytes += size;
+    p->cell->miss_cost += cost;
+    p->cell->expired += p->gone != NULL && p->gone[key];
+    if (p->missed == NULL)
+        return;
+    p->missed[key][MISSES] += 1;
+    p->missed[key][MISSED_BYTES] += (float)size;
+    p->missed[key][ORIGIN_WORK] += (float)cost;
+}
+
+static void drop(struct pass *p, uint32_t key)
+{
+    if (p->wheel != NULL) {
+        wheel_remove(p->wheel, p->replay, key);
+        p->gone[key] = 0;
+    }
+    replay_drop(p->replay, key);
+}
+
+/* Returns true if the key gets the TTL of this request. */
+static bool apply(struct pass *p, uint64_t i, uint32_t key, enum sim_op op)
+{
+    bool is_there = replay_holds(p->replay, key);
+
+    if (sim_is_read(op) && !is_there)
+        count_miss(p, i, key);
+    switch (op) {
+    case SIM_READ: return !replay_get(p->replay, key, weight_of(p, i));
+    case SIM_LOOK: return is_there && !replay_get(p->replay, key, weight_of(p, i));
+    case SIM_FILL: return !is_there && !replay_get(p->replay, key, weight_of(p, i));
+    case SIM_REWRITE: return is_there || !replay_get(p->replay, key, weight_of(p, i));
+    case SIM_WRITE: replay_put(p->replay, key, weight_of(p, i)); return true;
+    case SIM_CHANGE: return !replay_put(p->replay, key, weight_of(p, i));
+    case SIM_EXPIRE: return is_there;
+    case SIM_DELETE: drop(p, key); break;
+    case SIM_NOTHING: break;
+    }
+    return false;
+}
+
 static void one_request(struct pass *p, uint64_t i)
 {
     const struct sim_trace *t = p->run->trace;
-    uint32_t key = t->keys[i], size = t->sizes != NULL ? t->sizes[i] : 1,
-             weight = p->run->by_bytes ? size : 1;
-    enum request_op op = t->ops != NULL ? t->ops[i] : REQUEST_READ;
-    bool hit;
+    uint32_t key = t->keys[i];
 
     if (p->wheel != NULL && (!p->wheel->started || t->times[i] != p->wheel->swept))
         wheel_sweep(p->wheel, p->replay, t->times[i], p->gone);
@@ -152,31 +222,12 @@ static void one_request(struct pass *p, uint64_t i)
         replay_set_time(p->replay, t->times[i]);
     if (t->costs != NULL)
         replay_set_cost(p->replay, key, t->costs[i]);
-    if (t->next != NULL)
+    if (t->next != NULL) {
         replay_know(p->replay, key, t->next[i]);
-    if (op == REQUEST_DELETE) {
-        if (p->wheel != NULL) {
-            wheel_remove(p->wheel, p->replay, key);
-            p->gone[key] = 0;
-        }
-        replay_drop(p->replay, key);
-        return;
+        replay_know(p->replay, BELADY_NOW, (uint32_t)i);
     }
-    hit = op == REQUEST_READ ? replay_get(p->replay, key, weight) : replay_put(p->replay, key, weight);
-    if (op == REQUEST_READ) {
-        p->cell->misses += !hit;
-        p->cell->read_bytes += size;
-        p->cell->miss_bytes += hit ? 0 : size;
-        if (t->costs != NULL) {
-            p->cell->read_cost += t->costs[i];
-            p->cell->miss_cost += hit ? 0 : t->costs[i];
-        }
-        p->cell->expired += !hit && p->gone != NULL && p->gone[key];
-        if (p->misses != NULL)
-            p->misses[key] += !hit;
-    }
-    if (!hit || op == REQUEST_WRITE)
-        store(p, i, key);
+    if (apply(p, i, key, t->ops != NULL ? t->ops[i] : SIM_READ))
+        set_ttl(p, i, key);
 }
 
 /* An evicted key must be removed from the wheel. */
@@ -191,10 +242,16 @@ static bool pass_init(struct pass *p)
 {
     const struct sim_trace *t = p->run->trace;
     size_t keys = (size_t)t->unique + 1;
-    uint64_t capacity = (uint64_t)((double)p->cell->capacity * p->run->sample / p->run->packed + .5);
-    unsigned with = (p->run->by_bytes ? REPLAY_WEIGHTS : 0) | (t->next != NULL ? REPLAY_FUTURE : 0) |
+    const struct sim_run_options *o = &p->run->options;
+    double size = (double)p->cell->capacity;
+    uint64_t capacity = (uint64_t)((o->of_maxmemory ? node_room(t, p->cell->type, size)
+                                    : packs_each(o) ? size
+                                                    : size / o->packed) *
+                                       t->sample +
+                                   .5);
+    unsigned with = (o->by_bytes ? REPLAY_WEIGHTS : 0) | (t->next != NULL ? REPLAY_FUTURE : 0) |
                     (t->ttls != NULL ? REPLAY_EXPIRY : 0) | (t->costs != NULL ? REPLAY_COSTS : 0) |
-                    (p->run->as_served ? 0 : REPLAY_COMPILED);
+                    (o->as_served ? 0 : REPLAY_COMPILED);
 
     if (p->optimal)
         return (p->optimum = optimum_new(t->requests, capacity)) != NULL;
@@ -212,12 +269,7 @@ static bool pass_init(struct pass *p)
             return false;
         replay_watch(p->replay, forget_expiry, p);
     }
-    if (p->run->sample < 1) {
-        p->misses = calloc(keys, sizeof(uint32_t));
-        if (p->misses == NULL)
-            return false;
-    }
-    return true;
+    return t->sample >= 1 || (p->missed = calloc(keys, sizeof(p->missed[0]))) != NULL;
 }
 
 static void pass_free(struct pass *p)
@@ -230,30 +282,107 @@ static void pass_free(struct pass *p)
     }
     free(p->wheel);
     free(p->gone);
-    free(p->misses);
+    free(p->missed);
 }
 
-static void conclude(struct pass *p)
+/* Sets a ratio and its error. `counted` is the sum of the reads after the warm-up, `sampled` that of all
+ * reads in the sample, and `all` that of all keys. */
+static void conclude_measure(struct pass *p, enum measure m, uint64_t missed, uint64_t counted,
+                             uint64_t sampled, double all)
 {
     const struct sim_trace *t = p->run->trace;
-    struct cell *c = p->cell;
-    double expected = (double)t->reads_all * p->run->sample, sum = 0;
+    double expected = sampled > 0 ? all * t->sample * ((double)counted / (double)sampled) : 0, squares = 0;
 
-    c->reads = t->reads;
-    c->evicted = p->optimal ? optimum_evicted(p->optimum) : replay_evicted(p->replay);
-    c->miss_ratio = c->reads > 0 ? (double)c->misses / (double)c->reads : 0;
-    if (t->ops == NULL)
-        c->read_bytes = t->read_bytes;
+    expected = expected < (double)missed ? (double)counted : expected;
+    if (expected == 0)
+        return;
+    for (uint32_t key = 1; p->missed != NULL && key <= t->unique; key++)
+        squares += (double)p->missed[key][m] * p->missed[key][m];
+    p->cell->ratio[m] = (double)missed / expected;
+    p->cell->error[m] = 1.96 * sqrt((1 - t->sample) * squares) / expected;
+}
+
+static uint64_t evicted(const struct pass *p)
+{
+    return p->optimal ? optimum_evicted(p->optimum) : replay_evicted(p->replay);
+}
+
+/* Returns the chance that the cache still has a key that was not used for half of the trace. */
+static double retention(const struct pass *p)
+{
+    const struct sim_trace *t = p->run->trace;
+    uint64_t idle = 0, kept = 0;
+
+    for (uint32_t key = 1; !p->optimal && key <= t->unique; key++) {
+        idle += t->idle_reads[key];
+        kept += replay_holds(p->replay, key) ? t->idle_reads[key] : 0;
+    }
+    return idle > 0 ? (double)kept / (double)idle : evicted(p) == 0;
+}
+
+/* The first read of a key always misses here, but a real cache may have the key from before the trace. While
+ * the simulated cache is filling, this is possible for each key. Later, it is at most as likely as that the
+ * cache keeps any idle key for so long. Returns these possible hits as a share of the reads from step `from`
+ * on. */
+static double doubt(const struct sim_trace *t, unsigned from, unsigned full, double retention)
+{
+    const struct sim_step *first = &t->steps[from], *last = &t->steps[SIM_STEPS];
+    const struct sim_step *filled = &t->steps[full < SIM_STEPS / 2 ? full : SIM_STEPS / 2];
+    double reads = (double)(last->reads - first->reads);
+
+    if (reads == 0)
+        return 0;
+    filled = filled > first ? filled : first;
+    reads *= (double)t->reads_all * t->sample / (double)t->reads;
+    return ((double)(filled->first_reads - first->first_reads) +
+            retention * (double)(last->first_reads - filled->first_reads)) /
+           reads;
+}
+
+/* The reads were counted from step `from` on, and the cache was full from step `full` on. */
+static void conclude(struct pass *p, unsigned from, unsigned full)
+{
+    const struct sim_trace *t = p->run->trace;
+    const struct sim_step *before = &t->steps[from], *all = &t->steps[SIM_STEPS];
+    struct cell *c = p->cell;
+    double kept = retention(p);
+
+    c->reads = all->reads - before->reads;
+    c->read_bytes = all->read_bytes - before->read_bytes;
+    c->evicted = evicted(p);
     if (t->sizes == NULL)
         c->miss_bytes = c->misses;
-    c->work_ratio = c->read_cost > 0 ? (double)c->miss_cost / (double)c->read_cost : 0;
-    c->byte_miss_ratio = c->read_bytes > 0 ? (double)c->miss_bytes / (double)c->read_bytes : c->miss_ratio;
-    if (p->misses == NULL || expected < (double)c->misses)
-        return;
-    for (uint32_t key = 1; key <= t->unique; key++)
-        sum += (double)p->misses[key] * p->misses[key];
-    c->miss_ratio = (double)c->misses / expected;
-    c->error = 1.96 * sqrt((1 - p->run->sample) * sum) / expected;
+    conclude_measure(p, MISSES, c->misses, c->reads, all->reads, (double)t->reads_all);
+    conclude_measure(p, MISSED_BYTES, c->miss_bytes, c->read_bytes, all->read_bytes, t->read_bytes_all);
+    conclude_measure(p, ORIGIN_WORK, c->miss_cost, all->read_cost - before->read_cost, all->read_cost,
+                     t->read_cost_all);
+    c->doubt = fmin(doubt(t, from, full, kept), c->ratio[MISSES]);
+    c->late_doubt = doubt(t, from > SIM_STEPS / 2 ? from : SIM_STEPS / 2, full, kept);
+    for (uint32_t key = 1; !p->optimal && key <= t->unique; key++)
+        c->items += replay_holds(p->replay, key);
+}
+
+/* The last request of each key has its size. */
+static void measure_packing(struct pass *p)
+{
+    const struct sim_trace *t = p->run->trace;
+    uint8_t *seen = calloc((size_t)t->unique + 1, 1);
+    double plain = 0, packed = 0;
+
+    for (uint64_t i = t->requests; seen != NULL && i-- > 0; seen[t->keys[i]] = true)
+        if (!seen[t->keys[i]] && replay_holds(p->replay, t->keys[i])) {
+            plain += t->sizes[i];
+            packed += packed_bytes(p, i);
+        }
+    p->cell->packed = plain > 0 ? packed / plain : 0;
+    free(seen);
+}
+
+static void end_warm_up(struct pass *p)
+{
+    p->cell->misses = p->cell->miss_bytes = p->cell->miss_cost = p->cell->expired = 0;
+    if (p->missed != NULL)
+        memset(p->missed, 0, ((size_t)p->run->trace->unique + 1) * sizeof(p->missed[0]));
 }
 
 static uint64_t many_requests(struct pass *p, uint64_t i, uint64_t n)
@@ -266,15 +395,30 @@ static uint64_t many_requests(struct pass *p, uint64_t i, uint64_t n)
     return replay_many(p->replay, t->keys + i, sizes, n, &p->cell->miss_bytes);
 }
 
+static void run_step(struct pass *p, unsigned step)
+{
+    uint64_t begin = sim_step_begin(p->run->trace, step), end = sim_step_begin(p->run->trace, step + 1);
+
+    if (p->simple || p->optimal)
+        p->cell->misses += many_requests(p, begin, end - begin);
+    else
+        for (uint64_t i = begin; i < end; i++)
+            one_request(p, i);
+    atomic_fetch_add_explicit(&p->run->requests, end - begin, memory_order_relaxed);
+}
+
 static void run_cell(struct run *run, struct cell *cell)
 {
     const struct sim_trace *t = run->trace;
     bool knows = cell->type == &sim_belady || cell->type == &sim_beladysize,
-         by_one = t->ops != NULL || t->ttls != NULL || t->costs != NULL || run->sample < 1;
+         by_one = t->ops != NULL || t->ttls != NULL || t->costs != NULL || t->sample < 1 ||
+                  run->options.of_maxmemory;
     struct pass p = {.run = run,
                      .cell = cell,
+                     .overhead = node_item_overhead(t, cell->type),
                      .simple = !by_one && !knows,
-                     .optimal = !by_one && !run->by_bytes && cell->type == &sim_belady};
+                     .optimal = !by_one && !run->options.by_bytes && cell->type == &sim_belady};
+    unsigned from = (unsigned)lround(run->options.warm_up * SIM_STEPS), full = 0;
     double start;
 
     if (!pass_init(&p)) {
@@ -282,18 +426,16 @@ static void run_cell(struct run *run, struct cell *cell)
         return;
     }
     start = now(CLOCK_THREAD_CPUTIME_ID);
-    for (uint64_t i = 0; i < t->requests; i += CHUNK) {
-        uint64_t n = t->requests - i < CHUNK ? t->requests - i : CHUNK;
-
-        if (p.simple || p.optimal)
-            cell->misses += many_requests(&p, i, n);
-        else
-            for (uint64_t k = i; k < i + n; k++)
-                one_request(&p, k);
-        atomic_fetch_add_explicit(&run->requests, n, memory_order_relaxed);
+    for (unsigned step = (unsigned)(run->options.skip * SIM_STEPS); step < SIM_STEPS; step++) {
+        if (step == from && step > 0)
+            end_warm_up(&p);
+        full += evicted(&p) == 0;
+        run_step(&p, step);
     }
-    conclude(&p);
     cell->seconds = now(CLOCK_THREAD_CPUTIME_ID) - start;
+    conclude(&p, from, full);
+    if (run->options.packed_power > 0 && run->count == 1)
+        measure_packing(&p);
     cell->done = true;
     pass_free(&p);
 }
@@ -361,12 +503,7 @@ static int dearest_first(const void *a, const void *b)
 void sim_run(const struct sim_trace *trace, struct cell *cells, unsigned count,
              const struct sim_run_options *options)
 {
-    struct run run = {.trace = trace,
-                      .count = count,
-                      .by_bytes = options->by_bytes,
-                      .as_served = options->as_served,
-                      .sample = options->sample,
-                      .packed = options->packed};
+    struct run run = {.trace = trace, .count = count, .options = *options};
     unsigned threads = options->threads > 0 ? options->threads : 1;
     struct teller teller = {.run = &run, .start = now(CLOCK_MONOTONIC)};
     pthread_t *ids = calloc(threads, sizeof(ids[0])), teller_id;
@@ -379,6 +516,8 @@ void sim_run(const struct sim_trace *trace, struct cell *cells, unsigned count,
         free(run.order);
         return; /* no cell is marked as done, and the caller notices this */
     }
+    for (unsigned i = 0; i <= SIM_PACKED_PLAIN; i++)
+        run.packed[i] = pow(i / (double)SIM_PACKED_PLAIN, options->packed_power);
     for (unsigned i = 0; i < count; i++)
         run.order[i] = &cells[i];
     qsort(run.order, count, sizeof(run.order[0]), dearest_first);
@@ -399,4 +538,30 @@ void sim_run(const struct sim_trace *trace, struct cell *cells, unsigned count,
     }
     free(ids);
     free(run.order);
+}
+
+/* Each doubling of the history removes about half of the excess misses. So what the last doubling has saved
+ * is about what all further ones would save together. */
+void sim_check_history(const struct sim_trace *trace, struct cell *const *cells, unsigned count,
+                       const struct sim_run_options *options)
+{
+    struct cell *again = options->warm_up > 0 ? calloc(count, sizeof(again[0])) : NULL;
+    struct sim_run_options shorter = *options;
+
+    if (again == NULL)
+        return;
+    shorter.skip = fmin((1 + options->warm_up) / 4, options->warm_up * .75);
+    for (unsigned i = 0; i < count; i++)
+        again[i] = (struct cell){.type = cells[i]->type, .capacity = cells[i]->capacity};
+    sim_run(trace, again, count, &shorter);
+    for (unsigned i = 0; i < count; i++) {
+        struct cell *c = cells[i];
+        double saved = again[i].done ? fmin(again[i].ratio[MISSES] - c->ratio[MISSES], c->ratio[MISSES]) : 0;
+
+        if (strcmp(c->type->name, "lru") == 0) /* once it is full, its history does not matter */
+            continue;
+        c->doubt = fmax(c->doubt, saved);
+        c->late_doubt = fmax(c->late_doubt, saved);
+    }
+    free(again);
 }

@@ -5,6 +5,7 @@
  * them. */
 #include "bench/sim/by_time.h"
 #include "bench/sim/column.h"
+#include "bench/sim/fills.h"
 #include "bench/sim/replay.h"
 #include "bench/sim/time_unit.h"
 #include "bench/sim/trace.h"
@@ -24,18 +25,24 @@ struct known {
     uint32_t reads;
 };
 
-enum { KEYS, SIZES, OPS, TIMES, TTLS, COSTS, NEXT, PARTS };
-static const uint8_t widths[PARTS] = {4, 4, 1, 8, 4, 4, 4};
+enum { KEYS, SIZES, OPS, TIMES, TTLS, COSTS, PACKED, NEXT, PARTS };
+static const uint8_t widths[PARTS] = {4, 4, 1, 8, 4, 4, 1, 4};
 
 /* A column may use this fraction of the memory before it moves to a file. The keys have the rest. */
 enum { PARTS_OF_MEMORY = 32 };
 
 static const double COST_SCALE_MAX = 1e18;
 
+/* The sizes or costs that reads state themselves, and the number of reads that inherit theirs. */
+struct stated {
+    double sum, others;
+};
+
 struct loading {
     struct sim_trace trace; /* must be the first field, because callers have a pointer to it */
     struct column_store parts[PARTS];
     const struct sim_trace_options *options;
+    struct read_options read;
     uint64_t *hashes; /* by slot. Together with `slots`, this is a hash table with open addressing */
     uint32_t *slots;  /* the number of the key, or 0 if the slot is free */
     size_t table_size;
@@ -48,6 +55,7 @@ struct loading {
     int64_t latest;                /* the highest time so far */
     double cost_scale;             /* the lowest power of ten that makes all costs whole numbers */
     double highest_cost;
+    struct stated sizes[2], costs[2]; /* [1]: of the sample; [0]: of the other keys */
     uint64_t memory_max;
     uint64_t threshold; /* keys with a hash below this value belong to the sample */
     double next_word;   /* when to print the next progress message */
@@ -88,7 +96,7 @@ static bool grow_table(struct loading *l)
     uint64_t *hashes;
     uint32_t *slots;
 
-    if (bytes_to_grow(size) > l->options->memory_max / PARTS_OF_MEMORY * (PARTS_OF_MEMORY - PARTS))
+    if (bytes_to_grow(size) > l->options->memory_max / PARTS_OF_MEMORY * (PARTS_OF_MEMORY - PARTS + 1))
         return false;
     hashes = malloc(size * sizeof(hashes[0]));
     slots = calloc(size, sizeof(slots[0]));
@@ -150,7 +158,7 @@ static bool put_time(struct loading *l, int64_t time)
         l->lost_times = true;
         column_free(&l->parts[TIMES]);
     }
-    return !l->lost_times || (!l->disorder && l->parts[TTLS].size == 0);
+    return !l->lost_times || (!l->disorder && l->parts[TTLS].size == 0 && !l->trace.is_server_log);
 }
 
 /* The column contains floats until make_costs_whole() knows all of them. */
@@ -167,22 +175,45 @@ static bool put_cost(struct loading *l, double cost)
     return put(l, COSTS, bits);
 }
 
+static uint64_t packed_share(const struct request *q)
+{
+    if (q->packed == 0 || q->size == 0)
+        return 0;
+    return (uint64_t)fmax(round(SIM_PACKED_PLAIN * fmin((double)q->packed / (double)q->size, 1)), 1);
+}
+
 static bool keep(struct loading *l, const struct request *q)
 {
     uint32_t key = number_of(l, q->key);
+    bool is_log = l->trace.is_server_log;
+    uint64_t ttl = is_log ? q->ttl_ms / SIM_TICK_MS + (q->ttl_ms % SIM_TICK_MS > 0) : q->ttl;
 
-    if (key == 0 || !put(l, KEYS, key) || !put(l, SIZES, q->size) || !put(l, OPS, q->op) ||
-        !put(l, TTLS, q->ttl < UINT32_MAX ? q->ttl : 0) || !put_cost(l, q->cost) || !put_time(l, q->time))
+    if (key == 0 || !put(l, KEYS, key) || !put(l, SIZES, q->size) ||
+        !put(l, OPS, is_log ? (unsigned)q->traffic : (unsigned)q->op) ||
+        !put(l, TTLS, ttl < UINT32_MAX ? ttl : 0) || !put_cost(l, q->cost) ||
+        !put(l, PACKED, packed_share(q)) || !put_time(l, q->time))
         return false;
     l->trace.requests++;
     return true;
 }
 
+static void add_stated(struct stated *s, double value)
+{
+    s->sum += value;
+    s->others += value == 0;
+}
+
 static bool keep_if_sampled(struct loading *l, const struct request *q)
 {
+    bool is_sampled = q->key * UINT64_C(0xD1342543DE82EF95) <= l->threshold;
+
     l->trace.rows_all++;
     l->trace.reads_all += q->op == REQUEST_READ;
-    return q->key * UINT64_C(0xD1342543DE82EF95) > l->threshold || keep(l, q);
+    if (q->op == REQUEST_READ && l->threshold != UINT64_MAX) {
+        add_stated(&l->sizes[is_sampled], (double)q->size);
+        add_stated(&l->costs[is_sampled], q->cost);
+    }
+    return !is_sampled || keep(l, q);
 }
 
 static void say_progress(struct loading *l, const struct reader *r, const char *path, double since)
@@ -238,9 +269,36 @@ static void note_times(struct loading *l, const struct reader *r, const char *pa
     l->no_times |= !reader_has_times(r);
 }
 
+/* The logs of several nodes can be read together. The times of each recording begin with 0, so it cannot. */
+static bool fits_earlier_files(const struct loading *l, const struct reader *r, const char *path)
+{
+    const struct sim_trace *t = &l->trace;
+    const char *fault = NULL;
+
+    if (strcmp(reader_format(r), "recording") == 0 || strcmp(t->format, "recording") == 0)
+        fault = "a file of corral record cannot be read together with others";
+    else if (t->has_sizes != reader_has_sizes(r) || t->has_costs != reader_has_costs(r) ||
+             t->is_server_log != (reader_facts(r) != NULL))
+        fault = "has other columns than the files before it";
+    if (fault != NULL)
+        fprintf(stderr, "corral-sim: %s: %s\n", LOG_STRING(path), fault);
+    return fault == NULL;
+}
+
+static void note_facts(struct sim_trace *t, const struct recording_facts *facts)
+{
+    struct recording_facts before = t->facts;
+
+    if (facts == NULL)
+        return;
+    t->facts = *facts;
+    t->facts.lost += before.lost;
+    t->facts.wholesale += before.wholesale;
+}
+
 static bool read_one(struct loading *l, const char *path, bool first)
 {
-    struct reader *r = reader_open(path, &l->options->read);
+    struct reader *r = reader_open(path, &l->read);
     double since = seconds();
     struct request q;
     bool ok = r != NULL;
@@ -250,10 +308,10 @@ static bool read_one(struct loading *l, const char *path, bool first)
     if (first) {
         l->trace.has_sizes = reader_has_sizes(r);
         l->trace.has_costs = reader_has_costs(r);
+        l->trace.is_server_log = reader_facts(r) != NULL;
         snprintf(l->trace.format, sizeof(l->trace.format), "%s", reader_format(r));
-    } else if (l->trace.has_sizes != reader_has_sizes(r) || l->trace.has_costs != reader_has_costs(r)) {
-        fprintf(stderr, "corral-sim: %s: has other columns than the files before it\n", LOG_STRING(path));
-        ok = false;
+    } else {
+        ok = fits_earlier_files(l, r, path);
     }
     while (ok && reader_next(r, &q)) {
         if (l->trace.rows_all % 65536 == 0)
@@ -271,6 +329,7 @@ static bool read_one(struct loading *l, const char *path, bool first)
     if (first)
         reader_describe_key(r, l->trace.key_text, sizeof(l->trace.key_text));
     l->trace.passed_over += reader_passed_over(r);
+    note_facts(&l->trace, reader_facts(r));
     reader_close(&r);
     if (!l->options->quiet && isatty(STDERR_FILENO))
         fprintf(stderr, "\r\033[K");
@@ -284,10 +343,10 @@ static int more_first(const void *a, const void *b)
     return (x < y) - (x > y);
 }
 
-/* Converts the times to seconds, and drops fractions. */
+/* Converts the times to the unit of the TTLs, and drops fractions. */
 static void convert_times(struct sim_trace *t)
 {
-    int64_t first = INT64_MAX, last = 0;
+    int64_t first = INT64_MAX, last = 0, unit;
 
     for (uint64_t i = 0; t->time_unit == 0 && i < t->requests; i++) {
         first = t->times[i] < first ? t->times[i] : first;
@@ -296,8 +355,9 @@ static void convert_times(struct sim_trace *t)
     t->unit_guessed = t->time_unit == 0;
     if (t->unit_guessed)
         t->time_unit = time_unit_guess(first, last);
-    for (uint64_t i = 0; t->time_unit > 1 && i < t->requests; i++)
-        t->times[i] /= (int64_t)t->time_unit;
+    unit = t->is_server_log ? SIM_TICK_MS : (int64_t)t->time_unit;
+    for (uint64_t i = 0; unit > 1 && i < t->requests; i++)
+        t->times[i] /= unit;
 }
 
 /* Policies count costs in whole numbers. 0.002 and 0.3 become 2 and 300, so that the unit does not matter. */
@@ -316,33 +376,38 @@ static void make_costs_whole(struct loading *l)
 }
 
 /* Adds what a request inherits from earlier ones of its key, for example the size. */
-static void know(struct sim_trace *t, uint64_t i, struct known *k)
+static void know(struct sim_trace *t, uint64_t i, struct known *k, struct sim_step *sums)
 {
-    enum request_op op = t->ops != NULL ? t->ops[i] : REQUEST_READ;
+    enum sim_op op = t->ops != NULL ? t->ops[i] : SIM_READ;
 
     if (t->sizes != NULL) {
         k->size = t->sizes[i] > 0 ? t->sizes[i] : k->size;
         t->sizes[i] = k->size > 0 ? k->size : 1;
         t->footprint += t->sizes[i] > k->largest ? t->sizes[i] - k->largest : 0;
+        if (t->packed != NULL && t->sizes[i] > k->largest)
+            t->footprint_by_packed[t->packed[i]] += t->sizes[i] - k->largest;
         k->largest = t->sizes[i] > k->largest ? t->sizes[i] : k->largest;
     }
-    if (t->ttls != NULL) {
-        k->ttl = t->ttls[i] > 0 || op == REQUEST_WRITE ? t->ttls[i] : k->ttl;
+    if (t->ttls != NULL && !t->is_server_log) {
+        k->ttl = t->ttls[i] > 0 || op == SIM_WRITE ? t->ttls[i] : k->ttl;
         t->ttls[i] = k->ttl;
     }
     if (t->costs != NULL) {
         k->cost = t->costs[i] > 0 ? t->costs[i] : k->cost;
         t->costs[i] = k->cost;
     }
-    if (op == REQUEST_READ) {
-        t->reads++;
+    if (sim_is_read(op)) {
+        sums->reads++;
+        sums->first_reads += k->last == 0;
+        sums->read_cost += k->cost;
         t->has_costs |= k->cost > 0;
-        t->read_bytes += t->sizes != NULL ? t->sizes[i] : 1;
+        sums->read_bytes += t->sizes != NULL ? t->sizes[i] : 1;
         k->reads += k->reads < UINT32_MAX;
         if (k->last > 0)
             t->reuse[63 - __builtin_clzll(i + 1 - k->last)]++;
     }
-    k->last = i + 1;
+    if (op != SIM_EXPIRE && op != SIM_NOTHING)
+        k->last = i + 1;
 }
 
 /* A 304 and the answer to HEAD do not tell the size of a page. So each page begins with the first size that
@@ -371,8 +436,7 @@ static bool know_all(struct sim_trace *t, bool has_urls)
 {
     struct known *known = calloc((size_t)t->unique + 1, sizeof(known[0]));
 
-    t->popularity = malloc(((size_t)t->unique + 1) * sizeof(t->popularity[0]));
-    if (known == NULL || t->popularity == NULL) {
+    if (known == NULL || (t->idle_reads = calloc((size_t)t->unique + 1, 1)) == NULL) {
         free(known);
         return false;
     }
@@ -380,10 +444,17 @@ static bool know_all(struct sim_trace *t, bool has_urls)
     t->has_costs = false;
     if (has_urls && t->sizes != NULL)
         know_first_sizes(t, known);
-    for (uint64_t i = 0; i < t->requests; i++)
-        know(t, i, &known[t->keys[i]]);
-    for (uint32_t key = 1; key <= t->unique; key++)
+    for (unsigned step = 1; step <= SIM_STEPS; step++) {
+        t->steps[step] = t->steps[step - 1];
+        for (uint64_t i = sim_step_begin(t, step - 1), end = sim_step_begin(t, step); i < end; i++)
+            know(t, i, &known[t->keys[i]], &t->steps[step]);
+    }
+    t->reads = t->steps[SIM_STEPS].reads;
+    for (uint32_t key = 1; key <= t->unique; key++) {
         t->popularity[key - 1] = known[key].reads;
+        if (known[key].last <= t->requests / 2)
+            t->idle_reads[key] = known[key].reads < UINT8_MAX ? (uint8_t)known[key].reads : UINT8_MAX;
+    }
     free(known);
     qsort(t->popularity, t->unique, sizeof(t->popularity[0]), more_first);
     return true;
@@ -405,25 +476,79 @@ static bool complete(struct loading *l, unsigned part)
                       l->memory_max / PARTS_OF_MEMORY);
 }
 
+/* Returns the total size or cost of all reads, from that of the sample. Reads that state none get the
+ * average. */
+static double sum_of_all(const struct sim_trace *t, const struct stated stated[2], double unit,
+                         uint64_t in_sample)
+{
+    double inherited = (double)in_sample - stated[1].sum * unit;
+    double average =
+        stated[1].others > 0 ? inherited / stated[1].others : (double)in_sample / fmax((double)t->reads, 1);
+
+    return (double)in_sample + stated[0].sum * unit + stated[0].others * average;
+}
+
+/* The recorder may have taken a sample, too. Its facts are about the whole file, so they do not apply to a
+ * part of it. */
+static void estimate_all_reads(struct loading *l)
+{
+    static const struct stated none[2];
+    struct sim_trace *t = &l->trace;
+    const struct sim_step *sums = &t->steps[SIM_STEPS];
+    double recorded = t->facts.sample > 0 ? t->facts.sample : 1, more = 1 / recorded;
+
+    t->is_edited = t->facts.server[0] != '\0' && t->facts.reads_written != (double)t->reads_all;
+    if (t->is_edited)
+        t->facts.hits = t->facts.misses = 0;
+    else if (t->facts.reads_written > 0)
+        more = fmax(t->facts.reads / t->facts.reads_written, 1);
+    t->read_bytes_all =
+        more * (t->has_sizes ? sum_of_all(t, l->sizes, 1, sums->read_bytes) : (double)t->reads_all);
+    t->read_cost_all = sum_of_all(t, t->has_costs ? l->costs : none, l->cost_scale, sums->read_cost);
+    t->reads_all = (uint64_t)round(more * (double)t->reads_all);
+    t->sample *= recorded;
+}
+
+static bool complete_all(struct loading *l)
+{
+    bool is_log = l->trace.is_server_log;
+
+    if (l->no_sizes)
+        column_free(&l->parts[SIZES]);
+    for (unsigned i = 0; i < PARTS; i++) {
+        bool is_needed = (i == TIMES && (l->parts[TTLS].size > 0 || is_log)) || (i == OPS && is_log);
+
+        if ((l->parts[i].size > 0 || is_needed) && !complete(l, i))
+            return false;
+    }
+    return true;
+}
+
 static bool finish(struct loading *l)
 {
     struct sim_trace *t = &l->trace;
 
-    if (l->no_sizes)
-        column_free(&l->parts[SIZES]);
-    for (unsigned i = 0; i < PARTS; i++)
-        if ((l->parts[i].size > 0 || (i == TIMES && l->parts[TTLS].size > 0)) && !complete(l, i))
-            return false;
     t->is_sorted = l->disorder && !l->no_times;
-    if (t->is_sorted &&
-        !sort_by_time(l->parts, widths, PARTS, TIMES, t->requests, l->memory_max / PARTS_OF_MEMORY))
+    if (!complete_all(l) || (t->is_sorted && !sort_by_time(l->parts, widths, PARTS, TIMES, t->requests,
+                                                           l->memory_max / PARTS_OF_MEMORY)))
         return false;
     t->keys = column_of(l, KEYS);
     t->sizes = column_of(l, SIZES);
     t->ops = column_of(l, OPS);
     t->ttls = column_of(l, TTLS);
     t->costs = column_of(l, COSTS);
+    t->packed = column_of(l, PACKED);
+    t->times = column_of(l, TIMES);
     make_costs_whole(l);
+    t->popularity = malloc(((size_t)t->unique + 1) * sizeof(t->popularity[0]));
+    if (t->popularity == NULL || (t->is_server_log && !fills_find(t)))
+        return false;
+    if (t->ttls != NULL) {
+        convert_times(t);
+    } else {
+        column_free(&l->parts[TIMES]);
+        t->times = NULL;
+    }
     if (!know_all(t, l->has_urls))
         return false;
     t->has_sizes = t->sizes != NULL;
@@ -432,12 +557,7 @@ static bool finish(struct loading *l)
                  "No sizes were found, so all keys count as equally large.");
     if (!t->has_costs)
         t->costs = NULL;
-    if (t->ttls == NULL) {
-        column_free(&l->parts[TIMES]);
-        return true;
-    }
-    t->times = column_of(l, TIMES);
-    convert_times(t);
+    estimate_all_reads(l);
     return true;
 }
 
@@ -448,6 +568,9 @@ static struct loading *begin_loading(const struct sim_trace_options *o)
     if (l == NULL)
         return NULL;
     l->options = o;
+    l->read = o->read;
+    l->read.with_all_traffic = true;
+    l->trace.sample = o->sample;
     l->cost_scale = 1;
     l->memory_max = o->memory_max;
     l->threshold = o->sample >= 1 ? UINT64_MAX : (uint64_t)(o->sample * 18446744073709551615.0);
@@ -535,7 +658,8 @@ bool sim_trace_look_ahead(struct sim_trace *t)
     memset(last, 0xff, ((size_t)t->unique + 1) * sizeof(last[0])); /* sets all entries to REPLAY_NEVER */
     for (uint64_t i = t->requests; i-- > 0;) {
         t->next[i] = last[t->keys[i]];
-        last[t->keys[i]] = (uint32_t)i;
+        if (t->ops == NULL || t->ops[i] <= SIM_LOOK)
+            last[t->keys[i]] = (uint32_t)i;
     }
     free(last);
     return true;
@@ -550,6 +674,7 @@ void sim_trace_free(struct sim_trace **tp)
     for (unsigned i = 0; i < PARTS; i++)
         column_free(&l->parts[i]);
     free(l->trace.popularity);
+    free(l->trace.idle_reads);
     free(l);
     *tp = NULL;
 }

@@ -10,12 +10,52 @@
 #include "bench/sim/workload.h"
 #include "bench/trace/read.h"
 
+enum sim_op {
+    SIM_READ = REQUEST_READ, /* stores the key if it misses */
+    SIM_WRITE = REQUEST_WRITE,
+    SIM_DELETE = REQUEST_DELETE,
+    /* Only the log of a cache server has the others, see fills.h. */
+    SIM_LOOK,    /* a read that stores nothing */
+    SIM_FILL,    /* stores the key if it is missing */
+    SIM_REWRITE, /* the same, but also renews the TTL of a key that is there */
+    SIM_CHANGE,  /* a write that keeps the TTL */
+    SIM_EXPIRE,  /* sets the TTL of a key that is there */
+    SIM_NOTHING
+};
+
+static inline bool sim_is_read(enum sim_op op)
+{
+    return op == SIM_READ || op == SIM_LOOK;
+}
+
+enum {
+    SIM_TICK_MS =
+        100, /* the unit of times and TTLs in the log of a cache server. Other traces have seconds */
+    SIM_PACKED_PLAIN = 255,
+    SIM_STEPS = 1000 /* a warm-up ends after one of these equal parts of a trace */
+};
+
+/* The sums of all requests before a step. */
+struct sim_step {
+    uint64_t reads, read_bytes, read_cost;
+    uint64_t first_reads; /* reads that are the first request for their key */
+};
+
 struct sim_trace {
-    uint64_t requests;   /* rows */
-    uint64_t reads;      /* the rows that are reads. Miss ratios refer to them */
-    uint64_t read_bytes; /* the total size of all reads, or 1 for each without sizes */
-    uint64_t rows_all;   /* these two: before sampling */
+    uint64_t requests; /* rows */
+    uint64_t reads;    /* the rows that are reads. Miss ratios refer to them */
+    uint64_t lookups;  /* the rows that the recorder has added */
+    double sample;     /* the fraction of the keys that the trace contains */
+    uint64_t rows_all; /* these four: before sampling */
     uint64_t reads_all;
+    double read_bytes_all, read_cost_all; /* without sizes, each read has 1 byte */
+    struct sim_step steps[SIM_STEPS + 1];
+    uint8_t
+        *idle_reads; /* by key: its reads, up to 255, if the second half of the trace does not use it; or 0 */
+    bool is_server_log;
+    double seen_misses; /* in such a log: the share of the later reads that have visibly missed */
+    bool is_edited;     /* a recording has not the number of reads that its facts say */
+    struct recording_facts facts;
     uint32_t unique; /* the keys are 1..unique */
     bool has_sizes, has_costs;
     bool is_sorted;       /* the requests were not in the order of their times */
@@ -24,10 +64,13 @@ struct sim_trace {
     bool unit_guessed;    /* neither the trace nor an option contained the unit */
     uint32_t *keys;       /* one for each request, like the arrays below */
     uint32_t *sizes;      /* at least 1; NULL without sizes */
-    uint8_t *ops;         /* enum request_op; NULL if all are reads */
-    uint32_t *costs;      /* cost of loading the key, the last known value; NULL without costs */
-    int64_t *times;       /* seconds; NULL without times to live */
-    uint32_t *ttls;       /* in seconds; for a read, the last value of the key; NULL without */
+    uint8_t *ops;         /* enum sim_op; NULL if all are reads */
+    /* the size of the packed item, in 255ths of the plain size; NULL unless a recording has it */
+    uint8_t *packed;
+    uint64_t footprint_by_packed[SIM_PACKED_PLAIN + 1];
+    uint32_t *costs; /* cost of loading the key, the last known value; NULL without costs */
+    int64_t *times;  /* seconds or ticks; NULL without times to live */
+    uint32_t *ttls;  /* in the same unit; for a read, the last value of the key; NULL without */
     /* index of the next request for the same key, or REPLAY_NEVER; see sim_trace_look_ahead() */
     uint32_t *next;
     uint64_t footprint;              /* the sum of the largest size of each key; `unique` without sizes */
@@ -41,6 +84,12 @@ struct sim_trace {
     uint64_t reuse[64];
     uint32_t *popularity; /* number of reads of each key, in descending order */
 };
+
+/* Returns the index of the first request of a step. */
+static inline uint64_t sim_step_begin(const struct sim_trace *t, unsigned step)
+{
+    return t->requests * step / SIM_STEPS;
+}
 
 struct sim_trace_options {
     struct read_options read;

@@ -7,6 +7,7 @@
 #include "bench/trace/glance.h"
 #include "bench/trace/json.h"
 #include "bench/trace/members.h"
+#include "bench/trace/server_log.h"
 #include "bench/trace/weblog.h"
 #include "bench/trace/wrapped.h"
 #include "server/base/escape.h"
@@ -316,30 +317,6 @@ static bool detect_rows(struct reader *r, const struct glance *g)
     return true;
 }
 
-/* Detects the output of MONITOR: 1339518083.107412 [0 127.0.0.1:60866] "get" "user:1" */
-static bool is_monitor(const struct glance *g)
-{
-    struct row row;
-
-    if (g->count < 2)
-        return false;
-    glance_split(g, 1, ' ', &row); /* the first line is OK */
-    return row.count >= 4 && is_number(row.fields[0]) && row.fields[1].len > 0 && row.fields[2].len > 0 &&
-           row.fields[1].at[0] == '[' && row.fields[2].at[row.fields[2].len - 1] == ']';
-}
-
-/* Detects the output of memcached's command `watch`: ts=1339518083.1 gid=7 type=item_get key=user%3A1 ... */
-static bool is_watch(const struct glance *g)
-{
-    struct row row;
-
-    if (g->count < 2)
-        return false;
-    glance_split(g, 1, ' ', &row); /* the first line is OK */
-    return row.count >= 4 && row.fields[0].len > 3 && memcmp(row.fields[0].at, "ts=", 3) == 0 &&
-           row.fields[1].len > 4 && memcmp(row.fields[1].at, "gid=", 4) == 0;
-}
-
 /* ---- text or records ---- */
 
 /* Detects the format oracleGeneral of libCacheSim. It stores when each key comes next, or -1 or the largest
@@ -527,6 +504,10 @@ static bool detect_text(struct reader *r, struct glance *g)
 
     glance_take(r, g);
     if (r->format == FORMAT_DETECT && r->column_count == 0)
+        r->format = server_log_detect(g);
+    if (r->format == FORMAT_RECORDING || r->format == FORMAT_MONITOR || r->format == FORMAT_WATCH)
+        return server_log_open(r, g) || refuse(r, "not enough memory");
+    if (r->format == FORMAT_DETECT && r->column_count == 0)
         detect_log(r, g);
     if (r->format == FORMAT_WEBLOG && has_other_fields(g))
         return refuse(r, "does not begin with the default fields of CloudFront: say which is which, as in "
@@ -534,13 +515,6 @@ static bool detect_text(struct reader *r, struct glance *g)
     if (r->format == FORMAT_JSON)
         return r->column_count > 0 || members_find(r) || refuse(r, no_json_key);
     is_table = r->format == FORMAT_DETECT || r->format == FORMAT_TABLE || r->format == FORMAT_TWITTER;
-    if (r->format == FORMAT_DETECT && r->column_count == 0 && is_monitor(g))
-        return refuse(r, "is what MONITOR prints: take the keys that are read from it, with awk "
-                         "'tolower($4) ~ /^\"get\"$/ { print $5 }'");
-    if (r->format == FORMAT_DETECT && r->column_count == 0 && is_watch(g))
-        return refuse(r,
-                      "is what memcached's watch prints: take - as the trace with --columns key,size, behind "
-                      "sed -n 's/.*=item_get key=\\([^ ]*\\) .* size=/\\1 /p'");
     take_separator_line(r, g);
     if (is_table && r->column_count > 0) {
         detect_given(r, g);

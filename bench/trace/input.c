@@ -22,6 +22,8 @@ struct input {
     /* unpacked: no more data comes from the file. ended: no more data will be added to `plain` */
     bool unpacked, ended;
     bool is_text;
+    char *long_line;
+    size_t long_room;
     size_t ends_known; /* up to this offset in `plain`, all lines end with LF */
 };
 
@@ -150,6 +152,7 @@ void input_close(struct input **inp)
     unpack_close(&in->unpacker);
     free(in->plain.data);
     free(in->wide.data);
+    free(in->long_line);
     free(in);
     *inp = NULL;
 }
@@ -189,6 +192,44 @@ bool input_line(struct input *in, char **line, size_t *len)
     if (*len > 0 && (*line)[*len - 1] == '\r')
         --*len;
     return true;
+}
+
+/* Moves bytes from the buffer to the long line, which has `len` bytes so far. */
+static bool add_to_long_line(struct input *in, size_t len, size_t bytes)
+{
+    if (len + bytes > in->long_room) {
+        char *more = realloc(in->long_line, 2 * (len + bytes));
+
+        if (more == NULL) {
+            unpack_fail(in->unpacker, "there is not enough memory for a long line");
+            return false;
+        }
+        in->long_line = more;
+        in->long_room = 2 * (len + bytes);
+    }
+    memcpy(in->long_line + len, in->plain.data + in->plain.at, bytes);
+    input_skip(in, bytes);
+    return true;
+}
+
+bool input_long_line(struct input *in, char **line, size_t *len)
+{
+    struct buffer *b = &in->plain;
+    const char *at, *end = NULL;
+    size_t there = input_peek(in, INPUT_PEEK_MAX, &at);
+
+    if (there < INPUT_PEEK_MAX || memchr(at, '\n', there) != NULL)
+        return input_line(in, line, len);
+    for (*len = 0; end == NULL && input_peek(in, INPUT_PEEK_MAX, &at) > 0; *len += there) {
+        end = memchr(at, '\n', b->held);
+        there = end != NULL ? (size_t)(end - at) : b->held;
+        if (!add_to_long_line(in, *len, there))
+            return false;
+    }
+    input_skip(in, end != NULL);
+    *line = in->long_line;
+    *len -= (*line)[*len - 1] == '\r';
+    return !unpack_failed(in->unpacker);
 }
 
 bool input_is_over(const struct input *in)

@@ -23,6 +23,8 @@ bool input_is_text(struct input *);
 /* Returns the next line without its end. Returns false at the end or after an error. The line is valid until
  * the next call, and the caller may change it. A line longer than INPUT_PEEK_MAX is an error. */
 bool input_line(struct input *, char **line, size_t *len);
+/* The same for lines of any length. */
+bool input_long_line(struct input *, char **line, size_t *len);
 /* Returns true if only blanks, separators and line ends follow the last line. */
 bool input_is_over(const struct input *);
 /* Returns true if there was an error, for example a truncated or damaged file. The message was already

@@ -6,8 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-const char *const format_names[FORMATS] = {"detect", "keys", "csv", "tr",     "lis", "twitter",
-                                           "oracle", "ibm",  "msr", "weblog", "json"};
+const char *const format_names[FORMATS] = {"detect",  "keys",      "csv",     "tr",   "lis",
+                                           "twitter", "oracle",    "ibm",     "msr",  "weblog",
+                                           "json",    "recording", "monitor", "watch"};
 
 #define TEXT_OF(field) LOG_TEXT(((struct slice){(const uint8_t *)(field).at, (field).len}))
 
@@ -63,7 +64,8 @@ bool read_format(const char *name, enum format *format)
             return true;
         }
     fprintf(stderr,
-            "%s: there is no format '%s'; they are keys csv tr lis twitter oracle ibm msr weblog json\n",
+            "%s: there is no format '%s'; they are keys csv tr lis twitter oracle ibm msr weblog json "
+            "recording monitor watch\n",
             program_invocation_short_name, LOG_STRING(name));
     return false;
 }

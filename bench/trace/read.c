@@ -9,6 +9,7 @@
  *   msr      TIME,HOST,DISK,OP,OFFSET,SIZE,TOOK    host, disk and offset are the key (MSR Cambridge)
  *   weblog   the logs of nginx, Apache, HAProxy and others (weblog.c)
  *   json     one object on each line; the names of its members are known names of columns
+ *   recording, monitor, watch                      the logs of cache servers (server_log.c)
  *   oracle   24 bytes: u32 time, u64 key, u32 size, i64 next use (libCacheSim)
  *
  * Rules:
@@ -20,6 +21,7 @@
  * 4. Logs contain other lines, too: messages of the server, and requests that make no sense. They are skipped
  *    and counted. */
 #include "bench/trace/members.h"
+#include "bench/trace/server_log.h"
 #include "bench/trace/size.h"
 #include "bench/trace/take.h"
 #include "bench/trace/weblog.h"
@@ -340,6 +342,8 @@ static bool next_record(struct reader *r, struct request *q)
 
 bool reader_next(struct reader *r, struct request *q)
 {
+    if (r->log != NULL)
+        return server_log_next(r, q);
     if (r->format == FORMAT_ORACLE) {
         if (!next_record(r, q))
             return false;
@@ -379,7 +383,7 @@ struct reader *reader_open(const char *path, const struct read_options *o)
     r->time_unit = o->time_unit > 0 ? o->time_unit : r->time_unit;
     r->ttl_unit = r->ttl_unit > 0 ? r->ttl_unit : 1;
     r->size_unit = r->size_unit > 0 ? r->size_unit : 1;
-    r->has_sizes = r->has_times = r->format == FORMAT_TR || r->format == FORMAT_ORACLE;
+    r->has_sizes = r->has_times = r->format == FORMAT_TR || r->format == FORMAT_ORACLE || r->log != NULL;
     for (unsigned i = 0; i < r->column_count; i++) {
         r->has_sizes |= r->columns[i] == COLUMN_SIZE;
         r->has_costs |= r->columns[i] == COLUMN_COST;
@@ -394,6 +398,7 @@ void reader_close(struct reader **rp)
     if (*rp == NULL)
         return;
     input_close(&(*rp)->in);
+    server_log_close(*rp);
     free(*rp);
     *rp = NULL;
 }
@@ -515,6 +520,10 @@ bool reader_may_have_sizes(const struct reader *r)
 bool reader_has_urls(const struct reader *r)
 {
     return r->in_web_logs;
+}
+const struct recording_facts *reader_facts(const struct reader *r)
+{
+    return r->log != NULL ? &r->facts : NULL;
 }
 bool reader_has_times(const struct reader *r)
 {

@@ -3,6 +3,7 @@
 #define CORRAL_BENCH_TRACE_READ_H
 
 #include "bench/trace/names.h"
+#include "server/traffic/recorded_trace.h"
 
 struct request {
     uint64_t key;  /* a well mixed hash of the key's bytes */
@@ -12,6 +13,9 @@ struct request {
     /* cost of loading the key from its origin, in any unit; 0 if the trace does not contain costs */
     double cost;
     enum request_op op;
+    /* Only for the logs of cache servers, see reader_facts(). They have no `ttl`. */
+    enum traffic_op traffic;
+    uint64_t ttl_ms, packed;
 };
 
 enum format {
@@ -26,6 +30,9 @@ enum format {
     FORMAT_MSR,
     FORMAT_WEBLOG,
     FORMAT_JSON,
+    FORMAT_RECORDING,
+    FORMAT_MONITOR,
+    FORMAT_WATCH,
     FORMATS
 };
 
@@ -40,7 +47,9 @@ struct read_options {
     uint64_t size_unit;           /* number of bytes per unit; 0: the trace says it */
     enum request_op ops[OPS_MAX]; /* the meaning of the numbers 0, 1, 2 ... in the column for the operation */
     unsigned op_count;
-    bool with_size_0; /* in the format oracleGeneral, records with size 0 are requests, too */
+    bool with_size_0;      /* in the format oracleGeneral, records with size 0 are requests, too */
+    bool with_all_traffic; /* in the log of a cache server, changes of TTLs and lookups come as REQUEST_OTHER
+                            */
 };
 
 /* Each function parses the value of a command line option. If it is wrong, prints an error and returns
@@ -74,6 +83,9 @@ bool reader_has_sizes(const struct reader *);     /* may become false while the 
 /* Also true for JSON lines, where a member with an unknown name may be the size. */
 bool reader_may_have_sizes(const struct reader *);
 bool reader_has_urls(const struct reader *); /* the keys are URLs */
+/* Returns NULL unless the trace is the log of a cache server. The facts are complete after the last request.
+ */
+const struct recording_facts *reader_facts(const struct reader *);
 bool reader_has_times(const struct reader *);
 bool reader_has_costs(const struct reader *);
 /* Returns the number of time units per second, or 0 if neither the format nor the name of the column says it.

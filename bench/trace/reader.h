@@ -38,6 +38,8 @@ struct reader {
     struct request again; /* a row that counts as several requests */
     uint64_t times, first;
     struct order order;
+    struct server_log *log; /* NULL unless this is the log of a cache server */
+    struct recording_facts facts;
 };
 
 /* Names like "csv". */

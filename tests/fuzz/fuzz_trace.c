@@ -56,7 +56,7 @@ static void simulate(char *path, const struct read_options *o)
 
     HOLDS(t != NULL && sim_trace_look_ahead(t));
     sim_run(t, cells, POLICIES,
-            &(struct sim_run_options){.by_bytes = t->has_sizes, .sample = 1, .packed = 1, .quiet = true});
+            &(struct sim_run_options){.by_bytes = t->has_sizes, .packed = 1, .warm_up = .5, .quiet = true});
     for (unsigned i = 0; i < POLICIES; i++)
         HOLDS(cells[i].done && cells[i].misses <= cells[i].reads &&
               cells[i].miss_bytes <= cells[i].read_bytes);

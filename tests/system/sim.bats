@@ -523,24 +523,15 @@ END
     { echo "time,key" && awk '{ print 1700000000 + int(1 + 10 / (NR * 7919 % 3001 / 3001 + .001)) "," $1 }' keys; } | sim - 2>&1 | grep -q ', sorted by time$'
 }
 
-@test "the output of MONITOR is refused, and the error shows the command that converts it" {
+@test "the output of MONITOR is read as it is" {
     { echo OK; awk '{ print 1700000000 + NR ".123456 [0 127.0.0.1:60866] \"GET\" \"user:" $1 "\""
-                      print 1700000000 + NR ".123457 [0 127.0.0.1:60866] \"hset\" \"h\" \"f\" \"v\"" }' keys; } >monitor.log
-    run sim monitor.log
-    [ "$status" -eq 1 ]
-    [[ "$output" == "corral-sim: monitor.log: is what MONITOR prints: "*" with awk '"*"'" ]]
-    program=${output##*awk \'}
-    awk "${program%\'}" monitor.log >requests
-    [ "$(sim requests --sizes 10 --policies lru | ratio lru)" = "$(sim keys --sizes 10 --policies lru | ratio lru)" ]
+                      print 1700000000 + NR ".123457 [0 127.0.0.1:60866] \"ping\"" }' keys; } >monitor.log
+    [ "$(sim monitor.log --sizes 10 --policies lru | ratio lru)" = "$(sim keys --sizes 10 --policies lru | ratio lru)" ]
 }
 
-@test "the output of memcached's watch is refused, and the error shows the command that converts it" {
-    { echo OK; awk '{ print "ts=1700000000.1 gid=" NR " type=item_get key=k" $1 " status=found clsid=1 cfd=20 size=10" }' keys; } >watch.log
-    run sim watch.log
-    [ "$status" -eq 1 ]
-    [[ "$output" == "corral-sim: watch.log: is what memcached's watch prints: "*" sed -n '"*"'" ]]
-    program=${output##*sed -n \'}
-    sed -n "${program%\'}" watch.log | sim - --columns key,size --sizes 100 --policies lru >table
+@test "the output of memcached's watch is read as it is" {
+    { echo OK; awk '{ print "ts=1700000000.1 gid=" NR " type=item_get key=k" 10 + $1 " status=found clsid=1 cfd=20 size=7" }' keys; } >watch.log
+    sim watch.log --sizes 100 --policies lru >table
     is "$(sim keys --sizes 10 --policies lru | ratio lru)" ratio lru <table
 }
 
@@ -582,19 +573,19 @@ END
 }
 
 @test "the report says how large maxmemory must be" {
-    # 100 values of 100,000 bytes, and 19 or 29 bytes for each item. The node itself takes 8 MB.
+    # 100 values of 100,000 bytes, and 19 or 29 bytes for each item. The node itself takes 8 MB, and 1 or 3% stay free.
     for i in 1 2 3; do seq -f '%g,100000' 100; done >rows
     { echo key,size && cat rows; } | sim - --sizes 100% --policies s3fifo | grep -q '^With 9.54 MiB .* Set maxmemory to 18mb\.$'
     { echo key,size && cat rows; } | sim - --sizes 100gb --policies s3fifo | grep -q '^With 100 GiB .* Set maxmemory to 18mb\.$'
     { echo key,size && cat rows; } | sim - --sizes 100 --by objects --policies s3fifo | grep -q '^With 100 objects .* Set maxmemory to 18mb\.$'
     for i in 1 2; do seq 1000000; done >many
-    sim many --sizes 1000000 --policies fifo | grep -q '^With 1000000 objects .* Set maxmemory to 1003mb if a key and its value take 1 KB\.$'
-    sim many --sizes 1000000 --policies lru | grep -q '^With 1000000 objects .* Set maxmemory to 1013mb if a key and its value take 1 KB\.$'
+    sim many --sizes 1000000 --policies fifo | grep -q '^With 1000000 objects .* Set maxmemory to 1011mb if a key and its value take 1 KB\.$'
+    sim many --sizes 1000000 --policies lru | grep -q '^With 1000000 objects .* Set maxmemory to 1041mb if a key and its value take 1 KB\.$'
 }
 
 @test "if no policy helps, the report says so" {
     for i in 1 2 3 4 5; do seq 1 2000; done >loop
-    sim loop --policies s3fifo,lru --out out >table
+    sim loop --sizes 0.1%,1%,10% --policies s3fifo,lru --out out >table
     grep -qx 'No policy helps: up to 200 objects (10 % of all keys) nearly 100 % of reads miss. Larger caches may help: try --sizes curve.' table
     grep -q '<p class="answer">No policy helps: ' out/report.html
     not grep -q 'class="choice ' out/report.html
@@ -677,8 +668,8 @@ END
 @test "the report can be read without colours and without a mouse" {
     { seq 1 6 && seq 1 6 && echo 1; } >few
     sim few --sizes 1,3,6 --policies lru,lirs --out out >table
-    # The recommended policy has a mark at each size and at its name.
-    [ "$(grep -c 'class="dot c0" d="' out/miss_ratio.svg)" -ge 4 ]
+    # LRU has a mark at each size and at its name.
+    [ "$(grep -c 'class="dot c1" d="' out/miss_ratio.svg)" -ge 4 ]
     [ "$(grep -o '<div class="wide"[^>]*>' out/report.html | grep -vc 'tabindex="0" aria-label=')" = 0 ]
     sed -n 's/<[^>]*>/ /g; s/  */ /gp' out/report.html >text
     grep -qx ' 4 to 7 7 53.85 % ' text # 6 reads since the last use of each key, and one more for the first key

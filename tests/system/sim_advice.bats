@@ -46,3 +46,150 @@ within() { awk -v most="$1" -v a="$2" -v b="$3" 'BEGIN { print a, b; exit !(a !=
     # Without a method, a code can be anything.
     is '2000 requests (2000 reads), 7 distinct keys' pages < <(echo n,url,code && visits '%d,/%d,%d')
 }
+
+# figure POLICY COLUMN: prints a column of out/report.csv for the first size.
+figure() { awk -F, -v policy="$1" -v name="$2" 'NR == 1 { while ($++c != name); } $1 == policy { print $c; exit }' out/report.csv; }
+
+@test "a sample has the missed bytes and the origin work of the whole trace" {
+    { echo key,size,cost && zipf 200000 50000 | sed 's/$/,1000,3/'; } >trace
+    sim trace --sizes 10% --policies lru --sample 0.1 --out out
+    # All keys are alike, so the three ratios are equal, although the sample lacks the most popular keys.
+    within 0.001 "$(figure lru miss_ratio)" "$(figure lru byte_miss_ratio)"
+    within 0.001 "$(figure lru miss_ratio)" "$(figure lru origin_work)"
+}
+
+@test "the advice leaves few misses that more memory would save" {
+    zipf 300000 3000 | sed 's/.*/0 & 100000/' >trace
+    sim trace --policies default,lru --out out | tee table
+    grep -E '^ +0.10% .* 100.00%$' table
+    grep -E '^With .*: 0\.[0-9] % of reads miss.* Set maxmemory to 2[0-9][0-9]mb\.$' table
+    grep -E '^ +maxmemory +misses with [a-z0-9]+ \(default\) +best policy +its misses$' table
+    grep -E '^> +2[0-9][0-9]mb ' table
+    [ "$(grep -cE '^[ >] +[0-9]+mb ' table)" = 8 ]
+    not grep 'too short' table
+    # A node accepts the lines.
+    grep '^maxmemory' table >corral.conf
+    is 2 grep -c . corral.conf
+    "$CORRAL_BIN/corrald" corral.conf --version
+    grep -q '<pre>maxmemory 2' out/report.html
+}
+
+@test "a short trace gets ranges that contain the result of a long one, and no size is promised" {
+    zipf 400000 20000 | sed 's/.*/0 & 20000/' >long
+    head -n 10000 long | sim - --maxmemory 128mb --policies lru --out out | tee table
+    grep '^The trace is too short for 128mb' table
+    not grep 'Set maxmemory to [0-9]\|change almost nothing' table
+    grep -q '<p class="warning">The trace is too short' out/report.html
+    sim long --maxmemory 128mb --policies lru --out out >warm
+    not grep 'too short for' warm
+    awk -v warm="$(figure lru miss_ratio)" '/^[ >] +128mb .* to / { found = $4 < 100 * warm && 100 * warm < $6 } END { exit !found }' <(tr -d % <table)
+}
+
+@test "a full cache that is still learning which keys are popular counts as not warm" {
+    zipf 30000 100000 | sim - --sizes 2000 --warm-up 50% --policies s3fifo | grep '^The trace is too short'
+    zipf 30000 100000 | sim - --sizes 2000 --warm-up 50% --policies lru | not grep 'too short for'
+}
+
+@test "the warm-up is not counted" {
+    { seq 100 && seq 100 && seq 100 && seq 100; } >loop
+    misses() { sim loop --policies lru --out out "$@" >/dev/null && tail -n 1 out/report.csv | cut -d, -f4,5; }
+    is 200,0 misses
+    is 400,100 misses --sizes 100
+    is 320,20 misses --sizes 100 --warm-up 20%
+    is 400,100 misses --warm-up 0
+    for wrong in '--warm-up 50' '--warm-up x' '--maxmemory 1mb' '--maxmemory 10%' '--maxmemory 1gb --sizes 5'; do
+        read -ra words <<<"$wrong"
+        run -2 sim loop "${words[@]}"
+    done
+}
+
+@test "the default, LRU, LFU and ARC have their own colours in the report" {
+    zipf 3000 300 | sim - --out out
+    default=$("$CORRAL_BIN/corrald" --sample-config | sed -n 's/^#maxmemory-policy allkeys-//p')
+    for name in "c0\".*>$default (default)" 'c1".*>lru' 'c2".*>lfu' 'c3".*>arc' 'grey".*>fifo'; do
+        grep -q "^<path class=\"lead\".*class=\"name $name<" out/miss_ratio.svg
+    done
+}
+
+# monitor: turns lines of the form "SECONDS WORD..." into the output of MONITOR.
+monitor() { awk 'BEGIN { print "OK" } { printf "%.6f [0 127.0.0.1:50000]", 1700000000 + $1; for (i = 2; i <= NF; i++) printf " \"%s\"", $i; print "" }'; }
+
+# reads_and_misses SIZE: simulates standard input with LRU.
+reads_and_misses() { sim - --sizes "$1" --by objects --policies lru --warm-up 0 --out out >/dev/null && tail -n 1 out/report.csv | cut -d, -f4,5; }
+
+@test "the write after a miss takes effect only in a cache that has missed, too" {
+    # The server evicts a, and gets it again with a new TTL. In a larger cache, the first TTL applies.
+    printf '%s\n' '0 GET a' '0 SETEX a 10 v' '1 GET b' '1 SET b v' '8 GET a' '8 SETEX a 10 v' '12 GET a' | monitor >log
+    is 4,3 reads_and_misses 1 <log
+    is 4,3 reads_and_misses 2 <log
+    is 1 figure lru expired
+}
+
+@test "a session that is written after each read does not expire" {
+    for second in {0..40..2}; do printf '%s\n' "$second GET s" "$second SET s v EX 10"; done | monitor >log
+    is 21,1 reads_and_misses 5 <log
+}
+
+@test "a deleted or expired key misses until it is written" {
+    printf '%s\n' '0 SET a v' '1 DEL a' '2 GET a' '3 GET a' '9 SET a v PX 500' '9.3 GET a' '9.7 GET a' '10 GET a' | monitor >log
+    is 5,4 reads_and_misses 5 <log
+}
+
+@test "a MONITOR log may have long lines, any line ends, and a last line that is cut off" {
+    { echo "0 SET a $(printf '%03000000d' 1)" && echo '1 MGET a b' && echo '2 FLUSHALL' && echo '3 GET c'; } | monitor | head -c -3 >log
+    sed 's/^/+/; s/$/\r/' log >from_nc
+    { printf '\377\376' && iconv -t UTF-16LE log; } >from_powershell
+    for file in log from_nc from_powershell; do
+        sim $file --policies lru --warm-up 0 >table
+        grep "^$file: monitor, 3 requests (2 reads), 2 distinct keys, 5.72 MiB, 2 rows " table
+        grep '^1 requests such as FLUSHALL' table
+    done
+}
+
+# recording FACT...: prints a recording of a node with room for 10 values, which reads 20 keys in turn.
+recording()
+{
+    printf '%s\n' '# corral record' time_ms,op,key,size,ttl_ms,packed '# server=corral' '# policy=allkeys-lru' '# maxmemory=20971520'
+    seq 0 999 | awk '{ print $1 "0,get,k" $1 % 20 ",,,\n" $1 "1,set,k" $1 % 20 ",1200000,," }'
+    printf '# %s\n' reads_written=1000 reads=1000 "$@"
+}
+
+@test "a recording is simulated at the node's maxmemory and at twice as much, and checked against the node" {
+    recording misses=500 | sim - --policies lru | tee table
+    grep -E '^ +\(now\) 20mb +100.0% ' table
+    grep -E '^> +40mb +0.0% ' table
+    grep '^The node itself counted 100.0% misses. The simulation of its maxmemory and policy has 100.0%' table
+    grep '^maxmemory ' table
+    recording misses=250 hits=250 | sim - --policies lru | tee table
+    grep '^The simulation does not match the recorded server' table
+    not grep '^maxmemory \|Set maxmemory' table
+    recording misses=250 hits=250 | grep -v k1, | sim - --policies lru | grep '^The recording was cut or changed'
+}
+
+@test "there is no advice for an application that does not store what it has missed" {
+    { printf '%s\n' '# corral record' '# server=redis' '# reads_written=1000' '# hits=300' '# misses=200'
+      seq 1000 | awk '{ print $1 ",get,k" $1 % 20 ",,," }'; } | sim - --policies lru | tee table
+    grep 'but the trace shows a miss for only 0.0% of the reads' table
+    not grep '^maxmemory \|Set maxmemory' table
+}
+
+@test "values that pack differently keep their own sizes in a larger cache" {
+    # The node holds the last keys, which pack to a tenth. The first ones do not pack at all.
+    { printf '%s\n' '# corral record' '# server=corral' '# policy=allkeys-lru' '# maxmemory=10485760' '# packed=0.1'
+      seq 2000 | awk '{ print $1 ",set,k" $1 ",50000,," ($1 > 1000 ? 5000 : 50000) }'; } >trace.csv
+    sim trace.csv --policies lru | grep '^values are packed: each item takes 0.5[45]'
+}
+
+@test "a recording that a spreadsheet has saved gives the same result, and two are refused" {
+    recording misses=500 >trace.csv
+    result() { sim - --policies lru | grep -v '^read in'; }
+    expected=$(result <trace.csv)
+    is "$expected" result < <(sed '/^#/s/$/,,,,,/; s/$/\r/' trace.csv | tr , ';')
+    is "$expected" result < <(sed 's/[^,]\+/"&"/g' trace.csv)
+    run -1 sim - < <(sed 's/size,ttl_ms/ttl_ms,size/' trace.csv)
+    [[ $output == *'stdin:2: column 4: a recording has the columns '* ]]
+    run -1 sim - < <(cat trace.csv trace.csv)
+    [[ $output == *'a second recording begins here'* ]]
+    run -1 sim trace.csv trace.csv
+    [[ $output == *'cannot be read together'* ]]
+}
