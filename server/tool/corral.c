@@ -22,6 +22,7 @@
 #include "server/tool/node.h"
 #include "server/tool/pack_try.h"
 #include "server/tool/protect_keys.h"
+#include "server/tool/record/record_tool.h"
 #include "server/tool/restart.h"
 #include "server/tool/restore.h"
 #include "server/tool/status.h"
@@ -48,6 +49,7 @@ static const char usage[] =
     "  restore <file>     stores the keys of a backup that BGSAVE has written\n"
     "  follow <database>  deletes keys when their rows change in PostgreSQL, until Ctrl-C\n"
     "  pack-try <host:port> says how much memory the option pack would save at another server\n"
+    "  record <host:port> writes the requests of a Corral, redis or memcached to a trace for corral-sim\n"
     "\n"
     "Commands for a cluster:\n"
     "  nodes              lists the nodes, and how many slots each of them has\n"
@@ -200,6 +202,8 @@ static const struct verb {
      "follow postgres://cache@db/shop --rule 'products: product:{id}'", follow_usage},
     {"pack-try", 2, 2, do_pack_try, false, "the address of a running server", "pack-try 10.0.0.1:6379",
      pack_try_usage},
+    {"record", 2, INT_MAX, do_record, false, "the address of a running server",
+     "record 10.0.0.1:6379 --seconds 300 --hash", record_usage},
 };
 
 static int refuse_verb(const char *word)

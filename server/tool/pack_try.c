@@ -1,9 +1,7 @@
 #include "server/tool/pack_try.h"
 
 #include <stdio.h>
-#include <string.h>
 
-#include "server/tool/import/source.h"
 #include "server/tool/server_sample.h"
 
 enum {
@@ -56,8 +54,7 @@ static double try_packing(const struct sample *sample)
 
 int do_pack_try(struct node *node, int argc, char **argv)
 {
-    static const char scheme[] = "memcached://";
-    bool is_memcached = strncmp(argv[1], scheme, strlen(scheme)) == 0;
+    bool is_memcached;
     /* `found` and `side` are used until the program ends, like those of `corral import`. */
     static struct server_sample found;
     static struct side side = {.only_db = -1};
@@ -72,11 +69,9 @@ int do_pack_try(struct node *node, int argc, char **argv)
         fprintf(stderr, "corral: %s\n", missing != NULL ? missing : "out of memory");
         return 1;
     }
-    if (!source_read(argv[1] + (is_memcached ? strlen(scheme) : 0), &side))
+    if (!server_read_address(argv[1], &side, &is_memcached))
         return 1;
-    if (strstr(side.name, "://") != NULL && strstr(argv[1], "redis") == NULL)
-        side.name = strstr(side.name, "://") + strlen("://");
-    if (is_memcached || (strstr(argv[1], "://") == NULL && server_is_memcached(&side))) {
+    if (is_memcached) {
         server_sample_memcached(&side, &found);
     } else {
         side_connect(&side);

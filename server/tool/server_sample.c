@@ -9,6 +9,8 @@
 #include <unistd.h>
 #include <xxhash.h>
 
+#include "server/tool/import/source.h"
+
 enum { KEYS = 4000, BATCH = 100, MEMCACHED_KEY_MAX = 250, TIMEOUT_S = 5 };
 
 /* Only a part of a long value is known, so `len` is its whole length. */
@@ -191,7 +193,7 @@ static void ask_for(FILE *server, const char *verb, const char *rest)
     dprintf(fileno(server), "%s%s\r\n", verb, rest); /* if this fails, there will be no answer */
 }
 
-bool server_is_memcached(const struct side *side)
+static bool speaks_memcached(const struct side *side)
 {
     FILE *server = connect_to(&side->node);
     char line[512] = "";
@@ -202,6 +204,19 @@ bool server_is_memcached(const struct side *side)
     bool is_one = fgets(line, sizeof line, server) != NULL && strncmp(line, "VERSION ", 8) == 0;
     fclose(server);
     return is_one;
+}
+
+bool server_read_address(char *word, struct side *side, bool *is_memcached)
+{
+    static const char scheme[] = "memcached://";
+
+    *is_memcached = strncmp(word, scheme, strlen(scheme)) == 0;
+    if (!source_read(word + (*is_memcached ? strlen(scheme) : 0), side))
+        return false;
+    if (strstr(side->name, "://") != NULL && strstr(word, "redis") == NULL)
+        side->name = strstr(side->name, "://") + strlen("://");
+    *is_memcached |= strstr(word, "://") == NULL && !nodes_have_tls && speaks_memcached(side);
+    return true;
 }
 
 /* memcached writes most characters of a key that are no letters or digits like "%3A". */

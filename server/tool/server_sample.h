@@ -18,7 +18,8 @@ struct server_sample {
 /* Both functions print an error and end the program if the server does not answer. */
 void server_sample_redis(struct side *side, struct server_sample *result);
 void server_sample_memcached(const struct side *side, struct server_sample *result);
-/* Returns true if the server at this address speaks memcached's protocol. */
-bool server_is_memcached(const struct side *side);
+/* Like source_read(), but also accepts memcached://host:port. If the word has no scheme, asks the server
+ * which protocol it speaks. */
+bool server_read_address(char *word, struct side *side, bool *is_memcached);
 
 #endif

@@ -1,0 +1,134 @@
+#include "server/tool/record/record_figures.h"
+
+#include <math.h>
+#include <unistd.h>
+
+/* Changes the lines "STAT name value" into "name:value", so that they can be read like INFO. */
+static bool ask_stats(struct node *node, char *text, size_t room)
+{
+    size_t len = 0;
+    ssize_t got = dprintf(node->link->fd, "stats\r\n");
+    char *to = text;
+
+    text[0] = '\0';
+    while (got > 0 && strstr(text, "END\r\n") == NULL && strstr(text, "ERROR") == NULL) {
+        got = read(node->link->fd, text + len, room - 1 - len);
+        len += got > 0 ? (size_t)got : 0;
+        text[len] = '\0';
+    }
+    if (strstr(text, "END\r\n") == NULL)
+        return false;
+    for (const char *at = text; *at != '\0'; at++) {
+        at += strncmp(at, "STAT ", 5) == 0 && at[5] != '\0' ? 5 : 0;
+        *to++ = *at == ' ' ? ':' : *at;
+    }
+    *to = '\0';
+    return true;
+}
+
+static bool ask_memcached(struct node *node, struct record_figures *f, char why[VALUE_MAX])
+{
+    char text[32 * 1024];
+    const redisReply stats = {.str = text};
+
+    if (!ask_stats(node, text, sizeof text)) {
+        snprintf(why, VALUE_MAX, "%.*s", VALUE_MAX - 1,
+                 text[0] != '\0' ? strtok(text, "\r") : "it does not answer stats");
+        return false;
+    }
+    *f = (struct record_figures){
+        .hits = figure(&stats, "get_hits"),
+        .misses = figure(&stats, "get_misses"),
+        .deletes = figure(&stats, "delete_hits"),
+        .commands = figure(&stats, "cmd_get") + figure(&stats, "cmd_set"),
+        .cpu_seconds = figure(&stats, "rusage_user") + figure(&stats, "rusage_system"),
+        .dropped = figure(&stats, "log_worker_dropped") + figure(&stats, "log_watcher_skipped"),
+        .maxmemory = figure(&stats, "limit_maxbytes")};
+    return true;
+}
+
+static void read_info(const redisReply *info, struct record_figures *f)
+{
+    enum { HEADER_BYTES = 6, TTL_BYTES = 4 }; /* of an item, with its average padding */
+    double headers = HEADER_BYTES * keys_held(info, "keys=") + TTL_BYTES * keys_held(info, "expires=");
+    char value[VALUE_MAX];
+
+    *f = (struct record_figures){.hits = figure(info, "keyspace_hits"),
+                                 .misses = figure(info, "keyspace_misses"),
+                                 .near_hits = figure(info, "near_hits"),
+                                 .commands = figure(info, "total_commands_processed"),
+                                 .cpu_seconds = figure(info, "used_cpu_user") + figure(info, "used_cpu_sys"),
+                                 .evicted = figure(info, "evicted_keys"),
+                                 .dropped = figure(info, "push_dropped"),
+                                 .maxmemory = figure(info, "maxmemory"),
+                                 .room = figure(info, "store_capacity") + figure(info, "store_index") +
+                                         figure(info, "store_policy") - figure(info, "kept_bytes"),
+                                 .item_bytes = fmax(figure(info, "store_live") - headers, 0),
+                                 .saved_bytes = figure(info, "packed_saved_bytes"),
+                                 .origins = nth_field(info, "origin", 0, value)};
+    field(info, "maxmemory_policy", value);
+    snprintf(f->policy, sizeof f->policy, "%.*s", RECORDING_NAME_MAX - 1, value);
+}
+
+bool record_figures_ask(struct node *node, bool is_memcached, struct record_figures *f, char why[VALUE_MAX])
+{
+    redisReply *info;
+    bool ok;
+
+    if (is_memcached)
+        return ask_memcached(node, f, why);
+    if ((info = try_asking(node, 1, (const char *[]){"INFO"}, why)) == NULL)
+        return false;
+    if ((ok = info->type == REDIS_REPLY_STRING))
+        read_info(info, f);
+    else
+        snprintf(why, VALUE_MAX, "unexpected answer to INFO");
+    freeReplyObject(info);
+    return ok;
+}
+
+void record_history_add(struct record_history *h, const struct record_figures *f)
+{
+    if (h->len == RECORD_HISTORY) {
+        for (unsigned i = 1; i < RECORD_HISTORY / 2; i++)
+            h->at[i] = h->at[2 * i];
+        h->len /= 2;
+        h->thinned++;
+    }
+    h->at[h->len++] = *f;
+}
+
+static double reads_of(const struct record_figures *f)
+{
+    return f->hits + f->misses;
+}
+
+/* The second half is the part that corral-sim counts after its warm-up. Counters may have been reset, so no
+ * difference is negative. */
+void record_history_sum(const struct record_history *h, struct recording_facts *facts,
+                        struct record_bytes *bytes)
+{
+    const struct record_figures *first = h->at, *last = &h->at[h->len - 1], *middle = first;
+    double half = (reads_of(first) + reads_of(last)) / 2, share = 0, entries;
+
+    while (middle + 1 < last && reads_of(middle + 1) <= half)
+        middle++;
+    if (middle < last && reads_of(middle + 1) > reads_of(middle))
+        share = fmin(fmax((half - reads_of(middle)) / (reads_of(middle + 1) - reads_of(middle)), 0), 1);
+    if (middle < last) {
+        facts->hits += ceil(fmax(last->hits - middle->hits - share * (middle[1].hits - middle->hits), 0));
+        facts->misses += fmax(last->misses - middle->misses - share * (middle[1].misses - middle->misses), 0);
+    }
+    facts->reads += fmax(last->near_hits - first->near_hits, 0); /* only the forwarding node shows these */
+    facts->lost += fmax(last->dropped - first->dropped, 0);
+    facts->hidden_deletes += fmax(last->deletes - first->deletes, 0);
+    facts->maxmemory += last->maxmemory;
+    facts->origins = fmax(facts->origins, last->origins);
+    memcpy(facts->policy, last->policy, sizeof facts->policy);
+    entries = (double)(last - middle + 1);
+    for (const struct record_figures *f = middle; f <= last; f++) {
+        facts->reserved += f->room > 0 ? fmax(f->maxmemory - f->room, 0) / entries : 0;
+        bytes->stored += f->item_bytes / entries;
+        bytes->plain += (f->item_bytes + f->saved_bytes) / entries;
+    }
+}

@@ -1,0 +1,16 @@
+/* record_packing.h - estimates how small the option pack would make each value that is written. It learns a
+ * dictionary from the first values, like a node. These values stay in memory. Only one thread may use it. */
+#ifndef CORRAL_TOOL_RECORD_PACKING_H
+#define CORRAL_TOOL_RECORD_PACKING_H
+
+#include "server/traffic/traffic.h"
+
+struct record_packing;
+
+/* Returns NULL if this build cannot pack. */
+struct record_packing *record_packing_new(void);
+void record_packing_free(struct record_packing **);
+/* Returns the size of the packed item, or 0 if there is no dictionary yet. */
+uint64_t record_packing_size(struct record_packing *, const struct traffic_event *);
+
+#endif

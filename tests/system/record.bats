@@ -1,0 +1,219 @@
+#!/usr/bin/env bats
+# corral record writes the requests of a running server to a trace, which corral-sim reads.
+
+setup()
+{
+    load helper
+    cd "$BATS_TEST_TMPDIR" || return 1
+}
+
+teardown() { stop_all; }
+
+sim() { "$CORRAL_BIN/corral-sim" --quiet "$@"; }
+
+start_redis() # [OPTION]...
+{
+    needs redis-server
+    choose_port PORT
+    redis-server --bind 127.0.0.1 --port "$PORT" --save '' "$@" >redis.log 2>&1 3>&- &
+    STARTED+=("$!")
+    eventually cli PING
+}
+
+start_recording() # ADDRESS [OPTION]...
+{
+    "$CORRAL_BIN/corral" record "$@" >said 2>&1 3>&- &
+    RECORDER=$!
+    STARTED+=("$RECORDER")
+    eventually grep -q '^Recording' said
+}
+
+# stop_recording PATTERN: waits for this row, and presses Ctrl-C.
+stop_recording()
+{
+    eventually grep -q "$1" trace.csv
+    kill -INT "$RECORDER"
+    ended "$RECORDER"
+}
+
+# rows [OPERATIONS]: prints the operation, key, size and TTL of the requests in the trace.
+rows() { awk -F, -v ops="^(${1:-get|miss|set|add|change|expire|delete})$" '$2 ~ ops { print $2, $3, $4 + 0, $5 + 0 }' trace.csv; }
+
+fact() { sed -n "s/^# $1=//p" trace.csv | tail -n 1; }
+
+records_all_kinds()
+{
+    start_recording "127.0.0.1:$PORT"
+    cli <<'END'
+SET user:1 secret-value EX 60
+MGET user:1 "=a,\"b\"\n"
+HSET h f secret
+HGETALL h
+PEXPIRE h 1500
+EVAL "return redis.call('GET', KEYS[1])" 1 scripted
+PING
+SELECT 2
+SET user:1 secret NX
+DEL user:1 last
+END
+    stop_recording delete,last
+    is 'set user:1 18 60000
+get user:1 0 0
+get %3Da%2C%22b%22%0A 0 0
+change h 12 0
+get h 0 0
+expire h 0 1500
+get scripted 0 0
+add user:1@2 12 0
+delete user:1@2 0 0
+delete last@2 0 0' rows
+    not grep secret trace.csv
+    grep '^trace.csv has 4 reads, 4 writes and 2 deletes' said
+    grep '^The server sent .*B, buffered up to ' said
+    sim trace.csv | grep '^trace.csv: recording, 10 requests (4 reads), 6 distinct keys'
+}
+
+@test "all kinds of requests of a node are recorded, without their values" {
+    start_node
+    records_all_kinds
+    is corral fact server
+}
+
+@test "all kinds of requests of redis are recorded, without their values" {
+    start_redis
+    records_all_kinds
+    is redis fact server
+}
+
+@test "a node's memcached clients are recorded at its redis port" {
+    start_node
+    run -1 "$CORRAL_BIN/corral" record "127.0.0.1:$MC_PORT"
+    [[ $output == *'it refuses watch'*'name its redis port'* ]]
+    [ ! -e trace.csv ]
+    start_recording "127.0.0.1:$PORT"
+    # The binary protocol: set b to xy for 70 s, and quit.
+    printf '\x80\x01\0\x01\x08\0\0\0\0\0\0\x0b\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\x46bxy\x80\x07\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0' |
+        nc 127.0.0.1 "$MC_PORT" >/dev/null
+    memcache 'set a 5 100 3' abc 'get a b' 'ms YWJj 2 b T20' xy 'mg abc v' 'delete a'
+    stop_recording delete,a
+    is $'set b 3 70000\nset a 4 100000\nget a 0 0\nget b 0 0\nset abc 5 20000\nget abc 0 0\ndelete a 0 0' rows
+}
+
+@test "memcached is recorded with its hits and sizes, and without the lookups of its writes" {
+    needs memcached
+    choose_port MC_PORT
+    memcached -u "$(id -un)" -l 127.0.0.1 -p "$MC_PORT" 3>&- &
+    STARTED+=("$!")
+    eventually memcache version
+    start_recording "127.0.0.1:$MC_PORT"
+    memcache 'get a:1' 'set a:1 0 100 3' abc 'get a:1' 'add a:1 0 0 1' x 'delete a:1' 'set last 0 0 1' x
+    stop_recording set,last
+    [[ $(rows) == $'miss a:1 0 0\nset a:1 6 100000\nget a:1 6 0\n'*$' a:1 '[06]$' 0\nset last 5 0' ]]
+    # Only newer versions log deletes.
+    grep ,delete,a:1 trace.csv || grep '^1 deletes count as reads' said
+    sim trace.csv | grep 'The server (memcached) counted'
+}
+
+@test "each request of a cluster is recorded once, whichever node gets it" {
+    start_cluster 3
+    start_recording "127.0.0.1:$PORT"
+    for i in {1..30}; do printf 'SET k%d v\nGET k%d\n' "$i" "$i"; done | at 1
+    at 2 MGET k{1..30}
+    at 0 DEL k{1..30}
+    all_deleted() { [ "$(rows delete | wc -l)" = 30 ]; }
+    eventually all_deleted
+    stop_recording delete
+    grep '^trace.csv has 60 reads, 30 writes and 30 deletes' said
+    is 3 fact nodes
+}
+
+@test "keys that are only read are looked up once, and the server counts no misses for that" {
+    start_node
+    cli SET old "$(printf '%05000d' 1)" EX 1000
+    start_recording "127.0.0.1:$PORT"
+    cli MGET old old none
+    stop_recording absent,none
+    rows 'found|absent' | xargs | grep -Ex 'found old 50[01][0-9] 9[0-9]{5} absent none 0 0'
+    grep '^trace.csv has 3 reads' said
+    is 1 info keyspace_misses
+}
+
+@test "keys can be hashed and sampled" {
+    start_node
+    start_recording "127.0.0.1:$PORT" --hash --sample 0.25 --no-lookups
+    cli MGET user:{1..2000} user:{1..2000} >/dev/null
+    cli DEL user:{1..100}
+    stop_recording ,delete,
+    not grep -e user -e absent trace.csv
+    keys=$(rows get | sort -u | wc -l)
+    [ "$keys" -gt 350 ]
+    [ "$keys" -lt 650 ]
+    is $((2 * keys)) fact reads_written
+    is 4000 fact reads
+    sim trace.csv --policies lru | grep '^a sample of 0.25 of the keys'
+}
+
+@test "a recording says how well the values pack" {
+    start_redis
+    write() { seq "$1" "$2" | awk '{ printf "SET k%d \"", $1; for (i = 0; i < 20; i++) printf "{price: %d, currency: EUR}", $1 + i; print "\"" }' | cli; }
+    is_estimated() { write $((next += 100)) $((next + 99)) && grep -q ',set,.*[0-9]$' trace.csv; }
+    start_recording "127.0.0.1:$PORT"
+    write 1 1500 >/dev/null
+    next=2000
+    eventually is_estimated
+    stop_recording set
+    sim trace.csv --policies lru | grep '^values are packed: each item takes 0\.[0-4]'
+}
+
+@test "the recording ends after its time, and never overwrites a file" {
+    start_node --requirepass sesame
+    run -1 "$CORRAL_BIN/corral" record "127.0.0.1:$PORT"
+    [[ $output == *NOAUTH* ]]
+    run -1 "$CORRAL_BIN/corral" record "redis://:sesame@127.0.0.1:$PORT" --seconds 1
+    [[ $output == *'no key was used in 1 s, so there is no trace' ]]
+    [ ! -e trace.csv ]
+    echo precious >trace.csv
+    run -1 "$CORRAL_BIN/corral" record "127.0.0.1:$PORT" -a sesame
+    [[ $output == *'trace.csv: this file exists already'* ]]
+    is precious cat trace.csv
+    for wrong in '--seconds 0' '--seconds 5m' '--sample 2' --frob --out another; do
+        read -ra words <<<"$wrong"
+        run -1 "$CORRAL_BIN/corral" record "127.0.0.1:$PORT" "${words[@]}"
+        [[ $output == 'corral: record: '* ]]
+    done
+}
+
+@test "if the server goes away, the trace is kept, and the exit code is 1" {
+    start_node
+    start_recording "127.0.0.1:$PORT"
+    cli GET a
+    eventually grep -q get,a trace.csv
+    stop_node
+    not ended "$RECORDER"
+    grep 'the recording has ended early' said
+    sim trace.csv --warm-up 0 | grep '(1 reads)'
+}
+
+@test "Ctrl-Z ends the recording, so that the server does not buffer for it" {
+    start_redis
+    start_recording "127.0.0.1:$PORT"
+    cli GET a
+    eventually grep -q get,a trace.csv
+    kill -TSTP "$RECORDER"
+    ended "$RECORDER"
+}
+
+@test "a recorder that falls behind stops before redis has buffered much" {
+    needs python3
+    start_redis --maxmemory 100mb
+    choose_port PROXY
+    python3 "$CORRAL_ROOT/tests/system/record/slow_network.py" "$PROXY" "$PORT" 3>&- &
+    STARTED+=("$!")
+    eventually redis-cli -p "$PROXY" PING
+    start_recording "127.0.0.1:$PROXY"
+    write_until_stopped() { head -c 500000 /dev/zero | cli -x SET large && gone "$RECORDER"; }
+    eventually write_until_stopped
+    not wait "$RECORDER"
+    grep 'the recorder could not keep up, and the server had to buffer' said
+    not eval "cli CLIENT LIST | grep cmd=monitor"
+}
