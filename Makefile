@@ -11,7 +11,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: all deps run check test test-long test-size sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction bench-workloads placement \
+.PHONY: all deps run check test test-long test-size sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction bench-workloads bench-predict placement \
         test-faults test-upgrade bench-failover lab docs install \
         deb dist manifest test-bats clean help FORCE
 
@@ -500,6 +500,9 @@ bench-eviction: all $(OBJ)/fast_clock.so ## compare the hit ratios of Corral, re
 
 bench-workloads: all $(OBJ)/fast_clock.so ## count the misses of Corral, redis and memcached after a deploy, with sessions, and more
 	@bench/eviction/workloads.py
+
+bench-predict: all ## compare what corral-sim predicts from `corral record` with live nodes [PREDICT_ARGS=mixed]
+	@bench/predict --bin $(BIN) $(PREDICT_ARGS)
 
 # Replays a trace or the built-in workloads, and writes a report for the browser.
 lab: $(BIN)/corral-sim ## compare eviction policies on synthetic workloads, or on your own traffic: make lab TRACE=path [LAB_ARGS='--sizes curve']
