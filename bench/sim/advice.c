@@ -138,8 +138,10 @@ void advice_write_notes(FILE *f, const struct sim_report *r)
                 "The node itself counted %.1f%% misses. The simulation of its maxmemory and policy has %s.\n",
                 counted_misses(facts), misses_text(r->as_recorded, text));
     else if (facts->hits + facts->misses > 0)
-        fprintf(f, "The server (%s) counted %.1f%% misses. The figures here are for Corral.\n", facts->server,
-                counted_misses(facts));
+        fprintf(f,
+                "The server (%s) counted %.1f%% misses. The table is for Corral with the policies that it "
+                "names.\n",
+                facts->server, counted_misses(facts));
 }
 
 static void warn_of_length(FILE *f, const struct sim_report *r)
