@@ -14,7 +14,7 @@ Each table takes a minute or two. All servers run on 127.0.0.1, with one worker.
 writes:       LPUSH with 100 bytes to a kept list, in three nodes and in redis with a replica. Latency is the median of one
               client, and CPU time that of all servers with 50 clients. Ratios are to redis with WAIT in the same pipeline.
 far:          the same while a proxy delays the data between the servers by 10 ms in each direction. Gossip has no delay.
-instructions: of the worker, for keys that it serves and does not keep. Needs valgrind.
+instructions: of the worker, for keys that it serves, kept or not. Needs valgrind.
 crash:        one of ten full nodes with `standby yes` is killed, while an application reads, fills and changes keys.
 upgrade:      three nodes get the new version one by one, with kills in between. A client knows the right values. The exit
               code is 1 if it reads an old one."""
@@ -291,40 +291,51 @@ def writes(is_far: bool = False) -> None:
 
 # ---- instructions ----
 
-CASES = list(itertools.product(["SET", "GET"], [1, 16]))
+CASES = list(itertools.product(["page:", "kept:"], ["SET", "GET"], [1, 16]))
+
+
+def count_once(cluster: Cluster, requests: list[bytes], pipeline: int) -> float:
+    """Each ECHO makes callgrind write its counts, and begin again. callgrind_control would stall the node for longer."""
+    with contextlib.closing(Client(PORT)) as client:
+        client.send([encode("ECHO", "begin")])
+        for at in range(0, len(requests), pipeline):
+            client.send(requests[at:at + pipeline])
+        client.send([encode("ECHO", "end")])
+    with open(max(glob.glob(cluster.folder.name + "/counts.*-01"), key=os.path.getmtime)) as dump:
+        return next(int(line.split()[1]) for line in dump if line.startswith("summary:")) / len(requests)
+
+
+def count_case(cluster: Cluster, prefix: str, command: str, pipeline: int) -> float:
+    """On a busy machine, the node under valgrind may be declared dead. Such an attempt does not count."""
+    def own_keys() -> list[str]:
+        return list(itertools.islice(cluster.keys_of(0, prefix), 4000))
+
+    for _ in range(5):
+        cluster.until_protected()
+        keys = own_keys()
+        with contextlib.suppress(OSError):
+            count_once(cluster, [encode("SET", key, JOB) for key in keys], 16)
+            requests = [encode(command, key, *[JOB] * (command == "SET")) for key in keys]
+            count = min(count_once(cluster, requests, pipeline) for _ in range(2))
+            if keys == own_keys():
+                return count
+    sys.exit("replicas.py: the machine is too busy to count instructions")
 
 
 def count_instructions(programs: str, standby: str) -> list[float]:
     """The only worker is the first thread. The allocator's statistics, which it reads once a second, do not count."""
-    count = 8000
     options = ["--standby", standby, "--keep", "kept:*", "--pack", "no", "--hz", "1", "--slowlog-log-slower-than", "-1",
-               "--io-uring", "no"]
+               "--io-uring", "no", "--cluster-lease-ms", "8000"]
     with contextlib.closing(Cluster(options)) as cluster:
         cluster.start(0, programs, ["valgrind", "--tool=callgrind", "--separate-threads=yes", "--callgrind-out-file=counts",
-                                    "--toggle-collect=memory_measure", "--collect-atstart=yes"])
+                                    "--toggle-collect=memory_measure", "--collect-atstart=yes", "--dump-before=cmd_echo",
+                                    "--fair-sched=yes", "--instr-atstart=no"])
         until("valgrind has started", lambda: ask(PORT, "PING") != "")
         for k in 1, 2:
             cluster.start(k, programs)
         cluster.until_protected()
-        keys, client = list(itertools.islice(cluster.keys_of(0, "page:"), count)), Client(PORT)
-
-        def control(option: str) -> None:
-            subprocess.run(["callgrind_control", option, str(cluster.processes[0].pid)], capture_output=True, check=True)
-
-        def play(command: str, pipeline: int) -> None:
-            requests = [encode(command, key, *[JOB] * (command == "SET")) for key in keys]
-            for at in range(0, count, pipeline):
-                client.send(requests[at:at + pipeline])
-
-        def counted(command: str, pipeline: int) -> float:
-            control("-z")
-            play(command, pipeline)
-            control("-d")
-            with open(max(glob.glob(cluster.folder.name + "/counts.*-01"), key=os.path.getmtime)) as dump:
-                return next(int(line.split()[1]) for line in dump if line.startswith("summary:")) / count
-
-        play("SET", 16)
-        return [min(counted(*case) for _ in range(3)) for case in CASES]
+        subprocess.run(["callgrind_control", "--instr=on", str(cluster.processes[0].pid)], capture_output=True, check=True)
+        return [count_case(cluster, *case) for case in CASES]
 
 
 def instructions() -> None:
@@ -332,10 +343,10 @@ def instructions() -> None:
     if BEFORE:
         kinds |= {"Before, `standby no`": (BEFORE, "no"), "Before, `standby kept`": (BEFORE, "kept")}
     counts = [count_instructions(*kind) for kind in kinds.values()]
-    print_table(["Request", "Pipeline", *kinds],
-                (["`%s`" % command, str(pipeline), "%.0f" % first,
+    print_table(["Key", "Request", "Pipeline", *kinds],
+                (["kept" if prefix == "kept:" else "plain", "`%s`" % command, str(pipeline), "%.0f" % first,
                   *["%.0f (%+.1f %%)" % (n, 100 * n / first - 100) for n in others]]
-                 for (command, pipeline), first, *others in zip(CASES, *counts)))
+                 for (prefix, command, pipeline), first, *others in zip(CASES, *counts)))
 
 
 # ---- a crash ----
