@@ -217,10 +217,10 @@ PROGRAMS     := $(if $(NODE_OBJECTS),$(BIN)/corrald) $(if $(TOOL_OBJECTS),$(BIN)
 TEST_SOURCES := $(sort $(wildcard tests/unit/test_*.c tests/unit/*/test_*.c tests/unit/*/*/test_*.c tests/unit/*/*/*/test_*.c tests/unit/*/*/*/*/test_*.c))
 TESTS        := $(TEST_SOURCES:tests/unit/%.c=$(OBJ)/tests/%)
 TEST_SUPPORT := $(patsubst %.c,$(OBJ)/%.o,$(wildcard tests/unit/support/*.c))
-# Unit tests use the simulated network, too. The stories (tests/sim/sim*.c) are one program.
-SIM_SUPPORT  := $(patsubst %.c,$(OBJ)/%.o,$(filter-out tests/sim/sim%,$(wildcard tests/sim/*.c)))
-STORY_OBJECTS  := $(patsubst %.c,$(OBJ)/%.o,$(wildcard tests/sim/sim*.c))
-SIM          := $(if $(STORY_OBJECTS),$(OBJ)/tests/sim/sim)
+# Unit tests use the simulated network, too. The stories (tests/sim_cluster/sim*.c) are one program.
+SIM_SUPPORT  := $(patsubst %.c,$(OBJ)/%.o,$(filter-out tests/sim_cluster/sim%,$(wildcard tests/sim_cluster/*.c)))
+STORY_OBJECTS  := $(patsubst %.c,$(OBJ)/%.o,$(wildcard tests/sim_cluster/sim*.c))
+SIM          := $(if $(STORY_OBJECTS),$(OBJ)/tests/sim_cluster/sim)
 SYSTEM_TESTS := $(sort $(wildcard tests/system/*.bats tests/clients/*.bats))
 
 FUZZ_NAMES   := $(patsubst tests/fuzz/fuzz_%.c,%,$(sort $(wildcard tests/fuzz/fuzz_*.c)))
@@ -240,7 +240,7 @@ $(OBJ)/%.o: %.c config.mk
 
 # Only one thread runs these parts of cluster/. With the thread sanitizer, they would be so slow that nodes declare each
 # other dead.
-$(OBJ_tsan)/cluster/seats/%.o $(OBJ_tsan)/cluster/holders/%.o $(OBJ_tsan)/cluster/placement.o: \
+$(OBJ_tsan)/cluster/voters/%.o $(OBJ_tsan)/cluster/holders/%.o $(OBJ_tsan)/cluster/placement.o: \
     CFLAGS += -fno-sanitize=thread
 
 # Only server/nodes counts its lines, so that seeds stay fast.
@@ -326,7 +326,7 @@ $(FUZZ_TARGETS): $(OBJ)/fuzz/%: $(OBJ)/tests/fuzz/fuzz_%.o $(LIB) $(filter %.o,$
 
 SIMULATOR = $(filter-out $(OBJ)/bench/sim/main.o,$(SIM_OBJECTS))
 WHOLE_NODE_TARGETS = $(addprefix $(OBJ)/fuzz/,inbound answers feed_connection)
-$(addprefix $(OBJ)/fuzz/,script parcel journal estate feed feed_status notes move) $(WHOLE_NODE_TARGETS): LIBS := $(HIREDIS_LIBS) $(LIBS)
+$(addprefix $(OBJ)/fuzz/,script wire_item journal replica feed feed_status notes move) $(WHOLE_NODE_TARGETS): LIBS := $(HIREDIS_LIBS) $(LIBS)
 $(WHOLE_NODE_TARGETS): LDFLAGS += -Wl,--wrap=ticks_calibrate
 $(OBJ)/fuzz/trace: LIBS := $(ZLIB_LIBS) $(ZSTD_LIBS) $(LIBS)
 $(OBJ)/fuzz/trace: $(SIMULATOR)
@@ -382,8 +382,8 @@ test: all $(CHOSEN_PROGRAMS) $(if $(CHOSEN_FILES),$(CHAOS) $(OBJ)/fast_clock.so)
 	@$(RUN_TESTS) $(CHOSEN_PROGRAMS) $(CHOSEN_FILES)
 
 # The quick tier leaves out the programs that need other servers, or that search or simulate for seconds.
-NOT_QUICK = wire/% cluster/test_heirs_model cluster/real/test_real_transport \
-            $(addprefix cluster/seats/test_,heirs leases seat_game) $(addprefix server/evict/test_,shadow traces) \
+NOT_QUICK = wire/% cluster/test_replication_model cluster/real/test_real_transport \
+            $(addprefix cluster/voters/test_,failover leases voter_game) $(addprefix server/evict/test_,shadow traces) \
             $(addprefix server/store/test_,memory packing store store_threads)
 QUICK_PROGRAMS = $(filter-out $(addprefix $(OBJ)/tests/,$(NOT_QUICK)),$(TESTS)) $(FUZZ_TARGETS)
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "cluster/cluster_inside.h"
-#include "cluster/seats/seat_message.h"
+#include "cluster/voters/grant_message.h"
 #include "server/base/check.h"
 
 enum {
@@ -25,7 +25,7 @@ struct cluster_options cluster_lan(void)
                                     .epoch = 1,
                                     .settle_us = 500 * MILLISECOND,
                                     .alone_us = 2000 * MILLISECOND,
-                                    .claim_patience_us = 1000 * MILLISECOND,
+                                    .claim_max_wait_us = 1000 * MILLISECOND,
                                     .lease_us = 2000 * MILLISECOND};
 }
 
@@ -231,7 +231,7 @@ static void take_view(struct cluster *c, const struct view *view)
 void cluster_tell_vitals(struct cluster *c)
 {
     struct vitals vitals = {
-        .epoch = c->epoch, .table = c->learned ? holders_hash(c->table) : 0, .seats = leases_vitals(c)};
+        .epoch = c->epoch, .table = c->learned ? holders_hash(c->table) : 0, .voters = leases_vitals(c)};
 
     membership_tell_vitals(c->members, vitals);
 }
@@ -383,7 +383,7 @@ static void on_member(void *owner, enum member_event event, const struct record 
 }
 
 /* The message may have contained the vitals of the sender, so compares them with those of this node. */
-static void look_at_vitals(struct cluster *c, const struct origin *from)
+static void look_at_vitals(struct cluster *c, const struct message_sender *from)
 {
     struct vitals theirs;
 
@@ -397,11 +397,11 @@ static void look_at_vitals(struct cluster *c, const struct origin *from)
 
 /* Handles a packet about the table of holders or about leases. If the packet is invalid, ignores all of it
  * and returns false. */
-static bool apply(struct cluster *c, const struct origin *from, uint64_t stream, struct slice packet)
+static bool apply(struct cluster *c, const struct message_sender *from, uint64_t stream, struct slice packet)
 {
     struct holder_message message;
 
-    if (seat_message_is(packet)) {
+    if (grant_message_is(packet)) {
         if (stream != 0 || !leases_message(c, from, packet)) {
             c->counters.table_packets_bad++;
             return false;
@@ -421,7 +421,7 @@ static bool apply(struct cluster *c, const struct origin *from, uint64_t stream,
     return true;
 }
 
-static void on_datagram(void *owner, const struct origin *from, struct slice bytes)
+static void on_datagram(void *owner, const struct message_sender *from, struct slice bytes)
 {
     struct cluster *c = owner;
 
@@ -441,7 +441,8 @@ static void on_unreachable(void *owner, const struct address *whom)
     c->member_user.unreachable(c->member_user.owner, whom);
 }
 
-static void on_stream_message(void *owner, uint64_t stream, const struct origin *from, struct slice message)
+static void on_stream_message(void *owner, uint64_t stream, const struct message_sender *from,
+                              struct slice message)
 {
     struct cluster *c = owner;
 
@@ -546,8 +547,8 @@ static uint64_t member_random_number(void *ctx)
 static bool options_make_sense(const struct cluster_options *o)
 {
     return placement_rules_valid(o->rules) && o->settle_us >= 0 && o->alone_us >= 0 &&
-           o->claim_patience_us > 0 && o->epoch < EPOCH_MOST / 2 && o->seat_count <= SEATS_MAX &&
-           o->seat_count % 2 == (o->seat_count > 0) && o->lease_us >= MILLISECOND;
+           o->claim_max_wait_us > 0 && o->epoch < EPOCH_MOST / 2 && o->voter_count <= VOTER_SET_MAX &&
+           o->voter_count % 2 == (o->voter_count > 0) && o->lease_us >= MILLISECOND;
 }
 
 static bool make_room(struct cluster *c)
@@ -634,7 +635,7 @@ void cluster_start(struct cluster *c)
 
     c->started = true;
     c->members_us = c->owners_us = now;
-    c->claimed_us = now - c->options.claim_patience_us;
+    c->claimed_us = now - c->options.claim_max_wait_us;
     c->published_us = c->spread_us = now - PUBLISH_GAP_US;
     membership_start(c->members);
     spread_start(c);
@@ -655,10 +656,10 @@ const struct cluster_state *cluster_state(const struct cluster *c)
     return &c->state;
 }
 
-void cluster_seat_found(struct cluster *c, unsigned seat, const struct address *at)
+void cluster_voter_found(struct cluster *c, unsigned voter, const struct address *at)
 {
-    CHECK(seat < c->options.seat_count);
-    c->options.seats[seat] = *at;
+    CHECK(voter < c->options.voter_count);
+    c->options.voters[voter] = *at;
 }
 
 const struct cluster_counters *cluster_counters(const struct cluster *c)

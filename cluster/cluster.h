@@ -2,7 +2,7 @@
  *
  * This module combines membership (member.h), the table of holders (holders.h) and views (view.h). It is the
  * only user of the transport, and passes each received message to the right part. It does no input or output
- * itself, so the simulator can run it, too. In the code, a *seat* is a voter (seats.h).
+ * itself, so the simulator can run it, too. In the code, a *seat* is a voter (voter.h).
  *
  * Rules:
  * (1) All calls come from one thread.
@@ -24,9 +24,9 @@
 
 #include "cluster/holders/holders.h"
 #include "cluster/members/member.h"
-#include "cluster/seats/choice.h"
+#include "cluster/voters/paxos.h"
 #include "cluster/view.h"
-#include "cluster/will.h"
+#include "cluster/manifest.h"
 
 struct cluster;
 
@@ -119,16 +119,17 @@ struct cluster_hooks {
      * cluster_remembered() with the same number. NULL: there is no state file. Then this node votes only as
      * long as the voters are those of cluster-seeds. */
     void (*remember)(void *owner, const struct voters_memory *, uint64_t save);
-    /* These three are for the option standby (HEIRS.md), and are all NULL without it. bequest() returns
+    /* These three are for the option standby (REPLICATION.md), and are all NULL without it. bequest() returns
      * false if this node has no will of that process for the granule. Otherwise it closes the estate.
      * inherits() reports what this node does with it from now on; there may be no such estate. strikes()
      * returns the highest count that this giver has sent with items. */
-    bool (*bequest)(void *owner, const struct holder *dead, unsigned granule, struct bequest *out);
-    void (*inherits)(void *owner, unsigned granule, const struct holder *dead, enum legacy);
-    uint32_t (*strikes)(void *owner, const struct holder *giver);
+    bool (*manifest_entry)(void *owner, const struct holder *dead, unsigned granule,
+                           struct manifest_entry *out);
+    void (*takes_over)(void *owner, unsigned granule, const struct holder *dead, enum promotion);
+    uint32_t (*fence_count)(void *owner, const struct holder *donor);
 };
 
-/* What a node has found of its vote file (seats/leases_sync.c). */
+/* What a node has found of its vote file (voters/leases_sync.c). */
 struct vote_file {
     bool has_writer;      /* the owner calls cluster_vote_task() */
     bool may_exist;       /* also if it cannot be read, or if a crash may bring it back */
@@ -148,19 +149,19 @@ struct cluster_options {
     int64_t settle_us; /* granules are claimed only after the members have been the same for this time */
     /* A node that has seeds but finds no other node waits for this time before it takes all granules. */
     int64_t alone_us;
-    int64_t claim_patience_us; /* an unanswered claim is repeated after this time */
-    /* The first voters (seats.h): an odd number, and the same on all nodes. A strict node serves only the
+    int64_t claim_max_wait_us; /* an unanswered claim is repeated after this time */
+    /* The first voters (voter.h): an odd number, and the same on all nodes. A strict node serves only the
      * granules that a majority of the voters allows. This does not apply while any other node serves without
      * leases. If there are no voters, a strict node behaves like any other. */
-    struct address seats[SEATS_MAX]; /* port 0: not known yet, see cluster_seat_found() */
-    unsigned seat_count;
-    uint64_t seat_names;         /* a hash of the configured names of the voters; 0: they have no names */
+    struct address voters[VOTER_SET_MAX]; /* port 0: not known yet, see cluster_seat_found() */
+    unsigned voter_count;
+    uint64_t voter_names;        /* a hash of the configured names of the voters; 0: they have no names */
     struct voters_memory memory; /* what `remember` has written before; zeroes: nothing */
     struct vote_file vote_file;
     bool strict;
     /* No voters were configured, so this node is the only one. If another node has a list of voters, that
      * list is right. */
-    bool seats_unnamed;
+    bool voters_unnamed;
     /* No other nodes are known: this node serves at once, and becomes strict when others join. */
     bool alone;
     int64_t lease_us; /* duration of a serving lease; the same on all nodes */
@@ -182,11 +183,11 @@ const struct cluster_state *cluster_state(const struct cluster *);
 
 /* Sets the address of a voter after its name was looked up. At any time, the name must belong to only one
  * node. */
-void cluster_seat_found(struct cluster *, unsigned seat, const struct address *);
+void cluster_voter_found(struct cluster *, unsigned voter, const struct address *);
 /* Reports that the name of a voter belongs to several nodes. The first voters can then not be told apart, so
  * the cluster serves without leases. Returns false if this does not matter, because there are other voters
  * now. */
-bool cluster_seats_unclear(struct cluster *);
+bool cluster_voters_unclear(struct cluster *);
 
 void cluster_remembered(struct cluster *, uint64_t save);
 /* The result of the last attempt to write the state file. */
@@ -213,7 +214,7 @@ enum cluster_disk cluster_vote_disk(const struct cluster *);
 bool cluster_voters_are_lost(struct cluster *);
 
 /* Reports whether the option keep has rules. Only then does this node wait for the return of nodes that have
- * vanished without a valid standby (seats/leases_wait.c). */
+ * vanished without a valid standby (voters/leases_wait.c). */
 void cluster_set_keeps_keys(struct cluster *, bool keeps_keys);
 /* Returns for how many granules it waits in this way. */
 unsigned cluster_awaited_granules(const struct cluster *);
@@ -221,11 +222,11 @@ unsigned cluster_awaited_granules(const struct cluster *);
 void cluster_flushed(struct cluster *);
 
 /* Computes the will, which has an element for each granule. */
-void cluster_will(const struct cluster *, struct bequest *will);
+void cluster_manifest(const struct cluster *, struct manifest_entry *manifest);
 /* Reports that all bound heirs have that will. Nothing may have happened in between. */
-void cluster_will_is_known(struct cluster *);
+void cluster_on_manifest_acked(struct cluster *);
 /* Returns true if the other voters would accept the will after a crash of this node. */
-bool cluster_will_counts(const struct cluster *);
+bool cluster_manifest_counts(const struct cluster *);
 /* Returns true if this node has or needs items of a dead node, which its will cannot cover. */
 bool cluster_is_recovering(const struct cluster *);
 /* Reports that all items of this granule have left the estate. */
@@ -251,17 +252,17 @@ enum cluster_binding {
     CLUSTER_UNCLEAR, /* no, because it is not certain which nodes are the voters */
     CLUSTER_BINDS    /* not yet: all nodes use leases now, but this one still waits for some of its own */
 };
-enum seat_state {
-    SEAT_STATE_ANSWERS,
-    SEAT_STATE_SILENT, /* the node of the voter lives, but does not answer; perhaps it was just started */
-    SEAT_STATE_ABSENT,
-    SEAT_STATE_OTHER_LIST, /* the voter has another list of voters, or another lease_us */
-    SEAT_STATE_DISK_FAILS  /* it does not answer, and cannot write its state file */
+enum voter_status {
+    VOTER_STATUS_ANSWERS,
+    VOTER_STATUS_SILENT, /* the node of the voter lives, but does not answer; perhaps it was just started */
+    VOTER_STATUS_ABSENT,
+    VOTER_STATUS_OTHER_LIST, /* the voter has another list of voters, or another lease_us */
+    VOTER_STATUS_DISK_FAILS  /* it does not answer, and cannot write its state file */
 };
 struct cluster_voter {
     struct address at;   /* port 0: not known yet */
     struct address name; /* what advice calls a voter that does not answer. The caller sets it */
-    enum seat_state state;
+    enum voter_status state;
     bool known;
     struct node_id node; /* valid if `known` */
 };
@@ -269,14 +270,14 @@ struct cluster_voters {
     enum cluster_binding binding;
     unsigned without;   /* number of other nodes that serve without leases */
     struct node_id one; /* one of these nodes */
-    unsigned seats, answering;
+    unsigned voters, answering;
     /* Number of voters that vouch for every granule which this node serves. If it serves none: number of
      * voters that answer. */
     unsigned vouching;
     /* Some voters live, but do not vouch. So a single crash could make the items of this node invalid, and
      * their standby copies, too. */
     bool fragile;
-    struct cluster_voter seat[VOTERS_MAX];
+    struct cluster_voter voter[VOTERS_MAX];
     bool enough; /* a majority of the voters answers */
     bool joint;  /* the voters change at this moment, and `seat` has both the old and the new ones */
     /* If this node stopped, the others would have no majority of the voters, and it cannot hand its vote
@@ -323,14 +324,14 @@ bool cluster_may_have_taken_majority(const struct cluster *);
  * it, or because other nodes need its vote to move theirs. */
 bool cluster_is_moving(struct cluster *);
 
-/* What a node keeps in a file if the whole cluster stops (seats/leases_keep.c). It can be used only once. */
+/* What a node keeps in a file if the whole cluster stops (voters/leases_keep.c). It can be used only once. */
 struct cluster_kept {
     struct node_id id;
     uint64_t list;            /* a hash of the record of voters */
     unsigned place, granules; /* which of the first voters this node was; their number: none */
     struct kept_granule {
-        struct seat_kept seat;
-        struct lineage items; /* number 0: no items */
+        struct voter_kept voter;
+        struct data_epoch items; /* number 0: no items */
     } granule[];
 };
 size_t cluster_kept_bytes(unsigned granules);

@@ -1,4 +1,4 @@
-/* cluster_inside.h - internal structs and functions of cluster.c, spread.c, claims.c and leases.c */
+/* cluster_inside.h - internal structs and functions of cluster.c, holder_gossip.c, claims.c and leases.c */
 #ifndef CORRAL_CLUSTER_INSIDE_H
 #define CORRAL_CLUSTER_INSIDE_H
 
@@ -43,7 +43,7 @@ struct cluster {
     int64_t members_us, owners_us; /* last change of the set of living members; last change of any owner */
 
     struct holders *table;
-    /* spread.c */
+    /* holder_gossip.c */
     struct rumours *news; /* granules with a new entry */
     int64_t news_us, spread_us;
     int64_t quiet_us; /* until this time, tables may differ because news is still on its way */
@@ -95,12 +95,13 @@ bool cluster_is_calm(const struct cluster *, int64_t now_us);
 void cluster_tell_vitals(struct cluster *);
 void cluster_send(struct cluster *, const struct node_id *to, struct slice datagram);
 
-/* ---- spread.c: sends the table of holders to other nodes ---- */
+/* ---- holder_gossip.c: sends the table of holders to other nodes ---- */
 void spread_start(struct cluster *);
 /* Marks an entry as new, so that it is sent to other nodes. */
 void spread_news(struct cluster *, unsigned granule);
 /* Handles entries and digests from another node. `stream` is 0 for a datagram. */
-void spread_message(struct cluster *, const struct origin *, uint64_t stream, const struct holder_message *);
+void spread_message(struct cluster *, const struct message_sender *, uint64_t stream,
+                    const struct holder_message *);
 /* Returns true if this node accepts messages on the stream. Otherwise, it closes the stream. */
 bool spread_accepts(struct cluster *, uint64_t stream);
 void spread_ended(struct cluster *, uint64_t stream);
@@ -130,7 +131,7 @@ void claims_told(struct cluster *, unsigned granule, const struct held *was);
 bool claims_are_open(const struct cluster *);
 /* The holder has said that it keeps the granule. */
 void claims_refused(struct cluster *, unsigned granule);
-void claims_message(struct cluster *, const struct origin *, const struct holder_message *);
+void claims_message(struct cluster *, const struct message_sender *, const struct holder_message *);
 /* Forgets nodes that have ended in `pull` and `given`, and fills `next_source`. */
 void claims_sources(struct cluster *, const struct view *);
 /* Called after each new view. */
@@ -158,7 +159,7 @@ void leases_forgot(struct cluster *, const struct record *);
 void leases_drain(struct cluster *);
 /* Called for each message of another node. If the node has another record of voters, sends it that of this
  * node. */
-void leases_saw(struct cluster *, const struct origin *, const struct vitals *theirs);
+void leases_saw(struct cluster *, const struct message_sender *, const struct vitals *theirs);
 /* Returns the value of `seats` in the vitals of this node (message.h). */
 uint32_t leases_vitals(const struct cluster *);
 /* Returns true if this node needs leases to serve. It does not need them while some node serves without. */
@@ -181,24 +182,24 @@ bool leases_agree(const struct cluster *, const struct node_id *other);
 /* Returns true if the other nodes would lose their leases if this node left now, but not if it leaves a
  * moment later. */
 bool leases_need_us(struct cluster *);
-/* Returns true if this node needs leases, and the option standby is on. The next seven are in heirs.c. */
-bool heirs_exist(const struct cluster *);
+/* Returns true if this node needs leases, and the option standby is on. The next seven are in failover.c. */
+bool standbys_exist(const struct cluster *);
 /* Returns true if no transfer may begin; see cluster_set_replication(). */
 bool fence_is_deferred(const struct cluster *);
 /* Returns true if this node is claiming the granule with the items of a dead node, or is about to. */
-bool heirs_will_claim(const struct cluster *, unsigned granule);
+bool failover_will_claim(const struct cluster *, unsigned granule);
 /* Returns true if a pull outlasts the lapse of its lease. The workers then remember which keys have arrived
  * or were deleted, and go on if the voters confirm the same items. */
-bool heirs_keep_source(const struct cluster *, unsigned granule);
+bool failover_keep_source(const struct cluster *, unsigned granule);
 /* Returns true if this node still has to move items of the granule out of an estate. */
-bool heirs_bring(const struct cluster *, unsigned granule);
+bool failover_bring(const struct cluster *, unsigned granule);
 /* These two return true if `pull` or `given` must stay for now, although that node is dead. */
-bool heirs_await_offer(struct cluster *, unsigned granule);
-bool heirs_await_successor(struct cluster *, unsigned granule);
+bool failover_await_offer(struct cluster *, unsigned granule);
+bool failover_await_successor(struct cluster *, unsigned granule);
 /* Ends the use of an estate for this granule if its items are not needed any more. */
-void heirs_follow(struct cluster *, unsigned granule);
+void failover_follow(struct cluster *, unsigned granule);
 /* Returns true if this node has an estate with which it can claim the granule. */
-bool leases_may_inherit(const struct cluster *, unsigned granule);
+bool leases_may_take_over(const struct cluster *, unsigned granule);
 /* Returns true if this node has the items of the granule from a file, and no other node serves it. */
 bool leases_saved(const struct cluster *, unsigned granule);
 /* Called when this node leaves: decides whether its items will be saved. */
@@ -213,7 +214,7 @@ void leases_given(struct cluster *, unsigned granule);
 /* Returns true if neither this node `moves` granules nor another one that needs its vote for this. */
 bool notes_all_rest(struct cluster *, bool moves);
 /* Returns false if the packet is not a valid message from or to a voter. */
-bool leases_message(struct cluster *, const struct origin *, struct slice packet);
+bool leases_message(struct cluster *, const struct message_sender *, struct slice packet);
 /* Called after each new view. */
 void leases_seen(struct cluster *);
 void leases_decide(struct cluster *, int64_t now_us);

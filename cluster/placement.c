@@ -61,7 +61,7 @@ uint64_t placement_cost(uint64_t node_key, unsigned granule, unsigned weight)
 
 /* A node during the matching. Here, a *seat* is not a voter. The seats are sorted by id, so their indices
  * have the same order as the ids. */
-struct seat {
+struct place {
     struct node_id id;
     uint64_t key;
     uint16_t node; /* index in the array of the caller */
@@ -78,8 +78,8 @@ struct holding {
 
 struct matching {
     unsigned granules;
-    size_t seats_count;
-    struct seat *seats;
+    size_t places_count;
+    struct place *places;
     struct holding *holdings;
     uint16_t *waiting; /* a stack of the granules that have no node yet */
 };
@@ -90,11 +90,11 @@ static bool dearer(const struct holding *a, const struct holding *b)
 }
 
 /* Returns true if the node would take the granule, either because it has room or instead of another one. */
-static bool wants(const struct seat *seat, uint64_t cost, unsigned granule)
+static bool wants(const struct place *place, uint64_t cost, unsigned granule)
 {
     struct holding one = {cost, (uint16_t)granule};
 
-    return seat->taken < seat->quota || (seat->quota > 0 && dearer(&seat->held[0], &one));
+    return place->taken < place->quota || (place->quota > 0 && dearer(&place->held[0], &one));
 }
 
 static void heap_down(struct holding *heap, size_t count)
@@ -126,20 +126,20 @@ static void heap_up(struct holding *heap, size_t at)
 }
 
 /* Returns the granule that lost its place, or NOBODY if there was room. */
-static uint16_t seat_take(struct seat *seat, uint64_t cost, uint16_t granule)
+static uint16_t place_take(struct place *place, uint64_t cost, uint16_t granule)
 {
     uint16_t lost = NOBODY;
 
-    if (seat->taken < seat->quota) {
-        seat->held[seat->taken++] = (struct holding){cost, granule};
-        heap_up(seat->held, seat->taken - 1);
+    if (place->taken < place->quota) {
+        place->held[place->taken++] = (struct holding){cost, granule};
+        heap_up(place->held, place->taken - 1);
     } else {
-        lost = seat->held[0].granule;
-        seat->held[0] = (struct holding){cost, granule};
-        heap_down(seat->held, seat->taken);
+        lost = place->held[0].granule;
+        place->held[0] = (struct holding){cost, granule};
+        heap_down(place->held, place->taken);
     }
-    if (seat->taken == seat->quota)
-        seat->dearest = seat->held[0].cost;
+    if (place->taken == place->quota)
+        place->dearest = place->held[0].cost;
     return lost;
 }
 
@@ -148,22 +148,22 @@ static uint16_t seat_take(struct seat *seat, uint64_t cost, uint16_t granule)
  * between two calls. A list of the next eight nodes was slower, because keeping it costs more than it saves.
  *
  * -log2(u) >= 1.44 (1 - u). This test excludes most nodes without computing the logarithm. */
-static struct seat *seat_for(const struct matching *m, unsigned granule, uint64_t *cost)
+static struct place *place_for(const struct matching *m, unsigned granule, uint64_t *cost)
 {
-    struct seat *found = NULL;
+    struct place *found = NULL;
     uint64_t least = UINT64_MAX;
 
-    for (size_t i = 0; i < m->seats_count; i++) {
-        struct seat *seat = &m->seats[i];
-        uint64_t bound = seat->dearest < least ? seat->dearest : least;
-        uint64_t h = draw(seat->key, granule), c;
+    for (size_t i = 0; i < m->places_count; i++) {
+        struct place *place = &m->places[i];
+        uint64_t bound = place->dearest < least ? place->dearest : least;
+        uint64_t h = draw(place->key, granule), c;
 
-        if ((~h >> 32) * 1475 >> 10 > (uint64_t)((unsigned __int128)bound * seat->weight >> 24) + 1)
+        if ((~h >> 32) * 1475 >> 10 > (uint64_t)((unsigned __int128)bound * place->weight >> 24) + 1)
             continue;
-        c = (minus_log2(h) << 24) / seat->weight;
-        if (c < least && wants(seat, c, granule)) {
+        c = (minus_log2(h) << 24) / place->weight;
+        if (c < least && wants(place, c, granule)) {
             least = c;
-            found = seat;
+            found = place;
         }
     }
     *cost = least;
@@ -175,10 +175,10 @@ static uint16_t settle(struct matching *m, uint16_t granule, uint16_t *result)
 {
     uint64_t cost;
     /* If there is any node, the quotas have room for all granules. */
-    struct seat *seat = seat_for(m, granule, &cost);
+    struct place *place = place_for(m, granule, &cost);
 
-    result[granule] = seat != NULL ? seat->node : NOBODY;
-    return seat != NULL ? seat_take(seat, cost, granule) : NOBODY;
+    result[granule] = place != NULL ? place->node : NOBODY;
+    return place != NULL ? place_take(place, cost, granule) : NOBODY;
 }
 
 static void match(struct matching *m, uint16_t *result)
@@ -196,14 +196,14 @@ static void match(struct matching *m, uint16_t *result)
 
 static int by_id(const void *a, const void *b)
 {
-    const struct seat *x = a, *y = b;
+    const struct place *x = a, *y = b;
 
     return node_id_compare(&x->id, &y->id);
 }
 
 static void matching_free(struct matching *m)
 {
-    free(m->seats);
+    free(m->places);
     free(m->holdings);
     free(m->waiting);
 }
@@ -213,48 +213,48 @@ static bool matching_init(struct matching *m, const struct placement_node *nodes
 {
     CHECK(placement_rules_valid(rules) && count <= PLACEMENT_NODES_MAX);
     *m = (struct matching){.granules = rules.granules};
-    m->seats = calloc(count > 0 ? count : 1, sizeof *m->seats);
+    m->places = calloc(count > 0 ? count : 1, sizeof *m->places);
     m->waiting = calloc(rules.granules, sizeof *m->waiting);
-    if (m->seats == NULL || m->waiting == NULL) {
+    if (m->places == NULL || m->waiting == NULL) {
         matching_free(m);
         return false;
     }
     for (size_t i = 0; i < count; i++) {
         if (nodes[i].weight == 0)
             continue;
-        m->seats[m->seats_count++] = (struct seat){.id = nodes[i].id,
-                                                   .key = placement_node_key(&nodes[i].id),
-                                                   .node = (uint16_t)i,
-                                                   .weight = nodes[i].weight,
-                                                   .dearest = UINT64_MAX};
+        m->places[m->places_count++] = (struct place){.id = nodes[i].id,
+                                                      .key = placement_node_key(&nodes[i].id),
+                                                      .node = (uint16_t)i,
+                                                      .weight = nodes[i].weight,
+                                                      .dearest = UINT64_MAX};
     }
-    qsort(m->seats, m->seats_count, sizeof *m->seats, by_id);
-    for (size_t i = 1; i < m->seats_count; i++)
-        CHECK(by_id(&m->seats[i - 1], &m->seats[i]) < 0);
+    qsort(m->places, m->places_count, sizeof *m->places, by_id);
+    for (size_t i = 1; i < m->places_count; i++)
+        CHECK(by_id(&m->places[i - 1], &m->places[i]) < 0);
     for (unsigned g = 0; g < rules.granules; g++)
         m->waiting[g] = (uint16_t)g;
     return true;
 }
 
 /* Allocates memory for the granules that the quotas allow. */
-static bool matching_seat(struct matching *m)
+static bool matching_place(struct matching *m)
 {
     size_t all = 0;
 
-    for (size_t i = 0; i < m->seats_count; i++) {
-        if (m->seats[i].quota > m->granules)
-            m->seats[i].quota = m->granules;
-        if (m->seats[i].quota == 0)
-            m->seats[i].dearest = 0;
-        all += m->seats[i].quota;
+    for (size_t i = 0; i < m->places_count; i++) {
+        if (m->places[i].quota > m->granules)
+            m->places[i].quota = m->granules;
+        if (m->places[i].quota == 0)
+            m->places[i].dearest = 0;
+        all += m->places[i].quota;
     }
     m->holdings = calloc(all > 0 ? all : 1, sizeof *m->holdings);
     if (m->holdings == NULL)
         return false;
     all = 0;
-    for (size_t i = 0; i < m->seats_count; i++) {
-        m->seats[i].held = m->holdings + all;
-        all += m->seats[i].quota;
+    for (size_t i = 0; i < m->places_count; i++) {
+        m->places[i].held = m->holdings + all;
+        all += m->places[i].quota;
     }
     return true;
 }
@@ -268,8 +268,8 @@ static uint64_t weight_of_all(const struct matching *m)
 {
     uint64_t all = 0;
 
-    for (size_t i = 0; i < m->seats_count; i++)
-        all += m->seats[i].weight;
+    for (size_t i = 0; i < m->places_count; i++)
+        all += m->places[i].weight;
     return all;
 }
 
@@ -283,10 +283,10 @@ bool placement_owners(const struct placement_node *nodes, size_t count, struct p
     if (!matching_init(&m, nodes, count, rules))
         return false;
     all = weight_of_all(&m);
-    for (size_t i = 0; i < m.seats_count; i++)
-        m.seats[i].quota = (uint32_t)divide_up(
-            (uint64_t)(1000 + rules.headroom) * rules.granules * m.seats[i].weight, 1000 * all);
-    ok = matching_seat(&m);
+    for (size_t i = 0; i < m.places_count; i++)
+        m.places[i].quota = (uint32_t)divide_up(
+            (uint64_t)(1000 + rules.headroom) * rules.granules * m.places[i].weight, 1000 * all);
+    ok = matching_place(&m);
     if (ok)
         match(&m, owners);
     matching_free(&m);

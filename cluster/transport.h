@@ -1,8 +1,8 @@
 /* transport.h - how cluster/ reaches the outside: datagrams, streams, one alarm, the time, random numbers
  *
  * All other code in cluster/ uses only these two tables of functions. real_transport.h implements them with
- * UDP and TCP. The simulator implements them with a simulated network and clock (tests/sim/world.h). So it
- * can test a day of failures in a second, and repeat each run exactly.
+ * UDP and TCP. The simulator implements them with a simulated network and clock (tests/sim_cluster/world.h).
+ * So it can test a day of failures in a second, and repeat each run exactly.
  *
  * Rules:
  * (1) Everything happens in one thread. The transport never calls its user from within a call by the user.
@@ -28,7 +28,7 @@ enum {
 
 /* The sender of a message, and the time at which the message reached this machine. The node may have read it
  * later. */
-struct origin {
+struct message_sender {
     struct address address;
     struct node_id id;
     int64_t arrived_us;
@@ -64,10 +64,11 @@ struct transport {
  * `stream_message`. */
 struct transport_user {
     void *owner;
-    void (*datagram)(void *owner, const struct origin *from, struct slice bytes);
+    void (*datagram)(void *owner, const struct message_sender *from, struct slice bytes);
     /* The machine at this address reported that no process listens on the port. */
     void (*unreachable)(void *owner, const struct address *whom);
-    void (*stream_message)(void *owner, uint64_t stream, const struct origin *from, struct slice message);
+    void (*stream_message)(void *owner, uint64_t stream, const struct message_sender *from,
+                           struct slice message);
     void (*stream_ended)(void *owner, uint64_t stream, enum stream_end why);
     void (*alarm)(void *owner);
 };

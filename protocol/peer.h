@@ -77,10 +77,10 @@ enum {
 #define PEER_ASKER_YIELDS  ((uint64_t)1 << 63)
 #define PEER_PARKED_YIELDS ((uint32_t)1 << 31)
 /* Set in the asker if a client with memcached's binary protocol has asked for the version. Then it is not one
- * of those that give up after half a second; see server/herd/patience.c. */
+ * of those that give up after half a second; see server/herd/max_wait.c. */
 #define PEER_ASKER_VERSION ((uint64_t)1 << 62)
 /* Two bits of the asker say which library the client uses, if this matters for how long a read may wait;
- * server/herd/patience.c. */
+ * server/herd/max_wait.c. */
 #define PEER_ASKER_LIBRARY_SHIFT 60
 /* All bits of an asker that are not the client's number. */
 #define PEER_ASKER_FLAGS (UINT64_MAX << PEER_ASKER_LIBRARY_SHIFT)
@@ -105,7 +105,7 @@ enum peer_knows {
     PEER_KNOWS_SCANS = 32,       /* its SCAN includes its keys that the joint node has */
     PEER_KNOWS_MOVES = 64,       /* the message MOVE, and a BATCH that lists only lasting items */
     PEER_KNOWS_PROTECTION = 128, /* the message PROTECTION */
-    PEER_KNOWS_HEIRS = 128,      /* FEED, and a MOVE whose items are frozen */
+    PEER_KNOWS_STANDBYS = 128,   /* FEED, and a MOVE whose items are frozen */
     PEER_KNOWS_IN_ANSWER = 255,
     PEER_KNOWS_FLAGS = 1 << 8, /* all PEER_FLAGS */
     PEER_KNOWS_LOANS = 1 << 9,
@@ -113,7 +113,7 @@ enum peer_knows {
 };
 /* The features of this version. */
 enum {
-    PEER_FEATURES = PEER_KNOWS_FLAGS | PEER_KNOWS_FOLLOWS | PEER_KNOWS_SCANS | PEER_KNOWS_HEIRS
+    PEER_FEATURES = PEER_KNOWS_FLAGS | PEER_KNOWS_FOLLOWS | PEER_KNOWS_SCANS | PEER_KNOWS_STANDBYS
 #define MESSAGE(name, kind, needs, ...) | (needs)
 #include "protocol/messages.def"
 };

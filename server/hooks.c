@@ -1,14 +1,14 @@
 /* hooks.c - the table of functions that lower layers call in higher layers. */
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 
-#include "server/client/blocked_pops.h"
-#include "server/client/changes.h"
-#include "server/client/state.h"
-#include "server/client/transaction.h"
+#include "server/core/blocked_pops.h"
+#include "server/core/changes.h"
+#include "server/core/state.h"
+#include "server/core/transaction.h"
 #include "server/nodes/handover/handover.h"
-#include "server/nodes/handover/joint.h"
+#include "server/nodes/handover/joint/joint.h"
 #include "server/nodes/handover/stopping.h"
-#include "server/nodes/handover/joint_scan.h"
+#include "server/nodes/handover/joint/joint_scan.h"
 #include "server/herd/herd.h"
 #include "server/herd/protect.h"
 #include "server/nodes/inbound/inbound.h"
@@ -262,16 +262,16 @@ const struct hooks hooks = {
     .before_drop = standby_drops,
     .after_drop = standby_dropped,
     .bring_copy = standby_bring,
-    .freeze_copy = standby_freeze,
+    .retain_copy = standby_retain,
     .spoils_source = standby_spoils_source,
-    .lacks_room = standby_lacks_room,
-    .may_lack_notes = standby_may_lack_notes,
-    .bequeath = standby_bequeath,
-    .bequest = standby_bequest,
-    .inherits = standby_inherits,
-    .strikes_of = move_strikes_of,
+    .on_no_room = standby_on_no_room,
+    .on_missing_note = standby_on_missing_note,
+    .update_manifest = standby_update_manifest,
+    .manifest_entry = standby_manifest_entry,
+    .takes_over = standby_takes_over,
+    .fence_count_of = move_fence_count_of,
     .fence_task = standby_fence_task,
-    .struck = standby_struck,
+    .fenced = standby_fenced,
     .protection = standby_protection,
     .copied_percent = standby_percent,
     .trace = trace_run,
@@ -289,8 +289,8 @@ const struct hooks hooks = {
     .put_keys_elsewhere = everywhere_put_keys,
     .answer_of_node = everywhere_answer,
     .forget_answers = everywhere_forget,
-    .place_of_joined = joint_place,
-    .scan_with_joined = joint_scan,
+    .place_of_joint_keys = joint_place,
+    .scan_with_joint_keys = joint_scan,
     .joint_node = joint_node,
     .joint_ready = joint_ready,
     .joint_is_out_of_reach = joint_is_out_of_reach,

@@ -14,7 +14,7 @@
 #include "server/base/process/start_again.h"
 #include "server/base/process/standard_streams.h"
 #include "server/options/options_doubts.h"
-#include "server/rehearsal.h"
+#include "server/check_config.h"
 #include "server/server.h"
 #include "server/store/eviction/policy.h"
 
@@ -112,7 +112,7 @@ static int check(struct options *o)
     char err[OPTION_ERROR_MAX];
     struct server *server;
 
-    if (!prepare(o, false, err, sizeof err) || !rehearsal_prepare(o, err, sizeof err))
+    if (!prepare(o, false, err, sizeof err) || !check_config_prepare(o, err, sizeof err))
         return refuse(err);
     if ((server = server_new(o)) == NULL)
         return 1;

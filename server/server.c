@@ -19,21 +19,21 @@
 #include "server/base/process/start_again.h"
 #include "server/base/process/supervisor.h"
 #include "server/base/ticks.h"
-#include "server/client/blocked_pops.h"
-#include "server/client/changes.h"
-#include "server/client/clients.h"
-#include "server/client/figures/hot_keys.h"
-#include "server/client/figures/slow_requests.h"
-#include "server/client/figures/statistics.h"
-#include "server/client/libraries.h"
-#include "server/client/login/address_limit.h"
-#include "server/client/login/memcache_auth.h"
-#include "server/client/scripts.h"
-#include "server/client/watch.h"
+#include "server/core/blocked_pops.h"
+#include "server/core/changes.h"
+#include "server/core/clients.h"
+#include "server/core/stats/hot_keys.h"
+#include "server/core/stats/slow_requests.h"
+#include "server/core/stats/statistics.h"
+#include "server/core/libraries.h"
+#include "server/core/login/address_limit.h"
+#include "server/core/login/memcache_auth.h"
+#include "server/core/scripts.h"
+#include "server/core/watch.h"
 #include "server/command/databases.h"
 #include "server/command/operator/max_age.h"
 #include "server/command/operator/history.h"
-#include "server/command/operator/key_rules.h"
+#include "server/command/operator/key_rules_sync.h"
 #include "server/command/operator/why.h"
 #include "server/command/users/user_files.h"
 #include "server/journal/backup.h"
@@ -50,7 +50,7 @@
 #include "server/herd/protect.h"
 #include "server/nodes/loss/losses.h"
 #include "server/nodes/near/borrowed.h"
-#include "server/nodes/near/joined.h"
+#include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/near/loans.h"
 #include "server/net/certificates.h"
 #include "server/net/file_limit.h"
@@ -60,7 +60,7 @@
 #include "server/nodes/remote/ask/rule_news.h"
 #include "server/origin/origins.h"
 #include "server/pack/pack.h"
-#include "server/push/event_wishes.h"
+#include "server/push/event_interest.h"
 #include "server/push/events.h"
 #include "server/push/monitor.h"
 #include "server/push/pubsub.h"
@@ -193,12 +193,12 @@ static void fit_maxmemory(struct options *o)
 
 static void make_run_id(char run_id[41])
 {
-    uint8_t dice[20];
+    uint8_t rng[20];
 
-    if (getrandom(dice, sizeof dice, 0) != sizeof dice)
-        memset(dice, 0, sizeof dice);
-    for (size_t i = 0; i < sizeof dice; i++)
-        snprintf(run_id + 2 * i, 3, "%02x", dice[i]);
+    if (getrandom(rng, sizeof rng, 0) != sizeof rng)
+        memset(rng, 0, sizeof rng);
+    for (size_t i = 0; i < sizeof rng; i++)
+        snprintf(run_id + 2 * i, 3, "%02x", rng[i]);
 }
 
 static bool open_store(struct server *server, unsigned workers, char *err, size_t err_len)
@@ -306,7 +306,7 @@ static bool open_herd(struct server *server, char *err, size_t err_len)
 
 static bool open_pubsub(struct server *server)
 {
-    if ((server->event_wishes = event_wishes_new()) == NULL || (server->pubsub = pubsub_new()) == NULL)
+    if ((server->event_interest = event_interest_new()) == NULL || (server->pubsub = pubsub_new()) == NULL)
         return false;
     events_apply(server);
     return true;
@@ -327,7 +327,7 @@ static bool build(struct server *server, char *err, size_t err_len)
            open_gate(server, workers) && changes_init(server) && watches_init(server) &&
            blocked_pops_init(server) && handover_init(server) && standby_init(server) &&
            (server->aof = aof_new(server)) != NULL && (server->loans = loans_new()) != NULL &&
-           (server->borrowed = borrowed_new()) != NULL && (server->joined = joined_new()) != NULL &&
+           (server->borrowed = borrowed_new()) != NULL && (server->joint_keys = joint_keys_new()) != NULL &&
            open_herd(server, err, err_len) && (server->tracking = tracking_new(server)) != NULL &&
            open_pubsub(server) && (server->key_rules = key_rules_new(&server->options)) != NULL &&
            (server->rule_news = rule_news_new()) != NULL && (server->monitors = monitors_new()) != NULL &&
@@ -405,7 +405,7 @@ void server_free(struct server **server)
     journal_free(&s->journal);
     tracking_free(&s->tracking);
     pubsub_free(&s->pubsub);
-    event_wishes_free(&s->event_wishes);
+    event_interest_free(&s->event_interest);
     rule_news_free(&s->rule_news);
     protection_news_free(&s->protection_news);
     sentinel_free(&s->sentinel);
@@ -418,7 +418,7 @@ void server_free(struct server **server)
     handover_free(s);
     loans_free(&s->loans);
     borrowed_free(&s->borrowed);
-    joined_free(&s->joined);
+    joint_keys_free(&s->joint_keys);
     routes_unpin(&routes);
     pthread_mutex_destroy(&s->routes_lock);
     pthread_mutex_destroy(&s->pause.lock);

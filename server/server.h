@@ -2,7 +2,7 @@
 #ifndef CORRAL_SERVER_H
 #define CORRAL_SERVER_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 /* Creates everything except the threads. Copies *options and takes over its strings. Returns NULL on failure,
  * after writing the reason to standard error. */

@@ -12,15 +12,15 @@
 #include "server/base/log.h"
 #include "server/base/process/crash_report.h"
 #include "server/base/process/supervisor.h"
-#include "server/client/figures/slow_requests.h"
-#include "server/client/login/address_limit.h"
+#include "server/core/stats/slow_requests.h"
+#include "server/core/login/address_limit.h"
 #include "server/command/admission/kept_writes.h"
 #include "server/command/collection/timed.h"
 #include "server/command/users/user_files.h"
 #include "server/journal/copy_check.h"
 #include "server/journal/core/journal.h"
 #include "server/nodes/handover/handover.h"
-#include "server/nodes/handover/joint.h"
+#include "server/nodes/handover/joint/joint.h"
 #include "server/nodes/handover/last_report.h"
 #include "server/nodes/handover/move.h"
 #include "server/save/saved.h"
@@ -32,7 +32,7 @@
 #include "server/net/listener.h"
 #include "server/net/overload.h"
 #include "server/net/withheld.h"
-#include "server/push/moving.h"
+#include "server/push/maint_notifications.h"
 #include "server/push/push.h"
 #include "server/nodes/remote/ask/event_news.h"
 #include "server/nodes/remote/ask/protection_news.h"
@@ -124,7 +124,7 @@ struct worker *worker_new(struct server *server, unsigned index)
     if (w->exec.local != NULL)
         store_local_set_owner(w->exec.local, &w->exec);
     if (w->exec.local == NULL || (w->loop = loop_new()) == NULL || (w->batch = batch_new()) == NULL ||
-        (w->figures = figures_new()) == NULL || (w->input = malloc(WORKER_INPUT_BYTES)) == NULL ||
+        (w->stats = stats_new()) == NULL || (w->input = malloc(WORKER_INPUT_BYTES)) == NULL ||
         (w->stage = malloc((size_t)LOOP_GROUP * WORKER_STAGE_BYTES)) == NULL ||
         (server->options.cluster_enabled && !open_links(w)))
         goto fail;
@@ -169,7 +169,7 @@ void worker_free(struct worker **worker)
     group_io_free(&w->group_io);
     loop_free(&w->loop);
     batch_free(&w->batch);
-    figures_free(&w->figures);
+    stats_free(&w->stats);
     out_free(&w->out);
     free(w->input);
     free(w->stage);
@@ -303,9 +303,9 @@ static void pack_values(struct worker *w)
 {
     enum store_pack_need need = store_pack_need(w->exec.local);
 
-    store_thaw(w->exec.local, w->now, w->leisure.thaws);
+    store_thaw(w->exec.local, w->now, w->pack_budget.thaws);
     w->store_packs |= need != PACK_NEED_NONE;
-    if (need == PACK_NEED_NOW || (w->store_packs && leisure_has_time(&w->leisure, ticks_ns())))
+    if (need == PACK_NEED_NOW || (w->store_packs && pack_budget_has_time(&w->pack_budget, ticks_ns())))
         w->store_packs = store_pack(w->exec.local, w->now, PACK_STEP_US);
 }
 
@@ -359,7 +359,7 @@ static int sleep_ms(const struct worker *w)
     if (w->store_busy || w->journal_busy || w->blob_fades || w->copies_wait || w->touched != NULL ||
         w->shaking != NULL || w->left != NULL || left <= 0 || push_waits(w) ||
         (w->links != NULL && links_wait(w->links)) ||
-        (w->store_packs && leisure_has_time(&w->leisure, ticks_ns())))
+        (w->store_packs && pack_budget_has_time(&w->pack_budget, ticks_ns())))
         return 0;
     if (w->store_packs)
         return 1;
@@ -416,8 +416,8 @@ static int wait_for_work(struct worker *w, int found)
     from = ticks_ns();
     n = wait_for_events(w, found);
     to = ticks_ns();
-    if (leisure_waited(&w->leisure, from, to))
-        leisure_review(&w->leisure, to, machine_run_delay_ns(), store_unpack_ns(w->exec.local));
+    if (pack_budget_waited(&w->pack_budget, from, to))
+        pack_budget_review(&w->pack_budget, to, machine_run_delay_ns(), store_unpack_ns(w->exec.local));
     return n;
 }
 
@@ -483,8 +483,8 @@ static void check_all(const struct worker *w)
 static void turn(struct worker *w, int n)
 {
     withheld_note_seen(&w->exec, NULL);
-    if (heir_may_delay(w->server))
-        heir_update_mode(w->server, w->steady);
+    if (standby_may_delay(w->server))
+        standby_update_mode(w->server, w->steady);
     loop_run(w->loop, n);
     if (w->shaking != NULL)
         handshakes_run(w);

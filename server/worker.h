@@ -2,7 +2,7 @@
 #ifndef CORRAL_WORKER_H
 #define CORRAL_WORKER_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 /* Returns NULL if memory or file descriptors are short. */
 struct worker *worker_new(struct server *server, unsigned index);

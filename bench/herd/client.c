@@ -8,7 +8,7 @@ static const int64_t AFTER_ERROR_NS = 10 * MS_NS;
 
 static void rest(struct run *run, struct party *p, int64_t at_least_ns)
 {
-    int64_t pause = (int64_t)((double)run->o->think_ms * (0.5 + chance(&p->dice)) * (double)MS_NS);
+    int64_t pause = (int64_t)((double)run->o->think_ms * (0.5 + chance(&p->rng)) * (double)MS_NS);
 
     if (pause < at_least_ns)
         pause = at_least_ns;
@@ -64,9 +64,9 @@ static void judge_arrived(struct run *run, struct party *p)
 static void begin_fetch(struct run *run, struct party *p)
 {
     const struct herd_options *o = run->o;
-    double jitter = o->fill_jitter * (2 * chance(&run->origin_dice) - 1);
+    double jitter = o->fill_jitter * (2 * chance(&run->origin_rng) - 1);
     double takes = (double)o->fill_ms * (1 + jitter) * (double)MS_NS;
-    bool dies = chance(&run->origin_dice) < o->kill || run->f->killed + run->dying < o->kill_first;
+    bool dies = chance(&run->origin_rng) < o->kill || run->f->killed + run->dying < o->kill_first;
 
     p->fetched = true;
     p->fetch = herd_fetch_begin(run->truth, p->key, p->asked_ns);
@@ -120,13 +120,13 @@ bool client_take_step(struct run *run, struct party *p, enum herd_step step)
 
 bool client_begin_read(struct run *run, struct party *p)
 {
-    party_choose_key(run, p, pick_next(run->picks, &p->dice));
+    party_choose_key(run, p, pick_next(run->picks, &p->rng));
     p->started_ns = run->now_ns;
     p->floor = herd_floor(run->truth, p->key);
     p->fetched = p->judged = p->filled = false;
     run->out.len = 0;
     return client_take_step(run, p,
-                            herd_read_start(&p->read, p->driver, party_key(run, p), dice_roll(&p->dice) >> 1,
+                            herd_read_start(&p->read, p->driver, party_key(run, p), rng_roll(&p->rng) >> 1,
                                             &run->o->plan, &run->out));
 }
 

@@ -12,7 +12,7 @@
 
 /* Stale values are a result that is reported. If values are wrong, or if there are none at all, the run has
  * failed. */
-static bool is_sound(const struct herd_finding *f, char *why, size_t why_size)
+static bool is_valid(const struct herd_finding *f, char *why, size_t why_size)
 {
     if (f->wrong > 0)
         snprintf(why, why_size, "%llu values were not what had been written", (unsigned long long)f->wrong);
@@ -36,7 +36,7 @@ int herd_main(int argc, char **argv)
     ok = herd_run(&options, &finding, why, sizeof why);
     if (ok && finding.reads > 0)
         herd_report(&options, &finding);
-    ok = ok && is_sound(&finding, why, sizeof why);
+    ok = ok && is_valid(&finding, why, sizeof why);
     if (!ok)
         fprintf(stderr, "corral-load herd: %s\n", why);
     herd_finding_free(&finding);

@@ -28,7 +28,7 @@ struct party {
     enum doing doing;
     enum herd_driver driver;
     uint32_t index; /* its number among the clients or among the writers */
-    uint64_t dice;
+    uint64_t rng;
     uint32_t key;
     uint8_t key_text[LOAD_KEY_SIZE_MAX];
     /* only for a client: */
@@ -55,7 +55,7 @@ struct run {
     struct party *parties; /* the clients, then the writers */
     uint32_t party_count;
     uint32_t active; /* parties that are not RETIRED */
-    uint64_t origin_dice;
+    uint64_t origin_rng;
     uint64_t dying; /* loads that will not end */
     struct herd_queue queue;
     struct herd_out out;
@@ -70,9 +70,9 @@ struct run {
     size_t why_size;
 };
 
-static inline double chance(uint64_t *dice) /* 0 <= x < 1 */
+static inline double chance(uint64_t *rng) /* 0 <= x < 1 */
 {
-    return (double)(dice_roll(dice) >> 11) * 0x1p-53;
+    return (double)(rng_roll(rng) >> 11) * 0x1p-53;
 }
 
 /* ---- functions for clients and writers ---- */

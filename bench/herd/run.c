@@ -164,7 +164,7 @@ static bool loop(struct run *run)
 
 /* ---- before and after --------------------------------------------------- */
 
-static uint64_t dice_of(uint64_t seed, uint32_t owner)
+static uint64_t rng_of(uint64_t seed, uint32_t owner)
 {
     return (seed + 1) * UINT64_C(0x2545f4914f6cdd1d) + owner * UINT64_C(0x5851f42d4c957f2d);
 }
@@ -193,14 +193,14 @@ static bool open_parties(struct run *run)
 {
     const struct herd_options *o = run->o;
 
-    run->origin_dice = dice_of(o->seed, run->party_count);
+    run->origin_rng = rng_of(o->seed, run->party_count);
     for (uint32_t i = 0; i < run->party_count; i++) {
         struct party *p = &run->parties[i];
 
         p->writes = i >= o->clients;
         p->index = p->writes ? i - o->clients : i;
         p->driver = o->drivers[p->index % o->driver_count];
-        p->dice = dice_of(o->seed, i);
+        p->rng = rng_of(o->seed, i);
         p->doing = RESTING;
         if (!party_connect(run, p))
             return false;

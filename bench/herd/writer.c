@@ -9,7 +9,7 @@ void writer_schedule(struct run *run, struct party *p)
 {
     double rate = run->o->update_rate / run->o->driver_count;
 
-    p->next_ns += -log(1 - chance(&p->dice)) / rate * 1e9;
+    p->next_ns += -log(1 - chance(&p->rng)) / rate * 1e9;
     if (p->next_ns >= (double)run->end_ns)
         party_retire(run, p);
     else
@@ -32,7 +32,7 @@ bool writer_begin(struct run *run, struct party *p)
         party_retire(run, p);
         return true;
     }
-    party_choose_key(run, p, (uint32_t)(dice_roll(&p->dice) % mine) * writers + p->index);
+    party_choose_key(run, p, (uint32_t)(rng_roll(&p->rng) % mine) * writers + p->index);
     p->version = herd_change(run->truth, p->key, removes(run));
     run->out.len = 0;
     herd_write_update(p->driver, party_key(run, p), party_value(run, p, p->version), &run->o->plan,

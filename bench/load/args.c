@@ -98,7 +98,7 @@ static _Noreturn void refuse_unknown(const struct arg_table *table, const char *
 }
 
 /* Handles --help and --version, which every program has, and passes all other options to the program. */
-static _Noreturn void answer_usual(const struct arg_table *table, int id, arg_taker *take, void *into)
+static _Noreturn void answer_usual(const struct arg_table *table, int id, arg_handler *take, void *into)
 {
     if (id == 'V') {
         printf("%s %s\n", table->program, version_text);
@@ -111,7 +111,7 @@ static _Noreturn void answer_usual(const struct arg_table *table, int id, arg_ta
     exit(0);
 }
 
-int args_read(const struct arg_table *table, int argc, char **argv, arg_taker *take, void *into)
+int args_read(const struct arg_table *table, int argc, char **argv, arg_handler *take, void *into)
 {
     struct option names[ROWS_MAX + 2] = {0};
     int id;

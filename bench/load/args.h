@@ -19,11 +19,11 @@ struct arg_table {
 };
 
 /* Called for each option, in order. `value` is NULL if the option has none. */
-typedef void arg_taker(void *into, int id, const char *name, const char *value);
+typedef void arg_handler(void *into, int id, const char *name, const char *value);
 
 /* Parses the command line. If it does not fit the table, prints an error and exits with 2. Moves all words
  * that are not options to the end of argv, and returns the index of the first one. */
-int args_read(const struct arg_table *table, int argc, char **argv, arg_taker *take, void *into);
+int args_read(const struct arg_table *table, int argc, char **argv, arg_handler *take, void *into);
 /* For programs that accept only options: prints an error and exits with 2 if there are other words. */
 void args_no_more(int argc, char **argv, int from);
 void args_print_help(const struct arg_table *table, const char *purpose);

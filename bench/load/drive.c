@@ -44,7 +44,7 @@ struct driver {
     int timer_fd; /* open loop: fires when the next request is due */
     uint8_t *in;
     uint8_t *out; /* has room for pipeline_max requests of the largest size */
-    uint64_t dice;
+    uint64_t rng;
 
     const struct drive_phase *phase;
     uint64_t left;    /* requests that must still be sent */
@@ -111,7 +111,7 @@ struct driver *driver_new(const struct drive_setup *setup, uint32_t index, char 
         return NULL;
     d->setup = setup;
     d->index = index;
-    d->dice = (options->seed + 1) * UINT64_C(0x2545f4914f6cdd1d) + index * UINT64_C(0x5851f42d4c957f2d);
+    d->rng = (options->seed + 1) * UINT64_C(0x2545f4914f6cdd1d) + index * UINT64_C(0x5851f42d4c957f2d);
     d->id_first = (uint32_t)((uint64_t)options->keys * index / threads);
     d->id_end = (uint32_t)((uint64_t)options->keys * (index + 1) / threads);
     d->conn_count = options->connections * (index + 1) / threads - options->connections * index / threads;
@@ -192,7 +192,7 @@ static bool give_up(struct driver *d, const char *what, const char *detail)
 static uint32_t next_id(struct driver *d)
 {
     if (!d->phase->sequential)
-        return pick_next(d->setup->picks, &d->dice);
+        return pick_next(d->setup->picks, &d->rng);
     if (d->id_next == d->id_end)
         d->id_next = d->id_first;
     return d->id_next++;
@@ -204,7 +204,7 @@ static bool next_is_set(struct driver *d)
 
     if (phase->set_weight == 0 || phase->get_weight == 0)
         return phase->get_weight == 0;
-    return (uint32_t)dice_roll(&d->dice) % (phase->get_weight + phase->set_weight) < phase->set_weight;
+    return (uint32_t)rng_roll(&d->rng) % (phase->get_weight + phase->set_weight) < phase->set_weight;
 }
 
 /* Writes one request and appends it to the ring buffer of the connection. */

@@ -102,9 +102,9 @@ void pick_table_free(struct pick_table **t)
     *t = NULL;
 }
 
-uint32_t pick_next(const struct pick_table *t, uint64_t *dice)
+uint32_t pick_next(const struct pick_table *t, uint64_t *rng)
 {
-    uint64_t roll = dice_roll(dice);
+    uint64_t roll = rng_roll(rng);
     uint32_t at = (uint32_t)(((roll >> 32) * t->keys) >> 32);
     struct cell cell;
 

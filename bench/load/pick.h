@@ -17,17 +17,17 @@ struct pick_table *pick_table_new(enum pick_kind kind, uint32_t keys, double exp
 void pick_table_free(struct pick_table **t);
 
 /* Returns 64 random bits and updates *dice, which can have any start value. */
-static inline uint64_t dice_roll(uint64_t *dice)
+static inline uint64_t rng_roll(uint64_t *rng)
 {
     /* A Weyl sequence: each number is multiplied by a changed copy of itself, with a result of 128 bits. This
      * takes a few cycles, and the quality is good enough for a Zipf distribution over a million choices. */
     unsigned __int128 wide;
 
-    *dice += UINT64_C(0xa0761d6478bd642f);
-    wide = (unsigned __int128)*dice * (*dice ^ UINT64_C(0xe7037ed1a0b428db));
+    *rng += UINT64_C(0xa0761d6478bd642f);
+    wide = (unsigned __int128)*rng * (*rng ^ UINT64_C(0xe7037ed1a0b428db));
     return (uint64_t)(wide >> 64) ^ (uint64_t)wide;
 }
 
-uint32_t pick_next(const struct pick_table *t, uint64_t *dice); /* 0 .. keys-1 */
+uint32_t pick_next(const struct pick_table *t, uint64_t *rng); /* 0 .. keys-1 */
 
 #endif

@@ -23,7 +23,7 @@ static const char *const HTML_FORMS[] = {
 
 struct writer {
     uint8_t *at, *end;
-    uint64_t dice;
+    uint64_t rng;
 };
 
 static void put_char(struct writer *w, char c)
@@ -42,9 +42,9 @@ static void put_string(struct writer *w, const char *text)
 static void put_word(struct writer *w)
 {
     static const char consonants[] = "tnsrldhcmfpgwbvk", vowels[] = "eaoiueai";
-    uint64_t roll = dice_roll(&w->dice);
+    uint64_t roll = rng_roll(&w->rng);
     unsigned bits = (unsigned)(roll % 12);
-    uint64_t rank = (UINT64_C(1) << bits) + (roll >> 32) % (UINT64_C(1) << bits), letters = dice_roll(&rank);
+    uint64_t rank = (UINT64_C(1) << bits) + (roll >> 32) % (UINT64_C(1) << bits), letters = rng_roll(&rank);
 
     for (unsigned i = 0; i < 2 + bits / 2 + (letters >> 62); i++)
         put_char(w, i % 2 == 0 ? consonants[letters >> 4 * i & 15] : vowels[letters >> 4 * i & 7]);
@@ -52,7 +52,7 @@ static void put_word(struct writer *w)
 
 static void put_sentence(struct writer *w)
 {
-    for (uint64_t words = 3 + dice_roll(&w->dice) % 8; words > 0; words--) {
+    for (uint64_t words = 3 + rng_roll(&w->rng) % 8; words > 0; words--) {
         put_word(w);
         put_char(w, words > 1 ? ' ' : '.');
     }
@@ -64,16 +64,16 @@ static void put_record(struct writer *w, const char *form)
 
     for (; *form != '\0'; form++) {
         if (*form == '#') {
-            put_char(w, (char)('0' + dice_roll(&w->dice) % 10));
+            put_char(w, (char)('0' + rng_roll(&w->rng) % 10));
         } else if (*form == '~') {
-            for (uint64_t i = 0, roll = dice_roll(&w->dice); i < 8; i++)
+            for (uint64_t i = 0, roll = rng_roll(&w->rng); i < 8; i++)
                 put_char(w, "0123456789abcdef"[roll >> 4 * i & 15]);
         } else if (*form == '^') {
             put_word(w);
         } else if (*form == '*') {
             put_sentence(w);
         } else if (*form == '$') {
-            put_string(w, few[dice_roll(&w->dice) % 4]);
+            put_string(w, few[rng_roll(&w->rng) % 4]);
         } else {
             put_char(w, *form);
         }
@@ -100,12 +100,12 @@ void text_write(enum text_kind kind, uint8_t *to, size_t len)
     case TEXT_LETTERS: put_letters(to, len); return;
     case TEXT_RANDOM:
         while (w.at < w.end)
-            put_char(&w, (char)dice_roll(&w.dice));
+            put_char(&w, (char)rng_roll(&w.rng));
         return;
     case TEXT_JSON:
     case TEXT_HTML:
         while (w.at < w.end)
-            put_record(&w, (kind == TEXT_JSON ? JSON_FORMS : HTML_FORMS)[dice_roll(&w.dice) % 2]);
+            put_record(&w, (kind == TEXT_JSON ? JSON_FORMS : HTML_FORMS)[rng_roll(&w.rng) % 2]);
         return;
     }
 }

@@ -29,12 +29,12 @@ struct evict_policy {
     const struct evict_host *host;
     struct entry *entries;
     uint32_t count, size, now;
-    uint64_t dice;
+    uint64_t rng;
 };
 
 static bool belady_begin(struct evict_policy *p, const struct evict_config *config)
 {
-    p->dice = config->seed * 2 + 1;
+    p->rng = config->seed * 2 + 1;
     return true;
 }
 
@@ -149,8 +149,8 @@ static evict_id size_victim(struct evict_policy *p)
         double cost;
         evict_id id;
 
-        p->dice = p->dice * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-        id = p->entries[((p->dice >> 32) * p->count) >> 32].id;
+        p->rng = p->rng * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+        id = p->entries[((p->rng >> 32) * p->count) >> 32].id;
         next = replay_next_use(p->host->ctx, id);
         cost = next == REPLAY_NEVER ? 1e300 : (double)(next - p->now) * p->host->weight(p->host->ctx, id);
         if (cost > most) {

@@ -51,9 +51,9 @@ REPLAY_INLINE uint64_t evict_host_hash(const struct evict_host *host, evict_id i
     (void)host;
     return replay_mix(id); /* this one is for sketches and random choices, never for a ghost list */
 }
-REPLAY_INLINE evict_id evict_host_any(const struct evict_host *host, uint64_t dice)
+REPLAY_INLINE evict_id evict_host_any(const struct evict_host *host, uint64_t rng)
 {
-    return host_any(replay_of(host), dice);
+    return host_any(replay_of(host), rng);
 }
 
 /* The program also contains the server's version of the policy. Therefore this version needs another name. */

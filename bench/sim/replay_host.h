@@ -180,11 +180,11 @@ REPLAY_INLINE unsigned host_cost(const struct replay *r, evict_id id)
     return r->costs != NULL ? r->costs[id] : 0;
 }
 
-REPLAY_INLINE evict_id host_any(const struct replay *r, uint64_t dice)
+REPLAY_INLINE evict_id host_any(const struct replay *r, uint64_t rng)
 {
     if (r->resident_count == 0)
         return EVICT_NOBODY;
-    return r->residents[((dice >> 32) * r->resident_count) >> 32];
+    return r->residents[((rng >> 32) * r->resident_count) >> 32];
 }
 
 /* Returns the hash of a key. If ghost lists are arrays by key, the hash is the key. */

@@ -75,9 +75,9 @@ static uint64_t call_hash(void *ctx, evict_id id)
     return host_hash(ctx, id);
 }
 
-static evict_id call_any(void *ctx, uint64_t dice)
+static evict_id call_any(void *ctx, uint64_t rng)
 {
-    return host_any(ctx, dice);
+    return host_any(ctx, rng);
 }
 
 /* Allocates memory that is set to zero. Large arrays use huge pages if the kernel has some, because these

@@ -481,9 +481,9 @@ static bool complete(struct loading *l, unsigned part)
 static double sum_of_all(const struct sim_trace *t, const struct stated stated[2], double unit,
                          uint64_t in_sample)
 {
-    double inherited = (double)in_sample - stated[1].sum * unit;
+    double taken_over = (double)in_sample - stated[1].sum * unit;
     double average =
-        stated[1].others > 0 ? inherited / stated[1].others : (double)in_sample / fmax((double)t->reads, 1);
+        stated[1].others > 0 ? taken_over / stated[1].others : (double)in_sample / fmax((double)t->reads, 1);
 
     return (double)in_sample + stated[0].sum * unit + stated[0].others * average;
 }

@@ -29,7 +29,7 @@ struct generator {
 
 static uint32_t random_below(struct generator *g, uint32_t bound)
 {
-    return (uint32_t)(dice_roll(&g->random) % bound);
+    return (uint32_t)(rng_roll(&g->random) % bound);
 }
 
 static uint32_t next_zipf(struct generator *g)

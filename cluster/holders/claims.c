@@ -93,8 +93,8 @@ bool claims_wants(const struct cluster *c, unsigned g, bool calm)
     if (c->left || !c->learned || c->state.self == NOBODY)
         return false;
     return is_self(c, &held->holder) ||
-           (c->state.view->owner[g] == c->state.self && is_free(c, held, calm)) || leases_may_inherit(c, g) ||
-           leases_saved(c, g);
+           (c->state.view->owner[g] == c->state.self && is_free(c, held, calm)) ||
+           leases_may_take_over(c, g) || leases_saved(c, g);
 }
 
 void claims_won(struct cluster *c, unsigned g, const struct holder *source)
@@ -148,7 +148,7 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
     if (is_self(c, &is->holder)) {
         c->counters.gains++;
         if (is->source.boots > 0 && !is_self(c, &is->source) &&
-            (cluster_life(c, &is->source) == HOLDER_LIVES || heirs_exist(c))) {
+            (cluster_life(c, &is->source) == HOLDER_LIVES || standbys_exist(c))) {
             c->pull[g] = is->source;
             if (!is_self(c, &was->holder))
                 leases_given(c, g);
@@ -193,7 +193,7 @@ static bool may_yield(const struct cluster *c, unsigned g, uint16_t to)
 {
     const struct held *held = holders_at(c->table, g);
 
-    return c->state.view->owner[g] == to && c->pull[g].boots == 0 && !heirs_bring(c, g) &&
+    return c->state.view->owner[g] == to && c->pull[g].boots == 0 && !failover_bring(c, g) &&
            !fence_is_deferred(c) && held->version < HOLDERS_VERSION_MAX && leases_may_yield(c, g) &&
            leases_agree(c, &c->state.view->members[to].id);
 }
@@ -251,7 +251,7 @@ static void claimed(struct cluster *c, unsigned g, const struct holder *by, bool
 }
 
 /* With heirs, granule 0 can leave only when its guests have gone home, and requests for them wait until it
- * has left (HEIRS.md). That takes much less time than the claimer waits before it asks again. */
+ * has left (REPLICATION.md). That takes much less time than the claimer waits before it asks again. */
 static void answer_claim(struct cluster *c, const struct holder *by, const bool *wanted)
 {
     uint16_t member = view_find(c->state.view, &by->id);
@@ -260,7 +260,7 @@ static void answer_claim(struct cluster *c, const struct holder *by, const bool 
     if (member == NOBODY || cluster_life(c, by) != HOLDER_LIVES || c->left)
         return;
     answers = lets_go(c, wanted, member, going);
-    if (wanted[0] && !(answers && going[0]) && heirs_exist(c) &&
+    if (wanted[0] && !(answers && going[0]) && standbys_exist(c) &&
         is_self(c, &holders_at(c->table, 0)->holder) && may_yield(c, 0, member)) {
         c->claimer = *by;
         c->retry_us = cluster_now(c) + RETRY_US;
@@ -275,15 +275,15 @@ static void answer_claim(struct cluster *c, const struct holder *by, const bool 
 
 /* A taker without a lease may have been taken for dead. Its successor then needs the items of the giver.
  * And a loss count rises only with the lease, so the giver must not drop its items earlier. */
-static bool may_end_gift(const struct cluster *c, unsigned g)
+static bool may_end_transfer(const struct cluster *c, unsigned g)
 {
-    return !heirs_exist(c) || leases_allow(c, g);
+    return !standbys_exist(c) || leases_allow(c, g);
 }
 
 /* Tells the asker which of these granules this node no longer pulls from it. If this node has not yet heard
  * that it holds a granule, it still has to pull the items, so it says nothing. The asker may also be the
  * heir of a giver of whose death this node has yet to hear. */
-static void answer_given(struct cluster *c, const struct origin *from, const struct holder_message *m)
+static void answer_given(struct cluster *c, const struct message_sender *from, const struct holder_message *m)
 {
     const struct record *asker = membership_find(c->members, &from->id, NULL);
     uint8_t room[DATAGRAM_MAX];
@@ -294,15 +294,15 @@ static void answer_given(struct cluster *c, const struct origin *from, const str
     holder_write_list(&w, room, sizeof room, HOLDER_PULLED, granules_of(c), asker->incarnation >> 16);
     for (unsigned i = 0; i < m->count; i++) {
         unsigned g = holder_message_granule(m, i);
-        if (is_self(c, &holders_at(c->table, g)->holder) && may_end_gift(c, g) &&
-            (c->pull[g].boots == 0 || (!node_id_equals(&c->pull[g].id, &from->id) && !heirs_exist(c))))
+        if (is_self(c, &holders_at(c->table, g)->holder) && may_end_transfer(c, g) &&
+            (c->pull[g].boots == 0 || (!node_id_equals(&c->pull[g].id, &from->id) && !standbys_exist(c))))
             holder_write_granule(&w, g);
     }
     if (w.count > 0)
         c->out.send_datagram(c->out.ctx, &from->address, holder_write_end(&w, 0));
 }
 
-void claims_message(struct cluster *c, const struct origin *from, const struct holder_message *m)
+void claims_message(struct cluster *c, const struct message_sender *from, const struct holder_message *m)
 {
     struct holder sender = {from->id, m->boots};
     bool meant = m->boots == cluster_self(c).boots;
@@ -313,7 +313,7 @@ void claims_message(struct cluster *c, const struct origin *from, const struct h
         for (unsigned i = 0; i < m->count; i++)
             wanted[holder_message_granule(m, i)] = true;
         if (wanted[0])
-            c->retry_until_us = cluster_now(c) + c->options.claim_patience_us;
+            c->retry_until_us = cluster_now(c) + c->options.claim_max_wait_us;
         answer_claim(c, &sender, wanted);
         return;
     case HOLDER_GIVEN:
@@ -338,25 +338,25 @@ void claims_message(struct cluster *c, const struct origin *from, const struct h
 static uint16_t source_of(const struct cluster *c, const struct view *view, unsigned g)
 {
     if (c->pull[g].boots == 0)
-        return heirs_bring(c, g) ? view_find(view, &c->self) : NOBODY;
+        return failover_bring(c, g) ? view_find(view, &c->self) : NOBODY;
     return cluster_life(c, &c->pull[g]) == HOLDER_LIVES ? view_find(view, &c->pull[g].id) : SOURCE_AWAITED;
 }
 
 void claims_sources(struct cluster *c, const struct view *view)
 {
     for (unsigned g = 0; g < granules_of(c); g++) {
-        if (!heirs_await_offer(c, g) && c->pull[g].boots > 0 &&
+        if (!failover_await_offer(c, g) && c->pull[g].boots > 0 &&
             cluster_life(c, &c->pull[g]) != HOLDER_LIVES) {
             loss_give_up_on(c, g, &c->pull[g]);
             c->pull[g] = nobody;
         }
-        if (!heirs_await_successor(c, g) && c->given[g].boots > 0 &&
+        if (!failover_await_successor(c, g) && c->given[g].boots > 0 &&
             cluster_life(c, &c->given[g]) != HOLDER_LIVES)
             c->given[g] = nobody;
-        heirs_follow(c, g);
+        failover_follow(c, g);
         /* Items are pulled only after this node may serve the granule. Before that, they may turn out to be
          * invalid. A pull that has begun may outlast a lapse. */
-        c->next_source[g] = leases_allow(c, g) || heirs_keep_source(c, g) ? source_of(c, view, g) : NOBODY;
+        c->next_source[g] = leases_allow(c, g) || failover_keep_source(c, g) ? source_of(c, view, g) : NOBODY;
     }
 }
 
@@ -365,7 +365,7 @@ void cluster_pulled(struct cluster *c, uint16_t granule)
     CHECK(granule < granules_of(c));
     if (c->pull[granule].boots == 0)
         return;
-    if (may_end_gift(c, granule))
+    if (may_end_transfer(c, granule))
         c->done[granule] = c->pull[granule];
     c->pull[granule] = nobody;
     c->to_tell = true;
@@ -385,7 +385,7 @@ bool claims_are_open(const struct cluster *c)
 {
     unsigned g = 0;
 
-    while (g < granules_of(c) && c->pull[g].boots == 0 && !heirs_will_claim(c, g))
+    while (g < granules_of(c) && c->pull[g].boots == 0 && !failover_will_claim(c, g))
         g++;
     return g < granules_of(c) || cluster_pulled_from(c) > 0 || awaits_answer(c);
 }
@@ -448,7 +448,7 @@ static bool awaits_failover(const struct cluster *c)
 {
     const struct view *view = c->state.view;
 
-    for (unsigned g = 0; leases_rule(c) && !heirs_exist(c) && g < granules_of(c); g++) {
+    for (unsigned g = 0; leases_rule(c) && !standbys_exist(c) && g < granules_of(c); g++) {
         if (view->owner[g] == c->state.self && view->holder[g] == NOBODY &&
             cluster_life(c, &holders_at(c->table, g)->holder) == HOLDER_DEAD)
             return true;
@@ -497,7 +497,7 @@ static void arm_claims(struct cluster *c)
 {
     c->claim_us = c->wanting == 0 || !c->learned ? NEVER_US
                                                  : later(c->owners_us + c->options.settle_us,
-                                                         c->claimed_us + c->options.claim_patience_us);
+                                                         c->claimed_us + c->options.claim_max_wait_us);
 }
 
 /* Counts the granules that this node should have, but still has to ask for, and sets when to ask. */
@@ -510,7 +510,7 @@ void claims_seen(struct cluster *c)
         c->wanting += is_claiming(c, view, g);
     arm_claims(c);
     if (c->given_us == NEVER_US && cluster_pulled_from(c) > 0)
-        c->given_us = cluster_now(c) + c->options.claim_patience_us;
+        c->given_us = cluster_now(c) + c->options.claim_max_wait_us;
 }
 
 static bool holds_something(const struct cluster *c)
@@ -533,7 +533,7 @@ static void drain_decide(struct cluster *c)
     /* Without a majority of the voters, this node serves nothing, and no other node can take its granules.
      * So waiting is useless. But a donor may just have been frozen, and its recipients still wait for it. */
     if (!c->learned || membership_live(c->members) == 1 ||
-        (leases_lost_most(c) && !(heirs_exist(c) && cluster_pulled_from(c) > 0)) ||
+        (leases_lost_most(c) && !(standbys_exist(c) && cluster_pulled_from(c) > 0)) ||
         (!holds_something(c) && !claims_are_open(c) && !leases_need_us(c) &&
          (c->hooks.may_leave == NULL || c->hooks.may_leave(c->hooks.owner))))
         cluster_leave(c);
@@ -560,7 +560,7 @@ void claims_decide(struct cluster *c, int64_t now)
     }
     if (now >= c->given_us) {
         send_lists(c, c->given, HOLDER_GIVEN);
-        c->given_us = cluster_pulled_from(c) > 0 ? now + c->options.claim_patience_us : NEVER_US;
+        c->given_us = cluster_pulled_from(c) > 0 ? now + c->options.claim_max_wait_us : NEVER_US;
     }
     drain_decide(c);
 }

@@ -30,7 +30,7 @@ enum holder_message_type { HOLDER_ENTRIES = 32, HOLDER_DIGEST, HOLDER_CLAIM, HOL
 
 enum { HOLDER_LAST = 1, HOLDER_ANSWER = 2, HOLDER_LEARNED = 4 };
 
-/* Returns true for these messages and for those of seat_message.h. Returns false for those of message.h. */
+/* Returns true for these messages and for those of grant_message.h. Returns false for those of message.h. */
 bool holder_message_is(struct slice packet);
 
 /* A message that was read. Its pointers point into the packet. */

@@ -26,7 +26,8 @@ static bool knows(const struct membership *m, const struct node_id *id)
     return roster_find(m->roster, id) != NO_MEMBER;
 }
 
-bool belongs_here(struct membership *m, const struct origin *from, struct slice messages, bool streamed)
+bool belongs_here(struct membership *m, const struct message_sender *from, struct slice messages,
+                  bool streamed)
 {
     bool newcomer = false, names_others = false;
     struct message message;

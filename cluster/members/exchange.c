@@ -24,7 +24,7 @@ enum {
 
 /* ---- sessions --------------------------------------------------------- */
 
-static struct session *session_find(struct membership *m, uint64_t stream)
+static struct gossip_session *session_find(struct membership *m, uint64_t stream)
 {
     for (size_t i = 0; i < m->session_count; i++)
         if (m->sessions[i].stream == stream)
@@ -32,27 +32,27 @@ static struct session *session_find(struct membership *m, uint64_t stream)
     return NULL;
 }
 
-static struct session *session_new(struct membership *m, uint64_t stream, enum session_kind kind)
+static struct gossip_session *session_new(struct membership *m, uint64_t stream, enum session_kind kind)
 {
-    struct session *s = &m->sessions[m->session_count];
+    struct gossip_session *s = &m->sessions[m->session_count];
 
     CHECK(m->session_count < m->options.sessions_max);
     m->session_count++;
     if (++m->session_number == 0)
         m->session_number = 1; /* 0 marks members that were never part of an exchange */
-    *s = (struct session){.stream = stream, .kind = kind, .number = m->session_number};
+    *s = (struct gossip_session){.stream = stream, .kind = kind, .number = m->session_number};
     s->until_us = member_now(m) + (kind == SESSION_PROBE ? PROBE_LIFE_US : SESSION_LIFE_US);
     if (s->until_us < m->session_us)
         m->session_us = s->until_us;
     return s;
 }
 
-static void session_drop(struct membership *m, struct session *s)
+static void session_drop(struct membership *m, struct gossip_session *s)
 {
     *s = m->sessions[--m->session_count];
 }
 
-static void session_close(struct membership *m, struct session *s)
+static void session_close(struct membership *m, struct gossip_session *s)
 {
     m->out.close_stream(m->out.ctx, s->stream);
     session_drop(m, s);
@@ -85,7 +85,7 @@ static void send_packet(struct membership *m, uint64_t stream, struct packet *pa
 
 /* Sends the records of these buckets, up to the member `end`. Leaves out the records that the other node has
  * sent in this session with the same content. */
-static void send_some(struct membership *m, const struct session *s, uint32_t buckets, bool answer,
+static void send_some(struct membership *m, const struct gossip_session *s, uint32_t buckets, bool answer,
                       uint32_t end)
 {
     struct message sync = {.type = MESSAGE_SYNC, .sync = {.buckets = buckets, .answer = answer}};
@@ -97,7 +97,7 @@ static void send_some(struct membership *m, const struct session *s, uint32_t bu
     packet_begin(&packet, room, sizeof room);
     packet_put(&packet, &sync);
     for (uint32_t i = 0; i < end; i++) {
-        const struct member *one = roster_used(m->roster, i) ? roster_at(m->roster, i) : NULL;
+        const struct roster_member *one = roster_used(m->roster, i) ? roster_at(m->roster, i) : NULL;
         if (one == NULL || one->session == number || !(buckets >> roster_bucket(&one->record.id) & 1))
             continue;
         if (!member_put_record(m, &packet, i)) {
@@ -113,14 +113,14 @@ static void send_some(struct membership *m, const struct session *s, uint32_t bu
     send_packet(m, stream, &packet);
 }
 
-static void send_records(struct membership *m, const struct session *s, uint32_t buckets, bool answer)
+static void send_records(struct membership *m, const struct gossip_session *s, uint32_t buckets, bool answer)
 {
     send_some(m, s, buckets, answer, roster_end(m->roster));
 }
 
 /* Merges a record, and remembers if the other node already knows all that this node knows about the
  * member. */
-static void take_record(struct membership *m, struct session *s, const struct origin *from,
+static void take_record(struct membership *m, struct gossip_session *s, const struct message_sender *from,
                         const struct message *message)
 {
     const struct record *told = &message->record;
@@ -131,13 +131,13 @@ static void take_record(struct membership *m, struct session *s, const struct or
     m->in_bulk = false;
     member = roster_find(m->roster, &told->id);
     if (member != NO_MEMBER) {
-        struct member *one = roster_at(m->roster, member);
+        struct roster_member *one = roster_at(m->roster, member);
         if (one->record.incarnation == told->incarnation && one->record.state == told->state)
             one->session = s->number;
     }
 }
 
-static void hurry(struct membership *m, const struct session *s)
+static void hurry(struct membership *m, const struct gossip_session *s)
 {
     int64_t soon = member_now(m) + member_jitter(m, m->options.exchange_period_us / HURRY);
 
@@ -157,19 +157,19 @@ static void begin(struct membership *m, const struct address *to, uint32_t bucke
 
 /* If a node was restarted without seeds, other nodes that knew it still probe it. So it finds out that it is
  * not alone, and asks them for their records. */
-void exchange_met(struct membership *m, const struct origin *from)
+void exchange_met(struct membership *m, const struct message_sender *from)
 {
     if (roster_live(m->roster) == 0 && !m->leaving && roster_find(m->roster, &from->id) == NO_MEMBER)
         begin(m, &from->address, (uint32_t)ALL_BUCKETS);
 }
 
-void exchange_related(struct membership *m, const struct origin *from)
+void exchange_related(struct membership *m, const struct message_sender *from)
 {
     if (!m->leaving && roster_find(m->roster, &from->id) == NO_MEMBER)
         begin(m, &from->address, (uint32_t)ALL_BUCKETS);
 }
 
-void exchange_digest(struct membership *m, const struct origin *from, const struct digest *theirs)
+void exchange_digest(struct membership *m, const struct message_sender *from, const struct digest *theirs)
 {
     struct digest ours;
     uint32_t differ = 0;
@@ -184,10 +184,10 @@ void exchange_digest(struct membership *m, const struct origin *from, const stru
 
 /* ---- streams ---------------------------------------------------------- */
 
-static void message_in(struct membership *m, uint64_t stream, const struct origin *from,
+static void message_in(struct membership *m, uint64_t stream, const struct message_sender *from,
                        const struct message *message)
 {
-    struct session *s = session_find(m, stream);
+    struct gossip_session *s = session_find(m, stream);
 
     if (s == NULL)
         return; /* an earlier message of this packet has ended the session */
@@ -222,9 +222,10 @@ static void message_in(struct membership *m, uint64_t stream, const struct origi
     CHECK_UNREACHABLE();
 }
 
-void exchange_message(struct membership *m, uint64_t stream, const struct origin *from, struct slice bytes)
+void exchange_message(struct membership *m, uint64_t stream, const struct message_sender *from,
+                      struct slice bytes)
 {
-    struct session *s = session_find(m, stream);
+    struct gossip_session *s = session_find(m, stream);
     struct message message;
     struct slice rest = bytes;
     bool good = packet_open(&rest), first;
@@ -267,7 +268,7 @@ static void asked_in_vain(struct membership *m, enum stream_end why)
 
 void exchange_ended(struct membership *m, uint64_t stream, enum stream_end why)
 {
-    struct session *s = session_find(m, stream);
+    struct gossip_session *s = session_find(m, stream);
     struct node_id target;
     bool probe;
 

@@ -89,7 +89,7 @@ uint32_t member_pick(const struct membership *m, uint32_t but)
 
 bool member_put_record(struct membership *m, struct packet *packet, uint32_t member)
 {
-    const struct member *one = roster_at(m->roster, member);
+    const struct roster_member *one = roster_at(m->roster, member);
     struct message message = {.type = MESSAGE_RECORD, .record = one->record};
 
     if (one->record.state == MEMBER_SUSPECT)
@@ -200,7 +200,7 @@ static void on_alarm(void *owner)
 
 /* ---- received messages ---------------------------------------------------- */
 
-static void apply(struct membership *m, const struct origin *from, const struct message *message)
+static void apply(struct membership *m, const struct message_sender *from, const struct message *message)
 {
     switch (message->type) {
     case MESSAGE_PING: probe_pinged(m, from, message, 0); return;
@@ -217,7 +217,7 @@ static void apply(struct membership *m, const struct origin *from, const struct 
 }
 
 /* Handles records before questions, so that the answers already contain the new records. */
-static void apply_all(struct membership *m, const struct origin *from, struct slice bytes)
+static void apply_all(struct membership *m, const struct message_sender *from, struct slice bytes)
 {
     struct message message;
 
@@ -230,7 +230,7 @@ static void apply_all(struct membership *m, const struct origin *from, struct sl
 }
 
 /* Checks the whole packet before it uses any part of it. */
-static void on_datagram(void *owner, const struct origin *from, struct slice bytes)
+static void on_datagram(void *owner, const struct message_sender *from, struct slice bytes)
 {
     struct membership *m = owner;
     struct message message;
@@ -269,7 +269,8 @@ static void on_unreachable(void *owner, const struct address *whom)
     member_arm(m);
 }
 
-static void on_stream_message(void *owner, uint64_t stream, const struct origin *from, struct slice message)
+static void on_stream_message(void *owner, uint64_t stream, const struct message_sender *from,
+                              struct slice message)
 {
     struct membership *m = owner;
 
@@ -516,7 +517,7 @@ void membership_check(const struct membership *m)
     uint32_t live = 0, suspects = 0, all = 0;
 
     for (uint32_t i = 0; i < roster_end(m->roster); i++) {
-        const struct member *one;
+        const struct roster_member *one;
         if (!roster_used(m->roster, i))
             continue;
         one = roster_at(m->roster, i);

@@ -37,7 +37,7 @@ struct relay {
 };
 
 enum session_kind { SESSION_PROBE, SESSION_ASKED, SESSION_SERVED };
-struct session {
+struct gossip_session {
     uint64_t stream;
     enum session_kind kind;
     struct node_id target; /* only for SESSION_PROBE */
@@ -79,7 +79,7 @@ struct membership {
 
     int64_t gossip_us, gossiped_us;
 
-    struct session *sessions;
+    struct gossip_session *sessions;
     size_t session_count;
     uint32_t session_number;
     int64_t exchange_us, reconnect_us, session_us;
@@ -118,7 +118,7 @@ void member_arm(struct membership *);
 /* ---- belongs.c ---- */
 /* Returns true if the sender belongs to this cluster, so that its messages may be used. `messages` are those
  * of a datagram, or of the first packet on a stream. */
-bool belongs_here(struct membership *, const struct origin *, struct slice messages, bool streamed);
+bool belongs_here(struct membership *, const struct message_sender *, struct slice messages, bool streamed);
 
 /* ---- records.c: what this node knows about members ---- */
 /* Merges a record from another node. Returns the number of changed records: 0 or 1. `exchanged`: the record
@@ -142,10 +142,11 @@ void records_slept(struct membership *, int64_t gap_us);
 void probe_decide(struct membership *, int64_t now_us);
 void probe_slept(struct membership *, int64_t now_us);
 int64_t probe_next_us(const struct membership *);
-void probe_pinged(struct membership *, const struct origin *, const struct message *, uint64_t stream);
-void probe_acked(struct membership *, const struct origin *, const struct message *, bool streamed);
+void probe_pinged(struct membership *, const struct message_sender *, const struct message *,
+                  uint64_t stream);
+void probe_acked(struct membership *, const struct message_sender *, const struct message *, bool streamed);
 void probe_nacked(struct membership *, const struct message *);
-void probe_asked(struct membership *, const struct origin *, const struct message *);
+void probe_asked(struct membership *, const struct message_sender *, const struct message *);
 void probe_strange(struct membership *, const struct message *);
 void probe_unreachable(struct membership *, const struct address *);
 void probe_refused(struct membership *, const struct node_id *);
@@ -154,11 +155,11 @@ void probe_refused(struct membership *, const struct node_id *);
 void exchange_decide(struct membership *, int64_t now_us);
 int64_t exchange_next_us(const struct membership *);
 /* Called for each message from a node of this cluster. */
-void exchange_met(struct membership *, const struct origin *);
+void exchange_met(struct membership *, const struct message_sender *);
 /* Called if the sender has a seed in common with this node. */
-void exchange_related(struct membership *, const struct origin *);
-void exchange_digest(struct membership *, const struct origin *, const struct digest *);
-void exchange_message(struct membership *, uint64_t stream, const struct origin *, struct slice);
+void exchange_related(struct membership *, const struct message_sender *);
+void exchange_digest(struct membership *, const struct message_sender *, const struct digest *);
+void exchange_message(struct membership *, uint64_t stream, const struct message_sender *, struct slice);
 void exchange_ended(struct membership *, uint64_t stream, enum stream_end);
 /* Opens a stream to send one probe. The answer comes as a message. */
 void exchange_probe(struct membership *, uint32_t member, uint32_t seq);

@@ -98,7 +98,7 @@ static uint8_t *put_record(uint8_t *to, const struct record *r, const struct acc
 
 static uint8_t *put_vitals(uint8_t *to, const struct vitals *vitals)
 {
-    to = put_number(put_number(to, vitals->epoch, 8), vitals->seats, 4);
+    to = put_number(put_number(to, vitals->epoch, 8), vitals->voters, 4);
     return put_number(to, vitals->table, 8);
 }
 
@@ -265,7 +265,7 @@ static void take_record(struct reader *r, struct record *record, struct accusati
 static void take_vitals(struct reader *r, struct vitals *vitals)
 {
     vitals->epoch = take_number(r, 8);
-    vitals->seats = (uint32_t)take_number(r, 4);
+    vitals->voters = (uint32_t)take_number(r, 4);
     vitals->table = take_number(r, 8);
 }
 

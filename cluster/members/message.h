@@ -62,9 +62,9 @@ struct accusation {
 /* Values that change too often for records. `table` is equal for all nodes with the same table of holders. */
 struct vitals {
     uint64_t epoch, table;
-    uint32_t seats; /* identifies the list of voters; 0: the node serves without leases (binding.c) */
+    uint32_t voters; /* identifies the list of voters; 0: the node serves without leases (binding.c) */
 };
-/* What the member has said about itself as a possible voter (seats/leases_lead.c). */
+/* What the member has said about itself as a possible voter (voters/leases_lead.c). */
 struct voter_note {
     uint64_t boots, list;
     int64_t at_us; /* 0: nothing */

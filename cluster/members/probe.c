@@ -284,7 +284,7 @@ static void note_time(struct membership *m, uint64_t time_us)
         m->cluster_ahead_us = ahead;
 }
 
-void probe_pinged(struct membership *m, const struct origin *from, const struct message *ping_,
+void probe_pinged(struct membership *m, const struct message_sender *from, const struct message *ping_,
                   uint64_t stream)
 {
     const struct node_id *self = &roster_at(m->roster, SELF)->record.id;
@@ -322,7 +322,7 @@ static void note_round_trip(struct membership *m, int64_t us)
     m->rtt_us += (us - m->rtt_us) / 8;
 }
 
-static void relay_answer(struct membership *m, const struct origin *from, const struct message *ack)
+static void relay_answer(struct membership *m, const struct message_sender *from, const struct message *ack)
 {
     for (size_t i = 0; i < m->relay_count; i++) {
         struct relay r = m->relays[i];
@@ -335,7 +335,8 @@ static void relay_answer(struct membership *m, const struct origin *from, const 
     }
 }
 
-void probe_acked(struct membership *m, const struct origin *from, const struct message *ack, bool streamed)
+void probe_acked(struct membership *m, const struct message_sender *from, const struct message *ack,
+                 bool streamed)
 {
     struct probe *p = &m->probe;
     bool direct = node_id_equals(&from->id, &p->id);
@@ -368,7 +369,7 @@ void probe_nacked(struct membership *m, const struct message *nack)
         p->until_us = half > now ? half : now;
 }
 
-void probe_asked(struct membership *m, const struct origin *from, const struct message *asked)
+void probe_asked(struct membership *m, const struct message_sender *from, const struct message *asked)
 {
     int64_t now = member_now(m);
     struct relay *r;

@@ -241,7 +241,7 @@ static unsigned told_of_self(struct membership *m, const struct record *told)
 /* Changes the state of a member, and spreads the news. */
 static void enter_state(struct membership *m, uint32_t member, const struct record *record)
 {
-    struct member *one = roster_at(m->roster, member);
+    struct roster_member *one = roster_at(m->roster, member);
     bool was_suspect = one->record.state == MEMBER_SUSPECT;
 
     if (was_suspect && record->state != MEMBER_SUSPECT)
@@ -428,7 +428,7 @@ static void reap(struct membership *m, int64_t now)
         return;
     m->reap_us = now + 60000000;
     for (uint32_t i = 1; i < roster_end(m->roster); i++) {
-        const struct member *one = roster_used(m->roster, i) ? roster_at(m->roster, i) : NULL;
+        const struct roster_member *one = roster_used(m->roster, i) ? roster_at(m->roster, i) : NULL;
         if (one == NULL || one->record.state < MEMBER_DEAD)
             continue;
         if (now - one->changed_us >

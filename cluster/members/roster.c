@@ -11,7 +11,7 @@ struct live {
 };
 
 struct roster {
-    struct member *members;
+    struct roster_member *members;
     uint32_t end, room, count, max;
     struct live *live;
     uint32_t live_count;       /* the array has room for all members */
@@ -168,7 +168,7 @@ uint32_t roster_add(struct roster *roster, const struct record *record)
     if (roster->gap_count == 0 && roster->end == roster->room && !grow(roster))
         return NO_MEMBER;
     index = roster->gap_count > 0 ? roster->gaps[--roster->gap_count] : roster->end++;
-    roster->members[index] = (struct member){.record = *record};
+    roster->members[index] = (struct roster_member){.record = *record};
     roster->table[table_slot(roster, &record->id)] = index + 1;
     roster->count++;
     digest_toggle(roster, record);
@@ -178,7 +178,7 @@ uint32_t roster_add(struct roster *roster, const struct record *record)
 
 void roster_set(struct roster *roster, uint32_t index, const struct record *record)
 {
-    struct member *m = roster_at(roster, index);
+    struct roster_member *m = roster_at(roster, index);
     bool was = is_live(&m->record);
 
     CHECK(node_id_equals(&m->record.id, &record->id));
@@ -203,7 +203,7 @@ static void table_remove(struct roster *roster, uint32_t gap)
 
 void roster_remove(struct roster *roster, uint32_t index)
 {
-    struct member *m = roster_at(roster, index);
+    struct roster_member *m = roster_at(roster, index);
     bool was;
 
     CHECK(index != 0);
@@ -216,7 +216,7 @@ void roster_remove(struct roster *roster, uint32_t index)
     roster->count--;
 }
 
-struct member *roster_at(struct roster *roster, uint32_t index)
+struct roster_member *roster_at(struct roster *roster, uint32_t index)
 {
     CHECK(roster_used(roster, index));
     return &roster->members[index];

@@ -13,7 +13,7 @@
 
 enum { NO_MEMBER = UINT32_MAX };
 
-struct member {
+struct roster_member {
     struct record record;
     struct vitals vitals;
     struct voter_note note;
@@ -38,7 +38,7 @@ uint32_t roster_add(struct roster *, const struct record *);
 /* Replaces the record of a member. */
 void roster_set(struct roster *, uint32_t, const struct record *);
 void roster_remove(struct roster *, uint32_t);
-struct member *roster_at(struct roster *, uint32_t); /* valid until the next roster_add() */
+struct roster_member *roster_at(struct roster *, uint32_t); /* valid until the next roster_add() */
 bool roster_news(const struct record *known, const struct record *told);
 
 uint32_t roster_count(const struct roster *); /* includes members that are dead or have left */

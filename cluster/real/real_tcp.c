@@ -369,7 +369,7 @@ static void greeted(struct real_transport *rt, struct real_stream *s)
 /* Returns false if the stream has ended. */
 static bool take_frame(struct real_transport *rt, struct real_stream *s, size_t len)
 {
-    struct origin origin = {.address = s->address, .arrived_us = real_now_us()};
+    struct message_sender origin = {.address = s->address, .arrived_us = real_now_us()};
     uint8_t content[STREAM_FRAME_MAX];
     uint64_t id = id_of(rt, s);
     enum frame_verdict verdict;

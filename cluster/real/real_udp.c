@@ -84,7 +84,7 @@ static int64_t arrival(struct real_transport *rt, struct msghdr *header, int64_t
 static void deliver(struct real_transport *rt, const struct mmsghdr *message, int64_t arrived_us)
 {
     struct slice frame = {message->msg_hdr.msg_iov->iov_base, message->msg_len};
-    struct origin origin = {.arrived_us = arrived_us};
+    struct message_sender origin = {.arrived_us = arrived_us};
     uint8_t content[FRAME_MAX];
     enum frame_verdict verdict;
     size_t len;

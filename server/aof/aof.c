@@ -397,7 +397,7 @@ void aof_wake_clients(struct aof *a)
     pthread_mutex_unlock(&a->lock);
     server_wake_holders(a->server, NULL);
     if (n > 0)
-        post_to(a->server, LETTER_WAKE, NULL, 0, waiters, n);
+        post_to(a->server, WORKER_MSG_WAKE, NULL, 0, waiters, n);
     free(waiters);
 }
 

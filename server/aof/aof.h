@@ -17,14 +17,14 @@
 #include "server/base/disk/frame_file.h"
 #include "server/base/machine.h"
 #include "server/base/process/pidfile.h"
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 #define AOF_PATH      "journal.corral"
 #define AOF_OLD_PATH  AOF_PATH ".old"
 #define AOF_LOCK_PATH AOF_PATH ".pid"
 
 enum {
-    AOF_PATIENCE_MS = 10 * 1000, /* how long a request or a reply waits for the disk */
+    AOF_MAX_WAIT_MS = 10 * 1000, /* how long a request or a reply waits for the disk */
     AOF_REASON_MAX = 96,
 };
 

@@ -9,7 +9,7 @@
 #define CORRAL_AOF_INSIDE_H
 
 #include "server/aof/aof.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/journal/core/journal.h"
 
 struct aof_file {

@@ -750,11 +750,11 @@ enum { VISIT_CLOCK = CLOCK_MONOTONIC };
 /* Claims without the turn do not last long, because scripts that may loop have the turn. */
 bool gate_visit_soon(struct gate *g)
 {
-    enum { PATIENCE_NS = 5 * 1000 * 1000 };
+    enum { MAX_WAIT_NS = 5 * 1000 * 1000 };
     struct timespec until;
 
     clock_gettime(VISIT_CLOCK, &until);
-    until.tv_nsec += PATIENCE_NS;
+    until.tv_nsec += MAX_WAIT_NS;
     until.tv_sec += until.tv_nsec / 1000000000;
     until.tv_nsec %= 1000000000;
     if (LOCK_UNTIL(&g->turn, &until) != 0)

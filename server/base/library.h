@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct library_function {
+struct loaded_function {
     const char *name;
     void **at; /* the pointer that gets the function's address */
 };
@@ -16,7 +16,7 @@ enum { LIBRARY_ERROR_MAX = 256 };
 
 struct library_file {
     const char *name, *need; /* for example "TLS needs OpenSSL (on Debian: libssl3)" */
-    const struct library_function *functions;
+    const struct loaded_function *functions;
     size_t len;
     bool (*start)(void); /* called after the functions were found; may be NULL */
     bool tried;

@@ -467,7 +467,7 @@ size_t chain_arrival_size(const uint8_t *from, size_t len)
     /* if the links form a circle, the total length soon exceeds the limit */
     for (uint32_t at = h.first; at != 0; at = c.after) {
         if (!said_chunk(from, len, at, &c, &elements) ||
-            !elements_are_sound(elements.data, elements.len, &some) || some != c.count ||
+            !elements_are_valid(elements.data, elements.len, &some) || some != c.count ||
             bytes + elements.len > len)
             return 0;
         count += some;
@@ -506,7 +506,7 @@ void chain_check(const uint8_t *image)
     for (uint32_t at = h->first; at != 0; before = at, at = c->after) {
         c = chain_chunk(image, at);
         CHECK(c->before == before && c->count > 0 && c->from < c->to && c->to <= room_of(image, at));
-        CHECK(elements_are_sound((const uint8_t *)(c + 1) + c->from, used_by(c), &some) && some == c->count);
+        CHECK(elements_are_valid((const uint8_t *)(c + 1) + c->from, used_by(c), &some) && some == c->count);
         if (found < h->milestones.used && h->milestones.at[found].chunk == at)
             CHECK(before != 0 && milestone_number(&h->milestones, found++) == count);
         count += some;

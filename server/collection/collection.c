@@ -5,7 +5,7 @@
 #include "server/base/check.h"
 #include "server/collection/chain.h"
 #include "server/collection/hashed.h"
-#include "server/collection/moments.h"
+#include "server/collection/field_ttls.h"
 #include "server/collection/packed.h"
 #include "server/collection/packed_member.h"
 #include "server/collection/sorted.h"
@@ -222,8 +222,8 @@ size_t collection_arrival_size(struct slice bytes)
     if (bytes.len > PACKED_MAX)
         return lists ? chain_arrival_size(bytes.data, bytes.len) : hashed_size_of(bytes.data, bytes.len);
     if (lists)
-        return list_is_sound(bytes.data, bytes.len) ? bytes.len : 0;
-    return packed_is_sound(bytes.data, bytes.len) ? bytes.len : 0;
+        return list_is_valid(bytes.data, bytes.len) ? bytes.len : 0;
+    return packed_is_valid(bytes.data, bytes.len) ? bytes.len : 0;
 }
 
 bool collection_arrive(uint8_t *to, size_t size, struct slice bytes, int64_t ahead)

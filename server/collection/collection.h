@@ -34,7 +34,7 @@ enum collection_flags {
     /* The next two flags decide what OBJECT ENCODING returns. Like in redis, they stay set. */
     COLLECTION_LARGE = 2, /* the collection has had many or long members */
     COLLECTION_TEXT = 4,  /* a set that has had a member that is not an integer */
-    COLLECTION_TIMED = 8, /* a hash with fields that have a time to live; see moments.h and hashed.h */
+    COLLECTION_TIMED = 8, /* a hash with fields that have a time to live; see field_ttls.h and hashed.h */
     COLLECTION_FLAGS = 15,
 };
 

@@ -485,9 +485,9 @@ bool hashed_next(const uint8_t *image, uint32_t *at, struct slice *member, struc
     return false;
 }
 
-static uint64_t next_dice(uint64_t *dice)
+static uint64_t next_rng(uint64_t *rng)
 {
-    uint64_t z = (*dice += UINT64_C(0x9e3779b97f4a7c15));
+    uint64_t z = (*rng += UINT64_C(0x9e3779b97f4a7c15));
 
     z = (z ^ (z >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
     z = (z ^ (z >> 27)) * UINT64_C(0x94d049bb133111eb);
@@ -497,21 +497,21 @@ static uint64_t next_dice(uint64_t *dice)
 /* Chooses a random bucket and a random position in it, until there is a member at this position. So members
  * in crowded buckets have the same chance as others. The few members behind the last position share its
  * chance. */
-uint32_t hashed_any(const uint8_t *image, uint64_t *dice, struct slice *member, struct slice *value)
+uint32_t hashed_any(const uint8_t *image, uint64_t *rng, struct slice *member, struct slice *value)
 {
     enum { PLACES = 8 };
     const struct hashed *h = look_at(image);
     uint32_t piece = 0;
 
     while (piece == 0) {
-        uint64_t d = next_dice(dice);
+        uint64_t d = next_rng(rng);
         unsigned skip = d >> 32 & (PLACES - 1);
 
         piece = named(image, place_of_bucket(h, (uint32_t)d % h->buckets));
         for (unsigned i = 0; i < skip && piece != 0; i++)
             piece = named(image, piece + LINK);
         if (skip == PLACES - 1)
-            while (piece != 0 && named(image, piece + LINK) != 0 && (next_dice(dice) & 1))
+            while (piece != 0 && named(image, piece + LINK) != 0 && (next_rng(rng) & 1))
                 piece = named(image, piece + LINK);
     }
     entry_at(image, piece, member, value);

@@ -94,7 +94,7 @@ uint32_t hashed_load_next(const uint8_t *image, uint32_t next);
 bool hashed_next(const uint8_t *image, uint32_t *at, struct slice *member, struct slice *value);
 /* Returns a random member. Each member has the same probability. The result is a number that identifies the
  * member. There must be at least one member. */
-uint32_t hashed_any(const uint8_t *image, uint64_t *dice, struct slice *member, struct slice *value);
+uint32_t hashed_any(const uint8_t *image, uint64_t *rng, struct slice *member, struct slice *value);
 
 /* Visits some members, like redis's SCAN. The cursor is 0 at the beginning and at the end. A member that
  * exists during the whole scan is visited at least once, even if the image changes between the calls. If it

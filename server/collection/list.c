@@ -213,7 +213,7 @@ static size_t element_check(const uint8_t *at, const uint8_t *end)
     return element_size(&e) == size && element_is(at, &e) ? size : 0; /* each text has only one valid form */
 }
 
-bool elements_are_sound(const uint8_t *at, size_t len, uint32_t *count)
+bool elements_are_valid(const uint8_t *at, size_t len, uint32_t *count)
 {
     const uint8_t *end = at + len;
     size_t size;
@@ -224,7 +224,7 @@ bool elements_are_sound(const uint8_t *at, size_t len, uint32_t *count)
     return true;
 }
 
-bool list_is_sound(const uint8_t *run, size_t len)
+bool list_is_valid(const uint8_t *run, size_t len)
 {
     struct collection_head head;
     uint32_t count;
@@ -233,5 +233,5 @@ bool list_is_sound(const uint8_t *run, size_t len)
         return false;
     head = collection_head(run);
     return head.kind == COLLECTION_LIST && head.flags == 0 &&
-           elements_are_sound(run + PACKED_HEAD, len - PACKED_HEAD, &count) && count == head.packed_count;
+           elements_are_valid(run + PACKED_HEAD, len - PACKED_HEAD, &count) && count == head.packed_count;
 }

@@ -56,8 +56,8 @@ bool list_replace(uint8_t *run, size_t *len, struct list_place place, const stru
 void list_remove(uint8_t *run, size_t *len, struct list_place place, uint32_t n);
 
 /* Returns true if these untrusted bytes are a small list. */
-bool list_is_sound(const uint8_t *run, size_t len);
+bool list_is_valid(const uint8_t *run, size_t len);
 /* Returns true if these untrusted bytes are valid elements, and counts them. */
-bool elements_are_sound(const uint8_t *at, size_t len, uint32_t *count);
+bool elements_are_valid(const uint8_t *at, size_t len, uint32_t *count);
 
 #endif

@@ -1,7 +1,7 @@
 #include "server/collection/packed.h"
 
 #include "server/collection/hashed.h"
-#include "server/collection/moments.h"
+#include "server/collection/field_ttls.h"
 #include "server/collection/packed_member.h"
 #include "server/collection/sorted.h"
 
@@ -120,7 +120,7 @@ static bool is_twice(const uint8_t *run, const uint8_t *until, struct slice memb
     return false;
 }
 
-bool packed_is_sound(const uint8_t *run, size_t len)
+bool packed_is_valid(const uint8_t *run, size_t len)
 {
     struct collection_head head;
     struct sorted_place last = {.by = SORTED_BY_NOTHING};

@@ -24,6 +24,6 @@ bool packed_remove(uint8_t *run, size_t *len, struct slice member);
 size_t packed_from_hashed(uint8_t *run, const uint8_t *image);
 
 /* Returns true if these untrusted bytes are a small collection without duplicate members. */
-bool packed_is_sound(const uint8_t *run, size_t len);
+bool packed_is_valid(const uint8_t *run, size_t len);
 
 #endif

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/options/announce.h"
 
 /* Returns true for libraries that try CLUSTER SLOTS or CLUSTER NODES at every server, and become cluster

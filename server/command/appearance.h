@@ -6,7 +6,7 @@
 #ifndef CORRAL_APPEARANCE_H
 #define CORRAL_APPEARANCE_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 #include "server/options/options.h"
 
 /* Returns true if this client is at a port that looks like a redis cluster. HELLO and INFO call this the

@@ -7,7 +7,7 @@
 #ifndef CORRAL_COMMAND_ARGUMENTS_H
 #define CORRAL_COMMAND_ARGUMENTS_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 /* ---- times ---- */
 

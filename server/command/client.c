@@ -4,14 +4,14 @@
 
 #include <stdlib.h>
 
-#include "server/client/clients.h"
-#include "server/client/hooks.h"
-#include "server/client/pause.h"
-#include "server/client/protection.h"
-#include "server/client/state.h"
+#include "server/core/clients.h"
+#include "server/core/hooks.h"
+#include "server/core/pause.h"
+#include "server/core/protection.h"
+#include "server/core/state.h"
 #include "server/command/handlers.h"
 #include "server/journal/core/journal.h"
-#include "server/push/moving.h"
+#include "server/push/maint_notifications.h"
 #include "server/push/park.h"
 #include "server/push/push.h"
 #include "server/push/tracking.h"
@@ -380,7 +380,7 @@ void client_unblock(struct exec *x, struct request *rq)
     }
     clients_unlock(x->server->registry);
     if (who != 0)
-        post_to(x->server, error ? LETTER_UNBLOCK : LETTER_TIME_OUT, NULL, 0, &who, 1);
+        post_to(x->server, error ? WORKER_MSG_UNBLOCK : WORKER_MSG_TIME_OUT, NULL, 0, &who, 1);
     reply_integer(x, who != 0);
 }
 
@@ -416,7 +416,7 @@ static void wait_for_replicas(struct exec *x, span timeout, instant look)
 
 /* WAIT speaks only of kept keys, because others get their copies in the background. If the writes are in
  * doubt, it waits in vain, but not for ever. */
-static void wait_for_heirs(struct exec *x, int64_t replicas, span timeout, bool may_wait)
+static void wait_for_standbys(struct exec *x, int64_t replicas, span timeout, bool may_wait)
 {
     enum { LOOK_MS = 50 };
     struct session *s = x->session;
@@ -452,7 +452,7 @@ static void wait_for_copies(struct exec *x, const struct request *rq, uint32_t a
     } else if (wants_disk && !on_disk && may_wait) {
         wait_for_disk(x, timeout);
     } else if (at == 1 && protection_is_wanted(x->server)) {
-        wait_for_heirs(x, replicas, timeout, may_wait);
+        wait_for_standbys(x, replicas, timeout, may_wait);
     } else if (replicas > 0 && may_wait) {
         wait_for_replicas(x, timeout, (instant){0});
     } else {

@@ -11,7 +11,7 @@
 #include "cluster/slot.h"
 #include "server/base/check.h"
 #include "server/base/log.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/command/appearance.h"
 #include "server/command/handlers.h"
 #include "server/command/walk.h"
@@ -240,7 +240,7 @@ static void cluster_info(struct exec *x, struct request *rq)
                  slots == SLOTS ? "ok" : "fail", slots, slots,
                  status.members[MEMBER_ALIVE] + status.members[MEMBER_SUSPECT] + status.members[MEMBER_DEAD],
                  nodes, epoch, epoch, status.transport.datagrams_out, status.transport.datagrams_in,
-                 consistency_promise(&status.voters), status.voters.seats, status.voters.answering, advice);
+                 consistency_promise(&status.voters), status.voters.voters, status.voters.answering, advice);
     reply_verbatim(x, (struct slice){(const uint8_t *)text, (size_t)len});
 }
 

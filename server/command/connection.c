@@ -1,15 +1,15 @@
 /* connection.c - AUTH, HELLO, PING, CLIENT and other commands about connections. */
 #include <stdlib.h>
 
-#include "server/client/clients.h"
-#include "server/client/login/password.h"
-#include "server/client/login/session_user.h"
-#include "server/client/transaction.h"
+#include "server/core/clients.h"
+#include "server/core/login/password.h"
+#include "server/core/login/session_user.h"
+#include "server/core/transaction.h"
 #include "server/command/appearance.h"
 #include "server/command/client.h"
 #include "server/command/databases.h"
 #include "server/command/handlers.h"
-#include "server/herd/patience.h"
+#include "server/herd/max_wait.h"
 #include "server/push/push.h"
 
 /* Returns true if the text contains only visible characters. CLIENT LIST writes names into a line, with
@@ -269,7 +269,7 @@ static void client_setinfo(struct exec *x, struct request *rq)
     if (!text_is_right(x, what, rq->argv[3]))
         return;
     set_text(x, field, rq->argv[3]);
-    patience_learn_library(x->session);
+    max_wait_learn_library(x->session);
     reply_ok(x);
 }
 

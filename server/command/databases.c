@@ -5,18 +5,18 @@
 #include "server/command/databases.h"
 
 #include "server/base/gate.h"
-#include "server/client/changes.h"
-#include "server/client/clients.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
-#include "server/client/watch.h"
+#include "server/core/changes.h"
+#include "server/core/clients.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
+#include "server/core/watch.h"
 #include "server/command/handlers.h"
 #include "server/command/operator/max_age.h"
 #include "server/command/run.h"
 #include "server/herd/protect.h"
 #include "server/journal/core/journal.h"
 #include "server/journal/core/recording.h"
-#include "server/store/removals.h"
+#include "server/store/removal_log.h"
 
 static bool is_database(const struct exec *x, int64_t db)
 {

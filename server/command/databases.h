@@ -2,7 +2,7 @@
 #ifndef CORRAL_COMMAND_DATABASES_H
 #define CORRAL_COMMAND_DATABASES_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 /* Reads the number of a database. Returns false, and replies with an error, if there is no such database. */
 bool read_database(struct exec *x, struct slice word, int *db);

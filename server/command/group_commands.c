@@ -7,9 +7,9 @@
 
 #include "server/base/escape.h"
 #include "server/base/log.h"
-#include "server/client/changes.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
+#include "server/core/changes.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 #include "server/command/handlers.h"
 #include "server/command/memcache/memcache_edit.h"
 #include "server/command/operator/why.h"

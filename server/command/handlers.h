@@ -5,7 +5,7 @@
 #ifndef CORRAL_COMMAND_HANDLERS_H
 #define CORRAL_COMMAND_HANDLERS_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 
 #define COMMAND(name, handler, ...) command_handler handler;
 #include "server/command/commands.def"

@@ -4,7 +4,7 @@
  * from other clients. */
 #include "protocol/resp.h"
 #include "server/base/glob.h"
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 #include "server/command/arguments.h"
 #include "server/command/handlers.h"
 #include "server/command/run.h"
@@ -285,7 +285,7 @@ void cmd_keys(struct exec *x, struct request *rq)
 
 struct draw {
     struct walk walk; /* its list contains the key that was picked last */
-    uint64_t dice;
+    uint64_t rng;
     uint64_t seen;
 };
 
@@ -294,8 +294,8 @@ static void draw_key(struct walk *walk, const struct scan_item *item)
 {
     struct draw *draw = (struct draw *)walk;
 
-    draw->dice = draw->dice * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-    if ((draw->dice >> 33) % ++draw->seen != 0)
+    draw->rng = draw->rng * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+    if ((draw->rng >> 33) % ++draw->seen != 0)
         return;
     walk_forget(walk);
     walk_list(walk, item->key);
@@ -328,9 +328,9 @@ void cmd_randomkey(struct exec *x, struct request *rq)
     }
     if ((draw = walk_new(x, sizeof *draw, &kind)) == NULL)
         return;
-    draw->dice = (uint64_t)clock_ticks_ns() * UINT64_C(6364136223846793005) ^ (uintptr_t)x;
-    draw->dice ^= draw->dice >> 29;
-    draw->walk.cursor = store_scan_anywhere(x->store, draw->dice * UINT64_C(0x9e3779b97f4a7c15));
+    draw->rng = (uint64_t)clock_ticks_ns() * UINT64_C(6364136223846793005) ^ (uintptr_t)x;
+    draw->rng ^= draw->rng >> 29;
+    draw->walk.cursor = store_scan_anywhere(x->store, draw->rng * UINT64_C(0x9e3779b97f4a7c15));
     draw->walk.again = 1;
     draw->walk.step = 1;
     draw->walk.grows = true;

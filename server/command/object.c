@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/collection/collection.h"
 #include "server/command/arguments.h"
 #include "server/command/handlers.h"

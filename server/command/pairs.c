@@ -4,7 +4,7 @@
  * another. If such a command fails, all keys are as they were before. */
 #include <stdlib.h>
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/command/admission/admission.h"
 #include "server/command/arguments.h"
 #include "server/command/databases.h"

@@ -1,6 +1,6 @@
 #include "server/command/pieces.h"
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/herd/protect.h"
 #include "server/push/park.h"
 

@@ -10,7 +10,7 @@
 #ifndef CORRAL_COMMAND_PIECES_H
 #define CORRAL_COMMAND_PIECES_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 struct piece {
     bool is_all; /* no limit: the piece contains all remaining keys */

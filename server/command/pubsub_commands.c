@@ -3,8 +3,8 @@
 
 #include "protocol/cut.h"
 #include "protocol/resp.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 #include "server/command/handlers.h"
 #include "server/command/walk.h"
 #include "server/net/conn.h"

@@ -6,14 +6,14 @@
 bool read_instead(struct exec *x, const struct key *key, const struct value_form *form, const void *arg)
 {
     struct store_peek peek = {0};
-    struct origin_gift gift;
+    struct origin_loaded loaded;
 
-    if (!x->origin_may_answer || !origins_instead(x, key, &gift))
+    if (!x->origin_may_answer || !origins_instead(x, key, &loaded))
         return false;
-    peek.blob = gift.blob;
-    peek.value = gift.value.data;
-    peek.len = (uint32_t)gift.value.len;
-    peek.flags = gift.flags;
+    peek.blob = loaded.blob;
+    peek.value = loaded.value.data;
+    peek.len = (uint32_t)loaded.value.len;
+    peek.flags = loaded.flags;
     form->put(x, arg, key, &peek);
     return true;
 }

@@ -2,7 +2,7 @@
 #ifndef CORRAL_REFUSE_H
 #define CORRAL_REFUSE_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 /* Replies with an error. `code` is its first word, for example "BUSY", because redis clients look at that
  * word. */

@@ -4,14 +4,14 @@
 
 #include "server/base/check.h"
 #include "server/base/gate.h"
-#include "server/client/blocked_pops.h"
-#include "server/client/figures/figures.h"
-#include "server/client/figures/hot_keys.h"
-#include "server/client/figures/slow_requests.h"
-#include "server/client/hooks.h"
-#include "server/client/scripts.h"
-#include "server/client/state.h"
-#include "server/client/transaction.h"
+#include "server/core/blocked_pops.h"
+#include "server/core/stats/command_stats.h"
+#include "server/core/stats/hot_keys.h"
+#include "server/core/stats/slow_requests.h"
+#include "server/core/hooks.h"
+#include "server/core/scripts.h"
+#include "server/core/state.h"
+#include "server/core/transaction.h"
 #include "server/command/admission/admission.h"
 #include "server/command/atomic/used_keys.h"
 #include "server/command/collection/blocking.h"
@@ -245,8 +245,8 @@ static inline void run_handler(struct exec *x, const struct command *command, st
 static void __attribute__((noinline))
 call_timed(struct exec *x, const struct command *command, struct request *rq)
 {
-    struct figures *f = x->worker->figures;
-    uint64_t began = figures_begin(f), ns;
+    struct stats *f = x->worker->stats;
+    uint64_t began = stats_begin(f), ns;
     bool tracking;
 
     if (!(command->flags & (CMD_FAST | CMD_BRIEF | CMD_SENDS_FIRST)))
@@ -255,7 +255,7 @@ call_timed(struct exec *x, const struct command *command, struct request *rq)
     if (x->session->parked != PARK_NOT)
         return; /* the request will be executed again */
     tracking = atomic_load_explicit(&x->server->slow_requests->tracking, memory_order_relaxed);
-    ns = figures_end(f, command, session_does(x->session), began, x->errors > 0, tracking);
+    ns = stats_end(f, command, session_does(x->session), began, x->errors > 0, tracking);
     x->errors = 0; /* errors of a request in EXEC are not errors of EXEC itself */
     if (ns > LONG_NS && !x->alone)
         worker_look_at_clock(x->worker); /* so that the expiry times of the next requests are right */
@@ -264,18 +264,18 @@ call_timed(struct exec *x, const struct command *command, struct request *rq)
 
 void command_run(struct exec *x, const struct command *command, struct request *rq)
 {
-    struct figures *f = x->worker->figures;
+    struct stats *f = x->worker->stats;
 
-    if (figures_times(f, command, rq->argc)) {
+    if (stats_times(f, command, rq->argc)) {
         call_timed(x, command, rq);
         return;
     }
     run_handler(x, command, rq);
     if (__builtin_expect(x->session->parked != PARK_NOT, 0))
         return; /* the request will be executed again */
-    figures_count(&figures_of(f, command)->calls);
+    stats_count(&stats_of(f, command)->calls);
     if (__builtin_expect(x->errors > 0, 0)) {
-        figures_count(&figures_of(f, command)->failed);
+        stats_count(&stats_of(f, command)->failed);
         x->errors = 0;
     }
 }
@@ -290,7 +290,7 @@ static void note_long_reply(struct exec *x, uint64_t ns)
 
     if (x->session->dialect == DIALECT_MEMCACHE || command == NULL)
         return; /* SLOWLOG has an entry for the whole batch */
-    figures_went_on(x->worker->figures, command, session_does(x->session), ns);
+    stats_went_on(x->worker->stats, command, session_does(x->session), ns);
     if (ns >= SLOW_REQUESTS_TIME_EACH_NS) /* a lower limit is for single requests, which are there already */
         slow_requests_look(x, x->server->slow_requests, command, &rq, ns);
 }

@@ -2,7 +2,7 @@
 #ifndef CORRAL_COMMAND_RUN_H
 #define CORRAL_COMMAND_RUN_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 
 /* ---- atomic requests; base/gate.h ---- */
 
@@ -38,8 +38,8 @@ void command_end_ordered(struct exec *x, bool began);
 
 /* ---- all requests ---- */
 
-/* Runs the command, alone if its row demands it, and updates the statistics (see figures.h). The request may
- * also start to wait. */
+/* Runs the command, alone if its row demands it, and updates the statistics (see command_stats.h). The
+ * request may also start to wait. */
 void command_run(struct exec *x, const struct command *command, struct request *rq);
 /* Like command_run(), but also informs clients that track keys or monitor requests. `modes` combines the
  * modes of the session and of the server. */

@@ -3,7 +3,7 @@
  * The replies describe a node without replication. */
 #include "config.h"
 #include "server/aof/aof.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/command/appearance.h"
 #include "server/command/handlers.h"
 

@@ -2,8 +2,8 @@
 #ifndef CORRAL_COMMAND_TAGS_H
 #define CORRAL_COMMAND_TAGS_H
 
-#include "server/client/command.h"
-#include "server/client/exec.h"
+#include "server/core/command.h"
+#include "server/core/exec.h"
 #include "server/groups/groups.h"
 
 /* Returns true for TAG and TAGS, which mean the same in SET and in INVALIDATE. */

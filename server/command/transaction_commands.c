@@ -3,9 +3,9 @@
  * No other worker uses the keys of EXEC while it runs (CMD_EXCLUSIVE), so no client sees a part of its
  * changes. If one request fails, the others are still executed, like in redis. But a lack of memory refuses
  * all writes or none (admission.h). */
-#include "server/client/transaction.h"
+#include "server/core/transaction.h"
 
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 #include "server/command/admission/admission.h"
 #include "server/command/handlers.h"
 #include "server/command/run.h"

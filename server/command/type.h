@@ -2,7 +2,7 @@
 #ifndef CORRAL_COMMAND_TYPE_H
 #define CORRAL_COMMAND_TYPE_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 /* Returns the type of a value whose first bytes can be read. The caller must hold the lock of the shard or a
  * pin. */

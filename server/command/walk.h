@@ -7,7 +7,7 @@
 #ifndef CORRAL_COMMAND_WALK_H
 #define CORRAL_COMMAND_WALK_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 struct walk;
 

@@ -2,7 +2,7 @@
 #ifndef CORRAL_COMMAND_WORDS_H
 #define CORRAL_COMMAND_WORDS_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 
 /* SET must not be executed twice if one of its options reads the old value. */
 uint32_t set_flags(uint32_t flags, const struct request *rq);

@@ -72,9 +72,9 @@ void auto_free(struct evict_auto **ap)
 
 static double misses_of(const struct evict_auto *a, unsigned number)
 {
-    struct shadow_figures f;
+    struct shadow_stats f;
 
-    shadows_figures(a->shadows, number, &f);
+    shadows_stats(a->shadows, number, &f);
     return f.misses;
 }
 
@@ -84,7 +84,7 @@ static void weigh(struct evict_auto *a)
 {
     double now = misses_of(a, a->now), least = now, saved;
     unsigned best = a->now;
-    struct shadow_figures f;
+    struct shadow_stats f;
 
     for (unsigned i = 0; i < AUTO_CANDIDATES; i++)
         if (misses_of(a, i) < least) {
@@ -101,7 +101,7 @@ static void weigh(struct evict_auto *a)
     a->best = best;
     if (a->confirmed < CONFIRM_EPOCHS || (a->switches > 0 && a->epochs - a->switched_at < REST_EPOCHS))
         return;
-    shadows_figures(a->shadows, best, &f);
+    shadows_stats(a->shadows, best, &f);
     a->weighed = f.reads;
     a->margin = saved / now;
     a->before = a->now;
@@ -122,13 +122,13 @@ const struct evict_type *auto_follow(struct evict_auto *a)
     return candidates[a->now];
 }
 
-void auto_figures(const struct evict_auto *a, struct auto_figures *out)
+void auto_stats(const struct evict_auto *a, struct auto_stats *out)
 {
-    *out = (struct auto_figures){.now = candidates[a->now],
-                                 .before = a->switches > 0 ? candidates[a->before] : NULL,
-                                 .best = candidates[a->best],
-                                 .epochs = a->epochs,
-                                 .switches = a->switches,
-                                 .margin = a->margin,
-                                 .reads = a->weighed};
+    *out = (struct auto_stats){.now = candidates[a->now],
+                               .before = a->switches > 0 ? candidates[a->before] : NULL,
+                               .best = candidates[a->best],
+                               .epochs = a->epochs,
+                               .switches = a->switches,
+                               .margin = a->margin,
+                               .reads = a->weighed};
 }

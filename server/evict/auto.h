@@ -36,13 +36,13 @@ void auto_free(struct evict_auto **);
  * candidates. */
 const struct evict_type *auto_follow(struct evict_auto *);
 
-struct auto_figures {
+struct auto_stats {
     const struct evict_type *now, *before; /* `before` is NULL until the first change */
     const struct evict_type *best;         /* the policy with the fewest misses in the window */
     uint64_t epochs, switches;
     double margin; /* the part of the misses that the last change was expected to save */
     double reads;  /* number of reads on which the last change was based */
 };
-void auto_figures(const struct evict_auto *, struct auto_figures *out);
+void auto_stats(const struct evict_auto *, struct auto_stats *out);
 
 #endif

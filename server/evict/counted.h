@@ -12,7 +12,7 @@
 struct evict_policy {
     const struct evict_host *host;
     uint64_t count;
-    uint64_t dice;              /* only for policy_random.c */
+    uint64_t rng;               /* only for policy_random.c */
     struct search_limit search; /* only for policy_clock.c */
 };
 

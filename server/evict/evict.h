@@ -61,7 +61,7 @@ struct evict_host {
     uint64_t (*hash)(void *ctx, evict_id id);
     /* Returns an item, chosen by the random number `dice`. All items must have the same chance. Returns
      * EVICT_NOBODY if there is none. (random) */
-    evict_id (*any)(void *ctx, uint64_t dice);
+    evict_id (*any)(void *ctx, uint64_t rng);
     /* Returns how expensive it was to load the item just now, as a class of evict_cost.h. Returns 0 if
      * there is no new information. The policy remembers the last class. NULL: the host never knows the
      * cost. (cost) */
@@ -107,9 +107,9 @@ static inline uint64_t evict_host_hash(const struct evict_host *host, evict_id i
 {
     return host->hash(host->ctx, id);
 }
-static inline evict_id evict_host_any(const struct evict_host *host, uint64_t dice)
+static inline evict_id evict_host_any(const struct evict_host *host, uint64_t rng)
 {
-    return host->any(host->ctx, dice);
+    return host->any(host->ctx, rng);
 }
 #endif
 

@@ -14,7 +14,7 @@
  * (5) A rebuild visits every entry. So that it causes no pause, each change of the list does a small part of
  *     it. Meanwhile, there are two rings.
  *
- * prints.h needs half the memory, but it cannot find the oldest entry. */
+ * fingerprints.h needs half the memory, but it cannot find the oldest entry. */
 #include "server/base/check.h"
 #include "server/evict/ghost.h"
 

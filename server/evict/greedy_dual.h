@@ -38,7 +38,7 @@
 
 enum { HEAP_MIN = 64, UNIT_BITS = 24, WAYS = 4, USUAL_BITS = 8, USUAL_OF = 64 };
 
-struct entry {
+struct greedy_entry {
     uint64_t priority;
     /* decides between equal priorities. It may overflow, and then a few items are in the wrong order */
     uint32_t when;
@@ -53,7 +53,7 @@ struct evict_policy {
     bool by_cost;
     uint32_t usual_cost;  /* average cost class (evict_cost.h) in units of 1/256. 0: no cost is known */
     uint32_t count, size; /* number of items in the heap, and its size */
-    struct entry *heap;
+    struct greedy_entry *heap;
     struct evict_list waiting;
 };
 
@@ -62,14 +62,14 @@ static inline void greedy_end(struct evict_policy *p)
     free(p->heap);
 }
 
-static inline bool is_less(const struct entry *a, const struct entry *b)
+static inline bool is_less(const struct greedy_entry *a, const struct greedy_entry *b)
 {
     int64_t apart = (int64_t)(a->priority - b->priority);
 
     return apart < 0 || (apart == 0 && (int32_t)(a->when - b->when) < 0);
 }
 
-static inline void heap_set(struct evict_policy *p, uint32_t place, struct entry e)
+static inline void heap_set(struct evict_policy *p, uint32_t place, struct greedy_entry e)
 {
     p->heap[place] = e;
     node_set_next(p->host->nodes, e.id, place);
@@ -77,7 +77,7 @@ static inline void heap_set(struct evict_policy *p, uint32_t place, struct entry
 
 /* Moves the element up while it is less than its parent. Otherwise, moves it down while one of its
  * children is less. */
-static inline void settle(struct evict_policy *p, uint32_t place, struct entry e)
+static inline void settle(struct evict_policy *p, uint32_t place, struct greedy_entry e)
 {
     while (place > 0 && is_less(&e, &p->heap[(place - 1) / WAYS])) {
         heap_set(p, place, p->heap[(place - 1) / WAYS]);
@@ -132,7 +132,7 @@ static inline void file_under(struct evict_policy *p, uint32_t place, evict_id i
     uint64_t worth = worth_of(p, id, uses, weight);
 
     node_set_mark(p->host->nodes, id, uses);
-    settle(p, place, (struct entry){p->age + worth, p->now++, id});
+    settle(p, place, (struct greedy_entry){p->age + worth, p->now++, id});
 }
 
 static inline void heap_add(struct evict_policy *p, evict_id id, uint32_t weight)
@@ -144,7 +144,7 @@ static inline void heap_add(struct evict_policy *p, evict_id id, uint32_t weight
 
 static inline void heap_remove(struct evict_policy *p, uint32_t place)
 {
-    struct entry last = p->heap[--p->count];
+    struct greedy_entry last = p->heap[--p->count];
 
     if (place < p->count)
         settle(p, place, last);
@@ -154,7 +154,7 @@ static inline void heap_remove(struct evict_policy *p, uint32_t place)
 static inline bool make_room(struct evict_policy *p)
 {
     uint32_t size = p->size < HEAP_MIN ? HEAP_MIN : p->size + p->size / 2;
-    struct entry *heap;
+    struct greedy_entry *heap;
 
     if (p->count < p->size)
         return true;
@@ -249,14 +249,14 @@ static inline void heap_sort(struct evict_policy *p)
     uint32_t count = p->count;
 
     while (p->count > 1) {
-        struct entry least = p->heap[0];
+        struct greedy_entry least = p->heap[0];
 
         heap_remove(p, 0);
         heap_set(p, p->count, least);
     }
     p->count = count;
     for (uint32_t i = 0, j = count; i + 1 < j; i++) {
-        struct entry swapped = p->heap[i];
+        struct greedy_entry swapped = p->heap[i];
 
         j--;
         heap_set(p, i, p->heap[j]);

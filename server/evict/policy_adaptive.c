@@ -26,7 +26,7 @@
 #include "server/base/check.h"
 #include "server/evict/ghost_hits.h"
 #include "server/evict/policies.h"
-#include "server/evict/prints.h"
+#include "server/evict/fingerprints.h"
 #include "server/evict/search_limit.h"
 #include "server/evict/size_rank.h"
 #include "server/evict/small_queue.h"
@@ -44,7 +44,7 @@ _Static_assert((int)VICTIM_MAIN < (int)GHOST_COUNTED && GHOST_COUNTED < 1 << PRI
 
 struct evict_policy {
     const struct evict_host *host;
-    struct prints *ghost;
+    struct fingerprints *ghost;
     uint64_t capacity;
     uint64_t weight[2]; /* of each queue */
     uint64_t count[2];
@@ -69,12 +69,12 @@ static bool adaptive_begin(struct evict_policy *p, const struct evict_config *co
 
 static void adaptive_end(struct evict_policy *p)
 {
-    prints_free(&p->ghost);
+    fingerprints_free(&p->ghost);
 }
 
 static void adaptive_expects(const struct evict_policy *p, uint64_t hash)
 {
-    prints_prefetch(p->ghost, hash);
+    fingerprints_prefetch(p->ghost, hash);
 }
 
 static void learn_from(struct evict_policy *p, struct print ghost)
@@ -256,13 +256,13 @@ static void adaptive_resized(struct evict_policy *p, evict_id id, uint32_t befor
 static void adaptive_set_capacity(struct evict_policy *p, uint64_t capacity)
 {
     p->capacity = capacity;
-    prints_set_capacity(p->ghost, small_queue_ghost(capacity));
+    fingerprints_set_capacity(p->ghost, small_queue_ghost(capacity));
     ghost_hits_fit(&p->learned, capacity);
 }
 
 static size_t adaptive_more_bytes(const struct evict_policy *p)
 {
-    return prints_bytes(p->ghost);
+    return fingerprints_bytes(p->ghost);
 }
 
 static void adaptive_check(const struct evict_policy *p)
@@ -270,7 +270,7 @@ static void adaptive_check(const struct evict_policy *p)
     for (unsigned queue = QUEUE_SMALL; queue <= QUEUE_MAIN; queue++)
         CHECK((evict_host_oldest(p->host, queue) == EVICT_NOBODY) == (p->count[queue] == 0));
     CHECK(main_share(p) <= p->capacity);
-    prints_check(p->ghost);
+    fingerprints_check(p->ghost);
 }
 
 const struct evict_type evict_adaptive = {

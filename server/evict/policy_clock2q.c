@@ -26,7 +26,7 @@
 #include "server/base/check.h"
 #include "server/evict/evict_list.h"
 #include "server/evict/policies.h"
-#include "server/evict/prints.h"
+#include "server/evict/fingerprints.h"
 #include "server/evict/search_limit.h"
 #include "server/evict/small_queue.h"
 
@@ -36,7 +36,7 @@ enum { WINDOW_OF_SMALL = 4 };
 /* The mark of a node contains the list in two bits, and the hits in two more. */
 struct evict_policy {
     const struct evict_host *host;
-    struct prints *ghost;
+    struct fingerprints *ghost;
     uint64_t capacity;
     bool known; /* true if the ghost remembers the new key */
     struct evict_list lists[LISTS];
@@ -47,13 +47,13 @@ struct evict_policy {
 static bool clock2q_begin(struct evict_policy *p, const struct evict_config *config)
 {
     p->capacity = config->capacity;
-    p->ghost = prints_new(small_queue_ghost(p->capacity));
+    p->ghost = fingerprints_new(small_queue_ghost(p->capacity));
     return p->ghost != NULL;
 }
 
 static void clock2q_end(struct evict_policy *p)
 {
-    prints_free(&p->ghost);
+    fingerprints_free(&p->ghost);
 }
 
 static unsigned list_of(const struct evict_policy *p, evict_id id)
@@ -102,12 +102,12 @@ static void leave_window(struct evict_policy *p)
 
 static void clock2q_expects(const struct evict_policy *p, uint64_t hash)
 {
-    prints_prefetch(p->ghost, hash);
+    fingerprints_prefetch(p->ghost, hash);
 }
 
 static unsigned clock2q_arriving(struct evict_policy *p, uint64_t hash, uint32_t weight)
 {
-    p->known = prints_take(p->ghost, hash, weight);
+    p->known = fingerprints_take(p->ghost, hash, weight);
     return 0;
 }
 
@@ -176,7 +176,7 @@ static void clock2q_gone(struct evict_policy *p, evict_id id, uint64_t hash, uin
     list_remove(&p->lists[list], p->host->nodes, id, weight);
     p->host->nodes[id] = 0;
     if (why == EVICT_EVICTED && list != IN_MAIN) {
-        prints_add(p->ghost, hash, weight);
+        fingerprints_add(p->ghost, hash, weight);
         warming_left(&p->warming, weight, true, p->capacity);
     }
 }
@@ -196,7 +196,7 @@ static void clock2q_moved(struct evict_policy *p, evict_id from, evict_id to)
 static void clock2q_set_capacity(struct evict_policy *p, uint64_t capacity)
 {
     p->capacity = capacity;
-    prints_set_capacity(p->ghost, small_queue_ghost(capacity));
+    fingerprints_set_capacity(p->ghost, small_queue_ghost(capacity));
 }
 
 static void clock2q_each_cold_first(struct evict_policy *p, void (*visit)(void *arg, evict_id id), void *arg)
@@ -208,7 +208,7 @@ static void clock2q_each_cold_first(struct evict_policy *p, void (*visit)(void *
 
 static size_t clock2q_more_bytes(const struct evict_policy *p)
 {
-    return prints_bytes(p->ghost);
+    return fingerprints_bytes(p->ghost);
 }
 
 static void clock2q_check(const struct evict_policy *p)
@@ -218,7 +218,7 @@ static void clock2q_check(const struct evict_policy *p)
         for (evict_id id = p->lists[list].head; id != EVICT_NOBODY; id = node_next(p->host->nodes, id))
             CHECK(list_of(p, id) == list);
     }
-    prints_check(p->ghost);
+    fingerprints_check(p->ghost);
 }
 
 const struct evict_type evict_clock2q = {

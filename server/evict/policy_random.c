@@ -8,19 +8,19 @@ static bool random_begin(struct evict_policy *p, const struct evict_config *conf
 {
     /* The multiplier is odd. So different seeds give different results, and only one seed in 2^64 gives
      * 0. xorshift would stay at 0. */
-    p->dice = (config->seed + 1) * UINT64_C(0xD1342543DE82EF95);
-    if (p->dice == 0)
-        p->dice = 1;
+    p->rng = (config->seed + 1) * UINT64_C(0xD1342543DE82EF95);
+    if (p->rng == 0)
+        p->rng = 1;
     return true;
 }
 
 /* This is xorshift64. The multiplication improves the high bits, because the host may use only these. */
 static uint64_t random_roll(struct evict_policy *p)
 {
-    p->dice ^= p->dice >> 12;
-    p->dice ^= p->dice << 25;
-    p->dice ^= p->dice >> 27;
-    return p->dice * UINT64_C(0x2545F4914F6CDD1D);
+    p->rng ^= p->rng >> 12;
+    p->rng ^= p->rng << 25;
+    p->rng ^= p->rng >> 27;
+    return p->rng * UINT64_C(0x2545F4914F6CDD1D);
 }
 
 static evict_id random_victim(struct evict_policy *p)
@@ -30,7 +30,7 @@ static evict_id random_victim(struct evict_policy *p)
 
 static void random_check(const struct evict_policy *p)
 {
-    CHECK(p->dice != 0);
+    CHECK(p->rng != 0);
 }
 
 const struct evict_type evict_random = {

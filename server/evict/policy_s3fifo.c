@@ -19,7 +19,7 @@
  * small_queue.h computes the sizes of S and of the ghost. */
 #include "server/base/check.h"
 #include "server/evict/policies.h"
-#include "server/evict/prints.h"
+#include "server/evict/fingerprints.h"
 #include "server/evict/search_limit.h"
 #include "server/evict/small_queue.h"
 
@@ -28,7 +28,7 @@ enum { PROMOTE_HITS = 2 };
 
 struct evict_policy {
     const struct evict_host *host;
-    struct prints *ghost;
+    struct fingerprints *ghost;
     uint64_t capacity;
     uint64_t weight[2]; /* of each queue */
     uint64_t count[2];
@@ -39,23 +39,23 @@ struct evict_policy {
 static bool s3fifo_begin(struct evict_policy *p, const struct evict_config *config)
 {
     p->capacity = config->capacity;
-    p->ghost = prints_new(small_queue_ghost(p->capacity));
+    p->ghost = fingerprints_new(small_queue_ghost(p->capacity));
     return p->ghost != NULL;
 }
 
 static void s3fifo_end(struct evict_policy *p)
 {
-    prints_free(&p->ghost);
+    fingerprints_free(&p->ghost);
 }
 
 static void s3fifo_expects(const struct evict_policy *p, uint64_t hash)
 {
-    prints_prefetch(p->ghost, hash);
+    fingerprints_prefetch(p->ghost, hash);
 }
 
 static unsigned s3fifo_arriving(struct evict_policy *p, uint64_t hash, uint32_t weight)
 {
-    return prints_take(p->ghost, hash, weight) ? QUEUE_MAIN : QUEUE_SMALL;
+    return fingerprints_take(p->ghost, hash, weight) ? QUEUE_MAIN : QUEUE_SMALL;
 }
 
 static void s3fifo_admitted(struct evict_policy *p, evict_id id, uint64_t hash, uint32_t weight,
@@ -146,7 +146,7 @@ static void s3fifo_gone(struct evict_policy *p, evict_id id, uint64_t hash, uint
     p->weight[queue] -= weight;
     p->count[queue]--;
     if (why == EVICT_EVICTED && queue == QUEUE_SMALL) {
-        prints_add(p->ghost, hash, weight);
+        fingerprints_add(p->ghost, hash, weight);
         warming_left(&p->warming, weight, true, p->capacity);
     }
 }
@@ -161,19 +161,19 @@ static void s3fifo_resized(struct evict_policy *p, evict_id id, uint32_t before,
 static void s3fifo_set_capacity(struct evict_policy *p, uint64_t capacity)
 {
     p->capacity = capacity;
-    prints_set_capacity(p->ghost, small_queue_ghost(capacity));
+    fingerprints_set_capacity(p->ghost, small_queue_ghost(capacity));
 }
 
 static size_t s3fifo_more_bytes(const struct evict_policy *p)
 {
-    return prints_bytes(p->ghost);
+    return fingerprints_bytes(p->ghost);
 }
 
 static void s3fifo_check(const struct evict_policy *p)
 {
     for (unsigned queue = QUEUE_SMALL; queue <= QUEUE_MAIN; queue++)
         CHECK((evict_host_oldest(p->host, queue) == EVICT_NOBODY) == (p->count[queue] == 0));
-    prints_check(p->ghost);
+    fingerprints_check(p->ghost);
 }
 
 const struct evict_type evict_s3fifo = {

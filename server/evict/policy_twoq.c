@@ -17,13 +17,13 @@
  * (3) Aout remembers items with a total weight of half the capacity. */
 #include "server/evict/evict_list.h"
 #include "server/evict/policies.h"
-#include "server/evict/prints.h"
+#include "server/evict/fingerprints.h"
 
 enum { IN_NEW = 1, IN_MAIN = 2 }; /* the mark of a node */
 
 struct evict_policy {
     const struct evict_host *host;
-    struct prints *out;
+    struct fingerprints *out;
     uint64_t capacity;
     struct evict_list fresh, main; /* A1in, Am */
     bool known;                    /* Aout remembers the new key */
@@ -32,23 +32,23 @@ struct evict_policy {
 static bool twoq_begin(struct evict_policy *p, const struct evict_config *config)
 {
     p->capacity = config->capacity;
-    p->out = prints_new(p->capacity / 2);
+    p->out = fingerprints_new(p->capacity / 2);
     return p->out != NULL;
 }
 
 static void twoq_end(struct evict_policy *p)
 {
-    prints_free(&p->out);
+    fingerprints_free(&p->out);
 }
 
 static void twoq_expects(const struct evict_policy *p, uint64_t hash)
 {
-    prints_prefetch(p->out, hash);
+    fingerprints_prefetch(p->out, hash);
 }
 
 static unsigned twoq_arriving(struct evict_policy *p, uint64_t hash, uint32_t weight)
 {
-    p->known = prints_take(p->out, hash, weight);
+    p->known = fingerprints_take(p->out, hash, weight);
     return 0;
 }
 
@@ -89,7 +89,7 @@ static void twoq_gone(struct evict_policy *p, evict_id id, uint64_t hash, uint32
     list_remove(list, p->host->nodes, id, weight);
     p->host->nodes[id] = 0;
     if (why == EVICT_EVICTED && list == &p->fresh)
-        prints_add(p->out, hash, weight);
+        fingerprints_add(p->out, hash, weight);
 }
 
 static void twoq_resized(struct evict_policy *p, evict_id id, uint32_t before, uint32_t now, unsigned queue)
@@ -106,7 +106,7 @@ static void twoq_moved(struct evict_policy *p, evict_id from, evict_id to)
 static void twoq_set_capacity(struct evict_policy *p, uint64_t capacity)
 {
     p->capacity = capacity;
-    prints_set_capacity(p->out, capacity / 2);
+    fingerprints_set_capacity(p->out, capacity / 2);
 }
 
 static void twoq_each_cold_first(struct evict_policy *p, void (*visit)(void *arg, evict_id id), void *arg)
@@ -117,14 +117,14 @@ static void twoq_each_cold_first(struct evict_policy *p, void (*visit)(void *arg
 
 static size_t twoq_more_bytes(const struct evict_policy *p)
 {
-    return prints_bytes(p->out);
+    return fingerprints_bytes(p->out);
 }
 
 static void twoq_check(const struct evict_policy *p)
 {
     list_check_marks(&p->fresh, p->host, IN_NEW);
     list_check_marks(&p->main, p->host, IN_MAIN);
-    prints_check(p->out);
+    fingerprints_check(p->out);
 }
 
 const struct evict_type evict_twoq = {

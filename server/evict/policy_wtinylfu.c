@@ -53,7 +53,7 @@ struct evict_policy {
     const struct evict_host *host;
     struct sketch *sketch;
     struct bloom *door; /* the doorkeeper. NULL: this variant has none */
-    uint64_t capacity, dice;
+    uint64_t capacity, rng;
     uint64_t window_max, protected_max;
     struct evict_list lists[LISTS];
     uint32_t newcomer_weight; /* valid between arriving() and admitted() */
@@ -78,7 +78,7 @@ static void set_shares(struct evict_policy *p, uint64_t capacity)
 
 static bool wtinylfu_begin(struct evict_policy *p, const struct evict_config *config)
 {
-    p->dice = (config->seed + 1) * UINT64_C(0xD1342543DE82EF95) | 1;
+    p->rng = (config->seed + 1) * UINT64_C(0xD1342543DE82EF95) | 1;
     set_shares(p, config->capacity);
     p->sketch = sketch_new(SKETCH_MIN);
     return p->sketch != NULL;
@@ -269,10 +269,10 @@ static void wtinylfu_touched(struct evict_policy *p, evict_id id)
 
 static uint64_t roll(struct evict_policy *p)
 {
-    p->dice ^= p->dice >> 12;
-    p->dice ^= p->dice << 25;
-    p->dice ^= p->dice >> 27;
-    return (p->dice * UINT64_C(0x2545F4914F6CDD1D)) >> 32;
+    p->rng ^= p->rng >> 12;
+    p->rng ^= p->rng << 25;
+    p->rng ^= p->rng >> 27;
+    return (p->rng * UINT64_C(0x2545F4914F6CDD1D)) >> 32;
 }
 
 static bool admits(struct evict_policy *p, evict_id candidate, evict_id victim)

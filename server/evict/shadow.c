@@ -166,10 +166,10 @@ static uint64_t host_hash(void *ctx, evict_id id)
 }
 
 /* Returns a random entry, or the next one after it that the shadow has and may evict. */
-static evict_id host_any(void *ctx, uint64_t dice)
+static evict_id host_any(void *ctx, uint64_t rng)
 {
     const struct shadow *s = ctx;
-    uint32_t used = s->all->entries_used, at = used > 0 ? (uint32_t)(((dice >> 32) * used) >> 32) : 0;
+    uint32_t used = s->all->entries_used, at = used > 0 ? (uint32_t)(((rng >> 32) * used) >> 32) : 0;
 
     for (uint32_t i = 0; i < used; i++, at++)
         if (s->state[at % used + 1] & TRACKED)
@@ -764,20 +764,20 @@ static double error_of(const struct shadow *s, double reads)
     return 2.13 * sqrt((1 - shadows_rate(s->all)) * sum * PARTS / (PARTS - 1)) / reads;
 }
 
-void shadows_figures(const struct shadows *all, unsigned number, struct shadow_figures *out)
+void shadows_stats(const struct shadows *all, unsigned number, struct shadow_stats *out)
 {
     const struct shadow *s = &all->shadows[number];
     double reads = all->reads - s->reads_before, all_reads = all->all_reads - s->all_reads_before;
     double expected = all_reads * shadows_rate(all);
 
     CHECK(number < all->count);
-    *out = (struct shadow_figures){.reads = reads,
-                                   .all_reads = all_reads,
-                                   .misses = s->misses,
-                                   .items = s->count,
-                                   .held = s->held,
-                                   .room = s->capacity,
-                                   .full = s->full};
+    *out = (struct shadow_stats){.reads = reads,
+                                 .all_reads = all_reads,
+                                 .misses = s->misses,
+                                 .items = s->count,
+                                 .held = s->held,
+                                 .room = s->capacity,
+                                 .full = s->full};
     if (expected < s->misses || expected == 0)
         expected = reads;
     if (expected == 0)

@@ -84,7 +84,7 @@ void shadows_count_reads(struct shadows *, uint64_t reads);
 void shadows_age(struct shadows *, double keep);
 void shadows_forget_window(struct shadows *);
 
-struct shadow_figures {
+struct shadow_stats {
     double reads;     /* sampled reads, hits and misses. Reads of expired keys do not count */
     double all_reads; /* from shadows_count_reads() */
     double misses;    /* misses of this shadow */
@@ -97,7 +97,7 @@ struct shadow_figures {
     uint64_t held, room; /* weight of the items, and the highest possible weight */
     bool full;           /* the shadow has evicted items since it was made, emptied or enlarged */
 };
-void shadows_figures(const struct shadows *, unsigned number, struct shadow_figures *out);
+void shadows_stats(const struct shadows *, unsigned number, struct shadow_stats *out);
 uint64_t shadows_items(const struct shadows *, unsigned number); /* current number of items */
 /* Returns the number of reads that were a hit in only one of the two shadows. */
 double shadows_disagreed(const struct shadows *, unsigned a, unsigned b);

@@ -423,7 +423,7 @@ const uint8_t *bloom_part(const struct bloom *b, uint64_t at, size_t most, size_
 }
 
 /* Checks that later steps stay within the layer, and that no sum exceeds 64 bits. */
-static bool layer_is_sound(const struct layer *l, bool is_last)
+static bool layer_is_valid(const struct layer *l, bool is_last)
 {
     return l->blocks > 0 && l->blocks <= UINT64_C(1) << 40 && l->capacity > 0 && l->items <= l->capacity &&
            l->capacity <= UINT64_C(1) << 50 && (is_last || l->items == l->capacity) && l->bits_set > 0 &&
@@ -447,7 +447,7 @@ size_t bloom_sized(const uint8_t *from, size_t len)
         struct layer layer;
 
         memcpy(&layer, from + HEAD + i * LAYER_HEAD, LAYER_HEAD);
-        if (!layer_is_sound(&layer, i + 1 == head.layers))
+        if (!layer_is_valid(&layer, i + 1 == head.layers))
             return 0;
         bytes += layer_bytes(layer.blocks);
         items += layer.items;
@@ -455,7 +455,7 @@ size_t bloom_sized(const uint8_t *from, size_t len)
     return bytes == head.bytes && items == head.items ? bytes : 0;
 }
 
-bool bloom_is_sound(const void *image, size_t len)
+bool bloom_is_valid(const void *image, size_t len)
 {
     const struct bloom *b = image;
     uint8_t head[BLOOM_HEAD_MAX];

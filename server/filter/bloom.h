@@ -78,7 +78,7 @@ size_t bloom_bytes(const struct bloom *);
 double bloom_rate(const struct bloom *);
 void bloom_check(const struct bloom *);
 /* Returns true if these untrusted bytes are a whole filter that is safe to use. They must be aligned. */
-bool bloom_is_sound(const void *image, size_t len);
+bool bloom_is_valid(const void *image, size_t len);
 
 /* Returns the error rate of a blocked filter with this number of bits per key, if each key sets `bits_set`
  * bits. */

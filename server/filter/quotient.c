@@ -767,7 +767,7 @@ struct tally {
     uint64_t used, distinct, total;
 };
 
-static bool head_is_sound(const struct quotient *f, size_t len)
+static bool head_is_valid(const struct quotient *f, size_t len)
 {
     enum { QUOTIENT_BITS_MAX = 48 };
     struct quotient_shape shape = {.q = f->q, .r = f->r, .fold = f->fold};
@@ -779,7 +779,7 @@ static bool head_is_sound(const struct quotient *f, size_t len)
 }
 
 /* Checks the remainder at t->at and its count, and goes on behind them. */
-static bool group_is_sound(const struct quotient *f, uint64_t end, struct tally *t)
+static bool group_is_valid(const struct quotient *f, uint64_t end, struct tally *t)
 {
     uint64_t first = t->at, remainder = slot_get(f, first), digits[DIGITS_MAX], count;
 
@@ -795,7 +795,7 @@ static bool group_is_sound(const struct quotient *f, uint64_t end, struct tally 
     return true;
 }
 
-static bool run_is_sound(const struct quotient *f, uint64_t quotient, struct tally *t)
+static bool run_is_valid(const struct quotient *f, uint64_t quotient, struct tally *t)
 {
     uint64_t end, limit = f->blocks * BLOCK_SLOTS;
 
@@ -805,19 +805,19 @@ static bool run_is_sound(const struct quotient *f, uint64_t quotient, struct tal
     if (end++ >= limit)
         return false;
     while (t->at < end) {
-        if (!group_is_sound(f, end, t))
+        if (!group_is_valid(f, end, t))
             return false;
     }
     return true;
 }
 
-bool quotient_is_sound(const void *image, size_t len)
+bool quotient_is_valid(const void *image, size_t len)
 {
     const struct quotient *f = image;
     uint64_t runs = 0, ends = 0;
     struct tally t = {0};
 
-    if (len < sizeof *f || !head_is_sound(f, len))
+    if (len < sizeof *f || !head_is_valid(f, len))
         return false;
     for (uint64_t block = 0; block < f->blocks; block++) {
         uint64_t left = *occupied_of(f, block);
@@ -827,7 +827,7 @@ bool quotient_is_sound(const void *image, size_t len)
             return false;
         ends += ones(*ends_of(f, block));
         for (; left != 0; left &= left - 1, runs++) {
-            if (!run_is_sound(f, block * 64 + (unsigned)__builtin_ctzll(left), &t))
+            if (!run_is_valid(f, block * 64 + (unsigned)__builtin_ctzll(left), &t))
                 return false;
         }
     }
@@ -837,5 +837,5 @@ bool quotient_is_sound(const void *image, size_t len)
 
 void quotient_check(const struct quotient *f)
 {
-    CHECK(quotient_is_sound(f, quotient_bytes(f)));
+    CHECK(quotient_is_valid(f, quotient_bytes(f)));
 }

@@ -81,6 +81,6 @@ double quotient_rate(const struct quotient *);
 size_t quotient_bytes(const struct quotient *);
 void quotient_check(const struct quotient *);
 /* Returns true if these untrusted bytes are a filter that keeps all rules. They must be aligned. */
-bool quotient_is_sound(const void *image, size_t len);
+bool quotient_is_valid(const void *image, size_t len);
 
 #endif

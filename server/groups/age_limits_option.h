@@ -1,10 +1,10 @@
-/* age_limits_option.h - parses the option max-age into the rules that followed.c uses. */
+/* age_limits_option.h - parses the option max-age into the rules that age_limits.c uses. */
 #ifndef CORRAL_AGE_LIMITS_OPTION_H
 #define CORRAL_AGE_LIMITS_OPTION_H
 
 #include <string.h>
 
-#include "server/groups/followed.h"
+#include "server/groups/age_limits.h"
 
 enum {
     PREFIX_MAX = 63, /* bytes of a prefix */

@@ -76,7 +76,7 @@ const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MA
         snprintf(text, ADVICE_TEXT_MAX,
                  "loads of %s take %.1f s, and readers may wait %.1f s. Herds that reached the database: "
                  "%llu. If these are copies, and your clients' timeout allows it: herd-protect '%s park %u'",
-                 glob, c.took_ms / 1000.0, c.patience_ms / 1000.0, n, glob, (c.took_ms / 1000 + 1) * 2000);
+                 glob, c.took_ms / 1000.0, c.max_wait_ms / 1000.0, n, glob, (c.took_ms / 1000 + 1) * 2000);
     else if (c.reason == ADVICE_CONNECTIONS)
         snprintf(text, ADVICE_TEXT_MAX,
                  "readers of %s cannot wait, because they share one connection or a small pool. Herds that "

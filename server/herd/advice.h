@@ -7,13 +7,13 @@
 #ifndef CORRAL_ADVICE_H
 #define CORRAL_ADVICE_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 enum { ADVICE_KINDS = 32, ADVICE_GLOB_MAX = 100, ADVICE_TEXT_MAX = 480 };
 
 struct advice_cause {
     enum advice_reason { ADVICE_OLD_VALUES, ADVICE_SLOW, ADVICE_CONNECTIONS, ADVICE_IN_VAIN } reason;
-    uint32_t took_ms, patience_ms; /* of the latest load, and how long its readers might wait */
+    uint32_t took_ms, max_wait_ms; /* of the latest load, and how long its readers might wait */
 };
 
 struct advice {

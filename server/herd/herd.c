@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#include "server/client/changes.h"
-#include "server/client/post.h"
+#include "server/core/changes.h"
+#include "server/core/post.h"
 #include "server/herd/herd_inside.h"
 #include "server/herd/known_key.h"
 #include "server/herd/places.h"
@@ -27,7 +27,7 @@ bool herd_init(struct server *server)
     h->advice.server = server;
     if (getrandom(&h->seed, sizeof h->seed, GRND_NONBLOCK) != sizeof h->seed)
         h->seed = (uint64_t)clock_now_us();
-    return (h->habits = habits_new()) != NULL && (h->waiters = waiters_new()) != NULL &&
+    return (h->fill_profiles = fill_profiles_new()) != NULL && (h->waiters = waiters_new()) != NULL &&
            (h->lessees = lessees_new()) != NULL && (h->tallies = calloc(TALLIES, sizeof *h->tallies)) != NULL;
 }
 
@@ -39,7 +39,7 @@ void herd_free(struct server *server)
         return;
     protect_free(server);
     fetching_free(&h->fetching);
-    habits_free(&h->habits);
+    fill_profiles_free(&h->fill_profiles);
     fetch_times_free(&h->fetch_times);
     lessees_free(&h->lessees);
     waiters_free(&h->waiters);
@@ -54,11 +54,11 @@ void herd_free(struct server *server)
 
 uint32_t herd_lease_for(struct exec *x, struct prefix prefix)
 {
-    struct habits_bounds bounds = {.min_ms = (uint32_t)option_live(x->options, lease_min_ms),
-                                   .max_ms = (uint32_t)option_live(x->options, lease_max_ms),
-                                   .default_ms = (uint32_t)option_live(x->options, lease_default_ms)};
+    struct fill_profiles_bounds bounds = {.min_ms = (uint32_t)option_live(x->options, lease_min_ms),
+                                          .max_ms = (uint32_t)option_live(x->options, lease_max_ms),
+                                          .default_ms = (uint32_t)option_live(x->options, lease_default_ms)};
 
-    return habits_lease_ms(x->server->herd->habits, prefix, &bounds);
+    return fill_profiles_lease_ms(x->server->herd->fill_profiles, prefix, &bounds);
 }
 
 uint32_t herd_lease_ms(struct exec *x, struct slice name)
@@ -258,8 +258,8 @@ void herd_note_filled(struct exec *x, struct slice name, uint32_t took_ms)
 
     counter_add(x->counters, herd_fills, 1);
     lessees_remove(x->server->herd->lessees, key.hash);
-    if (!habits_of(x->server->herd->habits, prefix, x->steady).busy)
-        habits_took(x->server->herd->habits, prefix, took_ms, x->steady);
+    if (!fill_profiles_of(x->server->herd->fill_profiles, prefix, x->steady).busy)
+        fill_profiles_took(x->server->herd->fill_profiles, prefix, took_ms, x->steady);
     places_leave(x->server, 0, &key, true, x->steady, took_ms);
 }
 
@@ -291,7 +291,7 @@ void herd_wake(struct server *server, uint64_t who)
     post_address to = who;
 
     if (who != 0)
-        post_later(server, LETTER_WAKE, NULL, 0, &to, 1);
+        post_later(server, WORKER_MSG_WAKE, NULL, 0, &to, 1);
 }
 
 /* Call this when a waiter has left its queue. */
@@ -306,12 +306,12 @@ static void left(struct server *server, struct waiter *w)
     w->pool = NULL;
 }
 
-static void joined_now(struct exec *x, struct waiter *w, const struct store_edit *edit)
+static void joint_keys_now(struct exec *x, struct waiter *w, const struct store_edit *edit)
 {
     changes_want_here(x->server, CHANGES_HERD, edit);
     if ((w->tally = herd_tally(x->server, herd_name(edit))) != NULL)
         tally_add(&w->tally->parked_now, 1);
-    if ((w->pool = patience_pool(&x->server->herd->pools, x)) != NULL)
+    if ((w->pool = max_wait_pool(&x->server->herd->pools, x)) != NULL)
         atomic_fetch_add_explicit(w->pool, 1, memory_order_relaxed);
 }
 
@@ -384,7 +384,7 @@ static bool wait(struct exec *x, const struct store_edit *edit, uint32_t most_ms
         return give_up(x);
     }
     if (!joined)
-        joined_now(x, w, edit);
+        joint_keys_now(x, w, edit);
     if (!again) {
         counter_add(x->counters, herd_parked, 1);
         if (w->tally != NULL)
@@ -481,7 +481,7 @@ void herd_changed(struct server *server, uint8_t db, struct slice name, bool wri
     }
     do {
         n = waiters_take(t, hash, db, who, WAKE_TOGETHER);
-        post_later(server, LETTER_WAKE, NULL, 0, who, n);
+        post_later(server, WORKER_MSG_WAKE, NULL, 0, who, n);
     } while (n == WAKE_TOGETHER);
 }
 

@@ -10,7 +10,7 @@
 #ifndef CORRAL_HERD_H
 #define CORRAL_HERD_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 #include "server/herd/lease.h"
 #include "server/herd/lessees.h"
 

@@ -2,26 +2,26 @@
 #ifndef CORRAL_HERD_PRIVATE_H
 #define CORRAL_HERD_PRIVATE_H
 
-#include "server/client/state.h"
-#include "server/client/waiters.h"
+#include "server/core/state.h"
+#include "server/core/waiters.h"
 #include "server/herd/advice.h"
 #include "server/herd/fetch_times.h"
 #include "server/herd/loads/fetching.h"
-#include "server/herd/habits.h"
+#include "server/herd/fill_profiles.h"
 #include "server/herd/herd.h"
 #include "server/herd/herd_rules.h"
-#include "server/herd/ledger.h"
+#include "server/herd/rule_stats.h"
 #include "server/herd/limit.h"
-#include "server/herd/patience.h"
+#include "server/herd/max_wait.h"
 
 enum { HERD_UNTIMED = 4096 };
 
 struct herd {
     uint64_t seed; /* for prefix_of() */
-    struct habits *habits;
+    struct fill_profiles *fill_profiles;
     struct fetching *fetching; /* NULL as long as herd-protect has turned everything off */
     struct waiters *waiters;
-    struct patience_pools pools;
+    struct max_wait_pools pools;
     struct lessees *lessees;
     struct advice advice;
     _Atomic uint64_t waits[BINS];    /* histogram of the times that answered requests have waited */

@@ -1,10 +1,9 @@
 #include "server/herd/herd_report.h"
 
-#include "server/client/figures/statistics.h"
+#include "server/core/stats/statistics.h"
 #include "server/herd/herd_inside.h"
 
-size_t herd_figures(struct server *server, const struct counters *c,
-                    struct herd_figure figures[HERD_FIGURES_MAX])
+size_t herd_stats(struct server *server, const struct counters *c, struct herd_figure stats[HERD_STATS_MAX])
 {
     const struct herd_rules *rules = atomic_load_explicit(&server->herd_rules, memory_order_acquire);
     struct herd *h = server->herd;
@@ -29,28 +28,28 @@ size_t herd_figures(struct server *server, const struct counters *c,
         {"herd_not_parked", c->herd_not_parked},
         {"herd_waiters_refused", c->herd_waiters_refused},
         {"herd_parking_stopped", c->herd_parking_stopped},
-        {"herd_prefixes_stopped", habits_stopped(h->habits)},
+        {"herd_prefixes_stopped", fill_profiles_stopped(h->fill_profiles)},
         {"origin_guarded", c->origin_guarded},
         {"origin_guard_passed", c->origin_guard_passed},
     };
 
-    _Static_assert(sizeof all <= HERD_FIGURES_MAX * sizeof *all, "more figures than there is room for");
-    memcpy(figures, all, sizeof all);
+    _Static_assert(sizeof all <= HERD_STATS_MAX * sizeof *all, "more figures than there is room for");
+    memcpy(stats, all, sizeof all);
     return sizeof all / sizeof *all;
 }
 
-size_t herd_rule_figures(struct server *server, unsigned i, const char **pattern,
-                         struct herd_figure figures[HERD_FIGURES_MAX])
+size_t herd_rule_stats(struct server *server, unsigned i, const char **pattern,
+                       struct herd_figure stats[HERD_STATS_MAX])
 {
     const struct herd_rules *rules = atomic_load_explicit(&server->herd_rules, memory_order_acquire);
 
     if (rules == NULL || i >= rules->len)
         return 0;
     const struct tally *t = rules->rules[i].tally;
-    struct limit_figures limit = {0};
+    struct limit_stats limit = {0};
 
     if (rules->rules[i].fetches > 0)
-        limit = limit_figures(t->limit, clock_steady());
+        limit = limit_stats(t->limit, clock_steady());
     const struct herd_figure all[] = {
         {"parked_now", tally_get(&t->parked_now)},
         {"parked", tally_get(&t->parked)},
@@ -68,8 +67,8 @@ size_t herd_rule_figures(struct server *server, unsigned i, const char **pattern
         {"turned_away", tally_get(&t->turned_away)},
     };
 
-    _Static_assert(sizeof all <= HERD_FIGURES_MAX * sizeof *all, "more figures than there is room for");
-    memcpy(figures, all, sizeof all);
+    _Static_assert(sizeof all <= HERD_STATS_MAX * sizeof *all, "more figures than there is room for");
+    memcpy(stats, all, sizeof all);
     *pattern = rules->rules[i].glob;
     return sizeof all / sizeof *all;
 }

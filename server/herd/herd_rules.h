@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "protocol/bytes.h"
-#include "server/herd/ledger.h"
+#include "server/herd/rule_stats.h"
 
 enum { RULES_MAX = 64, RULES_PARK_DEFAULT_MS = 1000, RULES_PARK_MAX_MS = 600000, RULES_ERROR_MAX = 200 };
 

@@ -1,6 +1,6 @@
 #include "server/herd/known_key.h"
 
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
 
@@ -11,7 +11,7 @@ enum {
     FIRST_UNKNOWN = 8, /* the same, while the node does not know yet whether clients store such keys */
     LATE_LEAST_MS = 10,
     LATE_UNKNOWN_MS = 100,
-    PATIENCE_UNKNOWN_MS = 200,
+    MAX_WAIT_UNKNOWN_MS = 200,
     LOST_LEAST_MS = 1000, /* no fetch counts as lost before this time */
 };
 
@@ -43,7 +43,7 @@ bool known_find(const struct exec *x, const struct key *key, struct known *k)
     if ((k->rule == NULL && rules != NULL && !rules->automatic) || store_keeps(x->store, key->db, name))
         return false;
     k->prefix = herd_prefix(x, name);
-    k->habit = habits_of(x->server->herd->habits, k->prefix, x->steady);
+    k->fill_profile = fill_profiles_of(x->server->herd->fill_profiles, k->prefix, x->steady);
     return true;
 }
 
@@ -62,11 +62,11 @@ static uint32_t turn_of(const struct exec *x)
     return x->asked != NULL ? 0 : (uint32_t)((s->id << 20) + s->commands) | 1u << 31;
 }
 
-int64_t known_patience_ms(const struct exec *x, const struct herd_rule *rule)
+int64_t known_max_wait_ms(const struct exec *x, const struct herd_rule *rule)
 {
-    uint32_t ms = patience_ms(x);
+    uint32_t ms = max_wait_ms(x);
 
-    return rule == NULL || (ms < PATIENCE_MOST_MS && rule->park_ms == RULES_PARK_DEFAULT_MS) ? ms
+    return rule == NULL || (ms < MAX_WAIT_MOST_MS && rule->park_ms == RULES_PARK_DEFAULT_MS) ? ms
                                                                                              : rule->park_ms;
 }
 
@@ -98,36 +98,37 @@ void known_wait_longer(struct fetching_by *by, int64_t ms)
 /* Returns how long a learned lease lasts at least. Until a value has come, `park` is the best hint at how
  * long a load takes. A long `park` also says that readers should wait for slow keys, however rare these are.
  */
-static int64_t least_lease_ms(const struct herd_rule *rule, const struct habit *habit)
+static int64_t least_lease_ms(const struct herd_rule *rule, const struct fill_profile *fill_profile)
 {
-    if (habit->took_ms == 0)
+    if (fill_profile->took_ms == 0)
         return rule->park_ms / 2;
     if (rule->park_ms <= RULES_PARK_DEFAULT_MS)
         return 0;
-    return least((int64_t)habit->slowest_ms * 2, rule->park_ms * 3 / 4);
+    return least((int64_t)fill_profile->slowest_ms * 2, rule->park_ms * 3 / 4);
 }
 
 static void apply_rule(const struct exec *x, const struct known *k, int64_t lease, struct fetching_by *by)
 {
     by->longest.ms = option_live(x->options, lease_max_ms);
-    by->slowest.ms = k->habit.slowest_ms;
-    by->young = k->habit.young;
-    by->pooled = k->habit.pooled;
+    by->slowest.ms = k->fill_profile.slowest_ms;
+    by->young = k->fill_profile.young;
+    by->pooled = k->fill_profile.pooled;
     by->backs_off = k->rule->lease_ms == 0;
     by->late.ms = lease;
-    known_wait_longer(by, by->backs_off ? least(least_lease_ms(k->rule, &k->habit), by->longest.ms) : 0);
+    known_wait_longer(by,
+                      by->backs_off ? least(least_lease_ms(k->rule, &k->fill_profile), by->longest.ms) : 0);
 }
 
 struct fetching_by known_fetch(struct exec *x, const struct key *key, const struct store_tags *tags,
                                const struct known *k)
 {
     const struct herd_rule *rule = k->rule;
-    const struct habit *habit = &k->habit;
-    int64_t patience = known_patience_ms(x, rule);
+    const struct fill_profile *fill_profile = &k->fill_profile;
+    int64_t max_wait = known_max_wait_ms(x, rule);
     int64_t lease = lease_ms(x, k);
-    int64_t brief = (int64_t)habit->took_ms * 2 + LATE_LEAST_MS;
+    int64_t brief = (int64_t)fill_profile->took_ms * 2 + LATE_LEAST_MS;
 
-    if (brief < LATE_UNKNOWN_MS && (!habit->filled || habit->took_ms == 0))
+    if (brief < LATE_UNKNOWN_MS && (!fill_profile->filled || fill_profile->took_ms == 0))
         brief = LATE_UNKNOWN_MS;
     struct fetching_by by = {
         .key = key->hash,
@@ -138,16 +139,16 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
         /* On a busy machine, this turn may have begun long ago. Then a value would seem
          * to come as soon as it was missed. */
         .now = clock_steady(),
-        .first = habit->filled ? FIRST : FIRST_UNKNOWN,
+        .first = fill_profile->filled ? FIRST : FIRST_UNKNOWN,
         .late = {brief},
         .brief = {brief},
         .most = {lost_ms(x, lease)},
-        .took = {habit->measured ? habit->took_ms : 0},
-        .teaches = !habit->busy,
-        .patience = {rule != NULL || habit->filled ? patience : least(patience, PATIENCE_UNKNOWN_MS)},
+        .took = {fill_profile->measured ? fill_profile->took_ms : 0},
+        .teaches = !fill_profile->busy,
+        .max_wait = {rule != NULL || fill_profile->filled ? max_wait : least(max_wait, MAX_WAIT_UNKNOWN_MS)},
         .waits = x->session->waiter.joined,
         .began = x->session->parked_first,
-        .looks_twice = habit->looks_twice};
+        .looks_twice = fill_profile->looks_twice};
 
     if (store_followed(x->store) != NULL)
         by.limited = followed_has(store_followed(x->store), key->db, key_slice(key));

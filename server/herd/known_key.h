@@ -8,7 +8,7 @@
 struct known {
     const struct herd_rule *rule; /* NULL: there is none */
     struct prefix prefix;
-    struct habit habit;
+    struct fill_profile fill_profile;
 };
 /* Returns false if herd protection does not concern the key. */
 bool known_find(const struct exec *x, const struct key *key, struct known *known);
@@ -18,7 +18,7 @@ const struct herd_rule *known_rule(const struct server *server, struct slice nam
 bool known_has_origin(struct exec *x, const struct key *key);
 
 /* Returns how long the client of this request may wait for a value. */
-int64_t known_patience_ms(const struct exec *x, const struct herd_rule *rule);
+int64_t known_max_wait_ms(const struct exec *x, const struct herd_rule *rule);
 /* Describes the current request for the table of keys that clients are loading. `tags` are those of the
  * value, or NULL. */
 struct fetching_by known_fetch(struct exec *x, const struct key *key, const struct store_tags *tags,

@@ -35,18 +35,18 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
 {
     struct herd *h = x->server->herd;
     struct advice_cause cause = {ADVICE_OLD_VALUES, (uint32_t)v->took.ms,
-                                 (uint32_t)known_patience_ms(x, k->rule)};
+                                 (uint32_t)known_max_wait_ms(x, k->rule)};
 
-    if (v->old && !v->refused && k->habit.filled)
+    if (v->old && !v->refused && k->fill_profile.filled)
         advice_note(&h->advice, herd_name(edit), cause);
     cause.reason = v->blocked                                      ? ADVICE_CONNECTIONS
-                   : !fetching_fits(v->took.ms, cause.patience_ms) ? ADVICE_SLOW
+                   : !fetching_fits(v->took.ms, cause.max_wait_ms) ? ADVICE_SLOW
                                                                    : ADVICE_IN_VAIN;
-    if (v->herd && cause.patience_ms > 0 &&
-        (cause.reason != ADVICE_IN_VAIN || (k->habit.filled && k->habit.in_vain)))
+    if (v->herd && cause.max_wait_ms > 0 &&
+        (cause.reason != ADVICE_IN_VAIN || (k->fill_profile.filled && k->fill_profile.in_vain)))
         advice_note(&h->advice, herd_name(edit), cause);
     if (v->teaches)
-        habits_filled(h->habits, k->prefix, v);
+        fill_profiles_filled(h->fill_profiles, k->prefix, v);
     if (v->strayed && x->asked == NULL)
         x->session->is_pooled = true;
 }
@@ -56,22 +56,22 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
 static void learn_pools(struct exec *x, const struct known *k, const struct fetching_value *v)
 {
     if (v->surplus || (v->strayed && pools_is_reader(x->server->herd->fetching->pools, places_owner(x)) &&
-                       (v->teaches || !k->habit.pooled)))
-        habits_strayed(x->server->herd->habits, k->prefix, v->surplus, x->steady);
+                       (v->teaches || !k->fill_profile.pooled)))
+        fill_profiles_strayed(x->server->herd->fill_profiles, k->prefix, v->surplus, x->steady);
 }
 
 /* Records how long the fetch took, and returns it. `own` is NULL if the connection has not missed the key. */
 static uint32_t note_took(struct exec *x, const struct known *k, const struct fetching_value *v,
                           const struct miss *own)
 {
-    bool exact = own != NULL && !own->several && !k->habit.pooled;
+    bool exact = own != NULL && !own->several && !k->fill_profile.pooled;
     uint32_t took = (uint32_t)(exact || !v->fills ? since(x->steady, own->at).ms : v->took.ms);
 
     counter_add(x->counters, herd_fills, 1);
     /* The later values of a herd are not measured from their own misses. */
-    if (exact ? v->teaches || !k->habit.busy || took > k->habit.slowest_ms
+    if (exact ? v->teaches || !k->fill_profile.busy || took > k->fill_profile.slowest_ms
               : v->teaches && (v->first || k->rule == NULL))
-        habits_took(x->server->herd->habits, k->prefix, took, x->steady);
+        fill_profiles_took(x->server->herd->fill_profiles, k->prefix, took, x->steady);
     return exact || !v->fills ? took : (uint32_t)least(v->slowest.ms, option_live(x->options, lease_max_ms));
 }
 
@@ -150,7 +150,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
             fetching_changed(h->fetching, by.key);
     }
     if (v.old && !v.refused && by.limited)
-        store_edit_deleted(edit); /* so the value lives only briefly, see groups/followed.h */
+        store_edit_deleted(edit); /* so the value lives only briefly, see groups/age_limits.h */
     if (accepts)
         return PROTECT_IN_TIME;
     refuse(x, edit, &v, own);

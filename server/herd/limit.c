@@ -33,7 +33,7 @@ struct limit {
     uint32_t most;         /* as set by limit_set() */
     unsigned before, with; /* as set by limit_share() */
     unsigned taken, line_len;
-    uint32_t dice;
+    uint32_t rng;
     uint32_t usual_ms;    /* the current average duration of a fetch; 0: unknown */
     uint32_t quickest_ms; /* the duration when the origin has nothing else to do */
     uint32_t found;       /* the limit that `auto` has found */
@@ -151,7 +151,7 @@ static span length_of(const struct limit *l, span lease, bool learned)
     return (span){ms > PLACE_LEAST_MS ? ms : PLACE_LEAST_MS};
 }
 
-bool limit_take(struct limit *l, const struct fetch *f, instant steady, span lease, bool learned)
+bool limit_take(struct limit *l, const struct limited_fetch *f, instant steady, span lease, bool learned)
 {
     LOCKED(&l->lock);
     struct place *place = own_place(l, f->key, f->owner);
@@ -208,7 +208,7 @@ static void learn(struct limit *l, uint32_t took_ms)
     find_number(l);
 }
 
-bool limit_leave(struct limit *l, const struct fetch *f, bool others, uint32_t took_ms)
+bool limit_leave(struct limit *l, const struct limited_fetch *f, bool others, uint32_t took_ms)
 {
     struct place *place;
     LOCKED(&l->lock);
@@ -258,8 +258,8 @@ static unsigned look_at(struct limit *l, unsigned nth)
 {
     if (l->line_len <= LIMIT_LOOKS)
         return nth;
-    l->dice = l->dice * 1664525 + 1013904223;
-    return (unsigned)((uint64_t)l->dice * l->line_len >> 32);
+    l->rng = l->rng * 1664525 + 1013904223;
+    return (unsigned)((uint64_t)l->rng * l->line_len >> 32);
 }
 
 bool limit_next(struct limit *l, instant steady, limit_count *waiting, void *arg, uint64_t *key, uint8_t *db)
@@ -289,10 +289,10 @@ bool limit_next(struct limit *l, instant steady, limit_count *waiting, void *arg
     return most > 0;
 }
 
-struct limit_figures limit_figures(struct limit *l, instant steady)
+struct limit_stats limit_stats(struct limit *l, instant steady)
 {
     LOCKED(&l->lock);
 
     drop_ended(l, steady);
-    return (struct limit_figures){places_here(l), l->taken};
+    return (struct limit_stats){places_here(l), l->taken};
 }

@@ -35,18 +35,19 @@ void limit_set(struct limit *limit, uint32_t most);
  * `most`. */
 void limit_share(struct limit *limit, unsigned before, unsigned with);
 
-struct fetch {
+struct limited_fetch {
     uint64_t key, owner; /* `owner` is the client that was sent to load the key */
     bool several;        /* the client was sent for several keys at the same time, which count as one fetch */
 };
 /* Takes a place. Returns false if there is none. If the owner already has a place for this key, it keeps it.
  * `learned` is true if the length of the lease is only an estimate. */
-bool limit_take(struct limit *limit, const struct fetch *fetch, instant steady, span lease, bool learned);
+bool limit_take(struct limit *limit, const struct limited_fetch *fetch, instant steady, span lease,
+                bool learned);
 /* Returns true if no other client has a place. */
 bool limit_belongs_to(struct limit *limit, uint64_t owner);
 /* Ends a fetch. `took_ms` is its duration, or 0 if it is unknown. `others` is true if the place may belong to
  * another client that was sent for the same key. Returns true if a place became free. */
-bool limit_leave(struct limit *limit, const struct fetch *fetch, bool others, uint32_t took_ms);
+bool limit_leave(struct limit *limit, const struct limited_fetch *fetch, bool others, uint32_t took_ms);
 /* Ends all fetches of a client that has disconnected. Returns the number of its places. */
 unsigned limit_leave_all(struct limit *limit, uint64_t owner);
 
@@ -60,9 +61,9 @@ bool limit_next(struct limit *limit, instant steady, limit_count *waiting, void 
                 uint8_t *db);
 
 /* For the statistics. */
-struct limit_figures {
+struct limit_stats {
     uint32_t places, taken;
 };
-struct limit_figures limit_figures(struct limit *limit, instant steady);
+struct limit_stats limit_stats(struct limit *limit, instant steady);
 
 #endif

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "cluster/slot.h"
-#include "server/client/batch.h"
+#include "server/core/batch.h"
 #include "server/herd/protect.h"
 #include "server/nodes/control/routes.h"
 

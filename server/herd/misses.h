@@ -11,8 +11,8 @@
 #ifndef CORRAL_MISSES_H
 #define CORRAL_MISSES_H
 
-#include "server/client/exec.h"
-#include "server/client/state.h"
+#include "server/core/exec.h"
+#include "server/core/state.h"
 
 /* The misses of one key by one client that no value has answered. Most fields describe the latest one. */
 struct miss {

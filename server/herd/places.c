@@ -1,7 +1,7 @@
 #include "server/herd/places.h"
 
-#include "server/client/batch.h"
-#include "server/client/post.h"
+#include "server/core/batch.h"
+#include "server/core/post.h"
 
 struct limit *places_limit(struct server *server, struct slice name)
 {
@@ -22,14 +22,14 @@ uint64_t places_owner_of(const struct session *s, const struct asked *asked)
 bool places_take(struct exec *x, const struct store_edit *edit, uint32_t lease_ms)
 {
     struct limit *limit = places_limit(x->server, herd_name(edit));
-    struct fetch fetch = {.key = edit->key.hash};
+    struct limited_fetch fetch = {.key = edit->key.hash};
 
     return limit == NULL || limit_take(limit, &fetch, x->steady, (span){lease_ms}, false);
 }
 
 bool places_take_for(struct exec *x, const struct key *key, const struct herd_rule *rule, bool several)
 {
-    struct fetch fetch = {key->hash, places_owner(x), several};
+    struct limited_fetch fetch = {key->hash, places_owner(x), several};
     span lease = {rule->lease_ms > 0 ? rule->lease_ms : herd_lease_ms(x, key_slice(key))};
 
     return limit_take(rule->tally->limit, &fetch, x->steady, lease, rule->lease_ms == 0);
@@ -39,7 +39,7 @@ void places_leave(struct server *server, uint64_t owner, const struct key *key, 
                   uint32_t took_ms)
 {
     struct limit *limit = places_limit(server, key_slice(key));
-    struct fetch fetch = {.key = key->hash, .owner = owner};
+    struct limited_fetch fetch = {.key = key->hash, .owner = owner};
 
     if (limit != NULL && limit_leave(limit, &fetch, others, took_ms))
         herd_call_next(server, limit, steady, 1);

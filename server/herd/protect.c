@@ -40,10 +40,10 @@ static bool holds_up_nothing(const struct exec *x)
 
 static bool fills_pool(const struct exec *x)
 {
-    _Atomic uint32_t *waiting = patience_pool(&x->server->herd->pools, x);
+    _Atomic uint32_t *waiting = max_wait_pool(&x->server->herd->pools, x);
 
     return waiting != NULL && !x->session->waiter.joined &&
-           atomic_load_explicit(waiting, memory_order_relaxed) >= PATIENCE_POOL_WAITS_MAX;
+           atomic_load_explicit(waiting, memory_order_relaxed) >= MAX_WAIT_POOL_WAITS_MAX;
 }
 
 /* Returns true if the client is loading another key. Its SET would come later if it had to wait, and two such
@@ -78,16 +78,17 @@ static bool may_wait(const struct exec *x, const struct key *key, const struct k
     /* If the connection is loading this key itself, the value can only come over another one of a pool. */
     if (fetching_has(x->server->herd->fetching, key->hash, places_owner(x)))
         return holds_up_nothing(x) && trait_of(x) != TRAIT_MULTIPLEXED;
-    return k->rule != NULL ? k->habit.pooled || !is_busy(x, key) : holds_up_nothing(x);
+    return k->rule != NULL ? k->fill_profile.pooled || !is_busy(x, key) : holds_up_nothing(x);
 }
 
 /* Returns true if another client will probably store the value. With a rule, a wait that has begun goes on.
  */
 static bool pays_to_wait(const struct exec *x, const struct known *k)
 {
-    const struct habit *habit = &k->habit;
+    const struct fill_profile *fill_profile = &k->fill_profile;
 
-    return k->rule != NULL ? !habit->never || x->session->waiter.joined : !habit->rarely && !habit->in_vain;
+    return k->rule != NULL ? !fill_profile->never || x->session->waiter.joined
+                           : !fill_profile->rarely && !fill_profile->in_vain;
 }
 
 /* ---- the limit of a rule ---- */
@@ -159,7 +160,7 @@ static void note_sent(struct exec *x, const struct key *key, const struct known 
 {
     struct herd *h = x->server->herd;
     struct slice name = {key->data, key->len};
-    bool vain = by->waits && since(by->now, by->began).ms >= least(by->late.ms, by->patience.ms);
+    bool vain = by->waits && since(by->now, by->began).ms >= least(by->late.ms, by->max_wait.ms);
 
     if (k->rule != NULL && x->session->hung_up) /* its connection closes after this reply */
         fetching_left(h->fetching, by->key, by->client);
@@ -169,10 +170,11 @@ static void note_sent(struct exec *x, const struct key *key, const struct known 
         x->session->waiter.gave_up = x->session->waiter.ticket != 0;
         return;
     }
-    if (miss->in_vain && habits_vain(h->habits, k->prefix, x->steady))
+    if (miss->in_vain && fill_profiles_vain(h->fill_profiles, k->prefix, x->steady))
         counter_add(x->counters, herd_parking_stopped, 1);
-    if (miss->counts || (miss->repeats && k->rule == NULL && k->habit.took_ms == 0 && !k->habit.rarely))
-        habits_sent(h->habits, k->prefix, miss->repeats, x->steady);
+    if (miss->counts ||
+        (miss->repeats && k->rule == NULL && k->fill_profile.took_ms == 0 && !k->fill_profile.rarely))
+        fill_profiles_sent(h->fill_profiles, k->prefix, miss->repeats, x->steady);
     if (answer == FETCH_SENT_LATE)
         herd_note_expired(x, name);
     herd_note_granted(x, name);
@@ -219,7 +221,7 @@ static bool awaits_lease(const struct exec *x, const struct store_edit *edit, co
     if (!herd_is_leased(x, edit))
         return false;
     end.ms = least(herd_lease_end(x, &edit->key, &edit->herd).ms,
-                   after(edit->herd.granted, by->late.ms > by->patience.ms ? by->late : by->patience).ms);
+                   after(edit->herd.granted, by->late.ms > by->max_wait.ms ? by->late : by->max_wait).ms);
     if (!is_before(x->steady, end))
         return false;
     *until = end;
@@ -231,7 +233,7 @@ static void watch_connection(struct exec *x, struct fetching_by *by)
 {
     const struct miss *before = misses_find(misses_owner(x->session, x->asked), by->key, by->client);
     bool cut_short = by->waits && by->blocked && exec_outcome(x) == PARK_TIMED_OUT &&
-                     since(by->now, by->began).ms < by->patience.ms;
+                     since(by->now, by->began).ms < by->max_wait.ms;
 
     by->reuses =
         before != NULL && before->streak > by->looks_twice && since(by->now, before->at).ms < by->longest.ms;
@@ -278,7 +280,7 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
             return verdict;
         opened = true;
         if (waits &&
-            herd_wait_until(x, edit, (uint32_t)by.patience.ms, miss.until, answer == FETCH_WAIT_FOR_ITSELF)) {
+            herd_wait_until(x, edit, (uint32_t)by.max_wait.ms, miss.until, answer == FETCH_WAIT_FOR_ITSELF)) {
             x->session->insists = k->rule != NULL && answer == FETCH_WAIT;
             x->session->yields = client_yields(x) && !x->session->hung_up;
             store_edit_end(edit);
@@ -309,13 +311,13 @@ static enum protect_verdict send_first(struct exec *x, const struct key *key, co
     struct fetching_by by = {.key = key->hash,
                              .client = places_owner(x),
                              .drops = store_last_drop(x->store),
-                             .teaches = !k->habit.busy,
-                             .now = k->habit.busy ? x->steady : clock_steady()};
+                             .teaches = !k->fill_profile.busy,
+                             .now = k->fill_profile.busy ? x->steady : clock_steady()};
     struct fetching_miss miss;
 
     (void)fetching_missed(x->server->herd->fetching, &by, false, &miss);
     if (miss.counts)
-        habits_sent(x->server->herd->habits, k->prefix, false, x->steady);
+        fill_profiles_sent(x->server->herd->fill_profiles, k->prefix, false, x->steady);
     herd_note_granted(x, key_slice(key));
     return PROTECT_MISS;
 }
@@ -334,7 +336,7 @@ static bool is_ignored(struct exec *x, const struct key *key, const struct known
 
     if (x->session->hung_up)
         return true;
-    if (!x->scripted && (!k->habit.rarely || is_followed(x->steady)))
+    if (!x->scripted && (!k->fill_profile.rarely || is_followed(x->steady)))
         return false;
     if (!fetching_knows(f, key->hash))
         return true;
@@ -480,7 +482,7 @@ static bool are_loaded(struct exec *x, const struct several_keys *several)
         struct fetching_by by;
         struct known k;
 
-        if (!known_find(x, &several->missed[i], &k) || !k.habit.filled)
+        if (!known_find(x, &several->missed[i], &k) || !k.fill_profile.filled)
             return false;
         by = known_fetch(x, &several->missed[i], NULL, &k);
         if (!fetching_is_loaded(x->server->herd->fetching, &by))

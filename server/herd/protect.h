@@ -1,7 +1,8 @@
 /* protect.h - herd protection for clients that know nothing about leases.
  *
  * If many clients miss the same key, a few of them are sent to load it, and the others wait for the value.
- * fetching.h remembers which keys are being loaded, and habits.h for which kinds of keys it pays to wait.
+ * fetching.h remembers which keys are being loaded, and fill_profiles.h for which kinds of keys it pays to
+ * wait.
  *
  * A program may keep anything in a cache: copies of database rows, but also sessions, locks and codes that
  * exist nowhere else. No sequence of requests tells them apart. So without a rule, the node refuses no value
@@ -9,7 +10,7 @@
  *
  * - A request waits only while it holds up nothing else. As soon as its client sends another one, it is
  * answered.
- * - It waits for at most half of its client's time-out (patience.h), and only if the value can come in time.
+ * - It waits for at most half of its client's time-out (max_wait.h), and only if the value can come in time.
  *
  * A rule of herd-protect says that keys are copies. Then one client is sent, and a value is refused if its
  * key has changed since the client missed it. Who invalidates a key or a group of keys says the same. Keys
@@ -21,8 +22,8 @@
 #ifndef CORRAL_PROTECT_H
 #define CORRAL_PROTECT_H
 
-#include "server/client/batch.h"
-#include "server/client/state.h"
+#include "server/core/batch.h"
+#include "server/core/state.h"
 #include "server/herd/loads/fetching.h"
 #include "server/herd/herd.h"
 

@@ -159,11 +159,11 @@ static void tend_limits(struct server *server, instant steady)
     share_limits(server, rules);
     for (unsigned i = 0; i < rules->len; i++) {
         struct limit *limit = rules->rules[i].fetches > 0 ? rules->rules[i].tally->limit : NULL;
-        struct limit_figures f;
+        struct limit_stats f;
 
         if (limit == NULL)
             continue;
-        f = limit_figures(limit, steady);
+        f = limit_stats(limit, steady);
         if (f.places > f.taken)
             herd_call_next(server, limit, steady, f.places - f.taken);
     }

@@ -52,7 +52,8 @@ bool refresh_runs_slow(struct exec *x, const struct store_edit *edit)
     struct known k;
 
     return protect_is_refreshed(x, edit) && known_find(x, &edit->key, &k) && k.rule != NULL &&
-           (k.habit.pooled || fetching_has(x->server->herd->fetching, edit->key.hash, places_owner(x)));
+           (k.fill_profile.pooled ||
+            fetching_has(x->server->herd->fetching, edit->key.hash, places_owner(x)));
 }
 
 /* Returns store_herd.fill_ms for a value with this load time and TTL. */

@@ -10,7 +10,7 @@
 #include "server/base/check.h"
 #include "server/base/process/file_beside.h"
 #include "server/base/process/supervisor.h"
-#include "server/client/figures/statistics.h"
+#include "server/core/stats/statistics.h"
 #include "server/command/databases.h"
 #include "server/journal/core/journal.h"
 #include "server/journal/replay.h"

@@ -2,7 +2,7 @@
 #ifndef CORRAL_AOF_LOAD_H
 #define CORRAL_AOF_LOAD_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 /* Reads both files, and lets the journal's file get all later changes. Call it before any worker runs.
  * Returns false after logging why the node must not start, because it would lose kept keys. The save-file

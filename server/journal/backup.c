@@ -204,13 +204,13 @@ static const char *write_file(struct backup *b)
 static void *run(void *arg)
 {
     struct backup *b = arg;
-    struct server_backups *figures = &b->server->backups;
+    struct server_backups *stats = &b->server->backups;
     const char *why;
     int64_t ms;
 
     pthread_setname_np(pthread_self(), "backup");
     why = write_file(b);
-    ms = clock_steady().ms - figures->began_ms;
+    ms = clock_steady().ms - stats->began_ms;
     if (why == NULL)
         log_event(LOG_LEVEL_NOTICE, "backup_written", "path=\"%s\" bytes=%llu ms=%lld", LOG_STRING(b->path),
                   (unsigned long long)b->bytes, (long long)ms);
@@ -218,12 +218,12 @@ static void *run(void *arg)
         log_event(LOG_LEVEL_WARNING, "backup_failed", "path=\"%s\" reason=\"%s\"", LOG_STRING(b->path), why);
     LOCKED(&b->lock);
     snprintf(b->why, sizeof b->why, "%s", why != NULL ? why : "");
-    figures->took_ms = ms;
-    figures->has_failed = why != NULL;
-    figures->count += why == NULL;
-    figures->began_ms = 0;
+    stats->took_ms = ms;
+    stats->has_failed = why != NULL;
+    stats->count += why == NULL;
+    stats->began_ms = 0;
     if (b->saver != 0)
-        post_to(b->server, LETTER_WAKE, NULL, 0, &b->saver, 1);
+        post_to(b->server, WORKER_MSG_WAKE, NULL, 0, &b->saver, 1);
     return NULL;
 }
 
@@ -287,12 +287,12 @@ static const char *read_options(struct server *server, char path[PATH_MAX])
 /* Returns false if it has replied with an error. */
 static bool start(struct exec *x, post_address saver)
 {
-    struct server_backups *figures = &x->server->backups;
+    struct server_backups *stats = &x->server->backups;
     struct backup *b = x->server->backup;
     const char *error;
     LOCKED(&b->starting);
 
-    if (figures->began_ms != 0)
+    if (stats->began_ms != 0)
         return reply_error(x, "ERR Background save already in progress");
     if ((error = read_options(x->server, b->path)) != NULL)
         return reply_error(x, "%s", error);
@@ -303,10 +303,10 @@ static bool start(struct exec *x, post_address saver)
         b->saver = saver;
         pthread_mutex_unlock(&b->lock);
     }
-    figures->began_ms = x->steady.ms;
+    stats->began_ms = x->steady.ms;
     if ((b->has_thread = pthread_create(&b->thread, NULL, run, b) == 0))
         return true;
-    figures->began_ms = 0;
+    stats->began_ms = 0;
     return reply_error(x, "ERR nothing is saved now: the system allows no more threads");
 }
 

@@ -6,7 +6,7 @@
 #ifndef CORRAL_JOURNAL_BACKUP_H
 #define CORRAL_JOURNAL_BACKUP_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 /* Returns false if memory is short. */
 bool backup_init(struct server *server);

@@ -6,7 +6,7 @@
 #ifndef CORRAL_JOURNAL_COPY_CHECK_H
 #define CORRAL_JOURNAL_COPY_CHECK_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 /* Worker 0 calls this in each turn, outside of the gate. */
 void copy_check_turn(struct worker *worker);

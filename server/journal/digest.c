@@ -3,7 +3,7 @@
 #include <xxhash.h>
 
 #include "server/collection/list.h"
-#include "server/collection/moments.h"
+#include "server/collection/field_ttls.h"
 #include "server/collection/stream_group.h"
 
 static uint64_t with_bytes(uint64_t digest, const void *bytes, size_t len)

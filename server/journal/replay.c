@@ -28,10 +28,10 @@ struct replay {
     unsigned databases_len;
     uint64_t memory;
     bool is_own;
-    struct replay_estate estate; /* `database` is NULL for all other replays */
-    enum overdraft overdraft;    /* of the worker, before the replay */
-    instant time;                /* of the current record, on this process's clock of items */
-    int64_t ahead_ms;            /* how far this clock is ahead of the writer's */
+    struct replay_replica replica; /* `database` is NULL for all other replays */
+    enum overdraft overdraft;      /* of the worker, before the replay */
+    instant time;                  /* of the current record, on this process's clock of items */
+    int64_t ahead_ms;              /* how far this clock is ahead of the writer's */
     int64_t behind_ms;
     instant flush_at; /* ms 0: no flush is planned */
     uint64_t untended_bytes;
@@ -113,19 +113,19 @@ struct replay *replay_begin_apart(uint64_t memory, bool is_own)
     return r;
 }
 
-static bool is_estate(const struct replay *r)
+static bool is_replica(const struct replay *r)
 {
-    return r->estate.database != NULL;
+    return r->replica.database != NULL;
 }
 
-struct replay *replay_begin_estate(struct server *server, struct store_local *local,
-                                   const struct replay_estate *estate)
+struct replay *replay_begin_replica(struct server *server, struct store_local *local,
+                                    const struct replay_replica *replica)
 {
     struct replay *r = allocate();
 
     if (r == NULL)
         return NULL;
-    r->estate = *estate;
+    r->replica = *replica;
     r->databases_len = (unsigned)server->options.databases;
     r->x = (struct exec){.store = server->store,
                          .local = local,
@@ -163,7 +163,7 @@ void replay_end(struct replay **replay)
         return;
     if (r->server != NULL) {
         give_back(r);
-    } else if (!is_estate(r)) {
+    } else if (!is_replica(r)) {
         store_local_free(&r->x.local);
         store_free(&r->x.store);
     }
@@ -187,7 +187,7 @@ static bool tick(struct replay *r)
 static void set_time(struct replay *r, instant time)
 {
     r->time = time;
-    if (!is_estate(r))
+    if (!is_replica(r))
         r->x.now.ms = time.ms > r->behind_ms ? time.ms - r->behind_ms : 1;
 }
 
@@ -215,7 +215,7 @@ static enum replay_status take_time(struct replay *r, struct record_in *in)
 
     if (written == 0 || ahead > REPLAY_TIME_MAX || ahead <= -written)
         return REPLAY_DAMAGED;
-    if (is_estate(r)) {
+    if (is_replica(r)) {
         set_time(r, (instant){written + r->ahead_ms});
         return r->time.ms > 0 ? REPLAY_OK : REPLAY_DAMAGED;
     }
@@ -239,7 +239,7 @@ static bool find_hidden(const struct replay *r, uint64_t number, enum record_kin
 
     if (number >= r->databases_len)
         return false;
-    *db = r->estate.database(r->estate.arg, (unsigned)number, kind < RECORD_COPY, creates);
+    *db = r->replica.database(r->replica.arg, (unsigned)number, kind < RECORD_COPY, creates);
     if (*db == 0 && !creates)
         *db = DATABASE_OF_NOTHING;
     return *db != 0;
@@ -290,7 +290,7 @@ static enum applied build(const struct replay *r, struct store_value *v)
 {
     struct slice bytes = v->head;
     size_t size = v->state == ITEM_COLLECTION ? collection_arrival_size(bytes) : bytes.len;
-    bool is_sound;
+    bool is_valid;
 
     if (size == 0)
         return APPLIED_DAMAGED;
@@ -298,12 +298,12 @@ static enum applied build(const struct replay *r, struct store_value *v)
         return APPLIED_NO_SPACE;
     v->head = (struct slice){v->backing->data, size};
     if (v->state == ITEM_COLLECTION) {
-        is_sound = collection_arrive(v->backing->data, size, bytes, r->ahead_ms);
+        is_valid = collection_arrive(v->backing->data, size, bytes, r->ahead_ms);
     } else {
         memcpy(v->backing->data, bytes.data, size);
-        is_sound = bloom_is_sound(v->backing->data, size) || quotient_is_sound(v->backing->data, size);
+        is_valid = bloom_is_valid(v->backing->data, size) || quotient_is_valid(v->backing->data, size);
     }
-    return is_sound ? APPLIED : APPLIED_DAMAGED;
+    return is_valid ? APPLIED : APPLIED_DAMAGED;
 }
 
 static enum applied put(struct replay *r, const struct key *key, bool is_kept, struct record_in *in)
@@ -430,7 +430,7 @@ static enum replay_status change_key(struct replay *r, enum record_kind kind, st
 
     if (in->is_damaged)
         return REPLAY_DAMAGED;
-    if (!(is_estate(r) ? find_hidden(r, number, kind, &db) : find_db(r, number, &db)))
+    if (!(is_replica(r) ? find_hidden(r, number, kind, &db) : find_db(r, number, &db)))
         return REPLAY_NO_DATABASE;
     key = store_key_in(r->x.store, db, name);
     if (kind == RECORD_PUT) {
@@ -464,8 +464,8 @@ static enum replay_status flush(struct replay *r, struct record_in *in)
 
     if (in->is_damaged)
         return REPLAY_DAMAGED;
-    if (is_estate(r))
-        r->estate.flush(r->estate.arg, number == 0 ? STORE_ALL_DATABASES : (unsigned)number - 1);
+    if (is_replica(r))
+        r->replica.flush(r->replica.arg, number == 0 ? STORE_ALL_DATABASES : (unsigned)number - 1);
     else if (number == 0)
         store_flush(r->x.store);
     else if (find_db(r, number - 1, &db))
@@ -480,7 +480,7 @@ static enum replay_status swap(struct replay *r, struct record_in *in)
 
     if (in->is_damaged)
         return REPLAY_DAMAGED;
-    if (is_estate(r)) /* a cluster refuses SWAPDB */
+    if (is_replica(r)) /* a cluster refuses SWAPDB */
         return REPLAY_DAMAGED;
     if (!find_db(r, a, &was_a) || !find_db(r, b, &was_b))
         return REPLAY_NO_DATABASE;
@@ -505,8 +505,8 @@ static enum replay_status drop_with_room(struct replay *r, const struct group_dr
 
     if (!groups_fit_at_all(drop->kind, drop->names, drop->len))
         return REPLAY_DAMAGED;
-    if (is_estate(r))
-        return r->estate.drop(r->estate.arg, drop) ? REPLAY_OK : REPLAY_NO_SPACE;
+    if (is_replica(r))
+        return r->replica.drop(r->replica.arg, drop) ? REPLAY_OK : REPLAY_NO_SPACE;
     while (!store_drop_groups(r->x.store, drop)) {
         if (!tick(r) && ++idle > IDLE_TICKS)
             return REPLAY_NO_SPACE;
@@ -529,7 +529,7 @@ static enum replay_status drop_groups(struct replay *r, struct record_in *in)
     for (unsigned i = 0; i < drop.len; i++)
         names[i] = record_text(in);
     drop.db = (uint8_t)number;
-    if (!in->is_damaged && (is_estate(r) || find_db(r, number, &drop.db)))
+    if (!in->is_damaged && (is_replica(r) || find_db(r, number, &drop.db)))
         status = drop_with_room(r, &drop);
     free(names);
     return status;
@@ -539,7 +539,7 @@ static enum replay_status take_libraries(struct replay *r, struct record_in *in)
 {
     struct slice all = record_text(in);
 
-    if (is_estate(r)) /* each node has all libraries */
+    if (is_replica(r)) /* each node has all libraries */
         return REPLAY_OK;
     if (r->server != NULL) {
         libraries_flush(r->server);
@@ -565,16 +565,16 @@ static enum replay_status take_note(struct replay *r, struct record_in *in)
 {
     struct slice note = record_text(in);
 
-    return in->is_damaged                        ? REPLAY_DAMAGED
-           : r->estate.note(r->estate.arg, note) ? REPLAY_OK
-                                                 : REPLAY_NO_SPACE;
+    return in->is_damaged                          ? REPLAY_DAMAGED
+           : r->replica.note(r->replica.arg, note) ? REPLAY_OK
+                                                   : REPLAY_NO_SPACE;
 }
 
 static enum replay_status apply(struct replay *r, struct record_in *in)
 {
     uint64_t kind = record_number(in);
 
-    if (kind >= RECORD_COPY && !is_estate(r))
+    if (kind >= RECORD_COPY && !is_replica(r))
         return REPLAY_UNKNOWN;
     switch (kind) {
     case RECORD_TIME: return take_time(r, in);
@@ -603,11 +603,11 @@ enum replay_status replay_frame(struct replay *r, struct slice frame)
     enum replay_status status = REPLAY_OK;
 
     set_time(r, r->time); /* replay_exec() may have changed it */
-    if (is_estate(r))
+    if (is_replica(r))
         r->x.now = clock_items();
     for (; status == REPLAY_OK && in.rest.len > 0; r->report.records++)
         status = apply(r, &in);
-    if (!is_estate(r) && (r->untended_bytes += frame.len) >= TEND_BYTES)
+    if (!is_replica(r) && (r->untended_bytes += frame.len) >= TEND_BYTES)
         tend(r);
     return in.is_damaged ? REPLAY_DAMAGED : status;
 }

@@ -6,7 +6,7 @@
 #ifndef CORRAL_JOURNAL_REPLAY_H
 #define CORRAL_JOURNAL_REPLAY_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 struct replay;
 
@@ -19,7 +19,7 @@ struct replay *replay_begin(struct exec *x);
 struct replay *replay_begin_apart(uint64_t memory, bool is_own);
 
 /* How an heir's replay finds the hidden databases of its estate. `number` is that of a client's database. */
-struct replay_estate {
+struct replay_replica {
     /* Returns the database for kept keys or for copies, or 0 if there is none. With `creates`, that means
      * that none is left. */
     uint8_t (*database)(void *arg, unsigned number, bool is_kept, bool creates);
@@ -29,8 +29,8 @@ struct replay_estate {
     void *arg;
 };
 /* Applies frames to an estate, while the workers run. Returns NULL if memory is short. */
-struct replay *replay_begin_estate(struct server *server, struct store_local *local,
-                                   const struct replay_estate *estate);
+struct replay *replay_begin_replica(struct server *server, struct store_local *local,
+                                    const struct replay_replica *replica);
 /* The times of an estate are those of the writer's clock of items plus this. */
 void replay_set_ahead(struct replay *replay, int64_t ms);
 void replay_end(struct replay **replay);

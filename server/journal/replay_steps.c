@@ -154,7 +154,7 @@ static enum applied set_of_consumer(struct writing *w, uint64_t kind, struct rec
     struct stream_id id = kind == STEP_PENDING ? get_id(in) : (struct stream_id){0, 0};
     uint64_t first = record_number(in), second = record_number(in);
     enum applied result = verdict(in, stream_group_find(w->image, group) != NULL);
-    struct member m;
+    struct group_member m;
 
     if (result != APPLIED)
         return result;

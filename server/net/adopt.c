@@ -1,6 +1,6 @@
 #include "server/net/adopt.h"
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 static void open_conn(struct worker *w, struct conn *c)
 {

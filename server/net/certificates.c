@@ -5,7 +5,7 @@
 
 #include "server/base/escape.h"
 #include "server/base/log.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/tls/identity.h"
 #include "server/tls/seal.h"
 

@@ -6,12 +6,12 @@
 #include <utlist.h>
 
 #include "server/base/log.h"
-#include "server/client/clients.h"
-#include "server/client/hooks.h"
-#include "server/client/login/address_limit.h"
-#include "server/client/login/memcache_auth.h"
-#include "server/client/login/password.h"
-#include "server/client/login/session_user.h"
+#include "server/core/clients.h"
+#include "server/core/hooks.h"
+#include "server/core/login/address_limit.h"
+#include "server/core/login/memcache_auth.h"
+#include "server/core/login/password.h"
+#include "server/core/login/session_user.h"
 #include "server/net/group_io.h"
 #include "server/net/handshakes.h"
 #include "server/net/overload.h"

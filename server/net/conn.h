@@ -13,9 +13,9 @@
 #include "server/base/client_memory.h"
 #include "server/base/loop.h"
 #include "server/base/timers.h"
-#include "server/client/batch.h"
-#include "server/client/out.h"
-#include "server/client/session.h"
+#include "server/core/batch.h"
+#include "server/core/out.h"
+#include "server/core/session.h"
 #include "server/net/backlog.h"
 
 struct worker;

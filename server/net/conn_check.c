@@ -1,6 +1,6 @@
 /* conn_check.c - checks that the fields of a connection do not contradict each other, between two turns. */
 #include "server/base/check.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/net/conn.h"
 
 /* Bytes that were received, but not answered yet. */

@@ -1,7 +1,7 @@
 /* conn_memory.c - how much memory a connection uses, and how its worker learns about it. */
 #include "server/base/client_memory.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 #include "server/net/conn.h"
 #include "server/net/memory.h"
 #include "server/net/overload.h"

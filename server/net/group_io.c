@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/net/conn.h"
 #include "server/net/sending.h"
 #include "server/net/turn.h"

@@ -5,7 +5,7 @@
 #include "server/base/escape.h"
 #include "server/base/gate.h"
 #include "server/base/log.h"
-#include "server/client/login/session_user.h"
+#include "server/core/login/session_user.h"
 #include "server/net/turn.h"
 #include "server/tls/channel.h"
 

@@ -12,10 +12,10 @@
 
 #include "server/base/check.h"
 #include "server/base/log.h"
-#include "server/client/login/address_limit.h"
-#include "server/client/login/memcache_auth.h"
-#include "server/client/login/password.h"
-#include "server/client/state.h"
+#include "server/core/login/address_limit.h"
+#include "server/core/login/memcache_auth.h"
+#include "server/core/login/password.h"
+#include "server/core/state.h"
 #include "server/net/adopt.h"
 #include "server/net/certificates.h"
 #include "server/net/conn.h"
@@ -58,8 +58,8 @@ const char *listener_dialect(enum dialect dialect)
  * them all, because it does not know whether the others are busy, too. */
 static void deal(struct listener *l, struct conn *c)
 {
-    if (l->taker->index != 0)
-        worker_hand_over(l->taker, c);
+    if (l->acceptor->index != 0)
+        worker_hand_over(l->acceptor, c);
     else
         worker_adopt(l->server->workers[l->next_worker++ % l->server->workers_len], c);
 }
@@ -147,7 +147,7 @@ static const struct refusal *refusal_for(struct listener *l, const struct sockad
                                          enum standing standing, uint32_t from_there)
 {
     struct server *server = l->server;
-    struct counters *counters = &l->taker->counters;
+    struct counters *counters = &l->acceptor->counters;
     uint32_t per_address = (uint32_t)option_live(&server->options, maxclients_per_address);
 
     if (atomic_load_explicit(&server->clients, memory_order_relaxed) >= most_clients(l, standing)) {
@@ -173,7 +173,7 @@ static void welcome_link(struct listener *l, int fd, const struct sockaddr_stora
     struct conn *c;
 
     addresses(l, fd, from, remote, local);
-    if ((c = conn_new(DIALECT_PEER, fd, remote, local, l->taker->now)) != NULL)
+    if ((c = conn_new(DIALECT_PEER, fd, remote, local, l->acceptor->now)) != NULL)
         deal(l, c);
 }
 
@@ -220,7 +220,7 @@ static void welcome(struct listener *l, int fd, const struct sockaddr_storage *f
         return;
     }
     addresses(l, fd, from, remote, local);
-    if ((c = conn_new(l->dialect, fd, remote, local, l->taker->steady)) == NULL || !may_encrypt(l, c)) {
+    if ((c = conn_new(l->dialect, fd, remote, local, l->acceptor->steady)) == NULL || !may_encrypt(l, c)) {
         address_limit_leave(server->address_limit, &peer);
         if (c != NULL)
             conn_close(c);
@@ -230,7 +230,7 @@ static void welcome(struct listener *l, int fd, const struct sockaddr_storage *f
     c->session.redirects = l->redirects;
     c->session.role = l->role;
     c->session.standing = standing;
-    counter_add(&l->taker->counters, connections_received, 1);
+    counter_add(&l->acceptor->counters, connections_received, 1);
     atomic_fetch_add_explicit(&server->clients, 1, memory_order_relaxed);
     deal(l, c);
 }
@@ -251,7 +251,7 @@ static int turn_away_without_file(struct listener *l)
     fd = accept4(l->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
     why = fd >= 0 ? 0 : errno;
     if (fd >= 0) {
-        counter_add(&l->taker->counters, no_file_rejected, 1);
+        counter_add(&l->acceptor->counters, no_file_rejected, 1);
         turn_away(l, fd, &too_many);
     }
     server->spare_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -263,14 +263,14 @@ static void pause_accepting(struct listener *l)
 {
     loop_change(l->server->workers[0]->loop, l->fd, 0, &l->source);
     l->paused = true;
-    l->resume_ms = l->taker->ticks_ms + PAUSE_MS;
+    l->resume_ms = l->acceptor->ticks_ms + PAUSE_MS;
     if (l->server->spare_fd < 0)
         l->server->spare_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
 static void say_failed(struct listener *l, int why)
 {
-    int64_t now = l->taker->ticks_ms;
+    int64_t now = l->acceptor->ticks_ms;
 
     if (now >= l->next_log_ms) {
         l->next_log_ms = now + LOG_MS;
@@ -302,9 +302,9 @@ static bool go_on_after(struct listener *l, int why)
 }
 
 /* The caller must hold accepting.lock. */
-static void take_some(struct listener *l, struct worker *taker)
+static void take_some(struct listener *l, struct worker *acceptor)
 {
-    l->taker = taker;
+    l->acceptor = acceptor;
     for (int i = 0; i < ACCEPTS_PER_TURN; i++) {
         struct sockaddr_storage peer = {0};
         socklen_t len = sizeof peer;

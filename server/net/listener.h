@@ -2,7 +2,7 @@
 #ifndef CORRAL_LISTENER_H
 #define CORRAL_LISTENER_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/options/bind.h"
 
 /* Opens all sockets that the options name. Returns false on failure; `err` then contains one line with the

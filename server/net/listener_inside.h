@@ -2,7 +2,7 @@
 #ifndef CORRAL_LISTENER_INSIDE_H
 #define CORRAL_LISTENER_INSIDE_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 struct listener {
     struct loop_source source; /* must be the first member, because the loop passes a pointer to it */
@@ -15,8 +15,8 @@ struct listener {
     int family;
     bool paused;
     int64_t resume_ms, next_log_ms;
-    char *path;           /* of a Unix socket; its file is removed at the end */
-    struct worker *taker; /* the worker that accepts at the moment: usually worker 0 */
+    char *path;              /* of a Unix socket; its file is removed at the end */
+    struct worker *acceptor; /* the worker that accepts at the moment: usually worker 0 */
     unsigned next_worker;
 };
 

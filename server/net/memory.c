@@ -173,7 +173,7 @@ void memory_replace_by_value(struct worker *w, uint64_t bytes)
     memory_becomes_value(w, bytes);
 }
 
-void memory_are_values(struct worker *w)
+void memory_on_stored(struct worker *w)
 {
     atomic_fetch_sub_explicit(&w->server->becoming_values, w->becoming_values, memory_order_relaxed);
     w->becoming_values = 0;
@@ -187,7 +187,7 @@ void memory_make_way(struct server *server, uint64_t bytes)
     store_give_way(server->store, 2 * (bytes < MOST ? bytes : MOST));
 }
 
-void memory_is_short(struct worker *w, uint64_t bytes)
+void memory_on_shortage(struct worker *w, uint64_t bytes)
 {
     counter_add(&w->counters, memory_short, 1);
     if (worker_may_log(w))

@@ -9,8 +9,8 @@
 #ifndef CORRAL_MEMORY_H
 #define CORRAL_MEMORY_H
 
-#include "server/client/out.h"
-#include "server/client/state.h"
+#include "server/core/out.h"
+#include "server/core/state.h"
 
 /* the store must learn at once if the heap grows or shrinks by this much */
 enum { MEMORY_TELL_BYTES = 256 * 1024 };
@@ -31,11 +31,11 @@ void memory_becomes_value(struct worker *w, uint64_t bytes);
  * value, this measures first, because the store would refuse it if buffers that are gone still counted. */
 void memory_replace_by_value(struct worker *w, uint64_t bytes);
 /* Ends the state that memory_becomes_value() began: by now, the store has taken the value or refused it. */
-void memory_are_values(struct worker *w);
+void memory_on_stored(struct worker *w);
 static inline void memory_end_batch(struct worker *w)
 {
     if (__builtin_expect(w->becoming_values != 0, 0))
-        memory_are_values(w);
+        memory_on_stored(w);
 }
 
 /* Reports that a client's buffers have grown by so many bytes. The store learns this at once, because many
@@ -46,7 +46,7 @@ void memory_take(struct server *server, uint64_t bytes);
 void memory_make_way(struct server *server, uint64_t bytes);
 
 /* malloc() has refused so many bytes: evicts large values, so that the caller can try again. */
-void memory_is_short(struct worker *w, uint64_t bytes);
+void memory_on_shortage(struct worker *w, uint64_t bytes);
 
 /* `active` is the size of all pages that contain allocated bytes, and `resident` that of all pages that the
  * allocator keeps in memory. */

@@ -2,7 +2,7 @@
 
 #include "server/base/client_memory.h"
 #include "server/base/log.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/net/conn.h"
 #include "server/net/memory.h"
 

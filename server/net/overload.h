@@ -6,7 +6,7 @@
 #ifndef CORRAL_OVERLOAD_H
 #define CORRAL_OVERLOAD_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 struct conn;
 

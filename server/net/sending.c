@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 
 #include "server/base/log.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/net/group_io.h"
 #include "server/net/overload.h"
 #include "server/net/withheld.h"

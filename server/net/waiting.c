@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/client/hooks.h"
-#include "server/client/pause.h"
-#include "server/client/state.h"
+#include "server/core/hooks.h"
+#include "server/core/pause.h"
+#include "server/core/state.h"
 
 void conn_show_unblocked(struct conn *c)
 {

@@ -129,6 +129,6 @@ bool window_close(struct conn *c, const struct window *in, size_t consumed, size
     atomic_store_explicit(&c->session.input_bytes, len, memory_order_relaxed);
     if (keep(c, in, consumed, wanted))
         return true;
-    memory_is_short(c->worker, wanted > len ? wanted : len);
+    memory_on_shortage(c->worker, wanted > len ? wanted : len);
     return keep(c, in, consumed, wanted);
 }

@@ -40,20 +40,20 @@ static struct withheld *add(struct conn *c, struct withheld *last, uint64_t unti
 
 /* These two return the replies to which the new ones are added, or NULL if memory is short. Replies wait
  * together if their changes are in the same frame, or in none yet. */
-static struct withheld *place_for_heirs(struct conn *c, uint64_t until, uint32_t strikes)
+static struct withheld *place_for_standbys(struct conn *c, uint64_t until, uint32_t fence_count)
 {
     struct worker *w = c->worker;
     struct withheld *h = last_of(c);
 
     counter_add(&w->counters, standby_waits, 1);
-    if (h == NULL || h->term != w->routes.term || h->strikes != strikes ||
+    if (h == NULL || h->term != w->routes.term || h->fence_count != fence_count ||
         (until > h->until && h->until <= journal_taken(w->server->journal)))
         h = add(c, h, until);
     if (h != NULL) {
         h->until = until > h->until ? until : h->until;
-        if (h->strikes == 0 && strikes != 0)
+        if (h->fence_count == 0 && fence_count != 0)
             w->server->withheld_moves++;
-        h->strikes = strikes;
+        h->fence_count = fence_count;
     }
     return h;
 }
@@ -90,15 +90,15 @@ static bool keep(struct conn *c, struct withheld *h, size_t mark, size_t pins)
 
 bool withheld_keep(struct conn *c, size_t mark, size_t pins)
 {
-    bool has_heirs = c->worker->server->standby != NULL;
+    bool has_standbys = c->worker->server->standby != NULL;
 
-    return keep(c, has_heirs ? place_for_heirs(c, c->session.journal_seen, 0) : place_for_file(c), mark,
+    return keep(c, has_standbys ? place_for_standbys(c, c->session.journal_seen, 0) : place_for_file(c), mark,
                 pins);
 }
 
-bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t until, uint32_t strikes)
+bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t until, uint32_t fence_count)
 {
-    return keep(link, place_for_heirs(link, until, strikes), mark, pins);
+    return keep(link, place_for_standbys(link, until, fence_count), mark, pins);
 }
 
 size_t withheld_bytes(const struct conn *c)
@@ -125,7 +125,7 @@ static void drop_first(struct conn *c)
     struct withheld *h = c->withheld;
 
     c->withheld = h->next;
-    if (h->strikes != 0)
+    if (h->fence_count != 0)
         c->worker->server->withheld_moves--;
     out_free(&h->out);
     out_free(&h->instead);
@@ -146,14 +146,14 @@ static bool is_void(const struct conn *c)
 {
     struct server *server = c->worker->server;
 
-    return server->standby != NULL &&
-           (serving_is_over(&server->serving, c->withheld->term) ||
-            (c->withheld->strikes != 0 && c->withheld->strikes != atomic_load(&server->strikes) + 1));
+    return server->standby != NULL && (serving_is_over(&server->serving, c->withheld->term) ||
+                                       (c->withheld->fence_count != 0 &&
+                                        c->withheld->fence_count != atomic_load(&server->fence_count) + 1));
 }
 
 static bool is_settled(const struct conn *c)
 {
-    return journal_settled(c->worker->server->journal) >= c->withheld->until;
+    return journal_committed(c->worker->server->journal) >= c->withheld->until;
 }
 
 /* Returns true if the replies have waited too long for the disk. Nobody knows whether their changes will
@@ -162,7 +162,7 @@ static bool is_overdue(const struct conn *c)
 {
     struct worker *w = c->worker;
 
-    if (w->server->standby != NULL || since(w->steady, c->withheld->began).ms < AOF_PATIENCE_MS)
+    if (w->server->standby != NULL || since(w->steady, c->withheld->began).ms < AOF_MAX_WAIT_MS)
         return false;
     counter_add(&w->counters, aof_timeout_closed, 1);
     if (worker_may_log(w))

@@ -7,7 +7,7 @@
 #ifndef CORRAL_WITHHELD_H
 #define CORRAL_WITHHELD_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/journal/core/journal.h"
 #include "server/net/conn.h"
 #include "server/store/eviction/keep_watch.h"
@@ -19,7 +19,7 @@ struct withheld {
     instant began;  /* on the steady clock */
     uint64_t term;  /* see serving.h */
     /* For answers with items: 1 + server->strikes, because a strike makes them void. 0 for all others. */
-    uint32_t strikes;
+    uint32_t fence_count;
     struct out out;
     struct out instead; /* for another node: the answers to send if these become invalid */
 };
@@ -28,7 +28,7 @@ struct withheld {
 static inline bool withheld_waits(const struct conn *c)
 {
     return c->session.journal_seen != 0 &&
-           (c->withheld != NULL || c->session.journal_seen > journal_settled(c->worker->server->journal)) &&
+           (c->withheld != NULL || c->session.journal_seen > journal_committed(c->worker->server->journal)) &&
            !conn_is_link(c);
 }
 
@@ -58,7 +58,7 @@ static inline void withheld_note_seen(struct exec *x, struct session *s)
 bool withheld_keep(struct conn *conn, size_t mark, size_t pins);
 /* The same for an answer to another node, which waits for this group. It does not wait for the answers before
  * it. `strikes` is the field of struct withheld. */
-bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t until, uint32_t strikes);
+bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t until, uint32_t fence_count);
 /* Returns the buffer for messages that must come after these replies, or NULL if the client has so many
  * unread bytes that it will be closed. Some replies must be withheld. */
 struct out *withheld_end(struct conn *conn);

@@ -19,12 +19,12 @@ void backend_free(struct backend **backend)
     *backend = NULL;
 }
 
-void backend_start(struct backend *backend, struct call *call)
+void backend_start(struct backend *backend, struct origin_call *call)
 {
     backend->type->start(backend, call);
 }
 
-void backend_cancel(struct backend *backend, struct call *call)
+void backend_cancel(struct backend *backend, struct origin_call *call)
 {
     if (call->handle != NULL)
         backend->type->cancel(backend, call);

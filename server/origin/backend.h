@@ -42,11 +42,11 @@ struct answer {
     const struct store_tags *tags; /* VALUE: the tags of the item; NULL: the origin does not say */
 };
 
-struct call {
+struct origin_call {
     enum call_kind kind;
     struct slice key, value;
     int64_t ttl_ms; /* for a SET; 0: the key does not expire */
-    void (*ended)(struct call *call, const struct answer *answer);
+    void (*ended)(struct origin_call *call, const struct answer *answer);
     void *handle; /* belongs to the backend; NULL while no call is running */
 };
 
@@ -58,14 +58,14 @@ struct backend *backend_new(const struct origin_rule *rule, struct loop *loop, s
                             const struct options *options);
 /* No call may be running. */
 void backend_free(struct backend **backend);
-void backend_start(struct backend *backend, struct call *call);
+void backend_start(struct backend *backend, struct origin_call *call);
 /* Cancels a call, because it took too long or is not needed any more. */
-void backend_cancel(struct backend *backend, struct call *call);
+void backend_cancel(struct backend *backend, struct origin_call *call);
 
 /* The functions of a RESP or HTTP backend. The struct of each begins with a struct backend. */
 struct backend_type {
-    void (*start)(struct backend *backend, struct call *call);
-    void (*cancel)(struct backend *backend, struct call *call);
+    void (*start)(struct backend *backend, struct origin_call *call);
+    void (*cancel)(struct backend *backend, struct origin_call *call);
     void (*free)(struct backend *backend);
 };
 struct backend {
@@ -87,13 +87,13 @@ static inline struct tls_trust origin_trust(const struct options *o)
         .ca_file = o->origin_ca_file, .cert_file = o->origin_cert_file, .key_file = o->origin_key_file};
 }
 
-static inline void call_end(struct call *call, const struct answer *answer)
+static inline void call_end(struct origin_call *call, const struct answer *answer)
 {
     call->handle = NULL;
     call->ended(call, answer);
 }
 
-static inline void call_fail(struct call *call, enum answer_kind kind, const char *why)
+static inline void call_fail(struct origin_call *call, enum answer_kind kind, const char *why)
 {
     struct answer answer = {.kind = kind, .why = why};
 

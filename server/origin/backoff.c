@@ -9,9 +9,9 @@ static int64_t ceiling(unsigned attempt, int64_t base_ms, int64_t most_ms)
     return ms < most_ms ? ms : most_ms;
 }
 
-int64_t backoff_ms(unsigned attempt, int64_t base_ms, int64_t most_ms, uint64_t dice)
+int64_t backoff_ms(unsigned attempt, int64_t base_ms, int64_t most_ms, uint64_t rng)
 {
-    return (int64_t)(dice % (uint64_t)(ceiling(attempt, base_ms, most_ms) + 1));
+    return (int64_t)(rng % (uint64_t)(ceiling(attempt, base_ms, most_ms) + 1));
 }
 
 int64_t backoff_most_ms(unsigned retries, int64_t base_ms, int64_t most_ms)

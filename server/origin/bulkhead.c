@@ -4,7 +4,7 @@
 
 void bulkhead_queue(struct bulkhead *b, struct in_line *one, bool patient)
 {
-    struct queue *line = patient ? &b->patient : &b->line;
+    struct bulkhead_queue *line = patient ? &b->patient : &b->line;
 
     CHECK(one->line == NULL);
     *one = (struct in_line){.prev = line->last, .line = line};
@@ -18,7 +18,7 @@ void bulkhead_queue(struct bulkhead *b, struct in_line *one, bool patient)
 
 void bulkhead_leave_line(struct in_line *one)
 {
-    struct queue *line = one->line;
+    struct bulkhead_queue *line = one->line;
 
     if (line == NULL)
         return;

@@ -10,17 +10,17 @@
 /* Embed it in the struct that waits. */
 struct in_line {
     struct in_line *next, *prev;
-    struct queue *line; /* NULL: it does not wait */
+    struct bulkhead_queue *line; /* NULL: it does not wait */
 };
 
-struct queue {
+struct bulkhead_queue {
     struct in_line *first, *last;
     unsigned waiting;
 };
 
 struct bulkhead {
     unsigned inside, most;
-    struct queue line, patient;
+    struct bulkhead_queue line, patient;
     bool patient_next;
 };
 

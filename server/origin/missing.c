@@ -3,14 +3,14 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/herd/herd.h"
 #include "server/origin/origins_inside.h"
 
 uint32_t origins_lease_ms(const struct origin *o)
 {
     enum { SLACK_MS = 1000 }; /* a fetch must end before its lease, so the lease lasts longer */
-    int64_t ms = origin_patience_ms(o) + SLACK_MS;
+    int64_t ms = origin_max_wait_ms(o) + SLACK_MS;
 
     return ms < STORE_LEASE_MAX_MS ? (uint32_t)ms : STORE_LEASE_MAX_MS;
 }
@@ -111,7 +111,7 @@ bool origins_ask(struct exec *x, const struct key *key)
 
 /* ---- values for keys that are missing ---- */
 
-static bool give_stale(struct exec *x, const struct key *key, struct origin_gift *gift)
+static bool give_stale(struct exec *x, const struct key *key, struct origin_loaded *loaded)
 {
     struct store_edit edit;
     bool stale;
@@ -120,13 +120,13 @@ static bool give_stale(struct exec *x, const struct key *key, struct origin_gift
     stale = lease_state(&edit) == LEASE_STALE;
     if (stale && edit.blob != NULL) {
         blob_pin(edit.blob);
-        *gift =
-            (struct origin_gift){.blob = edit.blob, .value = store_edit_value(&edit), .flags = edit.flags};
-    } else if (stale && (gift->blob = blob_new(store_edit_value(&edit).len)) != NULL) {
+        *loaded =
+            (struct origin_loaded){.blob = edit.blob, .value = store_edit_value(&edit), .flags = edit.flags};
+    } else if (stale && (loaded->blob = blob_new(store_edit_value(&edit).len)) != NULL) {
         if (store_edit_value(&edit).len > 0)
-            memcpy(gift->blob->data, store_edit_value(&edit).data, store_edit_value(&edit).len);
-        gift->value = (struct slice){gift->blob->data, store_edit_value(&edit).len};
-        gift->flags = edit.flags;
+            memcpy(loaded->blob->data, store_edit_value(&edit).data, store_edit_value(&edit).len);
+        loaded->value = (struct slice){loaded->blob->data, store_edit_value(&edit).len};
+        loaded->flags = edit.flags;
     } else {
         stale = false;
     }
@@ -134,7 +134,7 @@ static bool give_stale(struct exec *x, const struct key *key, struct origin_gift
     return stale;
 }
 
-bool origins_instead(struct exec *x, const struct key *key, struct origin_gift *gift)
+bool origins_instead(struct exec *x, const struct key *key, struct origin_loaded *loaded)
 {
     struct origins *os = x->server->origins;
     struct outcome outcome;
@@ -149,9 +149,9 @@ bool origins_instead(struct exec *x, const struct key *key, struct origin_gift *
     kept = outcomes_get(os->outcomes, key->db, name, origin_ticks_ms(), &outcome);
     pthread_mutex_unlock(&os->lock);
     if (kept && outcome.kind == OUTCOME_VALUE) {
-        *gift = (struct origin_gift){.blob = outcome.value,
-                                     .value = {outcome.value->data, outcome.value->capacity}};
+        *loaded = (struct origin_loaded){.blob = outcome.value,
+                                         .value = {outcome.value->data, outcome.value->capacity}};
         return true;
     }
-    return give_stale(x, key, gift);
+    return give_stale(x, key, loaded);
 }

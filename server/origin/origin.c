@@ -39,7 +39,7 @@ struct origin *origin_new(struct origin_rules **rules, const struct options *opt
     o->loop = loop;
     o->timers = timers;
     o->bulkhead.most = (unsigned)o->rule.in_flight;
-    o->dice = (uint64_t)clock_ticks_ns() | 1;
+    o->rng = (uint64_t)clock_ticks_ns() | 1;
     o->again.fire = on_again;
     pthread_mutex_init(&o->said_lock, NULL);
     atomic_init(&o->pins, 1);
@@ -118,7 +118,7 @@ bool origin_takes_writes(struct origin *o, char *why)
     return false;
 }
 
-int64_t origin_patience_ms(const struct origin *o)
+int64_t origin_max_wait_ms(const struct origin *o)
 {
     unsigned retries = (unsigned)o->rule.retries;
 
@@ -237,7 +237,7 @@ static void note_not_now(struct job *job, const struct answer *answer)
 
 static void note_latency(struct origin *o, int64_t ns)
 {
-    uint64_t *at = &o->latency[figures_bucket(ns > 0 ? (uint64_t)ns : 1)];
+    uint64_t *at = &o->latency[stats_bucket(ns > 0 ? (uint64_t)ns : 1)];
 
     __atomic_store_n(at, *at + 1, __ATOMIC_RELAXED);
 }
@@ -315,9 +315,9 @@ static bool back_off(struct job *job)
 
     if (!job->patient && (tried >= (unsigned)o->rule.retries || shut))
         return false;
-    o->dice = o->dice * 6364136223846793005u + 1442695040888963407u;
+    o->rng = o->rng * 6364136223846793005u + 1442695040888963407u;
     wait = backoff_ms(tried < 32 ? tried : 32, option_live(o->options, origin_retry_base_ms),
-                      option_live(o->options, origin_retry_max_ms), o->dice >> 33);
+                      option_live(o->options, origin_retry_max_ms), o->rng >> 33);
     if (!job->patient && now + wait >= job->deadline_ms)
         return false;
     origin_count(o, retries);
@@ -333,7 +333,7 @@ static bool is_worth_another_try(const struct job *job, const struct answer *ans
            (answer->kind == ANSWER_NOT_NOW && (job->patient || !answer->only_this));
 }
 
-static void on_answer(struct call *call, const struct answer *answer)
+static void on_answer(struct origin_call *call, const struct answer *answer)
 {
     struct job *job = (struct job *)call;
 
@@ -441,7 +441,7 @@ void origin_begin(struct job *job)
     job->timer.fire = on_timer;
     job->state = JOB_NEW;
     if (!job->patient)
-        job->deadline_ms = origin_ticks_ms() + origin_patience_ms(job->origin);
+        job->deadline_ms = origin_ticks_ms() + origin_max_wait_ms(job->origin);
     line_up(job);
 }
 

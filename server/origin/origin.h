@@ -14,7 +14,7 @@
 #include <stdatomic.h>
 
 #include "server/base/lock.h"
-#include "server/client/figures/figures.h"
+#include "server/core/stats/command_stats.h"
 #include "server/options/options.h"
 #include "server/origin/backend.h"
 #include "server/origin/breaker.h"
@@ -25,7 +25,7 @@ struct origin;
 enum job_state { JOB_NEW, JOB_IN_LINE, JOB_RUNNING, JOB_BACKING_OFF };
 
 struct job {
-    struct call call; /* must be the first member */
+    struct origin_call call; /* must be the first member */
     struct in_line in_line;
     struct timer timer;
     struct origin *origin; /* this job has a pin */
@@ -80,7 +80,7 @@ struct origin {
     struct bulkhead bulkhead;
     struct timer again; /* when to try the patient jobs again */
     int64_t next_log_ms;
-    uint64_t dice;
+    uint64_t rng;
     /* any thread may use the following fields */
     _Atomic unsigned pins;
     _Atomic unsigned jobs;         /* jobs that are reserved, waiting or running, without patient ones */
@@ -93,7 +93,7 @@ struct origin {
     pthread_mutex_t said_lock; /* protects `said`: the last reason why the origin accepted no write */
     char said[ORIGIN_SAID_MAX];
     struct origin_counts counts;
-    uint64_t latency[FIGURES_BUCKETS]; /* durations of tries that were answered, in ns; relaxed atomics */
+    uint64_t latency[STATS_BUCKETS]; /* durations of tries that were answered, in ns; relaxed atomics */
 };
 
 #define origin_count(origin, name)                                                                           \
@@ -126,7 +126,7 @@ const char *origin_shut_text(const struct origin *origin);
 enum { ORIGIN_WHY_MAX = ORIGIN_SAID_MAX + 40 };
 bool origin_takes_writes(struct origin *origin, char *why);
 /* Returns how long all tries of a job can take together. */
-int64_t origin_patience_ms(const struct origin *origin);
+int64_t origin_max_wait_ms(const struct origin *origin);
 int64_t origin_ticks_ms(void);
 
 /* ---- for the origin thread ---- */

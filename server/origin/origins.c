@@ -7,7 +7,7 @@
 #include "config.h"
 #include "server/base/check.h"
 #include "server/base/glob.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/nodes/control/routes.h"
 #include "server/origin/origins_inside.h"
 #include "server/origin/writes.h"
@@ -465,11 +465,11 @@ void origins_free(struct server *server)
 
 static double latency_ms(struct origin *o, double percent)
 {
-    uint64_t seen[FIGURES_BUCKETS], all = 0;
+    uint64_t seen[STATS_BUCKETS], all = 0;
 
-    for (unsigned i = 0; i < FIGURES_BUCKETS; i++)
+    for (unsigned i = 0; i < STATS_BUCKETS; i++)
         all += seen[i] = __atomic_load_n(&o->latency[i], __ATOMIC_RELAXED);
-    return all > 0 ? (double)figures_percentile(seen, percent) / 1e6 : 0;
+    return all > 0 ? (double)stats_percentile(seen, percent) / 1e6 : 0;
 }
 
 static void visit_number(origin_figure_visit *visit, void *arg, const char *name, uint64_t number)
@@ -530,7 +530,7 @@ uint64_t origins_write_bytes(struct server *server)
     return writes_bytes(server->origins->writes);
 }
 
-bool origins_figures(struct server *server, unsigned i, origin_figure_visit *visit, void *arg)
+bool origins_stats(struct server *server, unsigned i, origin_figure_visit *visit, void *arg)
 {
     struct origins *os = server->origins;
     struct origin *o = NULL;

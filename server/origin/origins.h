@@ -13,8 +13,8 @@
 #ifndef CORRAL_ORIGIN_ORIGINS_H
 #define CORRAL_ORIGIN_ORIGINS_H
 
-#include "server/client/exec.h"
-#include "server/client/out.h"
+#include "server/core/exec.h"
+#include "server/core/out.h"
 
 struct origins;
 
@@ -58,12 +58,12 @@ static inline void origins_hit(struct exec *x, const struct key *key, const stru
 
 /* The value with which to answer although the key is missing: either a value that must not be kept, or an
  * expired value whose origin fails. `blob` is pinned for the caller, and contains exactly the value. */
-struct origin_gift {
+struct origin_loaded {
     struct blob *blob;
     struct slice value;
     uint32_t flags;
 };
-bool origins_instead(struct exec *x, const struct key *key, struct origin_gift *gift);
+bool origins_instead(struct exec *x, const struct key *key, struct origin_loaded *loaded);
 
 /* Returns how long it can take to load a value with tags. 0 means that no origin returns tags. */
 span origins_tagged_span(struct server *server);
@@ -87,6 +87,6 @@ uint64_t origins_write_bytes(struct server *server);
 /* Calls `visit` with each value that INFO shows about the i-th origin: first glob, url and the breakers, then
  * numbers. Returns false if there is no such origin. */
 typedef void origin_figure_visit(void *arg, const char *name, const char *value);
-bool origins_figures(struct server *server, unsigned i, origin_figure_visit *visit, void *arg);
+bool origins_stats(struct server *server, unsigned i, origin_figure_visit *visit, void *arg);
 
 #endif

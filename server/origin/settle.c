@@ -1,6 +1,6 @@
 /* settle.c - stores the result of a fetch, or leaves it for the clients that have waited. */
 #include "server/base/gate.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/herd/herd.h"
 #include "server/origin/grace.h"
 #include "server/origin/origins_inside.h"

@@ -10,7 +10,7 @@
 #include "server/base/gate.h"
 #include "server/base/log.h"
 #include "server/base/table.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 enum {
     RESULTS_MAX = 100000,
@@ -371,7 +371,7 @@ static void on_written(struct job *job, const struct answer *answer)
     pthread_mutex_unlock(&ws->lock);
     write_free(&w);
     if (wake)
-        post_to(ws->origins->server, LETTER_WAKE, NULL, 0, &who, 1);
+        post_to(ws->origins->server, WORKER_MSG_WAKE, NULL, 0, &who, 1);
 }
 
 /* ---- for the workers: write through ---- */
@@ -649,7 +649,7 @@ static bool take_over_next(struct write *w)
 static void renew(struct job *job)
 {
     struct write *w = (struct write *)job;
-    struct call *call = &job->call;
+    struct origin_call *call = &job->call;
 
     pthread_mutex_lock(&w->writes->lock);
     while (take_over_next(w))

@@ -12,7 +12,7 @@
 #ifndef CORRAL_ORIGIN_WRITES_H
 #define CORRAL_ORIGIN_WRITES_H
 
-#include "server/client/post.h"
+#include "server/core/post.h"
 #include "server/origin/origins_inside.h"
 
 struct writes;

@@ -31,7 +31,7 @@ static struct {
 const char *pack_missing(void)
 {
 #define FUNCTION(name) {#name, (void **)&zstd.name},
-    static const struct library_function functions[] = {ZSTD_FUNCTIONS(FUNCTION)};
+    static const struct loaded_function functions[] = {ZSTD_FUNCTIONS(FUNCTION)};
 #undef FUNCTION
     static struct library_file file = {.name = "libzstd.so.1",
                                        .need = "packing needs zstd (on Debian: libzstd1)",

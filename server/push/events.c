@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/client/changes.h"
-#include "server/client/state.h"
+#include "server/core/changes.h"
+#include "server/core/state.h"
 #include "server/options/event_classes.h"
-#include "server/push/event_wishes.h"
+#include "server/push/event_interest.h"
 #include "server/push/pubsub.h"
 
 enum { HEAD_MAX = 24 }; /* "__keyspace@255__:" */
@@ -65,7 +65,7 @@ static void publish(struct server *server, const char *kind, int db, struct slic
     if (name.len > 0)
         memcpy(channel + head, name.data, name.len);
     pubsub_publish(server, PUBSUB_CHANNEL, (struct slice){channel, (size_t)head + name.len}, payload);
-    event_wishes_look(server, (struct slice){channel, (size_t)head + name.len}, payload);
+    event_interest_look(server, (struct slice){channel, (size_t)head + name.len}, payload);
 }
 
 /* Publishes one event, under the name of the key and under that of the event. */
@@ -73,7 +73,7 @@ static void tell(struct server *server, uint8_t db, struct slice key, int class,
 {
     int classes = classes_of(server);
 
-    if ((classes & class) == 0 || (pubsub_clients(server->pubsub) == 0 && !event_wishes_some(server)))
+    if ((classes & class) == 0 || (pubsub_clients(server->pubsub) == 0 && !event_interest_some(server)))
         return;
     if (classes & EVENTS_BY_KEY)
         publish(server, "keyspace", client_db(server, db), key, slice_of(event));

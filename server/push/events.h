@@ -4,11 +4,11 @@
  * event is called. So the writes of all protocols are published. While the option is empty, this costs
  * nothing. Some changes are no events: loading keys from an origin, receiving keys from other nodes, and
  * FLUSHALL. As in a redis cluster, subscribers at cluster-client-port only get the events of keys that this
- * node holds. Those at `port` get the events of all nodes (event_wishes.h). */
+ * node holds. Those at `port` get the events of all nodes (event_interest.h). */
 #ifndef CORRAL_EVENTS_H
 #define CORRAL_EVENTS_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 
 /* Applies the option. Call this under options_lock, or before the workers start. */
 void events_apply(struct server *server);

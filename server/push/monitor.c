@@ -5,9 +5,9 @@
 
 #include "server/base/check.h"
 #include "server/base/lock.h"
-#include "server/client/login/password.h"
-#include "server/client/post.h"
-#include "server/client/state.h"
+#include "server/core/login/password.h"
+#include "server/core/post.h"
+#include "server/core/state.h"
 
 struct monitors {
     pthread_mutex_t lock;
@@ -200,7 +200,7 @@ void monitor_feed(struct exec *x, const struct command *command, const struct re
         return;
     }
     pthread_mutex_lock(&m->lock);
-    post_later(x->server, LETTER_LINE, body, 0, m->who, m->len);
+    post_later(x->server, WORKER_MSG_LINE, body, 0, m->who, m->len);
     pthread_mutex_unlock(&m->lock);
     blob_unpin(&body);
 }

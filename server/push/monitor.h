@@ -6,8 +6,8 @@
 #ifndef CORRAL_MONITOR_H
 #define CORRAL_MONITOR_H
 
-#include "server/client/command.h"
-#include "server/client/exec.h"
+#include "server/core/command.h"
+#include "server/core/exec.h"
 
 enum { MONITOR_WORD_MAX = 64 * 1024, MONITOR_LINE_MAX = 1024 * 1024 };
 

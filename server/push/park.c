@@ -1,7 +1,7 @@
 #include "server/push/park.h"
 
 #include "server/base/check.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/push/push.h"
 
 bool exec_may_park(const struct exec *x)

@@ -11,12 +11,12 @@
  *     else if (exec_may_park(x))                       exec_park(x, timeout);
  *
  * A request may also be woken for no reason. To wake a client, call post_to() or post_later() with
- * LETTER_WAKE and the client's address. A handler that stores this address somewhere must do so before its
- * last check. If the letter arrives before the request begins to wait, the request is still woken. */
+ * WORKER_MSG_WAKE and the client's address. A handler that stores this address somewhere must do so before
+ * its last check. If the letter arrives before the request begins to wait, the request is still woken. */
 #ifndef CORRAL_PARK_H
 #define CORRAL_PARK_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 /* Returns false if the request must not wait, because it is in a transaction or because the node stops. */
 bool exec_may_park(const struct exec *x);
@@ -24,7 +24,7 @@ bool exec_may_park(const struct exec *x);
  * again from its beginning. */
 bool exec_may_wait_for_fill(const struct exec *x);
 /* Lets the request wait for at most this time, counted from its first wait. 0 ms: no limit. If no
- * session_part (client/hooks.h) shows what it waits for, set x->session->waits_for afterwards. */
+ * session_part (core/hooks.h) shows what it waits for, set x->session->waits_for afterwards. */
 void exec_park(struct exec *x, span most);
 /* The same, but if nothing wakes the request, it is tried again at `look` (on the clock of x->steady). Then
  * the outcome is also PARK_WOKEN. 0 ms: never. */

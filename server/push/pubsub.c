@@ -9,7 +9,7 @@
 #include "server/base/check.h"
 #include "server/base/glob.h"
 #include "server/base/table.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/push/push.h"
 
 enum {
@@ -356,7 +356,7 @@ void pubsub_leave(struct server *server, struct push *push)
 
 /* ---- publishing ---- */
 
-static void send_message(struct server *server, enum letter_kind kind, const struct topic *t,
+static void send_message(struct server *server, enum worker_msg_kind kind, const struct topic *t,
                          const struct slice *words, size_t n)
 {
     struct blob *body = push_words(words, n);
@@ -370,7 +370,7 @@ static void send_message(struct server *server, enum letter_kind kind, const str
     blob_unpin(&body);
 }
 
-static size_t publish_to_patterns(struct server *server, enum letter_kind kind, struct slice name,
+static size_t publish_to_patterns(struct server *server, enum worker_msg_kind kind, struct slice name,
                                   struct slice payload)
 {
     size_t n = 0;
@@ -386,7 +386,7 @@ static size_t publish_to_patterns(struct server *server, enum letter_kind kind, 
     return n;
 }
 
-static size_t publish(struct server *server, enum letter_kind letter, enum pubsub_kind kind,
+static size_t publish(struct server *server, enum worker_msg_kind worker_msg, enum pubsub_kind kind,
                       struct slice name, struct slice payload)
 {
     struct pubsub *p = server->pubsub;
@@ -396,26 +396,26 @@ static size_t publish(struct server *server, enum letter_kind letter, enum pubsu
     pthread_rwlock_rdlock(&p->lock);
     if ((t = topic_find(p, kind, name)) != NULL) {
         n = t->len;
-        send_message(server, letter, t,
+        send_message(server, worker_msg, t,
                      (struct slice[]){slice_of(kind == PUBSUB_SHARD ? "smessage" : "message"), name, payload},
                      3);
     }
     if (kind == PUBSUB_CHANNEL)
-        n += publish_to_patterns(server, letter, name, payload);
+        n += publish_to_patterns(server, worker_msg, name, payload);
     pthread_rwlock_unlock(&p->lock);
     return n;
 }
 
 size_t pubsub_publish(struct server *server, enum pubsub_kind kind, struct slice name, struct slice payload)
 {
-    return publish(server, LETTER_MESSAGE, kind, name, payload);
+    return publish(server, WORKER_MSG_MESSAGE, kind, name, payload);
 }
 
 /* ---- keyspace events of all nodes ---- */
 
 void pubsub_publish_event(struct server *server, struct slice name, struct slice payload)
 {
-    (void)publish(server, LETTER_EVENT, PUBSUB_CHANNEL, name, payload);
+    (void)publish(server, WORKER_MSG_EVENT, PUBSUB_CHANNEL, name, payload);
 }
 
 /* Calls `each` for the names for which clients of `port` may get events. Returns their number. */

@@ -8,7 +8,7 @@
 #ifndef CORRAL_PUBSUB_H
 #define CORRAL_PUBSUB_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 enum pubsub_kind { PUBSUB_CHANNEL, PUBSUB_PATTERN, PUBSUB_SHARD, PUBSUB_KINDS };
 
@@ -43,7 +43,7 @@ bool pubsub_unsubscribe_some(struct server *server, struct push *push, unsigned 
  * Returns the number of copies. */
 size_t pubsub_publish(struct server *server, enum pubsub_kind kind, struct slice name, struct slice payload);
 
-/* ---- keyspace events of all nodes: event_wishes.h ---- */
+/* ---- keyspace events of all nodes: event_interest.h ---- */
 
 /* Publishes an event of another node. Clients of cluster-client-port do not get it, because they ask each
  * node. */

@@ -4,12 +4,12 @@
 
 #include "protocol/resp.h"
 #include "server/base/check.h"
-#include "server/client/blocked_pops.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
+#include "server/core/blocked_pops.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 #include "server/net/conn.h"
 #include "server/push/monitor.h"
-#include "server/push/nodes.h"
+#include "server/push/tracking_peers.h"
 #include "server/push/tracking.h"
 
 enum {
@@ -78,7 +78,7 @@ static void void_copies(struct server *server, const struct push *push)
     post_address who = address_of(push->session);
 
     if (t->on && t->redirect != 0 && t->redirect != who && (t->bcast || t->has_read))
-        post_to(server, LETTER_REDIRECTED, NULL, who, &t->redirect, 1);
+        post_to(server, WORKER_MSG_REDIRECTED, NULL, who, &t->redirect, 1);
 }
 
 /* Ends everything for which this client gets messages without a request, except subscriptions. */
@@ -95,9 +95,9 @@ static void stop_speaking(struct server *server, struct session *session)
 }
 
 /* Removes a client from the messages that are not delivered yet. */
-static void strike_out(struct worker *w, uint64_t id)
+static void unlist_request(struct worker *w, uint64_t id)
 {
-    for (struct letter *l = w->opening.first; l != NULL; l = l->next) {
+    for (struct worker_msg *l = w->opening.first; l != NULL; l = l->next) {
         for (uint32_t i = 0; i < l->to_len; i++) {
             if (l->to[i] == id)
                 l->to[i] = 0; /* no client has this id */
@@ -113,7 +113,7 @@ void push_reset(struct exec *x)
     stop_speaking(x->server, x->session);
     /* Deliver the messages now, so that none of them comes after the reply to RESET. */
     push_deliver(x->worker);
-    strike_out(x->worker, x->session->id);
+    unlist_request(x->worker, x->session->id);
 }
 
 void push_leave(struct worker *w, struct session *session)
@@ -243,25 +243,25 @@ static void tell_redirect_lost(struct push *push)
 
 /* Sends an invalidation to a client that uses tracking, to the client to which it redirects, or to a node. If
  * `letter` is NULL, all keys are invalid. */
-static void tell_tracker(struct worker *w, struct push *push, const struct letter *letter)
+static void tell_tracker(struct worker *w, struct push *push, const struct worker_msg *worker_msg)
 {
-    struct blob *body = letter != NULL ? letter->body : NULL;
+    struct blob *body = worker_msg != NULL ? worker_msg->body : NULL;
     struct tracking_state *t = &push->tracking;
 
     if (!t->on)
         return;
-    if (letter == NULL || letter->about != address_of(push->session)) /* not from tracking_repeat() */
+    if (worker_msg == NULL || worker_msg->about != address_of(push->session)) /* not from tracking_repeat() */
         t->told += body == NULL || (t->bcast && push->session->dialect != DIALECT_PEER);
     if (push->session->dialect == DIALECT_PEER)
-        nodes_tell(push, letter);
-    else if (t->bcast && letter != NULL && letter->kind == LETTER_INVALID)
+        nodes_tell(push, worker_msg);
+    else if (t->bcast && worker_msg != NULL && worker_msg->kind == WORKER_MSG_INVALID)
         return; /* a key that it read before it changed to BCAST mode */
     else if (t->redirect == 0)
         tell_invalid(push, body, false);
     else if (t->broken)
         tell_redirect_lost(push);
     else
-        post_to(w->server, LETTER_REDIRECTED, body, address_of(push->session), &t->redirect, 1);
+        post_to(w->server, WORKER_MSG_REDIRECTED, body, address_of(push->session), &t->redirect, 1);
 }
 
 static void tell_redirected(struct worker *w, uint64_t id, struct blob *body, post_address about)
@@ -271,24 +271,24 @@ static void tell_redirected(struct worker *w, uint64_t id, struct blob *body, po
     if (push != NULL)
         tell_invalid(push, body, true);
     else
-        post_to(w->server, LETTER_REDIRECT_LOST, NULL, 0, &about, 1);
+        post_to(w->server, WORKER_MSG_REDIRECT_LOST, NULL, 0, &about, 1);
 }
 
 /* ---- messages from other workers ---- */
 
-/* Returns true if this session must get a message that all keys are invalid. For LETTER_ALL_ELSEWHERE, the
- * session may be a link to another node. That node gets the invalidations from the other nodes directly,
+/* Returns true if this session must get a message that all keys are invalid. For WORKER_MSG_ALL_ELSEWHERE,
+ * the session may be a link to another node. That node gets the invalidations from the other nodes directly,
  * except if it has read keys through this one. If nodes always forwarded the message to each other, it would
  * never stop. */
-static bool concerns(struct push *push, enum letter_kind kind)
+static bool concerns(struct push *push, enum worker_msg_kind kind)
 {
     bool passed_on = push->tracking.passed_on;
 
     push->tracking.passed_on = false; /* the node drops everything that it has read so far */
-    return kind == LETTER_ALL_INVALID || push->session->dialect != DIALECT_PEER || passed_on;
+    return kind == WORKER_MSG_ALL_INVALID || push->session->dialect != DIALECT_PEER || passed_on;
 }
 
-static void tell_all_trackers(struct worker *w, enum letter_kind kind)
+static void tell_all_trackers(struct worker *w, enum worker_msg_kind kind)
 {
     for (struct push *push = w->pushes; push != NULL; push = push->hh.next) {
         if (concerns(push, kind))
@@ -299,7 +299,7 @@ static void tell_all_trackers(struct worker *w, enum letter_kind kind)
 /* Sends an invalidation. If a waiting request of the client has just been executed by another worker, for
  * example BLMOVE, the invalidation must come after its reply. The reply is on its way, so the letter goes to
  * the end of the queue. */
-static void tell_change(struct worker *w, struct push *push, const struct letter *l)
+static void tell_change(struct worker *w, struct push *push, const struct worker_msg *l)
 {
     post_address who = address_of(push->session);
 
@@ -310,33 +310,33 @@ static void tell_change(struct worker *w, struct push *push, const struct letter
 }
 
 /* Handles one message from another worker for a client of this one. */
-static void hand_over(struct worker *w, const struct letter *l, uint64_t id)
+static void hand_over(struct worker *w, const struct worker_msg *l, uint64_t id)
 {
     struct push *push;
 
-    if (l->kind == LETTER_REDIRECTED) {
+    if (l->kind == WORKER_MSG_REDIRECTED) {
         tell_redirected(w, id, l->body, l->about);
         return;
     }
     if ((push = find(w, id)) == NULL)
         return; /* the client has disconnected */
     switch (l->kind) {
-    case LETTER_EVENT:
+    case WORKER_MSG_EVENT:
         if (push->session->redirects)
             return;
         /* fall through */
-    case LETTER_MESSAGE: tell_message(push, l->body); return;
-    case LETTER_LINE: tell_line(push, l->body); return;
-    case LETTER_INVALID:
-    case LETTER_CHANGED: tell_change(w, push, l); return;
-    case LETTER_REDIRECT_LOST: tell_redirect_lost(push); return;
-    case LETTER_WAKE: conn_wake_later(conn_of(push->session), PARK_WOKEN); return;
-    case LETTER_TIME_OUT: conn_wake_later(conn_of(push->session), PARK_TIMED_OUT); return;
-    case LETTER_UNBLOCK: conn_wake_later(conn_of(push->session), PARK_UNBLOCKED); return;
-    case LETTER_ALL_INVALID:
-    case LETTER_ALL_ELSEWHERE:
-    case LETTER_REDIRECTED:
-    case LETTER_UNPAUSE: return;
+    case WORKER_MSG_MESSAGE: tell_message(push, l->body); return;
+    case WORKER_MSG_LINE: tell_line(push, l->body); return;
+    case WORKER_MSG_INVALID:
+    case WORKER_MSG_CHANGED: tell_change(w, push, l); return;
+    case WORKER_MSG_REDIRECT_LOST: tell_redirect_lost(push); return;
+    case WORKER_MSG_WAKE: conn_wake_later(conn_of(push->session), PARK_WOKEN); return;
+    case WORKER_MSG_TIME_OUT: conn_wake_later(conn_of(push->session), PARK_TIMED_OUT); return;
+    case WORKER_MSG_UNBLOCK: conn_wake_later(conn_of(push->session), PARK_UNBLOCKED); return;
+    case WORKER_MSG_ALL_INVALID:
+    case WORKER_MSG_ALL_ELSEWHERE:
+    case WORKER_MSG_REDIRECTED:
+    case WORKER_MSG_UNPAUSE: return;
     }
 }
 
@@ -357,13 +357,13 @@ static void wake_paused(struct worker *w)
 
 /* Returns how much memory a letter needs for each client: its text if it is copied, and little if it is
  * pinned. */
-static size_t said_to_one(const struct letter *l)
+static size_t said_to_one(const struct worker_msg *l)
 {
     return l->body != NULL && l->body->capacity < PIN_BYTES ? l->body->capacity : sizeof *l;
 }
 
 /* Delivers a letter to its next clients. Returns false if some of them have to wait. */
-static bool hand_over_to_some(struct worker *w, const struct letter *l)
+static bool hand_over_to_some(struct worker *w, const struct worker_msg *l)
 {
     while (w->opening_at < l->to_len && w->said_bytes < SAY_BYTES) {
         w->said_bytes += said_to_one(l);
@@ -373,22 +373,22 @@ static bool hand_over_to_some(struct worker *w, const struct letter *l)
 }
 
 /* Returns false if the letter was not delivered completely. */
-static bool open_letter(struct worker *w, const struct letter *l)
+static bool open_worker_msg(struct worker *w, const struct worker_msg *l)
 {
     switch (l->kind) {
-    case LETTER_ALL_INVALID:
-    case LETTER_ALL_ELSEWHERE: tell_all_trackers(w, l->kind); return true;
-    case LETTER_UNPAUSE: wake_paused(w); return true;
-    case LETTER_MESSAGE:
-    case LETTER_EVENT:
-    case LETTER_LINE:
-    case LETTER_INVALID:
-    case LETTER_CHANGED:
-    case LETTER_REDIRECTED:
-    case LETTER_REDIRECT_LOST:
-    case LETTER_WAKE:
-    case LETTER_TIME_OUT:
-    case LETTER_UNBLOCK: break;
+    case WORKER_MSG_ALL_INVALID:
+    case WORKER_MSG_ALL_ELSEWHERE: tell_all_trackers(w, l->kind); return true;
+    case WORKER_MSG_UNPAUSE: wake_paused(w); return true;
+    case WORKER_MSG_MESSAGE:
+    case WORKER_MSG_EVENT:
+    case WORKER_MSG_LINE:
+    case WORKER_MSG_INVALID:
+    case WORKER_MSG_CHANGED:
+    case WORKER_MSG_REDIRECTED:
+    case WORKER_MSG_REDIRECT_LOST:
+    case WORKER_MSG_WAKE:
+    case WORKER_MSG_TIME_OUT:
+    case WORKER_MSG_UNBLOCK: break;
     }
     return hand_over_to_some(w, l);
 }
@@ -415,20 +415,20 @@ static void fetch(struct worker *w)
 void push_deliver(struct worker *w)
 {
     struct post_box *opening = &w->opening;
-    struct letter *l;
+    struct worker_msg *l;
 
     fetch(w);
     while ((l = opening->first) != NULL) {
-        if (!open_letter(w, l))
+        if (!open_worker_msg(w, l))
             return;
         w->opening_at = 0;
         if ((opening->first = l->next) == NULL)
             opening->last = NULL;
-        letter_free(l);
+        worker_msg_free(l);
     }
     if (opening->all_invalid) {
         opening->all_invalid = false;
-        tell_all_trackers(w, LETTER_ALL_INVALID);
+        tell_all_trackers(w, WORKER_MSG_ALL_INVALID);
     }
 }
 

@@ -7,9 +7,9 @@
 #define CORRAL_PUSH_H
 
 #include "server/base/table.h"
-#include "server/client/exec.h"
-#include "server/client/post.h"
-#include "server/client/state.h"
+#include "server/core/exec.h"
+#include "server/core/post.h"
+#include "server/core/state.h"
 #include "server/push/pubsub.h"
 
 /* What tracking keeps about the current request of a session in a cluster; see remote/ask/tracked.h. */

@@ -3,7 +3,7 @@
 #include <pthread.h>
 
 #include "server/base/lock.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/push/park.h"
 
 enum {

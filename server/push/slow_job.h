@@ -11,7 +11,7 @@
 #ifndef CORRAL_SLOW_JOB_H
 #define CORRAL_SLOW_JOB_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 struct slow_job {
     /* Runs outside the gate, and continues if the client disconnects. So it must not use the session. */

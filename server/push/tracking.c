@@ -11,9 +11,9 @@
 #include "server/base/check.h"
 #include "server/base/lock.h"
 #include "server/base/table.h"
-#include "server/client/changes.h"
-#include "server/client/state.h"
-#include "server/push/nodes.h"
+#include "server/core/changes.h"
+#include "server/core/state.h"
+#include "server/push/tracking_peers.h"
 #include "server/push/push.h"
 #include "server/push/tracking_inside.h"
 
@@ -146,9 +146,9 @@ static void tell(struct tracking *t, struct tracked *key, post_address but)
     }
     if (n > 0) {
         if ((body = push_words(&name, 1)) != NULL)
-            post_later(t->server, LETTER_INVALID, body, but, key->to, n);
+            post_later(t->server, WORKER_MSG_INVALID, body, but, key->to, n);
         else
-            post_everybody(t->server, LETTER_ALL_INVALID);
+            post_everybody(t->server, WORKER_MSG_ALL_INVALID);
         blob_unpin(&body);
     }
     tracked_free(key);
@@ -253,7 +253,7 @@ static void tell_asker(struct exec *x, struct blob *body)
 {
     post_address who = who_asks(x);
 
-    post_later(x->server, is_by_prefix(x) ? LETTER_CHANGED : LETTER_INVALID, body, who, &who, 1);
+    post_later(x->server, is_by_prefix(x) ? WORKER_MSG_CHANGED : WORKER_MSG_INVALID, body, who, &who, 1);
 }
 
 static bool has_prefix_of(const struct push *push, struct slice name)
@@ -417,7 +417,7 @@ static void on_change(struct server *server, struct exec *by, uint8_t db, struct
         if (w != NULL)
             gather(w, name, writer);
         else
-            post_everybody(server, LETTER_ALL_INVALID);
+            post_everybody(server, WORKER_MSG_ALL_INVALID);
     }
     invalidate(t, name, writer, false);
 }
@@ -441,7 +441,7 @@ static void on_flush(struct server *server, struct exec *by, int db)
     (void)by;
     (void)db;
     forget_all(server->tracking);
-    post_everybody(server, LETTER_ALL_INVALID);
+    post_everybody(server, WORKER_MSG_ALL_INVALID);
 }
 
 /* ---- changes at other nodes ---- */

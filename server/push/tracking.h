@@ -15,9 +15,9 @@
 #ifndef CORRAL_TRACKING_H
 #define CORRAL_TRACKING_H
 
-#include "server/client/command.h"
-#include "server/client/exec.h"
-#include "server/client/post.h"
+#include "server/core/command.h"
+#include "server/core/exec.h"
+#include "server/core/post.h"
 
 struct tracking;
 struct tracking_prefix;
@@ -40,7 +40,7 @@ struct slice tracking_prefix_name(const struct push *push, uint32_t i);
 void tracking_sort_prefixes(struct push *push);
 
 /* Call these two before and after a command of a client that uses tracking, or of a node that asks for such a
- * client (nodes.h). */
+ * client (tracking_peers.h). */
 void tracking_before(struct exec *x, const struct command *command, const struct request *rq);
 /* Returns true for a command whose keys a client may track. */
 bool tracking_is_read(const struct command *command, const struct request *rq);

@@ -61,7 +61,7 @@ static void tell_but_one(struct tracking *t, const struct tracking_prefix *prefi
 {
     for (uint32_t i = 0; i < prefix->to_len; i++) {
         if (prefix->to[i] != but)
-            post_later(t->server, LETTER_CHANGED, body, but, &prefix->to[i], 1);
+            post_later(t->server, WORKER_MSG_CHANGED, body, but, &prefix->to[i], 1);
     }
 }
 
@@ -77,19 +77,19 @@ static void tell_prefix(struct tracking *t, const struct tracking_prefix *prefix
     if (n == 0)
         return;
     if (body == NULL) {
-        post_everybody(t->server, LETTER_ALL_INVALID);
+        post_everybody(t->server, WORKER_MSG_ALL_INVALID);
         return;
     }
     if (writer == 0 || !is_among(prefix, writer)) {
-        post_later(t->server, LETTER_CHANGED, body, writer, prefix->to, prefix->to_len);
+        post_later(t->server, WORKER_MSG_CHANGED, body, writer, prefix->to, prefix->to_len);
     } else {
         tell_but_one(t, prefix, body, writer);
         blob_unpin(&body);
         body = names_with_prefix(c, name, true, scratch, &n);
         if (body != NULL)
-            post_later(t->server, LETTER_CHANGED, body, 0, &writer, 1);
+            post_later(t->server, WORKER_MSG_CHANGED, body, 0, &writer, 1);
         else if (n > 0)
-            post_everybody(t->server, LETTER_ALL_INVALID);
+            post_everybody(t->server, WORKER_MSG_ALL_INVALID);
     }
     blob_unpin(&body);
 }
@@ -157,7 +157,7 @@ void tracking_flush(struct worker *w)
         return;
     if (w->bcast_lost || !tell_prefixes(w->server->tracking, w)) {
         counter_add(w->exec.counters, tracking_overflows, 1);
-        post_everybody(w->server, LETTER_ALL_INVALID);
+        post_everybody(w->server, WORKER_MSG_ALL_INVALID);
     }
     out_clear(&w->bcast, 4096);
     w->bcast_lost = false;
@@ -176,7 +176,7 @@ void tracking_heard_all(struct server *server, struct slice *names, size_t len, 
     for (size_t i = 0; i < len && own != NULL; i++)
         own[i] = but != 0;
     if (scratch == NULL || own == NULL) {
-        post_everybody(server, LETTER_ALL_INVALID);
+        post_everybody(server, WORKER_MSG_ALL_INVALID);
     } else {
         LOCKED(&t->prefixes_lock);
 

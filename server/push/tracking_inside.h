@@ -2,7 +2,7 @@
 #ifndef CORRAL_TRACKING_INSIDE_H
 #define CORRAL_TRACKING_INSIDE_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/push/tracking.h"
 
 enum { STRIPES = 64 };

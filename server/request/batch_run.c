@@ -1,6 +1,6 @@
 #include "server/request/batch_run.h"
 
-#include "server/client/transaction.h"
+#include "server/core/transaction.h"
 #include "server/command/atomic/used_keys.h"
 
 bool batch_enter_slowly(struct worker *w, enum gate_way way)

@@ -4,9 +4,9 @@
 #define CORRAL_BATCH_RUN_H
 
 #include "server/base/gate.h"
-#include "server/client/batch.h"
-#include "server/client/figures/figures.h"
-#include "server/client/state.h"
+#include "server/core/batch.h"
+#include "server/core/stats/command_stats.h"
+#include "server/core/state.h"
 #include "server/command/run.h"
 #include "server/net/group_io.h"
 #include "server/net/memory.h"
@@ -58,7 +58,7 @@ static inline uint64_t batch_leave(struct worker *w, bool routed, bool is_void)
         store_local_check_keys(w->exec.local, NULL);
     }
     memory_end_batch(w);
-    ns = figures_batch_end(w->figures);
+    ns = stats_batch_end(w->stats);
     gate_leave(w->server->gate, w->index);
     if (__builtin_expect(routed, 0))
         routes_leave(&w->routes);

@@ -12,13 +12,13 @@
 #include "server/base/check.h"
 #include "server/base/gate.h"
 #include "server/base/log.h"
-#include "server/client/figures/figures.h"
-#include "server/client/figures/slow_requests.h"
-#include "server/client/hooks.h"
-#include "server/client/login/memcache_auth.h"
-#include "server/client/login/password.h"
-#include "server/client/state.h"
-#include "server/client/transaction.h"
+#include "server/core/stats/command_stats.h"
+#include "server/core/stats/slow_requests.h"
+#include "server/core/hooks.h"
+#include "server/core/login/memcache_auth.h"
+#include "server/core/login/password.h"
+#include "server/core/state.h"
+#include "server/core/transaction.h"
 #include "server/command/handlers.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/refuse.h"
@@ -40,7 +40,7 @@
 #include "server/request/stages.h"
 #include "server/sentinel/sentinel.h"
 #include "server/store/eviction/keep_full.h"
-#include "server/store/removals.h"
+#include "server/store/removal_log.h"
 
 enum {
     FULL_BYTES = EXEC_TURN_BYTES, /* if there are more bytes of replies than this, they are sent */
@@ -169,7 +169,7 @@ static void refuse(struct exec *x, const struct entry *e)
     transaction_spoil(x->session);
 }
 
-static inline bool is_sound(struct exec *x, const struct entry *e)
+static inline bool is_valid(struct exec *x, const struct entry *e)
 {
     const struct command *command = e->command;
 
@@ -187,7 +187,7 @@ static void run_resp(struct exec *x, struct entry *e)
 
     if (command != NULL)
         session_doing(x->session, command->name);
-    if (!is_sound(x, e))
+    if (!is_valid(x, e))
         refuse(x, e);
     else if (__builtin_expect(modes != 0, 0))
         stages_run(x, e, modes);
@@ -197,7 +197,7 @@ static void run_resp(struct exec *x, struct entry *e)
     }
     if (x->errors > 0) {
         if (command != NULL)
-            figures_count(&figures_of(x->worker->figures, command)->rejected);
+            stats_count(&stats_of(x->worker->stats, command)->rejected);
         x->errors = 0;
     }
 }
@@ -303,7 +303,7 @@ static void run_as_miss(struct exec *x, struct entry *e)
 
     if (x->session->dialect == DIALECT_MEMCACHE)
         memcached_run(x, e);
-    else if (is_sound(x, e))
+    else if (is_valid(x, e))
         command_run(x, e->command, &e->request);
     else
         refuse(x, e);
@@ -355,7 +355,7 @@ static void __attribute__((noinline))
 end_wait(struct exec *x, const struct entry *e, size_t mark, size_t pins)
 {
     if (x->session->holding & HOLDS_FILL)
-        figures_waited(x->worker->figures, since(x->steady, x->session->parked_first).ms);
+        stats_waited(x->worker->stats, since(x->steady, x->session->parked_first).ms);
     x->session->outcome = PARK_FRESH;
     refuse_turned_away(x, &e->request, mark, pins);
     request_ends(x->worker, x->session, x->session->producer != NULL ? ENDS_IN_PIECES : ENDS_ANSWERED);
@@ -380,9 +380,9 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
     if (__builtin_expect(routed, 0))
         near_begin(w);
     if (s->dialect == DIALECT_RESP)
-        figures_batch_begin(w->figures, b->len, slow_requests_time_each(w->server->slow_requests));
+        stats_batch_begin(w->stats, b->len, slow_requests_time_each(w->server->slow_requests));
     else
-        figures_batch_whole(w->figures);
+        stats_batch_whole(w->stats);
     while (i < b->len) {
         struct entry *e = &b->entries[i++];
 

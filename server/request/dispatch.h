@@ -2,7 +2,7 @@
 #ifndef CORRAL_DISPATCH_H
 #define CORRAL_DISPATCH_H
 
-#include "server/client/batch.h"
+#include "server/core/batch.h"
 
 /* Appends the replies to the worker's buffer `out`. */
 enum dispatch_status dispatch(struct worker *worker, struct dispatch_input *in);

@@ -1,6 +1,6 @@
 #include "server/request/guard.h"
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/command/filter/bloom_filter.h"
 #include "server/filter/bloom.h"
 

@@ -1,8 +1,8 @@
 #include "server/request/memcached.h"
 
-#include "server/client/login/memcache_auth.h"
-#include "server/client/login/password.h"
-#include "server/client/state.h"
+#include "server/core/login/memcache_auth.h"
+#include "server/core/login/password.h"
+#include "server/core/state.h"
 #include "server/command/memcache/lines.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/users/permit.h"

@@ -2,7 +2,7 @@
 #ifndef CORRAL_REQUEST_MEMCACHED_H
 #define CORRAL_REQUEST_MEMCACHED_H
 
-#include "server/client/batch.h"
+#include "server/core/batch.h"
 
 /* Executes the request. Also replies to requests that the parser has refused, and to clients that have not
  * logged in yet. */

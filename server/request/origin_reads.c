@@ -13,7 +13,7 @@
 #include "protocol/memcache_meta.h"
 #include "protocol/memcache_text.h"
 #include "server/base/check.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/memcache/memcache_edit.h"
 #include "server/herd/herd.h"

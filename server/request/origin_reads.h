@@ -2,7 +2,7 @@
 #ifndef CORRAL_REQUEST_ORIGIN_READS_H
 #define CORRAL_REQUEST_ORIGIN_READS_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 
 /* Only call this while SERVER_ORIGINS is set. Returns true if the handler can run. If x->origin_may_answer is
  * set then, origins_instead() may know a value for missing keys. Returns false if the request has to wait, or

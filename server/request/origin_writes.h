@@ -2,7 +2,7 @@
 #ifndef CORRAL_REQUEST_ORIGIN_WRITES_H
 #define CORRAL_REQUEST_ORIGIN_WRITES_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 
 /* Call this before the handler of a command that writes. Returns true if the handler should run. Returns
  * false if the request waits or has got its reply. */

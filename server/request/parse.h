@@ -2,8 +2,8 @@
 #ifndef CORRAL_PARSE_H
 #define CORRAL_PARSE_H
 
-#include "server/client/batch.h"
-#include "server/client/state.h"
+#include "server/core/batch.h"
+#include "server/core/state.h"
 
 struct batch *batch_new(void);
 void batch_free(struct batch **batch);

@@ -11,16 +11,16 @@
  * 2. Requests for the same key keep their order, although the other node may not execute one of them at once,
  *    for example because the key is just moving. That node then leaves out the later ones, too, and they are
  *    sent again, each at its turn. It can do this within a bundle, and for requests that are sent by
- *    themselves (inbound/followers.h). In all other cases, the later request ends the round: if the earlier
- *    one is in a bundle that was sent already, if the node is of an older version, or if the key has moved in
- *    between. Only quick requests are bundled, and none in memcached's binary protocol.
+ *    themselves (inbound/pipeline_order.h). In all other cases, the later request ends the round: if the
+ * earlier one is in a bundle that was sent already, if the node is of an older version, or if the key has
+ * moved in between. Only quick requests are bundled, and none in memcached's binary protocol.
  * 3. This node executes only quick requests that no stage concerns, and only until it has to leave one for
  *    its turn. With standby copies, it executes none, because a reply may then depend on a change that other
  *    nodes must be told first (net/withheld.h). */
 #ifndef CORRAL_ROUND_H
 #define CORRAL_ROUND_H
 
-#include "server/client/batch.h"
+#include "server/core/batch.h"
 
 /* Call it in a cluster when `e` is the client's next request, and the client has no queue. If another node
  * has the key, the request may be the first one in the queue afterwards. Returns true if a near copy has

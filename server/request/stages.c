@@ -3,22 +3,22 @@
 #include "cluster/slot.h"
 #include "server/base/check.h"
 #include "server/base/gate.h"
-#include "server/client/blocked_pops.h"
-#include "server/client/figures/hot_keys.h"
-#include "server/client/hooks.h"
-#include "server/client/login/session_user.h"
-#include "server/client/pause.h"
-#include "server/client/scripts.h"
-#include "server/client/transaction.h"
+#include "server/core/blocked_pops.h"
+#include "server/core/stats/hot_keys.h"
+#include "server/core/hooks.h"
+#include "server/core/login/session_user.h"
+#include "server/core/pause.h"
+#include "server/core/scripts.h"
+#include "server/core/transaction.h"
 #include "server/command/admission/kept_writes.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/refuse.h"
 #include "server/command/run.h"
 #include "server/command/users/permit.h"
 #include "server/nodes/handover/handover.h"
-#include "server/nodes/handover/joint.h"
+#include "server/nodes/handover/joint/joint.h"
 #include "server/herd/herd.h"
-#include "server/nodes/near/joined.h"
+#include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/near/loans.h"
 #include "server/push/events.h"
 #include "server/push/monitor.h"
@@ -261,10 +261,10 @@ static bool is_kept_here(const struct exec *x, struct slice name)
 }
 
 /* If other nodes have begun to execute the request, it is too late to refuse it. */
-static enum verdict check_heir(struct passage *p)
+static enum verdict check_standby(struct passage *p)
 {
     if (p->x->worker->routes.routes == NULL || stands(p) != ELSEWHERE_NOT ||
-        heir_admits(p->x, p->e->command, &p->e->request, is_kept_here))
+        standby_admits(p->x, p->e->command, &p->e->request, is_kept_here))
         return GO_ON;
     if (p->x->session->parked == PARK_NOT)
         refused(p);
@@ -359,7 +359,7 @@ static const struct stage {
     {SESSION_SUBSCRIBED | SESSION_MONITOR | SESSION_DEBUGS, false, check_session, "check_session", "allowed"},
     {SERVER_PAUSED, true, hold_back, "hold_back", "CLIENT PAUSE does not delay this request"},
     {SERVER_DISK, false, check_disk, "check_disk", "the journal's file does not delay this request"},
-    {SERVER_HEIR, false, check_heir, "check_heir", "the heir does not delay this request"},
+    {SERVER_STANDBY, false, check_standby, "check_heir", "the heir does not delay this request"},
     {SERVER_CLUSTER, false, find_nodes, "find_nodes", NULL},
     {SESSION_MULTI, false, queue, "queue", "not queued"},
     {SERVER_CLUSTER, false, pass_on, "pass_on", "not forwarded"},
@@ -440,7 +440,7 @@ static inline __attribute__((always_inline)) bool is_simply_here(const struct ex
         !command_is_of_one_key(e->command, &e->request))
         return false;
     slot = entry_slot(e);
-    return routes_holder(routes, slot) == ROUTE_HERE && !joined_in_slot(server->joined, slot) &&
+    return routes_holder(routes, slot) == ROUTE_HERE && !joint_keys_in_slot(server->joint_keys, slot) &&
            (!(command_flags(e->command, &e->request) & CMD_WRITE) || !loans_some(server->loans) ||
             !loans_have(server->loans, e->key.hash, x->steady));
 }

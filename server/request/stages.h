@@ -7,7 +7,7 @@
 #ifndef CORRAL_STAGES_H
 #define CORRAL_STAGES_H
 
-#include "server/client/batch.h"
+#include "server/core/batch.h"
 
 /* Returns the modes of the server and the session. If the rights of users have changed, first updates the
  * mode of the session. */

@@ -6,8 +6,8 @@
 
 #include "cluster/slot.h"
 #include "protocol/cut.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 #include "server/command/refuse.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/queue.h"

@@ -6,7 +6,7 @@
 #ifndef CORRAL_REQUEST_TRACE_H
 #define CORRAL_REQUEST_TRACE_H
 
-#include "server/client/batch.h"
+#include "server/core/batch.h"
 
 /* The handler of CORRAL TRACE. */
 void trace_run(struct exec *x, struct request *rq);

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/client/libraries.h"
-#include "server/client/out.h"
+#include "server/core/libraries.h"
+#include "server/core/out.h"
 #include "server/save/saved.h"
 
 /* ---- writing ---- */

@@ -17,7 +17,7 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/last_report.h"
-#include "server/nodes/handover/parcel.h"
+#include "server/nodes/handover/wire_item.h"
 #include "server/nodes/loss/losses.h"
 #include "server/save/saved.h"
 #include "server/store/eviction/moved.h"
@@ -110,11 +110,11 @@ static bool fetch(struct reader *me, const struct saved_chunk *chunk, uint64_t a
 }
 
 /* Reads the next few parcels, and prefetches the memory that the store needs for them. */
-static unsigned take_some(struct store *store, struct slice *bytes, struct parcel some[TOGETHER])
+static unsigned take_some(struct store *store, struct slice *bytes, struct wire_item some[TOGETHER])
 {
     unsigned n = 0;
 
-    while (n < TOGETHER && parcel_take(bytes, &some[n])) {
+    while (n < TOGETHER && wire_item_take(bytes, &some[n])) {
         store_prefetch_bucket(store, store_key_in(store, some[n].db, some[n].key).hash);
         n++;
     }
@@ -127,27 +127,27 @@ static uint32_t store_chunk(struct reader *me, const struct saved_chunk *chunk)
 {
     struct server *server = me->reading->server;
     struct slice bytes = {me->data, chunk->bytes};
-    struct parcel some[TOGETHER];
+    struct wire_item some[TOGETHER];
     enum store_status status;
     uint32_t stored = 0;
     uint8_t rank = chunk->kind == SAVED_USED ? RANK_FETCHED | 1 : 0; /* the file does not count the hits */
 
     worker_look_at_clock(me->worker);
     for (unsigned n; (n = take_some(server->store, &bytes, some)) > 0;) {
-        for (struct parcel *p = some; p < some + n; p++) {
+        for (struct wire_item *p = some; p < some + n; p++) {
             if (p->db >= server->options.databases)
                 continue;
-            parcel_age(p, since(me->worker->now, me->reading->written));
-            p->trip = (struct parcel_trip){.handed = true, .rank = rank};
-            status = parcel_store(server->store, me->worker->exec.local, p, me->worker->now, 0, NULL);
+            wire_item_age(p, since(me->worker->now, me->reading->written));
+            p->trip = (struct wire_item_trip){.handed = true, .rank = rank};
+            status = wire_item_store(server->store, me->worker->exec.local, p, me->worker->now, 0, NULL);
             stored += status == STORE_OK;
             if (server->options.appendonly && store_keeps(server->store, p->db, p->key))
                 me->reading->has_kept = true;
             if (status == STORE_OK)
                 continue;
-            me->reading->kept_lost += store_is_lasting(server->store, p->db, p->key, p->timed);
+            me->reading->kept_lost += store_is_unevictable(server->store, p->db, p->key, p->timed);
             losses_add_key(control_losses(server), p->db, p->key);
-            parcel_note_lost(server->store, p, status, me->worker->now, &me->worker->log);
+            wire_item_note_lost(server->store, p, status, me->worker->now, &me->worker->log);
         }
     }
     return stored;
@@ -162,17 +162,17 @@ static void *read_chunks(void *arg)
     uint64_t at;
 
     while (next_chunk(r, &chunk, &at)) {
-        bool sound = fetch(me, &chunk, at);
+        bool valid = fetch(me, &chunk, at);
         struct slice text = {me->data, chunk.bytes};
         uint32_t stored = 0;
 
         if (chunk.kind == SAVED_LIBRARIES)
             r->has_kept = true;
-        if (sound && chunk.kind == SAVED_LIBRARIES)
+        if (valid && chunk.kind == SAVED_LIBRARIES)
             saved_take_libraries(r->server, text);
-        else if (sound && chunk.kind == SAVED_REPORTS)
+        else if (valid && chunk.kind == SAVED_REPORTS)
             last_report_take(r->server, text, since(clock_items(), r->written));
-        else if (sound)
+        else if (valid)
             stored = store_chunk(me, &chunk);
         pthread_mutex_lock(&r->lock);
         r->items += stored;

@@ -19,7 +19,7 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/last_report.h"
-#include "server/nodes/handover/parcel.h"
+#include "server/nodes/handover/wire_item.h"
 #include "server/save/saved.h"
 #include "server/store/eviction/keep_watch.h"
 
@@ -96,20 +96,20 @@ static void put_chunk(struct writing *w, enum saved_kind kind)
     h->len = h->items = 0;
 }
 
-static struct parcel parcel_of_item(const struct writing *w, const struct scan_item *item)
+static struct wire_item wire_item_of_item(const struct writing *w, const struct scan_item *item)
 {
-    struct parcel p = {.key = item->key,
-                       .value = scan_value(item),
-                       .db = (uint8_t)w->database[item->db],
-                       .state = item->state,
-                       .key_binary = item->key_binary,
-                       .brief = item->brief,
-                       .timed = item->expires.ms != 0,
-                       .leased = item->herd.token != 0,
-                       .flags = item->flags,
-                       .grace_ms = item->herd.grace_ms,
-                       .fill_ms = item->herd.fill_ms,
-                       .cas = item->cas};
+    struct wire_item p = {.key = item->key,
+                          .value = scan_value(item),
+                          .db = (uint8_t)w->database[item->db],
+                          .state = item->state,
+                          .key_binary = item->key_binary,
+                          .brief = item->brief,
+                          .timed = item->expires.ms != 0,
+                          .leased = item->herd.token != 0,
+                          .flags = item->flags,
+                          .grace_ms = item->herd.grace_ms,
+                          .fill_ms = item->herd.fill_ms,
+                          .cas = item->cas};
 
     p.tags.len = item->tags_len;
     memcpy(p.tags.tags, item->tags, item->tags_len * sizeof p.tags.tags[0]);
@@ -148,15 +148,15 @@ static void save_item(void *arg, const struct scan_item *item)
 {
     struct writing *w = arg;
     struct pile *h = &w->piles[item->fetched];
-    struct parcel p;
+    struct wire_item p;
     size_t size;
 
     if (w->why != NULL || w->database[item->db] < 0 || !is_ours(w, item->key) || is_in_journal(w, item))
         return;
-    p = parcel_of_item(w, item);
+    p = wire_item_of_item(w, item);
     if (p.timed && p.left_ms + (int64_t)p.grace_ms <= 0)
         return;
-    size = parcel_size(&p);
+    size = wire_item_size(&p);
     if (h->len + size > CHUNK_BYTES)
         put_chunk(w, item->fetched ? SAVED_USED : SAVED_UNUSED);
     if (size > h->cap) {
@@ -170,7 +170,7 @@ static void save_item(void *arg, const struct scan_item *item)
         h->data = more;
         h->cap = cap;
     }
-    parcel_put(h->data + h->len, &p);
+    wire_item_put(h->data + h->len, &p);
     h->len += size;
     h->items++;
 }

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "server/base/glob.h"
-#include "server/client/libraries.h"
+#include "server/core/libraries.h"
 #include "server/command/handlers.h"
 #include "server/metrics/slowlog.h"
 
@@ -179,7 +179,7 @@ static void show_busy(struct exec *x)
 
 static void function_stats(struct exec *x, struct request *rq)
 {
-    struct libraries_figures f = libraries_figures(x->server);
+    struct libraries_stats f = libraries_stats(x->server);
 
     (void)rq;
     reply_map(x, 2);

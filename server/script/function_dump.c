@@ -2,7 +2,7 @@
  * (payload.h). */
 #include <stdlib.h>
 
-#include "server/client/libraries.h"
+#include "server/core/libraries.h"
 #include "server/command/dump/payload.h"
 #include "server/command/dump/rdb.h"
 #include "server/journal/core/recording.h"
@@ -91,7 +91,7 @@ void function_restore(struct exec *x, struct request *rq)
     struct slice payload = rq->argv[2];
     struct restored r = {0};
     enum libraries_how how;
-    bool sound = true;
+    bool valid = true;
     struct rdb_in in;
 
     if (rq->argc > 4) {
@@ -101,14 +101,14 @@ void function_restore(struct exec *x, struct request *rq)
     }
     if (!read_how(x, rq, &how))
         return;
-    if (!payload_is_sound(payload)) {
+    if (!payload_is_valid(payload)) {
         reply_error(x, "ERR DUMP payload version or checksum are wrong");
         return;
     }
     in = (struct rdb_in){payload.data, payload.data + payload.len - PAYLOAD_TAIL};
-    while (sound && rdb_left(&in) > 0)
-        sound = read_library(x, &in, &r);
-    if (sound && libraries_add(x->server, r.all, r.len, how, r.why, sizeof r.why)) {
+    while (valid && rdb_left(&in) > 0)
+        valid = read_library(x, &in, &r);
+    if (valid && libraries_add(x->server, r.all, r.len, how, r.why, sizeof r.why)) {
         journal_libraries_changed(x);
         reply_ok(x);
     } else if (r.why[0] != '\0') {

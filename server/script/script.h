@@ -8,8 +8,8 @@
 #ifndef CORRAL_SCRIPT_H
 #define CORRAL_SCRIPT_H
 
-#include "server/client/exec.h"
-#include "server/client/scripts.h"
+#include "server/core/exec.h"
+#include "server/core/scripts.h"
 
 /* The Lua interpreter of one worker, and the scripts that it has compiled. */
 struct interpreter;

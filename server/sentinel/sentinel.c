@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
-#include "server/client/command.h"
-#include "server/client/login/password.h"
+#include "server/core/command.h"
+#include "server/core/login/password.h"
 #include "server/nodes/control/control.h"
 #include "server/sentinel/sentinel_inside.h"
 

@@ -15,7 +15,7 @@
 #ifndef CORRAL_SENTINEL_H
 #define CORRAL_SENTINEL_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 /* Sets server->sentinel if there is a sentinel-port. Returns false on errors; `err` then says what to do. */
 bool sentinel_open(struct server *server, char *err, size_t err_len);

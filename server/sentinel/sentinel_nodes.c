@@ -13,7 +13,7 @@
 #include "server/sentinel/sentinel_inside.h"
 
 enum {
-    PATIENCE_MS = 2000,
+    MAX_WAIT_MS = 2000,
     AGAIN_MS = 200,    /* after a call has failed */
     DOUBT_LEASES = 3,  /* see may_believe() */
     MASTER_COMMON = 1, /* of the option sentinel-master */
@@ -37,10 +37,9 @@ struct asking {
 };
 
 /* Returns the number behind this text, or 0. */
-static int port_behind(struct slice figures, const char *text)
+static int port_behind(struct slice stats, const char *text)
 {
-    const uint8_t *at = memmem(figures.data, figures.len, text, strlen(text)),
-                  *end = figures.data + figures.len;
+    const uint8_t *at = memmem(stats.data, stats.len, text, strlen(text)), *end = stats.data + stats.len;
     int port = 0;
 
     for (at = at != NULL ? at + strlen(text) : end;
@@ -49,12 +48,12 @@ static int port_behind(struct slice figures, const char *text)
     return port <= UINT16_MAX ? port : 0;
 }
 
-static void read_ports(struct slice figures, struct sentinel_ports *ports)
+static void read_ports(struct slice stats, struct sentinel_ports *ports)
 {
-    if (port_behind(figures, " sentinel_port=") != 0)
-        *ports = (struct sentinel_ports){port_behind(figures, " master_port="),
-                                         port_behind(figures, " sentinel_port="),
-                                         port_behind(figures, " replica_port=")};
+    if (port_behind(stats, " sentinel_port=") != 0)
+        *ports = (struct sentinel_ports){port_behind(stats, " master_port="),
+                                         port_behind(stats, " sentinel_port="),
+                                         port_behind(stats, " replica_port=")};
 }
 
 static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
@@ -80,7 +79,7 @@ static void ask(struct worker *w, uint16_t member, struct sentinel_node *node)
     struct slice words[] = {slice_of("NODES")};
     struct asking *a = malloc(sizeof *a);
     struct call_options o = {
-        .kind = PEER_REQUEST, .flags = PEER_LOCAL, .patience_ms = PATIENCE_MS, .done = on_answer, .arg = a};
+        .kind = PEER_REQUEST, .flags = PEER_LOCAL, .max_wait_ms = MAX_WAIT_MS, .done = on_answer, .arg = a};
 
     if (a == NULL)
         return;

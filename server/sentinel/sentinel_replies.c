@@ -2,7 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 #include "server/command/appearance.h"
 #include "server/nodes/control/control.h"
 #include "server/sentinel/sentinel_inside.h"

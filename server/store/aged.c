@@ -1,4 +1,4 @@
-/* aged.c - applies the limits on the age of copies (groups/followed.h) to the items.
+/* aged.c - applies the limits on the age of copies (groups/age_limits.h) to the items.
  *
  * Hidden items stay in the store: dropped.c lets readers miss them, and removes those that somebody edits.
  * Brief values have ITEM_META_BRIEF. Nothing makes their life longer. */

@@ -10,7 +10,7 @@
 #include "server/store/eviction/sampling.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/packing/packing.h"
-#include "server/store/removals.h"
+#include "server/store/removal_log.h"
 
 static bool lies_in_item(const struct store_edit *e, struct slice part)
 {

@@ -568,10 +568,10 @@ static void note_slot(void *arg, slot_id id)
         ids[++ids[0]] = id;
 }
 
-slot_id index_any(const struct index *ix, uint64_t dice)
+slot_id index_any(const struct index *ix, uint64_t rng)
 {
     uint32_t n = buckets_now(ix);
-    uint32_t b = (uint32_t)(((dice >> 32) * n) >> 32);
+    uint32_t b = (uint32_t)(((rng >> 32) * n) >> 32);
     slot_id ids[1 + 2 * BUCKET_SLOTS];
 
     if (ix->items == 0)
@@ -580,7 +580,7 @@ slot_id index_any(const struct index *ix, uint64_t dice)
         ids[0] = 0;
         visit_chain(ix, &ix->buckets[b], note_slot, ids);
         if (ids[0] != 0)
-            return ids[1 + (uint32_t)dice % ids[0]];
+            return ids[1 + (uint32_t)rng % ids[0]];
     }
     return 0;
 }

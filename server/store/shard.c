@@ -14,7 +14,7 @@
 
 /* The index has moved an entry to another place, so everything that knows entries by their place must
  * follow. */
-static void slot_has_moved(void *arg, slot_id from, slot_id to)
+static void on_slot_moved(void *arg, slot_id from, slot_id to)
 {
     struct shard *s = arg;
     struct found f;
@@ -51,7 +51,7 @@ static void prefetch_item(void *arg, item_ref ref)
     __builtin_prefetch(segment_item(&s->log, ref));
 }
 
-static void bucket_has_been_split(void *arg, uint32_t one, uint32_t other)
+static void on_bucket_split(void *arg, uint32_t one, uint32_t other)
 {
     struct shard *s = arg;
 
@@ -73,7 +73,7 @@ bool shard_init(struct shard *s, struct segment_pool *pool, uint64_t seed, uint6
     if (s->log_item_max > ITEM_VALUE_MAX)
         s->log_item_max = ITEM_VALUE_MAX;
     evict_host_init(s);
-    return index_init(&s->index, index, slot_has_moved, hash_of, prefetch_item, bucket_has_been_split, s) &&
+    return index_init(&s->index, index, on_slot_moved, hash_of, prefetch_item, on_bucket_split, s) &&
            segment_log_init(&s->log, pool);
 }
 
@@ -243,7 +243,7 @@ void shard_note_due(struct shard *s, const struct found *f)
 
 /* Makes the index refer to the copy of an item at `to`, and frees the old one. The copy is complete before,
  * so readers see either the old place or the new one. */
-static void has_moved(struct shard *s, const struct found *f, item_ref to)
+static void on_moved(struct shard *s, const struct found *f, item_ref to)
 {
     uint32_t number = segment_of(&s->log, to);
     uint8_t *copy = segment_item(&s->log, to);
@@ -272,12 +272,12 @@ void shard_relocate(struct shard *s, const struct found *f, item_ref to)
     if (s->policy_change.places != NULL)
         policy_change_claim(s, f->place.id);
     racy_write(segment_item(&s->log, to), f->item, f->shape.size);
-    has_moved(s, f, to);
+    on_moved(s, f, to);
 }
 
 /* Call this after the item of `f` has moved to `to`, if it weighs more or less there. */
-static void has_new_weight(struct shard *s, const struct found *f, item_ref to, uint32_t before,
-                           uint32_t weight)
+static void on_new_weight(struct shard *s, const struct found *f, item_ref to, uint32_t before,
+                          uint32_t weight)
 {
     shard_weighs(s, to, weight, before);
     if (shard_tracks(s, &(struct found){.ref = to, .shape = f->shape}) && s->type->resized != NULL)
@@ -293,8 +293,8 @@ void shard_relocate_wider(struct shard *s, const struct found *f, item_ref to)
     racy_store32(copy, f->shape.word0 | WORD0_FLAG(ITEM_HAS_EXPIRY));
     racy_store32(copy + ITEM_HEADER, 0);
     racy_write(copy + ITEM_HEADER + 4, f->item + ITEM_HEADER, f->shape.size - ITEM_HEADER);
-    has_moved(s, f, to);
-    has_new_weight(s, f, to, f->shape.size, f->shape.size + 4);
+    on_moved(s, f, to);
+    on_new_weight(s, f, to, f->shape.size, f->shape.size + 4);
 }
 
 void shard_relocate_as(struct shard *s, const struct found *f, item_ref to, struct slice value, uint32_t flag)
@@ -312,8 +312,8 @@ void shard_relocate_as(struct shard *s, const struct found *f, item_ref to, stru
     packing_count(s, f->item, &f->shape, -1);
     packing_count(s, now.item, &now.shape, 1);
     s->stats.blob_items += (uint64_t)(flag == ITEM_BLOB) - (old != NULL);
-    has_moved(s, f, to);
-    has_new_weight(s, f, to, before, (uint32_t)shard_weight_of(&now));
+    on_moved(s, f, to);
+    on_new_weight(s, f, to, before, (uint32_t)shard_weight_of(&now));
     shard_count_blob(s, shard_weight_of(&now) - now.shape.size, before - f->shape.size);
     blob_unpin(&old);
 }

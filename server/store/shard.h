@@ -30,7 +30,7 @@
 #include "server/store/eviction/keep.h"
 #include "server/store/eviction/own_writes.h"
 #include "server/store/memory/lending.h"
-#include "server/store/removals.h"
+#include "server/store/removal_log.h"
 #include "server/store/segment.h"
 
 enum {

@@ -459,11 +459,11 @@ uint64_t store_scan_place(const struct store *store, const struct key *key)
     return (uint64_t)shard_number(store, key->hash) << bits | index_position(key->hash) >> (32 - bits);
 }
 
-uint64_t store_scan_anywhere(const struct store *store, uint64_t dice)
+uint64_t store_scan_anywhere(const struct store *store, uint64_t rng)
 {
     unsigned bits = cursor_position_bits(store);
 
-    return (dice % store->shards_len) << bits | dice >> (64 - bits);
+    return (rng % store->shards_len) << bits | rng >> (64 - bits);
 }
 
 void store_flush(struct store *store)

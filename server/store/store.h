@@ -26,7 +26,7 @@
 #include "server/base/clock.h"
 #include "server/base/racy.h"
 #include "server/evict/auto.h"
-#include "server/groups/followed.h"
+#include "server/groups/age_limits.h"
 #include "server/groups/groups.h"
 #include "server/store/blob.h"
 
@@ -251,7 +251,7 @@ struct store_value {
     struct store_herd herd;
     bool sets_expiry; /* `expires` is a new expiry, even if it equals the old one */
     /* the memory limit does not refuse this item, because another key frees the same number of bytes next, or
-     * because the caller has asked store_room_for_lasting() */
+     * because the caller has asked store_room_for_unevictable() */
     bool moves;
     /* The item comes from another node or from the save-file, and exists nowhere else. So keep-memory does
      * not refuse it. It gets `rank` (moved.h). */
@@ -261,7 +261,7 @@ struct store_value {
     bool accepted;
     /* The value is not new: it was stored here or at another node before. So the limit on its age stays. */
     bool again;
-    bool brief;                    /* with `again`: the life of the value is limited, see groups/followed.h */
+    bool brief; /* with `again`: the life of the value is limited, see groups/age_limits.h */
     const struct store_tags *tags; /* NULL: the item keeps its tags */
     struct blob *backing;
     /* private. With `again`: the item gets other tags, so a value that lacks their changes must be brief */
@@ -296,7 +296,7 @@ struct store_edit {
     uint64_t cas; /* 0: none yet */
     uint8_t state;
     bool key_binary;
-    bool brief; /* nothing can make the life of this value longer, see groups/followed.h */
+    bool brief; /* nothing can make the life of this value longer, see groups/age_limits.h */
     struct store_herd herd;
     /* bytes by which store_edit_resize() may exceed store_collection_max(). It is 0 unless the caller changes
      * it */
@@ -441,7 +441,7 @@ uint64_t store_scan(struct store *store, unsigned db, uint64_t cursor, size_t co
 /* Returns the cursor at which a scan would visit this key. Cursors rise during a scan. */
 uint64_t store_scan_place(const struct store *store, const struct key *key);
 /* Returns a cursor somewhere in the middle of the scan, chosen by the random number `dice`. */
-uint64_t store_scan_anywhere(const struct store *store, uint64_t dice);
+uint64_t store_scan_anywhere(const struct store *store, uint64_t rng);
 
 /* Drops all items. The next calls of store_tick() return their memory to the system. */
 void store_flush(struct store *store);
@@ -476,7 +476,7 @@ uint64_t store_last_drop_of(const struct store *store, const struct key *key, co
  * that was read from a database since drop `number` may be older than the newer drop. */
 bool store_edit_dropped_since(const struct store_edit *edit, const struct store_tags *tags, uint64_t number);
 
-/* ---- limits on the age of copies, see groups/followed.h ---- */
+/* ---- limits on the age of copies, see groups/age_limits.h ---- */
 
 /* Sets the limits for the keys of this database. Returns false if the text is wrong. */
 bool store_set_max_age(struct store *store, const char *text, unsigned db, instant now,
@@ -702,7 +702,7 @@ struct store_removal {
                    to live, and ms is 0 if the store does not know it */
     struct store_actor by; /* if the key was deleted, refused or lost */
     bool in_memory;        /* the store has not removed the item yet */
-    bool hidden;           /* the item may come back, see groups/followed.h. The cause is REMOVAL_EXPIRED */
+    bool hidden;           /* the item may come back, see groups/age_limits.h. The cause is REMOVAL_EXPIRED */
 };
 
 /* Finds out why clients miss a key. Returns false if they find it. This changes nothing. */
@@ -763,14 +763,14 @@ struct store_shadow_report {
     uint64_t bytes;            /* memory that the shadows use */
     uint64_t handing_over;     /* items about which the current policy has not been informed yet */
     uint32_t shards_to_change; /* shards that still use the previous policy */
-    struct auto_figures chosen;
+    struct auto_stats chosen;
     struct {
         const char *policy;
-        struct shadow_figures figures;
+        struct shadow_stats stats;
     } candidates[STORE_AUTO_CANDIDATES];
     struct {
         double scale; /* size of this shadow in relation to the real memory */
-        struct shadow_figures figures;
+        struct shadow_stats stats;
     } points[STORE_CURVE_POINTS];
 };
 void store_shadow_report(struct store *store, struct store_shadow_report *out);

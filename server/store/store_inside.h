@@ -87,7 +87,7 @@ struct store {
         flushed_ms[STORE_DATABASES_MAX];             /* when each database was last emptied; 0: never */
     _Atomic int64_t swapped_ms[STORE_DATABASES_MAX]; /* the same for SWAPDB; 0 after a flush */
     _Atomic bool keep_always[STORE_DATABASES_MAX];
-    _Alignas(64) _Atomic uint64_t misses[REMOVAL_CAUSES]; /* see removals.h */
+    _Alignas(64) _Atomic uint64_t misses[REMOVAL_CAUSES]; /* see removal_log.h */
     /* the latest second with a sampled miss (upper half), and how many there were in it (lower half) */
     _Atomic uint64_t misses_lately;
     /* For each slot, when its keys were last lost with a node (upper half), and the number of this node in
@@ -140,7 +140,7 @@ struct store_local {
     bool keep_was_full; /* see store_keep_was_full() */
     /* misses of this worker that no new key has followed yet, see evict_type.unasked */
     uint32_t open_misses;
-    int32_t misses_to_probe;        /* so many misses pass before the next probe; see removals.h */
+    int32_t misses_to_probe;        /* so many misses pass before the next probe; see removal_log.h */
     struct touch_ring *rings;       /* one for each shard */
     const struct shard *crowded;    /* where this worker last had to wait for the lock */
     uint64_t crowded_at;            /* and when, in ticks */

@@ -8,7 +8,7 @@ struct openssl_library openssl;
 const char *openssl_missing(void)
 {
 #define FUNCTION(name) {#name, (void **)&openssl.name},
-    static const struct library_function functions[] = {OPENSSL_FUNCTIONS(FUNCTION)};
+    static const struct loaded_function functions[] = {OPENSSL_FUNCTIONS(FUNCTION)};
 #undef FUNCTION
     static struct library_file file = {.name = "libssl.so.3",
                                        .need = "TLS needs OpenSSL (on Debian: libssl3)",

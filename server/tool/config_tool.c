@@ -56,7 +56,8 @@ static void set_here(struct node *node, const char *name, const char *value)
     freeReplyObject(ask(node, 4, (const char *[]){"CONFIG", "SET", name, value}));
 }
 
-static bool set_at_member(const struct member *m, const char *password, const char *name, const char *value)
+static bool set_at_member(const struct listed_member *m, const char *password, const char *name,
+                          const char *value)
 {
     struct node node = member_node(m, password);
     char why[VALUE_MAX] = "it does not answer";
@@ -91,7 +92,7 @@ static size_t report_absent(struct node *node, const redisReply *info)
 static int set_everywhere(struct node *node, const char *name, const char *value)
 {
     redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"});
-    struct members members = {NULL, 0};
+    struct listed_members members = {NULL, 0};
     size_t done = 1, all = 1;
 
     if (figure(info, "cluster_members_alive") > 0) {

@@ -17,7 +17,7 @@ enum { LOOK_US = 200 * 1000 };
 /* ---- showing the cluster ---- */
 
 /* Writes the state of the node as a voter to `text`, or "" if the node is not a voter. */
-static void seat_of(const redisReply *info, const char *id, char text[VALUE_MAX])
+static void voter_of(const redisReply *info, const char *id, char text[VALUE_MAX])
 {
     text[0] = '\0';
     for (unsigned i = 0;; i++) {
@@ -85,22 +85,22 @@ static bool serves_nothing(const redisReply *info)
 
 int do_nodes(struct node *node, int argc, char **argv)
 {
-    struct members members = members_ask_named(node, SLOTS);
+    struct listed_members members = members_ask_named(node, SLOTS);
     redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"});
 
     (void)argc;
     (void)argv;
     printf("%-40s  %-21s %-12s %6s  %s\n", "id", "node", "cluster-port", "slots", "cluster clients");
     for (size_t i = 0; i < members.len; i++) {
-        struct member *m = &members.all[i];
-        char seat[VALUE_MAX];
+        struct listed_member *m = &members.all[i];
+        char voter[VALUE_MAX];
 
-        seat_of(info, m->id, seat);
+        voter_of(info, m->id, voter);
         if (member_is_asked(m) && serves_nothing(info))
             m->slots = 0;
         printf("%s  %-21s %-12d %6u  %-15d%s%s%s%s\n", m->id, m->label, m->cluster_port, m->slots,
                m->client_port, member_is_asked(m) ? "  asked" : "",
-               strstr(m->flags, "fail") != NULL ? "  failed" : "", seat,
+               strstr(m->flags, "fail") != NULL ? "  failed" : "", voter,
                is_on_probation(info, m->id) ? "  on probation: it was declared dead twice within a minute"
                                             : "");
     }
@@ -114,7 +114,7 @@ int do_ring(struct node *node, int argc, char **argv)
 {
     redisReply *reply = ask(node, 3, (const char *[]){"CLUSTER", "KEYSLOT", argv[1]});
     unsigned slot = (unsigned)reply->integer;
-    struct members members = members_ask_named(node, slot);
+    struct listed_members members = members_ask_named(node, slot);
     redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"});
     int code = 1;
 
@@ -123,7 +123,7 @@ int do_ring(struct node *node, int argc, char **argv)
     escape_print(stdout, slice_of(argv[1]), false);
     printf(" is in slot %u", slot);
     for (size_t i = 0; i < members.len; i++) {
-        const struct member *m = &members.all[i];
+        const struct listed_member *m = &members.all[i];
 
         if (!m->has || (member_is_asked(m) && serves_nothing(info)))
             continue;
@@ -208,7 +208,7 @@ static void say_how_to_start(const char *config)
 }
 
 /* Returns false if the cluster serves nothing afterwards. */
-static bool drain(struct node *to, const struct member *m, const char *config)
+static bool drain(struct node *to, const struct listed_member *m, const char *config)
 {
     bool ok;
 
@@ -226,7 +226,8 @@ static bool drain(struct node *to, const struct member *m, const char *config)
 }
 
 /* Returns false if the node was not stopped, or if its stop has done harm. */
-static bool drain_if_safe(struct node *to, const struct members *members, const struct member *m, bool force)
+static bool drain_if_safe(struct node *to, const struct listed_members *members,
+                          const struct listed_member *m, bool force)
 {
     struct holdings held = holdings_ask(members, to->password), left = {0};
     redisReply *info = ask_info(to);
@@ -256,8 +257,8 @@ static bool drain_if_safe(struct node *to, const struct members *members, const 
 int do_drain(struct node *node, int argc, char **argv)
 {
     bool force_first = strcmp(argv[1], "--force") == 0, force = argc == 3, ok;
-    struct members members;
-    const struct member *m;
+    struct listed_members members;
+    const struct listed_member *m;
     struct node to;
 
     if (force ? !force_first && strcmp(argv[2], "--force") != 0 : force_first)
@@ -307,7 +308,7 @@ static bool forget_at(struct node *node, const char *id)
 
 int do_forget(struct node *node, int argc, char **argv)
 {
-    struct members members = members_ask_named(node, SLOTS);
+    struct listed_members members = members_ask_named(node, SLOTS);
     size_t done = 0;
 
     (void)argc;

@@ -102,11 +102,11 @@ redisReply *try_asking(struct node *node, int argc, const char **argv, char why[
 redisReply *try_asking_for_texts(struct node *node, int argc, const char **argv)
 {
     redisReply *reply = exchange(node, argc, argv);
-    bool is_sound = reply != NULL && reply->type == REDIS_REPLY_ARRAY;
+    bool is_valid = reply != NULL && reply->type == REDIS_REPLY_ARRAY;
 
-    for (size_t i = 0; is_sound && i < reply->elements; i++)
-        is_sound = reply->element[i]->type == REDIS_REPLY_STRING;
-    if (is_sound)
+    for (size_t i = 0; is_valid && i < reply->elements; i++)
+        is_valid = reply->element[i]->type == REDIS_REPLY_STRING;
+    if (is_valid)
         return reply;
     freeReplyObject(reply);
     return NULL;
@@ -142,9 +142,9 @@ static redisReply *login(struct node *node)
     return reply;
 }
 
-static const struct timeval patience = {.tv_sec = 5};
+static const struct timeval max_wait = {.tv_sec = 5};
 /* While a script runs, a node answers BUSY only after busy-reply-threshold, which is 5 s by default. */
-static const struct timeval script_patience = {.tv_sec = 10};
+static const struct timeval script_max_wait = {.tv_sec = 10};
 
 /* Adds TLS between hiredis and the server. */
 static void begin_tls(struct node *node)
@@ -175,8 +175,8 @@ static unsigned own_port(int fd)
 
 static void connect_to(struct node *node)
 {
-    node->link = node->path != NULL ? redisConnectUnixWithTimeout(node->path, patience)
-                                    : redisConnectWithTimeout(node->host, node->port, patience);
+    node->link = node->path != NULL ? redisConnectUnixWithTimeout(node->path, max_wait)
+                                    : redisConnectWithTimeout(node->host, node->port, max_wait);
     if (node->link == NULL || node->link->err != 0)
         return;
     node->own_port = own_port(node->link->fd);
@@ -191,7 +191,7 @@ bool try_link(struct node *node)
     connect_to(node);
     if (node->link == NULL || node->link->err != 0)
         return false;
-    redisSetTimeout(node->link, patience);
+    redisSetTimeout(node->link, max_wait);
     if (node->password != NULL) {
         reply = login(node);
         freeReplyObject(reply);
@@ -214,7 +214,7 @@ void open_link(struct node *node)
         redisFree(node->link);
         exit(1);
     }
-    redisSetTimeout(node->link, script_patience);
+    redisSetTimeout(node->link, script_max_wait);
     if (node->password != NULL)
         freeReplyObject(judge(node, login(node)));
 }

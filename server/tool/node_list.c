@@ -9,7 +9,7 @@
 /* ---- CLUSTER NODES ---- */
 
 /* Reads words of the form "first-last" or "slot", up to the end of the line. */
-static void read_slots(struct member *m, char *words, unsigned wanted)
+static void read_slots(struct listed_member *m, char *words, unsigned wanted)
 {
     for (char *word; (word = strsep(&words, " ")) != NULL;) {
         unsigned first, last;
@@ -24,18 +24,18 @@ static void read_slots(struct member *m, char *words, unsigned wanted)
     }
 }
 
-void member_label_by_port(struct member *m)
+void member_label_by_port(struct listed_member *m)
 {
     snprintf(m->label, sizeof m->label, "%s:%d", m->host, m->client_port);
 }
 
 /* Reads a line "id host:port@cluster_port[,name] flags - 0 0 epoch state slots". */
-static bool read_member(char *line, struct member *m, unsigned wanted)
+static bool read_member(char *line, struct listed_member *m, unsigned wanted)
 {
     char address[HOST_LEN + 320], *at, *colon, *name;
     int used = 0;
 
-    *m = (struct member){.slots = 0};
+    *m = (struct listed_member){.slots = 0};
     if (sscanf(line, "%40s %383s %63s %*s %*s %*s %*s %*s%n", m->id, address, m->flags, &used) != 3 ||
         used == 0)
         return false;
@@ -56,9 +56,9 @@ static bool read_member(char *line, struct member *m, unsigned wanted)
     return true;
 }
 
-struct members members_read(char *text, unsigned wanted)
+struct listed_members members_read(char *text, unsigned wanted)
 {
-    struct members members = {NULL, 0};
+    struct listed_members members = {NULL, 0};
     char *rest = text, *line;
     size_t lines = 1;
 
@@ -73,21 +73,21 @@ struct members members_read(char *text, unsigned wanted)
     return members;
 }
 
-struct members members_ask(struct node *node, unsigned wanted)
+struct listed_members members_ask(struct node *node, unsigned wanted)
 {
     redisReply *reply = ask(node, 2, (const char *[]){"CLUSTER", "NODES"});
-    struct members members = members_read(reply->str, wanted);
+    struct listed_members members = members_read(reply->str, wanted);
 
     freeReplyObject(reply);
     return members;
 }
 
-bool member_is_asked(const struct member *m)
+bool member_is_asked(const struct listed_member *m)
 {
     return strstr(m->flags, "myself") != NULL;
 }
 
-struct node member_node(const struct member *m, const char *password)
+struct node member_node(const struct listed_member *m, const char *password)
 {
     return (struct node){.host = m->host,
                          .label = m->label,
@@ -113,9 +113,9 @@ static void look_up(const redisReply *names, const char *id, char label[LABEL_LE
     }
 }
 
-struct members members_ask_named(struct node *node, unsigned wanted)
+struct listed_members members_ask_named(struct node *node, unsigned wanted)
 {
-    struct members members = members_ask(node, wanted);
+    struct listed_members members = members_ask(node, wanted);
     redisReply *names = names_ask(node);
 
     for (size_t i = 0; i < members.len; i++)
@@ -139,7 +139,7 @@ bool absent_member_read(const redisReply *info, const redisReply *names, unsigne
 /* ---- finding a node ---- */
 
 /* Checks the other client ports of the node. Only the node itself reports them. */
-static bool has_port(const struct member *m, int port, const char *password)
+static bool has_port(const struct listed_member *m, int port, const char *password)
 {
     struct node node = member_node(m, password);
     redisReply *info = try_link(&node) ? redisCommand(node.link, "INFO server") : NULL;
@@ -153,7 +153,7 @@ static bool has_port(const struct member *m, int port, const char *password)
 
 enum look { BY_ID_OR_LABEL, BY_CLUSTER_PORTS, BY_OTHER_PORTS, LOOKS };
 
-static bool is_meant(const struct member *m, const char *name, enum look look, const char *password)
+static bool is_meant(const struct listed_member *m, const char *name, enum look look, const char *password)
 {
     const char *colon = strrchr(name, ':');
 
@@ -166,13 +166,14 @@ static bool is_meant(const struct member *m, const char *name, enum look look, c
                                     : has_port(m, atoi(colon + 1), password);
 }
 
-const struct member *members_find(const struct members *members, const char *name, const char *password)
+const struct listed_member *members_find(const struct listed_members *members, const char *name,
+                                         const char *password)
 {
-    const struct member *found = NULL;
+    const struct listed_member *found = NULL;
 
     for (enum look look = BY_ID_OR_LABEL; look < LOOKS && found == NULL; look++) {
         for (size_t i = 0; i < members->len; i++) {
-            const struct member *m = &members->all[i];
+            const struct listed_member *m = &members->all[i];
 
             if (!is_meant(m, name, look, password))
                 continue;

@@ -9,7 +9,7 @@
 
 enum { ID_LEN = 40, HOST_LEN = 64, NAME_LEN = 256, LABEL_LEN = HOST_LEN + 16 };
 
-struct member {
+struct listed_member {
     char id[ID_LEN + 1], host[HOST_LEN], flags[64];
     char name[NAME_LEN];   /* cluster-announce-hostname */
     char label[LABEL_LEN]; /* what messages call it */
@@ -19,21 +19,22 @@ struct member {
     bool has; /* serves the slot `wanted` of members_ask() */
 };
 
-struct members {
-    struct member *all;
+struct listed_members {
+    struct listed_member *all;
     size_t len;
 };
 
 /* Gets the list from a node. `wanted` is a slot, whose node the caller wants to find. The caller frees
  * `all`. */
-struct members members_ask(struct node *node, unsigned wanted);
+struct listed_members members_ask(struct node *node, unsigned wanted);
 /* The same, but each label is the node's address for redis clients, as on the status page. */
-struct members members_ask_named(struct node *node, unsigned wanted);
+struct listed_members members_ask_named(struct node *node, unsigned wanted);
 /* Like members_ask(), for the text that CLUSTER NODES has returned. Changes the text. */
-struct members members_read(char *text, unsigned wanted);
+struct listed_members members_read(char *text, unsigned wanted);
 /* Finds a node by its id, by the beginning of its id, or by address:port with any of its ports. If there is
  * no such node, prints an error and returns NULL. */
-const struct member *members_find(const struct members *members, const char *name, const char *password);
+const struct listed_member *members_find(const struct listed_members *members, const char *name,
+                                         const char *password);
 
 /* A node that has stopped or does not answer. */
 struct absent_member {
@@ -48,9 +49,9 @@ bool absent_member_read(const redisReply *info, const redisReply *names, unsigne
                         struct absent_member *out);
 
 /* Makes a label of `host` and `client_port`, for lack of a better one. */
-void member_label_by_port(struct member *member);
-bool member_is_asked(const struct member *member);
+void member_label_by_port(struct listed_member *member);
+bool member_is_asked(const struct listed_member *member);
 /* Returns a struct for talking to this node. It is not connected yet. */
-struct node member_node(const struct member *member, const char *password);
+struct node member_node(const struct listed_member *member, const char *password);
 
 #endif

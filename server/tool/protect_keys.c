@@ -109,7 +109,7 @@ static void collect_at(struct node *node, struct protection *p)
 }
 
 /* Calls `visit` for all members except the one that the client is connected to. */
-static void visit_others(const struct members *members, const char *password, struct protection *p,
+static void visit_others(const struct listed_members *members, const char *password, struct protection *p,
                          void (*visit)(struct node *node, struct protection *p))
 {
     for (size_t i = 0; i < members->len; i++) {
@@ -137,7 +137,7 @@ static bool is_in_cluster(struct node *node)
 int do_protect(struct node *node, int argc, char **argv)
 {
     struct protection p = {.nodes = 1};
-    struct members members = {NULL, 0};
+    struct listed_members members = {NULL, 0};
     const char *glob = argv[1];
 
     (void)argc;

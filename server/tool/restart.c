@@ -17,7 +17,7 @@
 #include "server/tool/survey/share.h"
 #include "server/tool/survey/voters.h"
 
-enum { LOOK_US = 50 * 1000, WAIT_S = 300, SEATS_S = 5, OTHERS_S = 15 };
+enum { LOOK_US = 50 * 1000, WAIT_S = 300, VOTERS_WAIT_S = 5, OTHERS_S = 15 };
 
 const char restart_usage[] =
     "usage: corral restart --all | <node>  [--command <text>] [--timeout <seconds>] [--force]\n"
@@ -51,7 +51,7 @@ struct plan {
 struct before {
     char run_id[VALUE_MAX], config[VALUE_MAX];
     pid_t pid;
-    double granules, seats;
+    double granules, voters;
     bool in_cluster;
     bool must_save;      /* it must not stop if it can neither hand over its keys nor save them */
     double seen_running; /* the last time at which the old process was known to run */
@@ -66,7 +66,7 @@ static double seconds(void)
 }
 
 /* Returns the reply to INFO, also if it is an error. Returns NULL if the node does not answer. */
-static redisReply *try_info(const struct member *m, const char *password)
+static redisReply *try_info(const struct listed_member *m, const char *password)
 {
     struct node node = member_node(m, password);
     redisReply *info = try_link(&node) ? redisCommand(node.link, "INFO everything") : NULL;
@@ -81,14 +81,14 @@ static redisReply *try_info(const struct member *m, const char *password)
 
 /* ---- before the restart ---- */
 
-static bool complain(const struct member *m, const char *what)
+static bool complain(const struct listed_member *m, const char *what)
 {
     fprintf(stderr, "corral: %s %s\n", m->label, what);
     return false;
 }
 
 /* If another voter is already missing, the cluster could not serve any key during the restart. */
-static bool refuse_for_seats(const struct member *m, const redisReply *info)
+static bool refuse_for_voters(const struct listed_member *m, const redisReply *info)
 {
     char advice[VALUE_MAX];
 
@@ -101,9 +101,9 @@ static bool refuse_for_seats(const struct member *m, const redisReply *info)
 }
 
 /* The node can be restarted, but clients will notice it. */
-static void warn_of_only_seat(const struct member *m, const redisReply *info)
+static void warn_of_only_voter(const struct listed_member *m, const redisReply *info)
 {
-    if (seat_is_only(info, m->id))
+    if (voter_is_only(info, m->id))
         complain(m, "is the only voter: until it answers again, reads are misses and writes are refused; "
                     "with three cluster-seeds, this does not happen");
 }
@@ -114,32 +114,33 @@ static void note(const redisReply *info, struct before *b)
     field(info, "config_file", b->config);
     b->pid = (pid_t)figure(info, "process_id");
     b->granules = figure(info, "cluster_granules_held");
-    b->seats = seats_vouching(info);
+    b->voters = voters_vouching(info);
     b->in_cluster = figure(info, "cluster_enabled") == 1;
 }
 
 /* If only two of three voters know which keys a node serves, the node loses its keys when one of these two
  * stops. */
-static bool others_are_vouched(const struct members *members, const struct member *m, const char *password)
+static bool others_are_vouched(const struct listed_members *members, const struct listed_member *m,
+                               const char *password)
 {
     bool all = true;
 
     for (size_t i = 0; i < members->len && all; i++) {
-        const struct member *other = &members->all[i];
+        const struct listed_member *other = &members->all[i];
         redisReply *info =
             other != m && strstr(other->flags, "fail") == NULL ? try_info(other, password) : NULL;
 
-        all = info == NULL || seats_all_vouch(info);
+        all = info == NULL || voters_all_vouch(info);
         freeReplyObject(info);
     }
     return all;
 }
 
 /* Waits until the cluster can continue without this node. */
-static bool look(const struct members *members, const struct member *m, const char *password,
+static bool look(const struct listed_members *members, const struct listed_member *m, const char *password,
                  struct before *b, long timeout_s)
 {
-    double now = seconds(), until = now + (double)timeout_s, heard_by = now + SEATS_S;
+    double now = seconds(), until = now + (double)timeout_s, heard_by = now + VOTERS_WAIT_S;
 
     for (;; usleep(LOOK_US)) {
         redisReply *info = try_info(m, password);
@@ -147,17 +148,17 @@ static bool look(const struct members *members, const struct member *m, const ch
 
         if (info == NULL)
             return complain(m, "does not answer, and is not restarted");
-        soon = some_seat_is_silent(info) ||
+        soon = some_voter_is_silent(info) ||
                figure(info, "cluster_seats_answering") >= figure(info, "cluster_seats");
-        all = seats_all_vouch(info) && others_are_vouched(members, m, password);
+        all = voters_all_vouch(info) && others_are_vouched(members, m, password);
         if (!all && seconds() < (soon ? until : heard_by)) {
             freeReplyObject(info);
             continue;
         }
         note(info, b);
-        ok = all || refuse_for_seats(m, info);
+        ok = all || refuse_for_voters(m, info);
         if (ok)
-            warn_of_only_seat(m, info);
+            warn_of_only_voter(m, info);
         freeReplyObject(info);
         return ok;
     }
@@ -179,7 +180,7 @@ static void say_stops(const struct before *b)
         say(" saves its keys,");
 }
 
-static bool refuse(const struct member *m, const char *why)
+static bool refuse(const struct listed_member *m, const char *why)
 {
     say("\n");
     fprintf(stderr, "corral: %s is not restarted: %s\n", m->label, LOG_STRING(why));
@@ -187,7 +188,7 @@ static bool refuse(const struct member *m, const char *why)
 }
 
 /* Returns true, and says so, if this reply to SHUTDOWN SAVE means that the save-file could not be written. */
-static bool cannot_save(const struct member *m, const redisReply *reply)
+static bool cannot_save(const struct listed_member *m, const redisReply *reply)
 {
     const char *why = reply != NULL && reply->type == REDIS_REPLY_ERROR
                           ? strstr(reply->str, "the keys cannot be saved")
@@ -206,7 +207,7 @@ static bool cannot_save(const struct member *m, const redisReply *reply)
 enum answer { RESTARTS, REFUSED, CANNOT };
 
 /* Asks the node to restart itself, and waits until it has stopped. */
-static enum answer ask_node(const struct member *m, const char *password, const struct before *b,
+static enum answer ask_node(const struct listed_member *m, const char *password, const struct before *b,
                             long timeout_s)
 {
     struct node node = member_node(m, password);
@@ -236,7 +237,7 @@ static enum answer ask_node(const struct member *m, const char *password, const 
     return answer;
 }
 
-static bool stop(const struct member *m, const char *password, const struct before *b, long timeout_s)
+static bool stop(const struct listed_member *m, const char *password, const struct before *b, long timeout_s)
 {
     struct node node = member_node(m, password);
     double until = seconds() + (double)timeout_s;
@@ -260,7 +261,7 @@ static bool stop(const struct member *m, const char *password, const struct befo
 
 /* Creates the process that will replace the node. Returns false if the node could not start again. It then
  * stays as it is. */
-static bool prepare(const struct member *m, const char *password, const struct before *b,
+static bool prepare(const struct listed_member *m, const char *password, const struct before *b,
                     struct process *process)
 {
     const char *user = getenv("CORRAL_USER"); /* the password of another user is not requirepass */
@@ -286,7 +287,8 @@ static bool prepare(const struct member *m, const char *password, const struct b
 }
 
 /* Starts the node again with its old command line. Returns 0 if this fails. */
-static pid_t start_again(const struct member *m, const char *password, const struct before *b, long timeout_s)
+static pid_t start_again(const struct listed_member *m, const char *password, const struct before *b,
+                         long timeout_s)
 {
     struct process process;
     pid_t pid = 0;
@@ -303,7 +305,7 @@ static pid_t start_again(const struct member *m, const char *password, const str
     return pid;
 }
 
-static bool run_command(const struct member *m, const char *command)
+static bool run_command(const struct listed_member *m, const char *command)
 {
     char port[16];
     int status;
@@ -322,11 +324,11 @@ static bool run_command(const struct member *m, const char *command)
 
 /* Returns true if as many voters as before confirm the node's keys, or all voters that it now asks. Older
  * versions, and nodes with the mode `available`, ask none. */
-static bool hears_seats(const redisReply *info, const struct before *b)
+static bool hears_voters(const redisReply *info, const struct before *b)
 {
-    double seats = figure(info, "cluster_seats");
+    double voters = figure(info, "cluster_seats");
 
-    return seats_vouching(info) >= (seats < b->seats ? seats : b->seats);
+    return voters_vouching(info) >= (voters < b->voters ? voters : b->voters);
 }
 
 static bool moves_nothing(const redisReply *info)
@@ -352,7 +354,7 @@ static bool has_its_share(const redisReply *info, const struct before *b)
 }
 
 /* Returns true if the node has the weight 0, and so will get no keys. */
-static bool only_votes(const struct member *m, const char *password)
+static bool only_votes(const struct listed_member *m, const char *password)
 {
     struct node node = member_node(m, password);
     redisReply *reply = try_link(&node) ? redisCommand(node.link, "CONFIG GET weight") : NULL;
@@ -367,7 +369,7 @@ static bool only_votes(const struct member *m, const char *password)
 /* Returns how far the restart has got. */
 enum way { WAY_GONE, WAY_UNCHANGED, WAY_RUNS, WAY_BACK };
 
-static enum way look_again(const struct member *m, const char *password, const struct before *b)
+static enum way look_again(const struct listed_member *m, const char *password, const struct before *b)
 {
     redisReply *info = try_info(m, password);
     char run_id[VALUE_MAX], state[VALUE_MAX];
@@ -379,7 +381,7 @@ static enum way look_again(const struct member *m, const char *password, const s
     field(info, "cluster_state", state);
     if (strcmp(run_id, b->run_id) == 0)
         way = WAY_UNCHANGED;
-    else if ((state[0] == '\0' || strcmp(state, "ok") == 0) && hears_seats(info, b) &&
+    else if ((state[0] == '\0' || strcmp(state, "ok") == 0) && hears_voters(info, b) &&
              (has_its_share(info, b) || only_votes(m, password)))
         way = WAY_BACK;
     freeReplyObject(info);
@@ -394,7 +396,7 @@ static bool has_failed(pid_t pid)
     return pid != 0 && waitpid(pid, &status, WNOHANG) == pid && status != 0;
 }
 
-static bool wait_until_back(const struct member *m, const char *password, struct before *b, pid_t pid,
+static bool wait_until_back(const struct listed_member *m, const char *password, struct before *b, pid_t pid,
                             long timeout_s)
 {
     static const char *const complaints[] = {
@@ -421,7 +423,7 @@ static bool wait_until_back(const struct member *m, const char *password, struct
     return true;
 }
 
-static bool stop_and_start(const struct member *m, const char *password, const struct plan *plan,
+static bool stop_and_start(const struct listed_member *m, const char *password, const struct plan *plan,
                            struct before *before)
 {
     pid_t pid = 0;
@@ -445,8 +447,8 @@ static bool stop_and_start(const struct member *m, const char *password, const s
 
 enum outcome { RESTARTED, LOST_KEYS, FAILED };
 
-static enum outcome restart(const struct members *members, const struct member *m, const char *password,
-                            const struct plan *plan, unsigned *gaps_said)
+static enum outcome restart(const struct listed_members *members, const struct listed_member *m,
+                            const char *password, const struct plan *plan, unsigned *gaps_said)
 {
     struct holdings held, back = {0};
     const struct holding *own;
@@ -507,7 +509,7 @@ static bool read_words(struct plan *plan, int argc, char **argv)
     return all == (plan->name == NULL) && plan->timeout_s > 0;
 }
 
-static bool restart_all(const struct members *members, const char *password, const struct plan *plan,
+static bool restart_all(const struct listed_members *members, const char *password, const struct plan *plan,
                         unsigned *gaps_said)
 {
     size_t done = 0, there = 0;
@@ -516,7 +518,7 @@ static bool restart_all(const struct members *members, const char *password, con
     for (size_t i = 0; i < members->len; i++)
         there += strstr(members->all[i].flags, "fail") == NULL;
     for (size_t i = 0; i < members->len; i++) {
-        const struct member *m = &members->all[i];
+        const struct listed_member *m = &members->all[i];
         enum outcome outcome;
 
         if (strstr(m->flags, "fail") != NULL)
@@ -535,9 +537,9 @@ static bool restart_all(const struct members *members, const char *password, con
 
 /* Returns a list with a single member, for a node that is not in a cluster. If the tool uses a Unix socket,
  * the port is only for messages. */
-static struct members itself(const struct node *node, const redisReply *info)
+static struct listed_members itself(const struct node *node, const redisReply *info)
 {
-    struct members members = {calloc(1, sizeof *members.all), 1};
+    struct listed_members members = {calloc(1, sizeof *members.all), 1};
     char run_id[VALUE_MAX];
 
     if (members.all == NULL) {
@@ -580,11 +582,11 @@ static bool is_set(struct node *node, const char *section, const char *flag)
     return enabled;
 }
 
-static struct members find_members(struct node *node)
+static struct listed_members find_members(struct node *node)
 {
     redisReply *info = ask(node, 2, (const char *[]){"INFO", "server"});
     bool cluster = is_set(node, "cluster", "cluster_enabled");
-    struct members members;
+    struct listed_members members;
 
     if (cluster)
         wait_for_others(node);
@@ -610,7 +612,7 @@ static struct members find_members(struct node *node)
 int do_restart(struct node *node, int argc, char **argv)
 {
     struct plan plan = {.timeout_s = WAIT_S};
-    struct members members;
+    struct listed_members members;
     unsigned gaps_said = 0;
     bool ok;
 
@@ -621,7 +623,7 @@ int do_restart(struct node *node, int argc, char **argv)
     if (plan.name == NULL) {
         ok = restart_all(&members, node->password, &plan, &gaps_said);
     } else {
-        const struct member *m = members_find(&members, plan.name, node->password);
+        const struct listed_member *m = members_find(&members, plan.name, node->password);
 
         ok = m != NULL && restart(&members, m, node->password, &plan, &gaps_said) == RESTARTED;
     }

@@ -160,7 +160,7 @@ static bool read_item(struct exec *x, struct slice name, struct out *payload, ui
     return true;
 }
 
-static void must_have(const struct out *out)
+static void exit_if_failed(const struct out *out)
 {
     if (!out->failed)
         return;
@@ -182,7 +182,7 @@ static void send_some(struct restoring *r, struct record_in *names, struct out *
 
         if (!read_item(x, name, payload, tags, &item))
             continue;
-        must_have(payload);
+        exit_if_failed(payload);
         if (r->only_checks) {
             r->keys++;
             continue;
@@ -213,7 +213,7 @@ static void send_database(struct restoring *r)
 
         out_clear(&names, BYTES_AT_ONCE);
         cursor = store_scan(x->store, x->db, cursor, KEYS_AT_ONCE, x->now, list_name, &names);
-        must_have(&names);
+        exit_if_failed(&names);
         for (struct record_in in = {.rest = {names.data, names.len}}; in.rest.len > 0;)
             send_some(r, &in, &payload);
     } while (cursor != 0);

@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#include "server/tool/import/source.h"
+#include "server/tool/import/source_url.h"
 
 enum { KEYS = 4000, BATCH = 100, MEMCACHED_KEY_MAX = 250, TIMEOUT_S = 5 };
 

@@ -33,7 +33,7 @@ static void show_memory(const struct totals *t)
     putchar('\n');
 }
 
-static void show_figures(const struct totals *t)
+static void show_stats(const struct totals *t)
 {
     show_memory(t);
     printf("keys      %.0f, %.0f of them with a time to live\n", t->keys, t->expiring);
@@ -151,10 +151,10 @@ static void show_share(const redisReply *info, const struct totals *own)
 /* Returns true if the line of some voter contains this text, for example the id of a node. */
 static bool has_voter(const redisReply *info, const char *text)
 {
-    char seat[VALUE_MAX];
+    char voter[VALUE_MAX];
 
-    for (unsigned i = 0; nth_field(info, "cluster_seat", i, seat); i++) {
-        if (strstr(seat, text) != NULL)
+    for (unsigned i = 0; nth_field(info, "cluster_seat", i, voter); i++) {
+        if (strstr(voter, text) != NULL)
             return true;
     }
     return false;
@@ -249,7 +249,7 @@ static void show_consistency(const redisReply *info)
     printf("%s%s\n", advice[0] != '\0' ? "; " : "", advice);
     if (figure(info, "cluster_seats") > 0)
         printf("voters    %.0f of %.0f answer, and %.0f confirm the keys of this node\n",
-               figure(info, "cluster_seats_answering"), figure(info, "cluster_seats"), seats_vouching(info));
+               figure(info, "cluster_seats_answering"), figure(info, "cluster_seats"), voters_vouching(info));
     show_advice("disk", info, "cluster_disk_advice");
     show_advice("warning", info, "cluster_zone_advice");
 }
@@ -277,7 +277,7 @@ static void show_totals(const struct totals *all, const redisReply *info, const 
         printf("\nTotals of the %u of %.0f nodes that have answered\n", all->nodes, members);
     else
         printf("\nTotals of %u nodes\n", all->nodes);
-    show_figures(all);
+    show_stats(all);
     if (all->policies_differ)
         show_policies(nodes);
     for (size_t i = 1; i < nodes->elements; i++) {
@@ -321,7 +321,7 @@ static void show_cluster(struct node *node, const redisReply *info, const redisR
     show_node(info);
     show_share(info, &own);
     if (!has_totals)
-        show_figures(&own);
+        show_stats(&own);
 }
 
 int do_status(struct node *node, int argc, char **argv)
@@ -347,7 +347,7 @@ int do_status(struct node *node, int argc, char **argv)
         struct totals own = totals_of_node(info);
 
         show_node(info);
-        show_figures(&own);
+        show_stats(&own);
     }
     show_findings(info);
     freeReplyObject(nodes);

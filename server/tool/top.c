@@ -160,8 +160,8 @@ static const char *shorten(double value, double step, char text[SHORT_MAX])
 #define SHORT(value, step) shorten((value), (step), (char[SHORT_MAX]){0})
 
 /* With the longest IPv4 address, a row has 79 characters. */
-#define ROW_NODE    "%-*s %-8s"
-#define ROW_FIGURES " %5s %5s %7s %4s %4s %4s %7s %5s"
+#define ROW_NODE  "%-*s %-8s"
+#define ROW_STATS " %5s %5s %7s %4s %4s %4s %7s %5s"
 
 static void address_of(const struct node *asked, const char *text, char address[VALUE_MAX])
 {
@@ -186,7 +186,7 @@ static void node_line(const struct node *asked, const char *text, const char *be
     snprintf(cpu, sizeof cpu, "%.0f%%", grown(text, before, "processor_ms") / 10);
     len = snprintf(row, sizeof row, ROW_NODE, width, LOG_STRING(address), LOG_STRING(state));
     if (strstr(text, " keys=") != NULL)
-        snprintf(row + len, sizeof row - (size_t)len, ROW_FIGURES,
+        snprintf(row + len, sizeof row - (size_t)len, ROW_STATS,
                  SHORT(grown(text, before, "requests") + grown(text, before, "served"), 1000), ratio,
                  SHORT(node_text_number(text, "clients"), 1000), SHORT(node_text_number(text, "keys"), 1000),
                  SHORT(memory, 1024), SHORT(node_text_number(text, "maxmemory"), 1024),
@@ -204,7 +204,7 @@ static void print_table(const struct node *node, const redisReply *nodes, const 
         if ((int)strlen(address) > width)
             width = (int)strlen(address);
     }
-    snprintf(head, sizeof head, ROW_NODE ROW_FIGURES, width, "node", "state", "req/s", "hits", "clients",
+    snprintf(head, sizeof head, ROW_NODE ROW_STATS, width, "node", "state", "req/s", "hits", "clients",
              "keys", "mem", "of", "evict/s", "cpu");
     printf("\033[H\033[J");
     print_row(head);

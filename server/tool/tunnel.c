@@ -13,7 +13,7 @@
 
 #include "server/tls/channel.h"
 
-enum { PATIENCE_MS = 5000, PIPE_BYTES = 64 * 1024 };
+enum { MAX_WAIT_MS = 5000, PIPE_BYTES = 64 * 1024 };
 
 struct tls_trust tunnel_trust = {.ca_file = "", .cert_file = "", .key_file = ""};
 
@@ -133,7 +133,7 @@ static bool shake_hands(struct tls_channel *tls, int server, char *why, size_t w
         case TLS_GONE: snprintf(why, why_len, "the node closed the connection"); return false;
         case TLS_FAILED: snprintf(why, why_len, "%s", tls_failure(tls)); return false;
         }
-        if (poll(&ready, 1, PATIENCE_MS) == 0) {
+        if (poll(&ready, 1, MAX_WAIT_MS) == 0) {
             snprintf(why, why_len, "the node did not answer with TLS");
             return false;
         }

@@ -122,12 +122,12 @@ static bool leads_to_process(redisContext *link, pid_t pid)
 /* Runs one command without error messages, because the node may not be ready yet or may have stopped. */
 static redisReply *try_command(const struct up *up, unsigned i, const char *command)
 {
-    struct timeval patience = {.tv_sec = 1};
-    redisContext *link = redisConnectWithTimeout("127.0.0.1", up->port + (int)i, patience);
+    struct timeval max_wait = {.tv_sec = 1};
+    redisContext *link = redisConnectWithTimeout("127.0.0.1", up->port + (int)i, max_wait);
     redisReply *reply = NULL;
 
     if (link != NULL && link->err == 0) {
-        redisSetTimeout(link, patience);
+        redisSetTimeout(link, max_wait);
         if (up->password[0] != '\0')
             freeReplyObject(redisCommand(link, "AUTH %s", up->password));
         if (leads_to_process(link, running(up, i)))

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
-#include "server/client/command.h"
+#include "server/core/command.h"
 
 struct decoding {
     const struct monitor_line *line;

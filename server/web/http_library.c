@@ -7,7 +7,7 @@ struct mhd_library mhd;
 const char *http_library_missing(void)
 {
 #define FUNCTION(name) {"MHD_" #name, (void **)&mhd.name},
-    static const struct library_function functions[] = {MHD_FUNCTIONS(FUNCTION)};
+    static const struct loaded_function functions[] = {MHD_FUNCTIONS(FUNCTION)};
 #undef FUNCTION
     static struct library_file file = {.name = "libmicrohttpd.so.12",
                                        .need = "it needs libmicrohttpd (on Debian: libmicrohttpd12)",

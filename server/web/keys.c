@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "server/base/escape.h"
-#include "server/client/login/address_limit.h"
-#include "server/client/login/password.h"
-#include "server/client/state.h"
+#include "server/core/login/address_limit.h"
+#include "server/core/login/password.h"
+#include "server/core/state.h"
 #include "server/web/own_client.h"
 
 enum {

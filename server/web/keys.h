@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <sys/socket.h>
 
-#include "server/client/out.h"
+#include "server/core/out.h"
 
 struct server;
 

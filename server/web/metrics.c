@@ -10,10 +10,10 @@
 #include "server/aof/aof.h"
 #include "server/command/operator/max_age.h"
 #include "server/command/operator/why.h"
-#include "server/client/figures/slow_requests.h"
-#include "server/client/figures/statistics.h"
-#include "server/client/hooks.h"
-#include "server/client/protection.h"
+#include "server/core/stats/slow_requests.h"
+#include "server/core/stats/statistics.h"
+#include "server/core/hooks.h"
+#include "server/core/protection.h"
 #include "server/nodes/control/cluster_report.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
@@ -187,7 +187,7 @@ static void clients(struct server *server, struct out *to)
 /* The upper limits of the histogram, as powers of two in nanoseconds: 16 us, 66 us, ... 4.3 s. */
 static const unsigned bounds[] = {14, 16, 18, 20, 22, 24, 26, 28, 30, 32};
 
-static void histogram(struct out *to, const char *command, const struct command_figures *row)
+static void histogram(struct out *to, const char *command, const struct command_stats *row)
 {
     const uint64_t *buckets = atomic_load_explicit(&row->histogram, memory_order_relaxed);
     uint64_t sum = 0;
@@ -198,12 +198,12 @@ static void histogram(struct out *to, const char *command, const struct command_
     for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++) {
         uint64_t bound = UINT64_C(1) << bounds[i];
 
-        while (at < FIGURES_BUCKETS && figures_bucket_end(at) <= bound)
+        while (at < STATS_BUCKETS && stats_bucket_end(at) <= bound)
             sum += buckets[at++];
         say(to, "corral_command_duration_seconds_bucket{command=\"%s\",le=\"%.9g\"} %llu\n", command,
             (double)bound / 1e9, (unsigned long long)sum);
     }
-    while (at < FIGURES_BUCKETS)
+    while (at < STATS_BUCKETS)
         sum += buckets[at++];
     say(to, "corral_command_duration_seconds_bucket{command=\"%s\",le=\"+Inf\"} %llu\n", command,
         (unsigned long long)sum);
@@ -213,32 +213,32 @@ static void histogram(struct out *to, const char *command, const struct command_
 
 static void commands(struct server *server, struct out *to)
 {
-    struct figures *all = slow_requests_figures(server);
-    size_t rows = figures_rows();
-    const struct command_figures *row;
+    struct stats *all = slow_requests_stats(server);
+    size_t rows = stats_rows();
+    const struct command_stats *row;
     const char *name;
 
     if (all == NULL)
         return;
     head(to, "command_calls_total", "counter", "Requests of redis clients that were executed, by command.");
     for (size_t i = 0; i < rows; i++) {
-        if ((name = figures_row(all, i, &row)) != NULL && row->calls > 0)
+        if ((name = stats_row(all, i, &row)) != NULL && row->calls > 0)
             say(to, "corral_command_calls_total{command=\"%s\"} %llu\n", name,
                 (unsigned long long)row->calls);
     }
     head(to, "command_failures_total", "counter", "Requests that got an error, by command.");
     for (size_t i = 0; i < rows; i++) {
-        if ((name = figures_row(all, i, &row)) != NULL && row->calls + row->rejected > 0)
+        if ((name = stats_row(all, i, &row)) != NULL && row->calls + row->rejected > 0)
             say(to, "corral_command_failures_total{command=\"%s\"} %llu\n", name,
                 (unsigned long long)(row->failed + row->rejected));
     }
     head(to, "command_duration_seconds", "histogram",
          "Durations of requests. In long pipelines, only one batch in sixteen is timed.");
     for (size_t i = 0; i < rows; i++) {
-        if ((name = figures_row(all, i, &row)) != NULL && row->timed > 0)
+        if ((name = stats_row(all, i, &row)) != NULL && row->timed > 0)
             histogram(to, name, row);
     }
-    figures_free(&all);
+    stats_free(&all);
 }
 
 static void errors(struct server *server, struct out *to)
@@ -333,7 +333,7 @@ static bool ends_with(const char *text, const char *end)
 /* Prints the k-th value for all rules of herd-protect. */
 static void herd_rows(struct server *server, size_t k, const char *figure, struct out *to)
 {
-    struct herd_figure figures[HERD_FIGURES_MAX];
+    struct herd_figure stats[HERD_STATS_MAX];
     const struct meaning *meaning = meaning_of("herd_rule", figure);
     bool is_time = ends_with(figure, "_ms"), is_gauge = !meaning->is_total;
     const char *pattern;
@@ -344,29 +344,29 @@ static void herd_rows(struct server *server, size_t k, const char *figure, struc
              : is_gauge ? ""
                         : "_total");
     head(to, name, is_gauge ? "gauge" : "counter", meaning->help);
-    for (unsigned i = 0; herd_rule_figures(server, i, &pattern, figures) > 0; i++)
+    for (unsigned i = 0; herd_rule_stats(server, i, &pattern, stats) > 0; i++)
         say(to, "corral_%s{rule=\"%s\"} %.17g\n", name, label(pattern, text),
-            (double)figures[k].value / (is_time ? 1000 : 1));
+            (double)stats[k].value / (is_time ? 1000 : 1));
 }
 
 static void herds(struct server *server, const struct counters *c, struct out *to)
 {
-    struct herd_figure figures[HERD_FIGURES_MAX];
+    struct herd_figure stats[HERD_STATS_MAX];
     const char *pattern;
-    size_t n = herd_figures(server, c, figures);
+    size_t n = herd_stats(server, c, stats);
     struct advice_kind kind;
     char text[LABEL_MAX];
 
     for (size_t i = 0; i < n; i++) {
-        if (strcmp(figures[i].name, "herd_parked_now") == 0)
+        if (strcmp(stats[i].name, "herd_parked_now") == 0)
             gauge(to, "herd_parked_now", "Requests that wait until another client has stored the key.",
-                  (double)figures[i].value);
+                  (double)stats[i].value);
     }
     /* Prometheus needs all samples with the same name together. So the loop over the rules runs once for each
      * name. */
-    n = herd_rule_figures(server, 0, &pattern, figures);
+    n = herd_rule_stats(server, 0, &pattern, stats);
     for (size_t k = 0; k < n; k++)
-        herd_rows(server, k, figures[k].name, to);
+        herd_rows(server, k, stats[k].name, to);
     head(to, "herd_old_values_total", "counter",
          "Values that were loaded before a delete of their key and stored after it. If the keys are copies, "
          "give their pattern to corral protect.");
@@ -411,7 +411,7 @@ static void row_figure(void *arg, const char *name, const char *value)
 }
 
 static void figure_rows(struct server *server, const char *what, const char *totals,
-                        bool (*figures)(struct server *, unsigned, origin_figure_visit *, void *),
+                        bool (*stats)(struct server *, unsigned, origin_figure_visit *, void *),
                         struct out *to)
 {
     for (int as_counter = 0; as_counter <= 1; as_counter++) {
@@ -420,7 +420,7 @@ static void figure_rows(struct server *server, const char *what, const char *tot
 
         for (; row.found; row.nth++) {
             row.found = false;
-            for (row.i = 0; row.at = 0, figures(server, row.i, row_figure, &row); row.i++)
+            for (row.i = 0; row.at = 0, stats(server, row.i, row_figure, &row); row.i++)
                 ;
         }
     }
@@ -464,8 +464,7 @@ static void curve(struct server *server, struct out *to)
         return;
     head(to, "mrc_hit_ratio", "gauge", "Estimated hit ratio if the node had so many times its memory.");
     for (unsigned i = 0; i < STORE_CURVE_POINTS; i++)
-        say(to, "corral_mrc_hit_ratio{times=\"%g\"} %.6g\n", r.points[i].scale,
-            r.points[i].figures.hit_ratio);
+        say(to, "corral_mrc_hit_ratio{times=\"%g\"} %.6g\n", r.points[i].scale, r.points[i].stats.hit_ratio);
 }
 
 static bool is_counted_elsewhere(const char *name)
@@ -479,21 +478,21 @@ static bool is_counted_elsewhere(const char *name)
 
 static void cluster(struct server *server, const struct counters *c, struct out *to)
 {
-    struct cluster_figure figures[CLUSTER_FIGURES_MAX];
-    size_t n = cluster_figures(server, c, figures);
+    struct cluster_figure stats[CLUSTER_STATS_MAX];
+    size_t n = cluster_stats(server, c, stats);
     struct metric metric;
 
     if (n > 0)
         gauge(to, "cluster_whole", "1 if every slot is served by a node, otherwise 0.",
               cluster_is_whole(server));
     for (size_t i = 0; i < n; i++) {
-        if (is_counted_elsewhere(figures[i].name))
+        if (is_counted_elsewhere(stats[i].name))
             continue;
         for (int as_counter = 0; as_counter <= 1; as_counter++) {
-            if (!metric_of("cluster", figures[i].name, "control", as_counter, &metric))
+            if (!metric_of("cluster", stats[i].name, "control", as_counter, &metric))
                 continue;
             head(to, metric.name, metric.type, metric.help);
-            say(to, "corral_%s %llu\n", metric.name, (unsigned long long)figures[i].value);
+            say(to, "corral_%s %llu\n", metric.name, (unsigned long long)stats[i].value);
         }
     }
 }
@@ -566,8 +565,8 @@ void metrics_write(struct server *server, struct out *to)
     errors(server, to);
     counters(&c, to);
     herds(server, &c, to);
-    figure_rows(server, "origin", "origin_rule", origins_figures, to);
-    figure_rows(server, "follow", "follow_rule", follow_figures, to);
+    figure_rows(server, "origin", "origin_rule", origins_stats, to);
+    figure_rows(server, "follow", "follow_rule", follow_stats, to);
     cluster(server, &c, to);
     nodes(server, to);
     curve(server, to);

@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/net/adopt.h"
 
-enum { PATIENCE_MS = 300 /* health checks have to wait during this time */ };
+enum { MAX_WAIT_MS = 300 /* health checks have to wait during this time */ };
 
 static void describe(const struct sockaddr *from, char *text, size_t len)
 {
@@ -25,7 +25,7 @@ static void describe(const struct sockaddr *from, char *text, size_t len)
 redisContext *own_client(struct server *server, const struct sockaddr *from, enum standing standing)
 {
     char address[INET6_ADDRSTRLEN + 16];
-    const struct timeval patience = {.tv_usec = PATIENCE_MS * 1000};
+    const struct timeval max_wait = {.tv_usec = MAX_WAIT_MS * 1000};
     redisContext *node;
     struct conn *c;
     int ends[2];
@@ -33,7 +33,7 @@ redisContext *own_client(struct server *server, const struct sockaddr *from, enu
     describe(from, address, sizeof address);
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
         return NULL;
-    if ((node = redisConnectFd(ends[0])) == NULL || redisSetTimeout(node, patience) != REDIS_OK ||
+    if ((node = redisConnectFd(ends[0])) == NULL || redisSetTimeout(node, max_wait) != REDIS_OK ||
         fcntl(ends[1], F_SETFL, O_NONBLOCK) != 0 ||
         (c = conn_new(DIALECT_RESP, ends[1], address, "http-port", clock_steady())) == NULL) {
         if (node != NULL)

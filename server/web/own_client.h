@@ -5,7 +5,7 @@
 #include <hiredis/hiredis.h>
 #include <sys/socket.h>
 
-#include "server/client/session.h"
+#include "server/core/session.h"
 
 struct server;
 

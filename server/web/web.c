@@ -9,9 +9,9 @@
 
 #include "server/base/log.h"
 #include "server/base/gate.h"
-#include "server/client/hooks.h"
-#include "server/client/protection.h"
-#include "server/client/state.h"
+#include "server/core/hooks.h"
+#include "server/core/protection.h"
+#include "server/core/state.h"
 #include "server/nodes/control/control.h"
 #include "server/net/listener.h"
 #include "server/web/http_library.h"
@@ -174,7 +174,7 @@ static bool awaits_protection(struct server *server, const struct control_status
         web->has_share_ms = now_ms;
     hooks.protection(server, &p);
     if ((now_ms - web->has_share_ms) / 1000 <
-        protection_patience_s(p.gap, status->members[MEMBER_ALIVE], status->voters.seats))
+        protection_max_wait_s(p.gap, status->members[MEMBER_ALIVE], status->voters.voters))
         return true;
     web->was_ready = true;
     return false;

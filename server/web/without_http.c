@@ -2,7 +2,7 @@
  * The option http-port then leads to an error message. The Makefile chooses the files. */
 #include <stdio.h>
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/web/web.h"
 
 bool web_open(struct server *server, char *err, size_t err_len)

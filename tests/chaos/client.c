@@ -16,38 +16,38 @@
 
 enum { AT_ONCE_MOST = 20, CONNECT_MS = 500, REST_MS = 50, READ_SIZE = 65536 };
 
-const struct habits ordinary = {"ordinary", 0, 8, 0, {6, 3, 1}, 4, 1, 30, 60, 4, 4, false};
+const struct fill_profiles ordinary = {"ordinary", 0, 8, 0, {6, 3, 1}, 4, 1, 30, 60, 4, 4, false};
 /* Eager clients read the same keys again and again, so that other nodes keep copies of them. Authors change
  * these keys from time to time. */
-const struct habits eager = {"eager", 8, 2, 1, {1, 0, 0}, 1, 1, 0, 40 * 60, 1, 0, false};
-const struct habits author = {"author", 8, 2, 0, {7, 12, 1}, 1, 1, 400, 60, 8, 4, false};
+const struct fill_profiles eager = {"eager", 8, 2, 1, {1, 0, 0}, 1, 1, 0, 40 * 60, 1, 0, false};
+const struct fill_profiles author = {"author", 8, 2, 0, {7, 12, 1}, 1, 1, 400, 60, 8, 4, false};
 /* Busy clients send as many requests as possible. */
-const struct habits busy = {"busy", 10, 80, 0, {6, 3, 1}, 16, AT_ONCE_MOST, 0, 8000, 4000, 50, false};
+const struct fill_profiles busy = {"busy", 10, 80, 0, {6, 3, 1}, 16, AT_ONCE_MOST, 0, 8000, 4000, 50, false};
 /* Readers read many keys at once. Each key changes only every few seconds, so most keys have a standby copy
  * when their node dies. */
-const struct habits reader = {"reader",
-                              FIRST_PAGE,
-                              FIRST_REPEATED - FIRST_PAGE,
-                              0,
-                              {50, 15, 1},
-                              KEYS_AT_ONCE,
-                              AT_ONCE_MOST,
-                              0,
-                              8000,
-                              400,
-                              0,
-                              false};
+const struct fill_profiles reader = {"reader",
+                                     FIRST_PAGE,
+                                     FIRST_REPEATED - FIRST_PAGE,
+                                     0,
+                                     {50, 15, 1},
+                                     KEYS_AT_ONCE,
+                                     AT_ONCE_MOST,
+                                     0,
+                                     8000,
+                                     400,
+                                     0,
+                                     false};
 /* Repeaters send pipelines that write and read the same few keys several times. */
-const struct habits repeater = {
+const struct fill_profiles repeater = {
     "repeating", FIRST_REPEATED, KEY_COUNT - FIRST_REPEATED, 3, {8, 11, 1}, 1, AT_ONCE_MOST, 10, 1000, 50, 40,
     true};
 
 struct client {
     struct scene *scene;
-    const struct habits *habits;
+    const struct fill_profiles *fill_profiles;
     enum dialect dialect;
     unsigned number;
-    uint64_t dice;
+    uint64_t rng;
     uint64_t requests;
 
     int fd; /* -1: not connected */
@@ -56,7 +56,7 @@ struct client {
     bool has_asked; /* on this connection */
     uint32_t connection;
     unsigned node;
-    int64_t patience;
+    int64_t max_wait;
     int64_t wake; /* when the client gives up, or sends its next request */
     unsigned favourite;
     unsigned left; /* requests left for this node */
@@ -86,7 +86,7 @@ int64_t moment(void)
 /* splitmix64 */
 static unsigned below(struct client *c, unsigned n)
 {
-    uint64_t z = c->dice += UINT64_C(0x9e3779b97f4a7c15);
+    uint64_t z = c->rng += UINT64_C(0x9e3779b97f4a7c15);
 
     z = (z ^ z >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
     z = (z ^ z >> 27) * UINT64_C(0x94d049bb133111eb);
@@ -100,7 +100,8 @@ static void wake_at(struct client *c, int64_t when)
         c->scene->next_wake = when;
 }
 
-struct client *client_new(struct scene *scene, const struct habits *habits, uint64_t seed, unsigned number)
+struct client *client_new(struct scene *scene, const struct fill_profiles *fill_profiles, uint64_t seed,
+                          unsigned number)
 {
     struct client *c = calloc(1, sizeof *c);
 
@@ -109,12 +110,12 @@ struct client *client_new(struct scene *scene, const struct habits *habits, uint
         exit(2);
     }
     *c = (struct client){.scene = scene,
-                         .habits = habits,
-                         .dialect = habits->varies    ? number % DIALECTS
-                                    : number % 2 == 0 ? RESP
-                                                      : MEMCACHED,
+                         .fill_profiles = fill_profiles,
+                         .dialect = fill_profiles->varies ? number % DIALECTS
+                                    : number % 2 == 0     ? RESP
+                                                          : MEMCACHED,
                          .number = number,
-                         .dice = seed * 1000003 + number,
+                         .rng = seed * 1000003 + number,
                          .fd = -1};
     wake_at(c, 0);
     return c;
@@ -179,7 +180,7 @@ void client_free(struct client **client)
 
 static unsigned choose_key(struct client *c)
 {
-    const struct habits *h = c->habits;
+    const struct fill_profiles *h = c->fill_profiles;
 
     return h->first_key + (c->favourite + below(c, h->favourites > 0 ? h->favourites : h->keys)) % h->keys;
 }
@@ -187,7 +188,7 @@ static unsigned choose_key(struct client *c)
 static void choose(struct client *c, struct request *r)
 {
     static uint64_t written;
-    const unsigned *weights = c->habits->weights;
+    const unsigned *weights = c->fill_profiles->weights;
     unsigned chance = below(c, weights[GET] + weights[SET] + weights[DEL]);
 
     *r = (struct request){.kind = chance < weights[GET]                  ? GET
@@ -201,19 +202,20 @@ static void choose(struct client *c, struct request *r)
     if (r->kind == SET) {
         r->value = 2 * ++written + (below(c, 4) < c->large); /* see key_name() */
     } else if (r->kind == DEL && is_resp(c->dialect)) {
-        if (below(c, c->habits->removals_for_group) == 0 && !c->scene->is_quiet)
+        if (below(c, c->fill_profiles->removals_for_group) == 0 && !c->scene->is_quiet)
             request_widen(r, below(c, 2) ? BY_PREFIX : BY_TAG);
         else
             r->removal = below(c, 2) ? BY_KEY : BY_INVALIDATE;
-    } else if (r->kind == GET && c->habits->reads_at_once > 1 && below(c, 2) == 0) {
+    } else if (r->kind == GET && c->fill_profiles->reads_at_once > 1 && below(c, 2) == 0) {
         /* Some keys are neighbours, too. */
-        unsigned last = c->habits->first_key + c->habits->keys;
+        unsigned last = c->fill_profiles->first_key + c->fill_profiles->keys;
 
-        for (unsigned more = below(c, c->habits->reads_at_once);
+        for (unsigned more = below(c, c->fill_profiles->reads_at_once);
              more > 0 && r->keys[r->count - 1] + 1u < last; more--, r->count++)
             r->keys[r->count] = (uint16_t)(r->keys[r->count - 1] + 1);
     }
-    if (is_resp(c->dialect) && c->habits->joint > 0 && request_may_join(r) && below(c, c->habits->joint) == 0)
+    if (is_resp(c->dialect) && c->fill_profiles->joint > 0 && request_may_join(r) &&
+        below(c, c->fill_profiles->joint) == 0)
         r->together = below(c, 2) ? IN_SCRIPT : IN_TRANSACTION;
 }
 
@@ -244,7 +246,7 @@ static void send_more(struct client *c)
 
 static void ask(struct client *c)
 {
-    unsigned most = c->habits->at_once;
+    unsigned most = c->fill_profiles->at_once;
 
     if (c->left == 0 || c->scene->is_ending) {
         go_away(c);
@@ -257,7 +259,7 @@ static void ask(struct client *c)
     c->left -= c->asked_count;
     c->answered = 0;
     c->out.length = c->sent = 0;
-    if (c->habits->varies) {
+    if (c->fill_profiles->varies) {
         c->large = 2 * below(c, 3);
         c->unusual = 2 * below(c, 3);
     }
@@ -271,14 +273,14 @@ static void ask(struct client *c)
             judge_began(c->scene->judge, &o);
         request_write(&c->asked[i], c->dialect, &c->out);
     }
-    wake_at(c, c->begins[0] + c->patience);
+    wake_at(c, c->begins[0] + c->max_wait);
     send_more(c);
 }
 
 static void think(struct client *c)
 {
-    if (c->habits->think_ms > 0)
-        wake_at(c, moment() + (int64_t)below(c, c->habits->think_ms * 1000) * (MS / 1000));
+    if (c->fill_profiles->think_ms > 0)
+        wake_at(c, moment() + (int64_t)below(c, c->fill_profiles->think_ms * 1000) * (MS / 1000));
     else
         ask(c);
 }
@@ -288,15 +290,15 @@ static void think(struct client *c)
 static void connect_somewhere(struct client *c)
 {
     /* Impatient clients leave requests behind. A node that was frozen finds these later. */
-    static const int patience_ms[] = {300, 1000, 5000};
+    static const int max_wait_ms[] = {300, 1000, 5000};
     static uint32_t connections;
     struct sockaddr_in address = {.sin_family = AF_INET};
     int on = 1;
 
     c->node = 1 + below(c, c->scene->nodes);
-    c->patience = patience_ms[below(c, 3)] * MS;
-    c->favourite = below(c, c->habits->keys);
-    c->left = 1 + below(c, 2 * c->habits->stay);
+    c->max_wait = max_wait_ms[below(c, 3)] * MS;
+    c->favourite = below(c, c->fill_profiles->keys);
+    c->left = 1 + below(c, 2 * c->fill_profiles->stay);
     c->asked_count = c->answered = 0;
     c->in.length = 0;
     c->is_connected = c->has_asked = false;
@@ -414,7 +416,7 @@ uint64_t client_requests(const struct client *c)
     return c->requests;
 }
 
-const struct habits *client_habits(const struct client *c)
+const struct fill_profiles *client_fill_profiles(const struct client *c)
 {
-    return c->habits;
+    return c->fill_profiles;
 }

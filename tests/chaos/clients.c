@@ -28,7 +28,7 @@ static struct client **clients;
 static unsigned count;
 static struct scene scene;
 
-static void add_clients(const struct habits *habits, unsigned more, uint64_t seed)
+static void add_clients(const struct fill_profiles *fill_profiles, unsigned more, uint64_t seed)
 {
     clients = reallocarray(clients, count + more + 1, sizeof *clients);
     if (clients == NULL) {
@@ -36,7 +36,7 @@ static void add_clients(const struct habits *habits, unsigned more, uint64_t see
         exit(2);
     }
     for (; more > 0; more--, count++)
-        clients[count] = client_new(&scene, habits, seed, count);
+        clients[count] = client_new(&scene, fill_profiles, seed, count);
 }
 
 static void wake_clients(void)
@@ -74,12 +74,14 @@ static void compare(void)
     judge_compare(scene.judge, oldest, COMPARE_LEAST);
 }
 
-static uint64_t requests(const struct habits *habits)
+static uint64_t requests(const struct fill_profiles *fill_profiles)
 {
     uint64_t sum = 0;
 
     for (unsigned i = 0; i < count; i++)
-        sum += habits == NULL || client_habits(clients[i]) == habits ? client_requests(clients[i]) : 0;
+        sum += fill_profiles == NULL || client_fill_profiles(clients[i]) == fill_profiles
+                   ? client_requests(clients[i])
+                   : 0;
     return sum;
 }
 
@@ -131,7 +133,8 @@ static void play(void)
 
 int main(int argc, char **argv)
 {
-    static const struct habits *const kinds[KINDS] = {&ordinary, &eager, &author, &busy, &reader, &repeater};
+    static const struct fill_profiles *const kinds[KINDS] = {&ordinary, &eager,  &author,
+                                                             &busy,     &reader, &repeater};
     struct epoll_event end = {.events = EPOLLIN};
     uint64_t seed, all;
     bool is_right;

@@ -2,7 +2,7 @@
  * refuses any text, and keeps its keys hidden, or adopts it. Then the keys are not visible for longer than
  * max-age, and the node passes on a text that a third node adopts, too. */
 #include "server/base/log.h"
-#include "server/groups/followed.h"
+#include "server/groups/age_limits.h"
 #include "tests/fuzz/target.h"
 
 enum { MAX_AGE_MS = 10000 };

@@ -1,7 +1,7 @@
 /* fuzz_collection.c - the bytes of a hash or set from another node are refused, or become a valid collection
  * that can be changed and sent on. */
 #include "server/collection/hashed.h"
-#include "server/collection/moments.h"
+#include "server/collection/field_ttls.h"
 #include "tests/fuzz/target.h"
 
 static void use(uint8_t *image, size_t len)
@@ -41,7 +41,7 @@ static void change(uint8_t *image, size_t len)
         hashed_check(image);
     } else {
         HOLDS(packed_remove(image, &len, member) && !packed_remove(image, &len, member));
-        HOLDS(packed_set(image, &len, member, value) == PACKED_NEW && packed_is_sound(image, len));
+        HOLDS(packed_set(image, &len, member, value) == PACKED_NEW && packed_is_valid(image, len));
     }
     free(copy);
 }

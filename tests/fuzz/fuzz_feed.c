@@ -8,35 +8,35 @@ static bool is_same_holder(const struct holder *a, const struct holder *b)
     return node_id_equals(&a->id, &b->id) && a->boots == b->boots;
 }
 
-static bool is_same_bequest(const struct bequest *a, const struct bequest *b)
+static bool is_same_manifest_entry(const struct manifest_entry *a, const struct manifest_entry *b)
 {
-    return a->lineage.number == b->lineage.number && a->lineage.founder == b->lineage.founder &&
-           a->lineage.gifts == b->lineage.gifts && is_same_holder(&a->source, &b->source) &&
-           is_same_holder(&a->taker, &b->taker) && a->has_items == b->has_items &&
-           a->is_second == b->is_second && a->strikes == b->strikes;
+    return a->data_epoch.number == b->data_epoch.number && a->data_epoch.founder == b->data_epoch.founder &&
+           a->data_epoch.transfers == b->data_epoch.transfers && is_same_holder(&a->source, &b->source) &&
+           is_same_holder(&a->recipient, &b->recipient) && a->has_items == b->has_items &&
+           a->is_second == b->is_second && a->fence_count == b->fence_count;
 }
 
-static void check_will(struct slice body)
+static void check_manifest(struct slice body)
 {
-    static struct will first, second;
+    static struct manifest first, second;
     uint8_t *bytes = exact_copy(body.data, body.len);
-    bool is_sound = will_take((struct slice){bytes, body.len}, &first), is_second = false;
+    bool is_valid = manifest_take((struct slice){bytes, body.len}, &first), is_second = false;
     struct out out = {0};
 
     free(bytes);
-    if (!is_sound)
+    if (!is_valid)
         return;
     for (unsigned g = 0; g < GRANULES_MAX; g++)
         is_second |= first.granules[g].is_second;
-    will_put(&out, &first, is_second, FEED_KNOWS_FLUSHES);
-    HOLDS(out.len <= body.len && will_take((struct slice){out.data, out.len}, &second));
-    HOLDS(first.strikes == second.strikes && first.host == second.host);
+    manifest_put(&out, &first, is_second, FEED_KNOWS_FLUSHES);
+    HOLDS(out.len <= body.len && manifest_take((struct slice){out.data, out.len}, &second));
+    HOLDS(first.fence_count == second.fence_count && first.host == second.host);
     HOLDS(memcmp(&first.flushes, &second.flushes, sizeof first.flushes) == 0);
     for (unsigned g = 0; g < GRANULES_MAX; g++) {
-        if (first.granules[g].lineage.number != 0)
-            HOLDS(is_same_bequest(&first.granules[g], &second.granules[g]));
+        if (first.granules[g].data_epoch.number != 0)
+            HOLDS(is_same_manifest_entry(&first.granules[g], &second.granules[g]));
         else
-            HOLDS(second.granules[g].lineage.number == 0);
+            HOLDS(second.granules[g].data_epoch.number == 0);
     }
     out_free(&out);
 }
@@ -64,12 +64,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
     const uint8_t *from = in;
     struct feed_message m;
 
-    check_will(rest); /* a fuzzer would seldom find a longer body together with its length */
+    check_manifest(rest); /* a fuzzer would seldom find a longer body together with its length */
     for (; feed_cut(&rest, &m); from = rest.data) {
         HOLDS(m.body.data == from + FEED_HEAD && m.body.data + m.body.len == rest.data && rest.len < len);
         check_message(&m);
-        if (m.kind == FEED_WILL)
-            check_will(m.body);
+        if (m.kind == FEED_MANIFEST)
+            check_manifest(m.body);
     }
     HOLDS(rest.data == from && rest.data + rest.len == in + len);
     return 0;

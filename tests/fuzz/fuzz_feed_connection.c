@@ -25,7 +25,8 @@ static uint64_t send_messages(const struct channel *c, struct slice input)
     while (next_step(&input, &step)) {
         feed_put_head(&out, &(struct feed_message){step.kind, step.argument, clock_items().ms, 0, step.body});
         out_append(&out, step.body.data, step.body.len);
-        in_order += (step.kind == FEED_RECORDS || step.kind == FEED_WILL) && step.argument == in_order + 1;
+        in_order +=
+            (step.kind == FEED_RECORDS || step.kind == FEED_MANIFEST) && step.argument == in_order + 1;
     }
     channel_send(c, (struct slice){out.data, out.len});
     out_free(&out);

@@ -12,7 +12,7 @@ enum { QUEUED = 3, STREAM_MAX = 4096 };
 
 static void fill_queue(struct feed *f, unsigned sent)
 {
-    static const struct will manifest;
+    static const struct manifest manifest;
 
     for (unsigned i = 1; i <= QUEUED; i++) {
         if (i == sent + 1)
@@ -52,10 +52,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
     fill_queue(&f, sent);
     HOLDS(write(fds[1], stream.data, stream.len) == (ssize_t)stream.len);
     HOLDS(feed_receive(&f, NULL) == (f.confirmed > 0));
-    HOLDS(f.confirmed == highest_confirmation(stream, sent) && f.will_confirmed == f.confirmed);
+    HOLDS(f.confirmed == highest_confirmation(stream, sent) && f.manifest_confirmed == f.confirmed);
     HOLDS((f.first == NULL) == (f.confirmed == QUEUED) && f.round_trip_ms >= 0);
     HOLDS((f.failure != NULL) == (f.wire.loop == NULL));
-    f.state = FEED_WALKS;
+    f.state = FEED_SYNCING;
     feed_end(&f);
     close(fds[1]);
     return 0;

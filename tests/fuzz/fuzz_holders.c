@@ -50,7 +50,7 @@ static bool check_codec(struct slice packet)
     return read;
 }
 
-static void meet(struct transport_user *user, const struct origin *origin)
+static void meet(struct transport_user *user, const struct message_sender *origin)
 {
     struct message m = {
         .type = MESSAGE_RECORD,
@@ -67,7 +67,7 @@ static void check_node(struct slice packet, bool late)
 {
     struct membership_self self = {.id = {{1}}, .boots = 1, .weight = 1};
     struct cluster_options options = cluster_lan();
-    struct origin origin = {.id = {{2}}};
+    struct message_sender origin = {.id = {{2}}};
     struct transport_user user;
     struct cluster *c;
 

@@ -37,12 +37,12 @@ static void check_take(struct worker *w, struct slice question, struct slice ans
 {
     struct slice names = {question.data + 2, question.len - 2}, name;
     enum taken_what what;
-    struct parcel item;
+    struct wire_item item;
     uint8_t db;
 
     while (key_name_cut(&names, &db, &name)) {
         HOLDS(move_cut_item(w, &answer, w->now, &what, &item));
-        HOLDS(what != TAKEN_PARCEL || (item.db == db && slice_equals(item.key, name)));
+        HOLDS(what != TAKEN_WIRE_ITEM || (item.db == db && slice_equals(item.key, name)));
     }
     HOLDS(names.len == 0 && answer.len == 0);
 }

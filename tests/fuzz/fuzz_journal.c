@@ -19,7 +19,7 @@ static void check_item(void *arg, const struct scan_item *item)
     if (state_is_collection(item->state))
         HOLDS(collection_arrival_size(value) > 0);
     if (state_is_filter(item->state))
-        HOLDS(bloom_is_sound(value.data, value.len) || quotient_is_sound(value.data, value.len));
+        HOLDS(bloom_is_valid(value.data, value.len) || quotient_is_valid(value.data, value.len));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)

@@ -37,7 +37,7 @@ static void change(uint8_t *image, size_t len)
         chain_check(image);
     } else {
         list_remove(image, &len, place, 1);
-        HOLDS(count == 1 || list_is_sound(image, len));
+        HOLDS(count == 1 || list_is_valid(image, len));
     }
     HOLDS(collection_count(image) == count - 1);
 }

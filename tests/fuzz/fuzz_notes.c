@@ -1,7 +1,7 @@
 /* fuzz_notes.c - a record of a note is refused and changes nothing, or it sets or removes exactly this note.
  * The input is a series of records, each behind a byte with its length. The length 255 means all the rest. */
 #include "protocol/key_names.h"
-#include "server/nodes/near/notes.h"
+#include "server/nodes/locations/move_notes.h"
 #include "tests/fuzz/target.h"
 
 enum { PARTY_AT = 2, NUMBER_AT = 10, DB_AT = 18, NAME_AT = 19 };
@@ -17,14 +17,14 @@ static size_t count_all(const struct notes *notes)
 
 static void apply(struct notes *notes, const uint8_t *record, size_t len)
 {
-    bool is_sound =
+    bool is_valid =
         len >= NAME_AT && len - NAME_AT <= STORE_KEY_MAX && record[0] <= NOTE_ARRIVED && record[1] <= 1;
     size_t before = count_all(notes);
     struct note note;
     struct key key;
     bool had;
 
-    if (!is_sound) {
+    if (!is_valid) {
         HOLDS(!notes_apply(notes, (struct slice){record, len}) && count_all(notes) == before);
         return;
     }

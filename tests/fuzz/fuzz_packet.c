@@ -27,7 +27,7 @@ static void check_node(struct slice packet)
 {
     struct membership_self self = {.id = {{1}}, .boots = 1, .weight = 1};
     struct membership_options options = membership_lan();
-    struct origin origin = {.id = {{2}}};
+    struct message_sender origin = {.id = {{2}}};
     struct membership *m;
     struct transport_user user;
 

@@ -40,9 +40,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
         return 0;
     payload = malloc(len + PAYLOAD_TAIL);
     memcpy(payload, in, len);
-    (void)payload_is_sound((struct slice){payload, len});
+    (void)payload_is_valid((struct slice){payload, len});
     end = payload_end(payload, payload + len, PAYLOAD_STRING);
-    HOLDS(payload_is_sound((struct slice){payload, (size_t)(end - payload)}));
+    HOLDS(payload_is_valid((struct slice){payload, (size_t)(end - payload)}));
     if (in[0] == VALKEY_HASH)
         payload[len] = VALKEY_VERSION;
     if (payload_read((struct slice){payload, (size_t)(end - payload)}, &sink))

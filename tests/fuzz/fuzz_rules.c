@@ -2,7 +2,7 @@
  * own message is well-formed afterwards, and describes the rules that it has. */
 #include "server/base/log.h"
 #include "server/command/operator/effects.h"
-#include "server/command/operator/key_rules.h"
+#include "server/command/operator/key_rules_sync.h"
 #include "tests/fuzz/target.h"
 
 static struct server server = {.options_lock = PTHREAD_MUTEX_INITIALIZER};

@@ -2,7 +2,7 @@
  *
  * Input: a packet. If it can be read, writing it again must give the same bytes, and its record must be
  * valid. */
-#include "cluster/seats/voter_message.h"
+#include "cluster/voters/voter_message.h"
 #include "tests/fuzz/target.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)

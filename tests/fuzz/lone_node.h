@@ -6,7 +6,7 @@
 #include "tests/fuzz/target.h"
 
 static int64_t now;
-static uint64_t dice = 1;
+static uint64_t rng = 1;
 
 static void send_datagram(void *ctx, const struct address *to, struct slice bytes)
 {
@@ -18,7 +18,7 @@ static uint64_t open_stream(void *ctx, const struct address *to)
 {
     (void)ctx;
     (void)to;
-    return ++dice;
+    return ++rng;
 }
 static bool send_stream(void *ctx, uint64_t stream, struct slice message)
 {
@@ -44,7 +44,7 @@ static int64_t now_us(void *ctx)
 static uint64_t random_number(void *ctx)
 {
     (void)ctx;
-    return dice = dice * 6364136223846793005 + 1442695040888963407;
+    return rng = rng * 6364136223846793005 + 1442695040888963407;
 }
 
 static const struct transport no_transport = {NULL,         send_datagram, open_stream, send_stream,

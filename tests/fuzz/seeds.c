@@ -9,12 +9,12 @@
 
 enum { SEED_MAX = 1 << 16, CHANGED = 100, CHANGES = 4 };
 
-static uint64_t dice;
+static uint64_t rng;
 
 static size_t roll(size_t below)
 {
-    dice = dice * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-    return below > 0 ? (size_t)(dice >> 33) % below : 0;
+    rng = rng * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+    return below > 0 ? (size_t)(rng >> 33) % below : 0;
 }
 
 /* Changes a byte or a bit, removes a byte, or cuts the input. */

@@ -1,4 +1,4 @@
-"""heir_steps.py - failures that must lose no kept key (cluster/HEIRS.md). steps.py says what a step is.
+"""heir_steps.py - failures that must lose no kept key (cluster/REPLICATION.md). steps.py says what a step is.
 
 These steps do not overlap. Each one ends when the nodes agree and are protected again. Nothing excuses a loss after
 the failure of one machine, not even during a move. A second machine fails as soon as it says that it is protected again, and

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# How a node tells clients and operators whether its kept keys would survive a crash: server/client/protection.h.
+# How a node tells clients and operators whether its kept keys would survive a crash: server/core/protection.h.
 # The scenarios wait_* and heir_slows_writes of the simulator test what depends on time.
 
 setup() { load helper; }

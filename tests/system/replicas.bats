@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Kept keys of all types and sizes survive kill -9, also if memory is short: cluster/HEIRS.md. The stories are in
+# Kept keys of all types and sizes survive kill -9, also if memory is short: cluster/REPLICATION.md. The stories are in
 # replicas/survive.py. appendonly.bats shows that a cluster refuses appendonly.
 
 setup()

@@ -1,8 +1,8 @@
 #include "server/command/admission/admission.h"
 
-#include "server/client/hooks.h"
-#include "server/client/state.h"
-#include "server/client/transaction.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
+#include "server/core/transaction.h"
 #include "server/command/handlers.h"
 #include "server/herd/protect.h"
 

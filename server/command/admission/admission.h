@@ -12,7 +12,7 @@
 #ifndef CORRAL_ADMISSION_H
 #define CORRAL_ADMISSION_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 #include "server/store/eviction/overdraft.h"
 
 struct transaction;

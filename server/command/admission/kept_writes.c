@@ -3,11 +3,11 @@
 #include <stdio.h>
 
 #include "server/aof/aof.h"
-#include "server/client/hooks.h"
-#include "server/client/protection.h"
-#include "server/client/scripts.h"
-#include "server/client/state.h"
-#include "server/client/transaction.h"
+#include "server/core/hooks.h"
+#include "server/core/protection.h"
+#include "server/core/scripts.h"
+#include "server/core/state.h"
+#include "server/core/transaction.h"
 #include "server/command/refuse.h"
 #include "server/journal/core/journal.h"
 #include "server/push/park.h"
@@ -67,7 +67,7 @@ static bool is_overdue(const struct exec *x)
 {
     const struct session *s = x->session;
 
-    return s->outcome != PARK_FRESH && since(x->steady, s->parked_first).ms >= AOF_PATIENCE_MS;
+    return s->outcome != PARK_FRESH && since(x->steady, s->parked_first).ms >= AOF_MAX_WAIT_MS;
 }
 
 static void refuse(struct exec *x, const struct request *rq, const char *code, const char *text)
@@ -125,24 +125,24 @@ static bool lacks_replica(struct server *server)
     return p.gap != GAP_NONE;
 }
 
-void heir_update_mode(struct server *server, instant steady)
+void standby_update_mode(struct server *server, instant steady)
 {
     bool is_set;
 
-    if (steady.ms <= atomic_load_explicit(&server->heir_looked_ms, memory_order_relaxed))
+    if (steady.ms <= atomic_load_explicit(&server->standby_looked_ms, memory_order_relaxed))
         return;
-    atomic_store_explicit(&server->heir_looked_ms, steady.ms, memory_order_relaxed);
-    is_set = (atomic_load_explicit(&server->modes, memory_order_relaxed) & SERVER_HEIR) != 0;
+    atomic_store_explicit(&server->standby_looked_ms, steady.ms, memory_order_relaxed);
+    is_set = (atomic_load_explicit(&server->modes, memory_order_relaxed) & SERVER_STANDBY) != 0;
     if (is_set == (journal_is_behind(server->journal) || lacks_replica(server)))
         return;
     if (is_set)
-        atomic_fetch_and_explicit(&server->modes, ~(unsigned)SERVER_HEIR, memory_order_relaxed);
+        atomic_fetch_and_explicit(&server->modes, ~(unsigned)SERVER_STANDBY, memory_order_relaxed);
     else
-        atomic_fetch_or_explicit(&server->modes, SERVER_HEIR, memory_order_relaxed);
+        atomic_fetch_or_explicit(&server->modes, SERVER_STANDBY, memory_order_relaxed);
 }
 
 /* Nothing wakes the write, because the heir needs longer than LOOK_MS for such a backlog anyway. */
-static bool waits_for_heir(struct exec *x)
+static bool waits_for_standby(struct exec *x)
 {
     enum { LOOK_MS = 5 };
 
@@ -153,14 +153,15 @@ static bool waits_for_heir(struct exec *x)
     return exec_park_early(x, (span){0}, after(x->steady, (span){LOOK_MS}), "replicas");
 }
 
-bool heir_admits(struct exec *x, const struct command *c, const struct request *rq, key_counts *is_kept_here)
+bool standby_admits(struct exec *x, const struct command *c, const struct request *rq,
+                    key_counts *is_kept_here)
 {
     if (!writes(x, c, rq, is_kept_here))
         return true;
     if (!lacks_replica(x->server)) {
         if (!journal_is_behind(x->server->journal) || x->worker->finishing)
             return true;
-        if (waits_for_heir(x))
+        if (waits_for_standby(x))
             return false;
     }
     counter_add(x->counters, standby_writes_refused, 1);

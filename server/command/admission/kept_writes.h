@@ -1,36 +1,36 @@
 /* kept_writes.h - decides before a write of a kept key whether the readers of the journal can take it.
  *
- * These are the file of appendonly (aof/aof.h), or the heir in a cluster (cluster/HEIRS.md). If a reader has
- * fallen behind, the write waits. If the disk is unusable, or if min-replicas-to-write is set and the node is
- * not protected, the write is refused. A mode of the server is set only meanwhile, so requests normally pay
- * nothing for this.
+ * These are the file of appendonly (aof/aof.h), or the heir in a cluster (cluster/REPLICATION.md). If a
+ * reader has fallen behind, the write waits. If the disk is unusable, or if min-replicas-to-write is set and
+ * the node is not protected, the write is refused. A mode of the server is set only meanwhile, so requests
+ * normally pay nothing for this.
  *
  * Only the keys that a request names are looked at. So a few writes of kept keys pass, for example FLUSHALL.
  * Their replies wait like all others. */
 #ifndef CORRAL_KEPT_WRITES_H
 #define CORRAL_KEPT_WRITES_H
 
-#include "server/client/command.h"
-#include "server/client/state.h"
+#include "server/core/command.h"
+#include "server/core/state.h"
 
 /* Returns true if one of the keys of the request is kept. */
 bool request_names_kept_key(const struct exec *x, const struct command *command, const struct request *rq);
 
 /* Returns true if the key in x->db counts for a request. */
 typedef bool key_counts(const struct exec *x, struct slice name);
-/* For the modes SERVER_DISK and SERVER_HEIR. They return false if the request has got an error, or waits.
+/* For the modes SERVER_DISK and SERVER_STANDBY. They return false if the request has got an error, or waits.
  * `is_kept_here` leaves out the keys of other nodes, because those nodes decide for themselves. */
 bool disk_admits(struct exec *x, const struct command *command, const struct request *rq);
-bool heir_admits(struct exec *x, const struct command *command, const struct request *rq,
-                 key_counts *is_kept_here);
-/* The journal sets SERVER_HEIR when its backlog becomes too long. heir_update_mode() clears it again, and
- * follows the protection within a millisecond. Each worker calls it before each turn in which
- * heir_may_delay() returns true. */
-static inline bool heir_may_delay(const struct server *server)
+bool standby_admits(struct exec *x, const struct command *command, const struct request *rq,
+                    key_counts *is_kept_here);
+/* The journal sets SERVER_STANDBY when its backlog becomes too long. standby_update_mode() clears it again,
+ * and follows the protection within a millisecond. Each worker calls it before each turn in which
+ * standby_may_delay() returns true. */
+static inline bool standby_may_delay(const struct server *server)
 {
-    return (atomic_load_explicit(&server->modes, memory_order_relaxed) & SERVER_HEIR) != 0 ||
+    return (atomic_load_explicit(&server->modes, memory_order_relaxed) & SERVER_STANDBY) != 0 ||
            option_live(&server->options, min_replicas_to_write) != 0;
 }
-void heir_update_mode(struct server *server, instant steady);
+void standby_update_mode(struct server *server, instant steady);
 
 #endif

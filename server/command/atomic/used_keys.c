@@ -1,7 +1,7 @@
 #include "server/command/atomic/used_keys.h"
 
 #include "server/base/check.h"
-#include "server/client/transaction.h"
+#include "server/core/transaction.h"
 #include "server/command/handlers.h"
 
 /* ---- one command ---- */

@@ -5,8 +5,8 @@
 #define CORRAL_USED_KEYS_H
 
 #include "server/base/gate.h"
-#include "server/client/command.h"
-#include "server/client/state.h"
+#include "server/core/command.h"
+#include "server/core/state.h"
 #include "server/herd/protect.h"
 
 enum {

@@ -6,7 +6,7 @@
 #include "server/base/escape.h"
 #include "server/base/racy.h"
 #include "server/base/spin.h"
-#include "server/client/command.h"
+#include "server/core/command.h"
 #include "server/collection/entry.h"
 #include "server/collection/hashed.h"
 #include "server/collection/packed.h"

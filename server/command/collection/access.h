@@ -10,8 +10,8 @@
 #ifndef CORRAL_COMMAND_COLLECTION_ACCESS_H
 #define CORRAL_COMMAND_COLLECTION_ACCESS_H
 
-#include "server/client/exec.h"
-#include "server/collection/moments.h"
+#include "server/core/exec.h"
+#include "server/collection/field_ttls.h"
 #include "server/journal/core/steps.h"
 
 enum { ACCESS_LARGE = 64 * 1024 }; /* shorter collections are probably in a cache of the processor */

@@ -6,8 +6,8 @@
 #ifndef CORRAL_COMMAND_AHEAD_H
 #define CORRAL_COMMAND_AHEAD_H
 
-#include "server/client/batch.h"
-#include "server/client/state.h"
+#include "server/core/batch.h"
+#include "server/core/state.h"
 #include "server/command/collection/access.h"
 
 void load_members(struct exec *x, const struct request *rq, uint32_t first, uint32_t step);

@@ -4,7 +4,7 @@
  * that store the result are CMD_EXCLUSIVE, so that no change is lost between reading and writing. */
 #include <stdlib.h>
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 #include "server/command/collection/access.h"
 #include "server/command/collection/long_reply.h"
 #include "server/command/collection/members.h"

@@ -4,9 +4,9 @@
 
 #include <math.h>
 
-#include "server/client/blocked_pops.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
+#include "server/core/blocked_pops.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 #include "server/command/admission/admission.h"
 #include "server/command/collection/taking.h"
 #include "server/command/handlers.h"
@@ -184,7 +184,7 @@ static bool serve(const struct exec *by, struct blocked_pop *pop)
     store_local_set_owner(x.local, &x); /* changes during this request belong to `x` */
     pop->lacks_key = (modes & SERVER_CLUSTER) && !hooks.may_be_served(&x, pop->command, &pop->request);
     if (pop->lacks_key)
-        post_later(by->server, LETTER_WAKE, NULL, 0, &pop->who, 1);
+        post_later(by->server, WORKER_MSG_WAKE, NULL, 0, &pop->who, 1);
     else
         admission_call(&x, pop->command, &pop->request);
     pop->errors = x.errors;

@@ -1,10 +1,10 @@
 /* blocking.h - requests that wait until a key has elements for them, for example BLPOP.
  *
- * client/blocked_pops.h keeps the list of the waiting clients. */
+ * core/blocked_pops.h keeps the list of the waiting clients. */
 #ifndef CORRAL_COMMAND_COLLECTION_BLOCKING_H
 #define CORRAL_COMMAND_COLLECTION_BLOCKING_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 #include "server/collection/collection.h"
 
 struct waiting {

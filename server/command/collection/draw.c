@@ -21,25 +21,25 @@ static bool read_count(struct exec *x, struct slice word, int64_t *count)
 /* Returns a random number. It is good enough to pick members, but not for cryptography. */
 static uint64_t roll(void)
 {
-    static _Thread_local uint64_t dice;
+    static _Thread_local uint64_t rng;
 
-    if (dice == 0)
-        dice = (uint64_t)clock_ticks_ns() * UINT64_C(6364136223846793005) ^ (uintptr_t)&dice;
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return dice;
+    if (rng == 0)
+        rng = (uint64_t)clock_ticks_ns() * UINT64_C(6364136223846793005) ^ (uintptr_t)&rng;
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    rng ^= rng << 17;
+    return rng;
 }
 
 /* Picks a random member. Returns its position, which is different for each member. */
 static uint32_t draw(const uint8_t *image, size_t len, struct slice *member, struct slice *value)
 {
-    uint64_t dice = roll();
+    uint64_t rng = roll();
     uint32_t at = 0, skip;
 
     if (collection_is_hashed(image))
-        return hashed_any(image, &dice, member, value);
-    skip = (uint32_t)((dice >> 32) % collection_count(image));
+        return hashed_any(image, &rng, member, value);
+    skip = (uint32_t)((rng >> 32) % collection_count(image));
     do
         collection_next(image, len, &at, member, value);
     while (skip-- > 0);

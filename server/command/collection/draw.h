@@ -2,7 +2,7 @@
 #ifndef CORRAL_COMMAND_COLLECTION_DRAW_H
 #define CORRAL_COMMAND_COLLECTION_DRAW_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 #include "server/collection/collection.h"
 
 /* Receives a picked member. Returns false to stop. */

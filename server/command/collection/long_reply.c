@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/net/group_io.h"
 #include "server/push/park.h"
 

@@ -11,7 +11,7 @@
 #ifndef CORRAL_COMMAND_COLLECTION_LONG_REPLY_H
 #define CORRAL_COMMAND_COLLECTION_LONG_REPLY_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 /* Replies with the next members until `out` has `most` bytes, and updates `rest`, which says what is left.
  * Returns false if these were the last members. */

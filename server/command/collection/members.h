@@ -2,8 +2,8 @@
 #ifndef CORRAL_COMMAND_COLLECTION_MEMBERS_H
 #define CORRAL_COMMAND_COLLECTION_MEMBERS_H
 
-#include "server/client/command.h"
-#include "server/client/exec.h"
+#include "server/core/command.h"
+#include "server/core/exec.h"
 #include "server/collection/collection.h"
 
 /* Replies with all members, or with an empty set if the image is NULL. Integers are sorted in the same cases

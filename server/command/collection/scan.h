@@ -2,7 +2,7 @@
 #ifndef CORRAL_COMMAND_COLLECTION_SCAN_H
 #define CORRAL_COMMAND_COLLECTION_SCAN_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 #include "server/collection/collection.h"
 
 /* Executes the whole command for a key that should hold a collection of this kind. */

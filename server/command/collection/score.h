@@ -4,7 +4,7 @@
 #ifndef CORRAL_COMMAND_COLLECTION_SCORE_H
 #define CORRAL_COMMAND_COLLECTION_SCORE_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 enum { SCORE_TEXT_MAX = 32 };
 

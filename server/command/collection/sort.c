@@ -7,8 +7,8 @@
 #include <stdlib.h>
 
 #include "cluster/slot.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 #include "server/collection/sorted.h"
 #include "server/command/collection/elements.h"
 #include "server/command/handlers.h"
@@ -429,13 +429,13 @@ static bool fetches_keys(struct sort *s)
 {
     const struct routes *routes = s->x->worker->routes.routes;
     uint8_t room[STORE_KEY_MAX];
-    struct joined_sizes joined;
+    struct joint_keys_sizes joint_keys;
     bool some = false;
 
     if (routes == NULL)
         return false;
-    joined = joined_sizes(s->x->server->joined);
-    if (!routes->pulls && joined.away + joined.guests == 0)
+    joint_keys = joint_keys_sizes(s->x->server->joint_keys);
+    if (!routes->pulls && joint_keys.away + joint_keys.guests == 0)
         return false;
     for (uint32_t n = 0, at = 1; n < s->gets + (s->by != 0); n++) {
         struct slice pattern = n < s->gets ? next_get(s, &at) : s->rq->argv[s->by], name, field;

@@ -3,7 +3,7 @@
  * Sets can be used, too. Their members have the score 1. algebra.c explains when each set is read. */
 #include <math.h>
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 #include "server/collection/sorted.h"
 #include "server/command/collection/members.h"
 #include "server/command/collection/ranks.h"

@@ -2,7 +2,7 @@
 #ifndef CORRAL_COMMAND_COLLECTION_TAKING_H
 #define CORRAL_COMMAND_COLLECTION_TAKING_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 #include "server/collection/collection.h"
 #include "server/command/collection/elements.h"
 

@@ -2,9 +2,9 @@
 
 #include "server/base/check.h"
 #include "server/base/racy.h"
-#include "server/client/command.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
+#include "server/core/command.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 
 /* ---- reading ---- */
 

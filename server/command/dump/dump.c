@@ -324,18 +324,18 @@ static bool put(void *arg, const struct payload_member *m)
 {
     struct slice score = {(const uint8_t *)&m->score, sizeof m->score};
     struct restore *r = arg;
-    bool sound = false;
+    bool valid = false;
 
     switch (r->kind) {
     case VALUE_STRING: return put_string(r, m->name);
-    case VALUE_LIST: sound = elements_push(&r->w, LIST_RIGHT, m->name); break;
-    case VALUE_SET: sound = writing_set(&r->w, m->name, (struct slice){NULL, 0}) == WRITING_NEW; break;
-    case VALUE_SORTED: sound = writing_set(&r->w, m->name, score) == WRITING_NEW; break;
-    case VALUE_HASH: sound = put_field(r, m) == WRITING_NEW; break;
+    case VALUE_LIST: valid = elements_push(&r->w, LIST_RIGHT, m->name); break;
+    case VALUE_SET: valid = writing_set(&r->w, m->name, (struct slice){NULL, 0}) == WRITING_NEW; break;
+    case VALUE_SORTED: valid = writing_set(&r->w, m->name, score) == WRITING_NEW; break;
+    case VALUE_HASH: valid = put_field(r, m) == WRITING_NEW; break;
     case VALUE_STREAM: break;
     }
     r->status = r->w.status;
-    return sound;
+    return valid;
 }
 
 static bool read_filter(struct restore *r, struct slice payload)
@@ -345,29 +345,29 @@ static bool read_filter(struct restore *r, struct slice payload)
     r->kind = VALUE_STRING;
     r->value.state = ITEM_FILTER;
     return put_string(r, (struct slice){payload.data + 1, len}) &&
-           (bloom_is_sound(r->text, len) || quotient_is_sound(r->text, len));
+           (bloom_is_valid(r->text, len) || quotient_is_valid(r->text, len));
 }
 
 static bool read_payload(struct restore *r, struct slice payload)
 {
     const struct payload_sink sink = {.arg = r, .begin = begin, .put = put};
-    bool sound;
+    bool valid;
 
     if (r->has_extras && payload_type(payload) == PAYLOAD_FILTER)
         return read_filter(r, payload);
     if (!stream_payload_is(payload))
         return payload_read(payload, &sink);
     begin(r, VALUE_STREAM);
-    sound = stream_payload_read(payload, &r->w);
+    valid = stream_payload_read(payload, &r->w);
     r->status = r->w.status;
-    return sound;
+    return valid;
 }
 
 /* Returns true if the value can be stored. If all fields of a hash have expired, there is no value, but the
  * result is also true. */
 static bool build(struct restore *r, struct slice payload)
 {
-    if (!payload_is_sound(payload))
+    if (!payload_is_valid(payload))
         return reply_error(r->x, "ERR DUMP payload version or checksum are wrong");
     if (!read_payload(r, payload)) {
         if (r->status != STORE_OK)

@@ -2,7 +2,7 @@
 #ifndef CORRAL_COMMAND_DUMP_H
 #define CORRAL_COMMAND_DUMP_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 
 /* CORRAL DUMP. Replies with the payload of DUMP, the flags of memcached, and the tags with 8 bytes for each.
  * The option ITEM of RESTORE takes the last two. */

@@ -29,7 +29,7 @@ static bool is_known(uint64_t version)
     return version <= VERSION_MOST || (version >= VALKEY_VERSION && version <= VALKEY_VERSION_MOST);
 }
 
-bool payload_is_sound(struct slice payload)
+bool payload_is_valid(struct slice payload)
 {
     return payload.len >= PAYLOAD_TAIL && is_known(version_of(payload)) &&
            number_get(payload.data + payload.len - SUM, SUM) ==
@@ -147,16 +147,16 @@ static bool read_pack(const struct type *t, struct rdb_in *in, const struct payl
 {
     struct rdb_text pack, name, more[2];
     struct rdb_items items;
-    bool sound = rdb_text(in, &pack) && rdb_items_begin(&items, t->pack, pack.bytes);
+    bool valid = rdb_text(in, &pack) && rdb_items_begin(&items, t->pack, pack.bytes);
     int next = 0;
 
-    while (sound && (next = rdb_items_next(&items, &name)) == 1) {
+    while (valid && (next = rdb_items_next(&items, &name)) == 1) {
         struct payload_member m = {.name = name.bytes};
 
-        sound = read_rest(t, &items, more, &m) && sink->put(sink->arg, &m);
+        valid = read_rest(t, &items, more, &m) && sink->put(sink->arg, &m);
     }
     rdb_text_free(&pack);
-    return sound && next == 0;
+    return valid && next == 0;
 }
 
 /* ---- members without a pack ---- */
@@ -187,18 +187,18 @@ static bool read_plain(const struct type *t, struct rdb_in *in, uint64_t first,
 {
     struct rdb_text name = {.owned = NULL}, value = {.owned = NULL};
     struct payload_member m = {.until_ms = 0};
-    bool sound = (t->moments != AFTER_FIRST || read_moment(in, first, &m.until_ms)) && rdb_text(in, &name);
+    bool valid = (t->moments != AFTER_FIRST || read_moment(in, first, &m.until_ms)) && rdb_text(in, &name);
 
-    if (sound && t->kind == VALUE_HASH)
-        sound = rdb_text(in, &value) && (t->moments != BY_THEMSELVES || read_own_moment(in, &m.until_ms));
-    if (sound && t->kind == VALUE_SORTED)
-        sound = t->score_is_text ? rdb_double_text(in, &m.score) : rdb_double(in, &m.score);
+    if (valid && t->kind == VALUE_HASH)
+        valid = rdb_text(in, &value) && (t->moments != BY_THEMSELVES || read_own_moment(in, &m.until_ms));
+    if (valid && t->kind == VALUE_SORTED)
+        valid = t->score_is_text ? rdb_double_text(in, &m.score) : rdb_double(in, &m.score);
     m.name = name.bytes;
     m.value = value.bytes;
-    sound = sound && sink->put(sink->arg, &m);
+    valid = valid && sink->put(sink->arg, &m);
     rdb_text_free(&name);
     rdb_text_free(&value);
-    return sound;
+    return valid;
 }
 
 static bool read_next(const struct type *t, struct rdb_in *in, uint64_t first,

@@ -32,7 +32,7 @@ enum payload_type {
 enum { PAYLOAD_TAIL = 10 };
 
 /* Checks the version and the checksum. */
-bool payload_is_sound(struct slice payload);
+bool payload_is_valid(struct slice payload);
 /* Returns the type, or -1 if Valkey uses this number for another type than redis. */
 int payload_type(struct slice payload);
 /* Writes the version and the checksum at `end`. `payload` is the first byte of the whole payload. Returns the

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 
 #include "protocol/bytes.h"
-#include "server/client/out.h"
+#include "server/core/out.h"
 
 /* ---- reading one value after the other ---- */
 

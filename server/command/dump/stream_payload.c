@@ -253,13 +253,13 @@ static bool read_packs(struct rdb_in *in, struct writing *w)
 {
     struct words names = {0}, words = {0};
     uint64_t count;
-    bool sound = rdb_length(in, &count);
+    bool valid = rdb_length(in, &count);
 
-    for (; sound && count > 0; count--) {
+    for (; valid && count > 0; count--) {
         struct rdb_text id = {.owned = NULL}, pack = {.owned = NULL};
         struct rdb_items items;
 
-        sound = rdb_text(in, &id) && id.bytes.len == STREAM_ID_BYTES && rdb_text(in, &pack) &&
+        valid = rdb_text(in, &id) && id.bytes.len == STREAM_ID_BYTES && rdb_text(in, &pack) &&
                 rdb_items_begin(&items, RDB_LISTPACK, pack.bytes) &&
                 read_items(&items, w, stream_id_kept(id.bytes.data), &names, &words);
         rdb_text_free(&id);
@@ -269,7 +269,7 @@ static bool read_packs(struct rdb_in *in, struct writing *w)
     free(names.texts);
     free(words.words);
     free(words.texts);
-    return sound;
+    return valid;
 }
 
 /* The payload contains pending entries twice: in a list with times, and for each consumer. This function
@@ -303,39 +303,39 @@ static bool note_times(struct rdb_in *in, uint64_t count, struct writing *w, con
 }
 
 /* Reads the IDs of some pending entries, and gives these entries to a consumer, or releases them. */
-static bool read_pending(struct rdb_in *in, uint64_t count, struct member *m, bool released)
+static bool read_pending(struct rdb_in *in, uint64_t count, struct group_member *m, bool released)
 {
     struct stream_id id;
-    bool sound = true;
+    bool valid = true;
 
-    for (; sound && count > 0; count--)
-        sound = read_raw_id(in, &id) && stream_pending_find(m->w->image, m->group, id) == NULL &&
+    for (; valid && count > 0; count--)
+        valid = read_raw_id(in, &id) && stream_pending_find(m->w->image, m->group, id) == NULL &&
                 (released ? member_release(m, id, 0) : member_give(m, id));
-    return sound;
+    return valid;
 }
 
 static bool read_consumer(struct rdb_in *in, uint8_t type, struct writing *w, struct slice group)
 {
     struct rdb_text name = {.owned = NULL};
     uint64_t seen, active = 0, count;
-    struct member m;
-    bool sound = rdb_text(in, &name) && rdb_u64(in, &seen) &&
+    struct group_member m;
+    bool valid = rdb_text(in, &name) && rdb_u64(in, &seen) &&
                  (type < PAYLOAD_STREAM_7_2 || rdb_u64(in, &active)) && rdb_length(in, &count);
 
-    if (sound && (sound = member_join(&m, w, group, name.bytes))) {
+    if (valid && (valid = member_join(&m, w, group, name.bytes))) {
         m.consumer->seen = halves_of(seen);
         if (type < PAYLOAD_STREAM_7_2)
             active = seen;
         m.consumer->active = halves_of(active != UINT64_MAX ? active : 0); /* -1: never */
-        sound = read_pending(in, count, &m, false);
+        valid = read_pending(in, count, &m, false);
     }
     rdb_text_free(&name);
-    return sound;
+    return valid;
 }
 
 static bool read_released(struct rdb_in *in, struct writing *w, struct slice group)
 {
-    struct member m;
+    struct group_member m;
     uint64_t count;
 
     if (!rdb_length(in, &count))
@@ -350,34 +350,34 @@ static bool read_group(struct rdb_in *in, uint8_t type, struct writing *w)
     struct stream_group *g = NULL;
     struct rdb_in times;
     struct stream_id last;
-    bool sound = rdb_text(in, &name) && read_id(in, &last) &&
+    bool valid = rdb_text(in, &name) && read_id(in, &last) &&
                  (type == PAYLOAD_STREAM_5 || rdb_length(in, &read)) && rdb_length(in, &pending) &&
                  stream_group_find(w->image, name.bytes) == NULL;
 
     times = *in;
-    sound = sound && skip_pending(in, pending) && rdb_length(in, &consumers);
-    while (sound && (g = stream_group_add(w->image, name.bytes)) == NULL)
-        sound = stream_grow(w, stream_wants(w->image, name.bytes.len + STREAM_GROUP_ROOM));
-    if (sound) {
+    valid = valid && skip_pending(in, pending) && rdb_length(in, &consumers);
+    while (valid && (g = stream_group_add(w->image, name.bytes)) == NULL)
+        valid = stream_grow(w, stream_wants(w->image, name.bytes.len + STREAM_GROUP_ROOM));
+    if (valid) {
         stream_id_keep(g->last, last);
         g->read = halves_of(type == PAYLOAD_STREAM_5 ? stream_added_up_to(w->image, last) : read);
-        for (; sound && consumers > 0; consumers--)
-            sound = read_consumer(in, type, w, name.bytes);
-        sound = sound && (type < PAYLOAD_STREAM_8_8 || read_released(in, w, name.bytes));
+        for (; valid && consumers > 0; consumers--)
+            valid = read_consumer(in, type, w, name.bytes);
+        valid = valid && (type < PAYLOAD_STREAM_8_8 || read_released(in, w, name.bytes));
         g = stream_group_find(w->image, name.bytes);
-        sound = sound && g->pending == pending && note_times(&times, pending, w, g);
+        valid = valid && g->pending == pending && note_times(&times, pending, w, g);
     }
     rdb_text_free(&name);
-    return sound;
+    return valid;
 }
 
 static bool skip_text(struct rdb_in *in)
 {
     struct rdb_text text = {.owned = NULL};
-    bool sound = rdb_text(in, &text);
+    bool valid = rdb_text(in, &text);
 
     rdb_text_free(&text);
-    return sound;
+    return valid;
 }
 
 /* Skips two settings, the ids that each producer has sent with their entries, and two counters. */

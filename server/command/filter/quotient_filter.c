@@ -122,7 +122,7 @@ static bool outgrows(struct exec *x, const struct quotient *image)
     return true;
 }
 
-static void has_changed(struct store_edit *edit, enum step_kind kind, uint64_t hash, uint64_t count)
+static void note_change(struct store_edit *edit, enum step_kind kind, uint64_t hash, uint64_t count)
 {
     struct out *steps = steps_of(edit);
 
@@ -164,7 +164,7 @@ static bool add_growing(struct exec *x, struct store_edit *edit, uint64_t hash, 
             if ((status = quotient_add(filter_bytes(edit), hash, count)) == QUOTIENT_NO_MEMORY)
                 continue;
             if (status == QUOTIENT_OK)
-                has_changed(edit, STEP_QUOTIENT_ADD, hash, count);
+                note_change(edit, STEP_QUOTIENT_ADD, hash, count);
             return reply_status(x, status);
         } else {
             added = reply_status(x, status) && put_grown(x, edit, f);
@@ -185,7 +185,7 @@ static void add(struct exec *x, struct store_edit *edit, uint64_t hash, uint64_t
         if (!add_growing(x, edit, hash, count))
             return;
     } else if (reply_status(x, status)) {
-        has_changed(edit, STEP_QUOTIENT_ADD, hash, count);
+        note_change(edit, STEP_QUOTIENT_ADD, hash, count);
     } else {
         return;
     }
@@ -256,7 +256,7 @@ void cmd_qf_del(struct exec *x, struct request *rq)
     if (found == FILTER_FOUND) {
         count = quotient_remove(filter_bytes(&edit), filter_hash(rq->argv[2]), count);
         if (count > 0)
-            has_changed(&edit, STEP_QUOTIENT_REMOVE, filter_hash(rq->argv[2]), count);
+            note_change(&edit, STEP_QUOTIENT_REMOVE, filter_hash(rq->argv[2]), count);
     }
     store_edit_end(&edit);
     if (found == FILTER_FOUND)

@@ -2,7 +2,7 @@
 #ifndef CORRAL_COMMAND_GEO_H
 #define CORRAL_COMMAND_GEO_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 #include "server/command/collection/access.h"
 #include "server/command/geo/geohash.h"
 

@@ -1,7 +1,7 @@
 /* binary_admin.c - opcodes of memcached's binary protocol for statistics, passwords, flush and others. */
-#include "server/client/login/memcache_auth.h"
-#include "server/client/login/password.h"
-#include "server/client/state.h"
+#include "server/core/login/memcache_auth.h"
+#include "server/core/login/password.h"
+#include "server/core/state.h"
 #include "server/command/databases.h"
 #include "server/command/memcache/binary_verbs.h"
 #include "server/command/memcache/memcache.h"

@@ -1,10 +1,10 @@
 /* binary_opcodes.c - the table of memcached's binary opcodes, and how a packet is executed.
  *
  * The handlers are in the files binary_*.c. They use the same functions as the text commands. */
-#include "server/client/login/memcache_auth.h"
+#include "server/core/login/memcache_auth.h"
 #include "server/command/memcache/binary_verbs.h"
 #include "server/command/memcache/memcache.h"
-#include "server/store/removals.h"
+#include "server/store/removal_log.h"
 
 enum {
     STORE_EXTRAS = 8, /* flags and expiry */

@@ -1,6 +1,6 @@
 /* binary_reads.c - the opcodes get, touch and gat of memcached's binary protocol. */
 #include "server/base/racy.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/command/memcache/binary_verbs.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/read.h"

@@ -10,8 +10,8 @@
 #define CORRAL_BINARY_VERBS_H
 
 #include "protocol/memcache_binary.h"
-#include "server/client/command.h"
-#include "server/client/exec.h"
+#include "server/core/command.h"
+#include "server/core/exec.h"
 #include "server/command/memcache/memcache_edit.h"
 
 struct verb;

@@ -1,6 +1,6 @@
 /* binary_writes.c - the opcodes of memcached's binary protocol that store, delete and count. */
 #include "server/base/check.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/command/memcache/binary_verbs.h"
 #include "server/command/memcache/memcache.h"
 #include "server/herd/protect.h"

@@ -2,7 +2,7 @@
 #ifndef CORRAL_MEMCACHE_LINES_H
 #define CORRAL_MEMCACHE_LINES_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 
 /* Returns NULL if there is no such command. */
 const struct command *memcache_command(struct slice verb);

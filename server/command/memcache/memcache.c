@@ -7,11 +7,11 @@
 #include "protocol/memcache_meta.h"
 #include "protocol/memcache_text.h"
 #include "server/base/check.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/command/databases.h"
 #include "server/command/memcache/memcache_edit.h"
 #include "server/herd/protect.h"
-#include "server/store/removals.h"
+#include "server/store/removal_log.h"
 
 /* ---- lines ---- */
 

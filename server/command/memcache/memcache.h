@@ -6,7 +6,7 @@
 #define CORRAL_COMMAND_MEMCACHE_H
 
 #include "protocol/memcache_binary.h"
-#include "server/client/command.h"
+#include "server/core/command.h"
 #include "server/metrics/prefixes.h"
 
 /* Executes a valid line, with its data block if the command has one. `command` is the command's row in the

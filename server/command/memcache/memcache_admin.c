@@ -12,7 +12,7 @@
 
 #include "protocol/memcache_text.h"
 #include "server/base/log.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/memcache/memcache_dump.h"
 #include "server/command/memcache/memcache_edit.h"

@@ -6,7 +6,7 @@
 #ifndef CORRAL_COMMAND_MEMCACHE_DUMP_H
 #define CORRAL_COMMAND_MEMCACHE_DUMP_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 enum dump_format {
     DUMP_META, /* key=a exp=-1 la=0 cas=0 fetch=no cls=1 size=63 */

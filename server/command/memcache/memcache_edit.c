@@ -10,7 +10,7 @@
 #include "server/base/check.h"
 #include "server/base/racy.h"
 #include "server/herd/refresh.h"
-#include "server/store/removals.h"
+#include "server/store/removal_log.h"
 
 enum {
     MS = 1000,

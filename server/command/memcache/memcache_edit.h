@@ -5,7 +5,7 @@
 #ifndef CORRAL_COMMAND_MEMCACHE_EDIT_H
 #define CORRAL_COMMAND_MEMCACHE_EDIT_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 #include "server/herd/lease.h"
 
 /* The version that Corral reports to memcached clients. Client libraries use it to decide which features they

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "protocol/memcache_text.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 #include "server/command/arguments.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/memcache/memcache_edit.h"

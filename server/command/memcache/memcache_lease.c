@@ -13,8 +13,8 @@
 #include <stdio.h>
 
 #include "server/base/check.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/memcache/memcache_edit.h"
 #include "server/herd/herd.h"

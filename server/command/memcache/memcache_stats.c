@@ -10,11 +10,11 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "server/client/figures/statistics.h"
-#include "server/client/hooks.h"
-#include "server/client/protection.h"
-#include "server/client/login/memcache_auth.h"
-#include "server/client/state.h"
+#include "server/core/stats/statistics.h"
+#include "server/core/hooks.h"
+#include "server/core/protection.h"
+#include "server/core/login/memcache_auth.h"
+#include "server/core/state.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/memcache/memcache_edit.h"
 #include "server/command/operator/effects.h"
@@ -299,30 +299,30 @@ static void origin_stat(void *arg, const char *name, const char *value)
 static void herd(const struct stats_reply *to, const struct counters *c)
 {
     struct origin_stats origin = {.to = to};
-    struct herd_figure figures[HERD_FIGURES_MAX];
-    size_t n = herd_figures(to->x->server, c, figures);
+    struct herd_figure stats[HERD_STATS_MAX];
+    size_t n = herd_stats(to->x->server, c, stats);
     const char *pattern;
     char prefix[32];
 
     for (size_t i = 0; i < n; i++)
-        stat_number(to, figures[i].name, figures[i].value);
-    for (unsigned rule = 0; (n = herd_rule_figures(to->x->server, rule, &pattern, figures)) > 0; rule++) {
+        stat_number(to, stats[i].name, stats[i].value);
+    for (unsigned rule = 0; (n = herd_rule_stats(to->x->server, rule, &pattern, stats)) > 0; rule++) {
         char name[sizeof prefix + 8];
 
         snprintf(prefix, sizeof prefix, "rule:%u:", rule);
         snprintf(name, sizeof name, "%spattern", prefix);
         stat_text(to, name, pattern);
         for (size_t i = 0; i < n; i++)
-            stat_of_class(to, prefix, figures[i].name, figures[i].value);
+            stat_of_class(to, prefix, stats[i].name, stats[i].value);
     }
-    while (origins_figures(to->x->server, origin.i, origin_stat, &origin))
+    while (origins_stats(to->x->server, origin.i, origin_stat, &origin))
         origin.i++;
 }
 
 static void cluster(const struct stats_reply *to, const struct counters *c)
 {
-    struct cluster_figure figures[CLUSTER_FIGURES_MAX];
-    size_t n = cluster_figures(to->x->server, c, figures);
+    struct cluster_figure stats[CLUSTER_STATS_MAX];
+    size_t n = cluster_stats(to->x->server, c, stats);
     struct protection p;
 
     if (n == 0)
@@ -332,7 +332,7 @@ static void cluster(const struct stats_reply *to, const struct counters *c)
     stat_text(to, "kept_protected", p.gap == GAP_NONE ? "yes" : "no");
     stat_text(to, "kept_unprotected_reason", protection_word(p.gap));
     for (size_t i = 0; i < n; i++)
-        stat_number(to, figures[i].name, figures[i].value);
+        stat_number(to, stats[i].name, stats[i].value);
 }
 
 /* ---- the command ---- */

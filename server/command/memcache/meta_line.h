@@ -3,7 +3,7 @@
 #define CORRAL_META_LINE_H
 
 #include "protocol/memcache_meta.h"
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 /* Returns false, and replies with an error, if the line is not valid. */
 bool meta_read(struct exec *x, const struct request *rq, enum meta_verb verb, uint8_t *key_room,

@@ -3,7 +3,7 @@
 #define CORRAL_META_VIEW_H
 
 #include "protocol/memcache_meta.h"
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 #include "server/herd/herd.h"
 
 /* What an mg changed before its reply, and the previous state of the item. */

@@ -7,8 +7,8 @@
 #include "protocol/memcache_text.h"
 #include "server/base/check.h"
 #include "server/base/escape.h"
-#include "server/client/clients.h"
-#include "server/client/state.h"
+#include "server/core/clients.h"
+#include "server/core/state.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/memcache/memcache_edit.h"
 

@@ -10,7 +10,7 @@
 
 #include "server/base/log.h"
 #include "server/base/process/start_again.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/command/handlers.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"

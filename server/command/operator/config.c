@@ -6,19 +6,19 @@
 #include "server/base/glob.h"
 #include "server/base/log.h"
 #include "server/base/process/secret_file.h"
-#include "server/client/hooks.h"
-#include "server/client/login/memcache_auth.h"
-#include "server/client/state.h"
+#include "server/core/hooks.h"
+#include "server/core/login/memcache_auth.h"
+#include "server/core/state.h"
 #include "server/command/handlers.h"
 #include "server/command/operator/effects.h"
-#include "server/command/operator/key_rules.h"
+#include "server/command/operator/key_rules_sync.h"
 #include "server/command/operator/protected_config.h"
 #include "server/command/users/user_files.h"
 #include "server/net/certificates.h"
 #include "server/net/overload.h"
 #include "server/options/options_doubts.h"
 #include "server/options/options_rewrite.h"
-#include "server/push/event_wishes.h"
+#include "server/push/event_interest.h"
 #include "server/push/slow_job.h"
 #include "server/tls/identity.h"
 
@@ -330,7 +330,7 @@ static void config_set(struct exec *x, struct request *rq)
             if (strcmp(changes[i].name, "requirepass") == 0)
                 users_take_password(x);
             if (strcmp(changes[i].name, "notify-keyspace-events") == 0 && !x->session->redirects)
-                event_wishes_set_option(x->server);
+                event_interest_set_option(x->server);
         }
         if (why != NULL) {
             refuse_change(x, rq->argv[2 + 2 * at], why);

@@ -7,7 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 #include "server/command/dump/dump.h"
 #include "server/command/handlers.h"
 #include "server/command/operator/max_age.h"
@@ -36,7 +36,7 @@ __attribute__((format(printf, 2, 3))) static void say(struct lines *lines, const
 
 static void say_why(struct lines *lines, const struct store_shadow_report *r)
 {
-    const struct auto_figures *a = &r->chosen;
+    const struct auto_stats *a = &r->chosen;
 
     if (a->before == NULL)
         say(lines, "auto_why:nothing was better than %s by enough", a->now->name);
@@ -64,7 +64,7 @@ size_t eviction_lines(struct server *server, shadow_line at[SHADOW_LINES_MAX])
     say(&lines, "auto_shards_to_change:%u", r.shards_to_change);
     say_why(&lines, &r);
     for (unsigned i = 0; i < STORE_AUTO_CANDIDATES; i++) {
-        const struct shadow_figures *f = &r.candidates[i].figures;
+        const struct shadow_stats *f = &r.candidates[i].stats;
         say(&lines, "auto_%s:sampled_hit_ratio=%.4f,error=%.4f,sampled_reads=%.0f,items=%llu,full=%d",
             r.candidates[i].policy, f->hit_ratio, f->error, f->reads, (unsigned long long)f->items, f->full);
     }
@@ -89,9 +89,9 @@ size_t mrc_lines(struct server *server, shadow_line at[SHADOW_LINES_MAX])
         return lines.count;
     say(&lines, "mrc_policy:%s", r.policy);
     say(&lines, "mrc_sample_rate:%.6g", r.rate);
-    say(&lines, "mrc_sampled_reads:%.0f", r.points[0].figures.reads);
+    say(&lines, "mrc_sampled_reads:%.0f", r.points[0].stats.reads);
     for (unsigned i = 0; i < STORE_CURVE_POINTS; i++) {
-        const struct shadow_figures *f = &r.points[i].figures;
+        const struct shadow_stats *f = &r.points[i].stats;
         say(&lines, "mrc_%gx:memory=%llu,hit_ratio=%.4f,error=%.4f,full=%d", r.points[i].scale,
             (unsigned long long)memory_at(server, r.points[i].scale), f->hit_ratio, f->error, f->full);
     }
@@ -112,7 +112,7 @@ static void corral_mrc(struct exec *x, struct request *rq)
     for (unsigned i = 0; i < STORE_CURVE_POINTS; i++) {
         reply_array(x, 2);
         reply_integer(x, (int64_t)memory_at(x->server, r.points[i].scale));
-        reply_double(x, r.points[i].figures.hit_ratio);
+        reply_double(x, r.points[i].stats.hit_ratio);
     }
 }
 

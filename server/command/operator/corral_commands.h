@@ -2,7 +2,7 @@
 #ifndef CORRAL_CORRAL_COMMANDS_H
 #define CORRAL_CORRAL_COMMANDS_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 enum { SHADOW_LINES_MAX = 20 };
 typedef char shadow_line[200];

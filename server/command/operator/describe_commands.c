@@ -75,7 +75,7 @@ static void add_keys(char keys[DESCRIPTION_KEYS], const struct command *c)
                  c->flags & CMD_WRITE ? "RW update" : "RO access");
 }
 
-static void take_note(struct description *d, const struct note *note)
+static void take_note(struct command_description *d, const struct note *note)
 {
     snprintf(d->flags, sizeof d->flags, "%s", note->flags);
     snprintf(d->categories, sizeof d->categories, "%s", note->categories);
@@ -83,19 +83,19 @@ static void take_note(struct description *d, const struct note *note)
     d->tips = note->tips;
 }
 
-void describe(struct description *d, const struct command *c)
+void describe(struct command_description *d, const struct command *c)
 {
     const struct note *note = note_of(c->name);
 
-    *d = (struct description){.name = c->name,
-                              .group = c->group,
-                              .since = c->since,
-                              .complexity = c->complexity,
-                              .tips = "",
-                              .arity = c->arity,
-                              .first_key = c->first_key,
-                              .last_key = c->last_key,
-                              .key_step = c->key_step};
+    *d = (struct command_description){.name = c->name,
+                                      .group = c->group,
+                                      .since = c->since,
+                                      .complexity = c->complexity,
+                                      .tips = "",
+                                      .arity = c->arity,
+                                      .first_key = c->first_key,
+                                      .last_key = c->last_key,
+                                      .key_step = c->key_step};
     snprintf(d->summary, sizeof d->summary, "%s", c->summary);
     if (note != NULL) {
         take_note(d, note);
@@ -117,7 +117,7 @@ static bool is_description(const char *line)
 }
 
 /* Copies the summary from the help text of the family: the description that follows "GET <pattern>". */
-static void summarize(struct description *d, const struct command_family *family, const char *name)
+static void summarize(struct command_description *d, const struct command_family *family, const char *name)
 {
     size_t len = strlen(name), written = 0;
     const char *const *line = family->help;
@@ -132,20 +132,20 @@ static void summarize(struct description *d, const struct command_family *family
                                     written > 0 ? " " : "", *line + 4);
 }
 
-void describe_subcommand(struct description *d, const struct command *c, const struct command_family *family,
-                         const struct subcommand *sub)
+void describe_subcommand(struct command_description *d, const struct command *c,
+                         const struct command_family *family, const struct subcommand *sub)
 {
     const struct note *note = note_of(sub->full_name);
     int last = 0;
 
-    *d = (struct description){.name = sub->full_name,
-                              .group = c->group,
-                              .since = c->since,
-                              .complexity = "",
-                              .tips = "",
-                              .keys = "",
-                              .family = family,
-                              .arity = sub->arity};
+    *d = (struct command_description){.name = sub->full_name,
+                                      .group = c->group,
+                                      .since = c->since,
+                                      .complexity = "",
+                                      .tips = "",
+                                      .keys = "",
+                                      .family = family,
+                                      .arity = sub->arity};
     summarize(d, family, sub->name);
     if (note == NULL) {
         add_flags(d->flags, c->flags);
@@ -179,7 +179,7 @@ struct subcommand subcommand_at(const struct command_family *family, size_t i)
     return i + 1 < count_subcommands(family) ? family->subcommands[i] : help_of(family);
 }
 
-bool describe_named(struct slice name, struct description *d)
+bool describe_named(struct slice name, struct command_description *d)
 {
     const uint8_t *bar = name.len > 0 ? memchr(name.data, '|', name.len) : NULL;
     const struct command *c =

@@ -6,12 +6,12 @@
 #ifndef CORRAL_DESCRIBE_COMMANDS_H
 #define CORRAL_DESCRIBE_COMMANDS_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 
 enum { DESCRIPTION_WORDS = 192, DESCRIPTION_KEYS = 64, DESCRIPTION_SUMMARY = 320 };
 
 /* The description of a command or a subcommand. */
-struct description {
+struct command_description {
     const char *name, *group, *since, *complexity, *tips;
     const char *keys;                    /* in the format of command_notes.def; may point to own_keys */
     const struct command_family *family; /* of a subcommand; NULL for a command */
@@ -20,11 +20,11 @@ struct description {
         summary[DESCRIPTION_SUMMARY];
 };
 
-void describe(struct description *d, const struct command *c);
-void describe_subcommand(struct description *d, const struct command *c, const struct command_family *family,
-                         const struct subcommand *sub);
+void describe(struct command_description *d, const struct command *c);
+void describe_subcommand(struct command_description *d, const struct command *c,
+                         const struct command_family *family, const struct subcommand *sub);
 /* Describes "get" or "config|get", in upper or lower case. Returns false if there is no such command. */
-bool describe_named(struct slice name, struct description *d);
+bool describe_named(struct slice name, struct command_description *d);
 
 /* Returns the number of subcommands including HELP, or 0 if `family` is NULL. Like redis, COMMAND does not
  * list those of DEBUG. */

@@ -4,9 +4,9 @@
 
 #include "server/aof/aof.h"
 #include "server/base/log.h"
-#include "server/client/figures/hot_keys.h"
-#include "server/client/figures/slow_requests.h"
-#include "server/client/figures/statistics.h"
+#include "server/core/stats/hot_keys.h"
+#include "server/core/stats/slow_requests.h"
+#include "server/core/stats/statistics.h"
 #include "server/command/databases.h"
 #include "server/command/operator/max_age.h"
 #include "server/nodes/control/control.h"

@@ -2,7 +2,7 @@
 #ifndef CORRAL_COMMAND_EFFECTS_H
 #define CORRAL_COMMAND_EFFECTS_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 /* Applies a changed option, for example maxmemory or loglevel. Returns NULL, or the reason why it was
  * refused. */

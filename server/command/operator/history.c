@@ -5,16 +5,16 @@
 #include <string.h>
 
 #include "server/base/lock.h"
-#include "server/client/figures/figures.h"
-#include "server/client/figures/slow_requests.h"
-#include "server/client/figures/statistics.h"
-#include "server/client/state.h"
+#include "server/core/stats/command_stats.h"
+#include "server/core/stats/slow_requests.h"
+#include "server/core/stats/statistics.h"
+#include "server/core/state.h"
 #include "server/net/memory.h"
 
 /* Totals since the start of the node. */
 struct totals {
     struct moment sums;
-    uint64_t durations[FIGURES_BUCKETS];
+    uint64_t durations[STATS_BUCKETS];
 };
 
 struct history {
@@ -33,13 +33,13 @@ struct history {
 
 struct history *history_new(void)
 {
-    struct history *h = calloc(1, sizeof *h + 2 * figures_rows() * sizeof *h->ns);
+    struct history *h = calloc(1, sizeof *h + 2 * stats_rows() * sizeof *h->ns);
 
     if (h == NULL)
         return NULL;
     pthread_mutex_init(&h->lock, NULL);
     h->ns = (uint64_t *)(h + 1);
-    h->calls = h->ns + figures_rows();
+    h->calls = h->ns + stats_rows();
     return h;
 }
 
@@ -67,16 +67,16 @@ static void sum_up(struct server *server, struct totals *out)
     out->sums.refused = all.oom_refused + all.too_large;
     out->sums.unread = all.client_output_limit_closed + all.evicted_clients;
     for (unsigned i = 0; i < server->workers_len; i++)
-        figures_durations(server->workers[i]->figures, out->durations);
+        stats_durations(server->workers[i]->stats, out->durations);
 }
 
 static uint64_t slow_us(const struct totals *now, const struct totals *before)
 {
-    uint64_t grown[FIGURES_BUCKETS];
+    uint64_t grown[STATS_BUCKETS];
 
-    for (unsigned i = 0; i < FIGURES_BUCKETS; i++)
+    for (unsigned i = 0; i < STATS_BUCKETS; i++)
         grown[i] = now->durations[i] - before->durations[i];
-    return figures_percentile(grown, 99) / 1000;
+    return stats_percentile(grown, 99) / 1000;
 }
 
 /* Finds out which command took most time since the last moment. Very many quick requests are normal, so this
@@ -84,27 +84,27 @@ static uint64_t slow_us(const struct totals *now, const struct totals *before)
 static void find_slow_command(struct server *server, struct history *h)
 {
     enum { SLOW_NS = 1000 * 1000, LEAST_PERCENT = 20 };
-    struct figures *all = slow_requests_figures(server);
+    struct stats *all = slow_requests_stats(server);
     uint64_t most = (uint64_t)HISTORY_MS * 1000000 / 100 * LEAST_PERCENT;
-    const struct command_figures *row;
+    const struct command_stats *row;
     const char *name, *slow = NULL;
 
-    for (size_t i = 0; all != NULL && i < figures_rows(); i++) {
+    for (size_t i = 0; all != NULL && i < stats_rows(); i++) {
         uint64_t ns, calls;
 
-        if ((name = figures_row(all, i, &row)) == NULL)
+        if ((name = stats_row(all, i, &row)) == NULL)
             continue;
         /* After CONFIG RESETSTAT, the figures begin at 0 again. */
-        ns = figures_ns(row) > h->ns[i] ? figures_ns(row) - h->ns[i] : 0;
+        ns = stats_ns(row) > h->ns[i] ? stats_ns(row) - h->ns[i] : 0;
         calls = row->calls > h->calls[i] ? row->calls - h->calls[i] : 1;
-        h->ns[i] = figures_ns(row);
+        h->ns[i] = stats_ns(row);
         h->calls[i] = row->calls;
         if (ns > most && ns / calls > SLOW_NS) {
             most = ns;
             slow = name;
         }
     }
-    figures_free(&all);
+    stats_free(&all);
     LOCKED(&h->lock);
     h->slow_command = slow;
     h->slow_percent = (unsigned)(most / (HISTORY_MS * 10000));

@@ -4,8 +4,8 @@
  * hotkeys-top-k measures. */
 #include <stdlib.h>
 
-#include "server/client/figures/hot_keys.h"
-#include "server/client/state.h"
+#include "server/core/stats/hot_keys.h"
+#include "server/core/state.h"
 #include "server/command/handlers.h"
 
 enum {

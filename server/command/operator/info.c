@@ -9,21 +9,21 @@
 #include "config.h"
 #include "server/aof/aof.h"
 #include "server/base/escape.h"
-#include "server/client/blocked_pops.h"
-#include "server/client/figures/slow_requests.h"
-#include "server/client/figures/statistics.h"
-#include "server/client/hooks.h"
-#include "server/client/libraries.h"
-#include "server/client/protection.h"
-#include "server/client/scripts.h"
-#include "server/client/state.h"
+#include "server/core/blocked_pops.h"
+#include "server/core/stats/slow_requests.h"
+#include "server/core/stats/statistics.h"
+#include "server/core/hooks.h"
+#include "server/core/libraries.h"
+#include "server/core/protection.h"
+#include "server/core/scripts.h"
+#include "server/core/state.h"
 #include "server/command/appearance.h"
 #include "server/command/handlers.h"
 #include "server/command/operator/corral_commands.h"
 #include "server/command/operator/keep_advice.h"
 #include "server/command/operator/key_specs.h"
 #include "server/command/operator/history.h"
-#include "server/command/operator/key_rules.h"
+#include "server/command/operator/key_rules_sync.h"
 #include "server/command/operator/max_age.h"
 #include "server/command/operator/why.h"
 #include "server/journal/core/journal.h"
@@ -226,8 +226,8 @@ static void policy_line(struct info *info)
 
 static void script_memory(struct info *info)
 {
-    struct scripts_figures f = scripts_figures(info->server);
-    struct libraries_figures libraries = libraries_figures(info->server);
+    struct scripts_stats f = scripts_stats(info->server);
+    struct libraries_stats libraries = libraries_stats(info->server);
 
     number(info, "used_memory_vm_eval", f.lua_bytes);
     bytes(info, "used_memory_lua", f.lua_bytes);
@@ -323,7 +323,7 @@ static void info_backups(struct info *info)
 
 static void info_journal(struct info *info)
 {
-    struct journal_figures f = journal_figures(info->server->journal);
+    struct journal_stats f = journal_stats(info->server->journal);
 
     line(info, "journal_groups:%llu", (unsigned long long)f.groups);
     line(info, "journal_bytes:%llu", (unsigned long long)f.bytes);
@@ -465,7 +465,7 @@ static void info_protection(struct info *info)
     line(info, "kept_protected:%s", p.gap == GAP_NONE ? "yes" : "no");
     line(info, "kept_unprotected_reason:%s", protection_word(p.gap));
     number(info, "kept_protected_changed_seconds_ago", protection_age_ms(&p, info->x->steady) / 1000);
-    line(info, "kept_heir:%s", p.heir);
+    line(info, "kept_heir:%s", p.standby_node);
 }
 
 static void info_replication(struct info *info)
@@ -504,9 +504,9 @@ static void info_errorstats(struct info *info)
              (unsigned long long)errors->rows[i].count);
 }
 
-static void commandstat_line(struct info *info, const char *name, const struct command_figures *row)
+static void commandstat_line(struct info *info, const char *name, const struct command_stats *row)
 {
-    uint64_t ns = figures_ns(row);
+    uint64_t ns = stats_ns(row);
 
     if (row->calls == 0 && row->rejected == 0)
         return;
@@ -515,7 +515,7 @@ static void commandstat_line(struct info *info, const char *name, const struct c
          (unsigned long long)row->rejected, (unsigned long long)row->failed);
 }
 
-static void latencystat_line(struct info *info, const char *name, const struct command_figures *row)
+static void latencystat_line(struct info *info, const char *name, const struct command_stats *row)
 {
     const uint64_t *histogram = atomic_load_explicit(&row->histogram, memory_order_relaxed);
     char text[SLOW_REQUESTS_PERCENTILES * 32];
@@ -526,14 +526,14 @@ static void latencystat_line(struct info *info, const char *name, const struct c
     for (unsigned i = 0; i < info->percentiles; i++)
         len += (size_t)snprintf(text + len, sizeof text - len, "%sp%g=%.3f", i > 0 ? "," : "",
                                 info->percentile[i],
-                                (double)figures_percentile(histogram, info->percentile[i]) / 1000);
+                                (double)stats_percentile(histogram, info->percentile[i]) / 1000);
     line(info, "latency_percentiles_usec_%s:%s", name, text);
 }
 
-static void each_command(struct info *info, void (*write)(struct info *info, const char *name,
-                                                          const struct command_figures *row))
+static void each_command(struct info *info,
+                         void (*write)(struct info *info, const char *name, const struct command_stats *row))
 {
-    struct figures *all = slow_requests_figures(info->server);
+    struct stats *all = slow_requests_stats(info->server);
 
     if (all == NULL) {
         info->text.failed = true;
@@ -541,14 +541,14 @@ static void each_command(struct info *info, void (*write)(struct info *info, con
     }
     for (size_t i = 0; i < command_count(); i++)
         write(info, command_at(i)->name, &all->rows[i]);
-    for (size_t i = 0; i < FIGURES_SUBCOMMANDS; i++) {
-        const struct subcommand_figures *sub = &all->subcommands[i];
+    for (size_t i = 0; i < STATS_SUBCOMMANDS; i++) {
+        const struct subcommand_stats *sub = &all->subcommands[i];
         const char *name = atomic_load_explicit(&sub->name, memory_order_relaxed);
 
         if (name != NULL)
-            write(info, name, &sub->figures);
+            write(info, name, &sub->stats);
     }
-    figures_free(&all);
+    stats_free(&all);
 }
 
 static void info_commandstats(struct info *info)
@@ -569,14 +569,14 @@ static void info_latencystats(struct info *info)
 /* Writes "rule0:parked_now=0,...". The pattern comes last, because it may contain any character except
  * blanks. */
 static void herd_rule_line(struct info *info, unsigned i, const char *pattern,
-                           const struct herd_figure *figures, size_t n)
+                           const struct herd_figure *stats, size_t n)
 {
     char text[LINE_MAX_BYTES];
     size_t len = 0;
 
     for (size_t k = 0; k < n && len < sizeof text; k++)
-        len += (size_t)snprintf(text + len, sizeof text - len, "%s=%llu,", figures[k].name,
-                                (unsigned long long)figures[k].value);
+        len += (size_t)snprintf(text + len, sizeof text - len, "%s=%llu,", stats[k].name,
+                                (unsigned long long)stats[k].value);
     line(info, "herd_rule%u:%spattern=%s", i, text, pattern);
 }
 
@@ -584,8 +584,8 @@ static void herd_rule_line(struct info *info, unsigned i, const char *pattern,
 struct figure_line {
     struct info *info;
     const char *name;
-    unsigned i, figures; /* number of values written so far */
-    bool brief;          /* write only the pattern and the state of the breaker */
+    unsigned i, stats; /* number of values written so far */
+    bool brief;        /* write only the pattern and the state of the breaker */
 };
 
 static void append_text(struct info *info, const char *text)
@@ -601,21 +601,20 @@ static void append_figure(void *arg, const char *name, const char *value)
     if (l->brief && strcmp(name, "glob") != 0 && strcmp(name, "breaker") != 0)
         return;
     snprintf(head, sizeof head, "%s%u:", l->name, l->i);
-    append_text(l->info, l->figures++ == 0 ? head : ",");
+    append_text(l->info, l->stats++ == 0 ? head : ",");
     append_text(l->info, name);
     append_text(l->info, "=");
     append_text(l->info, value);
 }
 
 static void figure_lines(struct info *info, const char *name,
-                         bool (*figures)(struct server *, unsigned, origin_figure_visit *, void *),
-                         bool brief)
+                         bool (*stats)(struct server *, unsigned, origin_figure_visit *, void *), bool brief)
 {
     struct figure_line l = {.info = info, .name = name, .brief = brief};
 
-    for (; figures(info->server, l.i, append_figure, &l); l.i++) {
+    for (; stats(info->server, l.i, append_figure, &l); l.i++) {
         append_text(info, "\r\n");
-        l.figures = 0;
+        l.stats = 0;
     }
 }
 
@@ -623,32 +622,32 @@ static void info_herd(struct info *info)
 {
     struct advice_kind kind;
     char advice[ADVICE_TEXT_MAX];
-    struct herd_figure figures[HERD_FIGURES_MAX];
+    struct herd_figure stats[HERD_STATS_MAX];
     const char *pattern;
-    size_t n = herd_figures(info->server, &info->counters, figures);
+    size_t n = herd_stats(info->server, &info->counters, stats);
 
     for (size_t i = 0; i < n; i++)
-        number(info, figures[i].name, figures[i].value);
-    for (unsigned i = 0; (n = herd_rule_figures(info->server, i, &pattern, figures)) > 0; i++)
-        herd_rule_line(info, i, pattern, figures, n);
+        number(info, stats[i].name, stats[i].value);
+    for (unsigned i = 0; (n = herd_rule_stats(info->server, i, &pattern, stats)) > 0; i++)
+        herd_rule_line(info, i, pattern, stats, n);
     for (unsigned i = 0, said = 0; advice_get(info->server, i, &kind); i++) {
         if (kind.values > 0)
             line(info, "herd_advice%u:%s", said++, advice_text(&kind, advice));
     }
-    figure_lines(info, "herd_origin", origins_figures, true);
+    figure_lines(info, "herd_origin", origins_stats, true);
 }
 
 static void info_cluster(struct info *info)
 {
-    struct cluster_figure figures[CLUSTER_FIGURES_MAX];
-    size_t n = cluster_figures(info->server, &info->counters, figures);
+    struct cluster_figure stats[CLUSTER_STATS_MAX];
+    size_t n = cluster_stats(info->server, &info->counters, stats);
     char text[CLUSTER_LINE_MAX];
 
     number(info, "cluster_enabled", may_find_cluster(info->x));
     if (n > 0)
         line(info, "cluster_state:%s", cluster_is_whole(info->server) ? "ok" : "fail");
     for (size_t i = 0; i < n; i++)
-        line(info, "cluster_%s:%llu", figures[i].name, (unsigned long long)figures[i].value);
+        line(info, "cluster_%s:%llu", stats[i].name, (unsigned long long)stats[i].value);
     for (size_t i = 0; cluster_line(info->server, i, text, sizeof text); i++)
         line(info, "cluster_%s", text);
 }
@@ -657,12 +656,12 @@ static void info_origins(struct info *info)
 {
     number(info, "origin_writers_waiting", origins_writers_waiting(info->server));
     number(info, "origin_write_queue_bytes", origins_write_bytes(info->server));
-    figure_lines(info, "origin", origins_figures, false);
+    figure_lines(info, "origin", origins_stats, false);
 }
 
 static void info_follow(struct info *info)
 {
-    figure_lines(info, "follow", follow_figures, false);
+    figure_lines(info, "follow", follow_stats, false);
 }
 
 static void info_misses(struct info *info)

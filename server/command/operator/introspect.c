@@ -16,7 +16,7 @@ static void reply_tips(struct exec *x, const char *list)
 }
 
 /* Writes everything but the subcommands, which the caller writes next. */
-static void reply_description(struct exec *x, const struct description *d)
+static void reply_description(struct exec *x, const struct command_description *d)
 {
     reply_array(x, 10);
     reply_text(x, d->name);
@@ -33,7 +33,7 @@ static void reply_description(struct exec *x, const struct description *d)
 static void reply_command(struct exec *x, const struct command *c)
 {
     const struct command_family *family = c->family;
-    struct description d;
+    struct command_description d;
 
     describe(&d, c);
     reply_description(x, &d);
@@ -48,7 +48,7 @@ static void reply_command(struct exec *x, const struct command *c)
 }
 
 /* Writes the fields that all commands have. `more` is the number of fields that the caller adds. */
-static void reply_doc(struct exec *x, const struct description *d, size_t more)
+static void reply_doc(struct exec *x, const struct command_description *d, size_t more)
 {
     bool has_complexity = d->complexity[0] != '\0';
     const char *syntax = syntax_of(d->name, d->family);
@@ -73,7 +73,7 @@ static void reply_doc(struct exec *x, const struct description *d, size_t more)
 static void reply_docs(struct exec *x, const struct command *c)
 {
     const struct command_family *family = c->family;
-    struct description d;
+    struct command_description d;
 
     describe(&d, c);
     reply_doc(x, &d, count_subcommands(family) > 0);
@@ -111,7 +111,7 @@ static bool is_subcommand(struct slice name)
 
 static void command_info(struct exec *x, struct request *rq)
 {
-    struct description d;
+    struct command_description d;
 
     if (rq->argc == 2) {
         reply_all(x);
@@ -132,7 +132,7 @@ static void command_info(struct exec *x, struct request *rq)
 
 static void command_docs(struct exec *x, struct request *rq)
 {
-    struct description d;
+    struct command_description d;
     size_t found = 0;
 
     if (rq->argc == 2) {
@@ -158,7 +158,7 @@ static void command_docs(struct exec *x, struct request *rq)
 
 enum list_filter { LIST_ALL, LIST_MODULE, LIST_CATEGORY, LIST_PATTERN };
 
-static bool is_listed(const struct description *d, enum list_filter filter, struct slice word)
+static bool is_listed(const struct command_description *d, enum list_filter filter, struct slice word)
 {
     const char *at = d->categories;
     struct slice category;
@@ -196,7 +196,7 @@ static bool read_filter(const struct request *rq, enum list_filter *filter)
 static void reply_list(struct exec *x, enum list_filter filter, struct slice word)
 {
     size_t mark = reply_array_open(x), n = 0;
-    struct description d;
+    struct command_description d;
 
     for (size_t i = 0; i < command_count(); i++) {
         const struct command *c = command_at(i);
@@ -235,7 +235,7 @@ void reply_category(struct exec *x, struct slice category)
 /* ---- COMMAND GETKEYS ---- */
 
 /* Describes the command that a request with these arguments would execute. */
-static bool describe_line(const struct request *asked, struct description *d)
+static bool describe_line(const struct request *asked, struct command_description *d)
 {
     const struct slice *argv = asked->argv;
     const struct command *c = command_row(command_find(argv[0]), asked);
@@ -256,7 +256,7 @@ static bool describe_line(const struct request *asked, struct description *d)
 static void answer_keys(struct exec *x, struct request *rq, bool with_flags)
 {
     struct request asked = {.argv = rq->argv + 2, .argc = rq->argc - 2, .argv_max = rq->argc - 2};
-    struct description d;
+    struct command_description d;
     size_t mark;
 
     if (!describe_line(&asked, &d)) {

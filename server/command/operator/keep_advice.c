@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "server/client/hooks.h"
-#include "server/client/protection.h"
+#include "server/core/hooks.h"
+#include "server/core/protection.h"
 #include "server/store/eviction/keep_full.h"
 
 enum { LATELY_MS = 60 * 1000, NEARLY_PERCENT = 90, UNPROTECTED_MS = 15 * 1000 };

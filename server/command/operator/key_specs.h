@@ -4,7 +4,7 @@
 #ifndef CORRAL_COMMAND_KEY_SPECS_H
 #define CORRAL_COMMAND_KEY_SPECS_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 /* ---- lists of words with blanks between them ---- */
 

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "server/client/batch.h"
+#include "server/core/batch.h"
 #include "server/command/handlers.h"
 #include "server/command/run.h"
 #include "server/command/tags.h"
@@ -224,7 +224,7 @@ void corral_followed(struct exec *x, struct request *rq)
 /* ---- figures ---- */
 
 /* Describes in words how old the copies can be. */
-static void describe(const struct followed_figures *f, char *text, size_t size)
+static void describe(const struct followed_stats *f, char *text, size_t size)
 {
     double limit = (double)f->max_age.ms / 1000, age = (double)f->age.ms / 1000;
 
@@ -249,14 +249,14 @@ static void visit_number(void (*visit)(void *, const char *, const char *), void
     visit(arg, name, text);
 }
 
-bool follow_figures(struct server *server, unsigned i,
-                    void (*visit)(void *arg, const char *name, const char *value), void *arg)
+bool follow_stats(struct server *server, unsigned i,
+                  void (*visit)(void *arg, const char *name, const char *value), void *arg)
 {
     struct followed *followed = store_followed(server->store);
-    struct followed_figures all[FOLLOWED_MOST], *f = &all[i];
+    struct followed_stats all[FOLLOWED_MOST], *f = &all[i];
     char text[300];
 
-    if (followed == NULL || i >= followed_figures(followed, clock_items(), all))
+    if (followed == NULL || i >= followed_stats(followed, clock_items(), all))
         return false;
     visit(arg, "name", f->name);
     visit_number(visit, arg, "limit_ms", f->max_age.ms);
@@ -272,10 +272,10 @@ bool follow_figures(struct server *server, unsigned i,
 bool follow_advice(struct server *server, unsigned i, char text[FOLLOW_ADVICE_MAX])
 {
     struct followed *followed = store_followed(server->store);
-    struct followed_figures all[FOLLOWED_MOST];
+    struct followed_stats all[FOLLOWED_MOST];
     int len;
 
-    if (followed == NULL || i >= followed_figures(followed, clock_items(), all))
+    if (followed == NULL || i >= followed_stats(followed, clock_items(), all))
         return false;
     text[0] = '\0';
     if (all[i].hidden) {

@@ -5,9 +5,9 @@
 
 #include <stdio.h>
 
-#include "server/client/figures/statistics.h"
-#include "server/client/scripts.h"
-#include "server/client/state.h"
+#include "server/core/stats/statistics.h"
+#include "server/core/scripts.h"
+#include "server/core/state.h"
 #include "server/command/handlers.h"
 
 /* ---- one key ---- */
@@ -85,7 +85,7 @@ static void memory_stats(struct exec *x, struct request *rq)
     peak = peak > used ? peak : used;
     dataset = s.value_bytes < used ? s.value_bytes : used;
 
-    const struct figure figures[] = {
+    const struct figure stats[] = {
         {"peak.allocated", false, peak, 0},
         {"total.allocated", false, used, 0},
         {"startup.allocated", false, server->base_bytes, 0},
@@ -94,7 +94,7 @@ static void memory_stats(struct exec *x, struct request *rq)
         {"clients.normal", false, server_client_bytes(server), 0},
         {"cluster.links", false, 0, 0},
         {"aof.buffer", false, 0, 0},
-        {"lua.caches", false, scripts_figures(server).lua_bytes, 0},
+        {"lua.caches", false, scripts_stats(server).lua_bytes, 0},
         {"functions.caches", false, 0, 0},
         {"store.segments", false, s.segment_bytes, 0},
         {"store.index", false, s.index_bytes, 0},
@@ -117,13 +117,13 @@ static void memory_stats(struct exec *x, struct request *rq)
         {"fragmentation.bytes", false, rss - used, 0},
     };
 
-    reply_map(x, sizeof figures / sizeof figures[0]);
-    for (size_t i = 0; i < sizeof figures / sizeof figures[0]; i++) {
-        reply_text(x, figures[i].name);
-        if (figures[i].is_ratio)
-            reply_double(x, figures[i].ratio);
+    reply_map(x, sizeof stats / sizeof stats[0]);
+    for (size_t i = 0; i < sizeof stats / sizeof stats[0]; i++) {
+        reply_text(x, stats[i].name);
+        if (stats[i].is_ratio)
+            reply_double(x, stats[i].ratio);
         else
-            reply_integer(x, (int64_t)figures[i].value);
+            reply_integer(x, (int64_t)stats[i].value);
     }
 }
 

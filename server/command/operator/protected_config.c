@@ -2,7 +2,7 @@
 
 #include "server/base/check.h"
 #include "server/base/process/secret_file.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/origin/origin_rules.h"
 
 enum { NOBODY, ANYBODY, LOCALS }; /* in the same order as the values of the option */

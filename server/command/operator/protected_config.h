@@ -8,7 +8,7 @@
 #ifndef CORRAL_PROTECTED_CONFIG_H
 #define CORRAL_PROTECTED_CONFIG_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 /* Returns NULL if the client may set the option to this value, or else an error text. It reads files and
  * takes options_lock. */

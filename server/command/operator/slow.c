@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "server/client/figures/slow_requests.h"
-#include "server/client/state.h"
+#include "server/core/stats/slow_requests.h"
+#include "server/core/state.h"
 #include "server/command/handlers.h"
 
 /* ---- SLOWLOG ---- */
@@ -238,7 +238,7 @@ static void latency_doctor(struct exec *x, struct request *rq)
 
 /* ---- LATENCY HISTOGRAM ---- */
 
-static bool has_histogram(const struct command_figures *row)
+static bool has_histogram(const struct command_stats *row)
 {
     return row != NULL && row->calls > 0 &&
            atomic_load_explicit(&row->histogram, memory_order_relaxed) != NULL;
@@ -255,7 +255,7 @@ enum { BUCKET_FIRST_NS = 1024, LOG_BUCKETS = 31 };
 
 /* Replies with the number of calls below each power of two. Only some calls are timed, so the numbers are
  * scaled up to all calls. */
-static void reply_histogram(struct exec *x, const char *name, const struct command_figures *row)
+static void reply_histogram(struct exec *x, const char *name, const struct command_stats *row)
 {
     const uint64_t *h = atomic_load_explicit(&row->histogram, memory_order_relaxed);
     uint64_t below[LOG_BUCKETS] = {0}, total = 0, before = 0;
@@ -265,7 +265,7 @@ static void reply_histogram(struct exec *x, const char *name, const struct comma
     for (unsigned i = 0; i < LOG_BUCKETS; i++) {
         uint64_t end = (uint64_t)BUCKET_FIRST_NS << i;
 
-        for (; bucket < FIGURES_BUCKETS && figures_bucket_end(bucket) <= end; bucket++)
+        for (; bucket < STATS_BUCKETS && stats_bucket_end(bucket) <= end; bucket++)
             total += h[bucket];
         below[i] = total;
         shown += total > (i > 0 ? below[i - 1] : 0);
@@ -306,14 +306,13 @@ static bool is_asked_for(const struct request *rq, const char *name)
     return false;
 }
 
-static size_t each_asked_for(struct exec *x, const struct request *rq, const struct figures *all, bool reply)
+static size_t each_asked_for(struct exec *x, const struct request *rq, const struct stats *all, bool reply)
 {
     size_t n = 0;
 
-    for (size_t i = 0; i < command_count() + FIGURES_SUBCOMMANDS; i++) {
-        const struct subcommand_figures *sub =
-            &all->subcommands[i < command_count() ? 0 : i - command_count()];
-        const struct command_figures *row = i < command_count() ? &all->rows[i] : &sub->figures;
+    for (size_t i = 0; i < command_count() + STATS_SUBCOMMANDS; i++) {
+        const struct subcommand_stats *sub = &all->subcommands[i < command_count() ? 0 : i - command_count()];
+        const struct command_stats *row = i < command_count() ? &all->rows[i] : &sub->stats;
         const char *name = i < command_count() ? command_at(i)->name
                                                : atomic_load_explicit(&sub->name, memory_order_relaxed);
 
@@ -328,7 +327,7 @@ static size_t each_asked_for(struct exec *x, const struct request *rq, const str
 
 static void latency_histogram(struct exec *x, struct request *rq)
 {
-    struct figures *all = slow_requests_figures(x->server);
+    struct stats *all = slow_requests_stats(x->server);
 
     if (all == NULL) {
         reply_error(x, "ERR out of memory");
@@ -336,7 +335,7 @@ static void latency_histogram(struct exec *x, struct request *rq)
     }
     reply_map(x, each_asked_for(x, rq, all, false));
     each_asked_for(x, rq, all, true);
-    figures_free(&all);
+    stats_free(&all);
 }
 
 static const struct subcommand latency_subcommands[] = {

@@ -2,8 +2,8 @@
 #ifndef CORRAL_SYNTAX_H
 #define CORRAL_SYNTAX_H
 
-#include "server/client/command.h"
-#include "server/client/exec.h"
+#include "server/core/command.h"
+#include "server/core/exec.h"
 
 /* Returns the arguments in the notation of command_syntax.def, or "" if there are none. `family` is NULL,
  * unless `name` is a subcommand, for example "client|kill". */

@@ -6,16 +6,16 @@
 
 #include "server/base/check.h"
 #include "server/base/escape.h"
-#include "server/client/batch.h"
-#include "server/client/post.h"
-#include "server/client/state.h"
+#include "server/core/batch.h"
+#include "server/core/post.h"
+#include "server/core/state.h"
 #include "server/command/operator/history.h"
 #include "server/command/value.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/herd/prefix.h"
 #include "server/nodes/loss/losses.h"
-#include "server/store/removals.h"
+#include "server/store/removal_log.h"
 
 enum { TEXT_MAX = 300 };
 

@@ -2,7 +2,7 @@
 #ifndef CORRAL_COMMAND_WHY_H
 #define CORRAL_COMMAND_WHY_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 void corral_why(struct exec *x, struct request *rq);
 /* Describes the client behind a delete; see store_name_actors(). */

@@ -4,8 +4,8 @@
 
 #include "protocol/resp.h"
 #include "server/base/glob.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 #include "server/command/handlers.h"
 #include "server/command/arguments.h"
 #include "server/command/type.h"
@@ -118,7 +118,7 @@ void cmd_scan(struct exec *x, struct request *rq)
     if (!read_scan_words(x, rq, 2, true, NULL, &words))
         return;
     if (x->session->scan != NULL || (x->worker->routes.routes != NULL && exec_may_park(x)))
-        hooks.scan_with_joined(x, cursor, &words);
+        hooks.scan_with_joint_keys(x, cursor, &words);
     else
         key_scan_reply(x, key_scan(x, cursor, &list), &list);
 }

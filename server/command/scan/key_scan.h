@@ -1,4 +1,4 @@
-/* key_scan.h - the steps of SCAN. In a cluster, handover/joint_scan.h adds keys between them. */
+/* key_scan.h - the steps of SCAN. In a cluster, joint/joint_scan.h adds keys between them. */
 #ifndef CORRAL_KEY_SCAN_H
 #define CORRAL_KEY_SCAN_H
 

@@ -2,7 +2,7 @@
 #ifndef CORRAL_COMMAND_SCAN_WORDS_H
 #define CORRAL_COMMAND_SCAN_WORDS_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 struct scan_words {
     struct slice pattern, type; /* `type` is a name that TYPE returns */

@@ -1,13 +1,13 @@
 #include "server/command/stream/stream_consumer.h"
 
 /* Finds the group and the consumer again after the image has moved. */
-static void find_again(struct member *m)
+static void find_again(struct group_member *m)
 {
     m->group = stream_group_find(m->w->image, m->group_name);
     m->consumer = stream_consumer_find(m->w->image, m->group, m->consumer_name);
 }
 
-static bool add_consumer(struct member *m)
+static bool add_consumer(struct group_member *m)
 {
     while ((m->consumer = stream_consumer_add(m->w->image, m->group, m->consumer_name)) == NULL) {
         if (!stream_grow(m->w, stream_consumer_wants(m->w->image, m->group, m->consumer_name)))
@@ -18,9 +18,9 @@ static bool add_consumer(struct member *m)
     return true;
 }
 
-bool member_join(struct member *m, struct writing *w, struct slice group, struct slice consumer)
+bool member_join(struct group_member *m, struct writing *w, struct slice group, struct slice consumer)
 {
-    *m = (struct member){.w = w, .group_name = group, .consumer_name = consumer};
+    *m = (struct group_member){.w = w, .group_name = group, .consumer_name = consumer};
     if ((m->group = stream_group_find(w->image, group)) == NULL)
         return false;
     m->consumer = stream_consumer_find(w->image, m->group, consumer);
@@ -28,7 +28,7 @@ bool member_join(struct member *m, struct writing *w, struct slice group, struct
 }
 
 bool member_open(struct exec *x, const struct key *key, struct slice group, struct slice consumer,
-                 struct writing *w, struct member *m)
+                 struct writing *w, struct group_member *m)
 {
     if (!stream_open(x, key, w))
         return false;
@@ -42,7 +42,7 @@ bool member_open(struct exec *x, const struct key *key, struct slice group, stru
     return true;
 }
 
-bool member_take_over(struct member *m, struct stream_id id, uint64_t delivered, uint64_t times)
+bool member_take_over(struct group_member *m, struct stream_id id, uint64_t delivered, uint64_t times)
 {
     struct stream_pending *row;
 
@@ -57,12 +57,12 @@ bool member_take_over(struct member *m, struct stream_id id, uint64_t delivered,
     return true;
 }
 
-bool member_give(struct member *m, struct stream_id id)
+bool member_give(struct group_member *m, struct stream_id id)
 {
     return member_take_over(m, id, stream_now(m->w->x), 1);
 }
 
-bool member_join_nobody(struct member *m, struct writing *w, struct slice group)
+bool member_join_nobody(struct group_member *m, struct writing *w, struct slice group)
 {
     if (!member_join(m, w, group, slice_of("")))
         return false;
@@ -71,12 +71,12 @@ bool member_join_nobody(struct member *m, struct writing *w, struct slice group)
     return true;
 }
 
-bool member_release(struct member *m, struct stream_id id, uint64_t times)
+bool member_release(struct group_member *m, struct stream_id id, uint64_t times)
 {
     return member_take_over(m, id, m->serial++, times);
 }
 
-void member_has_read(struct member *m, struct stream_id id)
+void member_note_read(struct group_member *m, struct stream_id id)
 {
     const struct stream *s = stream_look(m->w->image);
     struct stream_id deleted = stream_id_kept(s->deleted), last = stream_id_kept(m->group->last);
@@ -94,7 +94,7 @@ void member_has_read(struct member *m, struct stream_id id)
     m->has_read = true;
 }
 
-enum store_status member_close(struct member *m)
+enum store_status member_close(struct group_member *m)
 {
     bool in_place = m->w->image != NULL && m->w->image != m->w->run && m->w->made == NULL;
     enum store_status status;

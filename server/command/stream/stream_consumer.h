@@ -7,7 +7,7 @@
 
 #include "server/command/stream/streams.h"
 
-struct member {
+struct group_member {
     struct writing *w;
     struct slice group_name, consumer_name;
     struct stream_group *group;
@@ -16,30 +16,30 @@ struct member {
     /* After member_close(): the changes are stored. If the store has refused an entry, this is only true for
      * a large stream, which keeps the entries before that one. */
     bool is_stored;
-    bool has_read;   /* member_has_read() was called */
+    bool has_read;   /* member_note_read() was called */
     uint64_t serial; /* for the next entry of member_release() */
 };
 
 /* Finds the consumer or creates it, and updates the time of its last request. Returns false if the group does
  * not exist, or if there is no memory. Then nothing is open, and no reply was written. */
 bool member_open(struct exec *x, const struct key *key, struct slice group, struct slice consumer,
-                 struct writing *w, struct member *m);
+                 struct writing *w, struct group_member *m);
 /* Like member_open(), but for a stream that is already open. */
-bool member_join(struct member *m, struct writing *w, struct slice group, struct slice consumer);
+bool member_join(struct group_member *m, struct writing *w, struct slice group, struct slice consumer);
 /* Notes that the entry is pending for the consumer, and was delivered for the first time now. Returns false
  * if there is no memory. */
-bool member_give(struct member *m, struct stream_id id);
+bool member_give(struct group_member *m, struct stream_id id);
 /* Like member_give(), for an entry that is delivered again. */
-bool member_take_over(struct member *m, struct stream_id id, uint64_t delivered, uint64_t times);
+bool member_take_over(struct group_member *m, struct stream_id id, uint64_t delivered, uint64_t times);
 /* Like member_join(), for member_release(). Clients do not get to see a new consumer. */
-bool member_join_nobody(struct member *m, struct writing *w, struct slice group);
+bool member_join_nobody(struct group_member *m, struct writing *w, struct slice group);
 /* Notes that the entry is pending, but that no consumer has it. It is claimed after those that were released
  * earlier. Returns false if there is no memory. */
-bool member_release(struct member *m, struct stream_id id, uint64_t times);
+bool member_release(struct group_member *m, struct stream_id id, uint64_t times);
 /* Notes that the group has read up to this entry. The entry must be the next one after the last entry of the
  * group. */
-void member_has_read(struct member *m, struct stream_id id);
-enum store_status member_close(struct member *m);
+void member_note_read(struct group_member *m, struct stream_id id);
+enum store_status member_close(struct group_member *m);
 
 /* Finds a group in an image that is only read. Returns NULL if there is no such group. */
 const struct stream_group *stream_group_look(const uint8_t *image, struct slice name);

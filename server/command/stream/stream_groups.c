@@ -164,7 +164,7 @@ static void xgroup_createconsumer(struct exec *x, struct request *rq)
     const struct stream_consumer *c;
     struct stream_group *g;
     struct writing w;
-    struct member m;
+    struct group_member m;
 
     if ((g = open_group(x, rq, &w)) == NULL)
         return;
@@ -377,7 +377,7 @@ struct claim {
 };
 
 /* Opens the stream and the consumer that claims entries. Returns false if it has replied with an error. */
-static bool open_claimer(struct exec *x, const struct request *rq, struct writing *w, struct member *m)
+static bool open_claimer(struct exec *x, const struct request *rq, struct writing *w, struct group_member *m)
 {
     struct key key = exec_key(x, rq, 1);
     struct reading r;
@@ -399,7 +399,7 @@ static bool open_claimer(struct exec *x, const struct request *rq, struct writin
 
 /* Gives a pending entry to the consumer, and writes it to the reply. Returns false if the entry stays with
  * its old consumer. */
-static bool claim(struct exec *x, struct member *m, struct stream_id id, const struct claim *c)
+static bool claim(struct exec *x, struct group_member *m, struct stream_id id, const struct claim *c)
 {
     struct stream_pending *row = stream_pending_find(m->w->image, m->group, id);
     uint64_t times = row != NULL ? row->times : 0;
@@ -419,7 +419,7 @@ static bool claim(struct exec *x, struct member *m, struct stream_id id, const s
 
 /* Stores the claims. If the store refuses them, replaces the reply since `mark` by an error, and returns
  * false. */
-static bool close_claimer(struct exec *x, struct member *m, size_t mark)
+static bool close_claimer(struct exec *x, struct group_member *m, size_t mark)
 {
     enum store_status status = member_close(m);
 
@@ -483,7 +483,7 @@ void cmd_xclaim(struct exec *x, struct request *rq)
     uint32_t ids = 5, count = 0;
     struct stream_id id;
     struct writing w;
-    struct member m;
+    struct group_member m;
     size_t mark;
 
     while (ids < rq->argc && parse_stream_id(rq->argv[ids], 0, &id))
@@ -553,7 +553,7 @@ void cmd_xautoclaim(struct exec *x, struct request *rq)
     struct stream_rows at;
     struct autoclaim a;
     struct writing w;
-    struct member m;
+    struct group_member m;
     size_t mark;
 
     if (!read_autoclaim(x, rq, &a) || !open_claimer(x, rq, &w, &m))

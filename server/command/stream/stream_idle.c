@@ -19,7 +19,7 @@ static uint64_t idle_of(const struct stream_pending *row, uint64_t now)
 
 /* Copies the oldest `most` idle rows to `found`, and returns their number. `found` has room for twice as
  * many. When it is full, its newer half is dropped. */
-static size_t find_oldest(const struct member *m, uint64_t now, uint64_t idle_ms,
+static size_t find_oldest(const struct group_member *m, uint64_t now, uint64_t idle_ms,
                           struct stream_pending *found, size_t most)
 {
     const struct stream_pending *row, *bar = NULL;
@@ -49,7 +49,7 @@ void reply_claimed_entry(struct exec *x, struct stream_walk *walk, uint64_t idle
     reply_integer(x, times);
 }
 
-uint64_t stream_idle_claim(struct exec *x, struct member *m, uint64_t idle_ms, uint64_t most)
+uint64_t stream_idle_claim(struct exec *x, struct group_member *m, uint64_t idle_ms, uint64_t most)
 {
     size_t room = most < m->group->pending ? (size_t)most : m->group->pending, len;
     struct stream_pending *found = room > 0 ? malloc(2 * room * sizeof *found) : NULL;

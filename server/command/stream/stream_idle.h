@@ -10,7 +10,7 @@
 
 /* Gives up to `most` entries to the consumer that have been idle for at least `idle_ms`, the oldest delivery
  * first. Writes each to the reply, and returns their number. */
-uint64_t stream_idle_claim(struct exec *x, struct member *m, uint64_t idle_ms, uint64_t most);
+uint64_t stream_idle_claim(struct exec *x, struct group_member *m, uint64_t idle_ms, uint64_t most);
 /* Returns after how many ms the first entry can be claimed: 0 if there is one now, and UINT64_MAX
  * if nothing is pending. */
 uint64_t stream_idle_wait_ms(const struct exec *x, const uint8_t *image, const struct stream_group *group,

@@ -229,7 +229,7 @@ static bool may_read_groups(struct exec *x, const struct request *rq, const stru
 
 /* Replies with the pending entries of the consumer after an ID. If an entry was removed from the stream, it
  * has no fields. */
-static void reply_history(struct exec *x, struct member *m, struct stream_id id, uint64_t most)
+static void reply_history(struct exec *x, struct group_member *m, struct stream_id id, uint64_t most)
 {
     size_t mark = reply_array_open(x);
     struct stream_rows at;
@@ -260,7 +260,7 @@ static void reply_history(struct exec *x, struct member *m, struct stream_id id,
 
 /* Replies with entries that no consumer of the group has got yet, after those that it claims. An entry is
  * written only after it was noted as pending. Returns how many entries there were. */
-static uint64_t give_new(struct exec *x, struct member *m, const struct wish *w)
+static uint64_t give_new(struct exec *x, struct group_member *m, const struct wish *w)
 {
     size_t mark = reply_array_open(x);
     struct stream_id from = stream_id_kept(m->group->last);
@@ -274,7 +274,7 @@ static uint64_t give_new(struct exec *x, struct member *m, const struct wish *w)
             break;
         walk.image = m->w->image; /* the image may have moved */
         m->consumer->active = halves_of(stream_now(x));
-        member_has_read(m, walk.id);
+        member_note_read(m, walk.id);
         if (w->claims)
             reply_claimed_entry(x, &walk, 0, 0);
         else
@@ -320,7 +320,7 @@ static uint32_t read_group(struct exec *x, const struct request *rq, const struc
     size_t mark = out_mark(x->out);
     struct stream_id id;
     struct writing writing;
-    struct member m;
+    struct group_member m;
     bool some = true;
 
     if (is_new(word) && waits_in_vain(x, &key, w))

@@ -76,7 +76,8 @@ static uint64_t times_after(const struct release *r, uint32_t times)
 }
 
 /* Returns how many entries were released. Stops early if there is no memory. */
-static int64_t release(const struct request *rq, const struct release *r, struct writing *w, struct member *m)
+static int64_t release(const struct request *rq, const struct release *r, struct writing *w,
+                       struct group_member *m)
 {
     const struct stream_group *g = stream_group_find(w->image, rq->argv[2]);
     int64_t released = 0;
@@ -107,7 +108,7 @@ void cmd_xnack(struct exec *x, struct request *rq)
     struct key key = exec_key(x, rq, 1);
     enum store_status status;
     struct writing w;
-    struct member m = {.w = &w};
+    struct group_member m = {.w = &w};
     struct release r;
     int64_t released;
 

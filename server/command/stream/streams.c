@@ -1,6 +1,6 @@
 #include "server/command/stream/streams.h"
 
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 
 /* ---- changing ---- */
 

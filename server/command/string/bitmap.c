@@ -1,5 +1,5 @@
 /* bitmap.c - SETBIT, GETBIT, BITCOUNT, BITPOS and BITOP: strings as arrays of bits. */
-#include "server/client/command.h"
+#include "server/core/command.h"
 #include "server/command/string/bitmap.h"
 
 #include "server/base/bits.h"

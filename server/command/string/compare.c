@@ -64,6 +64,6 @@ void cmd_delex(struct exec *x, struct request *rq)
     condition = condition_of_word(rq->argv[2]);
     if (condition == IF_ANYTHING)
         reply_error(x, "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
-    else if (condition_is_sound(x, condition, rq->argv[3]))
+    else if (condition_is_valid(x, condition, rq->argv[3]))
         remove_if(x, rq, condition, rq->argv[3]);
 }

@@ -8,7 +8,7 @@
  * Commands with several keys are not isolated: between two keys of an MSET, MGET or DEL, other clients may
  * read and write. To prevent this, each command would have to lock many shards and wait for the slowest one.
  * Clients that need isolation can use MULTI, for which all other clients have to wait. */
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 #include "server/command/admission/admission.h"
 #include "server/command/arguments.h"
 #include "server/command/run.h"

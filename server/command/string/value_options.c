@@ -25,17 +25,17 @@ enum value_condition condition_of_word(struct slice word)
     return slice_is(word, "ifdne") ? IF_OTHER_DIGEST : IF_ANYTHING;
 }
 
-bool condition_is_sound(struct exec *x, enum value_condition condition, struct slice expected)
+bool condition_is_valid(struct exec *x, enum value_condition condition, struct slice expected)
 {
-    bool sound = expected.len == DIGEST_TEXT;
+    bool valid = expected.len == DIGEST_TEXT;
 
     if (condition != IF_SAME_DIGEST && condition != IF_OTHER_DIGEST)
         return true;
-    for (size_t i = 0; sound && i < expected.len; i++)
-        sound = isxdigit(expected.data[i]);
-    if (!sound)
+    for (size_t i = 0; valid && i < expected.len; i++)
+        valid = isxdigit(expected.data[i]);
+    if (!valid)
         reply_error(x, "ERR must be exactly 16 hexadecimal characters");
-    return sound;
+    return valid;
 }
 
 static bool has_digest(struct slice value, struct slice expected)
@@ -159,7 +159,7 @@ static bool read_options(struct exec *x, const struct request *rq, uint32_t from
     }
     if (!grace_fits(options))
         return reply_syntax_error(x);
-    return condition_is_sound(x, options->when, options->expected);
+    return condition_is_valid(x, options->when, options->expected);
 }
 
 bool read_set_options(struct exec *x, const struct request *rq, uint32_t from, struct value_options *options)

@@ -26,7 +26,7 @@ struct slice digest_of(struct slice value, char text[DIGEST_TEXT + 1]);
 /* Returns the condition for the word IFEQ, IFNE, IFDEQ or IFDNE, and IF_ANYTHING for all other words. */
 enum value_condition condition_of_word(struct slice word);
 /* Returns false, and replies with an error, if no value can have the digest `expected`. */
-bool condition_is_sound(struct exec *x, enum value_condition condition, struct slice expected);
+bool condition_is_valid(struct exec *x, enum value_condition condition, struct slice expected);
 /* Returns true if the value in an open edit of a string command meets the condition. */
 bool condition_holds(enum value_condition condition, struct slice expected, const struct store_edit *edit);
 

@@ -2,8 +2,8 @@
 #include <sodium.h>
 #include <stdlib.h>
 
-#include "server/client/login/denied.h"
-#include "server/client/login/session_user.h"
+#include "server/core/login/denied.h"
+#include "server/core/login/session_user.h"
 #include "server/command/handlers.h"
 #include "server/command/users/permit.h"
 #include "server/command/users/user_files.h"
@@ -182,8 +182,8 @@ static void acl_deluser(struct exec *x, struct request *rq)
 static void acl_genpass(struct exec *x, struct request *rq)
 {
     enum { BITS_MAX = 4096 };
-    unsigned char dice[BITS_MAX / 8];
-    char text[2 * sizeof dice + 1];
+    unsigned char rng[BITS_MAX / 8];
+    char text[2 * sizeof rng + 1];
     int64_t bits = 256;
 
     if (rq->argc > 3) {
@@ -196,8 +196,8 @@ static void acl_genpass(struct exec *x, struct request *rq)
                     "number up to %d",
                     BITS_MAX);
     } else {
-        randombytes_buf(dice, sizeof dice);
-        sodium_bin2hex(text, sizeof text, dice, sizeof dice);
+        randombytes_buf(rng, sizeof rng);
+        sodium_bin2hex(text, sizeof text, rng, sizeof rng);
         reply_bulk(x, (struct slice){(const uint8_t *)text, ((size_t)bits + 3) / 4});
     }
 }

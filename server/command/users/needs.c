@@ -43,7 +43,7 @@ static unsigned use_of(const char *flags)
     return use;
 }
 
-static void find_places(struct places *places, const struct description *d, uint32_t flags)
+static void find_places(struct places *places, const struct command_description *d, uint32_t flags)
 {
     const char *keys = d->keys;
     struct key_spec spec;
@@ -64,7 +64,7 @@ static void find_places(struct places *places, const struct description *d, uint
     }
 }
 
-static struct catalogue_row *add_row(const struct description *d, uint32_t flags)
+static struct catalogue_row *add_row(const struct command_description *d, uint32_t flags)
 {
     struct catalogue_row *row = &tables.rows[tables.catalogue.len];
     const char *categories = d->categories;
@@ -81,7 +81,7 @@ static struct catalogue_row *add_row(const struct description *d, uint32_t flags
 static void add_command(const struct command *c)
 {
     const struct command_family *family = c->family;
-    struct description d;
+    struct command_description d;
     struct catalogue_row *row;
 
     describe(&d, c);

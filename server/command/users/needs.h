@@ -7,7 +7,7 @@
 #define CORRAL_COMMAND_NEEDS_H
 
 #include "server/access/selector.h"
-#include "server/client/command.h"
+#include "server/core/command.h"
 
 /* Returns all commands of the tables, or NULL if there is no memory. The first call creates the catalogue,
  * which is never freed. */

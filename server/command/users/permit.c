@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "protocol/memcache_text.h"
-#include "server/client/login/denied.h"
-#include "server/client/login/session_user.h"
-#include "server/client/transaction.h"
+#include "server/core/login/denied.h"
+#include "server/core/login/session_user.h"
+#include "server/core/transaction.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/users/needs.h"
 

@@ -4,7 +4,7 @@
 #ifndef CORRAL_COMMAND_PERMIT_H
 #define CORRAL_COMMAND_PERMIT_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 
 struct rights;
 

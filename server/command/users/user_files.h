@@ -3,7 +3,7 @@
 #define CORRAL_USER_FILES_H
 
 #include "server/access/users.h"
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 /* Called at the start. Reads the users from aclfile or from the `user` lines of the configuration, and
  * requirepass. Returns false if it fails; `err` contains the reason. */

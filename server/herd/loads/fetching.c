@@ -274,10 +274,10 @@ static bool is_worth_waiting(const struct row *r, const struct fetching_by *by)
     int64_t took = r->slow_ms > 0 ? r->slow_ms : by->took.ms;
 
     if (r->in_vain && r->slow_ms == 0 && age < by->slowest.ms &&
-        by->slowest.ms * 7 / 8 <= age + by->patience.ms)
+        by->slowest.ms * 7 / 8 <= age + by->max_wait.ms)
         return true;
     return by->waits || by->takes_old ||
-           (fetching_fits(took, age + by->patience.ms) && !(r->in_vain && age > took + by->patience.ms));
+           (fetching_fits(took, age + by->max_wait.ms) && !(r->in_vain && age > took + by->max_wait.ms));
 }
 
 /* After a delete, the next request waits for a moment until the clients have stored their copies, which are
@@ -302,7 +302,7 @@ static bool awaits_quiet(const struct row *r, const struct fetching_by *by, inst
                                     : by->brief.ms - row_age(r->stale.drain_ms, by->now);
 
     *until = after(by->now, (span){left_ms});
-    return left_ms > 0 && (by->takes_old || fetching_fits(r->stale.took_ms * (int64_t)2, by->patience.ms));
+    return left_ms > 0 && (by->takes_old || fetching_fits(r->stale.took_ms * (int64_t)2, by->max_wait.ms));
 }
 
 /* Returns how many clients may be sent in this round. */
@@ -394,7 +394,7 @@ enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_b
     r->asked_again |= own && by->waits;
     if (by->waits && !is_free)
         pools_released(f->pools, &r->pool, by, own && by->blocked);
-    if (by->waits && (waited >= by->late.ms || waited >= by->patience.ms)) {
+    if (by->waits && (waited >= by->late.ms || waited >= by->max_wait.ms)) {
         miss->in_vain = !r->in_vain && r->slow_ms == 0;
         r->in_vain = true;
     }

@@ -92,11 +92,11 @@ struct fetching_by {
      * long does not wait at all. */
     span took;
     span slowest;     /* with a rule: how long the slowest keys of this kind take */
-    span patience;    /* how long this request may wait */
+    span max_wait;    /* how long this request may wait */
     bool takes_old;   /* the request gets an old value instead of waiting, so it loses no time */
     bool refreshes;   /* the key still has a value; see refresh.h */
     bool blocked;     /* the request cannot wait, because its connection is needed for other requests */
-    bool teaches;     /* if this miss begins a load, the caller wants to learn from it (habits.h) */
+    bool teaches;     /* if this miss begins a load, the caller wants to learn from it (fill_profiles.h) */
     uint32_t waiting; /* how many requests wait for the key */
     bool waits;       /* the request has been waiting for this key */
     instant began;    /* if it has: since when */

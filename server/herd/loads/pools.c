@@ -65,7 +65,7 @@ bool pools_has_queued(const struct pool_watch *w, const struct fetching_by *by)
 static bool is_silent(const struct fetching_by *by, uint16_t ms)
 {
     return (int16_t)(by->now.ms - ms) * 2 >=
-           (by->brief.ms < by->patience.ms ? by->brief.ms : by->patience.ms);
+           (by->brief.ms < by->max_wait.ms ? by->brief.ms : by->max_wait.ms);
 }
 
 bool pools_was_stuck(const struct pool_watch *w, const struct fetching_by *by)
@@ -79,7 +79,7 @@ void pools_released(struct pools *p, struct pool_watch *w, const struct fetching
 {
     int64_t waited = since(by->now, by->began).ms;
 
-    if (cut_short && waited < by->brief.ms && waited < by->patience.ms) {
+    if (cut_short && waited < by->brief.ms && waited < by->max_wait.ms) {
         note_trait(p, by, TRAIT_MULTIPLEXED);
     } else if (is_silent(by, w->joined_ms)) {
         w->free = pools_client(by->client);

@@ -36,11 +36,11 @@ void journal_free(struct journal **journal)
     for (struct journal_writer *w = j->writers, *next; w != NULL; w = next) {
         next = w->next;
         out_free(&w->group.out);
-        out_free(&w->for_heirs.out);
+        out_free(&w->for_standbys.out);
         out_free(&w->steps);
         free(w);
     }
-    out_free(&j->at_once.for_heirs.out);
+    out_free(&j->at_once.for_standbys.out);
     pthread_mutex_destroy(&j->walk_lock);
     pthread_mutex_destroy(&j->lock);
     free(j);
@@ -67,7 +67,7 @@ static void drop_frames(struct journal_reader *r)
     r->last = NULL;
 }
 
-static void has_news(struct journal_reader *r)
+static void wake_reader(struct journal_reader *r)
 {
     if (r->sleeps && !atomic_load_explicit(&r->journal->must_wake, memory_order_relaxed))
         atomic_store_explicit(&r->journal->must_wake, true, memory_order_relaxed);
@@ -79,7 +79,7 @@ static void fail(struct journal_reader *r, const char *why)
         r->failure = why;
     r->walk = WALK_NONE;
     drop_frames(r);
-    has_news(r);
+    wake_reader(r);
 }
 
 /* Returns the frame that gets so many more bytes, or NULL if memory is short. */
@@ -145,7 +145,7 @@ static struct frame *give(struct journal_reader *r, const struct records *record
     r->memory_bytes += f->out.len - before;
     if (f->out.failed)
         fail(r, no_memory);
-    has_news(r);
+    wake_reader(r);
     return r->failure == NULL ? f : NULL;
 }
 
@@ -181,7 +181,7 @@ uint64_t journal_last(const struct journal *j)
     return atomic_load(&j->last);
 }
 
-uint64_t journal_settled(const struct journal *j)
+uint64_t journal_committed(const struct journal *j)
 {
     uint64_t settled = atomic_load(&j->settled);
 
@@ -231,11 +231,11 @@ void journal_see_all(struct exec *x)
         store_keep_notes(x->local)->seen = last;
 }
 
-struct journal_figures journal_figures(struct journal *j)
+struct journal_stats journal_stats(struct journal *j)
 {
     LOCKED(&j->lock);
 
-    return j->figures;
+    return j->stats;
 }
 
 /* ---- writers ---- */
@@ -290,12 +290,12 @@ static bool is_too_far_behind(const struct journal_reader *r)
 /* A bound reader gets even an empty group, because it has to confirm its number. */
 static void give_group(struct journal_reader *r, const struct journal_writer *w)
 {
-    const struct records *all = r->wish.is_heir && w->is_not_for_heirs ? &no_records : &w->group;
-    const struct records *more = r->wish.is_heir ? &w->for_heirs : &no_records;
+    const struct records *all = r->wish.is_standby && w->is_not_for_standbys ? &no_records : &w->group;
+    const struct records *more = r->wish.is_standby ? &w->for_standbys : &no_records;
     uint64_t bytes = out_pending(&all->out) + out_pending(&more->out);
     struct frame *f;
 
-    if (r->walk == WALK_WANTED || (bytes == 0 && !all->out.failed && !r->wish.is_heir && !r->is_bound) ||
+    if (r->walk == WALK_WANTED || (bytes == 0 && !all->out.failed && !r->wish.is_standby && !r->is_bound) ||
         (f = give(r, all, more)) == NULL)
         return;
     f->group_bytes += bytes;
@@ -304,8 +304,8 @@ static void give_group(struct journal_reader *r, const struct journal_writer *w)
         fail(r, "the keys change faster than their changes can be written");
     if (has_backlog(r) && r->group_bytes > journal_backlog(r->journal))
         atomic_store_explicit(&r->journal->backlog, r->group_bytes, memory_order_relaxed);
-    if (r->wish.is_heir && journal_is_behind(r->journal))
-        atomic_fetch_or_explicit(&r->journal->server->modes, SERVER_HEIR, memory_order_relaxed);
+    if (r->wish.is_standby && journal_is_behind(r->journal))
+        atomic_fetch_or_explicit(&r->journal->server->modes, SERVER_STANDBY, memory_order_relaxed);
 }
 
 /* Returns the number of the group. The journal is locked. */
@@ -319,19 +319,19 @@ static uint64_t append(struct journal *j, struct journal_writer *w)
     mark_places(j, w, number);
     if (w->is_fence)
         atomic_store(&j->server->fence, number);
-    j->figures.groups++;
-    j->figures.bytes += out_pending(&w->group.out) + out_pending(&w->for_heirs.out);
-    j->figures.puts_of_large += w->puts_of_large;
+    j->stats.groups++;
+    j->stats.bytes += out_pending(&w->group.out) + out_pending(&w->for_standbys.out);
+    j->stats.puts_of_large += w->puts_of_large;
     return number;
 }
 
 static void writer_clear(struct journal_writer *w)
 {
     w->puts_of_large = 0;
-    w->is_not_for_heirs = w->is_fence = false;
+    w->is_not_for_standbys = w->is_fence = false;
     records_clear(&w->group);
-    if (w->for_heirs.out.len > 0 || w->for_heirs.out.failed)
-        records_clear(&w->for_heirs);
+    if (w->for_standbys.out.len > 0 || w->for_standbys.out.failed)
+        records_clear(&w->for_standbys);
 }
 
 void journal_append(struct journal *j, struct keep_notes *notes)

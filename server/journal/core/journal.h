@@ -18,7 +18,7 @@
 
 #include <sys/uio.h>
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 struct journal; /* server->journal, which always exists */
 struct journal_reader;
@@ -37,11 +37,11 @@ void journal_stay_on(struct journal *journal);
 /* The result does not become true while the caller is inside the gate. */
 bool journal_is_on(const struct journal *journal);
 
-struct journal_figures {
+struct journal_stats {
     uint64_t groups, bytes;
     uint64_t puts_of_large; /* how often an existing large collection or filter was recorded as a whole */
 };
-struct journal_figures journal_figures(struct journal *journal);
+struct journal_stats journal_stats(struct journal *journal);
 
 /* ---- readers ---- */
 
@@ -52,7 +52,7 @@ struct journal_wish {
     /* The reader fails if more than so many bytes wait for it. Large values are only pinned, and do not
      * count if writes wait for the reader. 0: no limit. */
     size_t backlog_max;
-    bool is_heir;      /* it also gets the records of heir_records.h */
+    bool is_standby;   /* it also gets the records of standby_records.h */
     bool slows_writes; /* it counts for journal_backlog() even while it is not bound */
     /* Called when there is news after journal_take() has returned NULL, at most once in each turn of a
      * worker. The journal is locked, so it must only wake a thread. */
@@ -95,7 +95,7 @@ void journal_reject(struct journal_reader *reader, struct journal_frame **frame)
 
 /* These four take no lock. Without a bound reader, all groups are settled, and the backlog is 0. */
 uint64_t journal_last(const struct journal *journal);
-uint64_t journal_settled(const struct journal *journal);
+uint64_t journal_committed(const struct journal *journal);
 uint64_t journal_taken(const struct journal *journal); /* the last group that any reader has taken */
 /* Returns how many bytes of groups, with their large values, the slowest bound reader has not confirmed. */
 uint64_t journal_backlog(const struct journal *journal);

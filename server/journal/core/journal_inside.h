@@ -4,7 +4,7 @@
 #ifndef CORRAL_JOURNAL_INSIDE_H
 #define CORRAL_JOURNAL_INSIDE_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/journal/core/journal.h"
 #include "server/journal/core/record.h"
 #include "server/store/eviction/keep_watch.h"
@@ -24,14 +24,14 @@ struct records {
 /* Each thread that changes kept keys has one. */
 struct journal_writer {
     struct journal_writer *next;
-    struct records group, for_heirs;
-    bool is_not_for_heirs;                /* they do not get `group` */
+    struct records group, for_standbys;
+    bool is_not_for_standbys;             /* they do not get `group` */
     bool is_fence;                        /* all replies have to wait for the group */
     uint64_t places[JOURNAL_PLACES / 64]; /* one bit for each place of the group's keys */
     uint64_t place_words;                 /* one bit for each of these words that is not 0 */
     bool concerns_all;                    /* the group drops keys that it does not name */
     struct out steps;                     /* of the open edit */
-    uint64_t puts_of_large;               /* see struct journal_figures */
+    uint64_t puts_of_large;               /* see struct journal_stats */
 };
 
 struct frame {
@@ -77,7 +77,7 @@ struct journal {
     _Alignas(64) pthread_mutex_t lock;
     struct journal_reader *readers;
     struct journal_writer *writers;
-    struct journal_figures figures;
+    struct journal_stats stats;
     struct journal_writer at_once; /* for journal_append_at_once() */
     _Atomic uint64_t last, backlog, taken;
     _Alignas(64) _Atomic bool must_wake;

@@ -53,7 +53,7 @@ static enum keep_moves move(struct journal *j, struct worker *w, int64_t until_n
     }
     if (moves == MOVES_NONE && j->moved_until == 0)
         j->moved_until = journal_last(j) + 1;
-    if (moves == MOVES_NONE && journal_settled(j) + 1 >= j->moved_until) {
+    if (moves == MOVES_NONE && journal_committed(j) + 1 >= j->moved_until) {
         j->moved_until = 0;
         store_end_moves(j->server->store);
     } else {

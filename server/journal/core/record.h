@@ -23,14 +23,14 @@
  *   COPY       like PUT
  *   UNCOPY     key
  *   PROLONG    key | 1 if it expires, or 0 | signed: time to live
- *   NOTE       text, see nodes/near/notes.h
+ *   NOTE       text, see nodes/locations/move_notes.h
  *
  *   head       bits of enum record_head | signed: time to live | cas | number of tags, and 8 bytes for each
  */
 #ifndef CORRAL_JOURNAL_RECORD_H
 #define CORRAL_JOURNAL_RECORD_H
 
-#include "server/client/out.h"
+#include "server/core/out.h"
 
 enum record_kind {
     RECORD_TIME = 1,

@@ -171,8 +171,8 @@ void journal_end_group(struct exec *x)
     const struct journal_writer *w = notes->writer;
 
     notes->is_in_group = false;
-    if (w != NULL &&
-        (w->group.out.len > 0 || w->group.out.failed || w->for_heirs.out.len > 0 || w->for_heirs.out.failed))
+    if (w != NULL && (w->group.out.len > 0 || w->group.out.failed || w->for_standbys.out.len > 0 ||
+                      w->for_standbys.out.failed))
         journal_append(x->server->journal, notes);
 }
 
@@ -188,7 +188,7 @@ struct journal_writer *recording_for(struct journal *j, const struct key *key, s
     return w;
 }
 
-/* A limit on its age (groups/followed.h) may shorten the life of a brief value at any change. */
+/* A limit on its age (groups/age_limits.h) may shorten the life of a brief value at any change. */
 static bool needs_put(const struct journal_writer *w, const struct store_edit *e, unsigned what)
 {
     bool has_steps = (what & NOTED_STEPS) && w->steps.len > 0 && !w->steps.failed;
@@ -228,7 +228,7 @@ static void removed(void *arg, struct store_edit *e)
 
     if (w == NULL)
         return;
-    w->is_not_for_heirs = notes->freezes && !notes->is_in_group;
+    w->is_not_for_standbys = notes->retains && !notes->is_in_group;
     put_key(arg, &w->group, RECORD_DROP, e);
     recording_end(arg, notes);
 }

@@ -5,7 +5,7 @@
 #ifndef CORRAL_JOURNAL_RECORDING_H
 #define CORRAL_JOURNAL_RECORDING_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 /* An atomic request begins and ends. Call the second function before other workers can use its keys. */
 void journal_begin_group(struct exec *x);

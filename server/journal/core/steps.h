@@ -8,7 +8,7 @@
 #ifndef CORRAL_JOURNAL_STEPS_H
 #define CORRAL_JOURNAL_STEPS_H
 
-#include "server/client/out.h"
+#include "server/core/out.h"
 #include "server/collection/stream_group.h"
 #include "server/store/eviction/keep_watch.h"
 

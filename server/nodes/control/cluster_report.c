@@ -4,25 +4,25 @@
 #include <string.h>
 
 #include "server/base/check.h"
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 #include "server/nodes/control/consistency.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
-#include "server/nodes/near/joined.h"
+#include "server/nodes/locations/joint_keys.h"
 
 /* The counters of workers that belong to the cluster report. counters.def says what they count. */
 static const char *const prefixes[] = {"link_",     "call_",    "forward_", "near_",   "gather_", "redirect_",
                                        "handover_", "batches_", "joint_",   "joined_", "standby_"};
 
 struct sheet {
-    struct cluster_figure *figures;
+    struct cluster_figure *stats;
     size_t len;
 };
 
 static void put(struct sheet *sheet, const char *name, uint64_t value)
 {
-    CHECK(sheet->len < CLUSTER_FIGURES_MAX);
-    sheet->figures[sheet->len++] = (struct cluster_figure){name, value};
+    CHECK(sheet->len < CLUSTER_STATS_MAX);
+    sheet->stats[sheet->len++] = (struct cluster_figure){name, value};
 }
 
 static unsigned granules_held(const struct routes *r, unsigned *pulling)
@@ -63,7 +63,7 @@ static void put_status(struct sheet *sheet, const struct control_status *s)
     put(sheet, "placements", s->placements);
     put(sheet, "letters_dropped", s->letters_dropped);
     put(sheet, "learned", s->learned);
-    put(sheet, "seats", s->voters.seats);
+    put(sheet, "seats", s->voters.voters);
     put(sheet, "seats_answering", s->voters.answering);
     put(sheet, "seats_vouching", s->voters.vouching);
     put(sheet, "vote_needed", s->voters.needed);
@@ -105,11 +105,11 @@ static unsigned copied_percent(struct server *server, const struct routes *r, co
     return known && !s->voters.fragile ? hooks.copied_percent(server, r) : 0;
 }
 
-size_t cluster_figures(struct server *server, const struct counters *counters,
-                       struct cluster_figure figures[CLUSTER_FIGURES_MAX])
+size_t cluster_stats(struct server *server, const struct counters *counters,
+                     struct cluster_figure stats[CLUSTER_STATS_MAX])
 {
     const struct routes *routes = routes_pin_current(server);
-    struct sheet sheet = {figures, 0};
+    struct sheet sheet = {stats, 0};
     struct control_status status;
 
     if (server->control == NULL || routes == NULL) {
@@ -118,8 +118,8 @@ size_t cluster_figures(struct server *server, const struct counters *counters,
     }
     control_status(server->control, &status);
     put_view(&sheet, routes);
-    put(&sheet, "joined_away", joined_sizes(server->joined).away);
-    put(&sheet, "joined_guests", joined_sizes(server->joined).guests);
+    put(&sheet, "joined_away", joint_keys_sizes(server->joint_keys).away);
+    put(&sheet, "joined_guests", joint_keys_sizes(server->joint_keys).guests);
     if (server->standby != NULL)
         put(&sheet, "standby_percent", copied_percent(server, routes, &status));
     put_status(&sheet, &status);

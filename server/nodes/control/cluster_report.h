@@ -2,18 +2,18 @@
 #ifndef CORRAL_CLUSTER_REPORT_H
 #define CORRAL_CLUSTER_REPORT_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 struct cluster_figure {
     const char *name; /* without the prefix cluster_ */
     uint64_t value;
 };
-enum { CLUSTER_FIGURES_MAX = 192 };
+enum { CLUSTER_STATS_MAX = 192 };
 
 /* Writes the statistics and returns how many there are; 0 if the node is in no cluster. `counters` are
  * those of the node. The report includes the ones whose name begins with a prefix in cluster_report.c. */
-size_t cluster_figures(struct server *server, const struct counters *counters,
-                       struct cluster_figure figures[CLUSTER_FIGURES_MAX]);
+size_t cluster_stats(struct server *server, const struct counters *counters,
+                     struct cluster_figure stats[CLUSTER_STATS_MAX]);
 
 /* Writes the i-th line of text, in the form "name:text": the consistency, the voters, and the members that
  * are missing. Returns false if there are no more lines. */

@@ -36,11 +36,11 @@ const char *consistency_promise(const struct cluster_voters *s)
 }
 
 /* Returns the first voter in this state, or NULL. */
-static const struct cluster_voter *find(const struct cluster_voters *s, enum seat_state state)
+static const struct cluster_voter *find(const struct cluster_voters *s, enum voter_status state)
 {
-    for (unsigned i = 0; i < s->seats; i++)
-        if (s->seat[i].state == state)
-            return &s->seat[i];
+    for (unsigned i = 0; i < s->voters; i++)
+        if (s->voter[i].state == state)
+            return &s->voter[i];
     return NULL;
 }
 
@@ -51,16 +51,16 @@ static unsigned name_absent(const struct cluster_voters *s, char *text, size_t l
     unsigned count = 0, named = 0;
     size_t written;
 
-    for (unsigned i = 0; i < s->seats; i++)
-        count += s->seat[i].state == SEAT_STATE_ABSENT;
+    for (unsigned i = 0; i < s->voters; i++)
+        count += s->voter[i].state == VOTER_STATUS_ABSENT;
     written = (size_t)snprintf(text, len, "the node%s at ", count == 1 ? "" : "s");
-    for (unsigned i = 0; i < s->seats && written < len; i++) {
+    for (unsigned i = 0; i < s->voters && written < len; i++) {
         char at[ADDRESS_TEXT_MAX] = "a name that has no address";
 
-        if (s->seat[i].state != SEAT_STATE_ABSENT)
+        if (s->voter[i].state != VOTER_STATUS_ABSENT)
             continue;
-        if (s->seat[i].name.port != 0)
-            address_print(&s->seat[i].name, at);
+        if (s->voter[i].name.port != 0)
+            address_print(&s->voter[i].name, at);
         named++;
         written += (size_t)snprintf(text + written, len - written, "%s%s",
                                     named == 1       ? ""
@@ -71,11 +71,12 @@ static unsigned name_absent(const struct cluster_voters *s, char *text, size_t l
     return count;
 }
 
-static void advise_on_seats(const struct cluster_voters *s, char *text, size_t len)
+static void advise_on_voters(const struct cluster_voters *s, char *text, size_t len)
 {
-    const struct cluster_voter *other = find(s, SEAT_STATE_OTHER_LIST), *absent = find(s, SEAT_STATE_ABSENT);
-    const struct cluster_voter *failing = find(s, SEAT_STATE_DISK_FAILS);
-    char at[ADDRESS_TEXT_MAX] = "", nodes[SEATS_MAX * ADDRESS_TEXT_MAX + 32];
+    const struct cluster_voter *other = find(s, VOTER_STATUS_OTHER_LIST),
+                               *absent = find(s, VOTER_STATUS_ABSENT);
+    const struct cluster_voter *failing = find(s, VOTER_STATUS_DISK_FAILS);
+    char at[ADDRESS_TEXT_MAX] = "", nodes[VOTER_SET_MAX * ADDRESS_TEXT_MAX + 32];
     int written;
     bool one;
 
@@ -95,9 +96,9 @@ static void advise_on_seats(const struct cluster_voters *s, char *text, size_t l
                  at);
         return;
     }
-    if (s->answering == s->seats || (is_served(s) && absent == NULL))
+    if (s->answering == s->voters || (is_served(s) && absent == NULL))
         return;
-    written = snprintf(text, len, "%u of %u voters answer%s%s: ", s->answering, s->seats,
+    written = snprintf(text, len, "%u of %u voters answer%s%s: ", s->answering, s->voters,
                        s->answering == 1 ? "s" : "", is_served(s) ? "" : ", and this node serves nothing");
     if (absent == NULL) {
         snprintf(text + written, len - (size_t)written, "wait for the nodes that have just been started");
@@ -133,7 +134,7 @@ void consistency_advice(const struct cluster_voters *s, char text[CONSISTENCY_AD
     case CLUSTER_UNASKED:
     case CLUSTER_ALONE:
     case CLUSTER_BINDS: return;
-    case CLUSTER_BOUND: advise_on_seats(s, text, CONSISTENCY_ADVICE_MAX); return;
+    case CLUSTER_BOUND: advise_on_voters(s, text, CONSISTENCY_ADVICE_MAX); return;
     case CLUSTER_MIXED:
         node_id_to_text(&s->one, id);
         snprintf(text, CONSISTENCY_ADVICE_MAX,
@@ -177,12 +178,12 @@ static void advise_on_zone(const struct cluster_voters *s, char text[CONSISTENCY
              "the zone '%s' has %u of %u voters, so the cluster stops if it fails. Begin cluster-seeds with "
              "nodes of different zones on all nodes, and restart them one by one. Then restart each voter "
              "that is not one of these seeds. All nodes need a cluster-config-file",
-             s->crowded_zone, s->crowded_voters, s->seats);
+             s->crowded_zone, s->crowded_voters, s->voters);
 }
 
 /* ---- INFO ---- */
 
-static const char *seat_state_name(enum seat_state state)
+static const char *voter_status_name(enum voter_status state)
 {
     static const char *const names[] = {"answers", "silent", "absent", "other-seeds", "disk-fails"};
 
@@ -199,7 +200,7 @@ static bool has_advice(const struct cluster_voters *s)
 
 size_t consistency_lines(const struct cluster_voters *s)
 {
-    return 1 + s->seats + has_advice(s) + (s->crowded_voters > 0);
+    return 1 + s->voters + has_advice(s) + (s->crowded_voters > 0);
 }
 
 void consistency_line(const struct cluster_voters *s, size_t i, char *line, size_t len)
@@ -210,24 +211,24 @@ void consistency_line(const struct cluster_voters *s, size_t i, char *line, size
         snprintf(line, len, "consistency:%s", consistency_promise(s));
         return;
     }
-    if (i > s->seats + has_advice(s)) {
+    if (i > s->voters + has_advice(s)) {
         advise_on_zone(s, advice);
         snprintf(line, len, "zone_advice:%s", advice);
         return;
     }
-    if (i > s->seats) {
+    if (i > s->voters) {
         consistency_advice(s, advice);
         snprintf(line, len, "advice:%s", advice);
         return;
     }
-    if (s->seat[i - 1].known) {
-        node_id_to_text(&s->seat[i - 1].node, id);
+    if (s->voter[i - 1].known) {
+        node_id_to_text(&s->voter[i - 1].node, id);
         id[NODE_ID_TEXT] = '\0';
     }
-    if (s->seat[i - 1].at.port != 0)
-        address_print(&s->seat[i - 1].at, at);
+    if (s->voter[i - 1].at.port != 0)
+        address_print(&s->voter[i - 1].at, at);
     snprintf(line, len, "seat%zu:node=%s,addr=%s,state=%s", i - 1, id, at,
-             seat_state_name(s->seat[i - 1].state));
+             voter_status_name(s->voter[i - 1].state));
 }
 
 /* ---- the log ---- */
@@ -256,7 +257,7 @@ static void log_zone(struct consistency_log *log, const struct cluster_voters *n
 }
 
 void consistency_log(struct consistency_log *log, const struct cluster_voters *now, int64_t now_ms,
-                     int64_t patience_ms)
+                     int64_t max_wait_ms)
 {
     char advice[CONSISTENCY_ADVICE_MAX];
 
@@ -265,11 +266,11 @@ void consistency_log(struct consistency_log *log, const struct cluster_voters *n
         log->seen = *now;
         log->since_ms = now_ms;
     }
-    if (is_same(now, &log->told) || now_ms - log->since_ms < patience_ms)
+    if (is_same(now, &log->told) || now_ms - log->since_ms < max_wait_ms)
         return;
     log->told = *now;
     consistency_advice(now, advice);
     log_event(advice[0] != '\0' ? LOG_LEVEL_WARNING : LOG_LEVEL_NOTICE, "cluster_consistency",
-              "promised=%s seats=%u answering=%u advice=\"%s\"", consistency_promise(now), now->seats,
+              "promised=%s seats=%u answering=%u advice=\"%s\"", consistency_promise(now), now->voters,
               now->answering, advice);
 }

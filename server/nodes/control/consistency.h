@@ -35,9 +35,9 @@ struct consistency_log {
     int64_t since_ms;
     int64_t zone_due_ms; /* when to warn of a zone with too many voters; 0: there is none */
 };
-/* Logs a change after it has lasted for `patience_ms`, because nodes that are just starting are not worth
+/* Logs a change after it has lasted for `max_wait_ms`, because nodes that are just starting are not worth
  * a line. */
 void consistency_log(struct consistency_log *log, const struct cluster_voters *now, int64_t now_ms,
-                     int64_t patience_ms);
+                     int64_t max_wait_ms);
 
 #endif

@@ -13,12 +13,12 @@
 #include "server/base/log.h"
 #include "server/base/process/start_again.h"
 #include "server/base/process/supervisor.h"
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 #include "server/nodes/control/control_inside.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/loss/aside.h"
 #include "server/nodes/near/borrowed.h"
-#include "server/nodes/near/joined.h"
+#include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/near/loans.h"
 
 enum {
@@ -218,11 +218,11 @@ static bool may_leave(void *owner)
     bool has_no_loans = borrowed_close(c->server->borrowed);
     enum departure leaving;
 
-    joined_shut(c->server->joined);
+    joint_keys_shut(c->server->joint_keys);
     leaving = hooks.departure(c->server);
-    if (c->joined_until_ms == 0 || leaving >= DEPARTURE_IS_HEIR)
-        c->joined_until_ms = now_ms() + JOINED_MS;
-    return (leaving == DEPARTURE_FREE && has_no_loans) || now_ms() >= c->joined_until_ms;
+    if (c->joint_keys_until_ms == 0 || leaving >= DEPARTURE_IS_STANDBY)
+        c->joint_keys_until_ms = now_ms() + JOINED_MS;
+    return (leaving == DEPARTURE_FREE && has_no_loans) || now_ms() >= c->joint_keys_until_ms;
 }
 
 static bool on_saves(void *owner)
@@ -361,28 +361,29 @@ static void on_voters(void *owner, const struct voters_record *record)
 
 /* ---- hooks of cluster.h for standby copies ---- */
 
-static bool on_bequest(void *owner, const struct holder *dead, unsigned granule, struct bequest *out)
+static bool on_manifest_entry(void *owner, const struct holder *dead, unsigned granule,
+                              struct manifest_entry *out)
 {
     const struct control *c = owner;
 
-    return hooks.bequest(c->server, dead, granule, out);
+    return hooks.manifest_entry(c->server, dead, granule, out);
 }
 
-static void on_inherits(void *owner, unsigned granule, const struct holder *dead, enum legacy legacy)
+static void on_takes_over(void *owner, unsigned granule, const struct holder *dead, enum promotion promotion)
 {
     const struct control *c = owner;
 
-    hooks.inherits(c->server, granule, dead, legacy);
+    hooks.takes_over(c->server, granule, dead, promotion);
 }
 
-static uint32_t on_strikes(void *owner, const struct holder *giver)
+static uint32_t on_fence_count(void *owner, const struct holder *donor)
 {
     const struct control *c = owner;
 
-    return hooks.strikes_of(c->server, giver);
+    return hooks.fence_count_of(c->server, donor);
 }
 
-static void open_letter(struct control *c, const struct notice *notice)
+static void open_worker_msg(struct control *c, const struct notice *notice)
 {
     switch (notice->kind) {
     case NOTICE_MEET: seeds_meet(c, notice->seed); return;
@@ -397,13 +398,13 @@ static void open_letter(struct control *c, const struct notice *notice)
     }
 }
 
-static void open_letters(struct control *c)
+static void open_worker_msgs(struct control *c)
 {
     struct notice notices[NOTICES_MAX];
     size_t count = mailbox_take(c, notices);
 
     for (size_t i = 0; i < count; i++)
-        open_letter(c, &notices[i]);
+        open_worker_msg(c, &notices[i]);
     if (atomic_exchange(&c->has_flushed, false))
         cluster_flushed(c->cluster);
     for (unsigned word = 0; word < GRANULES_MAX / 64; word++) {
@@ -423,7 +424,7 @@ static void show(struct control *c, int64_t now)
 {
     if (c->members_changed) {
         c->members_changed = false;
-        mailbox_show_figures(c); /* first, so that INFO never counts a voter that it shows as gone */
+        mailbox_show_stats(c); /* first, so that INFO never counts a voter that it shows as gone */
         mailbox_show_members(c);
         c->next_status_ms = now;
     }
@@ -434,7 +435,7 @@ static void show(struct control *c, int64_t now)
     if (now < c->next_status_ms)
         return;
     c->next_status_ms = now + STATUS_MS;
-    mailbox_show_figures(c);
+    mailbox_show_stats(c);
     consistency_log(&c->consistency, &c->status.voters, now,
                     (int64_t)c->server->options.cluster_lease_ms * 5 / 4);
 }
@@ -461,7 +462,7 @@ static void begin_fence(struct control *c)
 
     cluster_set_replication(c->cluster, option_live(&c->server->options, min_replicas_to_write) != 0,
                             task == FENCE_IS_DEFERRED || task == FENCE_BY_TRANSFER);
-    c->striking = task == FENCE_AT_ONCE || task == FENCE_BY_TRANSFER;
+    c->is_fencing = task == FENCE_AT_ONCE || task == FENCE_BY_TRANSFER;
     if (task == FENCE_AT_ONCE)
         cluster_rename(c->cluster);
     else if (task == FENCE_BY_TRANSFER)
@@ -470,20 +471,20 @@ static void begin_fence(struct control *c)
 
 /* If an heir has failed, all items get a new lineage. Its will is worth nothing when a majority of the voters
  * knows this. */
-static void tend_heirs(struct control *c)
+static void tend_standbys(struct control *c)
 {
     cluster_set_keeps_keys(c->cluster, store_has_keep_rules(c->server->store));
     log_awaited(c);
-    if (c->striking && cluster_is_renamed(c->cluster)) {
-        c->striking = false;
-        (void)publish_will(c); /* the next standby must get the new data epochs with its first manifest */
-        hooks.struck(c->server);
+    if (c->is_fencing && cluster_is_renamed(c->cluster)) {
+        c->is_fencing = false;
+        (void)publish_manifest(c); /* the next standby must get the new data epochs with its first manifest */
+        hooks.fenced(c->server);
         terms_look(c);
     }
-    if (!c->striking)
+    if (!c->is_fencing)
         begin_fence(c);
-    if (publish_will(c))
-        cluster_will_is_known(c->cluster);
+    if (publish_manifest(c))
+        cluster_on_manifest_acked(c->cluster);
 }
 
 static void turn(struct control *c, int limit_ms)
@@ -494,7 +495,7 @@ static void turn(struct control *c, int limit_ms)
 
     poll(fds, 2, limit_ms);
     if (fds[0].revents != 0)
-        open_letters(c);
+        open_worker_msgs(c);
     real_transport_turn(c->transport, 0);
     if (c->seeds_changed) {
         c->seeds_changed = false;
@@ -503,7 +504,7 @@ static void turn(struct control *c, int limit_ms)
         seeds_look_up(c);
     }
     if (c->server->standby != NULL)
-        tend_heirs(c);
+        tend_standbys(c);
     now = now_ms();
     identity_keep(c, now);
     secrets_step(c->secrets, now);
@@ -649,7 +650,7 @@ static bool open_cluster(struct control *c, char *err, size_t err_len)
     snprintf(self.zone, sizeof self.zone, "%s", c->place.zone);
     memcpy(options.identity, c->identity.id, sizeof options.identity);
     options.epoch = (uint64_t)time(NULL);
-    seeds_choose_seats(c, &options);
+    seeds_choose_voters(c, &options);
     options.strict = c->server->options.consistency == CONSISTENCY_STRICT;
     options.lease_us = (int64_t)c->server->options.cluster_lease_ms * 1000;
     atomic_init(&c->server->serving.strict, options.strict && !options.alone);
@@ -663,9 +664,9 @@ static bool open_cluster(struct control *c, char *err, size_t err_len)
     if (!read_opening(c, &options.opens_us, err, err_len))
         return false;
     if (c->server->standby != NULL) {
-        on.bequest = on_bequest;
-        on.strikes = on_strikes;
-        on.inherits = on_inherits;
+        on.manifest_entry = on_manifest_entry;
+        on.fence_count = on_fence_count;
+        on.takes_over = on_takes_over;
     }
     c->cluster = cluster_new(&options, &self, real_transport_seam(c->transport), on);
     if (c->cluster != NULL)

@@ -14,7 +14,7 @@
 
 #include "cluster/cluster.h"
 #include "cluster/real/real_transport.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 /* Opens cluster-port and reads the files. Without cluster-enabled, it does nothing, and server->control
  * stays NULL. Returns false on errors; `err` then says what to do. */

@@ -39,7 +39,7 @@ enum {
     MET_MAX = 16 /* addresses from CLUSTER MEET; a new one replaces the oldest */
 };
 
-struct known {
+struct known_member {
     struct node_id id;
     uint8_t state; /* enum member_state */
 };
@@ -74,10 +74,11 @@ struct control {
     size_t seed_count, met_count;
     struct address found[SEEDS_MAX + MET_MAX]; /* their current addresses */
     size_t found_count;
-    unsigned seats;          /* number of seeds, from the first one on, that are voters */
-    bool seats_unclear;      /* this was already logged */
-    int64_t drain_until_ms;  /* 0: the node does not drain */
-    int64_t joined_until_ms; /* until then, a draining node waits for joined keys (near/joined.h) */
+    unsigned voters;        /* number of seeds, from the first one on, that are voters */
+    bool voters_unclear;    /* this was already logged */
+    int64_t drain_until_ms; /* 0: the node does not drain */
+    int64_t
+        joint_keys_until_ms; /* until then, a draining node waits for joined keys (locations/joint_keys.h) */
     /* The last node that has joined with weight 0, and until when a draining node waits for its weight. */
     struct node_id newcomer;
     int64_t newcomer_until_ms;
@@ -85,7 +86,7 @@ struct control {
     bool waited;        /* the drain is over, and no operator has ended it early */
     bool told_delay;    /* the log has said why the stop takes so long */
     bool awaits_holder; /* the log has said so */
-    bool striking;      /* waits until the voters know the new lineages, see standby/standby.h */
+    bool is_fencing;    /* waits until the voters know the new lineages, see standby/standby.h */
     bool stop, left, members_changed, seeds_changed;
     struct first_share first_share;
     /* for consistency strict: until when each serving lease lasts, as reported by cluster.h */
@@ -109,7 +110,7 @@ struct control {
     pthread_mutex_t lock;
     int eventfd;
     struct notice notices[NOTICES_MAX];
-    size_t letter_count;
+    size_t notice_count;
     _Atomic uint64_t pulled[GRANULES_MAX / 64];
     _Atomic uint64_t brought[GRANULES_MAX / 64]; /* the same for control_brought() */
     _Atomic bool has_flushed;
@@ -117,7 +118,7 @@ struct control {
     _Atomic int64_t failed_ms; /* when this node last declared another one dead; 0: never */
     _Atomic uint64_t letters_dropped;
     struct control_status status;
-    struct known *known; /* the members, for CLUSTER FORGET */
+    struct known_member *known; /* the members, for CLUSTER FORGET */
     size_t known_count;
 };
 
@@ -134,7 +135,7 @@ bool mailbox_put(struct control *control, const struct notice *notice);
 size_t mailbox_take(struct control *control, struct notice notices[NOTICES_MAX]);
 /* These two publish the members and the statistics for other threads. */
 void mailbox_show_members(struct control *control);
-void mailbox_show_figures(struct control *control);
+void mailbox_show_stats(struct control *control);
 
 /* node_identity.c */
 void identity_remember(struct control *control);
@@ -146,7 +147,7 @@ void identity_keep(struct control *control, int64_t now_ms);
 /* seeds.c */
 /* Returns false on errors; `err` is then one line that says what to do. */
 bool seeds_read(struct control *control, const char *words, char *err, size_t err_len);
-void seeds_choose_seats(struct control *control, struct cluster_options *options);
+void seeds_choose_voters(struct control *control, struct cluster_options *options);
 /* Replaces the addresses at which membership looks for other nodes: those of the seeds, and those in the
  * state file. */
 void seeds_tell(struct control *control);
@@ -162,7 +163,7 @@ bool publish_let_go(void *owner, bool *granules);
 /* Publishes the same state again, after the set of closed granules has changed. */
 void publish_again(struct control *control);
 /* Gives the present will to the heirs. Returns true if they have it already. */
-bool publish_will(struct control *c);
+bool publish_manifest(struct control *c);
 /* Called in each turn: completes the work that has to wait until all workers use the latest routes. */
 void publish_follow(struct control *control);
 /* terms.c: terms_leased() is a hook of cluster.h; terms_look() is called when there are new routes */

@@ -3,7 +3,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "server/client/figures/statistics.h"
+#include "server/core/stats/statistics.h"
 #include "server/nodes/control/control_inside.h"
 #include "server/nodes/control/routes.h"
 
@@ -33,8 +33,8 @@ bool mailbox_put(struct control *c, const struct notice *notice)
     bool fits;
 
     pthread_mutex_lock(&c->lock);
-    if ((fits = c->letter_count < room))
-        c->notices[c->letter_count++] = *notice;
+    if ((fits = c->notice_count < room))
+        c->notices[c->notice_count++] = *notice;
     pthread_mutex_unlock(&c->lock);
     if (fits)
         eventfd_write(c->eventfd, 1);
@@ -50,9 +50,9 @@ size_t mailbox_take(struct control *c, struct notice notices[NOTICES_MAX])
 
     eventfd_read(c->eventfd, &ignored);
     LOCKED(&c->lock);
-    count = c->letter_count;
+    count = c->notice_count;
     memcpy(notices, c->notices, count * sizeof *notices);
-    c->letter_count = 0;
+    c->notice_count = 0;
     return count;
 }
 
@@ -214,9 +214,9 @@ static struct address name_at(struct membership *members, struct address at)
 
 static void name_troubled_voters(struct membership *members, struct cluster_voters *voters)
 {
-    for (unsigned i = 0; i < voters->seats; i++) {
-        if (voters->seat[i].state != SEAT_STATE_ANSWERS)
-            voters->seat[i].name = name_at(members, voters->seat[i].at);
+    for (unsigned i = 0; i < voters->voters; i++) {
+        if (voters->voter[i].state != VOTER_STATUS_ANSWERS)
+            voters->voter[i].name = name_at(members, voters->voter[i].at);
     }
     voters->bad_disk_at = name_at(members, voters->bad_disk_at);
 }
@@ -240,7 +240,7 @@ void mailbox_show_members(struct control *c)
     struct control_status seen = {.health = 0};
     uint32_t cursor = 0;
     const struct record *r;
-    struct known *known;
+    struct known_member *known;
     size_t count = 0;
 
     while ((r = membership_next(members, &cursor)) != NULL) {
@@ -255,7 +255,7 @@ void mailbox_show_members(struct control *c)
     cursor = 0;
     for (size_t i = 0; known != NULL && i < count; i++) {
         r = membership_next(members, &cursor);
-        known[i] = (struct known){r->id, r->state};
+        known[i] = (struct known_member){r->id, r->state};
     }
     LOCKED(&c->lock);
     memcpy(c->status.members, seen.members, sizeof seen.members);
@@ -284,7 +284,7 @@ static bool has_share(struct control *c)
     return c->first_share.is_over;
 }
 
-void mailbox_show_figures(struct control *c)
+void mailbox_show_stats(struct control *c)
 {
     bool share = has_share(c);
     struct membership *members = cluster_membership(c->cluster);

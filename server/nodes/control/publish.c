@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "server/base/log.h"
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 #include "server/nodes/control/control_inside.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/loss/losses.h"
@@ -171,17 +171,17 @@ static const struct routes *pin_before(const struct control *c)
     return c->before_closing != NULL ? routes_pin(c->before_closing) : routes_pin_current(c->server);
 }
 
-bool publish_will(struct control *c)
+bool publish_manifest(struct control *c)
 {
-    struct bequest will[GRANULES_MAX];
-    struct will_news news = {.will = will,
-                             .granules = cluster_state(c->cluster)->view->rules.granules,
-                             .counts = cluster_will_counts(c->cluster),
-                             .is_recovering = cluster_is_recovering(c->cluster),
-                             .has_quorum = cluster_hears_voters(c->cluster)};
+    struct manifest_entry manifest[GRANULES_MAX];
+    struct manifest_news news = {.manifest = manifest,
+                                 .granules = cluster_state(c->cluster)->view->rules.granules,
+                                 .counts = cluster_manifest_counts(c->cluster),
+                                 .is_recovering = cluster_is_recovering(c->cluster),
+                                 .has_quorum = cluster_hears_voters(c->cluster)};
 
-    cluster_will(c->cluster, will);
-    return hooks.bequeath(c->server, &news);
+    cluster_manifest(c->cluster, manifest);
+    return hooks.update_manifest(c->server, &news);
 }
 
 /* Publishes the routes `r`. Takes over the pins of `before` and `r`. */
@@ -192,7 +192,7 @@ static void put_in_place(struct control *c, const struct routes *before, struct 
     count_changes(before, r);
     hooks.before_routes(c->server, before, r);
     if (c->server->standby != NULL)
-        (void)publish_will(c);
+        (void)publish_manifest(c);
     routes_unpin(&c->before_closing);
     /* only this thread replaces routes, so `r` stays valid until then */
     c->straggles = !routes_publish(c->server, r);

@@ -12,7 +12,7 @@
 #include <time.h>
 
 #include "server/base/spin.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 enum {
     SPINS = 2000,           /* about as long as a batch of small requests takes */
@@ -20,7 +20,7 @@ enum {
     LOOK_NS_MOST = 1000000, /* the pause doubles up to this limit */
     /* The thread gives up after this time. It is the time for all workers together, and long enough for a
      * busy machine. */
-    PATIENCE_MS = 100
+    MAX_WAIT_MS = 100
 };
 
 struct routes *routes_new(const struct view *view, uint16_t self)
@@ -183,7 +183,7 @@ bool routes_are_followed(const struct server *server)
 
 bool routes_publish(struct server *server, struct routes *routes)
 {
-    instant until = after(clock_steady(), (span){PATIENCE_MS});
+    instant until = after(clock_steady(), (span){MAX_WAIT_MS});
     const struct routes *before;
     uint64_t version;
     bool followed = true;

@@ -11,8 +11,8 @@
 #include "cluster/address.h"
 #include "cluster/describe.h"
 #include "cluster/view.h"
-#include "server/client/state.h"
-#include "server/nodes/near/joined.h"
+#include "server/core/state.h"
+#include "server/nodes/locations/joint_keys.h"
 
 enum { ROUTE_HERE = 0xfffe, ROUTE_NOBODY = NOBODY };
 
@@ -88,7 +88,7 @@ static inline bool routes_of_several(const struct routes *r)
  * its last slots away may have been the joint node, and then it still has keys of this one. */
 static inline bool routes_all_here(const struct server *server, const struct routes *r)
 {
-    return r == NULL || (r->all_slots && joined_sizes(server->joined).away == 0);
+    return r == NULL || (r->all_slots && joint_keys_sizes(server->joint_keys).away == 0);
 }
 
 static inline unsigned routes_granule(const struct routes *r, unsigned slot)

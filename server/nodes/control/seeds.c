@@ -1,4 +1,4 @@
-/* seeds.c - finds the addresses of other nodes, and which of them are voters (cluster/seats/seats.h). */
+/* seeds.c - finds the addresses of other nodes, and which of them are voters (cluster/voters/voter.h). */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -19,20 +19,20 @@ void seeds_tell(struct control *c)
 }
 
 /* Looks up the addresses of the voters. The name of a voter must lead to exactly one node. */
-static void find_seats(struct control *c)
+static void find_voters(struct control *c)
 {
     bool v4 = address_is_v4(&c->place.told);
     struct address at, found;
 
-    for (unsigned i = 0; i < c->seats && !c->seats_unclear; i++) {
+    for (unsigned i = 0; i < c->voters && !c->voters_unclear; i++) {
         unsigned count =
             address_parse(c->seeds[i], &at) ? 0 : real_transport_seed(c->transport, i, v4, &found);
 
         if (count == 1)
-            cluster_seat_found(c->cluster, i, &found);
-        if (count <= 1 || !cluster_seats_unclear(c->cluster))
+            cluster_voter_found(c->cluster, i, &found);
+        if (count <= 1 || !cluster_voters_unclear(c->cluster))
             continue;
-        c->seats_unclear = true;
+        c->voters_unclear = true;
         log_event(LOG_LEVEL_WARNING, "cluster_seats_unclear",
                   "seed=%s addresses=%u: this name leads to several nodes, so it is not clear which nodes "
                   "are voters, and the cluster works as with consistency available. Write the address of "
@@ -47,7 +47,7 @@ static void seeds_found(void *owner, const struct address *addresses, size_t cou
 
     c->found_count = count < SEEDS_MAX + MET_MAX ? count : SEEDS_MAX + MET_MAX;
     memcpy(c->found, addresses, c->found_count * sizeof *addresses);
-    find_seats(c);
+    find_voters(c);
     seeds_tell(c);
 }
 
@@ -137,7 +137,7 @@ static uint64_t hash_of_names(const struct control *c)
     struct address at;
     bool some = false;
 
-    for (unsigned i = 0; i < c->seats; i++) {
+    for (unsigned i = 0; i < c->voters; i++) {
         some |= !address_parse(c->seeds[i], &at);
         hash = XXH3_64bits_withSeed(c->seeds[i], strlen(c->seeds[i]), hash);
     }
@@ -152,7 +152,7 @@ static bool votes_alone(const struct control *c)
     return r->number == 0 || (r->count == 1 && voters_find(r, &c->self) == 0);
 }
 
-static unsigned seats_among(size_t seeds)
+static unsigned voters_among(size_t seeds)
 {
     return seeds >= 5 ? 5 : seeds >= 3 ? 3 : seeds > 0;
 }
@@ -175,25 +175,25 @@ static void remember_seeds(struct control *c)
 {
     struct state *s = &c->state;
 
-    s->seed_count = c->seats;
-    memcpy(s->seeds, c->seeds, c->seats * SEED_TEXT_MAX);
-    for (unsigned i = 0; i < c->seats; i++)
+    s->seed_count = c->voters;
+    memcpy(s->seeds, c->seeds, c->voters * SEED_TEXT_MAX);
+    for (unsigned i = 0; i < c->voters; i++)
         if (strlen(s->seeds[i]) > STATE_SEED_MAX)
             s->seed_count = 0;
 }
 
 /* The first seeds are the voters of a new cluster. */
-void seeds_choose_seats(struct control *c, struct cluster_options *options)
+void seeds_choose_voters(struct control *c, struct cluster_options *options)
 {
     recall_seeds(c);
-    c->seats = seats_among(c->seed_count);
+    c->voters = voters_among(c->seed_count);
     remember_seeds(c);
-    options->seat_count = c->seats > 0 ? c->seats : 1;
-    options->seat_names = hash_of_names(c);
-    options->seats_unnamed = c->seats == 0;
-    options->alone = c->seats == 0 && c->state.peer_count == 0 && votes_alone(c);
-    options->seats[0] = c->place.told;
-    for (unsigned i = 0; i < c->seats; i++)
-        if (!address_parse(c->seeds[i], &options->seats[i]))
-            options->seats[i] = (struct address){.port = 0};
+    options->voter_count = c->voters > 0 ? c->voters : 1;
+    options->voter_names = hash_of_names(c);
+    options->voters_unnamed = c->voters == 0;
+    options->alone = c->voters == 0 && c->state.peer_count == 0 && votes_alone(c);
+    options->voters[0] = c->place.told;
+    for (unsigned i = 0; i < c->voters; i++)
+        if (!address_parse(c->seeds[i], &options->voters[i]))
+            options->voters[i] = (struct address){.port = 0};
 }

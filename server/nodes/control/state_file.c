@@ -18,7 +18,8 @@
 
 enum {
     LINE_BYTES = 256,
-    TEXT_BYTES = 512 + STATE_PEERS_MAX * (ADDRESS_TEXT_MAX + 8) + SEATS_MAX * LINE_BYTES + STATE_VOTERS_BYTES,
+    TEXT_BYTES =
+        512 + STATE_PEERS_MAX * (ADDRESS_TEXT_MAX + 8) + VOTER_SET_MAX * LINE_BYTES + STATE_VOTERS_BYTES,
 };
 
 static int hex_digit(uint8_t c)
@@ -79,7 +80,7 @@ static bool read_line(char *line, struct state *state, struct seen *seen)
         return read_number(value, &state->votes);
     if (strcmp(line, "peer") == 0 && state->peer_count < STATE_PEERS_MAX)
         return address_parse(value, &state->peers[state->peer_count++]);
-    if (strcmp(line, "seed") == 0 && state->seed_count < SEATS_MAX)
+    if (strcmp(line, "seed") == 0 && state->seed_count < VOTER_SET_MAX)
         return snprintf(state->seeds[state->seed_count++], SEED_TEXT_MAX, "%s", value) > 0;
     return state_read_voters(line, value, &state->voters);
 }

@@ -20,7 +20,7 @@
 #include "cluster/address.h"
 #include "cluster/cluster.h"
 #include "cluster/node_id.h"
-#include "cluster/seats/choice.h"
+#include "cluster/voters/paxos.h"
 #include "protocol/bytes.h"
 #include "server/options/announce.h"
 
@@ -37,8 +37,8 @@ struct state {
     uint64_t votes;
     struct address peers[STATE_PEERS_MAX];
     size_t peer_count;
-    /* The seeds that named the first voters, until the voters have a record. See seeds_choose_seats(). */
-    char seeds[SEATS_MAX][SEED_TEXT_MAX];
+    /* The seeds that named the first voters, until the voters have a record. See seeds_choose_voters(). */
+    char seeds[VOTER_SET_MAX][SEED_TEXT_MAX];
     size_t seed_count;
     struct voters_memory voters;
     uint64_t save; /* not in the file: the number of the last change of `voters` */

@@ -30,7 +30,7 @@ static size_t print_seed_voters(const struct seed_voters *seeds, char *text, siz
     static const struct node_id unknown;
     size_t len = 0;
 
-    for (unsigned s = 0; s < SEATS_MAX; s++) {
+    for (unsigned s = 0; s < VOTER_SET_MAX; s++) {
         char id[NODE_ID_TEXT + 1] = "";
 
         node_id_to_text(&seeds->voter[s], id);
@@ -84,7 +84,7 @@ static bool read_seed_voter(const char *value, struct seed_voters *seeds)
     char id[NODE_ID_TEXT + 1];
     unsigned s;
 
-    return sscanf(value, "%" SCNu64 " %u %40s", &seeds->list, &s, id) == 3 && s < SEATS_MAX &&
+    return sscanf(value, "%" SCNu64 " %u %40s", &seeds->list, &s, id) == 3 && s < VOTER_SET_MAX &&
            node_id_from_text(slice_of(id), &seeds->voter[s]);
 }
 

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cluster/seats/vote_file.h"
+#include "cluster/voters/vote_file.h"
 #include "server/base/log.h"
 #include "server/nodes/control/disk_thread.h"
 

@@ -1,6 +1,6 @@
 /* vote_writer.h - reads, writes and removes the vote file, PATH.votes beside the state file
  *
- * cluster/seats/leases_sync.c decides what to do. A separate thread does it, so that the control thread goes
+ * cluster/voters/leases_sync.c decides what to do. A separate thread does it, so that the control thread goes
  * on renewing leases while the disk is slow. The first write allocates the whole file. Later ones need no
  * free space, except in file systems that never overwrite data. */
 #ifndef CORRAL_VOTE_WRITER_H

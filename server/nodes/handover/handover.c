@@ -12,20 +12,20 @@
 #include "cluster/slot.h"
 #include "server/base/check.h"
 #include "server/base/gate.h"
-#include "server/client/changes.h"
-#include "server/client/state.h"
+#include "server/core/changes.h"
+#include "server/core/state.h"
 #include "server/net/memory.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover_inside.h"
-#include "server/nodes/handover/parcel.h"
+#include "server/nodes/handover/wire_item.h"
 #include "server/nodes/loss/losses.h"
 #include "server/nodes/remote/ask/rule_news.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/eviction/moved.h"
-#include "server/journal/core/heir_records.h"
-#include "server/nodes/handover/freezer.h"
+#include "server/journal/core/standby_records.h"
+#include "server/nodes/handover/retention.h"
 #include "server/nodes/handover/hidden.h"
 #include "server/store/pages.h"
 #include "cluster/cluster.h"
@@ -68,7 +68,7 @@ bool handover_init_standby(struct server *server)
     if ((h->hidden = calloc(1, sizeof *h->hidden)) == NULL)
         return false;
     pthread_mutex_init(&h->hidden->lock, NULL);
-    return (h->freezer = freezer_new()) != NULL;
+    return (h->retention = retention_new()) != NULL;
 }
 
 void handover_free(struct server *server)
@@ -87,7 +87,7 @@ void handover_free(struct server *server)
     }
     free(h->void_source);
     free(h->hidden);
-    freezer_free(&h->freezer);
+    retention_free(&h->retention);
     unpacker_free(&h->unpacker);
     moves_free(&h->moves);
     pulls_free(&h->pulls);
@@ -218,7 +218,7 @@ struct taking {
 struct arrival {
     struct worker *worker;
     uint64_t id, settled; /* like in `struct taking` */
-    const struct parcel *parcel;
+    const struct wire_item *wire_item;
     struct note note;
 };
 
@@ -228,9 +228,10 @@ static bool note_arrival(struct worker *w, const struct key *key, const struct a
 {
     if (w->server->notes == NULL)
         return true;
-    freezer_make_way(w->server, w->exec.local, key);
-    return !a->parcel->trip.is_noted || notes_record(w->server, w->exec.local, NOTE_ARRIVED, key, &a->note,
-                                                     !store_keeps(w->server->store, key->db, key_slice(key)));
+    retention_make_way(w->server, w->exec.local, key);
+    return !a->wire_item->trip.is_noted ||
+           notes_record(w->server, w->exec.local, NOTE_ARRIVED, key, &a->note,
+                        !store_keeps(w->server->store, key->db, key_slice(key)));
 }
 
 /* Stores an item that has arrived. The lock of its pull is held. The routes may have changed while the
@@ -240,17 +241,17 @@ static void store_arrival(void *arg)
     struct arrival *a = arg;
     struct worker *w = a->worker;
     struct handover *h = w->server->handover;
-    struct key key = store_key_in(w->server->store, a->parcel->db, a->parcel->key);
-    unsigned granule = routes_granule(w->routes.routes, slot_of_key(a->parcel->key));
+    struct key key = store_key_in(w->server->store, a->wire_item->db, a->wire_item->key);
+    unsigned granule = routes_granule(w->routes.routes, slot_of_key(a->wire_item->key));
 
     if (has_source(h, w->routes.routes, key.db, granule) && pull_id(w, &key) == a->id &&
         note_arrival(w, &key, a) &&
-        move_store_item(w, a->parcel, a->settled, &h->void_source[key.db][granule]))
+        move_store_item(w, a->wire_item, a->settled, &h->void_source[key.db][granule]))
         counter_add(&w->counters, handover_taken, 1);
     else
         counter_add(&w->counters, handover_lost, 1);
-    if (a->parcel->trip.is_noted &&
-        routes_holder(w->routes.routes, slot_of_key(a->parcel->key)) != ROUTE_HERE)
+    if (a->wire_item->trip.is_noted &&
+        routes_holder(w->routes.routes, slot_of_key(a->wire_item->key)) != ROUTE_HERE)
         move_doubt_all(w->server); /* this node's heir may pull the item */
     journal_end_notes(w->server->journal, w->exec.local);
 }
@@ -260,16 +261,17 @@ static bool arrive(struct worker *w, struct taking *t, const struct taken *key, 
                    instant written)
 {
     struct handover *h = w->server->handover;
-    struct parcel parcel;
-    struct arrival arrival = {w, key->id, t->settled, &parcel, t->note};
+    struct wire_item wire_item;
+    struct arrival arrival = {w, key->id, t->settled, &wire_item, t->note};
     enum taken_what what;
 
-    if (!move_cut_item(w, bytes, written, &what, &parcel))
+    if (!move_cut_item(w, bytes, written, &what, &wire_item))
         return false;
-    if (what == TAKEN_PARCEL) {
-        if (parcel.db != key->db || store_key_in(w->server->store, parcel.db, parcel.key).hash != key->hash)
+    if (what == TAKEN_WIRE_ITEM) {
+        if (wire_item.db != key->db ||
+            store_key_in(w->server->store, wire_item.db, wire_item.key).hash != key->hash)
             return false;
-        if (!unpacker_take(h->unpacker, &parcel, w->now, key->id, t->settled))
+        if (!unpacker_take(h->unpacker, &wire_item, w->now, key->id, t->settled))
             pulls_end(h->pulls, w->server, key->id, true, store_arrival, &arrival);
         return true;
     }
@@ -284,19 +286,19 @@ static bool arrive(struct worker *w, struct taking *t, const struct taken *key, 
 /* Stores a collection that the thread of unpacker.c has finished, within a batch. */
 static void store_unpacked(struct worker *w, struct unpacked *p)
 {
-    struct arrival arrival = {w, p->id, p->settled, &p->parcel, {0}};
-    bool sound = p->status == STORE_OK;
+    struct arrival arrival = {w, p->id, p->settled, &p->wire_item, {0}};
+    bool valid = p->status == STORE_OK;
 
-    parcel_age(&p->parcel, since(w->now, p->now));
-    if (!sound) {
+    wire_item_age(&p->wire_item, since(w->now, p->now));
+    if (!valid) {
         counter_add(&w->counters, handover_lost, 1);
-        losses_add_key(control_losses(w->server), p->parcel.db, p->parcel.key);
-        parcel_note_lost(w->server->store, &p->parcel, p->status, w->now, &w->log);
+        losses_add_key(control_losses(w->server), p->wire_item.db, p->wire_item.key);
+        wire_item_note_lost(w->server->store, &p->wire_item, p->status, w->now, &w->log);
     } else {
-        memory_replace_by_value(w, p->size + p->parcel.built->capacity);
+        memory_replace_by_value(w, p->size + p->wire_item.built->capacity);
     }
-    pulls_end(w->server->handover->pulls, w->server, p->id, true, sound ? store_arrival : NULL, &arrival);
-    memory_are_values(w);
+    pulls_end(w->server->handover->pulls, w->server, p->id, true, valid ? store_arrival : NULL, &arrival);
+    memory_on_stored(w);
     unpacker_stored(w->server->handover->unpacker, p);
     unpacked_free(&p);
 }
@@ -322,12 +324,12 @@ static void store_taken(struct worker *w, void *arg, const struct call_answer *a
     struct taking *t = arg;
     struct handover *h = w->server->handover;
     struct slice bytes = answer->bytes;
-    bool sound = answer->end == CALL_ANSWERED, answered = sound;
+    bool valid = answer->end == CALL_ANSWERED, answered = valid;
 
     t->bytes = bytes.len;
     t->left_some = !answered;
     for (const struct taken *key = t->keys; key < t->keys + t->len; key++) {
-        if (sound && (sound = arrive(w, t, key, &bytes, answer->written)))
+        if (valid && (valid = arrive(w, t, key, &bytes, answer->written)))
             continue;
         if (answered || answer->end == CALL_BUSY) {
             counter_add(&w->counters, handover_lost, 1);
@@ -430,7 +432,7 @@ static enum handover_key stop_waiting(struct exec *x, const struct key *key, uin
 
     if (store_keeps(x->store, key->db, key_slice(key)))
         return HANDOVER_LATE;
-    if (is_late && !reads && store_is_lasting(x->store, key->db, key_slice(key), false))
+    if (is_late && !reads && store_is_unevictable(x->store, key->db, key_slice(key), false))
         return HANDOVER_LATE;
     if (!is_late || !reads)
         give_up(x->worker, key, id);
@@ -590,7 +592,7 @@ static void round_begin(struct handover *h, struct round *r, const struct routes
     }
     if (!(r->is_narrow = narrow(r, routes)))
         r->width = 0;
-    r->pass = store_has_both_kinds(r->worker->server->store) ? PASS_LASTING : PASS_USED;
+    r->pass = store_has_both_kinds(r->worker->server->store) ? PASS_UNEVICTABLE : PASS_USED;
 }
 
 /* The TAKE of a request may be slower than the whole round, and after the granule is closed, its item would
@@ -603,7 +605,7 @@ static bool has_all_items(struct worker *w, struct round *r)
         return true;
     if (r->last_move == UINT64_MAX)
         r->last_move = move_last_number(w->server);
-    return move_has_settled(w->server, &r->source, r->last_move) && !routes_are_void(w->server, &w->routes);
+    return move_has_committed(w->server, &r->source, r->last_move) && !routes_are_void(w->server, &w->routes);
 }
 
 /* Closes the granules that had this source during the whole round, because the source has no more items of
@@ -764,7 +766,8 @@ static void on_page(void *arg, struct call *call, const struct call_answer *answ
         r->running = false; /* the next round begins from the start */
         return;
     }
-    if (r->pass == PASS_LASTING && !link_takes(call->link, PEER_MOVE)) { /* an older source lists all keys */
+    if (r->pass == PASS_UNEVICTABLE &&
+        !link_takes(call->link, PEER_MOVE)) { /* an older source lists all keys */
         r->cursor = 0;
         keys = 0;
     }
@@ -821,7 +824,7 @@ static bool ask_for_page(struct worker *w, struct round *r, uint16_t source)
     uint8_t body[PAGE_ASK + PAGE_EXPECTS];
     bool expects = rule_news_standby_of(w->server, &routes->view->members[source]) == PEER_HAS_STANDBY;
     struct call_options options = {.kind = PEER_BATCH,
-                                   .patience_ms =
+                                   .max_wait_ms =
                                        (uint32_t)option_live(w->exec.options, cluster_forward_timeout),
                                    .done = on_page,
                                    .arg = p};
@@ -855,7 +858,7 @@ static void round_go_on(struct worker *w, struct round *r)
     if (source != NOBODY && r->page_last) {
         r->page_last = false;
         over = r->pass == PASS_ALL;
-        r->pass = r->pass == PASS_LASTING ? PASS_USED : PASS_ALL;
+        r->pass = r->pass == PASS_UNEVICTABLE ? PASS_USED : PASS_ALL;
     }
     if (over)
         round_end(w, r, source);
@@ -887,7 +890,7 @@ void handover_tick(struct worker *w)
     routes = w->routes.routes;
     if (h->gives_up && (routes == NULL || !routes->pulls)) {
         pulls_forget(h->pulls);
-        move_forget_strikes(w->server);
+        move_forget_fence_counts(w->server);
         h->gives_up = false;
     }
     h->gives_up |= routes != NULL && routes->pulls;

@@ -27,8 +27,8 @@
 
 #include "protocol/peer.h"
 #include "server/base/gate.h"
-#include "server/client/exec.h"
-#include "server/client/hooks.h"
+#include "server/core/exec.h"
+#include "server/core/hooks.h"
 #include "server/nodes/control/routes.h"
 
 struct handover;

@@ -4,12 +4,12 @@
 #include "cluster/slot.h"
 #include "server/base/check.h"
 #include "server/base/gate.h"
-#include "server/client/hooks.h"
-#include "server/client/node_question.h"
-#include "server/nodes/handover/freezer.h"
+#include "server/core/hooks.h"
+#include "server/core/node_question.h"
+#include "server/nodes/handover/retention.h"
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/hidden.h"
-#include "server/nodes/near/joined.h"
+#include "server/nodes/locations/joint_keys.h"
 #include "server/store/eviction/moved.h"
 
 enum {
@@ -96,14 +96,14 @@ static void give(struct worker *w, const struct node_question *q, const struct k
     bool is_offered = offered_from(server, w->routes.routes, key_slice(key)) != HIDDEN_NOBODY;
 
     if (is_offered)
-        hooks.freeze_copy(w, key);
+        hooks.retain_copy(w, key);
     /* This node has got a guest later, as the joint node. So the asking node must not take it over. */
-    if (is_offered ? !freezer_has(server, key, PEER_TAKE)
-                   : joined_is_guest(server->joined, key->db, key_slice(key)) ||
+    if (is_offered ? !retention_has(server, key, PEER_TAKE)
+                   : joint_keys_is_guest(server->joint_keys, key->db, key_slice(key)) ||
                          notes_get(server->notes, NOTE_GUEST, key, NULL))
         move_give_no_item(q, out, TAKEN_NONE);
     else if (is_offered)
-        (void)move_give_frozen(w, q, key, out, begun);
+        (void)move_give_retained(w, q, key, out, begun);
     else
         (void)move_give(w, q, key, out, begun);
 }
@@ -115,7 +115,7 @@ enum peer_status handover_serve_take(struct worker *w, const struct node_questio
     size_t begun = out->len;
     unsigned keys;
 
-    if (body.len < 2 || (q->terms != NULL && q->terms->freezes && !is_meant(r, q->terms->host)))
+    if (body.len < 2 || (q->terms != NULL && q->terms->retains && !is_meant(r, q->terms->host)))
         return PEER_NOT_MINE;
     keys = (unsigned)number_get(body.data, 2);
     body.data += 2;
@@ -147,8 +147,8 @@ struct listing {
 
 static bool is_in_pass(const struct listing *l, const struct scan_item *item)
 {
-    if (l->pass == PASS_LASTING)
-        return store_is_lasting(l->server->store, item->db, item->key, item->expires.ms != 0);
+    if (l->pass == PASS_UNEVICTABLE)
+        return store_is_unevictable(l->server->store, item->db, item->key, item->expires.ms != 0);
     return l->pass != PASS_USED || item->fetched;
 }
 
@@ -172,7 +172,7 @@ static void list(void *arg, const struct scan_item *item)
     if (server_db_is_hidden(l->server, db) && !find_owner(l->server, &db, &owner))
         return;
     if (!is_in_pass(l, item) || routes_holder(l->routes, slot_of_key(item->key)) != l->asker ||
-        (owner != HIDDEN_FREEZER && owner != offered_from(l->server, l->routes, item->key)))
+        (owner != HIDDEN_RETENTION && owner != offered_from(l->server, l->routes, item->key)))
         return;
     out_commit(l->out, key_name_put(out_room(l->out, KEY_NAME_HEAD + item->key.len), db, item->key));
     l->keys++;

@@ -3,15 +3,15 @@
 #define CORRAL_HANDOVER_PRIVATE_H
 
 #include "protocol/key_names.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/move.h"
 #include "server/nodes/handover/pulls.h"
 #include "server/nodes/handover/unpacker.h"
 #include "server/nodes/loss/aside.h"
 
-/* Which keys a BATCH lists. A round makes the passes in the order PASS_LASTING, PASS_USED, PASS_ALL. */
-enum pass { PASS_USED, PASS_ALL, PASS_LASTING };
+/* Which keys a BATCH lists. A round makes the passes in the order PASS_UNEVICTABLE, PASS_USED, PASS_ALL. */
+enum pass { PASS_USED, PASS_ALL, PASS_UNEVICTABLE };
 
 /* A round goes through all items that one other node still has for this one. Only worker 0 uses it. */
 struct round {
@@ -50,7 +50,7 @@ struct handover {
     struct moves *moves;
     struct pulls *pulls;
     struct unpacker *unpacker;
-    struct freezer *freezer; /* these two exist only with the option standby */
+    struct retention *retention; /* these two exist only with the option standby */
     struct hidden *hidden;
     _Atomic unsigned noted_backs;          /* questions for noted keys that are under way */
     _Atomic int64_t script_first_until_ms; /* see joint_script_has_priority() */

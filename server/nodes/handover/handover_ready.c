@@ -1,7 +1,7 @@
 /* handover_ready.c - makes sure that all keys of a request have arrived before it is executed. */
-#include "server/client/command.h"
-#include "server/client/state.h"
-#include "server/client/transaction.h"
+#include "server/core/command.h"
+#include "server/core/state.h"
+#include "server/core/transaction.h"
 #include "server/command/admission/kept_writes.h"
 #include "server/command/refuse.h"
 #include "server/nodes/handover/handover.h"
@@ -38,7 +38,7 @@ static int64_t earlier_limit_ms(const struct exec *x, span usual)
  *
  * After this time, a write gives up the old value, or fails. So it waits longer if the previous node is only
  * busy. */
-static span patience(struct exec *x, const struct command *c, const struct request *rq)
+static span max_wait(struct exec *x, const struct command *c, const struct request *rq)
 {
     span usual = {option_live(x->options, cluster_forward_timeout)};
     struct sources sources = {x->worker, true};
@@ -109,7 +109,7 @@ static enum handover_key look_for_queued(struct exec *x, const struct command *e
     for (const struct expected *e = s->transaction->expected; e != NULL; e = e->next)
         worst = worse(worst, handover_look_for(x, (struct slice){e->name, e->len}, true));
     if (worst == HANDOVER_COMES)
-        handover_park(x, patience(x, exec, rq));
+        handover_park(x, max_wait(x, exec, rq));
     s->modes = modes;
     return worst;
 }
@@ -132,7 +132,7 @@ bool handover_ready(struct exec *x, const struct command *command, const struct 
     if (command->asks == ASK_BY_QUEUE)
         worst = look_for_queued(x, command, rq);
     else if ((worst = look_for_keys(x, command, rq, false)) == HANDOVER_COMES)
-        handover_park(x, patience(x, command, rq));
+        handover_park(x, max_wait(x, command, rq));
     if (worst == HANDOVER_NO_ROOM)
         move_refuse(x, rq);
     else if (worst == HANDOVER_LATE)

@@ -6,13 +6,13 @@
 #include "cluster/cluster.h"
 #include "cluster/slot.h"
 #include "server/base/check.h"
-#include "server/client/changes.h"
-#include "server/client/hooks.h"
+#include "server/core/changes.h"
+#include "server/core/hooks.h"
 #include "server/herd/herd.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover_inside.h"
-#include "server/nodes/handover/joint.h"
-#include "server/nodes/near/joined.h"
+#include "server/nodes/handover/joint/joint.h"
+#include "server/nodes/locations/joint_keys.h"
 #include "server/store/eviction/moved.h"
 
 enum {
@@ -100,7 +100,7 @@ static void mark_guests(struct server *server, const struct routes *before, cons
 
         if (routes_holder(next, slot) != ROUTE_HERE ||
             (before != NULL && routes_holder(before, slot) == ROUTE_HERE) ||
-            !joined_in_slot(server->joined, slot))
+            !joint_keys_in_slot(server->joint_keys, slot))
             continue;
         h->leftovers_len += !h->leftovers[g];
         h->leftovers[g] = true;
@@ -159,7 +159,7 @@ static void close_for_guests(struct server *server, struct routes *next)
 {
     struct handover *h = server->handover;
 
-    joined_dismiss(server->joined, note_if_here, &(struct arriving){next, h->has_guests}, NULL);
+    joint_keys_dismiss(server->joint_keys, note_if_here, &(struct arriving){next, h->has_guests}, NULL);
     if (memchr(h->has_guests, 1, h->granules) != NULL)
         routes_close(next, h->has_guests);
 }

@@ -6,11 +6,11 @@
 #include "server/base/gate.h"
 #include "server/base/log.h"
 #include "server/nodes/control/control.h"
-#include "server/nodes/handover/freezer.h"
+#include "server/nodes/handover/retention.h"
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/hidden.h"
-#include "server/nodes/handover/hosting.h"
-#include "server/nodes/near/joined.h"
+#include "server/nodes/handover/joint/hosting.h"
+#include "server/nodes/locations/joint_keys.h"
 #include "server/store/eviction/moved.h"
 
 enum {
@@ -34,7 +34,7 @@ static bool is_last_copy(const struct server *server, const struct scan_item *it
     if (!must_set_aside(server, g))
         return false;
     if (server_db_is_hidden(server, item->db))
-        return server->notes != NULL && hidden_of(server)->owners[item->db] == HIDDEN_FREEZER;
+        return server->notes != NULL && hidden_of(server)->owners[item->db] == HIDDEN_RETENTION;
     return store_keeps(server->store, item->db, item->key);
 }
 
@@ -49,7 +49,7 @@ struct aside_keys handover_own_keys(const struct server *server)
         keys.databases[db].number = (uint8_t)number;
     }
     if (server->notes != NULL)
-        (void)hidden_include(server, HIDDEN_FREEZER, &keys);
+        (void)hidden_include(server, HIDDEN_RETENTION, &keys);
     return keys;
 }
 
@@ -72,7 +72,7 @@ static void set_swept_aside(struct server *server)
  * during the search. */
 struct sweeping {
     const struct server *server;
-    struct joined *joined;
+    struct joint_keys *joint_keys;
     unsigned granule_slots;
     const bool *granules;
     uint8_t *names;
@@ -88,7 +88,7 @@ static void gather(void *arg, const struct scan_item *item)
     unsigned slot = slot_of_key(item->key), g = slot / s->granule_slots;
 
     if (!s->granules[g] ||
-        (joined_in_slot(s->joined, slot) && joined_has_item(s->joined, item->db, item->key)))
+        (joint_keys_in_slot(s->joint_keys, slot) && joint_keys_has_item(s->joint_keys, item->db, item->key)))
         return;
     s->has_last_copy |= is_last_copy(s->server, item, g);
     if (server_db_is_hidden(s->server, item->db))
@@ -114,7 +114,7 @@ static bool drop_gathered(struct server *server, struct store_local *local, cons
         struct key key = store_key_in(server->store, db, name);
         struct store_edit edit;
 
-        if (joined_has_item(s->joined, db, name)) /* since it was gathered */
+        if (joint_keys_has_item(s->joint_keys, db, name)) /* since it was gathered */
             continue;
         store_edit_begin(server->store, local, &key, now, &edit);
         store_edit_drop_moved(&edit);
@@ -132,7 +132,7 @@ static enum part drop_some(struct server *server, struct store_local *local, con
 {
     static uint8_t names[SWEEP_BYTES]; /* only the control thread uses it */
     struct sweeping s = {.server = server,
-                         .joined = server->joined,
+                         .joint_keys = server->joint_keys,
                          .granule_slots = SLOTS / server->handover->granules,
                          .granules = granules,
                          .names = names};
@@ -172,14 +172,14 @@ static bool has_other_home(void *arg, uint8_t db, struct slice name, const struc
 }
 
 /* Drops the frozen items that no other node has confirmed. Returns false if it has to be called again. */
-static bool drop_frozen(struct server *server, struct store_local *local)
+static bool drop_retained(struct server *server, struct store_local *local)
 {
-    if (notes_count(server->notes, NOTE_FROZEN) + notes_count(server->notes, NOTE_AWAY) == 0)
+    if (notes_count(server->notes, NOTE_RETAINED) + notes_count(server->notes, NOTE_AWAY) == 0)
         return true;
     if (!gate_visit_soon(server->gate))
         return false;
-    freezer_drop_some(server, local, is_swept, server->handover);
-    freezer_forget_stays(server, local, has_other_home, server);
+    retention_drop_some(server, local, is_swept, server->handover);
+    retention_forget_stays(server, local, has_other_home, server);
     gate_depart(server->gate);
     return true;
 }
@@ -201,12 +201,12 @@ static bool put_guests_away(struct server *server, struct store_local *local)
 
     if (memchr(h->has_guests, 1, h->granules) == NULL || !gate_visit_soon(server->gate))
         return false;
-    joined_dismiss(server->joined, is_in_the_way, h, &names);
+    joint_keys_dismiss(server->joint_keys, is_in_the_way, h, &names);
     for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
         struct key key = store_key_in(server->store, db, name);
 
         hosting_put_away(server, local, &key);
-        joined_forget(server->joined, db, name);
+        joint_keys_forget(server->joint_keys, db, name);
     }
     gate_depart(server->gate);
     if (!names.failed)
@@ -263,7 +263,7 @@ static void begin_sweep(struct server *server, bool all)
             h->items[g] = 0;
     }
     if (h->swept_len > 0)
-        joined_outdate(server->joined, is_in_sweep, h);
+        joint_keys_outdate(server->joint_keys, is_in_sweep, h);
 }
 
 enum sweep_result handover_sweep(struct server *server, struct store_local *local, bool all)
@@ -283,7 +283,7 @@ enum sweep_result handover_sweep(struct server *server, struct store_local *loca
         return memchr(h->has_guests, 1, h->granules) != NULL ? SWEEP_MORE : SWEEP_IDLE;
     for (unsigned i = 0; i < SWEEP_STEPS && part == PART_MORE; i++)
         part = drop_some(server, local, h->swept, &h->sweep_at, &h->sweep_dropped);
-    if (part != PART_LAST || !drop_frozen(server, local))
+    if (part != PART_LAST || !drop_retained(server, local))
         return SWEEP_MORE;
     log_dropped(h->swept_len, h->sweep_dropped);
     return forget_swept(h) ? SWEEP_OPENS : SWEEP_MORE;

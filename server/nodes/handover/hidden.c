@@ -93,7 +93,7 @@ uint64_t hidden_count(struct server *server, bool is_kept)
     for (unsigned i = 0; i < STORE_DATABASES_MAX; i++) {
         unsigned owner = h->owners[i];
 
-        if (owner >= HIDDEN_FIRST_ESTATE && h->databases[owner][is_kept][h->clients[i]] == i)
+        if (owner >= HIDDEN_FIRST_REPLICA && h->databases[owner][is_kept][h->clients[i]] == i)
             items += store_db_count(server->store, i).items;
     }
     return items;

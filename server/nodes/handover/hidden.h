@@ -6,16 +6,16 @@
 #ifndef CORRAL_HIDDEN_H
 #define CORRAL_HIDDEN_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "cluster/placement.h"
 #include "server/nodes/loss/aside.h"
 
 enum {
     HIDDEN_NOBODY,
-    HIDDEN_FREEZER,
-    HIDDEN_FIRST_ESTATE,
-    HIDDEN_ESTATES = 16,
-    HIDDEN_OWNERS = HIDDEN_FIRST_ESTATE + HIDDEN_ESTATES
+    HIDDEN_RETENTION,
+    HIDDEN_FIRST_REPLICA,
+    HIDDEN_REPLICAS = 16,
+    HIDDEN_OWNERS = HIDDEN_FIRST_REPLICA + HIDDEN_REPLICAS
 };
 
 struct hidden {

@@ -7,7 +7,7 @@
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/link/call.h"
 
-enum { PATIENCE_MS = 1000 };
+enum { MAX_WAIT_MS = 1000 };
 
 /* The questions to all other nodes. */
 struct survey {
@@ -49,7 +49,7 @@ static void ask(struct worker *w, uint16_t member, const char name[FOLLOWED_NAME
     struct call_options options = {.kind = PEER_REQUEST,
                                    .dialect = PEER_RESP2,
                                    .flags = PEER_LOCAL,
-                                   .patience_ms = PATIENCE_MS,
+                                   .max_wait_ms = MAX_WAIT_MS,
                                    .done = on_answer,
                                    .arg = q};
 
@@ -66,8 +66,8 @@ static void ask(struct worker *w, uint16_t member, const char name[FOLLOWED_NAME
 /* Asks each other node about each limit. */
 static void ask_all(struct worker *w, const struct routes *r, struct survey *s)
 {
-    struct followed_figures limits[FOLLOWED_MOST];
-    unsigned len = followed_figures(s->followed, w->now, limits);
+    struct followed_stats limits[FOLLOWED_MOST];
+    unsigned len = followed_stats(s->followed, w->now, limits);
 
     for (uint16_t i = 0; i < r->view->member_count; i++) {
         for (unsigned k = 0; k < len && i != r->self && view_lives(r->view, i); k++)
@@ -110,8 +110,8 @@ void last_report_tick(struct worker *w)
 void last_report_put(struct server *server, struct out *out)
 {
     struct followed *f = store_followed(server->store);
-    struct followed_figures limits[FOLLOWED_MOST];
-    unsigned len = f != NULL ? followed_figures(f, clock_items(), limits) : 0;
+    struct followed_stats limits[FOLLOWED_MOST];
+    unsigned len = f != NULL ? followed_stats(f, clock_items(), limits) : 0;
     char text[FOLLOWED_TEXT_MAX], line[FOLLOWED_TEXT_MAX + FOLLOWED_NAME_MAX + 3];
 
     for (unsigned i = 0; i < len; i++) {

@@ -1,5 +1,5 @@
 /* last_report.h - a node that has just started gets to know until when the changes of the database have
- * arrived (groups/followed.h): it asks the others, or finds it in its save-file.
+ * arrived (groups/age_limits.h): it asks the others, or finds it in its save-file.
  *
  * It gets its keys from them, so what they know also holds for these keys. Otherwise, it would have to hide
  * them until the next report, and then drop them. The question is CORRAL FOLLOWED name OTHERS, and the answer
@@ -7,7 +7,7 @@
 #ifndef CORRAL_LAST_REPORT_H
 #define CORRAL_LAST_REPORT_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 /* Worker 0 calls this regularly. */
 void last_report_tick(struct worker *worker);

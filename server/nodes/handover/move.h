@@ -7,14 +7,14 @@
  * than that. An item without room stays where it is.
  * 2. The taker stores each lasting item that it gets, whatever keep-memory says, and evicts other items for
  *    it. If several givers use the same room at the same moment, the taker exceeds its limit.
- * 3. The giver keeps its answer until the taker has confirmed it (shipments.h). If a link breaks, the taker
+ * 3. The giver keeps its answer until the taker has confirmed it (reply_cache.h). If a link breaks, the taker
  *    repeats the question and gets the same answer. For the callers, that is only an answer that comes late.
  * 4. A move ends without its items only if one of the nodes fails, or if they cannot talk for a minute.
  *    The taker then tells the giver before it confirms later answers, so that a drain can report the loss.
  * 5. An item keeps its rank.
  *
  * 6. If both nodes have the option standby, the giver also *freezes* kept items until the taker's heir has
- *    them (freezer.h). The parts in brackets exist only then, and the highest bit of the kind says so.
+ *    them (retention.h). The parts in brackets exist only then, and the highest bit of the kind says so.
  *
  * Nodes without PEER_KNOWS_MOVES get and send the bare question. Then none of these rules holds.
  *
@@ -25,16 +25,16 @@
  *          the answer of that kind
  *   A MOVE that only confirms earlier answers: 8 process   8 floor   [8 doubt]      answer: [4 strikes]
  *   A MOVE that gives up the answer at the floor: 8 process   8 floor   1 zero. Older nodes refuse it
- *   Each key of these answers has one byte: enum taken_what, TAKEN_LASTING, TAKEN_NOTED, and the rank in
+ *   Each key of these answers has one byte: enum taken_what, TAKEN_UNEVICTABLE, TAKEN_NOTED, and the rank in
  *   the upper half.
- *   After TAKEN_PARCEL, a parcel (parcel.h) follows. */
+ *   After TAKEN_WIRE_ITEM, a parcel (wire_item.h) follows. */
 #ifndef CORRAL_MOVE_H
 #define CORRAL_MOVE_H
 
-#include "server/client/node_question.h"
-#include "server/client/state.h"
-#include "server/nodes/handover/parcel.h"
-#include "server/nodes/handover/shipments.h"
+#include "server/core/node_question.h"
+#include "server/core/state.h"
+#include "server/nodes/handover/wire_item.h"
+#include "server/nodes/handover/reply_cache.h"
 #include "server/nodes/remote/link/call.h"
 
 struct holder;
@@ -46,7 +46,7 @@ void moves_free(struct moves **moves);
 
 enum taken_what {
     TAKEN_NONE, /* there is no item */
-    TAKEN_PARCEL,
+    TAKEN_WIRE_ITEM,
     TAKEN_LATER,  /* ask again */
     TAKEN_NO_ROOM /* the item is larger than the taker's room; only in a MOVE */
 };
@@ -54,7 +54,7 @@ enum taken_what {
 enum move_flags {
     MOVE_PACKS = 1,   /* the giver packs its values */
     MOVE_REFUSED = 2, /* like PEER_NOT_MINE, but final: a repeated question is refused, too */
-    MOVE_FREEZES = 4
+    MOVE_RETAINS = 4
 };
 
 /* ---- the taker: move_take.c ---- */
@@ -84,16 +84,16 @@ struct move_options {
 
 /* Begins a move, within a batch. The body is copied. Returns the number of the move, or 0 if memory is short.
  * The callbacks are never called from within this function. */
-uint64_t move_begin(struct worker *w, uint16_t giver, struct slice body, const struct move_options *options);
+uint64_t move_begin(struct worker *w, uint16_t donor, struct slice body, const struct move_options *options);
 /* Repeats questions, and confirms answers. Each worker calls it regularly. */
 void move_tick(struct worker *w);
 /* Returns the highest count of strikes that this giver has sent, since this node last had nothing to pull. */
-uint32_t move_strikes_of(struct server *server, const struct holder *giver);
-void move_forget_strikes(struct server *server);
+uint32_t move_fence_count_of(struct server *server, const struct holder *donor);
+void move_forget_fence_counts(struct server *server);
 /* The second function returns true if this node's heir has the items of all TAKEs to this giver, up to the
  * number that the first one has returned. */
 uint64_t move_last_number(struct server *server);
-bool move_has_settled(struct server *server, const struct node_id *giver, uint64_t last);
+bool move_has_committed(struct server *server, const struct node_id *donor, uint64_t last);
 /* No move so far is confirmed any more, so their notes of arrival stay. */
 void move_doubt_all(struct server *server);
 /* Ends the moves of a worker that has no links any more. */
@@ -109,9 +109,9 @@ bool move_await(struct worker *w, uint64_t number, int64_t most_ms);
  * the parcel then count from w->now. Returns false if the answer is malformed. The caller compares the
  * parcel's key with the one that it has asked for. parcel->trip is also set if there is no item. */
 bool move_cut_item(struct worker *w, struct slice *bytes, instant written, enum taken_what *what,
-                   struct parcel *parcel);
-/* Stores an item like parcel_store(). If that fails, notes the loss and returns false. */
-bool move_store_item(struct worker *w, const struct parcel *parcel, uint64_t settled,
+                   struct wire_item *wire_item);
+/* Stores an item like wire_item_store(). If that fails, notes the loss and returns false. */
+bool move_store_item(struct worker *w, const struct wire_item *wire_item, uint64_t settled,
                      const _Atomic bool *refused);
 
 /* Returns how many bytes of lasting items this node can take. */
@@ -127,11 +127,11 @@ void move_refuse(struct exec *x, const struct request *rq);
 
 /* What the taker of the current question has room for. It is part of struct node_question. */
 struct move_terms {
-    uint64_t room;                /* what it has said, without the items of this answer */
-    uint64_t on_the_way;          /* bytes of earlier answers, which it may have counted or not */
-    struct shipment_load load;    /* of this answer */
-    bool freezes;                 /* both nodes have the option standby, and the next fields are set */
-    uint64_t process, move, host; /* of the question */
+    uint64_t room;                 /* what it has said, without the items of this answer */
+    uint64_t on_the_way;           /* bytes of earlier answers, which it may have counted or not */
+    struct cached_reply_load load; /* of this answer */
+    bool retains;                  /* both nodes have the option standby, and the next fields are set */
+    uint64_t process, move, host;  /* of the question */
 };
 
 /* Writes what the answer says about one key, and takes its item out of the store. `begun` is the length of
@@ -142,8 +142,8 @@ bool move_give(struct worker *w, const struct node_question *q, const struct key
 bool move_give_noted(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
                      size_t begun);
 /* The same for a key that is frozen already. */
-bool move_give_frozen(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
-                      size_t begun);
+bool move_give_retained(struct worker *w, const struct node_question *q, const struct key *key,
+                        struct out *out, size_t begun);
 /* Answers a BACK for a guest that has never arrived. */
 void move_give_never(struct out *out);
 /* Writes an answer without an item for one key. */

@@ -3,7 +3,7 @@
 #include "server/store/eviction/moved.h"
 #include "server/base/lock.h"
 #include "server/journal/core/journal.h"
-#include "server/nodes/handover/freezer.h"
+#include "server/nodes/handover/retention.h"
 #include "server/base/check.h"
 #include "server/nodes/control/control.h"
 
@@ -28,36 +28,36 @@ static enum taken_what decide(const struct move_terms *terms, size_t size, size_
     if (terms != NULL && size + terms->on_the_way > terms->room)
         return size > terms->room ? TAKEN_NO_ROOM : TAKEN_LATER;
     /* The first item is sent even if it is larger than the limit. Otherwise it could never be sent. */
-    return sent > 0 && sent + size > ANSWER_MAX ? TAKEN_LATER : TAKEN_PARCEL;
+    return sent > 0 && sent + size > ANSWER_MAX ? TAKEN_LATER : TAKEN_WIRE_ITEM;
 }
 
-/* Appends the item of an open edit, and returns TAKEN_PARCEL, unless it has to stay. */
-static enum taken_what put_item(struct store_edit *e, const struct node_question *q, struct parcel *p,
+/* Appends the item of an open edit, and returns TAKEN_WIRE_ITEM, unless it has to stay. */
+static enum taken_what put_item(struct store_edit *e, const struct node_question *q, struct wire_item *p,
                                 struct out *out, size_t sent)
 {
-    struct move_terms *terms = store_is_lasting(e->store, p->db, p->key, p->timed) ? q->terms : NULL;
-    size_t size = parcel_size(p);
+    struct move_terms *terms = store_is_unevictable(e->store, p->db, p->key, p->timed) ? q->terms : NULL;
+    size_t size = wire_item_size(p);
     enum taken_what what = decide(terms, size, sent);
     uint8_t *to;
 
-    if (what != TAKEN_PARCEL)
+    if (what != TAKEN_WIRE_ITEM)
         return what;
     if ((to = out_room(out, 1 + size)) == NULL)
         return TAKEN_LATER;
-    *to = TAKEN_PARCEL;
+    *to = TAKEN_WIRE_ITEM;
     if (q->terms != NULL)
-        *to |= (uint8_t)(store_edit_rank(e) << TAKEN_RANK_SHIFT | (terms != NULL ? TAKEN_LASTING : 0));
-    out_commit(out, parcel_put(to + 1, p));
+        *to |= (uint8_t)(store_edit_rank(e) << TAKEN_RANK_SHIFT | (terms != NULL ? TAKEN_UNEVICTABLE : 0));
+    out_commit(out, wire_item_put(to + 1, p));
     if (terms != NULL) {
         terms->room -= size;
-        terms->load.lasting += size;
+        terms->load.unevictable += size;
     }
-    return TAKEN_PARCEL;
+    return TAKEN_WIRE_ITEM;
 }
 
-static bool freezes(const struct node_question *q)
+static bool retains(const struct node_question *q)
 {
-    return q->terms != NULL && q->terms->freezes;
+    return q->terms != NULL && q->terms->retains;
 }
 
 /* Writes what the answer says about the key of an open edit, which clients know in the database `db`. Returns
@@ -66,26 +66,26 @@ static bool put_key(struct worker *w, const struct node_question *q, struct stor
                     struct out *out, size_t begun)
 {
     enum taken_what what = TAKEN_NONE;
-    struct parcel parcel;
+    struct wire_item wire_item;
 
-    if (parcel_of(e, &parcel)) {
-        parcel.db = db;
-        parcel_age(&parcel, since(q->began, w->now));
-        what = put_item(e, q, &parcel, out, out->len - begun);
+    if (wire_item_of(e, &wire_item)) {
+        wire_item.db = db;
+        wire_item_age(&wire_item, since(q->began, w->now));
+        what = put_item(e, q, &wire_item, out, out->len - begun);
     }
-    if (what != TAKEN_PARCEL)
+    if (what != TAKEN_WIRE_ITEM)
         move_give_no_item(q, out, what);
-    counter_add(&w->counters, handover_given, what == TAKEN_PARCEL);
+    counter_add(&w->counters, handover_given, what == TAKEN_WIRE_ITEM);
     if (what == TAKEN_NO_ROOM)
         atomic_store(&moves_of(w->server)->refused_until_ms, w->steady.ms + REFUSED_MS);
-    return what == TAKEN_PARCEL || what == TAKEN_NONE;
+    return what == TAKEN_WIRE_ITEM || what == TAKEN_NONE;
 }
 
 /* The key's part of the answer begins at `mark`. */
-static void ship_frozen(struct worker *w, const struct node_question *q, const struct key *key,
-                        struct out *out, size_t mark)
+static void ship_retained(struct worker *w, const struct node_question *q, const struct key *key,
+                          struct out *out, size_t mark)
 {
-    freezer_ships(w->server, key, q->terms->process, q->terms->move);
+    retention_ships(w->server, key, q->terms->process, q->terms->move);
     if (!out->failed && q->header->kind != PEER_BACK)
         out->data[mark] |= TAKEN_NOTED;
 }
@@ -100,16 +100,16 @@ static bool give_and_drop(struct worker *w, const struct node_question *q, const
     store_edit_begin(w->server->store, w->exec.local, key, w->now, &edit);
     if ((leaves = put_key(w, q, &edit, key->db, out, begun)) && (edit.found || edit.graced))
         store_edit_drop_moved(&edit);
-    if (q->terms != NULL && !out->failed && (out->data[mark] & TAKEN_LASTING))
+    if (q->terms != NULL && !out->failed && (out->data[mark] & TAKEN_UNEVICTABLE))
         q->terms->load.last_copies++;
     store_edit_end(&edit);
     return leaves;
 }
 
-static bool give_and_freeze(struct worker *w, const struct node_question *q, const struct key *key,
+static bool give_and_retain(struct worker *w, const struct node_question *q, const struct key *key,
                             struct out *out, size_t begun, bool even_if_missing)
 {
-    LOCKED(freezer_lock(w->server, key));
+    LOCKED(retention_lock(w->server, key));
     size_t mark = out_mark(out);
     struct store_edit edit;
     bool leaves;
@@ -120,45 +120,45 @@ static bool give_and_freeze(struct worker *w, const struct node_question *q, con
         store_edit_end(&edit);
         return leaves;
     }
-    freezer_take(w->server, &edit, (enum peer_kind)q->header->kind);
-    ship_frozen(w, q, key, out, mark);
+    retention_take(w->server, &edit, (enum peer_kind)q->header->kind);
+    ship_retained(w, q, key, out, mark);
     return true;
 }
 
 bool move_give(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
                size_t begun)
 {
-    if (!freezes(q) || q->header->kind != PEER_TAKE)
+    if (!retains(q) || q->header->kind != PEER_TAKE)
         return give_and_drop(w, q, key, out, begun);
-    if (freezer_has(w->server, key, PEER_TAKE))
-        return move_give_frozen(w, q, key, out, begun);
+    if (retention_has(w->server, key, PEER_TAKE))
+        return move_give_retained(w, q, key, out, begun);
     return store_keeps(w->server->store, key->db, key_slice(key))
-               ? give_and_freeze(w, q, key, out, begun, false)
+               ? give_and_retain(w, q, key, out, begun, false)
                : give_and_drop(w, q, key, out, begun);
 }
 
 bool move_give_noted(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
                      size_t begun)
 {
-    CHECK(freezes(q));
-    return give_and_freeze(w, q, key, out, begun, true);
+    CHECK(retains(q));
+    return give_and_retain(w, q, key, out, begun, true);
 }
 
 /* The first answer with this item may still wait for the heir. */
-bool move_give_frozen(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
-                      size_t begun)
+bool move_give_retained(struct worker *w, const struct node_question *q, const struct key *key,
+                        struct out *out, size_t begun)
 {
-    LOCKED(freezer_lock(w->server, key));
-    struct key frozen = freezer_key(w->server, key);
+    LOCKED(retention_lock(w->server, key));
+    struct key retained = retention_key(w->server, key);
     size_t mark = out_mark(out);
     struct store_edit edit;
     bool leaves;
 
-    store_edit_begin(w->server->store, w->exec.local, &frozen, w->now, &edit);
+    store_edit_begin(w->server->store, w->exec.local, &retained, w->now, &edit);
     leaves = put_key(w, q, &edit, key->db, out, begun);
     store_edit_end(&edit);
-    if (leaves && freezes(q))
-        ship_frozen(w, q, key, out, mark);
+    if (leaves && retains(q))
+        ship_retained(w, q, key, out, mark);
     journal_see_all(&w->exec);
     return leaves;
 }
@@ -177,23 +177,23 @@ static void note_undelivered(struct server *server, uint64_t items)
         moves_of(server)->lost_in_drain += items;
 }
 
-static bool has_ended(void *arg, const struct holder *taker)
+static bool has_ended(void *arg, const struct holder *recipient)
 {
     const struct worker *w = arg;
     const struct view *view = w->routes.routes->view;
-    uint16_t member = view_find(view, &taker->id);
+    uint16_t member = view_find(view, &recipient->id);
 
-    return !view_lives(view, member) || routes_boots(&view->members[member]) != taker->boots;
+    return !view_lives(view, member) || routes_boots(&view->members[member]) != recipient->boots;
 }
 
 void move_give_tick(struct worker *w)
 {
-    struct shipments *shipments = moves_of(w->server)->shipments;
+    struct reply_cache *reply_cache = moves_of(w->server)->reply_cache;
 
     routes_enter(w->server, &w->routes);
-    note_undelivered(w->server, shipments_write_off_ended(shipments, has_ended, w));
+    note_undelivered(w->server, reply_cache_write_off_ended(reply_cache, has_ended, w));
     routes_leave(&w->routes);
-    note_undelivered(w->server, shipments_expire(shipments, w->steady));
+    note_undelivered(w->server, reply_cache_expire(reply_cache, w->steady));
 }
 
 /* ---- the question inside of a MOVE ---- */
@@ -210,10 +210,10 @@ static node_question_serve *server_of(unsigned kind)
 
 /* The parts of a MOVE. */
 struct move_question {
-    struct shipment_id id;
+    struct cached_reply_id id;
     uint64_t floor, room, doubt, host;
     uint8_t kind; /* 0: it only confirms earlier answers */
-    bool freezes;
+    bool retains;
     struct slice body;
 };
 
@@ -221,19 +221,19 @@ static bool read_question(struct slice body, struct move_question *m)
 {
     size_t head = MOVE_HEAD;
 
-    *m = (struct move_question){.freezes = body.len == MOVE_RECEIPT + MOVE_DOUBT};
-    if (body.len != MOVE_RECEIPT && !m->freezes && body.len < MOVE_HEAD)
+    *m = (struct move_question){.retains = body.len == MOVE_RECEIPT + MOVE_DOUBT};
+    if (body.len != MOVE_RECEIPT && !m->retains && body.len < MOVE_HEAD)
         return false;
     m->id.process = number_get(body.data, 8);
     m->floor = number_get(body.data + 8, 8);
     if (body.len < MOVE_HEAD) {
-        m->doubt = m->freezes ? number_get(body.data + MOVE_RECEIPT, MOVE_DOUBT) : 0;
+        m->doubt = m->retains ? number_get(body.data + MOVE_RECEIPT, MOVE_DOUBT) : 0;
         return true;
     }
     m->id.number = number_get(body.data + 16, 8);
     m->room = number_get(body.data + 24, 8);
-    m->kind = body.data[MOVE_HEAD - 1] & (MOVE_KIND_FREEZES - 1);
-    if ((m->freezes = body.data[MOVE_HEAD - 1] & MOVE_KIND_FREEZES)) {
+    m->kind = body.data[MOVE_HEAD - 1] & (MOVE_KIND_RETAINS - 1);
+    if ((m->retains = body.data[MOVE_HEAD - 1] & MOVE_KIND_RETAINS)) {
         if (body.len < (head += MOVE_DOUBT + MOVE_HOST))
             return false;
         m->doubt = number_get(body.data + MOVE_HEAD, MOVE_DOUBT);
@@ -262,9 +262,9 @@ bool move_is_about(const struct worker *w, const struct node_question *q, const 
 
 static void put_head(struct out *out, uint8_t flags)
 {
-    uint8_t head[MOVE_ANSWER_HEAD + MOVE_STRIKES] = {[MOVE_ANSWER_HEAD - 1] = flags};
+    uint8_t head[MOVE_ANSWER_HEAD + MOVE_FENCE_COUNT] = {[MOVE_ANSWER_HEAD - 1] = flags};
 
-    out_append(out, head, flags & MOVE_FREEZES ? sizeof head : MOVE_ANSWER_HEAD);
+    out_append(out, head, flags & MOVE_RETAINS ? sizeof head : MOVE_ANSWER_HEAD);
 }
 
 /* Executes a question that comes for the first time, and keeps its answer. */
@@ -273,7 +273,7 @@ static void ship(struct worker *w, const struct node_question *q, const struct m
 {
     struct move_terms terms = {.room = m->room,
                                .on_the_way = on_the_way,
-                               .freezes = m->freezes,
+                               .retains = m->retains,
                                .process = m->id.process,
                                .move = m->id.number,
                                .host = m->host};
@@ -282,38 +282,39 @@ static void ship(struct worker *w, const struct node_question *q, const struct m
     struct slice answer = {0};
     size_t begun = out->len;
 
-    terms.load.taker = (struct holder){*q->from, routes_boots(&w->routes.routes->view->members[q->member])};
+    terms.load.recipient =
+        (struct holder){*q->from, routes_boots(&w->routes.routes->view->members[q->member])};
     header.kind = m->kind;
     inner.header = &header;
     inner.body = m->body;
     inner.terms = &terms;
-    put_head(out, (store_packs(w->server->store) ? MOVE_PACKS : 0) | (m->freezes ? MOVE_FREEZES : 0));
+    put_head(out, (store_packs(w->server->store) ? MOVE_PACKS : 0) | (m->retains ? MOVE_RETAINS : 0));
     if (server_of(header.kind)(w, &inner, out) != PEER_OK && !out->failed)
         out->data[begun + MOVE_ANSWER_HEAD - 1] = MOVE_REFUSED;
     if (!out->failed)
         answer = (struct slice){out->data + begun, out->len - begun};
-    shipments_end(moves_of(w->server)->shipments, m->id, answer, terms.load);
+    reply_cache_end(moves_of(w->server)->reply_cache, m->id, answer, terms.load);
     if (out->failed)
-        note_undelivered(w->server, shipments_write_off(moves_of(w->server)->shipments, m->id));
+        note_undelivered(w->server, reply_cache_write_off(moves_of(w->server)->reply_cache, m->id));
 }
 
 static enum peer_status answer_move(struct worker *w, const struct node_question *q,
                                     const struct move_question *m, struct out *out)
 {
-    struct shipment_news news;
+    struct cached_reply_news news;
     size_t begun = out->len;
 
-    switch (shipments_begin(moves_of(w->server)->shipments, m->id, q->began_steady, out, &news)) {
-    case SHIPMENT_NEW: ship(w, q, m, news.lasting, out); break;
-    case SHIPMENT_LATER: return PEER_OVERLOADED;
-    case SHIPMENT_OVER: put_head(out, MOVE_REFUSED); break;
-    case SHIPMENT_AGAIN:
+    switch (reply_cache_begin(moves_of(w->server)->reply_cache, m->id, q->began_steady, out, &news)) {
+    case CACHED_REPLY_NEW: ship(w, q, m, news.unevictable, out); break;
+    case CACHED_REPLY_LATER: return PEER_OVERLOADED;
+    case CACHED_REPLY_OVER: put_head(out, MOVE_REFUSED); break;
+    case CACHED_REPLY_AGAIN:
         if (!out->failed && is_before(news.began, q->began_steady))
             number_put(out->data + begun, (uint64_t)since(q->began_steady, news.began).ms, 4);
         journal_see_all(&w->exec); /* the first answer may still wait for the heir */
     }
-    if (!out->failed && (out->data[begun + MOVE_ANSWER_HEAD - 1] & MOVE_FREEZES))
-        number_put(out->data + begun + MOVE_ANSWER_HEAD, q->strikes, MOVE_STRIKES);
+    if (!out->failed && (out->data[begun + MOVE_ANSWER_HEAD - 1] & MOVE_RETAINS))
+        number_put(out->data + begun + MOVE_ANSWER_HEAD, q->fence_count, MOVE_FENCE_COUNT);
     return PEER_OK;
 }
 
@@ -322,21 +323,21 @@ enum peer_status move_serve(struct worker *w, const struct node_question *q, str
     struct move_question m;
 
     if (q->body.len == MOVE_GIVEN_UP) {
-        struct shipment_id id = {number_get(q->body.data, 8), number_get(q->body.data + 8, 8)};
+        struct cached_reply_id id = {number_get(q->body.data, 8), number_get(q->body.data + 8, 8)};
 
-        note_undelivered(w->server, shipments_write_off(moves_of(w->server)->shipments, id));
+        note_undelivered(w->server, reply_cache_write_off(moves_of(w->server)->reply_cache, id));
         return PEER_OK;
     }
     if (!read_question(q->body, &m))
         return PEER_NOT_MINE;
     if (w->server->notes == NULL)
-        m.host = m.freezes = false;
-    shipments_confirm(moves_of(w->server)->shipments, m.id.process, m.floor, w->steady);
-    if (m.freezes)
-        freezer_confirm(w, m.id.process, m.floor, m.doubt);
+        m.host = m.retains = false;
+    reply_cache_confirm(moves_of(w->server)->reply_cache, m.id.process, m.floor, w->steady);
+    if (m.retains)
+        retention_confirm(w, m.id.process, m.floor, m.doubt);
     if (m.kind == 0) {
-        if (m.freezes)
-            out_commit(out, number_put(out_room(out, MOVE_STRIKES), q->strikes, MOVE_STRIKES));
+        if (m.retains)
+            out_commit(out, number_put(out_room(out, MOVE_FENCE_COUNT), q->fence_count, MOVE_FENCE_COUNT));
         return PEER_OK;
     }
     if (m.kind != PEER_TAKE)
@@ -348,7 +349,7 @@ enum peer_status move_serve(struct worker *w, const struct node_question *q, str
 
 uint64_t move_count_undelivered(struct server *server)
 {
-    uint64_t unconfirmed = shipments_last_copies(moves_of(server)->shipments);
+    uint64_t unconfirmed = reply_cache_last_copies(moves_of(server)->reply_cache);
 
     return unconfirmed + moves_of(server)->lost_in_drain;
 }
@@ -360,10 +361,10 @@ bool move_is_unconfirmed(struct server *server)
     struct moves *ms = moves_of(server);
     instant lately = after(clock_steady(), (span){-CONFIRM_MS});
 
-    if (shipments_last_copies(ms->shipments) > 0)
+    if (reply_cache_last_copies(ms->reply_cache) > 0)
         return true;
     return atomic_load(&ms->moved_ms) > lately.ms &&
-           (shipments_are_open(ms->shipments, lately) || atomic_load(&ms->has_givers));
+           (reply_cache_is_open(ms->reply_cache, lately) || atomic_load(&ms->has_donors));
 }
 
 bool move_was_refused(struct server *server)

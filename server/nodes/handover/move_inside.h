@@ -4,32 +4,32 @@
 
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/move.h"
-#include "server/nodes/handover/shipments.h"
+#include "server/nodes/handover/reply_cache.h"
 
 enum { MOVE_RECEIPT = 16, MOVE_HEAD = 33, MOVE_ANSWER_HEAD = 5 }; /* bytes */
-enum { MOVE_DOUBT = 8, MOVE_HOST = 8, MOVE_STRIKES = 4 };         /* more bytes with MOVE_KIND_FREEZES */
+enum { MOVE_DOUBT = 8, MOVE_HOST = 8, MOVE_FENCE_COUNT = 4 };     /* more bytes with MOVE_KIND_RETAINS */
 enum { MOVE_GIVEN_UP = MOVE_RECEIPT + 1 }; /* bytes of a MOVE that gives up an answer */
-enum { MOVE_KIND_FREEZES = 128 };
+enum { MOVE_KIND_RETAINS = 128 };
 /* In the answer to a BACK, TAKEN_NOTED without an item means that the key has never arrived. */
-enum { TAKEN_WHAT = 3, TAKEN_LASTING = 4, TAKEN_NOTED = 8, TAKEN_RANK_SHIFT = 4 };
+enum { TAKEN_WHAT = 3, TAKEN_UNEVICTABLE = 4, TAKEN_NOTED = 8, TAKEN_RANK_SHIFT = 4 };
 enum { REFUSALS = 256 };
 
 struct moves {
     _Atomic int64_t moved_ms; /* when this node last took items, or answered a JOIN or BACK */
     /* as the taker */
     pthread_mutex_t lock; /* for `givers`, their lists, and `last` */
-    struct giver *givers;
+    struct donor *donors;
     uint64_t last;           /* number of the latest move */
     _Atomic uint64_t doubt;  /* the items of the moves up to this one may not be at this node's heir */
-    struct struck *struck;   /* the givers that have struck out an heir */
-    _Atomic bool has_givers; /* so that an idle node needs no lock */
+    struct fenced *fenced;   /* the givers that have struck out an heir */
+    _Atomic bool has_donors; /* so that an idle node needs no lock */
     struct refusal {         /* keys for which requests have found no room */
         _Atomic uint64_t hash;
         _Atomic int64_t until_ms;
     } refusals[REFUSALS];
     _Atomic int64_t next_warning_ms;
     /* as the giver */
-    struct shipments *shipments;
+    struct reply_cache *reply_cache;
     _Atomic int64_t refused_until_ms; /* see move_was_refused() */
     _Atomic uint64_t lost_in_drain;   /* see move_count_undelivered() */
 };

@@ -19,15 +19,15 @@
 #include "server/store/eviction/overdraft.h"
 #include "server/store/eviction/moved.h"
 #include "server/journal/core/journal.h"
-#include "server/nodes/near/notes.h"
-#include "server/client/hooks.h"
+#include "server/nodes/locations/move_notes.h"
+#include "server/core/hooks.h"
 #include "cluster/holders/holders.h"
 
 enum {
     /* The giver does not serve the items of an answer any more. So a move may take much longer than any
      * client waits. */
-    PATIENCE_MS = 60 * 1000,
-    RECEIPT_PATIENCE_MS = 2000,
+    MAX_WAIT_MS = 60 * 1000,
+    RECEIPT_MAX_WAIT_MS = 2000,
     SLOW_MS = 1000,
     KEEP_DROPS_MS = 5000,   /* how long the store remembers drops of groups after an answer was last missed */
     REFUSAL_MS = 100,       /* see move_lacks_room() */
@@ -35,30 +35,31 @@ enum {
     BOOTS_SHIFT = 16,       /* the higher bits of an incarnation change only with a restart */
 };
 
-_Static_assert(2 * PATIENCE_MS < SHIPMENTS_KEPT_MS, "a giver must remember the floor of each late question");
+_Static_assert(2 * MAX_WAIT_MS < REPLY_CACHE_KEPT_MS,
+               "a giver must remember the floor of each late question");
 
 /* A process that this node has asked for items. It is forgotten when it has got the last receipt. */
-struct giver {
-    struct giver *next;
+struct donor {
+    struct donor *next;
     struct node_id id;
     uint64_t boots;
     struct move *moves; /* the open ones, in the order of their numbers */
     bool may_keep;      /* it may keep an answer that this node has stored */
     bool is_owed;       /* a receipt would let it free some answers */
-    bool freezes;       /* it was asked to */
+    bool retains;       /* it was asked to */
     bool is_told;       /* a receipt is on its way */
 };
 
-struct struck {
-    struct struck *next;
-    struct holder giver;
-    uint32_t strikes;
+struct fenced {
+    struct fenced *next;
+    struct holder donor;
+    uint32_t fence_count;
 };
 
 struct move {
     struct move *next, *prev;
     struct move *due_next; /* see collect() */
-    struct giver *giver;
+    struct donor *donor;
     struct worker *worker;
     struct move_options options;
     uint64_t number;
@@ -83,7 +84,7 @@ struct moves *moves_new(void)
 {
     struct moves *ms = calloc(1, sizeof *ms);
 
-    if (ms == NULL || (ms->shipments = shipments_new()) == NULL) {
+    if (ms == NULL || (ms->reply_cache = reply_cache_new()) == NULL) {
         free(ms);
         return NULL;
     }
@@ -91,7 +92,7 @@ struct moves *moves_new(void)
     return ms;
 }
 
-static void forget_giver(struct moves *ms, struct giver *g)
+static void forget_donor(struct moves *ms, struct donor *g)
 {
     struct move *next;
 
@@ -100,15 +101,15 @@ static void forget_giver(struct moves *ms, struct giver *g)
         next = m->next;
         free(m);
     }
-    LL_DELETE(ms->givers, g);
+    LL_DELETE(ms->donors, g);
     free(g);
-    atomic_store(&ms->has_givers, ms->givers != NULL);
+    atomic_store(&ms->has_donors, ms->donors != NULL);
 }
 
-static void forget_strikes(struct moves *ms)
+static void forget_fence_counts(struct moves *ms)
 {
-    for (struct struck *s; (s = ms->struck) != NULL; free(s))
-        ms->struck = s->next;
+    for (struct fenced *s; (s = ms->fenced) != NULL; free(s))
+        ms->fenced = s->next;
 }
 
 void moves_free(struct moves **moves)
@@ -118,10 +119,10 @@ void moves_free(struct moves **moves)
     *moves = NULL;
     if (ms == NULL)
         return;
-    while (ms->givers != NULL)
-        forget_giver(ms, ms->givers);
-    forget_strikes(ms);
-    shipments_free(&ms->shipments);
+    while (ms->donors != NULL)
+        forget_donor(ms, ms->donors);
+    forget_fence_counts(ms);
+    reply_cache_free(&ms->reply_cache);
     pthread_mutex_destroy(&ms->lock);
     free(ms);
 }
@@ -130,7 +131,8 @@ void moves_free(struct moves **moves)
 
 uint64_t move_room(struct server *server, enum move_urge urge)
 {
-    uint64_t room = store_room_for_lasting(server->store, store_overdraft_bytes(server->store) / 8 * urge);
+    uint64_t room =
+        store_room_for_unevictable(server->store, store_overdraft_bytes(server->store) / 8 * urge);
     uint64_t waiting = unpacker_bytes(server->handover->unpacker);
 
     return room > waiting ? room - waiting : 0;
@@ -142,7 +144,7 @@ void move_note_no_room(struct worker *w, uint64_t hash, bool for_request)
     int64_t next = atomic_load(&ms->next_warning_ms);
 
     counter_add(&w->counters, handover_no_room, 1);
-    hooks.lacks_room(w->server);
+    hooks.on_no_room(w->server);
     if (for_request) {
         atomic_store(&ms->refusals[hash % REFUSALS].hash, hash);
         atomic_store(&ms->refusals[hash % REFUSALS].until_ms, w->steady.ms + REFUSAL_MS);
@@ -171,7 +173,7 @@ void move_refuse(struct exec *x, const struct request *rq)
 /* ---- items ---- */
 
 bool move_cut_item(struct worker *w, struct slice *bytes, instant written, enum taken_what *what,
-                   struct parcel *parcel)
+                   struct wire_item *wire_item)
 {
     uint8_t byte;
 
@@ -180,26 +182,26 @@ bool move_cut_item(struct worker *w, struct slice *bytes, instant written, enum 
     byte = *bytes->data++;
     bytes->len--;
     *what = (enum taken_what)(byte & TAKEN_WHAT);
-    if (*what == TAKEN_PARCEL && !parcel_take(bytes, parcel))
+    if (*what == TAKEN_WIRE_ITEM && !wire_item_take(bytes, wire_item))
         return false;
-    parcel->trip = (struct parcel_trip){.handed = true,
-                                        .has_room = (byte & TAKEN_LASTING) != 0,
-                                        .is_noted = (byte & TAKEN_NOTED) != 0,
-                                        .rank = byte >> TAKEN_RANK_SHIFT};
-    if (*what == TAKEN_PARCEL)
-        parcel_age(parcel, since(w->now, written));
+    wire_item->trip = (struct wire_item_trip){.handed = true,
+                                              .has_room = (byte & TAKEN_UNEVICTABLE) != 0,
+                                              .is_noted = (byte & TAKEN_NOTED) != 0,
+                                              .rank = byte >> TAKEN_RANK_SHIFT};
+    if (*what == TAKEN_WIRE_ITEM)
+        wire_item_age(wire_item, since(w->now, written));
     return true;
 }
 
-bool move_store_item(struct worker *w, const struct parcel *parcel, uint64_t settled,
+bool move_store_item(struct worker *w, const struct wire_item *wire_item, uint64_t settled,
                      const _Atomic bool *refused)
 {
     enum store_status status =
-        parcel_store(w->server->store, w->exec.local, parcel, w->now, settled, refused);
+        wire_item_store(w->server->store, w->exec.local, wire_item, w->now, settled, refused);
 
     if (status != STORE_OK) {
-        losses_add_key(control_losses(w->server), parcel->db, parcel->key);
-        parcel_note_lost(w->server->store, parcel, status, w->now, &w->log);
+        losses_add_key(control_losses(w->server), wire_item->db, wire_item->key);
+        wire_item_note_lost(w->server->store, wire_item, status, w->now, &w->log);
     }
     return status == STORE_OK;
 }
@@ -229,9 +231,9 @@ static uint64_t group_of_items(const struct worker *w)
 
 /* Lets the floor pass the finished moves whose items are settled. A node without leases settles everything,
  * although its heir may serve without these items. The caller holds the lock. */
-static void remove_settled(struct server *server, struct giver *g)
+static void remove_settled(struct server *server, struct donor *g)
 {
-    uint64_t settled = journal_settled(server->journal);
+    uint64_t settled = journal_committed(server->journal);
     uint64_t valid = UINT64_MAX; /* a term that was checked; this saves reading the clocks for each move */
     struct move *m;
 
@@ -253,13 +255,13 @@ uint64_t move_last_number(struct server *server)
     return moves_of(server)->last;
 }
 
-bool move_has_settled(struct server *server, const struct node_id *giver, uint64_t last)
+bool move_has_committed(struct server *server, const struct node_id *donor, uint64_t last)
 {
-    uint64_t settled = journal_settled(server->journal);
+    uint64_t settled = journal_committed(server->journal);
     LOCKED(&moves_of(server)->lock);
 
-    for (const struct giver *g = moves_of(server)->givers; g != NULL; g = g->next) {
-        if (!g->freezes || !node_id_equals(&g->id, giver))
+    for (const struct donor *g = moves_of(server)->donors; g != NULL; g = g->next) {
+        if (!g->retains || !node_id_equals(&g->id, donor))
             continue;
         for (const struct move *m = g->moves; m != NULL && m->number <= last; m = m->next) {
             if (m->options.kind == PEER_TAKE && (!m->is_finished || m->group > settled))
@@ -269,49 +271,49 @@ bool move_has_settled(struct server *server, const struct node_id *giver, uint64
     return true;
 }
 
-static struct struck *struck_of(const struct moves *ms, const struct holder *giver)
+static struct fenced *fenced_of(const struct moves *ms, const struct holder *donor)
 {
-    struct struck *s = ms->struck;
+    struct fenced *s = ms->fenced;
 
-    while (s != NULL && !holder_equals(&s->giver, giver))
+    while (s != NULL && !holder_equals(&s->donor, donor))
         s = s->next;
     return s;
 }
 
-uint32_t move_strikes_of(struct server *server, const struct holder *giver)
+uint32_t move_fence_count_of(struct server *server, const struct holder *donor)
 {
     LOCKED(&moves_of(server)->lock);
-    const struct struck *s = struck_of(moves_of(server), giver);
+    const struct fenced *s = fenced_of(moves_of(server), donor);
 
-    return s != NULL ? s->strikes : 0;
+    return s != NULL ? s->fence_count : 0;
 }
 
-void move_forget_strikes(struct server *server)
+void move_forget_fence_counts(struct server *server)
 {
     LOCKED(&moves_of(server)->lock);
-    forget_strikes(moves_of(server));
+    forget_fence_counts(moves_of(server));
 }
 
 /* Returns false if memory is short. */
-static bool note_strikes(struct moves *ms, const struct giver *g, uint32_t strikes)
+static bool note_fence_count(struct moves *ms, const struct donor *g, uint32_t fence_count)
 {
-    struct holder giver = {g->id, g->boots};
-    struct struck *s;
+    struct holder donor = {g->id, g->boots};
+    struct fenced *s;
 
-    if (strikes == 0)
+    if (fence_count == 0)
         return true;
     LOCKED(&ms->lock);
-    if ((s = struck_of(ms, &giver)) == NULL && (s = calloc(1, sizeof *s)) != NULL) {
-        s->giver = giver;
-        LL_PREPEND(ms->struck, s);
+    if ((s = fenced_of(ms, &donor)) == NULL && (s = calloc(1, sizeof *s)) != NULL) {
+        s->donor = donor;
+        LL_PREPEND(ms->fenced, s);
     }
-    if (s != NULL && strikes > s->strikes)
-        s->strikes = strikes;
+    if (s != NULL && fence_count > s->fence_count)
+        s->fence_count = fence_count;
     return s != NULL;
 }
 
 struct dropped {
-    uint64_t giver, floor;
+    uint64_t donor, floor;
     const struct moves *moves;
 };
 
@@ -321,11 +323,11 @@ static bool is_dropped(void *arg, uint8_t db, struct slice name, const struct no
 
     (void)db;
     (void)name;
-    return note->party == d->giver && note->number > d->moves->doubt && note->number < d->floor;
+    return note->party == d->donor && note->number > d->moves->doubt && note->number < d->floor;
 }
 
 /* The giver has answered a question with this floor, so neither it nor its heir has those items any more. */
-static void forget_arrivals(struct worker *w, const struct giver *g, uint64_t floor)
+static void forget_arrivals(struct worker *w, const struct donor *g, uint64_t floor)
 {
     struct dropped d = {node_id_mark(&g->id), floor, moves_of(w->server)};
 
@@ -353,7 +355,7 @@ static void leave(struct worker *w)
 }
 
 /* Returns the giver's index in the worker's routes, or NOBODY if its process has ended. */
-static uint16_t member_of(const struct worker *w, const struct giver *g)
+static uint16_t member_of(const struct worker *w, const struct donor *g)
 {
     const struct view *view = w->routes.routes->view;
     uint16_t member = view_find(view, &g->id);
@@ -363,17 +365,17 @@ static uint16_t member_of(const struct worker *w, const struct giver *g)
 }
 
 /* Writes the first MOVE_RECEIPT bytes of a MOVE. The caller holds the lock. */
-static uint8_t *put_receipt(struct server *server, struct giver *g, uint8_t *to, uint64_t *floor)
+static uint8_t *put_receipt(struct server *server, struct donor *g, uint8_t *to, uint64_t *floor)
 {
     remove_settled(server, g);
     *floor = g->moves != NULL ? g->moves->number : moves_of(server)->last + 1;
-    return number_put(number_put(to, joined_process(server->joined), 8), *floor, 8);
+    return number_put(number_put(to, joint_keys_process(server->joint_keys), 8), *floor, 8);
 }
 
 static struct call *send_wrapped(struct worker *w, uint16_t member, struct move *m, enum move_urge urge,
                                  struct call_options *o)
 {
-    bool freezes = w->server->notes != NULL && link_knows(links_find(w->links, member), PEER_KNOWS_HEIRS);
+    bool retains = w->server->notes != NULL && link_knows(links_find(w->links, member), PEER_KNOWS_STANDBYS);
     uint64_t room = move_room(w->server, urge), floor;
     struct call *call;
     uint8_t *to;
@@ -382,18 +384,18 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
     o->flags = m->options.is_awaited ? PEER_AWAITED : 0;
     if (m->options.host != 0) /* later, this node may have lost granule 0, and have it again */
         o->doubt_ms = (uint32_t)w->exec.options->cluster_lease_ms;
-    call = call_room(w, member, MOVE_HEAD + (freezes ? MOVE_DOUBT + MOVE_HOST : 0U) + m->len, o, &to);
+    call = call_room(w, member, MOVE_HEAD + (retains ? MOVE_DOUBT + MOVE_HOST : 0U) + m->len, o, &to);
     if (to == NULL)
         return call;
     call->dated = true;
     LOCKED(&moves_of(w->server)->lock);
-    to = number_put(number_put(put_receipt(w->server, m->giver, to, &floor), m->number, 8), room, 8);
-    to = number_put(to, m->options.kind | (freezes ? MOVE_KIND_FREEZES : 0), 1);
-    if (freezes)
+    to = number_put(number_put(put_receipt(w->server, m->donor, to, &floor), m->number, 8), room, 8);
+    to = number_put(to, m->options.kind | (retains ? MOVE_KIND_RETAINS : 0), 1);
+    if (retains)
         to = number_put(number_put(to, moves_of(w->server)->doubt, MOVE_DOUBT),
-                        m->options.kind == PEER_TAKE ? m->giver->boots : m->options.host, MOVE_HOST);
+                        m->options.kind == PEER_TAKE ? m->donor->boots : m->options.host, MOVE_HOST);
     memcpy(to, m->body, m->len);
-    m->giver->freezes |= freezes;
+    m->donor->retains |= retains;
     if (m->worker == w && m->floor == 0) /* whichever question is answered, it had this floor at least */
         m->floor = floor;
     return call;
@@ -407,7 +409,7 @@ static void ask(struct move *m, uint16_t member)
 {
     struct worker *w = m->worker;
     struct call_options o = {
-        .kind = m->options.kind, .patience_ms = PATIENCE_MS, .done = on_answer, .arg = m};
+        .kind = m->options.kind, .max_wait_ms = MAX_WAIT_MS, .done = on_answer, .arg = m};
     const struct link *l = links_to(w->links, member);
 
     m->is_wrapped = !m->options.bare && link_is_up(l) && link_takes(l, PEER_MOVE);
@@ -426,24 +428,24 @@ static bool add(struct moves *ms, struct move *m, const struct view_member *memb
 {
     uint64_t boots = member->incarnation >> BOOTS_SHIFT;
     LOCKED(&ms->lock);
-    struct giver *g = ms->givers;
+    struct donor *g = ms->donors;
 
     while (g != NULL && (g->boots != boots || !node_id_equals(&g->id, &member->id)))
         g = g->next;
     if (g == NULL) {
         if ((g = malloc(sizeof *g)) == NULL)
             return false;
-        *g = (struct giver){.id = member->id, .boots = boots};
-        LL_PREPEND(ms->givers, g);
-        atomic_store(&ms->has_givers, true);
+        *g = (struct donor){.id = member->id, .boots = boots};
+        LL_PREPEND(ms->donors, g);
+        atomic_store(&ms->has_donors, true);
     }
-    m->giver = g;
+    m->donor = g;
     m->number = ++ms->last;
     DL_APPEND(g->moves, m);
     return true;
 }
 
-uint64_t move_begin(struct worker *w, uint16_t giver, struct slice body, const struct move_options *options)
+uint64_t move_begin(struct worker *w, uint16_t donor, struct slice body, const struct move_options *options)
 {
     struct move *m = malloc(sizeof *m + body.len);
 
@@ -451,27 +453,27 @@ uint64_t move_begin(struct worker *w, uint16_t giver, struct slice body, const s
         return 0;
     *m = (struct move){.worker = w,
                        .options = *options,
-                       .until = after(w->steady, (span){PATIENCE_MS}),
+                       .until = after(w->steady, (span){MAX_WAIT_MS}),
                        .term = w->routes.term,
                        .len = body.len};
     memcpy(m->body, body.data, body.len);
-    if (!add(moves_of(w->server), m, &w->routes.routes->view->members[giver])) {
+    if (!add(moves_of(w->server), m, &w->routes.routes->view->members[donor])) {
         free(m);
         return 0;
     }
-    ask(m, giver);
+    ask(m, donor);
     return m->number;
 }
 
 /* ---- answers ---- */
 
-static bool cut_strikes(struct worker *w, const struct giver *g, struct slice *bytes, uint64_t floor)
+static bool cut_fence_count(struct worker *w, const struct donor *g, struct slice *bytes, uint64_t floor)
 {
-    if (bytes->len < MOVE_STRIKES ||
-        !note_strikes(moves_of(w->server), g, (uint32_t)number_get(bytes->data, MOVE_STRIKES)))
+    if (bytes->len < MOVE_FENCE_COUNT ||
+        !note_fence_count(moves_of(w->server), g, (uint32_t)number_get(bytes->data, MOVE_FENCE_COUNT)))
         return false;
-    bytes->data += MOVE_STRIKES;
-    bytes->len -= MOVE_STRIKES;
+    bytes->data += MOVE_FENCE_COUNT;
+    bytes->len -= MOVE_FENCE_COUNT;
     if (!w->exec.alone) /* a script would delay the records */
         forget_arrivals(w, g, floor);
     return true;
@@ -495,7 +497,7 @@ static void store_once(struct worker *w, struct move *m, const struct call_answe
             store_pack_early(w->server->store); /* as plain values, its items might not fit */
         inner.bytes.data += MOVE_ANSWER_HEAD;
         inner.bytes.len -= MOVE_ANSWER_HEAD;
-        if ((flags & MOVE_FREEZES) && !cut_strikes(w, m->giver, &inner.bytes, m->floor))
+        if ((flags & MOVE_RETAINS) && !cut_fence_count(w, m->donor, &inner.bytes, m->floor))
             inner.end = CALL_LOST;
     }
     if (inner.end != CALL_ANSWERED && (is_wrapped || m->in_doubt)) {
@@ -519,14 +521,14 @@ static void finish(struct move *m, const struct call_answer *answer)
     pthread_mutex_lock(&ms->lock);
     if (m->is_wrapped)
         atomic_store(&ms->moved_ms, w->steady.ms);
-    m->giver->may_keep |= m->is_wrapped || m->in_doubt;
-    m->giver->is_owed |= m->giver->may_keep;
-    if (is_given_up || (m->giver->freezes && !options.bare)) {
+    m->donor->may_keep |= m->is_wrapped || m->in_doubt;
+    m->donor->is_owed |= m->donor->may_keep;
+    if (is_given_up || (m->donor->retains && !options.bare)) {
         m->is_finished = true;
         m->is_given_up = is_given_up;
         m->group = group;
     } else {
-        DL_DELETE(m->giver->moves, m);
+        DL_DELETE(m->donor->moves, m);
         free(m);
     }
     pthread_mutex_unlock(&ms->lock);
@@ -542,14 +544,14 @@ static void fail(struct move *m)
 /* A kept key that leaves its home for a former host is lost. */
 static bool has_lost_its_host(const struct move *m)
 {
-    return m->options.host != 0 && m->options.host != joined_host(m->worker->server->joined).own;
+    return m->options.host != 0 && m->options.host != joint_keys_host(m->worker->server->joint_keys).own;
 }
 
 /* Returns true if the giver may still have an answer for this move. */
 static bool is_worth_repeating(const struct move *m)
 {
     return m->in_doubt && !m->is_stored && m->worker->links != NULL && !has_lost_its_host(m) &&
-           member_of(m->worker, m->giver) != NOBODY;
+           member_of(m->worker, m->donor) != NOBODY;
 }
 
 static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
@@ -577,7 +579,7 @@ static void on_connected(void *arg, struct call *call, const struct call_answer 
     m->call = NULL;
     enter(w);
     if (answer->end == CALL_ANSWERED && !m->is_stored && !has_lost_its_host(m) &&
-        (member = member_of(w, m->giver)) != NOBODY) {
+        (member = member_of(w, m->donor)) != NOBODY) {
         ask(m, member);
     } else if (!is_worth_repeating(m)) {
         fail(m);
@@ -597,13 +599,13 @@ static struct move *collect(const struct worker *w, bool *some_are_late)
     struct move *due = NULL;
     LOCKED(&ms->lock);
 
-    for (const struct giver *g = ms->givers; g != NULL; g = g->next) {
+    for (const struct donor *g = ms->donors; g != NULL; g = g->next) {
         for (struct move *m = g->moves; m != NULL; m = m->next) {
             if (m->worker == w && m->is_finished && m->group == UINT64_MAX)
                 m->group = group;
             if (m->worker != w || m->is_finished)
                 continue;
-            *some_are_late |= m->call == NULL || since(m->until, w->steady).ms < PATIENCE_MS - SLOW_MS;
+            *some_are_late |= m->call == NULL || since(m->until, w->steady).ms < MAX_WAIT_MS - SLOW_MS;
             if (m->call == NULL)
                 LL_PREPEND2(due, m, due_next);
         }
@@ -622,7 +624,7 @@ static void repeat(struct move *m)
         fail(m);
         return;
     }
-    member = member_of(w, m->giver);
+    member = member_of(w, m->donor);
     if (is_before(w->steady, m->until)) {
         ask(m, member);
         leave(w);
@@ -651,7 +653,7 @@ static void repeat_all(struct worker *w)
 
 struct receipt {
     struct worker *worker;
-    struct giver *giver;
+    struct donor *donor;
     uint64_t floor;
 };
 
@@ -663,27 +665,27 @@ static void on_receipt(void *arg, struct call *call, const struct call_answer *a
     (void)call;
     free(arg);
     if (answer->end == CALL_ANSWERED)
-        (void)cut_strikes(r.worker, r.giver, &bytes, r.floor);
+        (void)cut_fence_count(r.worker, r.donor, &bytes, r.floor);
     LOCKED(&moves_of(r.worker->server)->lock);
-    r.giver->is_told = false;
-    r.giver->is_owed |= answer->end != CALL_ANSWERED;
+    r.donor->is_told = false;
+    r.donor->is_owed |= answer->end != CALL_ANSWERED;
 }
 
 /* The caller holds the lock. */
-static void send_receipt(struct worker *w, struct giver *g, uint16_t member)
+static void send_receipt(struct worker *w, struct donor *g, uint16_t member)
 {
     struct receipt *r = malloc(sizeof *r);
     struct call_options o = {
-        .kind = PEER_MOVE, .patience_ms = RECEIPT_PATIENCE_MS, .done = on_receipt, .arg = r};
+        .kind = PEER_MOVE, .max_wait_ms = RECEIPT_MAX_WAIT_MS, .done = on_receipt, .arg = r};
     uint8_t body[MOVE_RECEIPT + MOVE_DOUBT];
 
     if (r == NULL)
         return;
-    *r = (struct receipt){.worker = w, .giver = g};
+    *r = (struct receipt){.worker = w, .donor = g};
     put_receipt(w->server, g, body, &r->floor);
     number_put(body + MOVE_RECEIPT, moves_of(w->server)->doubt, MOVE_DOUBT);
     g->is_told =
-        call_message(w, member, (struct slice){body, g->freezes ? sizeof body : MOVE_RECEIPT}, &o) != NULL;
+        call_message(w, member, (struct slice){body, g->retains ? sizeof body : MOVE_RECEIPT}, &o) != NULL;
     g->is_owed = !g->is_told;
     g->may_keep = g->moves != NULL;
     if (!g->is_told)
@@ -696,22 +698,22 @@ static void on_given_up(void *arg, struct call *call, const struct call_answer *
     LOCKED(&moves_of(m->worker->server)->lock);
 
     (void)call;
-    m->giver->is_told = false;
+    m->donor->is_told = false;
     m->is_given_up = answer->end != CALL_ANSWERED && answer->end != CALL_NOT_MINE;
 }
 
 /* Tells the giver that the answer at the floor was lost. The caller holds the lock. */
-static void send_given_up(struct worker *w, struct giver *g, uint16_t member)
+static void send_given_up(struct worker *w, struct donor *g, uint16_t member)
 {
     struct move *m = g->moves;
-    struct call_options o = {.kind = PEER_MOVE, .patience_ms = PATIENCE_MS, .done = on_given_up, .arg = m};
+    struct call_options o = {.kind = PEER_MOVE, .max_wait_ms = MAX_WAIT_MS, .done = on_given_up, .arg = m};
     uint8_t body[MOVE_GIVEN_UP] = {0};
 
     m->worker = w; /* the one that has begun the move may end before this call */
-    number_put(number_put(body, joined_process(w->server->joined), 8), m->number, 8);
+    number_put(number_put(body, joint_keys_process(w->server->joint_keys), 8), m->number, 8);
     if (member != NOBODY)
         g->is_told = call_message(w, member, (struct slice){body, sizeof body}, &o) != NULL;
-    else if (since(w->steady, m->until).ms > SHIPMENTS_KEPT_MS)
+    else if (since(w->steady, m->until).ms > REPLY_CACHE_KEPT_MS)
         m->is_given_up = false;
 }
 
@@ -719,10 +721,10 @@ static void send_given_up(struct worker *w, struct giver *g, uint16_t member)
 static void send_receipts(struct worker *w)
 {
     struct moves *ms = moves_of(w->server);
-    struct giver *next;
+    struct donor *next;
     LOCKED(&ms->lock);
 
-    for (struct giver *g = ms->givers; g != NULL; g = next) {
+    for (struct donor *g = ms->donors; g != NULL; g = next) {
         uint16_t member = member_of(w, g);
 
         next = g->next;
@@ -734,7 +736,7 @@ static void send_receipts(struct worker *w)
         else if (g->is_owed && member != NOBODY)
             send_receipt(w, g, member);
         else if (g->moves == NULL)
-            forget_giver(ms, g);
+            forget_donor(ms, g);
     }
 }
 
@@ -746,7 +748,7 @@ void move_tick(struct worker *w)
         return;
     if (w->index == 0)
         move_give_tick(w);
-    if (!atomic_load_explicit(&ms->has_givers, memory_order_relaxed))
+    if (!atomic_load_explicit(&ms->has_donors, memory_order_relaxed))
         return;
     repeat_all(w);
     if (w->index != 0)
@@ -771,7 +773,7 @@ uint64_t move_that_brings(struct worker *w, enum peer_kind kind, const struct ke
     struct gate_keys keys = {.len = 1, .hashes = {key->hash}};
     LOCKED(&ms->lock);
 
-    for (const struct giver *g = ms->givers; g != NULL; g = g->next) {
+    for (const struct donor *g = ms->donors; g != NULL; g = g->next) {
         for (const struct move *m = g->moves; m != NULL; m = m->next) {
             if (m->options.kind == kind && !m->is_stored &&
                 move_names_some(w, kind, (struct slice){m->body, m->len}, &keys))
@@ -786,7 +788,7 @@ static struct move *find_open(struct moves *ms, uint64_t number)
 {
     LOCKED(&ms->lock);
 
-    for (const struct giver *g = ms->givers; g != NULL; g = g->next) {
+    for (const struct donor *g = ms->donors; g != NULL; g = g->next) {
         for (struct move *m = g->moves; m != NULL; m = m->next) {
             if (m->number == number)
                 return m->is_stored ? NULL : m;
@@ -824,7 +826,7 @@ static bool ask_instead(struct worker *w, struct move *m, uint16_t member, int64
 {
     static const struct timespec pause = {.tv_nsec = 200 * 1000};
     struct second_question q = {w, m};
-    struct call_options o = {.patience_ms = PATIENCE_MS, .done = on_second_answer, .arg = &q};
+    struct call_options o = {.max_wait_ms = MAX_WAIT_MS, .done = on_second_answer, .arg = &q};
     const struct link *l = links_to(w->links, member);
 
     if (!link_is_up(l) || !link_takes(l, PEER_MOVE) || m->options.bare)
@@ -840,7 +842,7 @@ static bool ask_instead(struct worker *w, struct move *m, uint16_t member, int64
 /* Returns false if waiting is in vain. */
 static bool await_once(struct worker *w, struct move *m, int64_t most_ms)
 {
-    uint16_t member = member_of(w, m->giver);
+    uint16_t member = member_of(w, m->donor);
 
     if (member == NOBODY)
         return false;

@@ -256,7 +256,7 @@ void pulls_end(struct pulls *ps, struct server *server, uint64_t id, bool settle
         note_settled(s, id);
     pthread_mutex_unlock(&s->lock);
     if (p->waiters_len > 0)
-        post_to(server, LETTER_WAKE, NULL, 0, p->waiters, p->waiters_len);
+        post_to(server, WORKER_MSG_WAKE, NULL, 0, p->waiters, p->waiters_len);
     pull_free(p);
 }
 

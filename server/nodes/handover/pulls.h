@@ -16,7 +16,7 @@
 #ifndef CORRAL_PULLS_H
 #define CORRAL_PULLS_H
 
-#include "server/client/post.h"
+#include "server/core/post.h"
 
 struct pulls;
 

@@ -5,13 +5,13 @@
 #include "server/nodes/handover/handover_inside.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/eviction/moved.h"
-#include "server/nodes/near/notes.h"
+#include "server/nodes/locations/move_notes.h"
 
 enum { LOOK = 1024 }; /* number of items that are looked at while a shard is locked */
 
 enum departure stopping_look(struct server *server)
 {
-    struct joined_sizes sizes = joined_sizes(server->joined);
+    struct joint_keys_sizes sizes = joint_keys_sizes(server->joint_keys);
 
     if (move_was_refused(server))
         return DEPARTURE_NO_ROOM;
@@ -41,7 +41,7 @@ static void count_item(void *arg, const struct scan_item *item)
     struct count *c = arg;
 
     c->lost += state_exists(item->state) && !server_db_is_hidden(c->server, item->db) &&
-               store_is_lasting(c->server->store, item->db, item->key, item->expires.ms != 0) &&
+               store_is_unevictable(c->server->store, item->db, item->key, item->expires.ms != 0) &&
                !is_saved(c, item->key);
 }
 
@@ -56,11 +56,11 @@ static bool is_undelivered(void *arg, uint8_t db, struct slice name, const struc
 }
 
 /* Counts the frozen items that only this node may have. */
-static size_t count_frozen(struct server *server, bool is_pulled_from)
+static size_t count_retained(struct server *server, bool is_pulled_from)
 {
     struct out names = {0};
     size_t count =
-        notes_select(server->notes, NOTE_FROZEN, is_undelivered, &is_pulled_from, SIZE_MAX, &names);
+        notes_select(server->notes, NOTE_RETAINED, is_undelivered, &is_pulled_from, SIZE_MAX, &names);
 
     out_free(&names);
     return count;
@@ -73,13 +73,13 @@ uint64_t stopping_count_lost(struct server *server, bool saves, bool is_pulled_f
     uint64_t cursor = 0;
 
     if (c.routes != NULL && store_may_be_full(server->store) &&
-        (!saves || server->handover->leftovers_len > 0 || joined_sizes(server->joined).guests > 0)) {
+        (!saves || server->handover->leftovers_len > 0 || joint_keys_sizes(server->joint_keys).guests > 0)) {
         do
             cursor = store_scan(server->store, STORE_ALL_DATABASES, cursor, LOOK, now, count_item, &c);
         while (cursor != 0);
     }
     /* These come last, because the workers may have sent more items during the scan. */
-    return c.lost + count_frozen(server, is_pulled_from) + move_count_undelivered(server);
+    return c.lost + count_retained(server, is_pulled_from) + move_count_undelivered(server);
 }
 
 void stopping_set_aside(struct server *server, bool is_unconfirmed)

@@ -3,7 +3,7 @@
 #ifndef CORRAL_STOPPING_H
 #define CORRAL_STOPPING_H
 
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 
 /* Implements hooks.departure. */
 enum departure stopping_look(struct server *server);

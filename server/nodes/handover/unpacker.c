@@ -31,7 +31,7 @@ void unpacked_free(struct unpacked **unpacked)
     struct unpacked *p = *unpacked;
 
     *unpacked = NULL;
-    blob_unpin(&p->parcel.built);
+    blob_unpin(&p->wire_item.built);
     free(p);
 }
 
@@ -81,7 +81,7 @@ static void *run(void *arg)
         if ((u->waiting = p->next) == NULL)
             u->last = &u->waiting;
         pthread_mutex_unlock(&u->lock);
-        p->status = parcel_build(&p->parcel, p->now);
+        p->status = wire_item_build(&p->wire_item, p->now);
         pthread_mutex_lock(&u->lock);
         p->next = u->ready;
         u->ready = p;
@@ -90,24 +90,24 @@ static void *run(void *arg)
     return NULL;
 }
 
-bool unpacker_take(struct unpacker *u, const struct parcel *parcel, instant now, uint64_t id,
+bool unpacker_take(struct unpacker *u, const struct wire_item *wire_item, instant now, uint64_t id,
                    uint64_t settled)
 {
-    size_t size = parcel_size(parcel);
+    size_t size = wire_item_size(wire_item);
     struct slice bytes;
     struct unpacked *p;
 
-    if (!state_is_collection(parcel->state) || parcel->value.len < LARGE)
+    if (!state_is_collection(wire_item->state) || wire_item->value.len < LARGE)
         return false;
     if (!u->runs && !(u->runs = pthread_create(&u->thread, NULL, run, u) == 0))
         return false;
     if ((p = malloc(sizeof *p + size)) == NULL)
         return false;
     *p = (struct unpacked){.id = id, .settled = settled, .now = now, .size = size};
-    parcel_put(p->bytes, parcel);
+    wire_item_put(p->bytes, wire_item);
     bytes = (struct slice){p->bytes, size};
-    parcel_take(&bytes, &p->parcel);
-    p->parcel.trip = parcel->trip;
+    wire_item_take(&bytes, &p->wire_item);
+    p->wire_item.trip = wire_item->trip;
     atomic_fetch_add_explicit(&u->bytes, size, memory_order_relaxed);
     pthread_mutex_lock(&u->lock);
     *u->last = p;

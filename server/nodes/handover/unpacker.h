@@ -6,13 +6,13 @@
 #ifndef CORRAL_UNPACKER_H
 #define CORRAL_UNPACKER_H
 
-#include "server/nodes/handover/parcel.h"
+#include "server/nodes/handover/wire_item.h"
 
 struct unpacker;
 
 struct unpacked {
     struct unpacked *next;
-    struct parcel parcel; /* `built` contains the finished collection */
+    struct wire_item wire_item; /* `built` contains the finished collection */
     enum store_status status;
     uint64_t id, settled; /* values of the caller */
     instant now;          /* the times of the parcel count from here */
@@ -25,7 +25,7 @@ struct unpacker *unpacker_new(void);
 void unpacker_free(struct unpacker **unpacker);
 /* Gives a copy of the parcel to the thread. Returns false if the parcel is small, or cannot be accepted
  * now. The caller then stores it directly. */
-bool unpacker_take(struct unpacker *unpacker, const struct parcel *parcel, instant now, uint64_t id,
+bool unpacker_take(struct unpacker *unpacker, const struct wire_item *wire_item, instant now, uint64_t id,
                    uint64_t settled);
 /* Returns a finished collection, or NULL. The caller stores it, and then calls the next two functions. */
 struct unpacked *unpacker_next(struct unpacker *unpacker);

@@ -1,5 +1,5 @@
 /* bundles.c - executes several requests that another node has sent in one frame; request/round.h. */
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/nodes/inbound/inbound_inside.h"
 #include "server/request/stages.h"
 
@@ -21,7 +21,7 @@ static bool has_others_before(const struct worker *w, const struct inbound *h, u
 }
 
 /* Executes a request. Returns false if it must be left out, because it may have to wait, or because
- * errands.c has to refuse it. */
+ * peer_commands.c has to refuse it. */
 static bool run(struct worker *w, const struct inbound *h, unsigned first, unsigned i, unsigned modes)
 {
     struct exec *x = &w->exec;

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "server/client/state.h"
-#include "server/client/transaction.h"
-#include "server/nodes/inbound/errands.h"
+#include "server/core/state.h"
+#include "server/core/transaction.h"
+#include "server/nodes/inbound/peer_commands.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/expected.h"
 #include "server/request/batch_run.h"
@@ -38,7 +38,8 @@ static bool queue_part(struct exec *x, const struct request *rq)
     unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed);
     size_t mark = out_mark(x->out);
 
-    if (command == NULL || !command_arity_ok(command->arity, rq->argc) || !errand_is_for_nodes(command, rq)) {
+    if (command == NULL || !command_arity_ok(command->arity, rq->argc) ||
+        !peer_command_is_for_nodes(command, rq)) {
         reply_error(
             x, "EXECABORT the node that has the keys does not know a command of the transaction, or does "
                "not do it for others");

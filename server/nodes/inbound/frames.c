@@ -8,18 +8,18 @@
 #include "server/access/users.h"
 #include "server/base/check.h"
 #include "server/base/gate.h"
-#include "server/client/blocked_pops.h"
-#include "server/client/figures/slow_requests.h"
-#include "server/client/hooks.h"
-#include "server/client/pause.h"
-#include "server/client/state.h"
+#include "server/core/blocked_pops.h"
+#include "server/core/stats/slow_requests.h"
+#include "server/core/hooks.h"
+#include "server/core/pause.h"
+#include "server/core/state.h"
 #include "server/command/refuse.h"
 #include "server/command/run.h"
 #include "server/nodes/control/routes.h"
 #include "server/herd/protect.h"
-#include "server/nodes/handover/joint.h"
-#include "server/nodes/near/joined.h"
-#include "server/nodes/inbound/errands.h"
+#include "server/nodes/handover/joint/joint.h"
+#include "server/nodes/locations/joint_keys.h"
+#include "server/nodes/inbound/peer_commands.h"
 #include "server/nodes/inbound/forwarded_transaction.h"
 #include "server/net/group_io.h"
 #include "server/nodes/remote/ask/key_places.h"
@@ -326,7 +326,7 @@ static void prefetch(struct worker *w, struct session *s)
 /* ---- executing ---- */
 
 /* Returns how long the request has to wait, if this is known. */
-static uint32_t patience_for(const struct worker *w, const struct session *s)
+static uint32_t max_wait_for(const struct worker *w, const struct session *s)
 {
     instant until = s->parked == PARK_PAUSED ? pause_until(w->server) : s->park_until;
 
@@ -367,9 +367,9 @@ static bool needs_joint_node(struct exec *x, const struct entry *e)
     struct key_place place = {0};
 
     if (e->command == NULL || e->command->asks == ASK_BY_QUEUE)
-        return joined_sizes(x->server->joined).away > 0;
+        return joint_keys_sizes(x->server->joint_keys).away > 0;
     keys_place(x, e->command, &e->request, &place);
-    return place.joined;
+    return place.joint_keys;
 }
 
 /* Returns true if granules have had no holder for longer than a request waits. A node with a majority may
@@ -377,9 +377,9 @@ static bool needs_joint_node(struct exec *x, const struct entry *e)
 static bool has_long_unserved(const struct worker *w)
 {
     instant begin = w->routes.routes->unserved_since;
-    span patience = {option_live(w->exec.options, cluster_forward_timeout)};
+    span max_wait = {option_live(w->exec.options, cluster_forward_timeout)};
 
-    return begin.ms != 0 && !is_before(w->steady, after(begin, patience));
+    return begin.ms != 0 && !is_before(w->steady, after(begin, max_wait));
 }
 
 /* Without this, the other node would think that the key is moving, and go on asking. */
@@ -414,7 +414,7 @@ static bool answer(struct worker *w, const struct inbound *h, struct entry *e, s
         ; /* the request has waited in the middle of its work */
     else if (asked->header.kind == PEER_TRANSACTION)
         inbound_transaction(x, e);
-    else if (errand_allowed(x, e))
+    else if (peer_command_allowed(x, e))
         entry_run(x, e);
     produce(h, x, mark, pinned);
     x->asked = NULL;
@@ -458,7 +458,7 @@ static void tell_if_here(struct worker *w, struct conn *c)
     bool is_here = c->session.parked != PARK_CALL;
 
     if (is_here && !g->waits_here)
-        inbound_put_parked(&w->out, w, g->asked.header.id, patience_for(w, &c->session));
+        inbound_put_parked(&w->out, w, g->asked.header.id, max_wait_for(w, &c->session));
     g->waits_here = is_here;
 }
 
@@ -514,7 +514,7 @@ static bool answer_in_order(struct worker *w, struct inbound *h, struct entry *e
     size_t mark = out_mark(x->out);
     bool alive = true, executed = false;
 
-    if ((asked->header.marks & PEER_FOLLOWS) && !followers_may_run(&h->followers, line)) {
+    if ((asked->header.marks & PEER_FOLLOWS) && !pipeline_order_may_run(&h->pipeline_order, line)) {
         inbound_put_status(x->out, w, &asked->header, PEER_ALONE);
     } else if (inbound_has_line(x, h, asked, e)) {
         s->parked = PARK_WAITING;
@@ -523,7 +523,7 @@ static bool answer_in_order(struct worker *w, struct inbound *h, struct entry *e
         alive = answer(w, h, e, asked);
         executed = is_executed(x, e, asked, mark);
     }
-    followers_note(&h->followers, line, executed);
+    pipeline_order_note(&h->pipeline_order, line, executed);
     return alive;
 }
 
@@ -561,7 +561,7 @@ static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_inp
         i += asked->parts;
         if (inbound_is_late(w, &asked->header)) {
             inbound_put_status(x->out, w, &asked->header, PEER_LATE);
-            followers_note(&h->followers, inbound_line(x, asked, e), false);
+            pipeline_order_note(&h->pipeline_order, inbound_line(x, asked, e), false);
             continue;
         }
         assume_user(w, h, s, &asked->header, &e->request);
@@ -599,7 +599,7 @@ static void answer_anew(struct worker *w, struct inbound *h, unsigned done, size
         if ((waits = inbound_find(h, id)) == NULL)
             inbound_put_status(&w->out, w, &w->batch->asked[i].header, PEER_LOST);
         else if (waits->session.parked != PARK_CALL)
-            inbound_put_parked(&w->out, w, id, patience_for(w, &waits->session));
+            inbound_put_parked(&w->out, w, id, max_wait_for(w, &waits->session));
     }
 }
 
@@ -610,7 +610,7 @@ static void enter(struct worker *w, struct session *s)
     /* this process may have been frozen since its turn began, and other nodes may have noticed this */
     if (!batch_enter(w, true))
         worker_look_at_clock(w);
-    figures_batch_whole(w->figures);
+    stats_batch_whole(w->stats);
 }
 
 static unsigned execute_batch(struct worker *w, struct inbound *h, struct dispatch_input *in, bool *alive)

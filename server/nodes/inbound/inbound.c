@@ -8,8 +8,8 @@
 #include "server/access/users.h"
 #include "server/base/check.h"
 #include "server/base/log.h"
-#include "server/client/clients.h"
-#include "server/client/state.h"
+#include "server/core/clients.h"
+#include "server/core/state.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/remote/ask/key_places.h"
@@ -97,7 +97,7 @@ void inbound_enlist(struct inbound *h, struct conn *c, uint64_t line)
 }
 
 /* Removes a request from the list and from its line. The next one of the line may continue. */
-static void strike_out(struct inbound *h, struct conn *c)
+static void unlist_request(struct inbound *h, struct conn *c)
 {
     struct remote_request *g = request_of(c);
 
@@ -211,7 +211,7 @@ void inbound_request_leave(struct conn *c)
         h->spare = NULL;
         return;
     }
-    strike_out(h, c);
+    unlist_request(h, c);
     if (!request_of(c)->answered)
         inbound_put_status(inbound_answers(h->link), c->worker, &request_of(c)->asked.header, PEER_LOST);
 }
@@ -267,7 +267,7 @@ bool inbound_open(struct conn *link)
     link_limit_backoff(link->session.fd);
     list_stranger(w->links, h);
     link->session.authenticated = false;
-    /* messages from other threads need this address: push/nodes.h */
+    /* messages from other threads need this address: push/tracking_peers.h */
     clients_name(link->worker->server->registry, &link->session);
     /* the replies belong to many clients, so the link must not be closed because of one of them */
     session_show(&link->session, SHOWN_NO_EVICT, true);

@@ -22,11 +22,11 @@
  * 4. If this node does not serve the key of a frame, the frame is forwarded (ask/forward.h) or answered
  *    with NOT_MINE. It is never executed here.
  * 5. The requests of a client for one key are executed in their order, also if some of them are refused and
- *    sent again (followers.h). */
+ *    sent again (pipeline_order.h). */
 #ifndef CORRAL_INBOUND_H
 #define CORRAL_INBOUND_H
 
-#include "server/client/batch.h"
+#include "server/core/batch.h"
 
 struct conn;
 struct worker;
@@ -38,7 +38,7 @@ struct inbound_state *inbound_state_new(void);
  * without a proven identity if there are too many, and ends links whose key was removed. */
 void inbound_turn(struct worker *worker);
 
-/* ---- for connections, which call these through client/hooks.h ---- */
+/* ---- for connections, which call these through core/hooks.h ---- */
 
 /* Begins with an incoming link. Returns false if memory is short. */
 bool inbound_open(struct conn *link);

@@ -3,7 +3,7 @@
 #define CORRAL_INBOUND_INSIDE_H
 
 #include "server/base/table.h"
-#include "server/nodes/inbound/followers.h"
+#include "server/nodes/inbound/pipeline_order.h"
 #include "server/nodes/inbound/inbound.h"
 #include "server/net/conn.h"
 #include "server/nodes/remote/link/handshake.h"
@@ -24,7 +24,7 @@ struct inbound {
     struct conn *waiting; /* requests that have to wait */
     uint32_t waiting_len;
     struct remote_request *lines;
-    struct followers followers;
+    struct pipeline_order pipeline_order;
     size_t reply_most;        /* maximum size of one reply */
     struct user *script_user; /* for frames.c: the user of the last script that has limited rights */
 };

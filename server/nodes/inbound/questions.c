@@ -2,8 +2,8 @@
 #include "server/nodes/inbound/inbound_inside.h"
 
 #include "server/base/gate.h"
-#include "server/client/node_question.h"
-#include "server/client/state.h"
+#include "server/core/node_question.h"
+#include "server/core/state.h"
 #include "server/nodes/control/routes.h"
 #include "server/net/withheld.h"
 #include "server/nodes/remote/link/peer_clock.h"
@@ -37,14 +37,14 @@ void inbound_end_answer(struct worker *w, struct out *out, size_t mark, size_t p
 
 /* `strikes` is the field of struct withheld. */
 static bool hold(struct worker *w, const struct inbound *h, const struct peer_header *asked, size_t mark,
-                 size_t pins, uint32_t strikes)
+                 size_t pins, uint32_t fence_count)
 {
     uint64_t until = withheld_take_seen(&w->exec);
 
-    if ((until == 0 || until <= journal_settled(w->server->journal)) &&
-        (strikes == 0 || strikes == atomic_load(&w->server->strikes) + 1))
+    if ((until == 0 || until <= journal_committed(w->server->journal)) &&
+        (fence_count == 0 || fence_count == atomic_load(&w->server->fence_count) + 1))
         return true;
-    if (!withheld_keep_answer(h->link, mark, pins, until, strikes))
+    if (!withheld_keep_answer(h->link, mark, pins, until, fence_count))
         return false;
     inbound_put_status(withheld_instead(h->link), w, asked, PEER_LOST);
     return true;
@@ -132,7 +132,7 @@ bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct
                                      .link = &h->link->session,
                                      .header = header,
                                      .body = body,
-                                     .strikes = atomic_load(&w->server->strikes)};
+                                     .fence_count = atomic_load(&w->server->fence_count)};
     bool alive = true, may_withhold_move = header->kind == PEER_MOVE && w->server->standby != NULL;
     enum peer_status status;
     struct peer_header head;
@@ -150,7 +150,7 @@ bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct
         head.time_ms = (uint32_t)question.began_steady.ms;
     put_head(out, mark, pinned, &head, status);
     if (kind->waits_for_changes && w->server->standby != NULL)
-        alive = hold(w, h, header, mark, pins, header->kind == PEER_MOVE ? question.strikes + 1 : 0);
+        alive = hold(w, h, header, mark, pins, header->kind == PEER_MOVE ? question.fence_count + 1 : 0);
     if (may_withhold_move)
         w->server->withheld_moves--;
     return alive;

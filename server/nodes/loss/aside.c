@@ -14,7 +14,7 @@
 #include "server/base/process/supervisor.h"
 #include "server/journal/core/journal_inside.h"
 #include "server/nodes/loss/losses_inside.h"
-#include "server/nodes/near/joined.h"
+#include "server/nodes/locations/joint_keys.h"
 
 enum {
     FRAME_BYTES = 256 * 1024,
@@ -46,7 +46,7 @@ static bool is_wanted(const struct aside_job *job, const struct store_edit *e)
 
     return keys->databases[e->key.db].is_included && keys->granules[loss_granule_of(name)] &&
            (e->expires.ms == 0 || is_before(after(e->now, keys->late), e->expires)) &&
-           !(keys->skips_guests && joined_has_item(job->losses->server->joined, e->key.db, name));
+           !(keys->skips_guests && joint_keys_has_item(job->losses->server->joint_keys, e->key.db, name));
 }
 
 /* An earlier Unix time moves all expiry times forward, also those of a hash's fields. */

@@ -9,7 +9,7 @@
 #define CORRAL_LOSSES_H
 
 #include "cluster/address.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 struct losses;
 

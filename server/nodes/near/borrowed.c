@@ -37,7 +37,7 @@ struct borrowed {
     struct place places[BORROWED_MOST];
 };
 
-void borrowed_now(struct borrowed_moment *now)
+void clock_sample_now(struct clock_sample *now)
 {
     for (enum serving_clock c = 0; c < SERVING_CLOCKS; c++)
         now->us[c] = serving_clock_us(c);
@@ -97,7 +97,7 @@ static bool is_over(const struct place *p)
     return false;
 }
 
-bool borrowed_was_good(const struct borrowed *b, uint64_t ticket, const struct borrowed_moment *then)
+bool borrowed_was_good(const struct borrowed *b, uint64_t ticket, const struct clock_sample *then)
 {
     const struct place *p = place_of(b, ticket);
 
@@ -113,9 +113,9 @@ bool borrowed_was_good(const struct borrowed *b, uint64_t ticket, const struct b
 
 bool borrowed_is_good(const struct borrowed *b, uint64_t ticket)
 {
-    struct borrowed_moment now;
+    struct clock_sample now;
 
-    borrowed_now(&now);
+    clock_sample_now(&now);
     return borrowed_was_good(b, ticket, &now);
 }
 
@@ -136,7 +136,7 @@ bool borrowed_may_have(const struct borrowed *b, uint64_t key, unsigned most)
 }
 
 uint64_t borrowed_ticket(const struct borrowed *b, uint64_t key, unsigned most,
-                         const struct borrowed_moment *then)
+                         const struct clock_sample *then)
 {
     size_t first = first_way(key, most);
 

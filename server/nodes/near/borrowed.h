@@ -18,17 +18,17 @@
 #ifndef CORRAL_BORROWED_H
 #define CORRAL_BORROWED_H
 
-#include "server/client/serving.h"
+#include "server/core/serving.h"
 
 struct borrowed;
 
 enum { BORROWED_MOST = 4096 }; /* keys */
 
 /* One moment, as shown by all clocks. */
-struct borrowed_moment {
+struct clock_sample {
     int64_t us[SERVING_CLOCKS];
 };
-void borrowed_now(struct borrowed_moment *now);
+void clock_sample_now(struct clock_sample *now);
 
 /* Returns NULL if there is not enough memory. */
 struct borrowed *borrowed_new(void);
@@ -38,7 +38,7 @@ uint64_t borrowed_seed(const struct borrowed *borrowed);
 
 /* Returns the ticket of the key if it was borrowed at that moment. Otherwise, returns 0. */
 uint64_t borrowed_ticket(const struct borrowed *borrowed, uint64_t key, unsigned most,
-                         const struct borrowed_moment *then);
+                         const struct clock_sample *then);
 /* Returns false if the key is certainly not borrowed. This takes no look at the clocks. */
 bool borrowed_may_have(const struct borrowed *borrowed, uint64_t key, unsigned most);
 /* Returns true if the ticket is valid. */
@@ -46,7 +46,7 @@ bool borrowed_is_good(const struct borrowed *borrowed, uint64_t ticket);
 /* A faster check for many requests, because reading the clocks takes most of the time. `then` must have
  * been read after the request arrived. Returns true if the ticket was valid at this moment and the other
  * node has not ended the loan since. */
-bool borrowed_was_good(const struct borrowed *borrowed, uint64_t ticket, const struct borrowed_moment *then);
+bool borrowed_was_good(const struct borrowed *borrowed, uint64_t ticket, const struct clock_sample *then);
 /* Returns true if half of the loan's time is over, so that it should be renewed. */
 bool borrowed_ends_soon(const struct borrowed *borrowed, uint64_t ticket);
 
@@ -57,9 +57,9 @@ uint64_t borrowed_ask(struct borrowed *borrowed, uint64_t key, unsigned most, bo
 struct borrowed_answer {
     uint64_t ticket;
     bool renews;
-    bool without_gap;            /* the other node says that there was no gap */
-    struct borrowed_moment sent; /* the time of the request, or earlier */
-    int64_t ms;                  /* duration of the loan. 0: the other node has refused it */
+    bool without_gap;         /* the other node says that there was no gap */
+    struct clock_sample sent; /* the time of the request, or earlier */
+    int64_t ms;               /* duration of the loan. 0: the other node has refused it */
 };
 void borrowed_answered(struct borrowed *borrowed, const struct borrowed_answer *answer);
 /* Ends a loan because the other node wants to change the key. When this function returns, the ticket is

@@ -1,7 +1,7 @@
 #include "server/nodes/remote/lost_slots.h"
 
-#include "server/client/post.h"
-#include "server/client/watch.h"
+#include "server/core/post.h"
+#include "server/core/watch.h"
 #include "server/nodes/control/routes.h"
 
 struct loss {
@@ -28,7 +28,7 @@ static bool any_key(void *arg, struct slice name)
 void lost_all_slots(struct server *server)
 {
     watch_lost(server, any_key, NULL);
-    post_everybody(server, LETTER_ALL_INVALID);
+    post_everybody(server, WORKER_MSG_ALL_INVALID);
 }
 
 void lost_slots(struct server *server, const struct routes *before, const struct routes *now)
@@ -38,5 +38,5 @@ void lost_slots(struct server *server, const struct routes *before, const struct
     if (!routes_have_more(before, now))
         return;
     watch_lost(server, key_is_lost, &loss);
-    post_everybody(server, LETTER_ALL_INVALID);
+    post_everybody(server, WORKER_MSG_ALL_INVALID);
 }

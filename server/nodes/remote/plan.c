@@ -1,8 +1,8 @@
 #include "server/nodes/remote/plan.h"
 
 #include "server/base/check.h"
-#include "server/client/hooks.h"
-#include "server/nodes/near/joined.h"
+#include "server/core/hooks.h"
+#include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/protection_news.h"
@@ -62,7 +62,8 @@ bool plan_needs_joint_node(const struct exec *x, const struct command *command, 
     if (x->asked != NULL && is_joint_node(x))
         return true;
     return rq->argc > 1 && option_live(x->options, joined_keys_max) > 0 &&
-           (x->asked != NULL ? joined_is_late_script : joined_knows_script)(x->server->joined, rq->argv[1]);
+           (x->asked != NULL ? joint_keys_is_late_script : joint_keys_knows_script)(x->server->joint_keys,
+                                                                                    rq->argv[1]);
 }
 
 /* `joint`: the request needs the joint node, wherever its declared keys are. */
@@ -74,7 +75,7 @@ static struct plan plan_of_keys(struct exec *x, const struct command *command, c
     /* With PLAN_JOINT, the joint node notes that the keys of other nodes are still needed. */
     if (keys_are_here(place) && !joint)
         return (struct plan){.where =
-                                 place->joined && !several_nodes_knows(command) ? PLAN_JOINT : PLAN_HERE};
+                                 place->joint_keys && !several_nodes_knows(command) ? PLAN_JOINT : PLAN_HERE};
     if (several_nodes_knows(command))
         return (struct plan){.where = PLAN_PARTS};
     if (!place->many_holders && !joint)
@@ -97,7 +98,7 @@ static struct plan plan_for_node(struct exec *x, const struct entry *e, bool joi
     keys_place(x, e->command, &e->request, &place);
     if (keys_are_here(&place) && !(x->session->holding & HOLDS_JOINT) && (!joint || is_joint_node(x)))
         return plan_of_keys(x, e->command, &place, false);
-    if (hops < PEER_HOPS && (place.joined || joint || hops == HOPS_BY_ANOTHER ||
+    if (hops < PEER_HOPS && (place.joint_keys || joint || hops == HOPS_BY_ANOTHER ||
                              (place.many_holders && !several_nodes_knows(e->command) && is_joint_node(x))))
         return plan_of_keys(x, e->command, &place, joint);
     return plan_hand_back(x);

@@ -5,13 +5,13 @@
 #ifndef CORRAL_PLAN_H
 #define CORRAL_PLAN_H
 
-#include "server/client/batch.h"
+#include "server/core/batch.h"
 
 struct plan {
     enum plan_where {
         PLAN_HERE,
         PLAN_NODE,   /* one other node executes the request: ask/forward.h */
-        PLAN_JOINT,  /* this node is the joint node, and first gets the keys of others: handover/joint.h */
+        PLAN_JOINT,  /* this node is the joint node, and first gets the keys of others: joint/joint.h */
         PLAN_PARTS,  /* each node executes the part with its own keys: gather/several_nodes.h */
         PLAN_SPLIT,  /* the same for a transaction: gather/split_transaction.h */
         PLAN_ALL,    /* gather/everywhere.h */

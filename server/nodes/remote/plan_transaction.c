@@ -1,6 +1,6 @@
 /* plan_transaction.c - decides which nodes execute a transaction. If one node has all its keys, that node
  * executes it without interruption, as this one would do. */
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
@@ -94,7 +94,7 @@ static bool may_be_joint(struct exec *x, const struct transaction *t, const stru
     if (x->asked == NULL && place->many_holders &&
         (how == REFUSE || (how == SPLIT && fills_cache(t) && may_be_split(x, t))))
         return false;
-    return (place->many_holders || place->joined) && !(modes & SERVER_ORIGINS) && all_about_keys(t) &&
+    return (place->many_holders || place->joint_keys) && !(modes & SERVER_ORIGINS) && all_about_keys(t) &&
            hooks.joint_node(x->worker, node);
 }
 
@@ -122,7 +122,7 @@ struct plan plan_of_transaction(struct exec *x)
     if (x->asked == NULL && option_live(x->options, cluster_transactions) == REFUSE)
         place.many_holders |= place.many_homes; /* also if the joint node has all keys at the moment */
     if (keys_are_here(&place))
-        return (struct plan){.where = place.joined ? PLAN_JOINT : PLAN_HERE};
+        return (struct plan){.where = place.joint_keys ? PLAN_JOINT : PLAN_HERE};
     if (may_be_joint(x, t, &place, &node))
         return node != ROUTE_HERE ? send_to(x, t, node) : (struct plan){.where = PLAN_JOINT};
     if (x->asked != NULL)

@@ -3,9 +3,9 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 
-#include "server/client/hooks.h"
-#include "server/client/state.h"
-#include "server/client/transaction.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
+#include "server/core/transaction.h"
 #include "server/nodes/remote/ask/key_places.h"
 
 bool redirect_tells(instant *told, instant created, instant changed, instant steady)
@@ -77,7 +77,7 @@ static void take_home(struct exec *x, const struct command *command, const struc
 {
     struct key_words keys = command_keys(command, rq);
 
-    if (!place->joined || (place->holder == ROUTE_HERE && !place->many_holders))
+    if (!place->joint_keys || (place->holder == ROUTE_HERE && !place->many_holders))
         return;
     for (uint32_t n = 0; n < keys_count(keys); n++)
         hooks.joint_doubt(x, rq->argv[keys_word(keys, n)]);

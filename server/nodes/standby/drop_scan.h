@@ -5,7 +5,7 @@
 #ifndef CORRAL_DROP_SCAN_H
 #define CORRAL_DROP_SCAN_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/groups/groups.h"
 
 struct drop_scan;

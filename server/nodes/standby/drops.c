@@ -13,10 +13,10 @@
 
 #include "server/base/check.h"
 #include "server/base/lock.h"
-#include "server/client/changes.h"
+#include "server/core/changes.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/standby/drop_scan.h"
-#include "server/nodes/standby/estates.h"
+#include "server/nodes/standby/replica.h"
 #include "server/nodes/standby/standby_inside.h"
 #include "server/nodes/standby/transitions.h"
 
@@ -55,14 +55,14 @@ static bool apply(struct server *server, unsigned owner, unsigned db, const stru
     return true;
 }
 
-static void forget(struct estate *e, struct doubtful_drop *d)
+static void forget(struct replica *e, struct doubtful_drop *d)
 {
     DL_DELETE(e->drops, d);
     e->drops_bytes -= d->bytes;
     free(d);
 }
 
-bool drops_apply(struct estate *e)
+bool drops_apply(struct replica *e)
 {
     while (e->drops != NULL && e->drops_bytes <= NOTED_BYTES &&
            apply(e->server, e->owner, e->drops->db, e->drops->drop.len > 0 ? &e->drops->drop : NULL))
@@ -70,7 +70,7 @@ bool drops_apply(struct estate *e)
     return e->drops == NULL && e->scan == NULL;
 }
 
-void drops_forget(struct estate *e)
+void drops_forget(struct replica *e)
 {
     while (e->drops != NULL)
         forget(e, e->drops);
@@ -78,7 +78,7 @@ void drops_forget(struct estate *e)
 }
 
 /* If memory is short, the list stays for the next attempt. */
-static void begin_scan(struct estate *e)
+static void begin_scan(struct replica *e)
 {
     struct drop_scan *scan = drop_scan_new(e->server, e->owner);
 
@@ -93,21 +93,21 @@ static void begin_scan(struct estate *e)
     e->scan = scan;
 }
 
-void drops_tend(struct estate *e)
+void drops_tend(struct replica *e)
 {
-    if (e->state == ESTATE_OPEN && e->drops_bytes > DOUBTFUL_BYTES)
-        replica_set_state(e, ESTATE_CLOSED);
-    if (e->state != ESTATE_CLOSED || e->scan != NULL || drops_apply(e))
+    if (e->state == REPLICA_OPEN && e->drops_bytes > DOUBTFUL_BYTES)
+        replica_set_state(e, REPLICA_CLOSED);
+    if (e->state != REPLICA_CLOSED || e->scan != NULL || drops_apply(e))
         return;
     CHECK(e->uses == 0);
     begin_scan(e);
 }
 
-bool drops_scan(struct estates *all)
+bool drops_scan(struct replicas *all)
 {
     bool more = false;
 
-    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
+    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
         if (e->scan == NULL)
             continue;
         if (drop_scan_step(e->scan, all->local)) {
@@ -120,7 +120,7 @@ bool drops_scan(struct estates *all)
     return more;
 }
 
-void drops_came(struct estate *e, unsigned db, const struct group_drop *drop)
+void drops_came(struct replica *e, unsigned db, const struct group_drop *drop)
 {
     uint64_t hash = hash_of(db, drop);
     struct doubtful_drop *d;
@@ -132,19 +132,19 @@ void drops_came(struct estate *e, unsigned db, const struct group_drop *drop)
         e->recent[e->recent_next++ % RECENT_DROPS] = (struct recent_drop){hash, clock_items().ms};
 }
 
-static bool has_given_granules(const struct estate *e)
+static bool has_given_granules(const struct replica *e)
 {
     unsigned g = 0;
 
-    while (e->will != NULL && g < GRANULES_MAX && e->will->granules[g].taker.boots == 0)
+    while (e->manifest != NULL && g < GRANULES_MAX && e->manifest->granules[g].recipient.boots == 0)
         g++;
-    return e->will != NULL && g < GRANULES_MAX;
+    return e->manifest != NULL && g < GRANULES_MAX;
 }
 
 /* If the holder dies before it has executed the command, all nodes are asked again. But a node of an older
  * version does not do that. And the holder may execute it and then strike this heir out, which has no effect
  * on granules that it has given away. */
-void drops_heard(struct estate *e, int64_t sent_ms)
+void drops_heard(struct replica *e, int64_t sent_ms)
 {
     int64_t margin_ms =
         e->drops != NULL && (e->server->standby->is_mixed || has_given_granules(e)) ? SAME_MS : 0;
@@ -153,7 +153,7 @@ void drops_heard(struct estate *e, int64_t sent_ms)
         forget(e, e->drops);
 }
 
-static bool has_come(struct estate *e, uint64_t hash, int64_t now_ms)
+static bool has_come(struct replica *e, uint64_t hash, int64_t now_ms)
 {
     for (struct recent_drop *r = e->recent; r < e->recent + RECENT_DROPS; r++) {
         if (r->hash == hash && now_ms - r->ms < SAME_MS) {
@@ -165,7 +165,7 @@ static bool has_come(struct estate *e, uint64_t hash, int64_t now_ms)
 }
 
 /* Returns false if there is no room. */
-static bool remember(struct estate *e, unsigned db, const struct group_drop *drop, uint64_t hash,
+static bool remember(struct replica *e, unsigned db, const struct group_drop *drop, uint64_t hash,
                      int64_t now_ms)
 {
     unsigned count = drop != NULL ? drop->len : 0;
@@ -192,12 +192,12 @@ static bool remember(struct estate *e, unsigned db, const struct group_drop *dro
 /* Returns false if the store cannot note more groups at the moment. */
 static bool reach_closed(struct server *server, unsigned db, const struct group_drop *drop)
 {
-    struct estates *all = server->standby->estates;
-    bool fits = apply(server, HIDDEN_FREEZER, db, drop);
+    struct replicas *all = server->standby->replicas;
+    bool fits = apply(server, HIDDEN_RETENTION, db, drop);
     LOCKED(&all->lock);
 
-    for (struct estate *e = all->all; fits && e < all->all + HIDDEN_ESTATES; e++) {
-        e->has_last_drop = e->state == ESTATE_CLOSED;
+    for (struct replica *e = all->all; fits && e < all->all + HIDDEN_REPLICAS; e++) {
+        e->has_last_drop = e->state == REPLICA_CLOSED;
         fits = !e->has_last_drop || apply(server, e->owner, db, drop);
     }
     return fits;
@@ -207,18 +207,18 @@ static bool reach_closed(struct server *server, unsigned db, const struct group_
  */
 static void reach_open(struct server *server, unsigned db, const struct group_drop *drop)
 {
-    struct estates *all = server->standby->estates;
+    struct replicas *all = server->standby->replicas;
     uint64_t hash = hash_of(db, drop);
     int64_t now_ms = clock_items().ms;
     LOCKED(&all->lock);
 
-    for (struct estate *e = all->all; e < all->all + HIDDEN_ESTATES; e++) {
-        if (e->state == ESTATE_CLOSED && (drop == NULL || !e->has_last_drop) &&
+    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
+        if (e->state == REPLICA_CLOSED && (drop == NULL || !e->has_last_drop) &&
             !apply(server, e->owner, db, drop)) {
             hidden_flush(server, e->owner, db); /* a miss is better than an old value */
-        } else if (e->state == ESTATE_OPEN && !has_come(e, hash, now_ms) &&
+        } else if (e->state == REPLICA_OPEN && !has_come(e, hash, now_ms) &&
                    !remember(e, db, drop, hash, now_ms)) {
-            replica_set_state(e, ESTATE_VOID);
+            replica_set_state(e, REPLICA_VOID);
             e->end = FEED_DELETED;
         }
     }
@@ -236,7 +236,7 @@ void standby_flushed(struct server *server, int db, bool is_local)
         standby_spoils_source(server, GRANULES_MAX);
     if (server->control != NULL)
         control_flushed(server->control);
-    hidden_flush(server, HIDDEN_FREEZER, number);
+    hidden_flush(server, HIDDEN_RETENTION, number);
     reach_open(server, number, NULL);
 }
 

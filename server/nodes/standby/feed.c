@@ -12,7 +12,7 @@
 #include "server/nodes/standby/transitions.h"
 
 enum {
-    PATIENCE_MS = 1000,
+    MAX_WAIT_MS = 1000,
     ROUND_TRIPS = 4,
     APPLIED_PER_MS = 20 * 1000, /* bytes; a large collection takes time */
     BEAT_MS = 200,
@@ -25,7 +25,7 @@ struct feed_entry {
     struct feed_entry *next;
     uint64_t number;
     struct journal_frame *frame; /* NULL: this is a will */
-    struct out will;
+    struct out manifest;
     uint64_t version;
 };
 
@@ -33,7 +33,7 @@ struct feed_entry {
 
 static uint64_t bytes_of(const struct feed_entry *e)
 {
-    return e->frame != NULL ? e->frame->bytes : e->will.len;
+    return e->frame != NULL ? e->frame->bytes : e->manifest.len;
 }
 
 static void enqueue(struct feed *f, struct feed_entry *e)
@@ -54,10 +54,10 @@ static void dequeue(struct feed *f, bool is_confirmed)
     if (is_confirmed && e->frame != NULL)
         f->has_walked |= e->frame->ends_walk;
     if (is_confirmed && e->frame == NULL)
-        f->will_confirmed = e->version;
+        f->manifest_confirmed = e->version;
     if (e->frame != NULL)
         (is_confirmed ? journal_confirm : journal_reject)(f->reader, &e->frame);
-    out_free(&e->will);
+    out_free(&e->manifest);
     free(e);
 }
 
@@ -87,21 +87,21 @@ void feed_collect(struct feed *f)
         f->failure = journal_failure(f->reader);
 }
 
-void feed_tell(struct feed *f, const struct will *will, uint64_t version, bool is_second)
+void feed_tell(struct feed *f, const struct manifest *manifest, uint64_t version, bool is_second)
 {
     struct feed_entry *e = calloc(1, sizeof *e);
 
     if (e != NULL)
-        will_put(&e->will, will, is_second, f->features);
-    if (e == NULL || e->will.failed || f->failure != NULL) {
+        manifest_put(&e->manifest, manifest, is_second, f->features);
+    if (e == NULL || e->manifest.failed || f->failure != NULL) {
         note_failure(f, "there is not enough memory");
         if (e != NULL)
-            out_free(&e->will);
+            out_free(&e->manifest);
         free(e);
         return;
     }
     e->version = version;
-    f->first_will = f->was_told ? f->first_will : version;
+    f->first_manifest = f->was_told ? f->first_manifest : version;
     f->was_told = true;
     enqueue(f, e);
 }
@@ -135,7 +135,7 @@ static void expect_answer(struct feed *f)
 static void on_ready(struct loop_source *source, unsigned events)
 {
     (void)events;
-    succession_hear(((struct feed *)source)->server, (struct feed *)source);
+    replication_hear(((struct feed *)source)->server, (struct feed *)source);
 }
 
 static enum feed_start start_of(const struct feed *f)
@@ -170,10 +170,10 @@ static void on_connected(void *arg, int fd, struct tls_channel *tls)
 static void connect_again(struct feed *f, struct worker *w)
 {
     const struct view *view = w->routes.routes->view;
-    uint16_t member = view_find(view, &f->heir.id);
+    uint16_t member = view_find(view, &f->standby_node.id);
 
     disconnect(f);
-    if (member == NOBODY || routes_boots(&view->members[member]) != f->heir.boots) {
+    if (member == NOBODY || routes_boots(&view->members[member]) != f->standby_node.boots) {
         note_failure(f, "it has left the cluster");
         return;
     }
@@ -192,24 +192,24 @@ static void on_journal(void *arg)
         worker_wake(server->workers[0]);
 }
 
-bool feed_begin(struct feed *f, struct worker *w, const struct view_member *heir)
+bool feed_begin(struct feed *f, struct worker *w, const struct view_member *standby_node)
 {
     struct journal_wish wish = {.walks = true,
                                 .backlog_max = BACKLOGS * journal_backlog_max(w->server->journal),
-                                .is_heir = true,
+                                .is_standby = true,
                                 .slows_writes = true,
                                 .wake = on_journal,
                                 .arg = w->server};
 
     *f = (struct feed){.server = w->server,
-                       .heir = {heir->id, routes_boots(heir)},
+                       .standby_node = {standby_node->id, routes_boots(standby_node)},
                        .status = FEED_OVER,
                        .barrier = UINT64_MAX,
                        .ahead_ms = INT64_MIN};
     if ((f->reader = journal_subscribe(w->server->journal, &wish)) == NULL)
         return false;
-    feed_set_state(f, FEED_WALKS);
-    routes_address(heir, f->address);
+    feed_set_state(f, FEED_SYNCING);
+    routes_address(standby_node, f->address);
     randombytes_buf(&f->session, sizeof f->session);
     connect_again(f, w);
     return true;
@@ -240,12 +240,12 @@ static void put_head(struct feed *f, enum feed_kind kind, uint64_t number, uint6
 static void put_piece(struct feed *f, struct worker *w)
 {
     const struct feed_entry *e = f->unsent;
-    struct iovec will = {e->will.data, e->will.len};
-    const struct iovec *parts = e->frame != NULL ? e->frame->parts : &will;
+    struct iovec manifest = {e->manifest.data, e->manifest.len};
+    const struct iovec *parts = e->frame != NULL ? e->frame->parts : &manifest;
     size_t count = e->frame != NULL ? e->frame->parts_len : 1;
 
     if (f->unsent_part == 0) {
-        put_head(f, e->frame != NULL ? FEED_RECORDS : FEED_WILL, e->number, bytes_of(e));
+        put_head(f, e->frame != NULL ? FEED_RECORDS : FEED_MANIFEST, e->number, bytes_of(e));
         counter_add(&w->counters, standby_voids, 1);
         f->bytes_under_way += bytes_of(e);
         f->unsent_part++;
@@ -368,7 +368,7 @@ bool feed_receive(struct feed *f, struct worker *w)
 static bool is_silent(const struct feed *f)
 {
     int64_t most_ms =
-        PATIENCE_MS + ROUND_TRIPS * f->round_trip_ms + (int64_t)(f->bytes_under_way / APPLIED_PER_MS);
+        MAX_WAIT_MS + ROUND_TRIPS * f->round_trip_ms + (int64_t)(f->bytes_under_way / APPLIED_PER_MS);
 
     return f->waits_ms != 0 && clock_ticks_ms() - f->waits_ms > most_ms;
 }

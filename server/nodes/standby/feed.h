@@ -12,18 +12,18 @@
 
 enum feed_state {
     FEED_UNUSED,
-    FEED_WALKS,
-    FEED_BOUND,
-    FEED_TOLD,      /* it gets each will */
-    FEED_DISMISSED, /* it gets nothing new, and is asked to delete the estate */
-    FEED_STRUCK     /* nothing is settled until the voters know the new lineages */
+    FEED_SYNCING,
+    FEED_IN_SYNC,
+    FEED_HAS_MANIFEST, /* it gets each will */
+    FEED_DISMISSED,    /* it gets nothing new, and is asked to delete the estate */
+    FEED_FENCED        /* nothing is settled until the voters know the new lineages */
 };
 
 struct feed {
     struct feed_wire wire; /* must be the first member */
     struct server *server;
     enum feed_state state;
-    struct holder heir;
+    struct holder standby_node;
     char address[ADDRESS_TEXT_MAX]; /* for redis clients */
     uint64_t session;
     struct journal_reader *reader;
@@ -38,11 +38,11 @@ struct feed {
     bool is_asked_to_go;                 /* on this connection */
 
     struct feed_entry *first, *last, *unsent;
-    size_t unsent_part, unsent_at;       /* the position in `unsent`; part 0 is its head */
-    uint64_t numbered, confirmed;        /* numbers of messages */
-    uint64_t barrier;                    /* later messages are held back; UINT64_MAX: none */
-    uint64_t taken;                      /* the last group of the journal that is in the queue or confirmed */
-    uint64_t first_will, will_confirmed; /* versions of the will */
+    size_t unsent_part, unsent_at; /* the position in `unsent`; part 0 is its head */
+    uint64_t numbered, confirmed;  /* numbers of messages */
+    uint64_t barrier;              /* later messages are held back; UINT64_MAX: none */
+    uint64_t taken;                /* the last group of the journal that is in the queue or confirmed */
+    uint64_t first_manifest, manifest_confirmed; /* versions of the will */
     uint64_t bytes_under_way;
     bool has_walked, was_told;
 
@@ -55,7 +55,7 @@ struct feed {
 };
 
 /* Returns false if memory is short. */
-bool feed_begin(struct feed *feed, struct worker *w, const struct view_member *heir);
+bool feed_begin(struct feed *feed, struct worker *w, const struct view_member *standby_node);
 /* Frees everything. Groups that have waited only for this heir are settled then. */
 void feed_end(struct feed *feed);
 /* Closes the connection, and notes why the feed has ended. */
@@ -64,7 +64,7 @@ void feed_fail(struct feed *feed, const char *why);
 /* Moves all frames of the journal into the queue. */
 void feed_collect(struct feed *feed);
 /* Adds a will behind them. */
-void feed_tell(struct feed *feed, const struct will *will, uint64_t version, bool is_second);
+void feed_tell(struct feed *feed, const struct manifest *manifest, uint64_t version, bool is_second);
 void feed_send(struct feed *feed, struct worker *w);
 /* Reads the heir's answers. Returns true if it has confirmed something. */
 bool feed_receive(struct feed *feed, struct worker *w);

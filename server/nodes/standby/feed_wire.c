@@ -12,9 +12,9 @@ enum {
     READ_BYTES = 64 * 1024,
     READ_MOST = 1 << 20,
     KEPT_BYTES = 512 * 1024, /* a larger buffer is freed when it is empty */
-    WILL_HEAD = 13,
+    MANIFEST_HEAD = 13,
     HOLDER_BYTES = sizeof(struct node_id) + 8,
-    BEQUEST_BYTES = 23 + 2 * HOLDER_BYTES,
+    MANIFEST_ENTRY_BYTES = 23 + 2 * HOLDER_BYTES,
     FLUSHES_FOLLOW = UINT16_MAX, /* in place of a granule */
 };
 
@@ -41,27 +41,27 @@ static void put_flushes(struct out *out, const struct flushes *f)
     }
 }
 
-void will_put(struct out *out, const struct will *will, bool is_second, unsigned features)
+void manifest_put(struct out *out, const struct manifest *manifest, bool is_second, unsigned features)
 {
     static const struct holder nobody;
     bool knows_flushes = features & FEED_KNOWS_FLUSHES;
-    uint8_t *to = number_put(out_room(out, WILL_HEAD), will->strikes, 4);
+    uint8_t *to = number_put(out_room(out, MANIFEST_HEAD), manifest->fence_count, 4);
 
-    out_commit(out, number_put(number_put(to, will->host, 8), is_second, 1));
+    out_commit(out, number_put(number_put(to, manifest->host, 8), is_second, 1));
     for (unsigned g = 0; g < GRANULES_MAX; g++) {
-        const struct bequest *b = &will->granules[g];
+        const struct manifest_entry *b = &manifest->granules[g];
 
-        if (b->lineage.number == 0)
+        if (b->data_epoch.number == 0)
             continue;
-        to = number_put(out_room(out, BEQUEST_BYTES), g, 2);
-        to = number_put(number_put(number_put(to, b->lineage.number, 8), b->lineage.founder, 8),
-                        b->lineage.gifts, 4);
+        to = number_put(out_room(out, MANIFEST_ENTRY_BYTES), g, 2);
+        to = number_put(number_put(number_put(to, b->data_epoch.number, 8), b->data_epoch.founder, 8),
+                        b->data_epoch.transfers, 4);
         to = put_holder(number_put(to, b->has_items, 1),
-                        knows_flushes || !flushes_have_any(&will->flushes, g) ? &b->source : &nobody);
-        out_commit(out, put_holder(to, &b->taker));
+                        knows_flushes || !flushes_have_any(&manifest->flushes, g) ? &b->source : &nobody);
+        out_commit(out, put_holder(to, &b->recipient));
     }
     if (knows_flushes)
-        put_flushes(out, &will->flushes);
+        put_flushes(out, &manifest->flushes);
 }
 
 static struct holder holder_at(const uint8_t *at)
@@ -85,32 +85,32 @@ static bool take_flushes(const uint8_t *at, const uint8_t *end, struct flushes *
     return true;
 }
 
-bool will_take(struct slice bytes, struct will *will)
+bool manifest_take(struct slice bytes, struct manifest *manifest)
 {
     const uint8_t *at, *end;
 
-    if (bytes.len < WILL_HEAD)
+    if (bytes.len < MANIFEST_HEAD)
         return false;
     end = bytes.data + bytes.len;
-    memset(will, 0, sizeof *will);
-    will->strikes = (uint32_t)number_get(bytes.data, 4);
-    will->host = number_get(bytes.data + 4, 8);
-    for (at = bytes.data + WILL_HEAD; end - at >= BEQUEST_BYTES; at += BEQUEST_BYTES) {
+    memset(manifest, 0, sizeof *manifest);
+    manifest->fence_count = (uint32_t)number_get(bytes.data, 4);
+    manifest->host = number_get(bytes.data + 4, 8);
+    for (at = bytes.data + MANIFEST_HEAD; end - at >= MANIFEST_ENTRY_BYTES; at += MANIFEST_ENTRY_BYTES) {
         uint64_t g = number_get(at, 2);
-        struct lineage lineage = {number_get(at + 2, 8), number_get(at + 10, 8),
-                                  (uint32_t)number_get(at + 18, 4)};
+        struct data_epoch data_epoch = {number_get(at + 2, 8), number_get(at + 10, 8),
+                                        (uint32_t)number_get(at + 18, 4)};
 
         if (g == FLUSHES_FOLLOW)
-            return take_flushes(at + 2, end, &will->flushes);
+            return take_flushes(at + 2, end, &manifest->flushes);
         /* A lineage must be small enough to be raised. */
-        if (g >= GRANULES_MAX || lineage.number > INT64_MAX / 2 || lineage.gifts > INT32_MAX / 2)
+        if (g >= GRANULES_MAX || data_epoch.number > INT64_MAX / 2 || data_epoch.transfers > INT32_MAX / 2)
             return false;
-        will->granules[g] = (struct bequest){.lineage = lineage,
-                                             .has_items = at[22] != 0,
-                                             .source = holder_at(at + 23),
-                                             .taker = holder_at(at + 23 + HOLDER_BYTES),
-                                             .is_second = bytes.data[WILL_HEAD - 1] != 0,
-                                             .strikes = will->strikes};
+        manifest->granules[g] = (struct manifest_entry){.data_epoch = data_epoch,
+                                                        .has_items = at[22] != 0,
+                                                        .source = holder_at(at + 23),
+                                                        .recipient = holder_at(at + 23 + HOLDER_BYTES),
+                                                        .is_second = bytes.data[MANIFEST_HEAD - 1] != 0,
+                                                        .fence_count = manifest->fence_count};
     }
     return at == end;
 }

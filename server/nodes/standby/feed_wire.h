@@ -22,12 +22,12 @@
 #define CORRAL_FEED_WIRE_H
 
 #include "cluster/placement.h"
-#include "cluster/will.h"
+#include "cluster/manifest.h"
 #include "server/base/loop.h"
-#include "server/client/out.h"
+#include "server/core/out.h"
 #include "server/nodes/standby/flushes.h"
 
-enum feed_kind { FEED_RECORDS = 1, FEED_WILL, FEED_BEAT, FEED_DISMISS, FEED_STATUS };
+enum feed_kind { FEED_RECORDS = 1, FEED_MANIFEST, FEED_BEAT, FEED_DISMISS, FEED_STATUS };
 
 /* A standby of 0.2.0 does not tell the last two apart. */
 enum feed_start {
@@ -54,17 +54,17 @@ struct feed_message {
     struct slice body;
 };
 
-struct will {
-    uint32_t strikes;
+struct manifest {
+    uint32_t fence_count;
     uint64_t host; /* of the guests that belong to granule 0 */
-    struct bequest granules[GRANULES_MAX];
+    struct manifest_entry granules[GRANULES_MAX];
     struct flushes flushes;
 };
 
 /* Without FEED_KNOWS_FLUSHES in `features`, a granule with a flush is written without its source. */
-void will_put(struct out *out, const struct will *will, bool is_second, unsigned features);
+void manifest_put(struct out *out, const struct manifest *manifest, bool is_second, unsigned features);
 /* Returns false if the bytes are malformed. */
-bool will_take(struct slice bytes, struct will *will);
+bool manifest_take(struct slice bytes, struct manifest *manifest);
 
 struct feed_wire {
     struct loop_source source; /* must be the first member */

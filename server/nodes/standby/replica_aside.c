@@ -6,11 +6,11 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/loss/aside.h"
-#include "server/nodes/standby/estates.h"
+#include "server/nodes/standby/replica.h"
 #include "server/nodes/standby/standby_inside.h"
 
 /* Returns NOBODY if the process does not live. */
-static uint16_t find_holder(const struct estate *e, const struct view *view)
+static uint16_t find_holder(const struct replica *e, const struct view *view)
 {
     uint16_t member = view_find(view, &e->holder.id);
 
@@ -18,11 +18,11 @@ static uint16_t find_holder(const struct estate *e, const struct view *view)
                                                                                                : NOBODY;
 }
 
-void replica_follow_losses(struct estate *e, const struct routes *r)
+void replica_follow_losses(struct replica *e, const struct routes *r)
 {
     uint16_t holder;
 
-    if (e->state != ESTATE_OPEN)
+    if (e->state != REPLICA_OPEN)
         return;
     holder = find_holder(e, r->view);
     for (unsigned g = 0; g < GRANULES_DEFAULT; g++) {
@@ -32,7 +32,7 @@ void replica_follow_losses(struct estate *e, const struct routes *r)
     e->aside.is_followed = true;
 }
 
-static bool has_holder_left(const struct estate *e)
+static bool has_holder_left(const struct replica *e)
 {
     struct control_status status;
 
@@ -45,15 +45,15 @@ static bool has_holder_left(const struct estate *e)
 }
 
 /* A holder that has left as planned saves its keys, or reports their loss itself. */
-static bool may_be_last_copy(const struct estate *e, const struct view *view)
+static bool may_be_last_copy(const struct replica *e, const struct view *view)
 {
-    return e->will != NULL && !e->is_superseded && find_holder(e, view) == NOBODY &&
+    return e->manifest != NULL && !e->is_superseded && find_holder(e, view) == NOBODY &&
            (e->end == FEED_NO_ROOM || !has_holder_left(e));
 }
 
 /* Returns true if there are such granules. If this node deletes the replica of a dead holder early, for
  * example because it stops or has no room, it does not wait for the loss counts. */
-static bool find_lost(const struct estate *e, struct aside_keys *keys)
+static bool find_lost(const struct replica *e, struct aside_keys *keys)
 {
     const struct routes *r = routes_pin_current(e->server);
     bool is_last = may_be_last_copy(e, r->view);
@@ -71,18 +71,18 @@ static bool find_lost(const struct estate *e, struct aside_keys *keys)
     return some;
 }
 
-static struct aside_job *begin(struct estate *e)
+static struct aside_job *begin(struct replica *e)
 {
-    struct aside_keys keys = {.kind = "replica", .late = {ESTATE_LATE_MS}};
+    struct aside_keys keys = {.kind = "replica", .late = {REPLICA_LATE_MS}};
 
     if (!find_lost(e, &keys) || !hidden_include(e->server, e->owner, &keys))
         return NULL;
-    LOCKED(&e->server->standby->estates->lock);
+    LOCKED(&e->server->standby->replicas->lock);
     (void)drops_apply(e); /* flushed keys are not lost */
     return aside_begin(control_losses(e->server), &keys);
 }
 
-bool replica_set_aside(struct estate *e)
+bool replica_set_aside(struct replica *e)
 {
     if (e->aside.is_followed)
         e->aside.job = begin(e);

@@ -6,7 +6,7 @@
 #include "server/base/lock.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/handover.h"
-#include "server/nodes/standby/estates.h"
+#include "server/nodes/standby/replica.h"
 #include "server/nodes/standby/standby_inside.h"
 
 bool standby_init(struct server *server)
@@ -20,11 +20,12 @@ bool standby_init(struct server *server)
         return false;
     pthread_mutex_init(&s->lock, NULL);
     s->version = s->renamed = 1;
-    s->gap = s->logged = GAP_NO_HEIR;
+    s->gap = s->logged = GAP_NO_STANDBY;
     s->since_ms = server->up_since.ms;
     store_hide_databases(server->store, (unsigned)o->databases);
     return (server->notes = notes_new()) != NULL && (s->local = store_local_new(server->store)) != NULL &&
-           handover_init_standby(server) && copier_init(server) && (s->estates = estates_new(server)) != NULL;
+           handover_init_standby(server) && async_copy_init(server) &&
+           (s->replicas = replicas_new(server)) != NULL;
 }
 
 bool standby_start(struct server *server)
@@ -32,14 +33,14 @@ bool standby_start(struct server *server)
     if (server->standby == NULL)
         return true;
     journal_stay_on(server->journal);
-    return estates_start(server->standby->estates);
+    return replicas_start(server->standby->replicas);
 }
 
 void standby_stop(struct server *server)
 {
     if (server->standby == NULL)
         return;
-    estates_stop(server->standby->estates);
+    replicas_stop(server->standby->replicas);
     LOCKED(&server->standby->lock);
     for (unsigned i = 0; i < FEEDS; i++)
         feed_end(&server->standby->feeds[i]);
@@ -51,8 +52,8 @@ void standby_free(struct server *server)
 
     if (s == NULL)
         return;
-    estates_free(&s->estates);
-    copier_free(&s->copier);
+    replicas_free(&s->replicas);
+    async_copy_free(&s->async_copy);
     store_local_free(&s->local);
     notes_free(&server->notes);
     pthread_mutex_destroy(&s->lock);
@@ -60,11 +61,11 @@ void standby_free(struct server *server)
     server->standby = NULL;
 }
 
-void standby_settled(struct server *server)
+void standby_on_committed(struct server *server)
 {
     uint64_t fence = atomic_load(&server->fence);
 
-    if (fence != 0 && fence <= journal_settled(server->journal))
+    if (fence != 0 && fence <= journal_committed(server->journal))
         (void)atomic_compare_exchange_strong(&server->fence, &fence, 0);
     server_wake_holders(server, server->workers[0]);
 }
@@ -79,13 +80,13 @@ static bool __attribute__((noinline)) work(struct worker *w)
     struct standby *s = w->server->standby;
     bool more = false;
 
-    if (s->estates->has_legacies)
-        more |= legacy_turn(w);
-    if (s->copier != NULL)
-        more |= copier_turn(w);
+    if (s->replicas->has_promotions)
+        more |= promotion_turn(w);
+    if (s->async_copy != NULL)
+        more |= async_copy_turn(w);
     if (connects(s) || s->has_news)
-        more |= succession_turn(w);
-    s->is_busy = s->estates->has_legacies || s->copier != NULL || connects(s);
+        more |= replication_turn(w);
+    s->is_busy = s->replicas->has_promotions || s->async_copy != NULL || connects(s);
     return more;
 }
 
@@ -105,14 +106,14 @@ void standby_tick(struct worker *w)
         return;
     routes_enter(w->server, &w->routes);
     if (w->routes.routes != NULL) {
-        succession_tick(w);
-        bequeath_tick(w);
+        replication_tick(w);
+        manifest_tick(w);
     }
     routes_leave(&w->routes);
-    guarantee_tick(w);
-    copier_tick(w);
-    counter_add(&w->counters, standby_kept, atomic_exchange(&s->estates->copies, 0));
-    counter_add(&w->counters, standby_prolonged, atomic_exchange(&s->estates->prolonged, 0));
+    protection_state_tick(w);
+    async_copy_tick(w);
+    counter_add(&w->counters, standby_kept, atomic_exchange(&s->replicas->copies, 0));
+    counter_add(&w->counters, standby_prolonged, atomic_exchange(&s->replicas->prolonged, 0));
 }
 
 bool standby_is_needed(const struct worker *w)

@@ -1,26 +1,26 @@
 /* standby.h - the option standby: another node, the *heir*, has a replica of this node's keys.
  *
- * cluster/HEIRS.md explains the protocol and its words. Each node has both roles:
+ * cluster/REPLICATION.md explains the protocol and its words. Each node has both roles:
  *
  *   as a holder   feed.c        one heir: its connection, and the messages that it has not confirmed
- *                 succession.c  chooses heirs, binds them, changes them, and strikes them out
- *                 bequeath.c    keeps the will and the notes in step with the routes
- *                 copier.c      copies the keys that are not kept
- *                 guarantee.c   says whether the kept keys are protected
+ *                 replication.c  chooses heirs, binds them, changes them, and strikes them out
+ *                 manifest_send.c    keeps the will and the notes in step with the routes
+ *                 async_copy.c      copies the keys that are not kept
+ *                 protection_state.c   says whether the kept keys are protected
  *                 transitions.c checks the states of feeds, fences and replicas
- *   as an heir    estates.c     a thread that applies the feeds of other nodes
+ *   as an heir    replica.c     a thread that applies the feeds of other nodes
  *                 drops.c       lets FLUSHALL and INVALIDATE reach them
  *                 drop_scan.c   applies INVALIDATEs for which the store has no room
- *                 legacy.c      uses an estate when its holder is dead
+ *                 promotion.c      uses an estate when its holder is dead
  *
  * Worker 0 does the holder's work. The heir has a thread of its own, because a script may wait for a node
  * whose answer waits for this heir. */
 #ifndef CORRAL_STANDBY_H
 #define CORRAL_STANDBY_H
 
-#include "cluster/will.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
+#include "cluster/manifest.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 
 struct handshake;
 struct protection;
@@ -45,25 +45,27 @@ bool standby_is_needed(const struct worker *worker);
 /* Another node wants to feed this one. Takes the socket away from the link, which the caller then closes. */
 void standby_adopt(struct conn *link, const struct handshake *handshake, struct slice body);
 
-/* ---- the functions of client/hooks.h ---- */
+/* ---- the functions of core/hooks.h ---- */
 
 void standby_flushed(struct server *server, int db, bool is_local);
 bool standby_has_flushed(struct server *server, unsigned db, unsigned granule, enum transfer_role role);
 bool standby_drops(struct server *server, const struct group_drop *drop);
 void standby_dropped(struct server *server, const struct group_drop *drop);
 void standby_bring(struct worker *worker, const struct key *key);
-void standby_freeze(struct worker *worker, const struct key *key);
+void standby_retain(struct worker *worker, const struct key *key);
 void standby_spoils_source(struct server *server, unsigned granule);
-void standby_lacks_room(struct server *server);
-void standby_may_lack_notes(struct server *server, const struct key *key);
+void standby_on_no_room(struct server *server);
+void standby_on_missing_note(struct server *server, const struct key *key);
 void standby_protection(struct server *server, struct protection *out);
 unsigned standby_percent(struct server *server, const struct routes *routes);
 
-bool standby_bequeath(struct server *server, const struct will_news *news);
+bool standby_update_manifest(struct server *server, const struct manifest_news *news);
 enum fence_task standby_fence_task(struct server *server);
-void standby_struck(struct server *server);
-bool standby_bequest(struct server *server, const struct holder *dead, unsigned granule, struct bequest *out);
-void standby_inherits(struct server *server, unsigned granule, const struct holder *dead, enum legacy legacy);
+void standby_fenced(struct server *server);
+bool standby_manifest_entry(struct server *server, const struct holder *dead, unsigned granule,
+                            struct manifest_entry *out);
+void standby_takes_over(struct server *server, unsigned granule, const struct holder *dead,
+                        enum promotion promotion);
 
 /* The control thread calls these before and after handover_before(). */
 void standby_before_routes(struct server *server, const struct routes *next);

@@ -5,7 +5,7 @@
 #ifndef CORRAL_TRANSITIONS_H
 #define CORRAL_TRANSITIONS_H
 
-#include "server/nodes/standby/estates.h"
+#include "server/nodes/standby/replica.h"
 #include "server/nodes/standby/standby_inside.h"
 
 /* The caller holds the lock of struct standby. */
@@ -14,6 +14,6 @@ void fence_set_state(struct standby *standby, enum fence_state next);
 void replication_check(const struct standby *standby);
 
 /* The caller holds the lock of the replicas. */
-void replica_set_state(struct estate *replica, enum replica_state next);
+void replica_set_state(struct replica *replica, enum replica_state next);
 
 #endif

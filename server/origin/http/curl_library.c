@@ -14,7 +14,7 @@ static bool start(void)
 const char *backend_http_missing(void)
 {
 #define FUNCTION(name) {"curl_" #name, (void **)&curl.name},
-    static const struct library_function functions[] = {CURL_FUNCTIONS(FUNCTION)};
+    static const struct loaded_function functions[] = {CURL_FUNCTIONS(FUNCTION)};
 #undef FUNCTION
     static struct library_file file = {.name = "libcurl.so.4",
                                        .need = "HTTP needs libcurl (on Debian: libcurl4)",

@@ -37,7 +37,7 @@ struct http {
 /* One request and its answer; call->handle points to it. */
 struct exchange {
     struct http *http;
-    struct call *call;
+    struct origin_call *call;
     CURL *easy;
     struct exchange *next, *prev; /* in the list `waiting` */
     bool waits;
@@ -188,7 +188,7 @@ static void set_up(struct exchange *e)
 
 static void fail(struct exchange *e, const char *why)
 {
-    struct call *call = e->call;
+    struct origin_call *call = e->call;
 
     exchange_free(e);
     call_fail(call, ANSWER_FAILED, why);
@@ -222,7 +222,7 @@ static void on_found(void *arg, const char *why)
     }
 }
 
-static void start(struct backend *backend, struct call *call)
+static void start(struct backend *backend, struct origin_call *call)
 {
     struct http *h = (struct http *)backend;
     struct exchange *e = calloc(1, sizeof *e);
@@ -258,7 +258,7 @@ static void start(struct backend *backend, struct call *call)
     }
 }
 
-static void cancel(struct backend *backend, struct call *call)
+static void cancel(struct backend *backend, struct origin_call *call)
 {
     struct http *h = (struct http *)backend;
 
@@ -300,7 +300,7 @@ static bool is_answered(const struct exchange *e, CURLcode code, long status)
 static void finish(struct exchange *e, CURLcode code)
 {
     struct slice body = {e->body != NULL ? e->body : (const uint8_t *)"", e->len};
-    struct call *call = e->call;
+    struct origin_call *call = e->call;
     struct answer answer = {0};
     char why[HTTP_WHY_MAX];
     long status = 0;

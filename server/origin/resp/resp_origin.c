@@ -26,8 +26,8 @@ enum { WORDS_MAX = 5, WHY_MAX = 256, RENEW_MS = 100 /* minimum time between two 
 enum greeting { GREET_USER, GREET_PASSWORD, GREET_DB };
 
 struct place {
-    struct call *call; /* NULL: the request was cancelled */
-    bool sent;         /* false: the request is in the list `waiting` */
+    struct origin_call *call; /* NULL: the request was cancelled */
+    bool sent;                /* false: the request is in the list `waiting` */
     struct place *next, *prev;
 };
 
@@ -46,7 +46,7 @@ struct resp {
     bool ready;                 /* accepts requests */
     bool leaves;                /* accepts no more requests */
     int64_t ready_ms, heard_ms; /* when the connection became ready, and when the last reply arrived */
-    struct timer patience;      /* for an address that does not answer */
+    struct timer max_wait;      /* for an address that does not answer */
     struct place *waiting;      /* the oldest first */
 };
 
@@ -59,7 +59,7 @@ static int64_t ticks(void)
 
 static void fail(struct place *p, const char *why)
 {
-    struct call *call = p->call;
+    struct origin_call *call = p->call;
 
     free(p);
     if (call != NULL)
@@ -84,7 +84,7 @@ static void fail_all(struct place **places, const char *why)
 
 static bool ask(struct resp *r, struct place *p)
 {
-    const struct call *call = p->call;
+    const struct origin_call *call = p->call;
     const char *words[WORDS_MAX] = {NULL, (const char *)call->key.data, NULL, NULL, NULL};
     size_t lens[WORDS_MAX] = {3, call->key.len, 0, 0, 0};
     char ttl[24];
@@ -149,7 +149,7 @@ static void read_error(enum call_kind kind, const char *error, struct answer *an
 
 static void end(struct place *p, const redisReply *said)
 {
-    struct call *call = p->call;
+    struct origin_call *call = p->call;
     struct answer answer = {.kind = ANSWER_DONE};
     char why[WHY_MAX];
 
@@ -178,7 +178,7 @@ static void drop_connection(struct resp *r, const char *why)
 
     r->conn = NULL;
     r->ready = r->leaves = false;
-    timers_cancel(r->timers, &r->patience);
+    timers_cancel(r->timers, &r->max_wait);
     while (conn != NULL && resp_conn_take_back(conn, &tag)) {
         struct place *p = tag;
 
@@ -191,7 +191,7 @@ static void drop_connection(struct resp *r, const char *why)
 
 static void become_ready(struct resp *r)
 {
-    timers_cancel(r->timers, &r->patience);
+    timers_cancel(r->timers, &r->max_wait);
     lookup_free(&r->lookup);
     r->next = NULL;
     r->ready = true;
@@ -294,7 +294,7 @@ static void on_broken(void *arg, const char *why)
 
 static void on_impatient(struct timer *timer)
 {
-    connect_next((struct resp *)((uintptr_t)timer - offsetof(struct resp, patience)), "it took too long");
+    connect_next((struct resp *)((uintptr_t)timer - offsetof(struct resp, max_wait)), "it took too long");
 }
 
 /* Reads the certificates for each connection, so that new ones are used automatically. */
@@ -320,7 +320,7 @@ static bool connect_to(struct resp *r, const struct sockaddr *to, socklen_t len,
         tries++;
     r->conn = resp_conn_new(to, len, r->options->max_item_size, r->loop, &events, r, why);
     if (r->conn != NULL && (!r->rule->encrypted || encrypt(r, why)) &&
-        timers_set(r->timers, &r->patience, (instant){now + (left > 0 ? left / tries : 0)}))
+        timers_set(r->timers, &r->max_wait, (instant){now + (left > 0 ? left / tries : 0)}))
         return true;
     resp_conn_free(&r->conn);
     return false;
@@ -393,7 +393,7 @@ static void connect_if_wanted(struct resp *r)
 
 /* ---- the backend ---- */
 
-static void start(struct backend *backend, struct call *call)
+static void start(struct backend *backend, struct origin_call *call)
 {
     struct resp *r = (struct resp *)backend;
     struct place *p = calloc(1, sizeof *p);
@@ -409,7 +409,7 @@ static void start(struct backend *backend, struct call *call)
     connect_if_wanted(r);
 }
 
-static void cancel(struct backend *backend, struct call *call)
+static void cancel(struct backend *backend, struct origin_call *call)
 {
     struct resp *r = (struct resp *)backend;
     struct place *p = call->handle;
@@ -446,6 +446,6 @@ struct backend *backend_resp_new(const struct origin_rule *rule, struct loop *lo
         return NULL;
     *r = (struct resp){
         .backend.type = &type, .rule = rule, .loop = loop, .timers = timers, .options = options};
-    r->patience.fire = on_impatient;
+    r->max_wait.fire = on_impatient;
     return &r->backend;
 }

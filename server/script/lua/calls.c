@@ -7,13 +7,13 @@
 
 #include "server/base/escape.h"
 #include "server/base/log.h"
-#include "server/client/hooks.h"
-#include "server/client/login/session_user.h"
+#include "server/core/hooks.h"
+#include "server/core/login/session_user.h"
 #include "server/command/atomic/used_keys.h"
 #include "server/command/run.h"
 #include "server/command/users/permit.h"
 #include "server/nodes/control/routes.h"
-#include "server/nodes/handover/joint.h"
+#include "server/nodes/handover/joint/joint.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/gather/everywhere.h"
@@ -183,7 +183,7 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
     }
     if (!(c->flags & CMD_PUBSUB))
         keys_place(x, c, rq, &place);
-    if (place.joined)
+    if (place.joint_keys)
         keys_each(x, c, rq, note_guest, &i->run);
     if (!place.some || (!place.many_holders && place.holder == ROUTE_HERE))
         return NULL;

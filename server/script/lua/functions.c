@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/net/group_io.h"
 #include "server/script/lua/key_proof.h"
 

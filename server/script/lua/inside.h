@@ -8,8 +8,8 @@
 
 #include "server/base/gate.h"
 #include "server/base/table.h"
-#include "server/client/command.h"
-#include "server/client/libraries.h"
+#include "server/core/command.h"
+#include "server/core/libraries.h"
 #include "server/command/admission/admission.h"
 #include "server/script/script.h"
 
@@ -97,7 +97,7 @@ struct interpreter {
     struct out reply;      /* the reply to the last call */
     struct slice *words;   /* the words of a call */
     uint32_t words_max;
-    unsigned short dice[3]; /* state of math.random() */
+    unsigned short rng[3]; /* state of math.random() */
 };
 
 /* Returns the interpreter to which a Lua state belongs. */

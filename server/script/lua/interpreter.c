@@ -13,7 +13,7 @@
 #include "server/base/check.h"
 #include "server/base/log.h"
 #include "server/base/ticks.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/command/run.h"
 #include "server/net/group_io.h"
 #include "server/push/monitor.h"
@@ -160,7 +160,7 @@ static struct interpreter *interpreter_new(struct worker *w)
     }
     lua_atpanic(i->lua, panic);
     seed = clock_ticks_ns();
-    memcpy(i->dice, &seed, sizeof i->dice);
+    memcpy(i->rng, &seed, sizeof i->rng);
     renew_thread(i);
     tell_bytes(i);
     return i;
@@ -438,11 +438,11 @@ void interpreter_end(lua_State *lua, struct interpreter *i, const char *why)
 static int64_t turn_ms(const struct exec *x)
 {
     int64_t threshold = option_live(x->options, busy_reply_threshold);
-    int64_t patience = option_live(x->options, cluster_forward_timeout) / 2;
+    int64_t max_wait = option_live(x->options, cluster_forward_timeout) / 2;
 
     if (scripts_is_busy_for(x->server, x->session))
         return TURN_MS;
-    return x->asked != NULL && (threshold == 0 || patience < threshold) ? patience : threshold;
+    return x->asked != NULL && (threshold == 0 || max_wait < threshold) ? max_wait : threshold;
 }
 
 /* One instruction can be an addition, or a concatenation of many megabytes. So if the last instructions took

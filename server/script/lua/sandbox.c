@@ -245,7 +245,7 @@ static int os_clock(lua_State *lua)
 /* After randomseed(n), this returns the same numbers as redis. */
 static int math_random(lua_State *lua)
 {
-    lua_Number r = (lua_Number)(nrand48(interpreter_of(lua)->dice) % INT32_MAX) / (lua_Number)INT32_MAX;
+    lua_Number r = (lua_Number)(nrand48(interpreter_of(lua)->rng) % INT32_MAX) / (lua_Number)INT32_MAX;
     int least = 1, most;
 
     if (lua_gettop(lua) == 0) {
@@ -264,12 +264,12 @@ static int math_random(lua_State *lua)
 
 static int math_randomseed(lua_State *lua)
 {
-    unsigned short *dice = interpreter_of(lua)->dice;
+    unsigned short *rng = interpreter_of(lua)->rng;
     uint32_t seed = (uint32_t)luaL_checkint(lua, 1);
 
-    dice[0] = 0x330e;
-    dice[1] = (unsigned short)seed;
-    dice[2] = (unsigned short)(seed >> 16);
+    rng[0] = 0x330e;
+    rng[1] = (unsigned short)seed;
+    rng[2] = (unsigned short)(seed >> 16);
     return 0;
 }
 

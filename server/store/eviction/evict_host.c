@@ -255,7 +255,7 @@ static unsigned cost_of(void *ctx, evict_id id)
 }
 
 /* Returns a random item that the policy may evict, by choosing a bucket first. This is uniform enough. */
-static evict_id any(void *ctx, uint64_t dice)
+static evict_id any(void *ctx, uint64_t rng)
 {
     enum { TRIES = 4096 };
     struct shard *s = ctx;
@@ -263,13 +263,13 @@ static evict_id any(void *ctx, uint64_t dice)
     if (s->scope == EVICT_VOLATILE && s->stats.items_expiring == 0)
         return EVICT_NOBODY;
     for (unsigned i = 0; i < TRIES; i++) {
-        slot_id id = index_any(&s->index, dice);
+        slot_id id = index_any(&s->index, rng);
         if (id == 0)
             return EVICT_NOBODY;
         struct found f = look(s, id);
         if (shard_tracks(s, &f))
             return id;
-        dice = dice * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+        rng = rng * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
     }
     return EVICT_NOBODY;
 }

@@ -30,7 +30,7 @@ struct keep_notes {
     uint64_t open_shards; /* see store_wait_for_edits() */
     /* These three belong to the watcher. */
     void *writer;
-    bool is_in_group, freezes;
+    bool is_in_group, retains;
 };
 struct keep_notes *store_keep_notes(struct store_local *local);
 

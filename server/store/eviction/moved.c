@@ -14,7 +14,7 @@ uint8_t store_edit_rank(struct store_edit *e)
                      (shard_queue_of(e->shard, f.ref) == 1 ? RANK_MAIN : 0));
 }
 
-bool store_is_lasting(const struct store *store, unsigned db, struct slice name, bool expires)
+bool store_is_unevictable(const struct store *store, unsigned db, struct slice name, bool expires)
 {
     enum evict_scope scope = atomic_load_explicit(&store->scope, memory_order_relaxed);
 
@@ -28,23 +28,23 @@ bool store_has_both_kinds(const struct store *store)
 }
 
 /* The shard does not weigh its expiring items separately, so their part is estimated from their number. */
-static uint64_t lasting_weight(const struct shard *s)
+static uint64_t unevictable_weight(const struct shard *s)
 {
-    uint64_t lasting = s->scope == EVICT_ALLKEYS ? 0 : s->weight;
+    uint64_t unevictable = s->scope == EVICT_ALLKEYS ? 0 : s->weight;
 
     if (s->scope == EVICT_VOLATILE && s->index.items > 0)
-        lasting -= s->weight / s->index.items * s->stats.items_expiring;
-    return lasting > s->keep.weight ? lasting : s->keep.weight;
+        unevictable -= s->weight / s->index.items * s->stats.items_expiring;
+    return unevictable > s->keep.weight ? unevictable : s->keep.weight;
 }
 
-uint64_t store_room_for_lasting(struct store *store, uint64_t beyond)
+uint64_t store_room_for_unevictable(struct store *store, uint64_t beyond)
 {
     uint64_t most = beyond, used = 0;
 
     for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;) {
         overdraft_refresh(s);
         most += s->debt_base;
-        used += lasting_weight(s) + index_bytes(&s->index);
+        used += unevictable_weight(s) + index_bytes(&s->index);
     }
     return most > used ? most - used : 0;
 }

@@ -18,12 +18,12 @@ enum store_rank {
 uint8_t store_edit_rank(struct store_edit *edit);
 
 /* Returns true if an item with this key is a lasting one. `expires` says whether it has an expiry. */
-bool store_is_lasting(const struct store *store, unsigned db, struct slice name, bool expires);
+bool store_is_unevictable(const struct store *store, unsigned db, struct slice name, bool expires);
 /* Returns true if the store may have lasting items beside others. */
 bool store_has_both_kinds(const struct store *store);
 /* Returns how many more bytes of lasting items fit if all other items are evicted, and if the store may
  * exceed its limit by `beyond`. keep-memory does not count. The caller must have no open edit. */
-uint64_t store_room_for_lasting(struct store *store, uint64_t beyond);
+uint64_t store_room_for_unevictable(struct store *store, uint64_t beyond);
 
 /* Notes for CORRAL WHY that the item of this key was lost on its way to this node. */
 void store_note_lost_key(struct store *store, const struct key *key, instant now);

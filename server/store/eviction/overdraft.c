@@ -199,7 +199,7 @@ static enum store_room room_of_kept(struct store *store, const struct need_part 
 
 /* Returns true if the shard can borrow what the request adds to it. `lent` is what other shards are going to
  * borrow for the same request. */
-static bool can_borrow(struct store *store, uint64_t bytes, uint64_t lent, uint64_t *for_lasting)
+static bool can_borrow(struct store *store, uint64_t bytes, uint64_t lent, uint64_t *for_unevictable)
 {
     if (bytes <= store->shards[0].log_item_max || store->shards_len == 1)
         return false;
@@ -207,9 +207,9 @@ static bool can_borrow(struct store *store, uint64_t bytes, uint64_t lent, uint6
         return true;
     if (scope_of(store) != EVICT_NOTHING && !lending_is_heavy(store, bytes))
         return false;
-    if (*for_lasting == UINT64_MAX)
-        *for_lasting = store_room_for_lasting(store, 0);
-    return lent + bytes + MARGIN <= *for_lasting;
+    if (*for_unevictable == UINT64_MAX)
+        *for_unevictable = store_room_for_unevictable(store, 0);
+    return lent + bytes + MARGIN <= *for_unevictable;
 }
 
 static enum store_room room_of_shard(struct store *store, struct shard *s, uint64_t bytes, instant now)
@@ -244,7 +244,7 @@ enum store_room store_room_for(const struct store_need *need, struct store_local
 {
     struct store *store = need->store;
     enum store_room worst = limits_kept(store) ? room_of_kept(store, &need->kept, now) : ROOM_FREE;
-    uint64_t lent = 0, for_lasting = UINT64_MAX;
+    uint64_t lent = 0, for_unevictable = UINT64_MAX;
 
     keep_note_reason(local, worst != ROOM_FREE, now);
     if (store->debt >= quarter_of(store))
@@ -255,7 +255,7 @@ enum store_room store_room_for(const struct store_need *need, struct store_local
 
         if (!need->shards[i].used)
             continue;
-        if (can_borrow(store, bytes, lent, &for_lasting)) {
+        if (can_borrow(store, bytes, lent, &for_unevictable)) {
             lent += bytes;
             bytes = 0;
         }

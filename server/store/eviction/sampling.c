@@ -116,10 +116,10 @@ static void set_capacities(struct sampling *g, const struct capacities *c)
 static double overhead_of(const struct sampling *g, unsigned number)
 {
     const double most = .25;
-    struct shadow_figures f;
+    struct shadow_stats f;
     double overhead;
 
-    shadows_figures(g->shadows, number, &f);
+    shadows_stats(g->shadows, number, &f);
     overhead = f.full ? shadows_overhead(g->shadows, number) : 0;
     return overhead < most ? overhead : most;
 }
@@ -225,7 +225,7 @@ static void redraw_curve(struct sampling *g, const struct evict_type *type)
 }
 
 /* Call this after each sampled read. Returns true if the store should change its policy. */
-static bool weigh(struct store *store, struct auto_figures *figures)
+static bool weigh(struct store *store, struct auto_stats *stats)
 {
     struct sampling *g = store->sampling;
     const struct evict_type *before = atomic_load_explicit(&g->wanted, memory_order_relaxed), *next;
@@ -241,18 +241,18 @@ static bool weigh(struct store *store, struct auto_figures *figures)
     if (next == before)
         return false;
     redraw_curve(g, next);
-    auto_figures(g->autos, figures);
+    auto_stats(g->autos, stats);
     atomic_store_explicit(&g->wanted, next, memory_order_relaxed);
     return true;
 }
 
-static bool apply(struct store *store, const struct sample *sample, int64_t now, struct auto_figures *figures)
+static bool apply(struct store *store, const struct sample *sample, int64_t now, struct auto_stats *stats)
 {
     struct sampling *g = store->sampling;
 
     switch ((enum sample_event)sample->event) {
-    case SAMPLE_HIT: shadows_hit(g->shadows, &sample->item, now); return weigh(store, figures);
-    case SAMPLE_MISSED: shadows_missed(g->shadows, &sample->item, now); return weigh(store, figures);
+    case SAMPLE_HIT: shadows_hit(g->shadows, &sample->item, now); return weigh(store, stats);
+    case SAMPLE_MISSED: shadows_missed(g->shadows, &sample->item, now); return weigh(store, stats);
     case SAMPLE_STORED: shadows_stored(g->shadows, &sample->item, now); return false;
     case SAMPLE_EXPIRES: shadows_expiry_changed(g->shadows, &sample->item); return false;
     case SAMPLE_DROPPED: shadows_dropped(g->shadows, sample->item.hash); return false;
@@ -265,14 +265,14 @@ static void drain(struct store_local *local, instant now)
 {
     struct sampling *g = local->store->sampling;
     struct sample_ring *ring = &local->samples;
-    struct auto_figures figures = {0};
+    struct auto_stats stats = {0};
     bool changed = false;
 
     pthread_mutex_lock(&g->lock);
     if (g->shadows != NULL) {
         shadows_count_reads(g->shadows, ring->reads);
         for (uint32_t i = 0; i < ring->count; i++)
-            changed |= apply(local->store, &ring->samples[i], now.ms, &figures);
+            changed |= apply(local->store, &ring->samples[i], now.ms, &stats);
         atomic_store_explicit(&g->threshold, shadows_threshold(g->shadows), memory_order_relaxed);
     }
     pthread_mutex_unlock(&g->lock);
@@ -280,9 +280,8 @@ static void drain(struct store_local *local, instant now)
     ring->reads = 0;
     if (changed)
         log_event(LOG_LEVEL_NOTICE, "eviction_policy_followed",
-                  "from=%s to=%s fewer_misses=%.1f%% sampled_reads=%.0f switches=%llu", figures.before->name,
-                  figures.now->name, 100 * figures.margin, figures.reads,
-                  (unsigned long long)figures.switches);
+                  "from=%s to=%s fewer_misses=%.1f%% sampled_reads=%.0f switches=%llu", stats.before->name,
+                  stats.now->name, 100 * stats.margin, stats.reads, (unsigned long long)stats.switches);
 }
 
 static void remember(struct store_local *local, enum sample_event event, const struct key *key,
@@ -402,15 +401,15 @@ void store_shadow_report(struct store *store, struct store_shadow_report *out)
         out->bytes = shadows_bytes(g->shadows);
     }
     if (g->autos != NULL) {
-        auto_figures(g->autos, &out->chosen);
+        auto_stats(g->autos, &out->chosen);
         out->policy = out->chosen.now->name;
         for (; n < AUTO_CANDIDATES; n++) {
             out->candidates[n].policy = g->kinds[n].type->name;
-            shadows_figures(g->shadows, n, &out->candidates[n].figures);
+            shadows_stats(g->shadows, n, &out->candidates[n].stats);
         }
     }
     for (unsigned i = 0; i < STORE_CURVE_POINTS && out->curve; i++, n++) {
         out->points[i].scale = scales[i];
-        shadows_figures(g->shadows, n, &out->points[i].figures);
+        shadows_stats(g->shadows, n, &out->points[i].stats);
     }
 }

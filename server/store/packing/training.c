@@ -26,7 +26,7 @@ struct trainer {
     pthread_cond_t wakes;  /* together with training.lock */
     bool stops;            /* protected by training.lock */
     struct packer *packer; /* exists during a round that takes a sample */
-    uint64_t dice;
+    uint64_t rng;
     struct dictionaries current;
     double share;               /* size of the sample with them, compared with plain values */
     int64_t made_ms, looked_ms; /* when they were made, and when the last sample was taken */
@@ -205,10 +205,10 @@ static bool tidy(struct store *store, struct trainer *t)
 /* ---- samples ---- */
 
 /* Returns a random place in the store, where a scan can begin. */
-static uint64_t random_place(const struct store *store, uint64_t *dice)
+static uint64_t random_place(const struct store *store, uint64_t *rng)
 {
-    *dice = *dice * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-    return store_scan_anywhere(store, *dice ^ *dice >> 32);
+    *rng = *rng * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+    return store_scan_anywhere(store, *rng ^ *rng >> 32);
 }
 
 /* Returns the length of the plain value, or 0 if it cannot be packed. */
@@ -247,7 +247,7 @@ static void take_sample(struct store *store, struct trainer *t, struct sample *s
 
     sample_clear(sample);
     for (unsigned i = 0; i < TRIES && !sample_is_full(sample); i++)
-        (void)store_scan(store, STORE_ALL_DATABASES, random_place(store, &t->dice), STEP, clock_items(),
+        (void)store_scan(store, STORE_ALL_DATABASES, random_place(store, &t->rng), STEP, clock_items(),
                          take_value, &taking);
 }
 
@@ -300,7 +300,7 @@ static double specialize(struct store *store, struct trainer *t, struct sample *
 {
     struct prefix_size large[PREFIX_SIZES_MOST];
     double all, saved = 0;
-    unsigned len = prefix_sizes(store, plain_bytes, t->dice, clock_items(), large, &all);
+    unsigned len = prefix_sizes(store, plain_bytes, t->rng, clock_items(), large, &all);
 
     for (unsigned i = 0; i < len; i++)
         if (depth_of(&large[i]) > d->depth)
@@ -489,7 +489,7 @@ static struct trainer *trainer_new(uint64_t seed)
 
     if (t == NULL)
         return NULL;
-    t->dice = seed;
+    t->rng = seed;
     pthread_mutex_init(&t->rounds, NULL);
     pthread_condattr_init(&clock);
     pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);

@@ -13,7 +13,7 @@
 #include "server/tool/follow/node_wire.h"
 #include "server/tool/follow/postgres.h"
 
-enum { LIST_MS = 1000, ASKED_MAX = 16, PATIENCE_MS = 3000 };
+enum { LIST_MS = 1000, ASKED_MAX = 16, MAX_WAIT_MS = 3000 };
 
 enum question { ASK_PORT, ASK_LIST, ASK_LIMIT, SET_LIMIT, WRITE_LIMIT, ASK_TICKET, RETURN_TICKET };
 
@@ -105,7 +105,7 @@ static void take_list(char *text)
 {
     struct peer *p;
 
-    struct members members = members_read(text, SLOTS);
+    struct listed_members members = members_read(text, SLOTS);
 
     for (size_t i = 0; i < peers_len; i++)
         peers[i]->is_listed = false;
@@ -349,7 +349,7 @@ static void serve_peer(struct peer *p, int64_t now_ms)
         take_answer(p, question, reply);
         freeReplyObject(reply);
     }
-    if (p->asked_len > 0 && now_ms - p->heard_ms > PATIENCE_MS)
+    if (p->asked_len > 0 && now_ms - p->heard_ms > MAX_WAIT_MS)
         wire_break(&p->wire, "no answer");
 }
 

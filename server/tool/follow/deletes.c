@@ -13,7 +13,7 @@ enum {
     TAGS_A_SECOND = 500,   /* a node remembers 4,096 groups for 6 s */
     PREFIX_PAUSE_MS = 100, /* between two requests that drop prefixes */
     RETRY_MS = 100,
-    PATIENCE_MS = 3000, /* then another node is asked */
+    MAX_WAIT_MS = 3000, /* then another node is asked */
 };
 
 enum kind { KEY = 'k', TAG = 't', PREFIX = 'p' };
@@ -301,7 +301,7 @@ static bool receive(struct queue *q, struct wire *wire)
         settle(q, deleted);
         freeReplyObject(reply);
     }
-    if (open && q->sent != NULL && clock_steady().ms - q->heard_ms > PATIENCE_MS)
+    if (open && q->sent != NULL && clock_steady().ms - q->heard_ms > MAX_WAIT_MS)
         wire_break(wire, "no answer");
     return open && wire->state == WIRE_OPEN;
 }

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "server/groups/followed.h"
+#include "server/groups/age_limits.h"
 #include "server/options/options.h"
 
 enum {

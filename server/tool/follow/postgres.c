@@ -17,7 +17,7 @@ _Thread_local void (*postgres_wait)(int fd, short events);
 const char *postgres_missing(void)
 {
 #define FUNCTION(result, name, ...) {"PQ" #name, (void **)&pq.name},
-    static const struct library_function functions[] = {POSTGRES_FUNCTIONS(FUNCTION)};
+    static const struct loaded_function functions[] = {POSTGRES_FUNCTIONS(FUNCTION)};
 #undef FUNCTION
     static struct library_file file = {.name = "libpq.so.5",
                                        .need = "PostgreSQL needs libpq (on Debian: libpq5)",

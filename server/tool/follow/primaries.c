@@ -10,7 +10,7 @@
 #include "server/base/clock.h"
 #include "server/base/lock.h"
 
-enum { PATIENCE_MS = 5000, POLL_MS = 100, WORD_MAX = 256 };
+enum { MAX_WAIT_MS = 5000, POLL_MS = 100, WORD_MAX = 256 };
 
 struct host {
     struct host *next;
@@ -45,7 +45,7 @@ static void ask_host(struct host *h, uint64_t number)
     PGresult *r = NULL;
     PGconn *conn;
 
-    until_ms = clock_steady().ms + PATIENCE_MS;
+    until_ms = clock_steady().ms + MAX_WAIT_MS;
     if ((conn = postgres_connect_host(h->url, h->name, h->ip, h->port, &e)) != NULL) {
         r = postgres_ask(conn, "SELECT CASE WHEN NOT pg_is_in_recovery() THEN " POSTGRES_STARTED " END", 0,
                          NULL, &e);

@@ -215,15 +215,15 @@ static void say_role(const struct nodes_others *others)
 static void choose_role(const struct rounds *r, int64_t now_ms)
 {
     const struct nodes_others *others = nodes_others();
-    int64_t patience_ms = r->pace_ms * TAKE_OVER_PERCENT / 100;
-    bool other_works = others->moved_ms != 0 && now_ms - others->moved_ms < patience_ms;
+    int64_t max_wait_ms = r->pace_ms * TAKE_OVER_PERCENT / 100;
+    bool other_works = others->moved_ms != 0 && now_ms - others->moved_ms < max_wait_ms;
 
     switch (role) {
     case SEEKS:
         if (other_works) {
             role = WAITS;
             say_role(others);
-        } else if (others->known && (others->none || now_ms - moved_ms >= patience_ms)) {
+        } else if (others->known && (others->none || now_ms - moved_ms >= max_wait_ms)) {
             role = LEADS;
         }
         break;

@@ -21,13 +21,13 @@ uint64_t evictions_of(const struct node *of)
 {
     struct node node = *of;
     redisReply *info = try_link(&node) ? redisCommand(node.link, "INFO cluster") : NULL;
-    struct members members = {NULL, 0};
+    struct listed_members members = {NULL, 0};
     double evicted = evicted_at(*of);
 
     if (info != NULL && info->type != REDIS_REPLY_ERROR && figure(info, "cluster_members_alive") > 1)
         members = members_ask(&node, SLOTS);
     for (size_t i = 0; i < members.len; i++) {
-        const struct member *m = &members.all[i];
+        const struct listed_member *m = &members.all[i];
 
         if (!member_is_asked(m) && strstr(m->flags, "fail") == NULL)
             evicted += evicted_at(member_node(m, of->password));

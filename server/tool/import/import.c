@@ -13,7 +13,7 @@
 #include "server/tool/import/evictions.h"
 #include "server/tool/import/key_events.h"
 #include "server/tool/import/older_node.h"
-#include "server/tool/import/source.h"
+#include "server/tool/import/source_url.h"
 
 enum { CONNECT_MS = 60 * 1000, RETRY_US = 200 * 1000, CHECK_MS = 1000, POLL_MS = 200 };
 

@@ -196,7 +196,7 @@ static bool listen_at(struct side *side, struct node node)
 static bool listen_at_members(struct side *side)
 {
     struct node node = side->node;
-    struct members members;
+    struct listed_members members;
     bool ok = true;
 
     node.link = NULL;

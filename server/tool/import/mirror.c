@@ -215,7 +215,7 @@ static void send_write(struct job *job)
 
 /* The old value must not remain at the node, because clients would take it for the current one. The source
  * keeps its value in any case. */
-static void was_refused(struct batch *b, struct job *job, const char *why)
+static void on_refused(struct batch *b, struct job *job, const char *why)
 {
     struct side *to = job->to;
 
@@ -261,7 +261,7 @@ static void expect_events(const struct side *to, struct known_events *at, const 
         at->own_expires++;
 }
 
-static void was_written(struct batch *b, struct job *job, const redisReply *steps, int64_t asked_ms)
+static void on_written(struct batch *b, struct job *job, const redisReply *steps, int64_t asked_ms)
 {
     enum known_side side = job->to->which;
     struct summary before = summary_at(steps, BEFORE, asked_ms), *is = &job->is[side];
@@ -308,13 +308,13 @@ static void receive_write(struct batch *b, struct job *job, int64_t asked_ms)
         job->to = NULL;
         key_set_add(&b->pair->changed, b->db, job->key);
     } else if (why[0] != '\0') {
-        was_refused(b, job, why);
+        on_refused(b, job, why);
     } else if (reply->type != REDIS_REPLY_ARRAY || reply->elements != STEPS) {
         side_end(to, "EXEC", "unexpected answer");
     } else if (reply->element[WRITE]->type == REDIS_REPLY_ERROR) {
-        was_refused(b, job, reply->element[WRITE]->str);
+        on_refused(b, job, reply->element[WRITE]->str);
     } else {
-        was_written(b, job, reply, asked_ms);
+        on_written(b, job, reply, asked_ms);
     }
     freeReplyObject(reply);
 }
@@ -372,7 +372,7 @@ static void write_all(struct batch *b)
         const char *unfit = job->to != NULL ? item_unfit_for(job->to, item_for(job, job->to)) : NULL;
 
         if (unfit != NULL)
-            was_refused(b, job, unfit);
+            on_refused(b, job, unfit);
         else if (job->to != NULL && is_queue(b, job))
             alone[alone_len++] = job;
         else if (job->to != NULL)

@@ -16,15 +16,15 @@ static long long stat_of(const char *stats, const char *line)
  * answer there, so the process id must match. */
 static bool has_memcached_values(const struct side *source, const redisReply *info)
 {
-    const struct timeval patience = {.tv_sec = 5};
+    const struct timeval max_wait = {.tv_sec = 5};
     int port = (int)figure(info, "memcache_port");
     const char *host = source->node.host != NULL ? source->node.host : "127.0.0.1";
-    redisContext *link = port != 0 ? redisConnectWithTimeout(host, port, patience) : NULL;
+    redisContext *link = port != 0 ? redisConnectWithTimeout(host, port, max_wait) : NULL;
     char stats[16 * 1024] = "";
     size_t len = 0;
     ssize_t got;
 
-    if (link != NULL && link->err == 0 && redisSetTimeout(link, patience) == REDIS_OK &&
+    if (link != NULL && link->err == 0 && redisSetTimeout(link, max_wait) == REDIS_OK &&
         send(link->fd, "stats\r\nquit\r\n", 13, MSG_NOSIGNAL) == 13) {
         while ((got = recv(link->fd, stats + len, sizeof stats - 1 - len, 0)) > 0)
             len += (size_t)got;

@@ -13,7 +13,7 @@
 #include "server/tool/import/masters.h"
 #include "server/tool/import/must.h"
 
-enum { PATIENCE_MS = 30 * 1000 }; /* a server may need long for a large value or a script */
+enum { MAX_WAIT_MS = 30 * 1000 }; /* a server may need long for a large value or a script */
 
 void side_end(const struct side *side, const char *what, const char *why)
 {
@@ -207,9 +207,9 @@ static bool exchange(redisContext *link)
     if (redisBufferWrite(link, &sent) != REDIS_OK)
         return false;
     ready.events |= sent ? 0 : POLLOUT;
-    if (poll(&ready, 1, PATIENCE_MS) == 0) {
+    if (poll(&ready, 1, MAX_WAIT_MS) == 0) {
         link->err = REDIS_ERR_IO;
-        snprintf(link->errstr, sizeof link->errstr, "no answer for %d s", PATIENCE_MS / 1000);
+        snprintf(link->errstr, sizeof link->errstr, "no answer for %d s", MAX_WAIT_MS / 1000);
         return false;
     }
     return (ready.revents & ~POLLOUT) == 0 || redisBufferRead(link) == REDIS_OK;

@@ -16,7 +16,7 @@
 enum { SIDE_LINKS_MAX = 512, SIDE_HOST_MAX = 256 };
 
 struct listener;
-struct member;
+struct listed_member;
 
 struct side_link {
     struct node node;
@@ -44,9 +44,9 @@ struct side {
     /* Used by key_events.c. */
     struct listener *listeners;
     size_t listeners_len;
-    struct member *members; /* NULL, or what the listeners of a cluster's nodes point to */
-    bool has_members;       /* the server is a node of Corral, perhaps in a cluster */
-    bool lost;              /* a connection broke, so changes may have been missed */
+    struct listed_member *members; /* NULL, or what the listeners of a cluster's nodes point to */
+    bool has_members;              /* the server is a node of Corral, perhaps in a cluster */
+    bool lost;                     /* a connection broke, so changes may have been missed */
     char why[VALUE_MAX];
 };
 

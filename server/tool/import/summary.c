@@ -115,10 +115,10 @@ static bool skip_lengths(struct rdb_in *in, unsigned count)
 static bool skip_text(struct rdb_in *in)
 {
     struct rdb_text text = {.owned = NULL};
-    bool sound = rdb_text(in, &text);
+    bool valid = rdb_text(in, &text);
 
     rdb_text_free(&text);
-    return sound;
+    return valid;
 }
 
 static bool skip_ids(struct rdb_in *in)

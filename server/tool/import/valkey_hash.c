@@ -31,10 +31,10 @@ bool valkey_hash_of(struct slice payload, struct out *to)
 {
     struct fields fields = {.count = 0};
     int type = payload_type(payload);
-    bool sound = (type == PAYLOAD_HASH_TIMED || type == PAYLOAD_HASH_TIMED_PACKED) &&
+    bool valid = (type == PAYLOAD_HASH_TIMED || type == PAYLOAD_HASH_TIMED_PACKED) &&
                  payload_read(payload, &(struct payload_sink){.arg = &fields, .begin = begin, .put = put});
 
-    if (sound) {
+    if (valid) {
         uint8_t *end;
 
         out_append(to, &(uint8_t){PAYLOAD_VALKEY_HASH}, 1);
@@ -45,5 +45,5 @@ bool valkey_hash_of(struct slice payload, struct out *to)
             out_commit(to, payload_end(to->data, end, PAYLOAD_VALKEY_HASH));
     }
     out_free(&fields.bytes);
-    return sound && !to->failed;
+    return valid && !to->failed;
 }

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "server/client/out.h"
+#include "server/core/out.h"
 
 /* Writes the payload for Valkey's RESTORE. Returns false if the payload needs no translation, or is broken.
  * The caller must call out_free() in any case. */

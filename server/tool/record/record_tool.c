@@ -105,9 +105,9 @@ static bool add_stream(struct recorder *r, struct node node)
 }
 
 /* Finds out what the server is. Returns the nodes of its cluster, or none. */
-static struct members explore(struct recorder *r, struct node *first)
+static struct listed_members explore(struct recorder *r, struct node *first)
 {
-    struct members members = {NULL, 0};
+    struct listed_members members = {NULL, 0};
     char version[VALUE_MAX];
     redisReply *info;
 
@@ -126,7 +126,7 @@ static struct members explore(struct recorder *r, struct node *first)
 }
 
 /* A replica of redis would show each write again. */
-static bool connect_all(struct recorder *r, struct node first, const struct members *members)
+static bool connect_all(struct recorder *r, struct node first, const struct listed_members *members)
 {
     bool ok = true;
 
@@ -278,7 +278,7 @@ int do_record(struct node *node, int argc, char **argv)
                          .path = "trace.csv",
                          .seconds = 600,
                          .sample = 1};
-    struct members members = {NULL, 0};
+    struct listed_members members = {NULL, 0};
     bool is_memcached, ok;
     char *address;
     int signals;

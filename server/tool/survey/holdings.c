@@ -44,7 +44,7 @@ static bool evicts_nothing(const redisReply *info, const char *keep)
     return strcmp(policy, "noeviction") == 0;
 }
 
-static void read_lasting(struct holding *h, const redisReply *info, const char *keep)
+static void read_unevictable(struct holding *h, const redisReply *info, const char *keep)
 {
     double keys = keys_held(info, "keys="), part = evicts_nothing(info, keep);
     char policy[VALUE_MAX];
@@ -54,11 +54,11 @@ static void read_lasting(struct holding *h, const redisReply *info, const char *
     field(info, "maxmemory_policy", policy);
     if (strncmp(policy, "volatile-", strlen("volatile-")) == 0 && keys > 0)
         part = 1 - keys_held(info, "expires=") / keys;
-    h->lasting = fmax(figure(info, "kept_bytes"), h->live * part);
-    h->lasting_keys = fmax(figure(info, "kept_keys"), round(keys * part));
+    h->unevictable = fmax(figure(info, "kept_bytes"), h->live * part);
+    h->unevictable_keys = fmax(figure(info, "kept_keys"), round(keys * part));
 }
 
-static struct holding holding_read(const struct member *member, const redisReply *info,
+static struct holding holding_read(const struct listed_member *member, const redisReply *info,
                                    const redisReply *options)
 {
     struct holding h = {.member = member,
@@ -78,8 +78,8 @@ static struct holding holding_read(const struct member *member, const redisReply
     snprintf(h.run_id, sizeof h.run_id, "%.*s", ID_LEN, run_id);
     h.unpacked = h.live > 0 ? 1 + figure(info, "packed_saved_bytes") / h.live : 1;
     h.has_options = options != NULL && options->type == REDIS_REPLY_ARRAY;
-    read_lasting(&h, info, h.has_options ? option(options, "keep") : "");
-    h.appends = figure(info, "aof_enabled") == 1 && figure(info, "kept_keys") >= h.lasting_keys;
+    read_unevictable(&h, info, h.has_options ? option(options, "keep") : "");
+    h.appends = figure(info, "aof_enabled") == 1 && figure(info, "kept_keys") >= h.unevictable_keys;
     if (h.has_options) {
         h.handover_rate = strtod(option(options, "cluster-handover-rate"), NULL);
         h.drain_timeout_s = strtod(option(options, "cluster-drain-timeout"), NULL);
@@ -89,7 +89,7 @@ static struct holding holding_read(const struct member *member, const redisReply
     return h;
 }
 
-static struct holding ask_member(const struct member *m, const char *password)
+static struct holding ask_member(const struct listed_member *m, const char *password)
 {
     struct node node = member_node(m, password);
     redisReply *info = NULL, *options = NULL;
@@ -107,7 +107,7 @@ static struct holding ask_member(const struct member *m, const char *password)
     return h;
 }
 
-struct holdings holdings_ask(const struct members *members, const char *password)
+struct holdings holdings_ask(const struct listed_members *members, const char *password)
 {
     struct holdings holdings = {calloc(members->len, sizeof *holdings.all), members->len};
 
@@ -120,7 +120,7 @@ struct holdings holdings_ask(const struct members *members, const char *password
     return holdings;
 }
 
-const struct holding *holding_of(const struct holdings *holdings, const struct member *member)
+const struct holding *holding_of(const struct holdings *holdings, const struct listed_member *member)
 {
     for (size_t i = 0; i < holdings->len; i++) {
         if (holdings->all[i].member == member)

@@ -9,16 +9,16 @@
 #include "server/tool/node_list.h"
 
 struct holding {
-    const struct member *member;
+    const struct listed_member *member;
     bool known; /* false: the node has failed or does not answer, and all other fields are 0 */
     char run_id[ID_LEN + 1];
-    double live, capacity;              /* bytes of all items, and how many fit */
-    double unpacked;                    /* how many times larger its items are when they are sent */
-    double lasting, lasting_keys;       /* bytes and number, including second copies */
-    double kept, kept_max;              /* bytes that count for keep-memory, and this limit */
-    bool in_cluster, has_copies, packs; /* has_copies: the option standby is on */
-    bool asks_for_room;                 /* false: an older node, which drops what keep-memory refuses */
-    bool has_options;                   /* the next three fields are known */
+    double live, capacity;                /* bytes of all items, and how many fit */
+    double unpacked;                      /* how many times larger its items are when they are sent */
+    double unevictable, unevictable_keys; /* bytes and number, including second copies */
+    double kept, kept_max;                /* bytes that count for keep-memory, and this limit */
+    bool in_cluster, has_copies, packs;   /* has_copies: the option standby is on */
+    bool asks_for_room;                   /* false: an older node, which drops what keep-memory refuses */
+    bool has_options;                     /* the next three fields are known */
     double handover_rate, drain_timeout_s;
     bool appends;                  /* appendonly has all its lasting keys */
     bool saves;                    /* it has a save-file, and writes it if no node takes its keys */
@@ -31,8 +31,8 @@ struct holdings {
 };
 
 /* Asks all members, which must stay valid. The caller frees `all`. */
-struct holdings holdings_ask(const struct members *members, const char *password);
+struct holdings holdings_ask(const struct listed_members *members, const char *password);
 /* `member` must be one of those that were asked. */
-const struct holding *holding_of(const struct holdings *holdings, const struct member *member);
+const struct holding *holding_of(const struct holdings *holdings, const struct listed_member *member);
 
 #endif

@@ -16,7 +16,7 @@ const char losses_usage[] =
     "  --clear  ends the reports and their alerts. The files stay, but get the ending .cleared\n";
 
 /* Returns NULL after it has printed an error. */
-static redisReply *ask_member(const struct member *m, redisContext *link, const char *command)
+static redisReply *ask_member(const struct listed_member *m, redisContext *link, const char *command)
 {
     redisReply *reply = link != NULL ? redisCommand(link, command) : NULL;
 
@@ -29,7 +29,7 @@ static redisReply *ask_member(const struct member *m, redisContext *link, const 
 
 /* The replica of a node's keys is at another node. So the commands for replicas go to `later`, and so does
  * the advice that follows all commands. */
-static void show(const struct member *m, const char *advice, FILE *later)
+static void show(const struct listed_member *m, const char *advice, FILE *later)
 {
     bool is_late =
         strstr(advice, ASIDE_KIND_OPTION "replica") != NULL || strstr(advice, "losses --clear") != NULL;
@@ -38,7 +38,7 @@ static void show(const struct member *m, const char *advice, FILE *later)
 }
 
 /* Returns true if the node reports no loss afterwards. Nodes of older releases never report one. */
-static bool visit(const struct member *m, redisContext *link, bool clears, FILE *later)
+static bool visit(const struct listed_member *m, redisContext *link, bool clears, FILE *later)
 {
     redisReply *info = ask_member(m, link, "INFO persistence"), *cleared = NULL;
     bool is_clear = info != NULL && figure(info, "kept_loss_reported") == 0;
@@ -59,7 +59,7 @@ static bool visit(const struct member *m, redisContext *link, bool clears, FILE 
 
 int do_losses(struct node *node, int argc, char **argv)
 {
-    struct members members;
+    struct listed_members members;
     bool is_clear = true;
     char *last_lines = NULL;
     size_t len;
@@ -75,7 +75,7 @@ int do_losses(struct node *node, int argc, char **argv)
         return 1;
     }
     members = members_ask_named(node, SLOTS);
-    for (const struct member *m = members.all; m < members.all + members.len; m++) {
+    for (const struct listed_member *m = members.all; m < members.all + members.len; m++) {
         struct node other = member_node(m, node->password);
 
         is_clear &= visit(m,

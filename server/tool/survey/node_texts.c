@@ -6,11 +6,11 @@
 
 #include "server/base/escape.h"
 
-enum { PATIENCE_S = 2 };
+enum { MAX_WAIT_S = 2 };
 
 redisReply *node_texts_ask(struct node *node)
 {
-    redisSetTimeout(node->link, (struct timeval){.tv_sec = PATIENCE_S});
+    redisSetTimeout(node->link, (struct timeval){.tv_sec = MAX_WAIT_S});
     return try_asking_for_texts(node, 1, (const char *[]){"NODES"});
 }
 

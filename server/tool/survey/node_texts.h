@@ -1,5 +1,5 @@
 /* node_texts.h - gets and reads the reply to NODES, which has a text with the figures of each node.
- * command/operator/node_figures.c describes the format. The first text is that of the node that was asked. */
+ * command/operator/node_stats.c describes the format. The first text is that of the node that was asked. */
 #ifndef CORRAL_TOOL_NODE_TEXTS_H
 #define CORRAL_TOOL_NODE_TEXTS_H
 

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "server/base/escape.h"
-#include "server/client/protection.h"
+#include "server/core/protection.h"
 #include "server/tool/survey/node_texts.h"
 
 enum { LOOK_US = 50 * 1000 };
@@ -92,13 +92,13 @@ void replicas_show(struct node *node, const redisReply *info, const redisReply *
 
 struct finding {
     enum protection_gap gap;
-    unsigned patience_s;
+    unsigned max_wait_s;
     bool has_kept_keys;
 };
 
 /* A node that does not answer, or has an older version, counts as one without standby. The other nodes report
  * it if it matters. */
-static struct finding ask_member(const struct member *m, const char *password)
+static struct finding ask_member(const struct listed_member *m, const char *password)
 {
     struct node node = member_node(m, password);
     struct finding f = {.gap = GAP_OFF};
@@ -111,7 +111,7 @@ static struct finding ask_member(const struct member *m, const char *password)
         field(info, "kept_unprotected_reason", word);
     if (word[0] != '\0') {
         f.gap = protection_gap_of(word);
-        f.patience_s = protection_patience_s(f.gap, (unsigned)figure(info, "cluster_members_alive"),
+        f.max_wait_s = protection_max_wait_s(f.gap, (unsigned)figure(info, "cluster_members_alive"),
                                              (unsigned)figure(info, "cluster_seats"));
         f.has_kept_keys = figure(info, "kept_keys") > 0;
     }
@@ -120,7 +120,7 @@ static struct finding ask_member(const struct member *m, const char *password)
     return f;
 }
 
-static void say_gap(const struct member *m, struct finding f, unsigned *said)
+static void say_gap(const struct listed_member *m, struct finding f, unsigned *said)
 {
     if (f.gap == GAP_NONE || f.gap == GAP_OFF || !f.has_kept_keys || (*said & 1u << f.gap))
         return;
@@ -129,19 +129,20 @@ static void say_gap(const struct member *m, struct finding f, unsigned *said)
             m->label, protection_sentence(f.gap));
 }
 
-bool replicas_await(const struct members *members, const char *password, long timeout_s, unsigned *said)
+bool replicas_await(const struct listed_members *members, const char *password, long timeout_s,
+                    unsigned *said)
 {
     int64_t began_ms = clock_ticks_ms();
 
     for (size_t i = 0; i < members->len; i++) {
-        const struct member *m = &members->all[i];
+        const struct listed_member *m = &members->all[i];
         struct finding f;
 
         for (;; usleep(LOOK_US)) {
             int64_t waited_s = (clock_ticks_ms() - began_ms) / 1000;
 
             f = ask_member(m, password);
-            if (waited_s >= timeout_s || (f.gap != GAP_COPYING && waited_s >= f.patience_s))
+            if (waited_s >= timeout_s || (f.gap != GAP_COPYING && waited_s >= f.max_wait_s))
                 break;
         }
         if (f.gap == GAP_COPYING) {

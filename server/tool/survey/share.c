@@ -11,7 +11,7 @@ static const double USABLE_BY_OLDER = 0.95;
 struct stop {
     const struct holdings *nodes;
     const struct holding *own;
-    double takers, slots; /* the other nodes that serve keys, and their slots */
+    double recipients, slots; /* the other nodes that serve keys, and their slots */
     bool for_good;
     FILE *to;
 };
@@ -33,15 +33,15 @@ static void name(const struct holding *h, FILE *to)
 
 /* ---- before the stop ---- */
 
-static enum stop_cost cost_without_takers(const struct stop *s)
+static enum stop_cost cost_without_recipients(const struct stop *s)
 {
     const struct holding *own = s->own;
 
-    if (own->lasting_keys == 0 || !own->has_options || own->appends || (own->saves && s->takers == 0))
+    if (own->unevictable_keys == 0 || !own->has_options || own->appends || (own->saves && s->recipients == 0))
         return COST_NOTHING;
     name(own, s->to);
-    fprintf(s->to, "would lose its %.0f kept keys, because %s\n", own->lasting_keys,
-            s->takers > 0     ? "its cluster-drain-timeout is 0"
+    fprintf(s->to, "would lose its %.0f kept keys, because %s\n", own->unevictable_keys,
+            s->recipients > 0 ? "its cluster-drain-timeout is 0"
             : own->in_cluster ? "no other node can take them. Add a node first"
                               : "it has no save-file");
     return COST_KEPT;
@@ -52,7 +52,7 @@ static enum stop_cost cost_without_takers(const struct stop *s)
 static enum stop_cost cost_of_time(const struct stop *s)
 {
     const struct holding *own = s->own;
-    double bytes = own->live * own->unpacked, rate = own->handover_rate * s->takers, needed;
+    double bytes = own->live * own->unpacked, rate = own->handover_rate * s->recipients, needed;
     bool kept_first = true;
     char size[VALUE_MAX];
 
@@ -68,8 +68,8 @@ static enum stop_cost cost_of_time(const struct stop *s)
         size, needed, own->drain_timeout_s);
     for (const struct holding *h = s->nodes->all; h < s->nodes->all + s->nodes->len; h++)
         kept_first &= !h->known || h->asks_for_room;
-    return own->lasting_keys > 0 &&
-                   (!kept_first || own->lasting * own->unpacked / rate > own->drain_timeout_s)
+    return own->unevictable_keys > 0 &&
+                   (!kept_first || own->unevictable * own->unpacked / rate > own->drain_timeout_s)
                ? COST_KEPT
                : COST_TIME;
 }
@@ -97,11 +97,11 @@ static enum stop_cost refuse_kept(const struct stop *s, const struct holding *h,
 /* A newer node accepts kept keys beyond keep-memory, and raises this limit for as long as a restart takes. */
 static enum stop_cost cost_for_kept(const struct stop *s, const struct holding *h)
 {
-    double lasting = h->lasting + s->own->lasting * part_of(s, h),
+    double unevictable = h->unevictable + s->own->unevictable * part_of(s, h),
            kept = h->kept + s->own->kept * part_of(s, h);
 
-    if (s->own->lasting > 0 && lasting > h->capacity * USABLE)
-        return refuse_kept(s, h, lasting, h->capacity * USABLE, "Add a node first, or raise maxmemory");
+    if (s->own->unevictable > 0 && unevictable > h->capacity * USABLE)
+        return refuse_kept(s, h, unevictable, h->capacity * USABLE, "Add a node first, or raise maxmemory");
     if (s->own->kept > 0 && !h->asks_for_room && kept > h->kept_max * USABLE_BY_OLDER)
         return refuse_kept(s, h, kept, h->kept_max * USABLE_BY_OLDER,
                            "Its version drops the others. Add a node first, or raise keep-memory");
@@ -113,7 +113,7 @@ static enum stop_cost cost_for_kept(const struct stop *s, const struct holding *
 
 static enum stop_cost cost_of_room(const struct stop *s)
 {
-    double cache = s->own->live - s->own->lasting, evicted = 0;
+    double cache = s->own->live - s->own->unevictable, evicted = 0;
     enum stop_cost cost = COST_NOTHING;
     char size[VALUE_MAX];
 
@@ -121,7 +121,7 @@ static enum stop_cost cost_of_room(const struct stop *s)
         if (!takes(s, h) || h->capacity == 0)
             continue;
         cost = worse(cost, cost_for_kept(s, h));
-        cache += h->live - h->lasting;
+        cache += h->live - h->unevictable;
         evicted += fmax(0, h->live + s->own->live * part_of(s, h) - h->capacity);
     }
     if (cost != COST_NOTHING || evicted <= cache / 100)
@@ -135,20 +135,20 @@ static enum stop_cost cost_of_room(const struct stop *s)
     return COST_EVICTIONS;
 }
 
-enum stop_cost share_foresee(const struct holdings *nodes, const struct member *stopping, bool for_good,
-                             FILE *to)
+enum stop_cost share_foresee(const struct holdings *nodes, const struct listed_member *stopping,
+                             bool for_good, FILE *to)
 {
     struct stop s = {.nodes = nodes, .own = holding_of(nodes, stopping), .for_good = for_good, .to = to};
     enum stop_cost cost;
 
     for (const struct holding *h = nodes->all; h < nodes->all + nodes->len; h++) {
-        s.takers += takes(&s, h);
+        s.recipients += takes(&s, h);
         s.slots += takes(&s, h) ? h->member->slots : 0;
     }
     if (!s.own->known)
         return COST_NOTHING;
-    if (s.takers == 0 || (s.own->has_options && s.own->drain_timeout_s == 0))
-        return cost_without_takers(&s);
+    if (s.recipients == 0 || (s.own->has_options && s.own->drain_timeout_s == 0))
+        return cost_without_recipients(&s);
     cost = cost_of_time(&s);
     return worse(cost, cost_of_room(&s));
 }
@@ -166,8 +166,8 @@ static void add_change(struct change *c, const struct holding *before, const str
     static const struct holding fresh;
     const struct holding *base = strcmp(before->run_id, after->run_id) == 0 ? before : &fresh;
 
-    c->kept_before += before->lasting_keys;
-    c->kept_after += after->lasting_keys;
+    c->kept_before += before->unevictable_keys;
+    c->kept_after += after->unevictable_keys;
     c->is_countable &= !before->has_copies;
     if (!before->known || !after->known)
         return;
@@ -179,17 +179,17 @@ static void add_change(struct change *c, const struct holding *before, const str
 /* Clients add and delete keys all the time. So fewer kept keys are only a sign of a loss, and there must be a
  * second one. And new keys can hide a loss, so an incomplete stop counts even if none seem to be missing. The
  * nodes count the keys that were lost on their way, but not whether they were kept. */
-bool share_was_lost(const struct holdings *before, const struct holdings *after, const struct member *stopped,
-                    double stop_s, FILE *to)
+bool share_was_lost(const struct holdings *before, const struct holdings *after,
+                    const struct listed_member *stopped, double stop_s, FILE *to)
 {
     const struct holding *own = holding_of(before, stopped), *back = holding_of(after, stopped);
     struct change c = {.is_countable = true};
-    bool has_takers = false, is_unsaved;
+    bool has_recipients = false, is_unsaved;
     const char *why = NULL;
     double missing;
 
     for (size_t i = 0; i < before->len; i++) {
-        has_takers |= takes(&(struct stop){.own = own}, &before->all[i]);
+        has_recipients |= takes(&(struct stop){.own = own}, &before->all[i]);
         add_change(&c, &before->all[i], &after->all[i]);
         c.is_countable &= &before->all[i] == own || before->all[i].known == after->all[i].known;
     }
@@ -201,20 +201,20 @@ bool share_was_lost(const struct holdings *before, const struct holdings *after,
                 c.lost, c.kept_before > 0 ? ", probably kept ones" : "");
         return c.kept_before > 0;
     }
-    if (own->lasting_keys == 0)
+    if (own->unevictable_keys == 0)
         return false;
-    if (!has_takers && !back->known && own->saves) {
+    if (!has_recipients && !back->known && own->saves) {
         name(own, to);
         fprintf(to,
                 "may have lost kept keys, because no other node has taken them. They are in its save-file "
                 "only if its log has items_saved\n");
         return true;
     }
-    is_unsaved = !has_takers && (before->len == 1 || missing > 0) &&
-                 (back->lasting_keys == 0 || (own->has_options && !own->saves));
+    is_unsaved = !has_recipients && (before->len == 1 || missing > 0) &&
+                 (back->unevictable_keys == 0 || (own->has_options && !own->saves));
     if (is_unsaved)
         why = "it has not saved them";
-    else if (!has_takers && missing <= 0)
+    else if (!has_recipients && missing <= 0)
         return false;
     else if (own->in_cluster && own->has_options && stop_s >= own->drain_timeout_s)
         why = "its stop has reached cluster-drain-timeout";

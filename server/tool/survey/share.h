@@ -16,12 +16,12 @@ enum stop_cost {
 
 /* Returns what the stop will cost, and prints it to `to` with a remedy. `for_good` is false if the node comes
  * back at once. What the nodes do not report costs nothing. */
-enum stop_cost share_foresee(const struct holdings *nodes, const struct member *stopping, bool for_good,
-                             FILE *to);
+enum stop_cost share_foresee(const struct holdings *nodes, const struct listed_member *stopping,
+                             bool for_good, FILE *to);
 
 /* Compares the nodes before and after a stop that took `stop_s`, and prints what was lost. Returns true if
  * kept keys were lost, or may have been. */
-bool share_was_lost(const struct holdings *before, const struct holdings *after, const struct member *stopped,
-                    double stop_s, FILE *to);
+bool share_was_lost(const struct holdings *before, const struct holdings *after,
+                    const struct listed_member *stopped, double stop_s, FILE *to);
 
 #endif

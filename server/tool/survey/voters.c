@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-double seats_vouching(const redisReply *info)
+double voters_vouching(const redisReply *info)
 {
     char value[VALUE_MAX];
 
@@ -11,12 +11,12 @@ double seats_vouching(const redisReply *info)
     return figure(info, value[0] != '\0' ? "cluster_seats_vouching" : "cluster_seats_answering");
 }
 
-bool seats_all_vouch(const redisReply *info)
+bool voters_all_vouch(const redisReply *info)
 {
-    return seats_vouching(info) >= figure(info, "cluster_seats") || !seats_decide(info);
+    return voters_vouching(info) >= figure(info, "cluster_seats") || !voters_decide(info);
 }
 
-bool some_seat_is_silent(const redisReply *info)
+bool some_voter_is_silent(const redisReply *info)
 {
     char value[VALUE_MAX] = "-";
 
@@ -31,7 +31,7 @@ bool some_seat_is_silent(const redisReply *info)
     return false;
 }
 
-bool seats_decide(const redisReply *info)
+bool voters_decide(const redisReply *info)
 {
     char promise[VALUE_MAX], advice[VALUE_MAX];
 
@@ -40,11 +40,11 @@ bool seats_decide(const redisReply *info)
     return strcmp(promise, "available") != 0 || advice[0] == '\0';
 }
 
-bool seat_is_only(const redisReply *info, const char *id)
+bool voter_is_only(const redisReply *info, const char *id)
 {
-    char seat[VALUE_MAX];
+    char voter[VALUE_MAX];
 
-    field(info, "cluster_seat0", seat);
+    field(info, "cluster_seat0", voter);
     return figure(info, "cluster_seats") == 1 && figure(info, "cluster_members_alive") > 1 &&
-           strstr(seat, id) != NULL && seats_decide(info);
+           strstr(voter, id) != NULL && voters_decide(info);
 }

@@ -9,16 +9,16 @@
 
 /* Returns how many voters confirm all keys of this node. Older versions only report how many voters
  * answer. */
-double seats_vouching(const redisReply *info);
+double voters_vouching(const redisReply *info);
 /* Returns true if all voters do so, or if the nodes serve keys without voters. */
-bool seats_all_vouch(const redisReply *info);
+bool voters_all_vouch(const redisReply *info);
 /* Returns true if a voter does not answer yet. A voter that has just started is silent until all old leases
  * have expired. */
-bool some_seat_is_silent(const redisReply *info);
+bool some_voter_is_silent(const redisReply *info);
 /* Returns false if some node asks no voters, because it has an older version or the mode `available`. Then
  * all nodes serve keys without voters. */
-bool seats_decide(const redisReply *info);
+bool voters_decide(const redisReply *info);
 /* Returns true if the other nodes could not serve any key without this node. */
-bool seat_is_only(const redisReply *info, const char *id);
+bool voter_is_only(const redisReply *info, const char *id);
 
 #endif

@@ -21,7 +21,7 @@ enum {
 #define FIRST_PAUSE     (200 * MS)
 #define FIRST_SYN_PAUSE SECOND
 #define LONGEST_PAUSE   (120 * SECOND)
-#define PATIENCE        (900 * SECOND) /* without TCP_USER_TIMEOUT */
+#define MAX_WAIT        (900 * SECOND) /* without TCP_USER_TIMEOUT */
 
 /* ---- packets ---- */
 
@@ -180,7 +180,7 @@ static void die_and_tell(struct file *s, int error)
 
 static void try_later(struct file *s)
 {
-    int64_t end = s->unacked_since + (s->user_timeout != 0 ? s->user_timeout : PATIENCE);
+    int64_t end = s->unacked_since + (s->user_timeout != 0 ? s->user_timeout : MAX_WAIT);
     int64_t longest = s->longest_pause != 0 ? s->longest_pause : LONGEST_PAUSE;
 
     if (s->is_dead) { /* a reset is sent only once */

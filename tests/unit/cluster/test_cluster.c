@@ -24,7 +24,7 @@ struct sent {
 
 static int64_t now;
 static int64_t alarm_at;
-static uint64_t dice;
+static uint64_t rng;
 static struct sent sent[SENT_MAX];
 static unsigned sent_count, publications, sent_at_publication;
 
@@ -67,7 +67,7 @@ static int64_t now_us(void *ctx)
 static uint64_t random_number(void *ctx)
 {
     (void)ctx;
-    return dice = dice * 6364136223846793005 + 1442695040888963407;
+    return rng = rng * 6364136223846793005 + 1442695040888963407;
 }
 static void on_publish(void *owner, const struct cluster_state *state, enum cluster_cause cause,
                        const struct node_id *about)
@@ -117,7 +117,7 @@ static void run(struct cluster *c, int64_t us)
 static void deliver(struct cluster *c, uint8_t from, struct slice bytes)
 {
     struct transport_user user = cluster_user(c);
-    struct origin origin = {address_of(from), id_of(from), now};
+    struct message_sender origin = {address_of(from), id_of(from), now};
 
     user.datagram(user.owner, &origin, bytes);
     cluster_check(c);
@@ -197,7 +197,7 @@ static struct cluster *alone(void)
     options.membership.suspicion_mult = 1000;
     now = 1000000;
     alarm_at = INT64_MAX;
-    dice = 1;
+    rng = 1;
     sent_count = publications = 0;
     c = cluster_new(&options, &self, seam, (struct cluster_hooks){.publish = on_publish});
     assert_non_null(c);
@@ -329,7 +329,7 @@ static void a_node_dies_after_its_claim(void **state)
 
 /* Starts this node and lets it join node 9, which holds all granules. Returns a granule of this node in
  * `ours`. */
-static struct cluster *joined(unsigned *ours)
+static struct cluster *joint_keys(unsigned *ours)
 {
     struct cluster *c = alone();
 
@@ -337,7 +337,7 @@ static struct cluster *joined(unsigned *ours)
     for (unsigned g = 0; g < GRANULES; g++)
         tell_entry(c, 9, g, (struct held){.version = 40, .holder = holder_of(9, 1)});
     run(c, 100 * MS);
-    c->learned = true; /* tests/sim tests how a node really gets the table, by a stream */
+    c->learned = true; /* tests/sim_cluster tests how a node really gets the table, by a stream */
     membership_set_weight(cluster_membership(c), 100);
     cluster_changed(c, CLUSTER_MEMBERS, NULL);
     run(c, 20 * MS);
@@ -348,7 +348,7 @@ static struct cluster *joined(unsigned *ours)
 static void an_owner_claims_a_granule_and_waits(void **state)
 {
     unsigned ours, before;
-    struct cluster *c = joined(&ours);
+    struct cluster *c = joint_keys(&ours);
     struct held given = {41, holder_of(5, 3), holder_of(9, 1)};
     struct node_id nine = id_of(9);
 
@@ -383,7 +383,7 @@ static void an_owner_claims_a_granule_and_waits(void **state)
 static void a_granule_moves_on_only_when_all_items_have_arrived(void **state)
 {
     unsigned ours;
-    struct cluster *c = joined(&ours);
+    struct cluster *c = joint_keys(&ours);
 
     (void)state;
     tell_entry(c, 9, ours, (struct held){41, holder_of(5, 3), holder_of(9, 1)});
@@ -411,7 +411,7 @@ static void a_granule_moves_on_only_when_all_items_have_arrived(void **state)
 static void the_granules_of_a_dead_node_are_taken_at_once(void **state)
 {
     unsigned ours;
-    struct cluster *c = joined(&ours);
+    struct cluster *c = joint_keys(&ours);
     unsigned before;
 
     (void)state;
@@ -435,7 +435,7 @@ static void the_granules_of_a_dead_node_are_taken_at_once(void **state)
 static void a_dead_node_that_returns_as_a_suspect_is_in_the_view(void **state)
 {
     unsigned ours;
-    struct cluster *c = joined(&ours);
+    struct cluster *c = joint_keys(&ours);
 
     (void)state;
     tell_record(c, 9, 1 << 16, MEMBER_DEAD, 100);
@@ -451,7 +451,7 @@ static void a_dead_node_that_returns_as_a_suspect_is_in_the_view(void **state)
 static void a_node_that_restarts_as_a_suspect_holds_nothing(void **state)
 {
     unsigned ours, theirs;
-    struct cluster *c = joined(&ours);
+    struct cluster *c = joint_keys(&ours);
 
     (void)state;
     theirs = granule_of(c, 9);

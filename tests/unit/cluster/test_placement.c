@@ -14,13 +14,13 @@
 
 enum { MOST = 512 };
 
-static uint64_t dice;
+static uint64_t rng;
 
 static uint64_t roll(void)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    return dice ^= dice << 17;
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    return rng ^= rng << 17;
 }
 
 /* How the nodes get their weights. */
@@ -28,7 +28,7 @@ enum mix { ALIKE, WEIGHTS, WITH_IDLE, MIXES };
 
 static void draw_nodes(struct placement_node *nodes, size_t count, enum mix mix, uint64_t seed)
 {
-    dice = seed * 0x9e3779b97f4a7c15 + 1;
+    rng = seed * 0x9e3779b97f4a7c15 + 1;
     for (size_t i = 0; i < count; i++) {
         nodes[i] = (struct placement_node){.weight = 1};
         for (size_t j = 0; j < NODE_ID_BYTES; j++)
@@ -365,6 +365,6 @@ int main(void)
         cmocka_unit_test(with_enough_headroom_no_other_granule_moves),
     };
 
-    dice = 1;
+    rng = 1;
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

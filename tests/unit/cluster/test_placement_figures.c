@@ -19,20 +19,20 @@ enum { MOST = 1001 };
 static struct placement_node nodes[MOST];
 static uint16_t before[GRANULES_MAX], after[GRANULES_MAX];
 
-static uint64_t dice;
+static uint64_t rng;
 
 static uint64_t roll(void)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    return dice ^= dice << 17;
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    return rng ^= rng << 17;
 }
 
 enum weights { ALL_ALIKE, ONE_OR_TWO };
 
 static void draw_nodes(size_t count, enum weights weights, uint64_t seed)
 {
-    dice = seed * 0x9e3779b97f4a7c15 + 1;
+    rng = seed * 0x9e3779b97f4a7c15 + 1;
     for (size_t i = 0; i < count; i++) {
         for (size_t j = 0; j < NODE_ID_BYTES; j++)
             nodes[i].id.bytes[j] = (uint8_t)(roll() >> 32);
@@ -83,8 +83,8 @@ static unsigned differing(unsigned granules)
     return count;
 }
 
-struct figures {
-    double most, joined, joined_most, reweighed, ms;
+struct stats {
+    double most, joint_keys, joined_most, reweighed, ms;
     int samples;
 };
 
@@ -98,9 +98,9 @@ static double cpu_ms(void)
 
 /* Measures `count` nodes. Then one more node joins, which is the same as leaving in the other direction.
  * Finally, one node gets a tenth more weight. */
-static void measure(size_t count, unsigned granules, enum weights weights, uint64_t seed, struct figures *f)
+static void measure(size_t count, unsigned granules, enum weights weights, uint64_t seed, struct stats *f)
 {
-    double all, was, joined, start = cpu_ms();
+    double all, was, joint_keys, start = cpu_ms();
 
     draw_nodes(count + 1, weights, seed);
     place(count, granules, before);
@@ -109,9 +109,9 @@ static void measure(size_t count, unsigned granules, enum weights weights, uint6
     f->most = all > f->most ? all : f->most;
 
     place(count + 1, granules, after);
-    joined = differing(granules) * weight_of(count + 1) / (granules * (double)nodes[count].weight);
-    f->joined += joined;
-    f->joined_most = joined > f->joined_most ? joined : f->joined_most;
+    joint_keys = differing(granules) * weight_of(count + 1) / (granules * (double)nodes[count].weight);
+    f->joint_keys += joint_keys;
+    f->joined_most = joint_keys > f->joined_most ? joint_keys : f->joined_most;
 
     all = weight_of(count);
     was = nodes[0].weight;
@@ -121,13 +121,13 @@ static void measure(size_t count, unsigned granules, enum weights weights, uint6
     f->samples++;
 }
 
-static struct figures figures_of(size_t count, unsigned granules, enum weights weights, int seeds)
+static struct stats stats_of(size_t count, unsigned granules, enum weights weights, int seeds)
 {
-    struct figures f = {0};
+    struct stats f = {0};
 
     for (int seed = 1; seed <= seeds; seed++)
         measure(count, granules, weights, (uint64_t)seed * 1000 + count, &f);
-    f.joined /= f.samples;
+    f.joint_keys /= f.samples;
     f.reweighed /= f.samples;
     f.ms /= f.samples;
     return f;
@@ -142,12 +142,12 @@ static size_t nodes_max(void)
 
 static const size_t counts[] = {3, 10, 30, 60, 100, 300, 1000};
 
-static void show(const char *what, unsigned granules, size_t count, const struct figures *f)
+static void show(const char *what, unsigned granules, size_t count, const struct stats *f)
 {
     if (getenv("PLACEMENT_NODES") != NULL)
         print_message("# %-12s %5u granules %4zu nodes: most/share %.3f  join %.2f (worst %.2f)  "
                       "weight +10%% %.2f  CPU %.2f ms\n",
-                      what, granules, count, f->most, f->joined, f->joined_most, f->reweighed, f->ms);
+                      what, granules, count, f->most, f->joint_keys, f->joined_most, f->reweighed, f->ms);
 }
 
 /* With one granule for each slot, the highest share is at most 1.10, or 1.11 with different weights. A
@@ -158,15 +158,15 @@ static void with_a_granule_for_each_slot(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof counts / sizeof counts[0] && counts[i] <= nodes_max(); i++) {
         size_t n = counts[i];
-        struct figures alike = figures_of(n, SLOTS, ALL_ALIKE, n <= 100 ? 10 : 4);
-        struct figures mixed = figures_of(n, SLOTS, ONE_OR_TWO, n <= 100 ? 10 : 4);
+        struct stats alike = stats_of(n, SLOTS, ALL_ALIKE, n <= 100 ? 10 : 4);
+        struct stats mixed = stats_of(n, SLOTS, ONE_OR_TWO, n <= 100 ? 10 : 4);
 
         show("alike", SLOTS, n, &alike);
         show("weights 1:2", SLOTS, n, &mixed);
         assert_true(alike.most <= 1.10);
         assert_true(mixed.most <= 1.11);
-        assert_true(alike.joined <= (n <= 100 ? 1.25 : 2.1));
-        assert_true(mixed.joined <= (n <= 100 ? 1.30 : 2.1));
+        assert_true(alike.joint_keys <= (n <= 100 ? 1.25 : 2.1));
+        assert_true(mixed.joint_keys <= (n <= 100 ? 1.30 : 2.1));
     }
 }
 
@@ -180,13 +180,13 @@ static void with_fewer_granules(void **state)
     for (int j = 0; j < 2; j++) {
         for (size_t i = 0; i < sizeof counts / sizeof counts[0] && counts[i] <= nodes_max(); i++) {
             size_t n = counts[i];
-            struct figures alike = figures_of(n, granules[j], ALL_ALIKE, 40);
+            struct stats alike = stats_of(n, granules[j], ALL_ALIKE, 40);
 
             show("alike", granules[j], n, &alike);
             if (n > good_until[j])
                 continue;
             assert_true(alike.most <= (j == 0 ? 1.056 : 1.10));
-            assert_true(alike.joined <= moved[j]);
+            assert_true(alike.joint_keys <= moved[j]);
         }
     }
 }
@@ -201,14 +201,14 @@ static void from_three_to_a_hundred(void **state)
     draw_nodes(101, ALL_ALIKE, 7);
     place(3, SLOTS, before);
     for (size_t n = 3; n <= 100; n++) {
-        double ratio = imbalance(n, SLOTS, before), joined;
+        double ratio = imbalance(n, SLOTS, before), joint_keys;
 
         most = ratio > most ? ratio : most;
         place(n + 1, SLOTS, after);
-        joined = differing(SLOTS) * (double)(n + 1) / SLOTS;
-        sum += joined;
-        if (joined > worst) {
-            worst = joined;
+        joint_keys = differing(SLOTS) * (double)(n + 1) / SLOTS;
+        sum += joint_keys;
+        if (joint_keys > worst) {
+            worst = joint_keys;
             worst_at = n;
         }
         memcpy(before, after, sizeof before);

@@ -16,13 +16,13 @@
 
 enum { MOST = 110 };
 
-static uint64_t dice;
+static uint64_t rng;
 
 static uint64_t roll(void)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    return dice ^= dice << 17;
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    return rng ^= rng << 17;
 }
 
 static void draw_member(struct view_member *m)
@@ -296,6 +296,6 @@ int main(void)
         cmocka_unit_test(the_last_unpin_frees_the_view),
     };
 
-    dice = 88172645463325252;
+    rng = 88172645463325252;
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

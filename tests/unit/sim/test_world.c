@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "tests/sim/world.h"
+#include "tests/sim_cluster/world.h"
 
 enum { MS = 1000, SECOND = 1000000 };
 
@@ -20,7 +20,7 @@ struct echo {
     char text[64];
 };
 
-static void echo_datagram(void *owner, const struct origin *from, struct slice bytes)
+static void echo_datagram(void *owner, const struct message_sender *from, struct slice bytes)
 {
     struct echo *e = owner;
 
@@ -40,7 +40,8 @@ static void echo_unreachable(void *owner, const struct address *whom)
     ((struct echo *)owner)->unreachable++;
 }
 
-static void echo_message(void *owner, uint64_t stream, const struct origin *from, struct slice message)
+static void echo_message(void *owner, uint64_t stream, const struct message_sender *from,
+                         struct slice message)
 {
     struct echo *e = owner;
 

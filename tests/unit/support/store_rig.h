@@ -15,21 +15,21 @@ struct rig {
     struct store *store;
     struct store_local *local;
     instant now;
-    uint64_t dice;
+    uint64_t rng;
 };
 
 /* Returns a random number below n. With the same seed, a test plays the same game. */
 static inline uint32_t roll(struct rig *r, uint32_t n)
 {
-    r->dice ^= r->dice << 13;
-    r->dice ^= r->dice >> 7;
-    r->dice ^= r->dice << 17;
-    return (uint32_t)((r->dice >> 20) % n);
+    r->rng ^= r->rng << 13;
+    r->rng ^= r->rng >> 7;
+    r->rng ^= r->rng << 17;
+    return (uint32_t)((r->rng >> 20) % n);
 }
 
 static inline struct rig rig_open(const struct store_config *config)
 {
-    struct rig r = {.now = {1700000000000}, .dice = config->seed * 7919 + 88172645463325252};
+    struct rig r = {.now = {1700000000000}, .rng = config->seed * 7919 + 88172645463325252};
     char err[200] = "";
 
     r.store = store_new(config, err, sizeof err);

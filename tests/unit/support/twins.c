@@ -45,14 +45,14 @@ static void ask(struct server *s, const struct buffer *requests)
 
 /* ---- random numbers ---- */
 
-uint64_t dice;
+uint64_t rng;
 
 uint32_t roll(uint32_t n)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return (uint32_t)((dice >> 20) % n);
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    rng ^= rng << 17;
+    return (uint32_t)((rng >> 20) % n);
 }
 
 bool one_in(uint32_t n)

@@ -20,7 +20,7 @@ int stop_both(void **state);
 /* Skips the test if one of the two servers is missing. */
 void skip_alone(void);
 
-extern uint64_t dice; /* the seed; not 0 */
+extern uint64_t rng; /* the seed; not 0 */
 uint32_t roll(uint32_t n);
 bool one_in(uint32_t n);
 

@@ -239,7 +239,7 @@ struct client {
     struct job job;
     unsigned pipeline;
     bool is_reader; /* it goes on until the others have ended */
-    unsigned dice;
+    unsigned rng;
     pthread_t thread;
     redisContext *connection;
 };
@@ -250,7 +250,7 @@ static void *work(void *arg)
 
     for (unsigned i = 0; c->is_reader ? atomic_load(&writers) > 0 : i < rounds; i++) {
         for (unsigned n = 0; n < c->pipeline; n++)
-            c->job.send(c->connection, rand_r(&c->dice) % BANKS);
+            c->job.send(c->connection, rand_r(&c->rng) % BANKS);
         for (unsigned n = 0; n < c->pipeline; n++)
             c->job.check(c->connection);
     }
@@ -268,7 +268,7 @@ static void play(struct client *clients, unsigned len)
     for (int bank = 0; bank < BANKS; bank++)
         (void)ask(c, "MSET a%d %d b%d 0 visits%d 0 here%d 1", bank, TOTAL, bank, bank, bank);
     for (unsigned i = 0; i < len; i++) {
-        clients[i].dice = i;
+        clients[i].rng = i;
         clients[i].connection = connect_to_node();
         atomic_fetch_add(&writers, !clients[i].is_reader);
     }

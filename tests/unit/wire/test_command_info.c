@@ -44,12 +44,12 @@ static redisContext *ours, *theirs;
 
 static redisContext *open_link(int port)
 {
-    struct timeval patience = {.tv_sec = 10};
-    redisContext *link = redisConnectWithTimeout("127.0.0.1", port, patience);
+    struct timeval max_wait = {.tv_sec = 10};
+    redisContext *link = redisConnectWithTimeout("127.0.0.1", port, max_wait);
 
     assert_non_null(link);
     assert_int_equal(link->err, 0);
-    redisSetTimeout(link, patience);
+    redisSetTimeout(link, max_wait);
     return link;
 }
 

@@ -32,7 +32,7 @@
 enum {
     MAXMEMORY_MB = 64,
     BESIDE_MB = 40, /* megabytes that the process may use besides maxmemory, as in tests/system/memory.bats */
-    PATIENCE_MS = 20,
+    MAX_WAIT_MS = 20,
     FILL_KEYS = 80000,
     VALUE = 700,
     SCRAP = 4 * 1024 * 1024,
@@ -111,7 +111,7 @@ static void send_some(int fd)
         struct pollfd writable = {.fd = fd, .events = POLLOUT};
         ssize_t n;
 
-        if (poll(&writable, 1, PATIENCE_MS) != 1 || (writable.revents & (POLLERR | POLLHUP)) != 0)
+        if (poll(&writable, 1, MAX_WAIT_MS) != 1 || (writable.revents & (POLLERR | POLLHUP)) != 0)
             break;
         n = send(fd, scrap.data + sent, scrap.len - sent, MSG_DONTWAIT | MSG_NOSIGNAL);
         if (n < 0 && errno != EAGAIN)

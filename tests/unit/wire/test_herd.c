@@ -21,7 +21,7 @@
 
 #include "tests/unit/support/spawn.h"
 
-enum { RESP = 500, MEMCACHE = 500, CROWD = RESP + MEMCACHE, TEXT_MAX = 4096, PATIENCE_MS = 60000 };
+enum { RESP = 500, MEMCACHE = 500, CROWD = RESP + MEMCACHE, TEXT_MAX = 4096, MAX_WAIT_MS = 60000 };
 
 static struct spawned node;
 static int memcache_port;
@@ -116,7 +116,7 @@ static int64_t herd(const char *name)
 
 static void await(const char *name, int64_t value)
 {
-    int64_t until = now_ms() + PATIENCE_MS;
+    int64_t until = now_ms() + MAX_WAIT_MS;
 
     while (herd(name) != value) {
         if (now_ms() > until)
@@ -127,7 +127,7 @@ static void await(const char *name, int64_t value)
 
 static void await_more(const char *name, int64_t least)
 {
-    int64_t until = now_ms() + PATIENCE_MS;
+    int64_t until = now_ms() + MAX_WAIT_MS;
 
     while (herd(name) < least) {
         assert_true(now_ms() < until);
@@ -204,7 +204,7 @@ static const char *miss(unsigned i)
  * other worker has sent it. */
 static unsigned the_one(void)
 {
-    int64_t until = now_ms() + PATIENCE_MS;
+    int64_t until = now_ms() + MAX_WAIT_MS;
     unsigned one = CROWD;
 
     while (one == CROWD) {
@@ -268,7 +268,7 @@ static void test_one_client_loads_the_key_after_each_expiry(void **state)
     enum { ENDINGS = 5, FETCH_MS = 20 };
     struct pollfd p[CROWD];
     unsigned misses = 0, one = 0;
-    int64_t fetched_at = 0, until = now_ms() + PATIENCE_MS;
+    int64_t fetched_at = 0, until = now_ms() + MAX_WAIT_MS;
 
     (void)state;
     rule("h:* park 600000 lease 600000");
@@ -472,7 +472,7 @@ static int64_t produced(int64_t id)
 static void leave_unread(int fd, int64_t id, int64_t bytes)
 {
     enum { CERTAIN = 20 };
-    int64_t until = now_ms() + PATIENCE_MS, expected = produced(id), last = -1;
+    int64_t until = now_ms() + MAX_WAIT_MS, expected = produced(id), last = -1;
 
     for (unsigned same = 0; same < CERTAIN; nap()) {
         int64_t now;

@@ -22,7 +22,7 @@
 
 #include "tests/unit/support/spawn.h"
 
-enum { CROWD = 1000, REPLY = 256, FETCH_MS = 30, RETRY_MS = 5, PATIENCE_MS = 60000 };
+enum { CROWD = 1000, REPLY = 256, FETCH_MS = 30, RETRY_MS = 5, MAX_WAIT_MS = 60000 };
 #define PARK_MS 15000 /* after this time, each client loads the key itself */
 /* A lease lasts longer than a fetch, even on a slow machine. But the others must not wait long for a dead
  * client. */
@@ -254,7 +254,7 @@ static void run_timers(void)
 static void run(unsigned first)
 {
     struct epoll_event arrived[64];
-    int64_t limit = now_ms() + PATIENCE_MS;
+    int64_t limit = now_ms() + MAX_WAIT_MS;
 
     for (unsigned i = 0; i < CROWD; i++)
         ask(&crowd[(first + i) % CROWD]);

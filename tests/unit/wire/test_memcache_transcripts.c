@@ -611,7 +611,7 @@ static void play_transcript(void **state)
 /* ---- stats ---- */
 
 /* The fields that memcached_exporter needs, and those that most dashboards show. */
-static const char *const figures[] = {
+static const char *const stats[] = {
     "pid",
     "uptime",
     "time",
@@ -702,8 +702,8 @@ static const char *figure(const struct peer *p, const char *name)
 static void check_groups(struct peer *p)
 {
     hear_stats(p, "stats\r\n");
-    for (size_t i = 0; i < sizeof figures / sizeof *figures; i++)
-        assert_true(strlen(figure(p, figures[i])) > 0);
+    for (size_t i = 0; i < sizeof stats / sizeof *stats; i++)
+        assert_true(strlen(figure(p, stats[i])) > 0);
     assert_int_equal(atoi(figure(p, "get_hits")), 1);
     assert_int_equal(atoi(figure(p, "get_misses")), 2);
     assert_int_equal(atoi(figure(p, "cmd_set")), 1);

@@ -29,7 +29,7 @@ enum {
     CACHES = 6,
     ROUNDS = 12,
     ROUND_MS = 150,
-    PATIENCE_S = 60,
+    MAX_WAIT_S = 60,
     TEXT_MAX = 96,
     MESSAGES = 2000,
     PUBLISHERS = 3,
@@ -51,17 +51,17 @@ struct client {
     int fd;
     char in[16 * 1024];
     size_t at, len;
-    unsigned dice;
+    unsigned rng;
     void (*on_push)(struct client *client, char type);
     void *arg;
 };
 
-static struct client *client_new(int port, unsigned dice)
+static struct client *client_new(int port, unsigned rng)
 {
     struct client *c = calloc(1, sizeof *c);
 
     assert_non_null(c);
-    c->dice = dice * 7919 + 1;
+    c->rng = rng * 7919 + 1;
     assert_true((c->fd = spawn_connect(port)) >= 0);
     return c;
 }
@@ -74,8 +74,8 @@ static void client_free(struct client *c)
 
 static unsigned roll(struct client *c, unsigned n)
 {
-    c->dice = c->dice * 1103515245u + 12345u;
-    return (c->dice >> 16) % n;
+    c->rng = c->rng * 1103515245u + 12345u;
+    return (c->rng >> 16) % n;
 }
 
 static char next_byte(struct client *c)
@@ -401,7 +401,7 @@ static int stale_copies(struct cache *cache, struct client *observer)
  * reported at once. */
 static void check_caches(struct cache *caches, struct client *observer)
 {
-    time_t end = time(NULL) + PATIENCE_S;
+    time_t end = time(NULL) + MAX_WAIT_S;
     int stale;
 
     for (;;) {

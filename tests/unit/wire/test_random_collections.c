@@ -178,7 +178,7 @@ static void hashes_are_the_same(void **state)
     (void)state;
     skip_alone();
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
-        dice = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
+        rng = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
         times = round % 4 >= 2;
         names = sizes[round % 5].names;
         length = sizes[round % 5].length;
@@ -212,7 +212,7 @@ static void member(bool ordered)
     char name[24];
 
     if (ordered) {
-        number(one_in(10) ? (int64_t)dice : (int64_t)roll(names) - (int64_t)names / 2);
+        number(one_in(10) ? (int64_t)rng : (int64_t)roll(names) - (int64_t)names / 2);
         return;
     }
     if (one_in(40)) {
@@ -322,7 +322,7 @@ static void sets_are_the_same(void **state)
     (void)state;
     skip_alone();
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
-        dice = UINT64_C(2862933555777941757) + round * UINT64_C(1000003);
+        rng = UINT64_C(2862933555777941757) + round * UINT64_C(1000003);
         names = sizes[round % 4];
         begin_anew(round % 2 == 1);
         compare_batches(round, BATCHES * (names > 100 ? 3 : 1), BATCH, ask_set);

@@ -45,27 +45,27 @@ static struct spawned node;
 static struct client clients[DIALECTS * EACH], writer, text_writer;
 static long database[KEYS];
 static unsigned step, hits, misses, fills, refused[DIALECTS];
-static uint64_t dice, seed;
+static uint64_t rng, seed;
 static char reply[REPLY], story[STORY][REPLY];
 
 static uint32_t roll(uint32_t n)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return (uint32_t)((dice >> 20) % n);
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    rng ^= rng << 17;
+    return (uint32_t)((rng >> 20) % n);
 }
 
 /* ---- the node ---- */
 
 static void connect_resp(struct client *c, int port)
 {
-    struct timeval patience = {.tv_sec = 10};
+    struct timeval max_wait = {.tv_sec = 10};
 
-    c->resp = redisConnectWithTimeout("127.0.0.1", port, patience);
+    c->resp = redisConnectWithTimeout("127.0.0.1", port, max_wait);
     assert_non_null(c->resp);
     assert_int_equal(c->resp->err, 0);
-    redisSetTimeout(c->resp, patience);
+    redisSetTimeout(c->resp, max_wait);
 }
 
 static void connect_text(struct client *c, int port)
@@ -384,7 +384,7 @@ static void test_race(void **state)
     if (writer.resp == NULL)
         skip();
     seed = given != NULL ? strtoull(given, NULL, 10) : (uint64_t)clock_now_us() | 1;
-    dice = seed;
+    rng = seed;
     hits = misses = fills = 0;
     memset(refused, 0, sizeof refused);
     memset(database, 0, sizeof database);

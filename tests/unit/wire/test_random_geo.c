@@ -196,7 +196,7 @@ static void places_are_the_same(void **state)
     (void)state;
     skip_alone();
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
-        dice = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
+        rng = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
         spread = sizes[round % 4];
         begin_anew(round / 4 % 2 == 1);
         compare_batches(round, BATCHES, BATCH, make_request);

@@ -56,12 +56,12 @@ static char corrald_path[SPAWN_PATH_MAX];
 
 static void connect_all(int port, int text_port)
 {
-    struct timeval patience = {.tv_sec = 10};
+    struct timeval max_wait = {.tv_sec = 10};
 
-    resp = redisConnectWithTimeout("127.0.0.1", port, patience);
+    resp = redisConnectWithTimeout("127.0.0.1", port, max_wait);
     assert_non_null(resp);
     assert_int_equal(resp->err, 0);
-    redisSetTimeout(resp, patience);
+    redisSetTimeout(resp, max_wait);
     for (int tries = 0; tries < 200 && (text_fd = spawn_connect(text_port)) < 0; tries++)
         usleep(10000); /* the node accepts connections a moment later */
     assert_true(text_fd >= 0);
@@ -135,14 +135,14 @@ static int stop(void **state)
 
 /* ---- random numbers ---- */
 
-static uint64_t dice;
+static uint64_t rng;
 
 static uint32_t roll(uint32_t n)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return (uint32_t)((dice >> 20) % n);
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    rng ^= rng << 17;
+    return (uint32_t)((rng >> 20) % n);
 }
 
 static bool one_in(uint32_t n)
@@ -908,7 +908,7 @@ static void test_one_key(void **state)
     if (resp == NULL)
         skip();
     seed = given != NULL ? strtoull(given, NULL, 10) : (uint64_t)clock_now_us() | 1;
-    dice = seed;
+    rng = seed;
     steps = how_many != NULL ? (unsigned)strtoul(how_many, NULL, 10) : STEPS;
     grants = fills = late_fills = stale_reads = skipped = 0;
     begin_anew();

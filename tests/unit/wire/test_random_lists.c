@@ -191,7 +191,7 @@ static void lists_are_the_same(void **state)
     (void)state;
     skip_alone();
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
-        dice = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
+        rng = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
         length = sizes[round % 5].length;
         values = sizes[round % 5].values;
         begin_anew(round % 2 == 1);

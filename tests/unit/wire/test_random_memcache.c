@@ -39,7 +39,7 @@ struct peer {
 
 static struct peer corral = {.name = "corral", .fd = -1}, memcached = {.name = "memcached", .fd = -1};
 static bool ready;
-static uint64_t dice, seed;
+static uint64_t rng, seed;
 static unsigned step;
 static uint8_t request[ROOM];
 static size_t request_len;
@@ -47,10 +47,10 @@ static char story[STORY][ROOM];
 
 static uint32_t roll(uint32_t n)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return (uint32_t)((dice >> 20) % n);
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    rng ^= rng << 17;
+    return (uint32_t)((rng >> 20) % n);
 }
 
 /* ---- the two servers ---- */
@@ -430,6 +430,6 @@ int main(void)
     const char *given = getenv("CORRAL_SEED");
 
     seed = given != NULL ? strtoull(given, NULL, 10) : (uint64_t)clock_now_us() | 1;
-    dice = seed;
+    rng = seed;
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

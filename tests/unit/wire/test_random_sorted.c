@@ -375,7 +375,7 @@ static void sorted_sets_are_the_same(void **state)
     (void)state;
     skip_alone();
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
-        dice = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
+        rng = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
         names = sizes[round % 6].names;
         scores = sizes[round % 6].scores;
         begin_anew(round % 2 == 1);

@@ -203,7 +203,7 @@ static void field_offset(void)
  * the smallest. Corral does not, so such numbers are left out. */
 static void field_operand(bool of_set)
 {
-    int64_t any = (int64_t)(dice * UINT64_C(0x9e3779b97f4a7c15));
+    int64_t any = (int64_t)(rng * UINT64_C(0x9e3779b97f4a7c15));
 
     switch (roll(12)) {
     case 0:
@@ -545,7 +545,7 @@ static void replies_are_the_same(void **state)
     (void)state;
     skip_alone();
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
-        dice = UINT64_C(88172645463325252) + round * UINT64_C(1000003);
+        rng = UINT64_C(88172645463325252) + round * UINT64_C(1000003);
         begin_anew(round % 2 == 1);
         compare_batches(round, BATCHES, BATCH, make_request);
         compare_all(round);
@@ -559,7 +559,7 @@ static void keys_are_the_same(void **state)
     (void)state;
     skip_alone();
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
-        dice = UINT64_C(1181783497276652981) + round * UINT64_C(1000003);
+        rng = UINT64_C(1181783497276652981) + round * UINT64_C(1000003);
         for (speaker = 0; speaker < 2; speaker++) {
             begin_anew(round % 2 == 1);
         }

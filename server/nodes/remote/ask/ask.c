@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 #include "server/net/conn.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/remote/ask/tracked.h"
@@ -43,7 +43,7 @@ void ask_release(struct ask *a)
 
 /* ---- the reply ---- */
 
-static void is_answered(struct ask *a, struct slice reply)
+static void on_answered(struct ask *a, struct slice reply)
 {
     CHECK(a->state == ASK_OPEN);
     a->state = ASK_ANSWERED;
@@ -59,7 +59,7 @@ bool ask_answer(struct ask *a, struct slice reply)
         return false;
     if (reply.len > 0)
         memcpy(copy, reply.data, reply.len);
-    is_answered(a, (struct slice){copy, reply.len});
+    on_answered(a, (struct slice){copy, reply.len});
     return true;
 }
 
@@ -69,7 +69,7 @@ static bool keep(struct ask *a, const struct call_answer *answer)
     if (answer->blob == NULL || answer->bytes.len < ASK_LARGE_BYTES)
         return ask_answer(a, answer->bytes);
     blob_pin(a->blob = answer->blob);
-    is_answered(a, answer->bytes);
+    on_answered(a, answer->bytes);
     return true;
 }
 
@@ -127,14 +127,14 @@ bool ask_ended_in_vain(const struct exec *x, const struct ask *a)
 void ask_waited_in_vain(const struct exec *x, instant deadline)
 {
     struct session *s = x->session;
-    span patience = {option_live(x->options, cluster_forward_timeout)};
+    span max_wait = {option_live(x->options, cluster_forward_timeout)};
 
     /* A request that is received directly afterwards has either waited in the socket, or is the client's next
      * attempt. With a majority, its key will probably be served soon. So it may wait, but only once in a row.
      */
     if (!is_before(x->steady, deadline))
         s->waits_not =
-            !control_has_majority(x->server->control) || is_before(deadline, after(s->vain_until, patience));
+            !control_has_majority(x->server->control) || is_before(deadline, after(s->vain_until, max_wait));
     s->vain_bytes = atomic_load_explicit(&s->bytes_in, memory_order_relaxed);
     s->vain_until = after(x->steady, (span){PIPELINE_MS});
 }
@@ -204,7 +204,7 @@ struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_k
                              .dialect = call_dialect(s),
                              .db = (uint8_t)s->db,
                              .flags = (s->modes & SESSION_NO_TOUCH ? PEER_NO_TOUCH : 0) | tracked_flags(x, s),
-                             .patience_ms = left > 0 ? (uint32_t)left : 1,
+                             .max_wait_ms = left > 0 ? (uint32_t)left : 1,
                              .through = a->through,
                              .stays = !a->repeats,
                              .probes = true,

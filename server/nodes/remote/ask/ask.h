@@ -6,7 +6,7 @@
 #ifndef CORRAL_ASK_H
 #define CORRAL_ASK_H
 
-#include "server/client/out.h"
+#include "server/core/out.h"
 #include "server/nodes/remote/link/call.h"
 
 enum ask_state {

@@ -4,9 +4,9 @@
 
 #include "protocol/cut.h"
 #include "protocol/resp.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/nodes/control/routes.h"
-#include "server/push/event_wishes.h"
+#include "server/push/event_interest.h"
 #include "server/nodes/remote/link/call.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/link/notice.h"
@@ -14,12 +14,12 @@
 enum {
     REPEAT_MS = 10 * 1000, /* how often the wishes are sent if nothing changes */
     RETRY_MS = 50,         /* the same, while a node has not answered */
-    PATIENCE_MS = 1000
+    MAX_WAIT_MS = 1000
 };
 
 /* ---- events ---- */
 
-/* One event for one node, as event_wishes_look() has written it. */
+/* One event for one node, as event_interest_look() has written it. */
 struct event {
     uint64_t mark;
     struct slice words; /* the channel and the message */
@@ -73,7 +73,7 @@ static void send_first(struct worker *w, struct out *happened, struct out *body)
     happened->len = rest;
     to = member_of(w->routes.routes->view, mark);
     if (to == NOBODY) {
-        event_wishes_forget(w->server, mark);
+        event_interest_forget(w->server, mark);
     } else if (n > 0 && !body->failed) {
         struct out message = {0};
 
@@ -118,7 +118,7 @@ static void on_told(void *arg, struct call *call, const struct call_answer *answ
 static void tell(struct links *links, uint16_t member, struct slice message)
 {
     struct call_options options = {
-        .kind = PEER_EVENTS, .patience_ms = PATIENCE_MS, .done = on_told, .arg = links};
+        .kind = PEER_EVENTS, .max_wait_ms = MAX_WAIT_MS, .done = on_told, .arg = links};
     const struct link *l = links_to(links, member);
 
     if (link_takes(l, PEER_EVENTS) ? call_message(links->worker, member, message, &options) == NULL
@@ -144,15 +144,15 @@ void event_news_turn(struct links *links)
 {
     struct worker *w = links->worker;
     const struct routes *r = w->routes.routes;
-    bool repeats = links->news.again || (w->index == 0 && event_wishes_are_told(w->server));
+    bool repeats = links->news.again || (w->index == 0 && event_interest_is_told(w->server));
     struct out message = {0};
 
-    if (r == NULL || (!takes_over(&w->server->event_news, event_wishes_version(w->server) + r->version) &&
+    if (r == NULL || (!takes_over(&w->server->event_news, event_interest_version(w->server) + r->version) &&
                       (!repeats || is_before(w->steady, links->news.look_at))))
         return;
     links->news.again = false;
     links->news.look_at = after(w->steady, (span){REPEAT_MS});
-    if (event_wishes_put(w->server, &message)) {
+    if (event_interest_put(w->server, &message)) {
         for (uint16_t i = 0; i < r->view->member_count; i++)
             if (i != r->self && view_lives(r->view, i))
                 tell(links, i, (struct slice){message.data, message.len});

@@ -1,5 +1,5 @@
 /* event_news.h - sends keyspace events to the nodes whose clients want them, and tells other nodes which
- * events the clients of this node want. push/event_wishes.h explains this. */
+ * events the clients of this node want. push/event_interest.h explains this. */
 #ifndef CORRAL_EVENT_NEWS_H
 #define CORRAL_EVENT_NEWS_H
 

@@ -4,7 +4,7 @@
 
 #include "protocol/memcache_binary.h"
 #include "protocol/memcache_text.h"
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 #include "server/command/admission/kept_writes.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/refuse.h"
@@ -441,7 +441,7 @@ void forward_refused(struct exec *x, const struct entry *e)
                              .db = (uint8_t)x->session->db,
                              /* so that the client's next request does not overtake this one */
                              .asker = call_asker(x->session),
-                             .patience_ms = (uint32_t)option_live(x->options, cluster_forward_timeout)};
+                             .max_wait_ms = (uint32_t)option_live(x->options, cluster_forward_timeout)};
     uint16_t holder = key.data != NULL ? keys_holder(x->worker, x->db, key_slice(&key)) : ROUTE_HERE;
 
     if (holder < ROUTE_HERE)

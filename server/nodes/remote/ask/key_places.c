@@ -26,7 +26,7 @@ struct key entry_key(const struct exec *x, const struct entry *e, uint8_t room[C
         name.len > STORE_KEY_MAX)
         return (struct key){0};
     /* The target of MOVE has the same slot, so only the joint node can separate the two keys. */
-    if (c->database_with != NULL && joined_in_slot(x->server->joined, slot_of_key(name)))
+    if (c->database_with != NULL && joint_keys_in_slot(x->server->joint_keys, slot_of_key(name)))
         return (struct key){0};
     return store_key_in(x->store, x->db, name);
 }
@@ -86,7 +86,7 @@ void key_place(struct exec *x, uint8_t db, struct slice name, struct key_place *
     place->many_slots |= slot != place->slot;
     place->many_holders |= holder != place->holder;
     place->many_homes |= home != place->home;
-    place->joined |= holder != home;
+    place->joint_keys |= holder != home;
 }
 
 void keys_place(struct exec *x, const struct command *c, const struct request *rq, struct key_place *place)
@@ -112,7 +112,7 @@ static bool is_elsewhere(void *arg, struct slice name)
     struct exec *x = arg;
 
     return keys_holder(x->worker, x->db, name) != ROUTE_HERE &&
-           !joined_is_guest(x->server->joined, x->db, name);
+           !joint_keys_is_guest(x->server->joint_keys, x->db, name);
 }
 
 bool keys_are_broken(struct exec *x, struct transaction *t)

@@ -2,11 +2,11 @@
 #ifndef CORRAL_KEY_PLACES_H
 #define CORRAL_KEY_PLACES_H
 
-#include "server/client/batch.h"
-#include "server/client/hooks.h"
-#include "server/client/transaction.h"
+#include "server/core/batch.h"
+#include "server/core/hooks.h"
+#include "server/core/transaction.h"
 #include "server/nodes/control/routes.h"
-#include "server/nodes/near/joined.h"
+#include "server/nodes/locations/joint_keys.h"
 
 /* Where the keys of one or more requests are. Begin with zeros, which mean "no keys so far". */
 struct key_place {
@@ -14,7 +14,7 @@ struct key_place {
     bool many_slots;   /* the keys are in more than one slot */
     bool many_holders; /* the keys are served by more than one node */
     bool many_homes;   /* more than one node serves the slots of the keys, wherever the keys are now */
-    bool joined;       /* some key is not served by the node that serves its slot: near/joined.h */
+    bool joint_keys;   /* some key is not served by the node that serves its slot: locations/joint_keys.h */
     unsigned slot;     /* slot of the first key */
     uint16_t holder;   /* holder of the first key: index of a member, ROUTE_HERE or ROUTE_NOBODY */
     uint16_t home;     /* the node that serves the slot of the first key */
@@ -44,8 +44,8 @@ static inline uint16_t key_holder(struct worker *w, const struct key *key, unsig
 {
     uint16_t holder = routes_holder(w->routes.routes, slot);
 
-    if (__builtin_expect(joined_in_slot(w->server->joined, slot), 0))
-        return hooks.place_of_joined(w, key->db, key_slice(key), holder);
+    if (__builtin_expect(joint_keys_in_slot(w->server->joint_keys, slot), 0))
+        return hooks.place_of_joint_keys(w, key->db, key_slice(key), holder);
     return holder;
 }
 

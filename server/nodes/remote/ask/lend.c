@@ -5,11 +5,11 @@
 
 #include "cluster/slot.h"
 #include "server/base/gate.h"
-#include "server/client/blocked_pops.h"
-#include "server/client/hooks.h"
-#include "server/client/node_question.h"
-#include "server/client/state.h"
-#include "server/client/transaction.h"
+#include "server/core/blocked_pops.h"
+#include "server/core/hooks.h"
+#include "server/core/node_question.h"
+#include "server/core/state.h"
+#include "server/core/transaction.h"
 #include "server/herd/refresh.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/near/loans.h"
@@ -177,7 +177,7 @@ static void end_one(struct recall *r)
     if (--r->open > 0)
         return;
     if (r->who != 0 && !r->worker->finishing)
-        post_to(r->worker->server, LETTER_WAKE, NULL, 0, &r->who, 1);
+        post_to(r->worker->server, WORKER_MSG_WAKE, NULL, 0, &r->who, 1);
     free(r);
 }
 
@@ -199,7 +199,7 @@ static struct call *ask_for(struct worker *w, const struct loan *loan, struct re
     struct recalled *one = holder != NOBODY ? malloc(sizeof *one) : NULL;
     uint8_t ticket[LEND_HEAD];
     struct call_options o = {.kind = PEER_CALL_IN,
-                             .patience_ms = (uint32_t)option_live(w->exec.options, cluster_lease_ms),
+                             .max_wait_ms = (uint32_t)option_live(w->exec.options, cluster_lease_ms),
                              .done = on_returned,
                              .arg = one};
     struct call *call;

@@ -7,7 +7,7 @@
  *   CALL_IN   8 ticket             answer: nothing; the copy is not used any more
  *
  * Rules:
- * 1. A loan ends before this node may lose its right to serve the key (client/serving.h). So a later holder
+ * 1. A loan ends before this node may lose its right to serve the key (core/serving.h). So a later holder
  *    need not know about loans.
  * 2. If a request might change a key, or might move it to another node, it waits until all loans of the key
  *    are returned or have expired. Until then, all clients read the old value.
@@ -19,7 +19,7 @@
 #include "cluster/node_id.h"
 #include "protocol/peer.h"
 #include "server/base/gate.h"
-#include "server/client/command.h"
+#include "server/core/command.h"
 #include "server/store/store.h"
 
 /* A loan lasts for at most this fraction of cluster-lease-ms: 1 / LEND_PART. */

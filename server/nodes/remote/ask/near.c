@@ -5,9 +5,9 @@
 #include <xxhash.h>
 
 #include "protocol/memcache_binary.h"
-#include "server/client/figures/figures.h"
-#include "server/client/node_question.h"
-#include "server/client/state.h"
+#include "server/core/stats/command_stats.h"
+#include "server/core/node_question.h"
+#include "server/core/state.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/near/borrowed.h"
 #include "server/nodes/remote/ask/lend.h"
@@ -32,7 +32,7 @@ struct near {
     struct heat heat[COUNTED];
     /* Reading the clocks takes long, so this is the time when the requests of the batch had arrived, or when
      * the last one got a copy. */
-    struct borrowed_moment now;
+    struct clock_sample now;
     const struct entry
         *next; /* the request for which this time is still correct; NULL: it was not read yet */
 };
@@ -152,13 +152,13 @@ static void ask_for(struct worker *w, const struct session *s, uint16_t holder, 
     uint8_t body[LEND_HEAD + STORE_KEY_MAX];
     struct call_options o = {.kind = PEER_LEND,
                              .db = (uint8_t)s->db,
-                             .patience_ms = (uint32_t)option_live(w->exec.options, cluster_lease_ms),
+                             .max_wait_ms = (uint32_t)option_live(w->exec.options, cluster_lease_ms),
                              .done = on_answer};
 
     if (l == NULL || l->state != LINK_UP || !link_takes(l, PEER_LEND) || (a = malloc(sizeof *a)) == NULL)
         return;
     *a = (struct asking){.worker = w};
-    borrowed_now(&a->answer.sent);
+    clock_sample_now(&a->answer.sent);
     a->answer.ticket = borrowed_ask(b, key, most(w), &a->answer.renews);
     if (a->answer.ticket == 0) {
         free(a);
@@ -214,7 +214,7 @@ static uint64_t ticket_of(struct worker *w, const struct entry *e, uint64_t key)
     if (!borrowed_may_have(w->server->borrowed, key, most(w))) /* as for most keys */
         return 0;
     if (n->next == NULL) {
-        borrowed_now(&n->now);
+        clock_sample_now(&n->now);
         n->next = e;
     }
     return borrowed_ticket(w->server->borrowed, key, most(w), &n->now);
@@ -264,14 +264,14 @@ bool near_give(struct exec *x, const struct entry *e, struct slice reply, const 
     if (reply.data == NULL)
         return false;
     if (n->next != e) /* the requests in between may have taken long */
-        borrowed_now(&n->now);
+        clock_sample_now(&n->now);
     n->next = e + 1;
     if (!borrowed_was_good(x->server->borrowed, read->ticket, &n->now))
         return false;
     give(x, &e->request, reply);
     counter_add(x->counters, near_hits, 1);
     if (x->session->dialect == DIALECT_RESP)
-        figures_count(&figures_of(x->worker->figures, e->command)->calls);
+        stats_count(&stats_of(x->worker->stats, e->command)->calls);
     return true;
 }
 

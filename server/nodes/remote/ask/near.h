@@ -15,7 +15,7 @@
 #ifndef CORRAL_NEAR_H
 #define CORRAL_NEAR_H
 
-#include "server/client/batch.h"
+#include "server/core/batch.h"
 #include "server/nodes/near/answers.h"
 
 struct near;

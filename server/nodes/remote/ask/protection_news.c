@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "server/client/node_question.h"
-#include "server/client/post.h"
-#include "server/client/protection.h"
+#include "server/core/node_question.h"
+#include "server/core/post.h"
+#include "server/core/protection.h"
 #include "server/net/withheld.h"
 #include "server/nodes/remote/link/link.h"
 
@@ -13,7 +13,7 @@ enum {
     REFRESH_MS = 100,    /* then a WAIT asks again, without waiting for the answer */
     CLOCKS_MS = 2,       /* by so much, times that were computed from another node's clock may be too early */
     AGAIN_MS = 50,       /* the pause between questions to a node that is not protected */
-    PATIENCE_MS = 1000,  /* for an answer */
+    MAX_WAIT_MS = 1000,  /* for an answer */
     WAITERS_MAX = 65536, /* more clients have to look by themselves */
     /* An answer is 1 if the node is protected, then the milliseconds since it last lost a lease, and since it
      * last passed a write on to a third node. */
@@ -222,7 +222,7 @@ static void ask(struct worker *w, struct knowledge *k, uint16_t member)
     const struct link *l = links_to(w->links, member);
     struct question *q = !link_is_up(l) || link_takes(l, PEER_PROTECTION) ? malloc(sizeof *q) : NULL;
     struct call_options o = {
-        .kind = PEER_PROTECTION, .patience_ms = PATIENCE_MS, .done = on_answer, .arg = q};
+        .kind = PEER_PROTECTION, .max_wait_ms = MAX_WAIT_MS, .done = on_answer, .arg = q};
 
     if (q == NULL)
         return;
@@ -315,14 +315,14 @@ static void wake_later(struct worker *w, const struct session *s, uint64_t group
 void protection_news_turn(struct worker *w)
 {
     struct knowledge *k = knowledge_of(w);
-    uint64_t settled = journal_settled(w->server->journal);
+    uint64_t settled = journal_committed(w->server->journal);
     size_t left = 0;
 
     for (size_t i = 0; i < k->waiting_len; i++) {
         const struct waiting_client *c = &k->waiting[i];
 
         if (c->group != 0 ? c->group <= settled : k->has_answers)
-            post_to(w->server, LETTER_WAKE, NULL, 0, &c->address, 1);
+            post_to(w->server, WORKER_MSG_WAKE, NULL, 0, &c->address, 1);
         else
             k->waiting[left++] = *c;
     }
@@ -342,7 +342,7 @@ static enum writes_state state_now(struct exec *x, struct knowledge *k, bool wai
     if (r == NULL || r->self == NOBODY || !follow_routes(k, r) || !k->is_whole)
         return WRITES_UNKNOWN;
     /* In this order, because a strike also settles the changes, but ends the protection first. */
-    is_settled = s->journal_seen <= journal_settled(x->server->journal);
+    is_settled = s->journal_seen <= journal_committed(x->server->journal);
     if (!is_protected(x->server))
         return WRITES_UNKNOWN;
     have_others = others_have_confirmed(x, k, r);

@@ -1,6 +1,6 @@
 /* protection_news.h - finds out for WAIT whether a client's writes of kept keys would survive a crash.
  *
- * A node that is protected (client/protection.h) has all its settled changes at its heir. So the writes are
+ * A node that is protected (core/protection.h) has all its settled changes at its heir. So the writes are
  * safe if the nodes that have them are protected at some moment after them, and have not failed in between.
  * Each worker asks the other nodes with the message PROTECTION, and its clients share the answers.
  *
@@ -16,7 +16,7 @@
 #ifndef CORRAL_PROTECTION_NEWS_H
 #define CORRAL_PROTECTION_NEWS_H
 
-#include "server/client/hooks.h"
+#include "server/core/hooks.h"
 #include "server/nodes/control/routes.h"
 
 struct protection_news; /* server->protection_news */

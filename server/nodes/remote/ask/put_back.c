@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "protocol/cut.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/link/link.h"
 
@@ -142,7 +142,7 @@ static bool send(struct taken *t)
     struct call_options o = {.kind = PEER_REQUEST,
                              .dialect = PEER_RESP2,
                              .db = t->db,
-                             .patience_ms = (uint32_t)option_live(w->exec.options, cluster_forward_timeout),
+                             .max_wait_ms = (uint32_t)option_live(w->exec.options, cluster_forward_timeout),
                              .done = on_put_back,
                              .arg = t};
     struct request rq;

@@ -12,7 +12,7 @@
 #ifndef CORRAL_PUT_BACK_H
 #define CORRAL_PUT_BACK_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 #include "server/nodes/remote/link/call.h"
 
 struct links;

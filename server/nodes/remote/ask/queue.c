@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
-#include "server/client/figures/figures.h"
-#include "server/client/hooks.h"
+#include "server/core/stats/command_stats.h"
+#include "server/core/hooks.h"
 #include "server/net/conn.h"
 #include "server/nodes/remote/ask/script_text.h"
 #include "server/nodes/remote/link/link.h"
@@ -233,7 +233,7 @@ static inline bool give(struct exec *x, const struct forward *f)
         return false;
     /* If this node has written the reply, the request was counted then. */
     if (x->session->dialect == DIALECT_RESP && f->of_one_key && f->ask->node != ROUTE_HERE)
-        figures_count(&figures_of(x->worker->figures, f->row)->calls);
+        stats_count(&stats_of(x->worker->stats, f->row)->calls);
     if (f->notes != NULL && f->notes->near.ticket != 0)
         near_answered(x->worker, &f->notes->near, reply);
     ask_put(f->ask, reply, x->out);

@@ -7,8 +7,8 @@
 #ifndef CORRAL_REMOTE_QUEUE_H
 #define CORRAL_REMOTE_QUEUE_H
 
-#include "server/client/batch.h"
-#include "server/client/state.h"
+#include "server/core/batch.h"
+#include "server/core/state.h"
 #include "server/nodes/remote/ask/ask.h"
 #include "server/nodes/remote/ask/near.h"
 #include "server/nodes/remote/ask/put_back.h"

@@ -2,8 +2,8 @@
 
 #include "cluster/slot.h"
 #include "protocol/cut.h"
-#include "server/client/batch.h"
-#include "server/client/transaction.h"
+#include "server/core/batch.h"
+#include "server/core/transaction.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/ask.h"
 #include "server/nodes/remote/ask/key_places.h"

@@ -11,7 +11,7 @@
 #ifndef CORRAL_REMOTE_MISSES_H
 #define CORRAL_REMOTE_MISSES_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 #include "server/herd/misses.h"
 
 struct ask;

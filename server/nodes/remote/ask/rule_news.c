@@ -2,14 +2,14 @@
 
 #include <stdlib.h>
 
-#include "server/client/node_question.h"
+#include "server/core/node_question.h"
 #include "server/command/operator/effects.h"
-#include "server/command/operator/key_rules.h"
+#include "server/command/operator/key_rules_sync.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/link/link.h"
 
 enum {
-    PATIENCE_MS = 2000,
+    MAX_WAIT_MS = 2000,
     /* A change needs a moment to reach all nodes. A difference is reported when it has lasted for this time.
      */
     DIFFERENCE_MS = 1000,
@@ -20,7 +20,7 @@ struct peer {
     struct node_id id;
     uint64_t boots;
     UT_hash_handle hh;
-    bool asking, knows_rules, knows_heirs;
+    bool asking, knows_rules, knows_standbys;
     uint64_t told;               /* the generation of this node's rules that it has confirmed; 0: none */
     struct rules_summary theirs; /* generation 0: not known */
 };
@@ -109,7 +109,7 @@ static struct peer *find_or_add(struct worker *w, struct rule_news *n, uint16_t 
     *p = (struct peer){.id = m->id,
                        .boots = routes_boots(m),
                        .knows_rules = link_takes(l, PEER_RULES),
-                       .knows_heirs = link_knows(l, PEER_KNOWS_HEIRS)};
+                       .knows_standbys = link_knows(l, PEER_KNOWS_STANDBYS)};
     HASH_ADD(hh, n->peers, id, sizeof p->id, p);
     if (p->hh.tbl != NULL)
         return p;
@@ -137,9 +137,10 @@ enum peer_standby rule_news_standby_of(struct server *server, const struct view_
     LOCKED(&server->rule_news->lock);
     const struct peer *p = find_process(server->rule_news, &m->id, routes_boots(m));
 
-    if (p == NULL || (p->knows_heirs && p->theirs.generation == 0))
+    if (p == NULL || (p->knows_standbys && p->theirs.generation == 0))
         return PEER_STANDBY_UNKNOWN;
-    return p->knows_heirs && p->theirs.digests[KEY_RULE_STANDBY] != 0 ? PEER_HAS_STANDBY : PEER_LACKS_STANDBY;
+    return p->knows_standbys && p->theirs.digests[KEY_RULE_STANDBY] != 0 ? PEER_HAS_STANDBY
+                                                                         : PEER_LACKS_STANDBY;
 }
 
 /* ---- exchanging ---- */
@@ -186,7 +187,7 @@ static void on_answer(void *arg, struct call *call, const struct call_answer *an
 static void ask(struct worker *w, uint16_t member, struct peer *p, struct slice rules, uint64_t generation)
 {
     struct asking *a = malloc(sizeof *a);
-    struct call_options o = {.kind = PEER_RULES, .patience_ms = PATIENCE_MS, .done = on_answer, .arg = a};
+    struct call_options o = {.kind = PEER_RULES, .max_wait_ms = MAX_WAIT_MS, .done = on_answer, .arg = a};
 
     if (a == NULL)
         return;
@@ -271,7 +272,7 @@ static bool is_new(struct rule_news *n, const struct view_member *m)
 
 static void tell_old_node(struct worker *w, uint16_t member, const struct request *rq)
 {
-    struct call_options o = {.kind = PEER_REQUEST, .flags = PEER_LOCAL, .patience_ms = PATIENCE_MS};
+    struct call_options o = {.kind = PEER_REQUEST, .flags = PEER_LOCAL, .max_wait_ms = MAX_WAIT_MS};
 
     for (uint32_t i = 2; i < rq->argc; i += 2) {
         struct slice words[] = {rq->argv[0], rq->argv[1], rq->argv[i], rq->argv[i + 1]};
@@ -286,7 +287,7 @@ static void tell_old_node(struct worker *w, uint16_t member, const struct reques
 void rule_news_tell(struct exec *x, const struct request *rq)
 {
     const struct routes *r = x->worker->routes.routes;
-    struct call_options o = {.kind = PEER_RULES, .patience_ms = PATIENCE_MS};
+    struct call_options o = {.kind = PEER_RULES, .max_wait_ms = MAX_WAIT_MS};
     struct out rules = {0};
 
     if (r == NULL || x->asked != NULL) /* an older node tells the others itself */

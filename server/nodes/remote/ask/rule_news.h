@@ -1,5 +1,5 @@
-/* rule_news.h - exchanges the rules about keys with the other nodes; command/operator/key_rules.h explains
- * them.
+/* rule_news.h - exchanges the rules about keys with the other nodes; command/operator/key_rules_sync.h
+ * explains them.
  *
  * Worker 0 sends the rules to each process that it sees for the first time, and to all whenever they have
  * changed. It repeats this until the other node has answered with its own. So nothing is sent while nothing
@@ -10,7 +10,7 @@
 #ifndef CORRAL_RULE_NEWS_H
 #define CORRAL_RULE_NEWS_H
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 
 struct view_member;
 

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "server/client/libraries.h"
-#include "server/client/state.h"
+#include "server/core/libraries.h"
+#include "server/core/state.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/link/call.h"
 #include "server/nodes/remote/link/link.h"
@@ -110,7 +110,7 @@ static void tell(struct worker *w, uint16_t to, const char *verb, struct slice t
     struct call_options options = {.kind = PEER_REQUEST,
                                    .dialect = PEER_RESP2,
                                    .flags = PEER_LOCAL,
-                                   .patience_ms =
+                                   .max_wait_ms =
                                        (uint32_t)option_live(w->exec.options, cluster_forward_timeout)};
     struct slice words[] = {slice_of(verb), slice_of("load"), text};
     struct request rq = {.argv = words, .argc = 3, .argv_max = 3};

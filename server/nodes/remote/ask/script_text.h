@@ -11,9 +11,9 @@
 #define CORRAL_SCRIPT_TEXT_H
 
 #include "cluster/node_id.h"
-#include "server/client/command.h"
-#include "server/client/scripts.h"
-#include "server/client/transaction.h"
+#include "server/core/command.h"
+#include "server/core/scripts.h"
+#include "server/core/transaction.h"
 
 /* Returns true if the answer says that the script is unknown. The request was then not executed. */
 bool script_text_is_missing(const struct command *command, struct slice answer);

@@ -3,14 +3,14 @@
 #include <stdlib.h>
 
 #include "protocol/cut.h"
-#include "server/client/batch.h"
-#include "server/client/scripts.h"
-#include "server/client/state.h"
-#include "server/client/transaction.h"
+#include "server/core/batch.h"
+#include "server/core/scripts.h"
+#include "server/core/state.h"
+#include "server/core/transaction.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
-#include "server/nodes/near/joined.h"
-#include "server/push/nodes.h"
+#include "server/nodes/locations/joint_keys.h"
+#include "server/push/tracking_peers.h"
 #include "server/push/push.h"
 #include "server/push/tracking.h"
 #include "server/nodes/remote/link/link.h"
@@ -146,7 +146,7 @@ void tracked_after(struct exec *x, const struct command *c, const struct request
     r = &s->push->tracking.request;
     if (s->parked != PARK_NOT && r->reads && !r->noted && (s->queue != NULL || s->gather != NULL))
         note_keys(x, c, rq, r);
-    if (x->asked != NULL && (r->noted || joined_sizes(x->server->joined).guests > 0))
+    if (x->asked != NULL && (r->noted || joint_keys_sizes(x->server->joint_keys).guests > 0))
         x->asked->link->push->tracking.passed_on = true;
     if (s->parked != PARK_NOT) {
         r->paused |= scripts_is_busy_for(x->server, s);
@@ -227,7 +227,7 @@ static bool take_names(struct slice keys, struct slice **names, size_t *count)
 /* Makes all keys of other nodes invalid. */
 static void all_invalid(struct links *links)
 {
-    post_everybody(links->worker->server, LETTER_ALL_ELSEWHERE);
+    post_everybody(links->worker->server, WORKER_MSG_ALL_ELSEWHERE);
 }
 
 void tracked_begin(struct link *l)
@@ -256,7 +256,7 @@ bool tracked_heard(struct link *l, struct slice body)
     uint64_t writer = 0;
     struct slice *names = NULL;
     size_t count = 0;
-    bool sound = true;
+    bool valid = true;
 
     l->links->tracked.heard++;
     for (unsigned i = 0; i < 8; i++)
@@ -267,14 +267,14 @@ bool tracked_heard(struct link *l, struct slice body)
     body.len -= 9;
     if (what == INVALID_ALL)
         all_invalid(l->links);
-    else if ((sound = take_names(body, &names, &count)) && what == INVALID_PREFIXED)
+    else if ((valid = take_names(body, &names, &count)) && what == INVALID_PREFIXED)
         tracking_heard_all(w->server, names, count, writer);
-    else if (sound)
+    else if (valid)
         for (size_t i = 0; i < count; i++)
             tracking_heard(w->server, names[i], writer);
     free(names);
     push_flush(w);
-    return sound;
+    return valid;
 }
 
 void tracked_lost(struct link *l)
@@ -325,7 +325,7 @@ static void ask(struct links *links, struct link *l, uint16_t member, uint64_t v
     struct worker *w = links->worker;
     int lease = option_live(w->exec.options, cluster_lease_ms);
     struct call_options options = {
-        .kind = PEER_WATCH, .patience_ms = (uint32_t)lease, .done = on_answer, .arg = l};
+        .kind = PEER_WATCH, .max_wait_ms = (uint32_t)lease, .done = on_answer, .arg = l};
     struct blob *prefixes = NULL;
 
     if (version != l->prefixes && (prefixes = tracking_wide(w->server->tracking)) == NULL)

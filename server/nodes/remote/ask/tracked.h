@@ -19,7 +19,7 @@
 #ifndef CORRAL_TRACKED_H
 #define CORRAL_TRACKED_H
 
-#include "server/client/command.h"
+#include "server/core/command.h"
 
 struct asked;
 struct link;

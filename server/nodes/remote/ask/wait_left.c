@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "server/client/blocked_pops.h"
+#include "server/core/blocked_pops.h"
 #include "server/command/string/float.h"
 
 /* Returns the index of the word with the timeout, or 0. */

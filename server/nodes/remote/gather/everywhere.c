@@ -7,8 +7,8 @@
 #include "protocol/memcache_text.h"
 #include "protocol/resp.h"
 #include "server/base/check.h"
-#include "server/client/batch.h"
-#include "server/client/state.h"
+#include "server/core/batch.h"
+#include "server/core/state.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/scan/scan_words.h"
 #include "server/nodes/remote/gather/gather.h"
@@ -340,19 +340,19 @@ static void end_scan(struct exec *x, const struct gather *g)
 static bool choose(struct exec *x, const struct gather *g)
 {
     bool here = store_db_count(x->store, x->db).items > 0;
-    uint64_t dice = (uint64_t)clock_ticks_ns() * UINT64_C(0x9e3779b97f4a7c15) >> 20;
+    uint64_t rng = (uint64_t)clock_ticks_ns() * UINT64_C(0x9e3779b97f4a7c15) >> 20;
     uint64_t n = here, seen = 0;
     struct slice value;
 
     for (uint32_t i = 0; i < g->parts_len; i++)
         n += g->parts[i]->state == ASK_ANSWERED && cut_bulk(g->parts[i]->reply, &value);
-    if (n == 0 || (here && dice % n == 0))
+    if (n == 0 || (here && rng % n == 0))
         return false;
     seen = here;
     for (uint32_t i = 0; i < g->parts_len; i++) {
         const struct ask *p = g->parts[i];
 
-        if (p->state != ASK_ANSWERED || !cut_bulk(p->reply, &value) || seen++ != dice % n)
+        if (p->state != ASK_ANSWERED || !cut_bulk(p->reply, &value) || seen++ != rng % n)
             continue;
         reply_raw(x, p->reply.data, p->reply.len);
         return true;

@@ -18,7 +18,7 @@
  * The number of a node is the first 16 bits of its id. If the node before it has the same number, it gets the
  * next free one. (If one of two such nodes leaves during a SCAN, this SCAN may skip the rest of the other
  * one.) When a node leaves, its part of the SCAN is over. Keys that stay on their node during the whole SCAN
- * are listed at least once, and so are those that visit the joint node (handover/joint_scan.h). A key whose
+ * are listed at least once, and so are those that visit the joint node (joint/joint_scan.h). A key whose
  * slot moves may be listed twice, or not at all.
  *
  * PUBLISH and SPUBLISH send the message to the other nodes without waiting for replies. So the returned
@@ -28,8 +28,8 @@
 #ifndef CORRAL_EVERYWHERE_H
 #define CORRAL_EVERYWHERE_H
 
-#include "server/client/command.h"
-#include "server/client/exec.h"
+#include "server/core/command.h"
+#include "server/core/exec.h"
 
 struct view;
 struct gather;

@@ -4,13 +4,13 @@
 
 #include "protocol/cut.h"
 #include "protocol/resp.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/command/run.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/link/link_now.h"
 
-enum { PATIENCE_MS = 1000 };
+enum { MAX_WAIT_MS = 1000 };
 
 enum everywhere_kind everywhere_now_kind(const struct command *c, const struct request *rq)
 {
@@ -48,16 +48,16 @@ struct sum {
     int64_t number;
     size_t keys; /* for RANDOMKEY: how many nodes have any */
     struct out bytes;
-    bool answered, sound;
+    bool answered, valid;
 };
 
 /* For RANDOMKEY: each node that has keys has the same chance. */
 static void choose(struct sum *s, struct slice reply)
 {
-    uint64_t dice = (uint64_t)clock_ticks_ns() * UINT64_C(0x9e3779b97f4a7c15) >> 20;
+    uint64_t rng = (uint64_t)clock_ticks_ns() * UINT64_C(0x9e3779b97f4a7c15) >> 20;
     struct slice key;
 
-    if (!cut_bulk(reply, &key) || dice % ++s->keys != 0)
+    if (!cut_bulk(reply, &key) || rng % ++s->keys != 0)
         return;
     out_clear(&s->bytes, s->bytes.cap);
     out_append(&s->bytes, reply.data, reply.len);
@@ -97,7 +97,7 @@ static void on_answer(void *arg, struct call *call, const struct call_answer *an
 
     (void)call;
     a->sum->answered = true;
-    a->sum->sound = answer->end == CALL_ANSWERED && add(a->sum, a->kind, answer->bytes);
+    a->sum->valid = answer->end == CALL_ANSWERED && add(a->sum, a->kind, answer->bytes);
 }
 
 /* Returns false if the node does not answer. */
@@ -109,18 +109,18 @@ static bool ask(struct exec *x, uint16_t member, enum everywhere_kind kind, cons
                              .dialect = PEER_RESP2,
                              .db = (uint8_t)x->session->db,
                              .flags = PEER_LOCAL,
-                             .patience_ms = PATIENCE_MS,
+                             .max_wait_ms = MAX_WAIT_MS,
                              .done = on_answer,
                              .arg = &asked};
     struct link *l = links_to(x->worker->links, member);
     struct call *call = l != NULL && l->state == LINK_UP ? call_begin(x->worker, member, rq, &o) : NULL;
 
-    s->answered = s->sound = false;
+    s->answered = s->valid = false;
     if (call == NULL)
         return false;
-    if (!link_answers_now(l, call, PATIENCE_MS) && !s->answered)
+    if (!link_answers_now(l, call, MAX_WAIT_MS) && !s->answered)
         call_forget(&call);
-    return s->sound;
+    return s->valid;
 }
 
 static void write_sum(enum everywhere_kind kind, const struct sum *s, struct out *reply)

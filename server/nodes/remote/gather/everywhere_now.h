@@ -7,8 +7,8 @@
 #ifndef CORRAL_EVERYWHERE_NOW_H
 #define CORRAL_EVERYWHERE_NOW_H
 
-#include "server/client/command.h"
-#include "server/client/transaction.h"
+#include "server/core/command.h"
+#include "server/core/transaction.h"
 
 enum everywhere_kind { EVERYWHERE_REFUSED, EVERYWHERE_SUM, EVERYWHERE_KEYS, EVERYWHERE_SCAN, EVERYWHERE_ANY };
 

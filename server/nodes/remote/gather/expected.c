@@ -4,7 +4,7 @@
 
 #include "protocol/cut.h"
 #include "protocol/peer.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/command/handlers.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/gather/gather.h"

@@ -14,8 +14,8 @@
 #ifndef CORRAL_EXPECTED_H
 #define CORRAL_EXPECTED_H
 
-#include "server/client/command.h"
-#include "server/client/transaction.h"
+#include "server/core/command.h"
+#include "server/core/transaction.h"
 
 /* Executes WATCH if some of its keys are not here. Returns false if the request was answered, or has to wait.
  */

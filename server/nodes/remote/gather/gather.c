@@ -4,8 +4,8 @@
 
 #include "protocol/cut.h"
 #include "server/base/check.h"
-#include "server/client/post.h"
-#include "server/client/state.h"
+#include "server/core/post.h"
+#include "server/core/state.h"
 #include "server/net/conn.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/remote_misses.h"
@@ -15,7 +15,7 @@
 enum {
     LOOK_AGAIN_MS = 20, /* between two attempts, if no other event wakes the request */
     /* The keys of a node that stops are just moving, so a part often waits a moment for one of them. */
-    STOP_PATIENCE_MS = 250
+    STOP_MAX_WAIT_MS = 250
 };
 
 struct gather *gather_new(struct exec *x, uint32_t keys, uint32_t words)
@@ -114,7 +114,7 @@ static bool is_in_a_hurry(struct session *s)
     if (!w->finishing)
         return session_waits_no_more(s);
     if (g->hurry_at.ms == 0)
-        g->hurry_at = after(w->steady, (span){STOP_PATIENCE_MS});
+        g->hurry_at = after(w->steady, (span){STOP_MAX_WAIT_MS});
     return g->keys > 0 && !is_before(w->steady, g->hurry_at);
 }
 
@@ -206,7 +206,7 @@ static uint16_t whom_to_ask(const struct exec *x, const struct ask *p)
     return view_find(routes->view, &p->to);
 }
 
-static void is_asked(struct exec *x, struct ask *p, uint16_t node, struct call *call)
+static void mark_asked(struct exec *x, struct ask *p, uint16_t node, struct call *call)
 {
     struct gather *g = gather_of(x);
 
@@ -235,7 +235,7 @@ void gather_ask(struct exec *x, struct ask *p, const struct request *rq, uint8_t
     options.marks |= PEER_PART;
     if (p->through)
         options.hops = HOPS_BY_ANOTHER;
-    is_asked(x, p, by, call_begin(x->worker, by, rq, &options));
+    mark_asked(x, p, by, call_begin(x->worker, by, rq, &options));
 }
 
 void gather_ask_body(struct exec *x, struct ask *p, struct slice body)
@@ -246,7 +246,7 @@ void gather_ask_body(struct exec *x, struct ask *p, struct slice body)
     if (to == NOBODY)
         return;
     options.flags |= remote_misses_flag_queue(x, to);
-    is_asked(x, p, to, call_message(x->worker, to, body, &options));
+    mark_asked(x, p, to, call_message(x->worker, to, body, &options));
 }
 
 /* ---- waiting ---- */

@@ -5,7 +5,7 @@
  * know the same members as this node, which are those that were asked, and when these members serve all keys.
  * The reason is that a node gives items only to members that it knows. So every node with older items was
  * asked, and no node can have got them from one that had not been asked yet. (Items that are still on their
- * way are checked when they arrive: handover/parcel.c.) A member that has failed may still serve until its
+ * way are checked when they arrive: handover/wire_item.c.) A member that has failed may still serve until its
  * leases have expired. After that, other nodes have its keys, and begin without items.
  *
  * Until all members agree, those with a different answer are asked again, for at most
@@ -16,8 +16,8 @@
  * receive this message, it drops such items when they move to it, and their keys are misses. Nodes of
  * older versions do not understand the message. */
 #include "protocol/cut.h"
-#include "server/client/post.h"
-#include "server/client/state.h"
+#include "server/core/post.h"
+#include "server/core/state.h"
 #include "server/command/tags.h"
 #include "server/nodes/control/known_members.h"
 #include "server/nodes/remote/gather/everywhere.h"

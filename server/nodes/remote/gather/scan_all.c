@@ -1,6 +1,6 @@
 /* scan_all.c - merges the replies of all nodes to SCAN 0, so that one call lists a small database. */
 #include "protocol/cut.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/gather.h"
 

@@ -3,8 +3,8 @@
 #include "protocol/cut.h"
 #include "protocol/memcache_text.h"
 #include "server/base/check.h"
-#include "server/client/hooks.h"
-#include "server/client/state.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 #include "server/command/refuse.h"
 #include "server/herd/protect.h"
 #include "server/push/park.h"
@@ -65,7 +65,7 @@ static bool is_cut_off(struct exec *x, const struct command *command, const stru
     if (x->asked == NULL || !hooks.joint_is_out_of_reach(x->worker))
         return false;
     keys_place(x, command, rq, &place);
-    return place.joined;
+    return place.joint_keys;
 }
 
 /* Finds the holder of each key, and sends the parts that were not sent yet. Returns true if some keys have
@@ -354,7 +354,7 @@ static bool must_not_repeat(const struct exec *x, const struct command *command,
     if (forward_repeats(x, command_flags(command, rq)))
         return false;
     for (uint32_t k = 0; deletes && !does_harm && k < keys_count(keys); k++)
-        does_harm = store_is_lasting(x->store, x->db, rq->argv[keys_word(keys, k)], false);
+        does_harm = store_is_unevictable(x->store, x->db, rq->argv[keys_word(keys, k)], false);
     return does_harm;
 }
 

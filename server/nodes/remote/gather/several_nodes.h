@@ -16,8 +16,8 @@
 #ifndef CORRAL_SEVERAL_NODES_H
 #define CORRAL_SEVERAL_NODES_H
 
-#include "server/client/command.h"
-#include "server/client/exec.h"
+#include "server/core/command.h"
+#include "server/core/exec.h"
 
 /* Returns true if the command is one of these. */
 bool several_nodes_knows(const struct command *command);

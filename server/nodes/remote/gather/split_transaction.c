@@ -4,9 +4,9 @@
 
 #include "protocol/cut.h"
 #include "server/base/check.h"
-#include "server/client/post.h"
-#include "server/client/state.h"
-#include "server/client/transaction.h"
+#include "server/core/post.h"
+#include "server/core/state.h"
+#include "server/core/transaction.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/remote_misses.h"
 #include "server/nodes/remote/ask/script_text.h"

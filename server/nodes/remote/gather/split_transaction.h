@@ -10,8 +10,8 @@
 #ifndef CORRAL_SPLIT_TRANSACTION_H
 #define CORRAL_SPLIT_TRANSACTION_H
 
-#include "server/client/command.h"
-#include "server/client/exec.h"
+#include "server/core/command.h"
+#include "server/core/exec.h"
 
 struct transaction;
 

@@ -6,7 +6,7 @@
 
 #include "server/base/check.h"
 #include "server/base/log.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/link/link_inside.h"
@@ -634,7 +634,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
                             .epoch = epoch_of(links)};
     struct link *l = links_to(links, to);
     struct call *c = l != NULL ? take_slot(links) : NULL;
-    instant last = after(w->steady, (span){o->patience_ms}), deadline = last;
+    instant last = after(w->steady, (span){o->max_wait_ms}), deadline = last;
     uint8_t *p;
 
     *body = NULL;
@@ -662,7 +662,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
         return NULL;
     }
     h.id = c->id;
-    if (o->doubt_ms > 0 && o->doubt_ms < o->patience_ms && l->clock.known)
+    if (o->doubt_ms > 0 && o->doubt_ms < o->max_wait_ms && l->clock.known)
         deadline = after(w->steady, (span){o->doubt_ms});
     if (l->state == LINK_UP)
         put_time(l, &h, deadline);
@@ -670,7 +670,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
         h.time_ms = (uint32_t)deadline.ms;
     *body = peer_put_header(p, &h, size);
     out_commit(&l->out, *body + size);
-    c->deadline = after(w->steady, (span){o->patience_ms / FIRST_LOOK});
+    c->deadline = after(w->steady, (span){o->max_wait_ms / FIRST_LOOK});
     c->began = w->steady;
     c->began_now = w->now;
     c->doubt = deadline;

@@ -17,8 +17,8 @@
 #include "cluster/node_id.h"
 #include "protocol/peer.h"
 #include "protocol/request.h"
-#include "server/client/exec.h"
-#include "server/client/post.h"
+#include "server/core/exec.h"
+#include "server/core/post.h"
 
 struct call;
 struct worker;
@@ -71,9 +71,9 @@ struct call_options {
     uint8_t flags;             /* PEER_NO_TOUCH, PEER_LOCAL */
     uint8_t marks;             /* enum peer_marks */
     uint8_t hops;              /* how many nodes have already forwarded the request */
-    uint32_t patience_ms;      /* how long to wait for the reply, from now on */
+    uint32_t max_wait_ms;      /* how long to wait for the reply, from now on */
     /* If the link is silent for this long, the call ends as lost, and the other node does not execute it
-     * any more. 0: wait until `patience_ms` is over. */
+     * any more. 0: wait until `max_wait_ms` is over. */
     uint32_t doubt_ms;
     /* The other node has to forward the request to a third one. So its silence does not mean that the link
      * is broken. */

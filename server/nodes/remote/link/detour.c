@@ -1,22 +1,22 @@
 #include "server/nodes/remote/link/detour.h"
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/link/link.h"
 
 enum {
     /* If a process has ended, another node has taken its granules by then. Before that, a detour would not
      * help. */
-    PATIENCE_MS = 250,
+    MAX_WAIT_MS = 250,
     TRIES = 8
 };
 
 /* Returns true if no call on this link has got an answer for a while, or if the link cannot be made. */
-static bool is_bad(const struct link *l, int64_t now_ms, int64_t patience_ms)
+static bool is_bad(const struct link *l, int64_t now_ms, int64_t max_wait_ms)
 {
     if (l->silent_since_ms != 0)
         return true;
-    return l->state != LINK_UP && l->down_since_ms != 0 && now_ms - l->down_since_ms >= patience_ms;
+    return l->state != LINK_UP && l->down_since_ms != 0 && now_ms - l->down_since_ms >= max_wait_ms;
 }
 
 uint16_t detour_to(struct worker *w, uint16_t holder, unsigned failures)
@@ -25,7 +25,7 @@ uint16_t detour_to(struct worker *w, uint16_t holder, unsigned failures)
     const struct view *view = routes->view;
     const struct link *l = links_to(w->links, holder);
 
-    if (l == NULL || !is_bad(l, w->ticks_ms, PATIENCE_MS))
+    if (l == NULL || !is_bad(l, w->ticks_ms, MAX_WAIT_MS))
         return holder;
     for (unsigned i = 0; i < TRIES && i < view->member_count; i++) {
         uint16_t other = (uint16_t)((routes->self + w->index + failures + i) % view->member_count);

@@ -8,7 +8,7 @@
 #ifndef CORRAL_DETOUR_H
 #define CORRAL_DETOUR_H
 
-#include "server/client/exec.h"
+#include "server/core/exec.h"
 
 /* Sent with a request with several keys that takes a detour: the asked node has none of the keys, and must
  * ask their holder. */

@@ -3,7 +3,7 @@
 #include <sodium.h>
 
 #include "protocol/key_names.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/nodes/control/control.h"
 #include "server/tls/seal.h"
 

@@ -10,7 +10,7 @@
 
 #include "server/base/check.h"
 #include "server/base/log.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/remote/ask/script_text.h"
 #include "server/nodes/remote/ask/tracked.h"

@@ -4,7 +4,7 @@
 #include <poll.h>
 #include <stdlib.h>
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/net/group_io.h"
 #include "server/nodes/remote/link/link_wire.h"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/event_news.h"

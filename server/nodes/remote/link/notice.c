@@ -39,7 +39,7 @@ static void send_to(struct notice *n, uint16_t to)
     struct call_options o = {.kind = n->kind,
                              .dialect = PEER_RESP2,
                              .flags = n->kind == PEER_REQUEST ? PEER_LOCAL : 0,
-                             .patience_ms = (uint32_t)option_live(w->exec.options, cluster_forward_timeout),
+                             .max_wait_ms = (uint32_t)option_live(w->exec.options, cluster_forward_timeout),
                              .overfills = true,
                              .done = on_done,
                              .arg = n};

@@ -1,4 +1,4 @@
-"""heirs.py - for scenarios in which kept keys survive a crash (cluster/HEIRS.md)."""
+"""heirs.py - for scenarios in which kept keys survive a crash (cluster/REPLICATION.md)."""
 import contextlib
 import itertools
 

@@ -35,16 +35,16 @@ static void the_earliest_event_comes_first(void **state)
     static struct herd_alarm alarms[ALARMS];
     struct herd_alarm *heap[ALARMS];
     struct herd_queue q = {.heap = heap, .size = ALARMS};
-    uint64_t dice = 3;
+    uint64_t rng = 3;
 
     (void)state;
     for (int step = 0; step < 100000; step++) {
-        struct herd_alarm *alarm = &alarms[dice_roll(&dice) % ALARMS];
+        struct herd_alarm *alarm = &alarms[rng_roll(&rng) % ALARMS];
         struct herd_alarm *first = earliest(alarms);
-        int64_t now = (int64_t)(dice_roll(&dice) % 1000);
+        int64_t now = (int64_t)(rng_roll(&rng) % 1000);
 
         assert_true(herd_queue_next(&q) == (first != NULL ? first->due_ns : INT64_MAX));
-        switch (dice_roll(&dice) % 4) {
+        switch (rng_roll(&rng) % 4) {
         case 0: herd_queue_cancel(&q, alarm); break;
         case 1:
             if (first != NULL && first->due_ns <= now) {

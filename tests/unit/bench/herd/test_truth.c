@@ -182,7 +182,7 @@ static void peaks_are_of_what_is_under_way(void **state)
  * readers wait. Then there must be one fetch in each round, and no old value, in any order of events. */
 static void a_right_cache_has_one_fetch_per_round(void **state)
 {
-    uint64_t dice = 5;
+    uint64_t rng = 5;
     struct {
         bool present, leased;
         uint64_t version;
@@ -191,7 +191,7 @@ static void a_right_cache_has_one_fetch_per_round(void **state)
 
     (void)state;
     for (int64_t now = 1; now < 200000; now++) {
-        switch (dice_roll(&dice) % 8) {
+        switch (rng_roll(&rng) % 8) {
         case 0: /* the writer */
             herd_change_acknowledged(t, 0, herd_change(t, 0, true), true, now);
             cache.present = cache.leased = false;

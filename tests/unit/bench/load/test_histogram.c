@@ -66,11 +66,11 @@ static void percentiles_agree_with_a_sorted_list(void **state)
     static uint64_t values[VALUES];
     static const double FRACTIONS[] = {0.001, 0.1, 0.5, 0.9, 0.99, 0.999, 1};
     struct histogram *h = histogram_new(), *half = histogram_new();
-    uint64_t dice = 7;
+    uint64_t rng = 7;
 
     (void)state;
     for (int i = 0; i < VALUES; i++) {
-        values[i] = dice_roll(&dice) >> (24 + i % 36);
+        values[i] = rng_roll(&rng) >> (24 + i % 36);
         histogram_add(i % 2 ? h : half, values[i]);
     }
     histogram_merge(h, half);

@@ -14,12 +14,12 @@ static uint32_t count[KEYS];
 static void pick_many(enum pick_kind kind, uint32_t keys, double exponent)
 {
     struct pick_table *t = pick_table_new(kind, keys, exponent);
-    uint64_t dice = 42;
+    uint64_t rng = 42;
 
     for (uint32_t i = 0; i < KEYS; i++)
         count[i] = 0;
     for (int i = 0; i < PICKS; i++) {
-        uint32_t id = pick_next(t, &dice);
+        uint32_t id = pick_next(t, &rng);
 
         assert_true(id < keys);
         count[id]++;

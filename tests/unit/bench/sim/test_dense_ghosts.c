@@ -1,6 +1,6 @@
 /* test_dense_ghosts.c - the ghost lists of a compiled policy (bench/dense/) are independent of each other. */
 #include "bench/dense/server/evict/ghost.h"
-#include "bench/dense/server/evict/prints.h"
+#include "bench/dense/server/evict/fingerprints.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,20 +10,20 @@ static void a_key_can_be_in_several_lists(void **state)
 {
     enum { KEY = 5, OTHER = 6 };
     struct replay *r = replay_being_made = replay_new(evict_type_find("fifo"), 10, 10, 1, 0);
-    struct prints *prints[2] = {prints_new(10), prints_new(10)};
+    struct fingerprints *prints[2] = {fingerprints_new(10), fingerprints_new(10)};
     struct ghost *ghosts[2] = {ghost_new(), ghost_new()};
 
     (void)state;
     for (unsigned i = 0; i < 2; i++) {
-        prints_add(prints[i], KEY, 1);
+        fingerprints_add(prints[i], KEY, 1);
         ghost_push(ghosts[i], KEY, 1);
     }
-    prints_add(prints[0], OTHER, 1);
-    assert_false(prints_take(prints[1], OTHER, 1));
+    fingerprints_add(prints[0], OTHER, 1);
+    assert_false(fingerprints_take(prints[1], OTHER, 1));
     for (unsigned i = 0; i < 2; i++) {
-        assert_true(prints_take(prints[i], KEY, 1));
+        assert_true(fingerprints_take(prints[i], KEY, 1));
         assert_true(ghost_take(ghosts[i], KEY));
-        prints_free(&prints[i]);
+        fingerprints_free(&prints[i]);
         ghost_free(&ghosts[i]);
     }
     replay_free(&r);

@@ -34,14 +34,14 @@ static void note(void *arg, uint32_t victim)
  * changes. */
 static int make_requests(void **state)
 {
-    uint64_t dice = 7;
+    uint64_t rng = 7;
 
     (void)state;
     for (uint32_t i = 0; i < REQUESTS; i++) {
         uint64_t a, b;
 
-        dice = dice * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-        a = dice >> 33;
+        rng = rng * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+        a = rng >> 33;
         b = a % KEYS;
         keys[i] =
             1 + (uint32_t)(i % 40000 < 5000 ? (i * 3) % KEYS : (b * b / KEYS * b / KEYS + i / 200) % KEYS);
@@ -191,7 +191,7 @@ static unsigned misses_of(const struct evict_type *type, const uint32_t *asked, 
 static void belady_has_the_fewest_misses(void **state)
 {
     static const uint32_t ones[SHORT_KEYS + 1] = {1, 1, 1, 1, 1, 1, 1};
-    uint64_t dice = 3;
+    uint64_t rng = 3;
 
     (void)state;
     for (unsigned round = 0; round < 400; round++) {
@@ -199,8 +199,8 @@ static void belady_has_the_fewest_misses(void **state)
         uint64_t missed_bytes = 0;
 
         for (uint32_t i = 0; i < SHORT; i++) {
-            dice = dice * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-            asked[i] = 1 + (uint32_t)(dice >> 33) % SHORT_KEYS;
+            rng = rng * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+            asked[i] = 1 + (uint32_t)(rng >> 33) % SHORT_KEYS;
         }
         look_ahead(asked, SHORT, next);
         for (uint32_t capacity = 1; capacity < SHORT_KEYS; capacity++) {
@@ -218,7 +218,7 @@ static void belady_has_the_fewest_misses(void **state)
 /* With weights, beladysize never has fewer misses than the optimum, and hardly more. */
 static void beladysize_comes_close_to_the_fewest(void **state)
 {
-    uint64_t dice = 5;
+    uint64_t rng = 5;
     unsigned fewest = 0, size = 0, belady = 0, lru = 0;
 
     (void)state;
@@ -226,9 +226,9 @@ static void beladysize_comes_close_to_the_fewest(void **state)
         uint32_t asked[SHORT], next[SHORT], weights[SHORT_KEYS + 1] = {0};
 
         for (uint32_t i = 0; i < SHORT; i++) {
-            dice = dice * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-            asked[i] = 1 + (uint32_t)(dice >> 33) % SHORT_KEYS;
-            weights[1 + i % SHORT_KEYS] = 1 + (uint32_t)(dice >> 50) % 5;
+            rng = rng * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+            asked[i] = 1 + (uint32_t)(rng >> 33) % SHORT_KEYS;
+            weights[1 + i % SHORT_KEYS] = 1 + (uint32_t)(rng >> 50) % 5;
         }
         look_ahead(asked, SHORT, next);
         for (uint32_t capacity = 3; capacity < 10; capacity += 3) {

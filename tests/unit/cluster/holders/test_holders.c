@@ -11,13 +11,13 @@
 #include "cluster/holders/holder_message.h"
 #include "cluster/members/message.h"
 
-static uint64_t dice = 7;
+static uint64_t rng = 7;
 
 static uint64_t roll(void)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    return dice ^= dice << 17;
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    return rng ^= rng << 17;
 }
 
 static struct holder holder_of(uint8_t byte, uint64_t boots)

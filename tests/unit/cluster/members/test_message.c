@@ -39,7 +39,7 @@ static void same(const struct message *a, const struct message *b)
     assert_int_equal(a->type, b->type);
     assert_int_equal(a->seq, b->seq);
     assert_true(node_id_equals(&a->target, &b->target));
-    assert_true(a->vitals.epoch == b->vitals.epoch && a->vitals.seats == b->vitals.seats &&
+    assert_true(a->vitals.epoch == b->vitals.epoch && a->vitals.voters == b->vitals.voters &&
                 a->vitals.table == b->vitals.table);
     assert_true(a->time_us == b->time_us);
     if (a->type == MESSAGE_RECORD) {

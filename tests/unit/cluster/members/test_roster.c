@@ -10,12 +10,12 @@
 
 #include "cluster/members/roster.h"
 
-static uint64_t dice = 5;
+static uint64_t rng = 5;
 
 static uint32_t roll(uint32_t sides)
 {
-    dice = dice * 6364136223846793005 + 1442695040888963407;
-    return (uint32_t)(dice >> 33) % sides;
+    rng = rng * 6364136223846793005 + 1442695040888963407;
+    return (uint32_t)(rng >> 33) % sides;
 }
 
 static struct record record_of(uint32_t number)

@@ -351,7 +351,7 @@ struct ear {
     struct transport out;
 };
 
-static void ear_datagram(void *owner, const struct origin *from, struct slice bytes)
+static void ear_datagram(void *owner, const struct message_sender *from, struct slice bytes)
 {
     (void)owner;
     (void)from;
@@ -362,7 +362,7 @@ static void ear_unreachable(void *owner, const struct address *whom)
     (void)owner;
     (void)whom;
 }
-static void ear_message(void *owner, uint64_t stream, const struct origin *from, struct slice message)
+static void ear_message(void *owner, uint64_t stream, const struct message_sender *from, struct slice message)
 {
     struct ear *e = owner;
 

@@ -10,14 +10,14 @@
 
 #include "server/base/bits.h"
 
-static uint64_t dice = 88172645463325252u;
+static uint64_t rng = 88172645463325252u;
 
 static uint32_t roll(uint32_t n)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return (uint32_t)((dice >> 20) % n);
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    rng ^= rng << 17;
+    return (uint32_t)((rng >> 20) % n);
 }
 
 static bool bit_of(const uint8_t *bytes, uint64_t at)
@@ -69,7 +69,7 @@ static void numbers_are_read_and_written_anywhere(void **state)
         uint8_t *bytes = some_bytes(len), *after = malloc(len);
         unsigned width = 1 + roll(64);
         uint64_t at = roll((uint32_t)len * 8 + 70), expected = 0;
-        uint64_t value = dice * UINT64_C(0x9e3779b97f4a7c15);
+        uint64_t value = rng * UINT64_C(0x9e3779b97f4a7c15);
 
         for (unsigned k = 0; k < width; k++)
             expected = expected << 1 | (at + k < len * 8 && bit_of(bytes, at + k));

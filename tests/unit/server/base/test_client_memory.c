@@ -49,16 +49,16 @@ static void the_result_equals_that_of_a_full_search(void **state)
     static struct client_memory memories[MANY];
     static size_t held[MANY];
     struct client_memory_list list = {0};
-    uint32_t dice = 12345;
+    uint32_t rng = 12345;
 
     (void)state;
     for (int step = 0; step < 20000; step++) {
         size_t most = 0;
         unsigned holding = 0;
 
-        dice = dice * 1664525 + 1013904223;
-        size_t i = (dice >> 8) % MANY;
-        held[i] = (dice >> 3) % 4 == 0 ? 0 : (size_t)1 << (dice >> 27);
+        rng = rng * 1664525 + 1013904223;
+        size_t i = (rng >> 8) % MANY;
+        held[i] = (rng >> 3) % 4 == 0 ? 0 : (size_t)1 << (rng >> 27);
         client_memory_set(&list, &memories[i], held[i]);
         for (size_t j = 0; j < MANY; j++) {
             most = held[j] > most ? held[j] : most;

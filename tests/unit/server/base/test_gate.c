@@ -59,9 +59,9 @@ static bool is_concerned(void *arg, const struct gate_keys *keys)
     return gate_keys_have(keys, hash_of(*(unsigned *)arg));
 }
 
-static unsigned roll(unsigned *dice, unsigned sides)
+static unsigned roll(unsigned *rng, unsigned sides)
 {
-    return ((*dice = *dice * 1103515245 + 12345) >> 16) % sides;
+    return ((*rng = *rng * 1103515245 + 12345) >> 16) % sides;
 }
 
 static void declare(unsigned me, bool declares, const struct gate_keys *keys)
@@ -75,9 +75,9 @@ static void declare(unsigned me, bool declares, const struct gate_keys *keys)
         gate_declare(gate, me, keys);
 }
 
-static void request(unsigned me, bool declares, unsigned *dice)
+static void request(unsigned me, bool declares, unsigned *rng)
 {
-    unsigned a = roll(dice, KEYS), b = roll(dice, KEYS), c = roll(dice, KEYS), kind = roll(dice, 32);
+    unsigned a = roll(rng, KEYS), b = roll(rng, KEYS), c = roll(rng, KEYS), kind = roll(rng, 32);
     struct gate_keys keys;
 
     list_of(&keys, a, b);
@@ -109,10 +109,10 @@ static void request(unsigned me, bool declares, unsigned *dice)
 
 static void *work(void *arg)
 {
-    unsigned me = *(unsigned *)arg, dice = me * 7919 + 1;
+    unsigned me = *(unsigned *)arg, rng = me * 7919 + 1;
 
     for (unsigned i = 0; i < ROUNDS; i++) {
-        unsigned key = roll(&dice, KEYS);
+        unsigned key = roll(&rng, KEYS);
         enum gate_way way;
 
         if (i % 8 == 0) {
@@ -122,8 +122,8 @@ static void *work(void *arg)
         }
         if ((way = gate_pass(gate, me)) == GATE_CLOSED)
             way = gate_wait(gate, me);
-        for (unsigned n = roll(&dice, 4); n > 0; n--)
-            request(me, way == GATE_DECLARE, &dice);
+        for (unsigned n = roll(&rng, 4); n > 0; n--)
+            request(me, way == GATE_DECLARE, &rng);
         for (unsigned n = 0; i % 100 == 0 && n < IDLE; n++)
             declare(me, way == GATE_DECLARE, &(struct gate_keys){0});
         gate_leave(gate, me);

@@ -33,14 +33,14 @@ struct world {
     struct moderation moderation;
     struct moderation_source sources[CONNECTIONS];
     int64_t now_us, due_us, sends_us[CONNECTIONS];
-    uint64_t dice;
+    uint64_t rng;
     struct outcome outcome;
 };
 
 static unsigned random_below(struct world *w, unsigned bound)
 {
-    w->dice = w->dice * UINT64_C(6364136223846793005) + 1;
-    return (unsigned)(w->dice >> 33) % bound;
+    w->rng = w->rng * UINT64_C(6364136223846793005) + 1;
+    return (unsigned)(w->rng >> 33) % bound;
 }
 
 static void answer(struct world *w, uint64_t connection)
@@ -74,7 +74,7 @@ static int wait_and_answer(struct world *w)
 
 static struct outcome run(struct load load, bool moderated)
 {
-    struct world w = {.load = load, .due_us = load.rate > 0 ? 0 : INT64_MAX, .dice = 1};
+    struct world w = {.load = load, .due_us = load.rate > 0 ? 0 : INT64_MAX, .rng = 1};
 
     for (unsigned i = 0; i < load.waiting; i++)
         w.sends_us[i] = load.begin_us + random_below(&w, load.network_us);

@@ -12,13 +12,13 @@
 
 enum { NAMES = 3000, ROOM = 8 << 20 };
 
-static uint64_t dice;
+static uint64_t rng;
 static uint32_t roll(uint32_t n)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return (uint32_t)((dice >> 20) % n);
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    rng ^= rng << 17;
+    return (uint32_t)((rng >> 20) % n);
 }
 
 /* ---- the model: which names are members, and from which byte their values are made ---- */
@@ -79,7 +79,7 @@ static void compare(struct subject *s)
         while (next != 0)
             next = hashed_load_next(s->image, next);
     } else
-        assert_true(count == 0 || packed_is_sound(s->image, s->len));
+        assert_true(count == 0 || packed_is_valid(s->image, s->len));
     assert_int_equal(collection_count(s->image), count);
     for (uint32_t i = 0; i < NAMES; i++) {
         model[i].seen = false;
@@ -103,7 +103,7 @@ static void become_hashed(struct subject *s)
     struct slice member, value;
     uint32_t at = 0;
 
-    hashed_make(to, hashed_size(s->image[0], s->len + 12 * count, count), s->image[0], s->image[1], dice);
+    hashed_make(to, hashed_size(s->image[0], s->len + 12 * count, count), s->image[0], s->image[1], rng);
     while (collection_next(s->image, s->len, &at, &member, &value))
         assert_int_equal(hashed_set(to, member, value), HASHED_NEW);
     free(s->image);
@@ -168,7 +168,7 @@ static void unset(struct subject *s, uint32_t i)
 
 static void begin(struct subject *s, enum collection_kind kind, uint64_t seed)
 {
-    dice = seed * 104729;
+    rng = seed * 104729;
     memset(model, 0, sizeof model);
     count = 0;
     *s = (struct subject){.image = malloc(PACKED_MAX), .has_values = kind == COLLECTION_HASH};
@@ -332,7 +332,7 @@ static void random_picks_are_evenly_distributed(void **state)
     for (uint32_t i = 2; i < MEMBERS + 2; i++)
         set(&s, i);
     for (unsigned i = 0; i < DRAWS; i++) {
-        hashed_any(s.image, &dice, &member, &value);
+        hashed_any(s.image, &rng, &member, &value);
         drawn[index_of(member)]++;
     }
     for (uint32_t i = 2; i < MEMBERS + 2; i++)

@@ -12,13 +12,13 @@
 
 enum { FIRST = sizeof(struct heap), PIECES = 300, ROOM = 1 << 20 };
 
-static uint64_t dice;
+static uint64_t rng;
 static uint32_t roll(uint32_t n)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return (uint32_t)((dice >> 20) % n);
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    rng ^= rng << 17;
+    return (uint32_t)((rng >> 20) % n);
 }
 
 static struct {
@@ -83,7 +83,7 @@ static void pieces_keep_their_contents(void **state)
 
     (void)state;
     for (uint64_t seed = 1; seed <= 40; seed++) {
-        dice = seed * 7919;
+        rng = seed * 7919;
         memset(pieces, 0, sizeof pieces);
         heap_make(image, heap_of(image), FIRST, FIRST + 64);
         for (unsigned step = 0; step < 3000; step++) {
@@ -115,7 +115,7 @@ static void moving_pieces_joins_the_free_memory(void **state)
     struct heap *h = heap_of(image);
 
     (void)state;
-    dice = 4711;
+    rng = 4711;
     memset(pieces, 0, sizeof pieces);
     heap_make(image, h, FIRST, FIRST + 64);
     for (unsigned i = 0; i < PIECES; i++)

@@ -12,13 +12,13 @@
 
 enum { MOST = 4000, ROOM = 8 << 20, TEXT_MAX = 9000 };
 
-static uint64_t dice;
+static uint64_t rng;
 static uint32_t roll(uint32_t n)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return (uint32_t)((dice >> 20) % n);
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    rng ^= rng << 17;
+    return (uint32_t)((rng >> 20) % n);
 }
 
 /* ---- the model ---- */
@@ -38,7 +38,7 @@ static struct slice any_text(void)
     case 3:
     case 4:
     case 5:
-    case 6: len = i64_to_text(bytes, (int64_t)(dice >> roll(64)) * (roll(2) ? 1 : -1)); goto copy;
+    case 6: len = i64_to_text(bytes, (int64_t)(rng >> roll(64)) * (roll(2) ? 1 : -1)); goto copy;
     default: len = roll(40);
     }
     for (size_t i = 0; i < len; i++)
@@ -154,7 +154,7 @@ static void check(const struct subject *s)
     if (collection_is_hashed(s->image))
         chain_check(s->image);
     else
-        assert_true(count == 0 || list_is_sound(s->image, s->len));
+        assert_true(count == 0 || list_is_valid(s->image, s->len));
     assert_int_equal(collection_count(s->image), count);
     list_walk_begin(&walk, s->image, s->len, list_place_before(s->image, s->len, at), false);
     for (uint32_t i = at; i < count; i++)
@@ -187,7 +187,7 @@ static void random_changes_agree_with_an_array(void **state)
     for (uint64_t seed = 1; seed <= 40; seed++) {
         uint32_t most = seed % 4 == 0 ? MOST : seed % 4 == 1 ? 20 : 300;
 
-        dice = seed * 7368787;
+        rng = seed * 7368787;
         count = 0;
         s.len = list_make(s.image);
         for (unsigned step = 0; step < 1200; step++) {
@@ -233,7 +233,7 @@ static void a_queue_of_constant_length_does_not_grow(void **state)
     size_t longest = 0;
 
     (void)state;
-    dice = 1;
+    rng = 1;
     count = 0;
     s.len = list_make(s.image);
     for (unsigned i = 0; i < 100000; i++) {
@@ -261,7 +261,7 @@ static void a_list_from_an_older_version_arrives(void **state)
     struct chain *h = (struct chain *)(void *)s.image;
 
     (void)state;
-    dice = 1;
+    rng = 1;
     count = 0;
     s.len = list_make(s.image);
     for (unsigned i = 0; i < 1000; i++) {
@@ -299,7 +299,7 @@ static void milestones_are_spread_over_the_list(void **state)
         const struct milestones *m = &chain_look(s.image)->milestones;
         uint32_t last = 0;
 
-        dice = 1;
+        rng = 1;
         s.len = list_make(s.image);
         for (uint32_t i = 0; i < ELEMENTS; i++)
             insert(&s,

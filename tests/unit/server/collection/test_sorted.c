@@ -14,13 +14,13 @@
 
 enum { NAMES = 2000, ROOM = 1 << 20 };
 
-static uint64_t dice;
+static uint64_t rng;
 static uint32_t roll(uint32_t n)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return (uint32_t)((dice >> 20) % n);
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    rng ^= rng << 17;
+    return (uint32_t)((rng >> 20) % n);
 }
 
 /* ---- the model ---- */
@@ -55,7 +55,7 @@ static void sort_entries(void)
 
 static void begin(uint64_t seed)
 {
-    dice = seed * 7368787;
+    rng = seed * 7368787;
     for (uint32_t i = 0; i < NAMES; i++) {
         int len = snprintf(entries[i].name, sizeof entries[i].name, "%.*s%u", (int)(i % 30),
                            "a name of some length that differs", i);
@@ -84,7 +84,7 @@ static void become_hashed(struct subject *s)
     uint32_t at = 0;
 
     hashed_make(to, hashed_size(s->image[0], s->len, collection_count(s->image)), s->image[0], s->image[1],
-                dice);
+                rng);
     while (collection_next(s->image, s->len, &at, &member, &value))
         assert_int_equal(hashed_set(to, member, value), HASHED_NEW);
     free(s->image);
@@ -171,7 +171,7 @@ static void compare(const struct subject *s)
     if (collection_is_hashed(s->image))
         hashed_check(s->image);
     else
-        assert_true(count == 0 || packed_is_sound(s->image, s->len));
+        assert_true(count == 0 || packed_is_valid(s->image, s->len));
     compare_walk(s, 0, false);
     if (count == 0)
         return;

@@ -11,13 +11,13 @@
 
 enum { MOST = 3000, ROOM = 8 << 20, PAIRS_MOST = 4, TEXT_MAX = 5000, CONSUMERS = 5 };
 
-static uint64_t dice;
+static uint64_t rng;
 static uint32_t roll(uint32_t n)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return (uint32_t)((dice >> 20) % n);
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    rng ^= rng << 17;
+    return (uint32_t)((rng >> 20) % n);
 }
 
 /* ---- the model ---- */
@@ -48,7 +48,7 @@ static struct slice any_text(void)
     size_t len = roll(30) == 0 ? roll(TEXT_MAX) : roll(12) == 0 ? 238 + roll(4) : roll(30);
 
     if (roll(3) == 0)
-        return copy_of(bytes, i64_to_text(bytes, (int64_t)(dice >> roll(64)) * (roll(2) ? 1 : -1)));
+        return copy_of(bytes, i64_to_text(bytes, (int64_t)(rng >> roll(64)) * (roll(2) ? 1 : -1)));
     for (size_t i = 0; i < len; i++)
         bytes[i] = (uint8_t)roll(256);
     return copy_of(bytes, len);
@@ -295,7 +295,7 @@ static void begin(uint64_t seed)
 {
     struct stream_group *g;
 
-    dice = seed;
+    rng = seed;
     last = (struct stream_id){0, 0};
     image = malloc(ROOM);
     stream_make(image);

@@ -20,15 +20,15 @@ static void assert_written(double score, const char *expected)
 static void decimal_numbers_are_written_as_they_were_read(void **state)
 {
     static const uint64_t tens[] = {1, 10, 100, 1000, 10000, 100000, 1000000};
-    uint64_t dice = 1;
+    uint64_t rng = 1;
 
     (void)state;
     for (unsigned i = 0; i < 200000; i++) {
         char text[40];
         uint64_t digits, after = i % 6 + 1;
 
-        dice = dice * UINT64_C(6364136223846793005) + 1442695040888963407;
-        digits = (dice >> 8) % UINT64_C(1000000000000000) >> (i / 6) % 50;
+        rng = rng * UINT64_C(6364136223846793005) + 1442695040888963407;
+        digits = (rng >> 8) % UINT64_C(1000000000000000) >> (i / 6) % 50;
         if (digits % 10 == 0)
             digits++;
         snprintf(text, sizeof text, "%s%llu.%0*llu", i % 2 == 0 ? "" : "-",

@@ -37,7 +37,7 @@ static void random_changes_agree_with_an_array(void **state)
     static struct entry list[KEYS]; /* oldest first */
     struct ghost *g = ghost_new();
     unsigned n = 0;
-    uint64_t dice = 1, weight = 0;
+    uint64_t rng = 1, weight = 0;
 
     (void)state;
     assert_non_null(g);
@@ -45,11 +45,11 @@ static void random_changes_agree_with_an_array(void **state)
         unsigned key, at;
         bool growing = i / 5000 % 2 == 1; /* the list alternately grows and shrinks */
 
-        dice = dice * UINT64_C(6364136223846793005) + 1;
-        key = (unsigned)((dice >> 33) % KEYS);
+        rng = rng * UINT64_C(6364136223846793005) + 1;
+        key = (unsigned)((rng >> 33) % KEYS);
         at = find(list, n, key);
         assert_int_equal(ghost_has(g, hash_of(key)), at < n);
-        if (at < n && (dice >> 60) < 8) {
+        if (at < n && (rng >> 60) < 8) {
             assert_true(ghost_take(g, hash_of(key)));
             weight -= list[at].weight;
             memmove(&list[at], &list[at + 1], (--n - at) * sizeof(list[0]));

@@ -20,12 +20,12 @@
 
 enum { KEYS = 300, IDS = 4 * KEYS, STEPS = 5000, SEEDS = 4, WEIGHT_MAX = 8 };
 
-static uint64_t dice_state;
+static uint64_t rng_state;
 
-static uint32_t dice(uint32_t sides)
+static uint32_t rng(uint32_t sides)
 {
-    dice_state = dice_state * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-    return (uint32_t)(((dice_state >> 32) * sides) >> 32);
+    rng_state = rng_state * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+    return (uint32_t)(((rng_state >> 32) * sides) >> 32);
 }
 
 static uint64_t hash_of(unsigned key)
@@ -1157,7 +1157,7 @@ static evict_id fresh_id(const struct cache *c)
     evict_id id;
 
     do
-        id = 1 + dice(IDS);
+        id = 1 + rng(IDS);
     while (c->held[id].key != 0);
     assert_int_equal(c->nodes[id], 0);
     return id;
@@ -1358,7 +1358,7 @@ static void compare_order(struct cache *c, struct model *m)
 /* Returns a random key. Low keys are more frequent. */
 static unsigned popular_key(void)
 {
-    uint64_t a = dice(1 << 16), b = dice(1 << 16);
+    uint64_t a = rng(1 << 16), b = rng(1 << 16);
 
     return 1 + (unsigned)((a * b * KEYS) >> 32);
 }
@@ -1367,7 +1367,7 @@ static int64_t new_expiry(void)
 {
     static int64_t serial;
 
-    return (int64_t)dice(1 << 20) << 24 | serial++; /* all expiries are different */
+    return (int64_t)rng(1 << 20) << 24 | serial++; /* all expiries are different */
 }
 
 enum weights { WEIGHTS_EQUAL, WEIGHTS_SIMILAR, WEIGHTS_FAR_APART };
@@ -1375,14 +1375,14 @@ enum weights { WEIGHTS_EQUAL, WEIGHTS_SIMILAR, WEIGHTS_FAR_APART };
 static uint32_t new_weight(enum weights weights)
 {
     if (weights == WEIGHTS_FAR_APART)
-        return dice(3) == 0 ? 20 + dice(25) : 1 + dice(4);
-    return weights == WEIGHTS_SIMILAR ? 1 + dice(WEIGHT_MAX) : 1;
+        return rng(3) == 0 ? 20 + rng(25) : 1 + rng(4);
+    return weights == WEIGHTS_SIMILAR ? 1 + rng(WEIGHT_MAX) : 1;
 }
 
 static void step(struct cache *c, struct model *m, struct world *w, enum weights weights)
 {
     bool weighted = weights != WEIGHTS_EQUAL;
-    unsigned key = dice(20) == 0 ? 1 + dice(KEYS) : popular_key(), what = dice(1000);
+    unsigned key = rng(20) == 0 ? 1 + rng(KEYS) : popular_key(), what = rng(1000);
 
     if (what < 100 && c->type->missed != NULL && c->id_of[key] == EVICT_NOBODY) { /* no store follows */
         c->type->missed(c->policy, hash_of(key));
@@ -1409,7 +1409,7 @@ static void step(struct cache *c, struct model *m, struct world *w, enum weights
             m->rules->reweighed(m, key);
         model_settle(m);
     } else if (what >= 997) {
-        c->capacity = weighted ? 50 + dice(400) : 20 + dice(150);
+        c->capacity = weighted ? 50 + rng(400) : 20 + rng(150);
         evict_set_capacity(c->type, c->policy, c->capacity);
         m->target = m->target / (double)m->capacity * (double)c->capacity;
         m->capacity = c->capacity;
@@ -1428,7 +1428,7 @@ static void compare(const struct rules *rules, enum weights weights, uint64_t se
     struct cache *c;
 
     assert_true(w != NULL && m != NULL);
-    dice_state = seed;
+    rng_state = seed;
     for (unsigned key = 1; key <= KEYS; key++)
         w->weight[key] = new_weight(weights);
     m->rules = rules;
@@ -1481,7 +1481,7 @@ static void fill_evictions(uint64_t seed, struct row *evicted)
     assert_non_null(w);
     for (unsigned key = 1; key <= KEYS; key++)
         w->weight[key] = 1;
-    dice_state = 1;
+    rng_state = 1;
     c = cache_new("random", w, 50, seed);
     for (unsigned i = 0; i < 1000; i++)
         cache_get(c, 1 + i % KEYS);
@@ -1535,7 +1535,7 @@ static void ttl_evicts_items_without_expiry_last(void **state)
         w->weight[key] = 1;
         w->expires[key] = key % 2 == 0 ? INT64_MAX : (int64_t)(KEYS - key);
     }
-    dice_state = 5;
+    rng_state = 5;
     c = cache_new("ttl", w, 100, 0);
     for (unsigned key = 1; key <= 100; key++)
         cache_get(c, key);
@@ -1561,7 +1561,7 @@ static void s3fifo_accepts_items_larger_than_its_small_queue(void **state)
     for (unsigned key = 1; key <= KEYS; key++)
         w->weight[key] = 1;
     w->weight[1] = 900;
-    dice_state = 1;
+    rng_state = 1;
     c = cache_new("s3fifo", w, 1000, 0);
     cache_get(c, 1);
     assert_true(c->id_of[1] != EVICT_NOBODY);

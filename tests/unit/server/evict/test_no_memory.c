@@ -24,7 +24,7 @@ static void *test_realloc_or_null(void *at, size_t size)
 #define calloc  test_calloc_or_null
 #define realloc test_realloc_or_null
 #include "server/evict/ghost.c"
-#include "server/evict/prints.c"
+#include "server/evict/fingerprints.c"
 #include "server/evict/policy_ttl.c"
 #undef calloc
 #undef realloc
@@ -43,7 +43,7 @@ static void without_memory_no_ghost_list_is_created(void **state)
     (void)state;
     memory_short = true;
     assert_null(ghost_new());
-    assert_null(prints_new(1000));
+    assert_null(fingerprints_new(1000));
     memory_short = false;
 }
 
@@ -75,20 +75,20 @@ static void without_memory_a_ghost_list_stays_short(void **state)
 
 static void without_memory_the_oldest_fingerprints_are_dropped(void **state)
 {
-    struct prints *p = prints_new(1000000);
+    struct fingerprints *p = fingerprints_new(1000000);
     uint64_t found = 0;
 
     (void)state;
     memory_short = true; /* so the table keeps its first size, with 2048 places */
     for (uint64_t key = 0; key < 50000; key++)
-        prints_add(p, hash_of(key), 1);
-    prints_check(p);
+        fingerprints_add(p, hash_of(key), 1);
+    fingerprints_check(p);
     for (uint64_t key = 49500; key < 50000; key++)
-        found += prints_take(p, hash_of(key), 1);
+        found += fingerprints_take(p, hash_of(key), 1);
     assert_in_range(found, 490, 500);
-    prints_check(p);
+    fingerprints_check(p);
     memory_short = false;
-    prints_free(&p);
+    fingerprints_free(&p);
 }
 
 enum { IDS = 1000 };

@@ -14,14 +14,14 @@
 
 enum { KEYS = 3000, REQUESTS = 60000 };
 
-static uint64_t dice = 88172645463325252u;
+static uint64_t rng = 88172645463325252u;
 
 static uint32_t roll(uint32_t sides)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return (uint32_t)(((dice >> 32) * sides) >> 32);
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    rng ^= rng << 17;
+    return (uint32_t)(((rng >> 32) * sides) >> 32);
 }
 
 static uint64_t salt; /* each value gives another sample */
@@ -99,7 +99,7 @@ static void shadows_of_small_caches_see_all_keys(void **state)
         struct shadows *all = shadows_new(&kind, 1, 2000, 1);
         struct replay *real = replay_new(evict_type_find("clock"), 700, KEYS, 1, REPLAY_WEIGHTS);
         struct replay *whole = replay_new(type, 500, KEYS, 1, REPLAY_WEIGHTS);
-        struct shadow_figures f;
+        struct shadow_stats f;
         unsigned misses = 0;
 
         replay_set_hashes(real, hashes);
@@ -116,7 +116,7 @@ static void shadows_of_small_caches_see_all_keys(void **state)
             if (r % 5000 == 0)
                 shadows_check(all);
         }
-        shadows_figures(all, 0, &f);
+        shadows_stats(all, 0, &f);
         assert_true(shadows_rate(all) == 1 && f.reads == REQUESTS && f.error == 0);
         if (strcmp(type->name, "random") == 0)
             assert_true(fabs(f.misses - misses) < REQUESTS / 100.);
@@ -150,8 +150,8 @@ static unsigned count_wrong(const struct trace *t, uint64_t capacity, const doub
         (void)ask(real, all, t->keys[r], 1);
     shadows_check(all);
     for (unsigned k = 0; k < SAID; k++) {
-        struct shadow_figures f;
-        shadows_figures(all, k, &f);
+        struct shadow_stats f;
+        shadows_stats(all, k, &f);
         print_message("%-6s x%-3g R=1/%-2.0f said %.4f +- %.4f, is %.4f\n", said[k].policy, said[k].scale,
                       1 / shadows_rate(all), f.hit_ratio, f.error, exact[k]);
         assert_true(shadows_rate(all) < 1 && f.error > 0 && f.error < .05);
@@ -210,7 +210,7 @@ static void the_number_of_sampled_keys_is_limited(void **state)
                                   {evict_type_find("s3fifo"), SHADOW_EVICTS_ALL, 1},
                                   {evict_type_find("s3fifo"), SHADOW_EVICTS_ALL, 4}};
     struct shadows *all = shadows_new(kinds, 3, ITEMS, 1);
-    struct shadow_figures f;
+    struct shadow_stats f;
     uint64_t bytes = shadows_bytes(all);
 
     (void)state;
@@ -226,7 +226,7 @@ static void the_number_of_sampled_keys_is_limited(void **state)
             assert_true(shadows_items(all, k) <= ITEMS + 1);
         assert_true(shadows_items(all, 2) <= 4 * (ITEMS + 1));
     }
-    shadows_figures(all, 0, &f);
+    shadows_stats(all, 0, &f);
     assert_true(f.full && f.items > ITEMS / 4);
     assert_true(fabs(shadows_rate(all) * 100000 - (double)f.items) < 2);
     assert_true(shadows_bytes(all) < 2 * bytes + 65536);
@@ -280,20 +280,20 @@ static void misses_of_expired_keys_do_not_count(void **state)
     struct shadow_kind kind = {evict_type_find("lru"), SHADOW_EVICTS_ALL, 1};
     struct shadows *all = shadows_new(&kind, 1, 256, 1);
     struct shadow_item item = {.hash = hash_of(1), .weight = 1, .expires = 100};
-    struct shadow_figures f;
+    struct shadow_stats f;
 
     (void)state;
     shadows_set_capacity(all, 0, 10);
     shadows_stored(all, &item, 0);
     shadows_hit(all, &item, 99);
     shadows_missed(all, &item, 100);
-    shadows_figures(all, 0, &f);
+    shadows_stats(all, 0, &f);
     assert_true(f.reads == 1 && f.misses == 0 && f.items == 0);
     shadows_stored(all, &item, 50);
     item.expires = 200;
     shadows_expiry_changed(all, &item);
     shadows_hit(all, &item, 150);
-    shadows_figures(all, 0, &f);
+    shadows_stats(all, 0, &f);
     assert_true(f.reads == 2 && f.misses == 0 && f.items == 1);
     shadows_free(&all);
 }
@@ -305,7 +305,7 @@ static void the_store_after_a_miss_is_not_a_second_use(void **state)
     struct shadows *all = shadows_new(&kind, 1, 256, 1);
     struct shadow_item a = {.hash = hash_of(1), .weight = 1}, b = {.hash = hash_of(2), .weight = 1},
                        c = {.hash = hash_of(3), .weight = 1};
-    struct shadow_figures f;
+    struct shadow_stats f;
 
     (void)state;
     shadows_set_capacity(all, 0, 2);
@@ -316,10 +316,10 @@ static void the_store_after_a_miss_is_not_a_second_use(void **state)
     shadows_stored(all, &a, 0); /* the fill: b stays the newest */
     shadows_stored(all, &c, 0);
     shadows_missed(all, &b, 0);
-    shadows_figures(all, 0, &f);
+    shadows_stats(all, 0, &f);
     assert_true(f.reads == 2 && f.misses == 0); /* both were in the shadow when they were read */
     shadows_missed(all, &a, 0);
-    shadows_figures(all, 0, &f);
+    shadows_stats(all, 0, &f);
     assert_true(f.misses == 1);
     shadows_check(all);
     shadows_free(&all);
@@ -343,9 +343,9 @@ static void items_that_cannot_be_evicted_stay(void **state)
         struct shadow_item item = {.hash = hash_of(key)};
         shadows_missed(all, &item, 0);
     }
-    struct shadow_figures none, expiring;
-    shadows_figures(all, 0, &none);
-    shadows_figures(all, 1, &expiring);
+    struct shadow_stats none, expiring;
+    shadows_stats(all, 0, &none);
+    shadows_stats(all, 1, &expiring);
     assert_true(none.misses == 200 && none.items == 100);         /* only the first hundred items fit */
     assert_true(expiring.misses == 200 && expiring.items == 100); /* the first hundred without an expiry */
     shadows_flushed_db(all, 1);
@@ -363,7 +363,7 @@ static void a_new_policy_resets_only_its_own_shadow(void **state)
                                   {evict_type_find("lru"), SHADOW_EVICTS_ALL, 1}};
     struct shadows *all = shadows_new(kinds, 2, 256, 1);
     struct shadow_item item = {.hash = hash_of(1), .weight = 1};
-    struct shadow_figures old, fresh;
+    struct shadow_stats old, fresh;
 
     (void)state;
     for (unsigned i = 0; i < 2; i++)
@@ -377,8 +377,8 @@ static void a_new_policy_resets_only_its_own_shadow(void **state)
         shadows_hit(all, &item, 0);
     }
     shadows_age(all, .5);
-    shadows_figures(all, 0, &old);
-    shadows_figures(all, 1, &fresh);
+    shadows_stats(all, 0, &old);
+    shadows_stats(all, 1, &fresh);
     assert_true(old.reads == 150 && old.all_reads == 150 && old.misses == .5);
     assert_true(fresh.reads == 50 && fresh.all_reads == 50 && fresh.misses == .5);
     shadows_check(all);
@@ -391,20 +391,20 @@ static void auto_follows_the_traffic(void **state)
 {
     enum { CACHE = 1000, LOOP = 1100, LENGTH = 200000 };
     struct replay *r = replay_new(&replay_auto, CACHE, 100000, 1, 0);
-    struct auto_figures f;
+    struct auto_stats f;
     unsigned misses = 0;
 
     (void)state;
     /* a loop that is slightly too large for the cache: lirs keeps most of it */
     for (unsigned i = 0; i < LENGTH; i++)
         misses += !replay_get(r, 1 + i % LOOP, 1);
-    auto_figures(replay_autos(r), &f);
+    auto_stats(replay_autos(r), &f);
     assert_true(misses < LENGTH / 3); /* s3fifo (the first policy) and lru would miss nearly all reads */
     assert_true(f.switches > 0 && f.before != NULL && f.margin > .05 && f.reads > 0);
     /* each key is used again soon after its first use, and then never again */
     for (unsigned i = 0; i < LENGTH; i++)
         (void)replay_get(r, 1 + i / 30 + roll(900), 1);
-    auto_figures(replay_autos(r), &f);
+    auto_stats(replay_autos(r), &f);
     print_message("now %s, before %s\n", f.now->name, f.before->name);
     assert_true(f.now != evict_type_find("lirs") && f.now != evict_type_find("lfu"));
     replay_check(r);
@@ -416,7 +416,7 @@ static void auto_notices_that_sizes_differ(void **state)
     enum { ROWS = 20000, LENGTH = 300000 };
     static const uint32_t sizes[] = {100, 100, 100, 400, 400, 400, 3000, 30000};
     struct replay *r = replay_new(&replay_auto, 10000000, ROWS, 1, REPLAY_WEIGHTS);
-    struct auto_figures f;
+    struct auto_stats f;
 
     (void)state;
     for (unsigned i = 0; i < LENGTH; i++) {
@@ -424,7 +424,7 @@ static void auto_notices_that_sizes_differ(void **state)
 
         (void)replay_get(r, key, sizes[key % 8]);
     }
-    auto_figures(replay_autos(r), &f);
+    auto_stats(replay_autos(r), &f);
     assert_true(f.now == evict_type_find("gdsf") || f.now == evict_type_find("adaptive"));
     replay_check(r);
     replay_free(&r);

@@ -21,12 +21,12 @@ static uint64_t hash_of(uint64_t key)
     return x ^ (x >> 31);
 }
 
-static uint64_t dice;
+static uint64_t rng;
 
 static uint64_t roll(uint64_t sides)
 {
-    dice = hash_of(dice);
-    return dice % sides;
+    rng = hash_of(rng);
+    return rng % sides;
 }
 
 static struct quotient *quotient_new(uint64_t capacity, uint64_t most, double error)
@@ -123,8 +123,8 @@ static void the_filter_agrees_with_a_model(void **state)
     struct pair *p = calloc(1, sizeof(*p));
 
     (void)state;
-    for (dice = 1; dice <= 3; dice++) {
-        uint64_t seed = dice;
+    for (rng = 1; rng <= 3; rng++) {
+        uint64_t seed = rng;
 
         p->filter = quotient_new(1 + roll(100), 1600, .125); /* 14 bits, so there are FINGERPRINTS odd ones */
         assert_int_equal(quotient_bits(p->filter), 14);
@@ -144,7 +144,7 @@ static void the_filter_agrees_with_a_model(void **state)
         compare(p);
         assert_int_equal(quotient_used(p->filter), 0);
         free(p->filter);
-        dice = seed;
+        rng = seed;
     }
     free(p);
 }

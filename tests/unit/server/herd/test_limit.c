@@ -13,12 +13,13 @@ static instant now = {5000};
 
 static bool take(struct limit *l, uint64_t key, int64_t ms, bool learned)
 {
-    return limit_take(l, &(struct fetch){key, key + 1000, false}, after(now, (span){ms}), lease, learned);
+    return limit_take(l, &(struct limited_fetch){key, key + 1000, false}, after(now, (span){ms}), lease,
+                      learned);
 }
 
 static bool leave(struct limit *l, uint64_t key, uint32_t took_ms)
 {
-    return limit_leave(l, &(struct fetch){key, key + 1000, false}, false, took_ms);
+    return limit_leave(l, &(struct limited_fetch){key, key + 1000, false}, false, took_ms);
 }
 
 static int fresh(void **state)
@@ -62,15 +63,15 @@ static void a_fetch_may_be_of_several_keys_or_stored_by_another(void **state)
     struct limit *l = *state;
 
     limit_set(l, 2);
-    assert_true(limit_take(l, &(struct fetch){1, 50, true}, now, lease, false));
-    assert_true(limit_take(l, &(struct fetch){2, 60, false}, now, lease, false));
-    assert_false(limit_leave(l, &(struct fetch){2, 70, false}, false, 0));
-    assert_true(limit_leave(l, &(struct fetch){2, 70, false}, true, 0));
+    assert_true(limit_take(l, &(struct limited_fetch){1, 50, true}, now, lease, false));
+    assert_true(limit_take(l, &(struct limited_fetch){2, 60, false}, now, lease, false));
+    assert_false(limit_leave(l, &(struct limited_fetch){2, 70, false}, false, 0));
+    assert_true(limit_leave(l, &(struct limited_fetch){2, 70, false}, true, 0));
     /* Ends the fetch of one of the other keys. */
-    assert_true(limit_leave(l, &(struct fetch){9, 50, false}, false, 0));
-    assert_int_equal(limit_figures(l, now).taken, 0);
-    assert_true(limit_take(l, &(struct fetch){1, 50, false}, now, lease, false));
-    assert_true(limit_take(l, &(struct fetch){2, 50, false}, now, lease, false));
+    assert_true(limit_leave(l, &(struct limited_fetch){9, 50, false}, false, 0));
+    assert_int_equal(limit_stats(l, now).taken, 0);
+    assert_true(limit_take(l, &(struct limited_fetch){1, 50, false}, now, lease, false));
+    assert_true(limit_take(l, &(struct limited_fetch){2, 50, false}, now, lease, false));
     assert_int_equal(limit_leave_all(l, 50), 2);
 }
 
@@ -79,11 +80,11 @@ static void each_node_has_its_part_of_the_limit(void **state)
     struct limit *l = *state;
 
     limit_set(l, 10);
-    assert_int_equal(limit_figures(l, now).places, 10);
+    assert_int_equal(limit_stats(l, now).places, 10);
     limit_share(l, 0, 16384 / 3);
-    assert_int_equal(limit_figures(l, now).places, 3);
+    assert_int_equal(limit_stats(l, now).places, 3);
     limit_share(l, 5, 6);
-    assert_int_equal(limit_figures(l, now).places, 1);
+    assert_int_equal(limit_stats(l, now).places, 1);
 }
 
 static void the_parts_of_all_nodes_add_up_to_the_limit(void **state)
@@ -98,7 +99,7 @@ static void the_parts_of_all_nodes_add_up_to_the_limit(void **state)
         limit_set(l, most);
         for (unsigned i = 0; i < 3; i++) {
             limit_share(l, i > 0 ? ends[i - 1] : 0, ends[i]);
-            all += limit_figures(l, now).places;
+            all += limit_stats(l, now).places;
         }
         assert_int_equal(all, most);
     }
@@ -159,7 +160,7 @@ static void an_automatic_limit_finds_the_right_value(void **state)
 
     limit_set(l, LIMIT_AUTO);
     for (unsigned round = 0; round < 3000; round++) {
-        places = limit_figures(l, now).places;
+        places = limit_stats(l, now).places;
         for (uint64_t k = 0; k <= places; k++) /* one more than there are places */
             take(l, k, 0, true);
         for (uint64_t k = 0; k < places; k++)

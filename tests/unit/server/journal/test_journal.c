@@ -262,7 +262,7 @@ static void test_replies_wait_for_the_changes_that_they_show(void **state)
     assert_true(awaited_by_read("k:written") >= 3);
     assert_int_equal(awaited_by_read("k:deleted"), 4);
     assert_int_equal(awaited_by_read("cache") + awaited_by_read("kin"), 0);
-    assert_int_equal(journal_settled(server->journal), 2);
+    assert_int_equal(journal_committed(server->journal), 2);
     assert_true(journal_backlog(server->journal) > 0);
     pass_all();
     assert_int_equal(awaited_by_read("k:written") + awaited_by_read("k:deleted"), 0);
@@ -368,9 +368,9 @@ static void test_a_slow_reader_fails_and_settles_nothing_more(void **state)
     assert_int_equal(wakes, 1);
     assert_null(journal_take(reader));
     assert_non_null(journal_failure(reader));
-    assert_int_equal(journal_settled(server->journal), 0);
+    assert_int_equal(journal_committed(server->journal), 0);
     journal_bind(reader, false);
-    assert_int_equal(journal_settled(server->journal), 200);
+    assert_int_equal(journal_committed(server->journal), 200);
 }
 
 static void test_a_reader_for_which_no_write_waits_cannot_pin_values_without_limit(void **state)

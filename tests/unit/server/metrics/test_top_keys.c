@@ -13,14 +13,14 @@
 
 enum { KEYS = 20000, SHOWN = 10, TABLES = 3 };
 
-static uint64_t dice = 7;
+static uint64_t rng = 7;
 
 static uint64_t roll(void)
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return dice;
+    rng ^= rng << 13;
+    rng ^= rng >> 7;
+    rng ^= rng << 17;
+    return rng;
 }
 
 static void add(struct top_keys *table, unsigned number, uint64_t weight)

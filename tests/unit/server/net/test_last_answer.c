@@ -21,8 +21,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "server/client/post.h"
-#include "server/client/state.h"
+#include "server/core/post.h"
+#include "server/core/state.h"
 #include "server/net/adopt.h"
 #include "server/net/conn.h"
 #include "server/net/overload.h"

@@ -69,12 +69,12 @@ enum { CALLS_MAX = 64 };
 
 struct fake {
     struct backend backend; /* must be the first member */
-    struct call *calls[CALLS_MAX];
+    struct origin_call *calls[CALLS_MAX];
     unsigned len; /* number of running requests */
     unsigned started, cancelled;
 };
 
-static inline void take_off(struct fake *f, const struct call *call)
+static inline void take_off(struct fake *f, const struct origin_call *call)
 {
     unsigned i = 0;
 
@@ -83,7 +83,7 @@ static inline void take_off(struct fake *f, const struct call *call)
     f->calls[i] = f->calls[--f->len];
 }
 
-static void fake_start(struct backend *backend, struct call *call)
+static void fake_start(struct backend *backend, struct origin_call *call)
 {
     struct fake *f = (struct fake *)backend;
 
@@ -93,7 +93,7 @@ static void fake_start(struct backend *backend, struct call *call)
     f->started++;
 }
 
-static void fake_cancel(struct backend *backend, struct call *call)
+static void fake_cancel(struct backend *backend, struct origin_call *call)
 {
     struct fake *f = (struct fake *)backend;
 
@@ -120,12 +120,12 @@ static inline struct fake *fake_new(struct origin *origin)
 }
 
 /* Returns the oldest running request, or NULL. */
-static inline struct call *fake_asked(const struct fake *f)
+static inline struct origin_call *fake_asked(const struct fake *f)
 {
     return f->len > 0 ? f->calls[0] : NULL;
 }
 
-static inline void fake_answer(struct fake *f, struct call *call, struct answer answer)
+static inline void fake_answer(struct fake *f, struct origin_call *call, struct answer answer)
 {
     take_off(f, call);
     call_end(call, &answer);

@@ -20,7 +20,7 @@
 #include "server/origin/backend.h"
 #include "server/origin/lookup.h"
 
-enum { PATIENCE_MS = 20000, ADDRESSES_MAX = 4 };
+enum { MAX_WAIT_MS = 20000, ADDRESSES_MAX = 4 };
 
 /* ---- names ---- */
 
@@ -87,7 +87,7 @@ static void turn(void)
 
 #define UNTIL(true)                                                                                          \
     for (int64_t began = clock_steady().ms; !(true); turn())                                                 \
-    assert_true(clock_steady().ms - began < PATIENCE_MS)
+    assert_true(clock_steady().ms - began < MAX_WAIT_MS)
 
 /* ---- the servers ---- */
 
@@ -133,7 +133,7 @@ static void hears_text(int fd, const char *wanted)
     for (int64_t began = clock_steady().ms; len < strlen(wanted); turn()) {
         ssize_t more = recv(fd, got + len, strlen(wanted) - len, 0);
 
-        if (more == 0 || clock_steady().ms - began > PATIENCE_MS)
+        if (more == 0 || clock_steady().ms - began > MAX_WAIT_MS)
             fail_msg("got %s, and waited for: %s", got, wanted);
         len += more > 0 ? (size_t)more : 0;
     }
@@ -159,13 +159,13 @@ static struct origin_rules *rules;
 static struct backend *backend;
 
 struct wanted {
-    struct call call; /* must be the first member */
+    struct origin_call call; /* must be the first member */
     unsigned ended;
     enum answer_kind kind;
     char said[128];
 };
 
-static void on_ended(struct call *call, const struct answer *answer)
+static void on_ended(struct origin_call *call, const struct answer *answer)
 {
     struct wanted *w = (struct wanted *)call;
 

@@ -144,8 +144,8 @@ static void back_off_has_full_jitter_below_a_doubling_ceiling(void **state)
     for (unsigned attempt = 0; attempt < 7; attempt++) {
         int64_t least = INT64_MAX, most = -1;
 
-        for (uint64_t dice = 0; dice < 100000; dice++) {
-            int64_t ms = backoff_ms(attempt, 50, 1000, dice * 2654435761u);
+        for (uint64_t rng = 0; rng < 100000; rng++) {
+            int64_t ms = backoff_ms(attempt, 50, 1000, rng * 2654435761u);
 
             assert_in_range(ms, 0, ceilings[attempt]);
             least = ms < least ? ms : least;

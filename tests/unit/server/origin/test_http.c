@@ -24,7 +24,7 @@ static void all_addresses_of_a_name_are_tried_and_it_is_looked_up_once(void **st
 
     (void)state;
     addresses[1] = "127.0.0.2";
-    use("* http://bob:secret@name:%d/{key}", PATIENCE_MS);
+    use("* http://bob:secret@name:%d/{key}", MAX_WAIT_MS);
     want(&gone, CALL_GET, "a");
     want(&w, CALL_GET, "b");
     backend_cancel(backend, &gone.call);
@@ -45,7 +45,7 @@ static void a_name_that_has_moved_is_followed(void **state)
     struct wanted w;
 
     (void)state;
-    use("* http://name:%d/{key}", PATIENCE_MS);
+    use("* http://name:%d/{key}", MAX_WAIT_MS);
     want(&w, CALL_GET, "a");
     answers(old, "a");
     ends(&w, ANSWER_VALUE, "a");
@@ -53,7 +53,7 @@ static void a_name_that_has_moved_is_followed(void **state)
     old = bind_at("127.0.0.1");
     addresses[0] = "127.0.0.2";
     for (int64_t began = clock_steady().ms; fd < 0; fd = accept4(new, NULL, NULL, SOCK_NONBLOCK)) {
-        assert_true(clock_steady().ms - began < PATIENCE_MS);
+        assert_true(clock_steady().ms - began < MAX_WAIT_MS);
         if (w.ended > 0)
             want(&w, CALL_GET, "b");
         turn();
@@ -71,7 +71,7 @@ static void a_name_that_nobody_knows_is_an_error(void **state)
     struct wanted w;
 
     (void)state;
-    use("* http://nowhere/{key}", PATIENCE_MS);
+    use("* http://nowhere/{key}", MAX_WAIT_MS);
     want(&w, CALL_GET, "a");
     ends(&w, ANSWER_FAILED, "cannot find nowhere: Name or service not known");
 }
@@ -83,7 +83,7 @@ static void nobody_waits_for_a_silent_name_server(void **state)
     int64_t first_ms = clock_steady().ms;
 
     (void)state;
-    use("* http://silent/{key}", PATIENCE_MS);
+    use("* http://silent/{key}", MAX_WAIT_MS);
     want(&w, CALL_GET, "a");
     UNTIL(asked > 0);
     backend_cancel(backend, &w.call);
@@ -91,7 +91,7 @@ static void nobody_waits_for_a_silent_name_server(void **state)
     turn();
     backend_cancel(backend, &w.call);
     backend_free(&backend);
-    assert_true(clock_steady().ms - first_ms < PATIENCE_MS);
+    assert_true(clock_steady().ms - first_ms < MAX_WAIT_MS);
     assert_int_equal(w.ended, 0);
     sem_post(&silence); /* the name server answers only now */
     sem_wait(&silenced);

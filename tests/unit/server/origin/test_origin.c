@@ -194,7 +194,7 @@ static void a_slow_try_is_cancelled_and_repeated(void **state)
     assert_int_equal(a.kind, ANSWER_VALUE);
 
     ask(&r, &a, false); /* a job that the origin never answers */
-    pass(&r, origin_patience_ms(r.origin));
+    pass(&r, origin_max_wait_ms(r.origin));
     assert_int_equal(a.ended, 1);
     assert_int_equal(a.kind, ANSWER_FAILED);
     assert_string_equal(a.why, "it took too long");
@@ -215,7 +215,7 @@ static void waiting_jobs_end_at_their_timeout(void **state)
     r.options.origin_breaker_failures = 1000000;
     for (unsigned i = 0; i < 20; i++)
         ask(&r, &a[i], false);
-    pass(&r, origin_patience_ms(r.origin));
+    pass(&r, origin_max_wait_ms(r.origin));
     for (unsigned i = 0; i < 20; i++) {
         assert_int_equal(a[i].ended, 1);
         in_line += strcmp(a[i].why, "too many requests are ahead") == 0;
@@ -495,10 +495,10 @@ static void each_job_ends_exactly_once_and_in_time(void **state)
             }
             pass(&r, random() % 40);
         }
-        pass(&r, origin_patience_ms(r.origin));
+        pass(&r, origin_max_wait_ms(r.origin));
         for (unsigned i = 0; i < JOBS; i++) {
             assert_int_equal(jobs[i].ended, 1);
-            assert_true(jobs[i].ended_ms - jobs[i].began_ms <= origin_patience_ms(r.origin));
+            assert_true(jobs[i].ended_ms - jobs[i].began_ms <= origin_max_wait_ms(r.origin));
         }
         rig_close(&r);
     }

@@ -25,7 +25,7 @@ static void all_addresses_are_tried_in_their_order(void **state)
     (void)state;
     addresses[1] = "127.0.0.2";
     addresses[2] = "127.0.0.3";
-    use("* redis://name:%d", PATIENCE_MS);
+    use("* redis://name:%d", MAX_WAIT_MS);
     want(&w, CALL_GET, "a");
     fd = accept_from(second);
     hears(fd, "GET a");
@@ -79,7 +79,7 @@ static void nothing_is_asked_before_password_and_database_are_accepted(void **st
     struct wanted w, v;
 
     (void)state;
-    use("* redis://:secret@name:%d/7", PATIENCE_MS);
+    use("* redis://:secret@name:%d/7", MAX_WAIT_MS);
     want(&w, CALL_SET, "a");
     fd = accept_from(listener);
     hears(fd, "AUTH secret");
@@ -110,7 +110,7 @@ static void a_password_that_no_user_has_is_tried_alone(void **state)
     struct wanted w;
 
     (void)state;
-    use("* redis://bob:secret@name:%d", PATIENCE_MS);
+    use("* redis://bob:secret@name:%d", MAX_WAIT_MS);
     want(&w, CALL_GET, "a");
     fd = accept_from(listener);
     hears(fd, "AUTH bob secret");
@@ -133,7 +133,7 @@ static void after_readonly_the_name_is_looked_up_anew(void **state)
     int64_t connected;
 
     (void)state;
-    use("* redis://name:%d", PATIENCE_MS);
+    use("* redis://name:%d", MAX_WAIT_MS);
     want(&w, CALL_SET, "a");
     fd = accept_from(old);
     hears(fd, "SET a v");
@@ -171,7 +171,7 @@ static void what_was_not_asked_ends_the_connection_and_not_the_node(void **state
     struct wanted w;
 
     (void)state;
-    use("* redis://name:%d", PATIENCE_MS);
+    use("* redis://name:%d", MAX_WAIT_MS);
     for (size_t i = 0; i < sizeof surprises / sizeof *surprises; i++) {
         int fd;
 
@@ -193,7 +193,7 @@ static void a_request_that_is_cancelled_leaves_its_place_behind(void **state)
     struct wanted one, two, waiting;
 
     (void)state;
-    use("* redis://name:%d", PATIENCE_MS);
+    use("* redis://name:%d", MAX_WAIT_MS);
     want(&waiting, CALL_GET, "early");
     backend_cancel(backend, &waiting.call);
     want(&one, CALL_GET, "a");
@@ -219,10 +219,10 @@ static void nobody_waits_for_a_silent_name_server(void **state)
     int64_t began = clock_steady().ms;
 
     (void)state;
-    use("* redis://silent:%d", PATIENCE_MS);
+    use("* redis://silent:%d", MAX_WAIT_MS);
     want(&w, CALL_GET, "a");
     silent = backend, of_silent = rules;
-    use("* redis://name:%d", PATIENCE_MS);
+    use("* redis://name:%d", MAX_WAIT_MS);
     want(&v, CALL_GET, "a");
     fd = accept_from(listener);
     hears(fd, "GET a");
@@ -231,7 +231,7 @@ static void nobody_waits_for_a_silent_name_server(void **state)
     backend_cancel(silent, &w.call);
     backend_free(&silent);
     origin_rules_free(&of_silent);
-    assert_true(clock_steady().ms - began < PATIENCE_MS);
+    assert_true(clock_steady().ms - began < MAX_WAIT_MS);
     sem_post(&silence); /* the name server answers only now */
     sem_wait(&silenced);
     close(fd);

@@ -404,7 +404,7 @@ static void write_behind(const char *value)
 
 static void is_sent(enum call_kind kind, const char *value)
 {
-    const struct call *call = fake_asked(fake);
+    const struct origin_call *call = fake_asked(fake);
 
     assert_non_null(call);
     assert_int_equal(fake->len, 1);

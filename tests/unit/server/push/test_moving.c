@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "server/push/moving.c"
+#include "server/push/maint_notifications.c"
 
 static const struct view_member v4 = {.ip = {10, 0, 0, 1}, .ip_bytes = 4, .port = 6379, .hostname = ""},
                                 v4_named = {.ip = {10, 0, 0, 1},

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "server/client/state.h"
+#include "server/core/state.h"
 #include "server/push/push.h"
 
 enum { NAMES = 1000 };

@@ -39,16 +39,16 @@ struct rig {
     unsigned heard_of[CHANGE_EVICTED + 1];
     void *wrong_owner; /* the unexpected owner of a change. NULL: there was none */
     instant now;
-    uint64_t dice;
+    uint64_t rng;
     uint32_t value_max;
 };
 
 static uint32_t roll(struct rig *r, uint32_t n)
 {
-    r->dice ^= r->dice << 13;
-    r->dice ^= r->dice >> 7;
-    r->dice ^= r->dice << 17;
-    return (uint32_t)((r->dice >> 20) % n);
+    r->rng ^= r->rng << 13;
+    r->rng ^= r->rng >> 7;
+    r->rng ^= r->rng << 17;
+    return (uint32_t)((r->rng >> 20) % n);
 }
 
 static struct key key_of(struct store *store, unsigned d, uint32_t k, char text[32])
@@ -103,7 +103,7 @@ static struct rig *rig_new(uint64_t memory, const char *policy, unsigned shards)
     r->observer = (struct store_observer){.changed = note_change, .arg = r};
     store_observe(r->store, &r->observer);
     r->now = (instant){1700000000000};
-    r->dice = 88172645463325252u;
+    r->rng = 88172645463325252u;
     r->value_max = 400;
     return r;
 }
@@ -327,8 +327,8 @@ static void a_scan_can_begin_anywhere(void **state)
     (void)state;
     churn(r, 20000, true);
     for (unsigned i = 0; i < 100; i++) {
-        uint64_t dice = (uint64_t)roll(r, UINT32_MAX) << 32 | roll(r, UINT32_MAX);
-        uint64_t cursor = store_scan_anywhere(r->store, dice);
+        uint64_t rng = (uint64_t)roll(r, UINT32_MAX) << 32 | roll(r, UINT32_MAX);
+        uint64_t cursor = store_scan_anywhere(r->store, rng);
         unsigned seen = 0, calls = 0;
 
         do {

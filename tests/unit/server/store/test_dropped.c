@@ -36,15 +36,15 @@ struct rig {
     struct expected items[DATABASES][TENANTS][KEYS];
     unsigned told[CHANGE_DROPPED + 1];
     instant now;
-    uint64_t dice;
+    uint64_t rng;
 };
 
 static uint32_t roll(struct rig *r, uint32_t n)
 {
-    r->dice ^= r->dice << 13;
-    r->dice ^= r->dice >> 7;
-    r->dice ^= r->dice << 17;
-    return (uint32_t)((r->dice >> 20) % n);
+    r->rng ^= r->rng << 13;
+    r->rng ^= r->rng >> 7;
+    r->rng ^= r->rng << 17;
+    return (uint32_t)((r->rng >> 20) % n);
 }
 
 static void hear(void *arg, void *by, uint8_t db, struct slice name, struct store_change change)
@@ -71,7 +71,7 @@ static struct rig *rig_with(uint64_t memory, const char *policy, unsigned shards
 
     assert_non_null(r);
     r->now = (instant){1700000000000};
-    r->dice = 88172645463325252;
+    r->rng = 88172645463325252;
     if ((r->store = store_new(&config, err, sizeof err)) == NULL)
         fail_msg("%s", err);
     r->local = store_local_new(r->store);

@@ -250,12 +250,12 @@ static void observers_are_told_about_each_write(void **state)
     rig_free(&r);
 }
 
-static uint32_t roll(uint64_t *dice, uint32_t n)
+static uint32_t roll(uint64_t *rng, uint32_t n)
 {
-    *dice ^= *dice << 13;
-    *dice ^= *dice >> 7;
-    *dice ^= *dice << 17;
-    return (uint32_t)((*dice >> 20) % n);
+    *rng ^= *rng << 13;
+    *rng ^= *rng >> 7;
+    *rng ^= *rng << 17;
+    return (uint32_t)((*rng >> 20) % n);
 }
 
 /* Compares the value with a plain array, for all sizes from an empty value to a large blob. */
@@ -263,24 +263,24 @@ static void random_writes_agree_with_an_array(void **state)
 {
     struct rig r = rig_new(64 * MIB, "arc");
     uint8_t *model = calloc(1, ITEM_MAX);
-    uint64_t dice = 88172645463325252u;
+    uint64_t rng = 88172645463325252u;
     size_t len = 0;
 
     (void)state;
     for (unsigned i = 0; i < 20000; i++) {
-        size_t offset = roll(&dice, 20) == 0 ? roll(&dice, 400000) : roll(&dice, (uint32_t)len + 50);
-        size_t n = roll(&dice, 50) == 0 ? roll(&dice, 40000) : roll(&dice, 20);
-        uint8_t byte = (uint8_t)roll(&dice, 256);
+        size_t offset = roll(&rng, 20) == 0 ? roll(&rng, 400000) : roll(&rng, (uint32_t)len + 50);
+        size_t n = roll(&rng, 50) == 0 ? roll(&rng, 40000) : roll(&rng, 20);
+        uint8_t byte = (uint8_t)roll(&rng, 256);
         struct store_peek peek = {0};
 
-        if (roll(&dice, 200) == 0) {
+        if (roll(&rng, 200) == 0) {
             store_edit_drop(begin(&r));
             store_edit_end(&r.edit);
             memset(model, 0, len);
             len = 0;
             continue;
         }
-        if (roll(&dice, 10) == 0 && store_peek(r.store, r.local, &r.key, r.now, true, &peek) != PEEK_BLOB)
+        if (roll(&rng, 10) == 0 && store_peek(r.store, r.local, &r.key, r.now, true, &peek) != PEEK_BLOB)
             peek.blob = NULL;
         assert_int_equal(write_byte(&r, offset, byte, n), STORE_OK);
         blob_unpin(&peek.blob);

@@ -31,17 +31,17 @@ struct rig {
     struct store_local *local;
     struct model_item items[KEYS];
     instant now;
-    uint64_t dice;
+    uint64_t rng;
     unsigned hits;
     bool thaws;
 };
 
 static uint32_t roll(struct rig *r, uint32_t n)
 {
-    r->dice ^= r->dice << 13;
-    r->dice ^= r->dice >> 7;
-    r->dice ^= r->dice << 17;
-    return (uint32_t)((r->dice >> 20) % n);
+    r->rng ^= r->rng << 13;
+    r->rng ^= r->rng >> 7;
+    r->rng ^= r->rng << 17;
+    return (uint32_t)((r->rng >> 20) % n);
 }
 
 static struct key key_of(struct rig *r, uint32_t k, char text[32])
@@ -228,7 +228,7 @@ static struct rig *rig_new(uint64_t memory, const char *policy, uint64_t seed)
     assert_non_null(r->store);
     r->local = store_local_new(r->store);
     r->now = (instant){1700000000000};
-    r->dice = seed * 2654435761u + 88172645463325252u;
+    r->rng = seed * 2654435761u + 88172645463325252u;
     for (unsigned k = 0; k < KEYS; k++)
         assert_non_null(r->items[k].value = malloc(VALUE_MAX));
     assert_true(store_set_packing(r->store, PACK_ALWAYS, &why));

@@ -25,7 +25,7 @@ struct both {
     struct store_local *local;
     struct replay *replay;
     instant now;
-    uint64_t dice;
+    uint64_t rng;
     uint64_t hashes[KEYS + 1];
     uint32_t weights[KEYS + 1];
     uint32_t server_victims[REQUESTS], simulator_victims[REQUESTS];
@@ -35,8 +35,8 @@ struct both {
 
 static uint32_t roll(struct both *b, uint32_t sides)
 {
-    b->dice = b->dice * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-    return (uint32_t)(((b->dice >> 32) * sides) >> 32);
+    b->rng = b->rng * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+    return (uint32_t)(((b->rng >> 32) * sides) >> 32);
 }
 
 static uint32_t value_len(uint32_t key)
@@ -168,7 +168,7 @@ static struct both *both_new(const struct evict_type *type)
         fail_msg("%s", err);
     b->local = store_local_new(b->store);
     b->now = (instant){1700000000000};
-    b->dice = 77;
+    b->rng = 77;
     b->expires = strcmp(type->name, "ttl") == 0;
     for (uint32_t key = 1; key <= KEYS; key++) {
         b->hashes[key] = key_of(b, key, name).hash;
@@ -209,7 +209,7 @@ static void compare_once(const struct evict_type *type, unsigned round, unsigned
     struct both *b = both_new(type);
     uint64_t capacity = capacity_of(b);
 
-    b->dice += round;
+    b->rng += round;
     for (unsigned i = 0; i < REQUESTS; i++) {
         uint32_t key = next_key(b, i);
         unsigned before;

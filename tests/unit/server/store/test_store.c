@@ -29,7 +29,7 @@ struct rig {
     struct store_local *local;
     struct model_item items[KEYS];
     instant now;
-    uint64_t dice;
+    uint64_t rng;
     bool roomy; /* there is enough memory, so no item may be missing */
     uint32_t value_max, big_every;
     unsigned hits, misses;
@@ -37,10 +37,10 @@ struct rig {
 
 static uint32_t roll(struct rig *r, uint32_t n)
 {
-    r->dice ^= r->dice << 13;
-    r->dice ^= r->dice >> 7;
-    r->dice ^= r->dice << 17;
-    return (uint32_t)((r->dice >> 20) % n);
+    r->rng ^= r->rng << 13;
+    r->rng ^= r->rng >> 7;
+    r->rng ^= r->rng << 17;
+    return (uint32_t)((r->rng >> 20) % n);
 }
 
 static struct key key_of(struct rig *r, uint32_t k, char *text)
@@ -242,7 +242,7 @@ static struct rig *rig_new(uint64_t memory, enum evict_scope scope, const char *
         fail_msg("%s", err);
     r->local = store_local_new(r->store);
     r->now = (instant){1700000000000};
-    r->dice = seed * 2654435761u + 88172645463325252u;
+    r->rng = seed * 2654435761u + 88172645463325252u;
     r->value_max = 300000;
     r->big_every = 50;
     return r;

@@ -53,12 +53,12 @@ struct worker_arg {
     unsigned worker; /* whose background work a writer does */
 };
 
-static uint32_t roll(uint64_t *dice, uint32_t n)
+static uint32_t roll(uint64_t *rng, uint32_t n)
 {
-    *dice ^= *dice << 13;
-    *dice ^= *dice >> 7;
-    *dice ^= *dice << 17;
-    return (uint32_t)((*dice >> 20) % n);
+    *rng ^= *rng << 13;
+    *rng ^= *rng >> 7;
+    *rng ^= *rng << 17;
+    return (uint32_t)((*rng >> 20) % n);
 }
 
 static uint32_t make(struct value *v, uint32_t key, uint32_t version, uint32_t len)

@@ -24,7 +24,7 @@ static int setup(void **state)
                               .late = {100},
                               .brief = {100},
                               .most = {1000},
-                              .patience = {400}};
+                              .max_wait = {400}};
     return fetching == NULL;
 }
 
@@ -382,7 +382,7 @@ static void a_pool_without_a_free_connection_is_noticed(void **state)
 static void a_connection_stays_free_until_it_is_silent_again(void **state)
 {
     (void)state;
-    by.late.ms = by.most.ms = by.patience.ms = 10000;
+    by.late.ms = by.most.ms = by.max_wait.ms = 10000;
     by.waiting = 3;
     misses(1);
     by.began = by.now;

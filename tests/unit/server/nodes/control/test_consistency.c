@@ -13,11 +13,11 @@
  * addresses. */
 static struct cluster_voters alone_of_three(void)
 {
-    struct cluster_voters s = {.binding = CLUSTER_BOUND, .seats = 3, .answering = 1};
+    struct cluster_voters s = {.binding = CLUSTER_BOUND, .voters = 3, .answering = 1};
 
     for (unsigned i = 1; i < 3; i++) {
-        s.seat[i].state = SEAT_STATE_ABSENT;
-        assert_true(address_parse(i == 1 ? "10.0.0.1:7946" : "10.0.0.2:7946", &s.seat[i].name));
+        s.voter[i].state = VOTER_STATUS_ABSENT;
+        assert_true(address_parse(i == 1 ? "10.0.0.1:7946" : "10.0.0.2:7946", &s.voter[i].name));
     }
     return s;
 }

@@ -17,7 +17,7 @@ static struct borrowed_answer ask(struct borrowed *b, uint64_t key, int64_t ago)
 {
     struct borrowed_answer a = {.ms = LONG_MS, .without_gap = true};
 
-    borrowed_now(&a.sent);
+    clock_sample_now(&a.sent);
     for (enum serving_clock c = 0; c < SERVING_CLOCKS; c++)
         a.sent.us[c] -= ago * 1000;
     a.ticket = borrowed_ask(b, key, MOST, &a.renews);
@@ -26,9 +26,9 @@ static struct borrowed_answer ask(struct borrowed *b, uint64_t key, int64_t ago)
 
 static uint64_t ticket_of(const struct borrowed *b, uint64_t key)
 {
-    struct borrowed_moment now;
+    struct clock_sample now;
 
-    borrowed_now(&now);
+    clock_sample_now(&now);
     return borrowed_ticket(b, key, MOST, &now);
 }
 

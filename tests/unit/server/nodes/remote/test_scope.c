@@ -10,7 +10,7 @@
 
 #include "server/command/memcache/lines.h"
 #include "server/nodes/control/routes.h"
-#include "server/nodes/near/joined.h"
+#include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/redirect.h"
@@ -163,7 +163,7 @@ static void test_places(void **state)
     (void)state;
     assert_non_null(routes);
     assert_non_null(server);
-    server->joined = joined_new();
+    server->joint_keys = joint_keys_new();
     for (unsigned i = 0; i < SLOTS; i++)
         routes->holders[routes_granule(routes, i)] = i < SLOTS / 2 ? ROUTE_HERE : 1;
     rq = words(argv, "mget foo bar", room); /* slots 12182 and 5061 */
@@ -184,7 +184,7 @@ static void test_places(void **state)
     rq = words(argv, "ping", room);
     keys_place(&x, command_find(argv[0]), &rq, &place);
     assert_false(place.some);
-    joined_free(&server->joined);
+    joint_keys_free(&server->joint_keys);
     free(server);
     routes_unpin(&unpin);
     view_unpin(&view);

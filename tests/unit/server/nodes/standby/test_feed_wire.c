@@ -8,9 +8,9 @@
 
 #include "server/nodes/standby/feed_wire.h"
 
-enum { WILL_HEAD = 13, BEQUEST = 79, LAST = GRANULES_MAX - 1 };
+enum { MANIFEST_HEAD = 13, MANIFEST_ENTRY = 79, LAST = GRANULES_MAX - 1 };
 
-static struct will sent, got;
+static struct manifest sent, got;
 static struct out out;
 
 static int clear(void **state)
@@ -24,58 +24,58 @@ static int clear(void **state)
 
 static bool takes(size_t len)
 {
-    return will_take((struct slice){out.data, len}, &got);
+    return manifest_take((struct slice){out.data, len}, &got);
 }
 
-static void a_will_arrives_with_all_its_fields(void **state)
+static void a_manifest_arrives_with_all_its_fields(void **state)
 {
-    const struct bequest *b = &got.granules[LAST];
+    const struct manifest_entry *b = &got.granules[LAST];
 
     (void)state;
-    sent.strikes = 3;
+    sent.fence_count = 3;
     sent.host = UINT64_MAX - 1;
-    sent.granules[0].lineage.number = 1;
+    sent.granules[0].data_epoch.number = 1;
     sent.granules[1].has_items = true; /* without a lineage, it is left out */
-    sent.granules[LAST] = (struct bequest){.lineage = {UINT64_C(1) << 40, UINT64_MAX, 70000},
-                                           .source = {{{5, 6}}, 7},
-                                           .taker = {{{8, 9}}, 10},
-                                           .items = 11,
-                                           .has_items = true};
-    will_put(&out, &sent, true, FEED_KNOWS_FLUSHES);
-    assert_int_equal(out.len, WILL_HEAD + 2 * BEQUEST);
-    assert_memory_equal(out.data, "\3\0\0\0\376\377\377\377\377\377\377\377\1\0\0\1", WILL_HEAD + 3);
+    sent.granules[LAST] = (struct manifest_entry){.data_epoch = {UINT64_C(1) << 40, UINT64_MAX, 70000},
+                                                  .source = {{{5, 6}}, 7},
+                                                  .recipient = {{{8, 9}}, 10},
+                                                  .items = 11,
+                                                  .has_items = true};
+    manifest_put(&out, &sent, true, FEED_KNOWS_FLUSHES);
+    assert_int_equal(out.len, MANIFEST_HEAD + 2 * MANIFEST_ENTRY);
+    assert_memory_equal(out.data, "\3\0\0\0\376\377\377\377\377\377\377\377\1\0\0\1", MANIFEST_HEAD + 3);
     assert_true(takes(out.len));
-    assert_true(got.strikes == 3 && got.host == sent.host);
-    assert_true(b->lineage.number == UINT64_C(1) << 40 && b->lineage.founder == UINT64_MAX &&
-                b->lineage.gifts == 70000);
+    assert_true(got.fence_count == 3 && got.host == sent.host);
+    assert_true(b->data_epoch.number == UINT64_C(1) << 40 && b->data_epoch.founder == UINT64_MAX &&
+                b->data_epoch.transfers == 70000);
     assert_true(holder_equals(&b->source, &sent.granules[LAST].source));
-    assert_true(holder_equals(&b->taker, &sent.granules[LAST].taker));
-    assert_true(b->has_items && b->is_second && b->strikes == 3 && b->items == 0);
-    assert_true(got.granules[0].lineage.number == 1 && !got.granules[0].has_items);
-    assert_true(got.granules[1].lineage.number == 0 && !got.granules[1].has_items);
+    assert_true(holder_equals(&b->recipient, &sent.granules[LAST].recipient));
+    assert_true(b->has_items && b->is_second && b->fence_count == 3 && b->items == 0);
+    assert_true(got.granules[0].data_epoch.number == 1 && !got.granules[0].has_items);
+    assert_true(got.granules[1].data_epoch.number == 0 && !got.granules[1].has_items);
 }
 
-static void a_will_that_is_cut_is_refused(void **state)
+static void a_manifest_that_is_cut_is_refused(void **state)
 {
     (void)state;
-    sent.granules[5].lineage.number = 1;
-    will_put(&out, &sent, false, FEED_KNOWS_FLUSHES);
+    sent.granules[5].data_epoch.number = 1;
+    manifest_put(&out, &sent, false, FEED_KNOWS_FLUSHES);
     for (size_t len = 0; len <= out.len; len++)
-        assert_int_equal(takes(len), len == WILL_HEAD || len == out.len);
+        assert_int_equal(takes(len), len == MANIFEST_HEAD || len == out.len);
     assert_false(got.granules[5].is_second);
 }
 
-static void a_will_with_numbers_that_are_too_large_is_refused(void **state)
+static void a_manifest_with_numbers_that_are_too_large_is_refused(void **state)
 {
     static const size_t highest_bytes[] = {1, 9, 21}; /* of the granule, the number and the gifts */
 
     (void)state;
-    sent.granules[5].lineage.number = 1;
-    will_put(&out, &sent, false, FEED_KNOWS_FLUSHES);
+    sent.granules[5].data_epoch.number = 1;
+    manifest_put(&out, &sent, false, FEED_KNOWS_FLUSHES);
     for (size_t i = 0; i < sizeof highest_bytes / sizeof *highest_bytes; i++) {
-        out.data[WILL_HEAD + highest_bytes[i]] = 0x7f;
+        out.data[MANIFEST_HEAD + highest_bytes[i]] = 0x7f;
         assert_false(takes(out.len));
-        out.data[WILL_HEAD + highest_bytes[i]] = 0;
+        out.data[MANIFEST_HEAD + highest_bytes[i]] = 0;
         assert_true(takes(out.len));
     }
 }
@@ -83,18 +83,19 @@ static void a_will_with_numbers_that_are_too_large_is_refused(void **state)
 static void a_standby_gets_the_flushes_or_no_source(void **state)
 {
     (void)state;
-    sent.granules[5] = sent.granules[LAST] = (struct bequest){.lineage.number = 1, .source = {{{5, 6}}, 7}};
+    sent.granules[5] = sent.granules[LAST] =
+        (struct manifest_entry){.data_epoch.number = 1, .source = {{{5, 6}}, 7}};
     flushes_add(&sent.flushes, 0, LAST);
     flushes_add(&sent.flushes, 200, LAST);
-    will_put(&out, &sent, false, FEED_KNOWS_FLUSHES);
+    manifest_put(&out, &sent, false, FEED_KNOWS_FLUSHES);
     assert_false(takes(out.len - 1));
     assert_true(takes(out.len));
     assert_memory_equal(&got.flushes, &sent.flushes, sizeof got.flushes);
     assert_int_equal(got.granules[LAST].source.boots, 7);
 
     out_free(&out);
-    will_put(&out, &sent, false, 0);
-    assert_int_equal(out.len, WILL_HEAD + 2 * BEQUEST); /* the format of 0.2.0 */
+    manifest_put(&out, &sent, false, 0);
+    assert_int_equal(out.len, MANIFEST_HEAD + 2 * MANIFEST_ENTRY); /* the format of 0.2.0 */
     assert_true(takes(out.len));
     assert_true(got.granules[5].source.boots == 7 && got.granules[LAST].source.boots == 0);
 }
@@ -132,9 +133,9 @@ static void only_whole_messages_are_cut(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(a_will_arrives_with_all_its_fields, clear),
-        cmocka_unit_test_teardown(a_will_that_is_cut_is_refused, clear),
-        cmocka_unit_test_teardown(a_will_with_numbers_that_are_too_large_is_refused, clear),
+        cmocka_unit_test_teardown(a_manifest_arrives_with_all_its_fields, clear),
+        cmocka_unit_test_teardown(a_manifest_that_is_cut_is_refused, clear),
+        cmocka_unit_test_teardown(a_manifest_with_numbers_that_are_too_large_is_refused, clear),
         cmocka_unit_test_teardown(a_standby_gets_the_flushes_or_no_source, clear),
         cmocka_unit_test_teardown(only_whole_messages_are_cut, clear),
     };

@@ -15,7 +15,7 @@
 
 enum { NODES = 3, MIB = 1 << 20, TIMEOUT_S = 120 };
 
-static const struct member members[NODES] = {
+static const struct listed_member members[NODES] = {
     {.host = "a", .slots = 5461}, {.host = "b", .slots = 5461}, {.host = "c", .slots = 5462}};
 static struct holding before[NODES], after[NODES];
 static char said[2000];
@@ -30,8 +30,8 @@ static void have(double live_mib, double kept_mib, bool is_new)
                                                 .live = live_mib * MIB,
                                                 .capacity = 100 * MIB,
                                                 .unpacked = 1,
-                                                .lasting = kept_mib * MIB,
-                                                .lasting_keys = kept_mib * 1024,
+                                                .unevictable = kept_mib * MIB,
+                                                .unevictable_keys = kept_mib * 1024,
                                                 .kept = kept_mib * MIB,
                                                 .kept_max = 50 * MIB,
                                                 .in_cluster = true,
@@ -94,7 +94,7 @@ static void kept_keys_need_room(void **state)
     assert_int_equal(foresee(NODES, false), COST_KEPT); /* the others do not pack */
 }
 
-static void kept_keys_need_time_and_a_taker(void **state)
+static void kept_keys_need_time_and_a_recipient(void **state)
 {
     (void)state;
     have(50, 1, true);
@@ -124,13 +124,13 @@ static void a_loss_is_never_silent(void **state)
     assert_true(was_lost(NODES, 1));
     assert_non_null(strstr(said, "7 keys were lost"));
     have(50, 10, true);
-    after[0].lasting_keys /= 2;
+    after[0].unevictable_keys /= 2;
     assert_true(was_lost(NODES, TIMEOUT_S));
     assert_false(was_lost(NODES, 1)); /* clients may have deleted them */
     assert_non_null(strstr(said, "there were 30720 kept keys, and now there are 25600"));
     after[1].emptied = 170;
     assert_true(was_lost(NODES, 1));
-    after[0].lasting_keys = 0;
+    after[0].unevictable_keys = 0;
     assert_true(was_lost(1, 1));
 }
 
@@ -138,14 +138,14 @@ static void new_keys_do_not_hide_a_loss(void **state)
 {
     (void)state;
     have(50, 10, true);
-    after[1].lasting_keys += 5;
+    after[1].unevictable_keys += 5;
     assert_false(was_lost(NODES, 1));
     assert_true(was_lost(NODES, TIMEOUT_S));
     assert_non_null(strstr(said, "may have lost kept keys, because its stop has reached"));
     after[1].emptied = 170;
     assert_true(was_lost(NODES, 1));
     assert_non_null(strstr(said, "may have lost kept keys, because it has not handed over"));
-    after[0].lasting_keys += 5;
+    after[0].unevictable_keys += 5;
     assert_true(was_lost(1, 1));
     assert_non_null(strstr(said, "has lost kept keys, because it has not saved them"));
     before[0].saves = true;
@@ -154,7 +154,7 @@ static void new_keys_do_not_hide_a_loss(void **state)
 
 static void a_file_counts_only_when_it_was_read(void **state)
 {
-    static const struct member failed = {.host = "b", .slots = 5461, .flags = "master,fail"};
+    static const struct listed_member failed = {.host = "b", .slots = 5461, .flags = "master,fail"};
 
     (void)state;
     have(50, 10, true);
@@ -202,7 +202,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(full_nodes_evict_a_third),
         cmocka_unit_test(kept_keys_need_room),
-        cmocka_unit_test(kept_keys_need_time_and_a_taker),
+        cmocka_unit_test(kept_keys_need_time_and_a_recipient),
         cmocka_unit_test(a_loss_is_never_silent),
         cmocka_unit_test(new_keys_do_not_hide_a_loss),
         cmocka_unit_test(a_file_counts_only_when_it_was_read),

@@ -1,0 +1,479 @@
+/* failover.c - a node has died, and this one has its estate or needs the rest of its items
+ *
+ * REPLICATION.md explains the protocol, and manifest.c is the other side. Several nodes may be able to claim
+ * a granule, and if they asked at once, each could get a part of the votes. So they take turns: the heir,
+ * then a second heir, and then the owner. */
+#include "cluster/voters/leases_inside.h"
+
+#include "server/base/check.h"
+
+/* These count in quarters of a lease. The heir has won after one lease at the latest. */
+enum {
+    SECOND_WAITS = 5,
+    OTHERS_WAIT = 6, /* also a taker, for the offer of its giver's heir */
+    CLAIM_LASTS = 8,
+    DONOR_WAITS = 24, /* for the successor of its taker */
+};
+
+/* How much longer than a lease a taker waits for the lineage. Its giver may have to strike an heir out first,
+ * or be dead without anybody knowing. Neither takes less time if the leases are short. */
+enum { DATA_EPOCH_WAITS_US = 8 * 1000 * 1000 };
+
+/* A claim skips so many numbers for each fence that its manifest counts. So if two standbys split the voters,
+ * the outdated one sees a higher number than its own, and withdraws (leases_wait.c). */
+enum { NUMBERS_PER_FENCE = 64 };
+
+static const struct holder nobody;
+
+static bool have_passed(const struct cluster *c, int64_t since_us, int quarters)
+{
+    return cluster_now(c) - since_us >= c->options.lease_us / 4 * quarters;
+}
+
+static bool is_dead(const struct cluster *c, const struct holder *process)
+{
+    return process->boots > 0 && cluster_life(c, process) == HOLDER_DEAD;
+}
+
+static bool is_self(const struct cluster *c, const struct holder *process)
+{
+    struct holder self = cluster_self(c);
+
+    return holder_equals(process, &self);
+}
+
+static void set_promotion(struct cluster *c, unsigned g, const struct holder *dead, enum promotion promotion)
+{
+    struct failover *h = &c->leases->failover[g];
+
+    if (h->promotion != PROMOTION_NONE)
+        c->hooks.takes_over(c->hooks.owner, g, &h->predecessor, PROMOTION_NONE);
+    h->promotion = promotion;
+    h->predecessor = *dead;
+    h->items = c->leases->serving_leases[g].items;
+    if (promotion != PROMOTION_NONE)
+        c->hooks.takes_over(c->hooks.owner, g, dead, promotion);
+}
+
+/* ---- claiming a granule ------------------------------------------------- */
+
+/* If the whole cluster stops, a holder that has left has saved its items, also those without a copy. They
+ * would become invalid if this node served the granule. */
+static bool has_saved(const struct cluster *c, const struct holder *holder)
+{
+    return c->draining && membership_find(c->members, &holder->id, NULL)->state == MEMBER_LEFT &&
+           !notes_others_stay(c);
+}
+
+static bool has_manifest_entry(const struct cluster *c, unsigned g, const struct holder *process,
+                               struct manifest_entry *b)
+{
+    return is_dead(c, process) && !has_saved(c, process) &&
+           c->hooks.manifest_entry(c->hooks.owner, process, g, b);
+}
+
+/* Finds the estate with which this node may claim the granule. The table may name a taker of which the will
+ * does not know. That node has not got the lineage then, so it cannot serve. */
+static bool find_replica(const struct cluster *c, unsigned g, struct claim *claim)
+{
+    const struct held *held = holders_at(c->table, g);
+    const struct failover *h = &c->leases->failover[g];
+
+    *claim = (struct claim){.dead = held->holder, .has_replica = true};
+    if (!has_manifest_entry(c, g, &held->holder, &claim->manifest_entry)) {
+        claim->dead = held->source;
+        if (!has_manifest_entry(c, g, &held->source, &claim->manifest_entry) ||
+            claim->manifest_entry.recipient.boots > 0)
+            return false;
+    }
+    return data_epoch_compare(&h->refused, &claim->manifest_entry.data_epoch) != 0;
+}
+
+bool leases_may_take_over(const struct cluster *c, unsigned g)
+{
+    struct claim claim;
+
+    return standbys_exist(c) && find_replica(c, g, &claim);
+}
+
+bool failover_will_claim(const struct cluster *c, unsigned g)
+{
+    return standbys_exist(c) && (c->leases->serving_leases[g].copied.number > 0 ||
+                                 (!c->leases->serving_leases[g].serving && leases_may_take_over(c, g)));
+}
+
+/* All threads must know that the old items are invalid, like in leases_begin_empty(). */
+static void begin(struct cluster *c, unsigned g, const struct claim *claim)
+{
+    struct failover *h = &c->leases->failover[g];
+    struct serving_lease *t = &c->leases->serving_leases[g];
+    uint64_t rank = claim->manifest_entry.data_epoch.number +
+                    (uint64_t)NUMBERS_PER_FENCE * claim->manifest_entry.fence_count;
+
+    CHECK(!t->serving && claim->manifest_entry.data_epoch.number > 0);
+    if (!cluster_settled(c))
+        return;
+    if (rank > t->highest.number)
+        t->highest = (struct data_epoch){.number = rank};
+    h->claim = *claim;
+    h->claim_us = cluster_now(c);
+    h->offer = (struct claim){0};
+    serving_lease_take_over(&c->leases->terms, t, &h->claim.manifest_entry.data_epoch);
+}
+
+/* Returns true if the holder is dead, but may still return with its items. */
+static bool awaits_holder(const struct cluster *c, unsigned g)
+{
+    int64_t since_us = c->leases->failover[g].missing_us;
+
+    return since_us != 0 &&
+           cluster_now(c) - since_us < wait_for_return_us(c, &holders_at(c->table, g)->holder);
+}
+
+bool failover_decide(struct cluster *c, unsigned g)
+{
+    const struct held *held = holders_at(c->table, g);
+    int64_t since_us = c->leases->serving_leases[g].since_us;
+    struct claim claim;
+
+    if (!standbys_exist(c))
+        return false;
+    if (find_replica(c, g, &claim)) {
+        struct failover *h = &c->leases->failover[g];
+
+        if (h->found_us < since_us) /* as a taker, this node may have wanted the granule before the death */
+            h->found_us = cluster_now(c);
+        if (!claim.manifest_entry.is_second || have_passed(c, h->found_us, SECOND_WAITS))
+            begin(c, g, &claim);
+        return true;
+    }
+    if (c->leases->failover[g].awaits_us != 0)
+        return true;
+    if (leases_donor(c, g)->boots > 0)
+        return cluster_now(c) - since_us <
+               c->options.lease_us + DATA_EPOCH_WAITS_US + wait_for_return_us(c, &c->pull[g]);
+    /* A new node may have no record of the dead holder. It need not wait for its turn, because claims_wants()
+     * has already waited until the members were calm. */
+    if (cluster_life(c, &held->holder) == HOLDER_LIVES || held->holder.boots == 0)
+        return false;
+    if (is_dead(c, &held->holder) && !have_passed(c, since_us, OTHERS_WAIT))
+        return true;
+    claim = c->leases->failover[g].offer;
+    if (!holder_equals(&claim.dead, &held->holder) ||
+        data_epoch_compare(&claim.manifest_entry.data_epoch, &c->leases->failover[g].refused_offer) == 0)
+        return awaits_holder(c, g);
+    begin(c, g, &claim);
+    return true;
+}
+
+/* This node may have had items with a higher lineage, which no majority has learnt. It must not use a lower
+ * one, so it claims the gift as the heir of a taker would. */
+bool failover_receive(struct cluster *c, unsigned g, const struct data_epoch *transfer)
+{
+    struct serving_lease *t = &c->leases->serving_leases[g];
+
+    if (serving_lease_receive(t, transfer)) {
+        if (c->leases->failover != NULL)
+            c->leases->failover[g].transfer = *transfer;
+        return true;
+    }
+    if (!standbys_exist(c) || t->serving || c->pull[g].boots == 0 ||
+        data_epoch_compare(transfer, &c->leases->failover[g].refused_offer) == 0)
+        return false;
+    begin(c, g,
+          &(struct claim){.manifest_entry = {.data_epoch = *transfer, .source = c->pull[g]},
+                          .is_transfer = true});
+    return true;
+}
+
+/* Returns true if the claim has only failed because a holder that counts as dead still renews its leases. */
+static bool may_succeed_later(const struct cluster *c, unsigned g)
+{
+    const struct serving_lease *t = &c->leases->serving_leases[g];
+    bool is_held = false;
+
+    for (unsigned v = 0; v < c->leases->terms.voters; v++)
+        is_held |= t->words[v].said == SAID_HELD;
+    return is_held && !serving_lease_is_hopeless(&c->leases->terms, t) && awaits_holder(c, g);
+}
+
+bool failover_give_up(struct cluster *c, unsigned g, enum serving_lease_advice advice)
+{
+    struct serving_lease *t = &c->leases->serving_leases[g];
+    struct failover *h;
+    int64_t since_us;
+
+    if (t->copied.number == 0)
+        return false;
+    CHECK(!t->serving); /* after a withdrawal, the voters vouch for the former holder again */
+    h = &c->leases->failover[g];
+    if (!leases_reach_most(c))
+        h->claim_us = cluster_now(c);
+    if (advice == SERVING_LEASE_GO_ON && !have_passed(c, h->claim_us, CLAIM_LASTS))
+        return false;
+    /* A holder that is back may fail again. */
+    if (h->claim.is_transfer || (cluster_life(c, &h->claim.dead) != HOLDER_LIVES && !may_succeed_later(c, g)))
+        *(h->claim.has_replica ? &h->refused : &h->refused_offer) = t->copied;
+    since_us = h->claim.has_replica ? h->claim_us : 1; /* the others have had their turn before an offer */
+    c->leases->released[g] = h->withdrawn = t->data_epoch;
+    h->withdraws_us = cluster_now(c) + WITHDRAWAL_LEASES * c->options.lease_us;
+    serving_lease_drop(t);
+    t->since_us = since_us;
+    leases_soon(c);
+    return true;
+}
+
+void failover_won(struct cluster *c, unsigned g)
+{
+    struct failover *h = &c->leases->failover[g];
+    struct holder source = h->claim.manifest_entry.source;
+    bool was_donor = is_self(c, &source) && holder_equals(&c->given[g], &h->claim.dead);
+
+    CHECK(data_epoch_compare(&c->leases->serving_leases[g].copied, &h->claim.manifest_entry.data_epoch) == 0);
+    if (was_donor && h->claim.manifest_entry.lacks_flush)
+        loss_expect(c, g);
+    else if (was_donor) /* the items that the dead node has not pulled are valid again */
+        c->leases->serving_leases[g].items = c->leases->yielded[g].items;
+    loss_give_up_on(c, g, &source);
+    if (is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)
+        source = nobody;
+    claims_won(c, g, &source);
+    if (h->claim.has_replica) {
+        c->leases->succeeded = h->claim.dead;
+        c->leases->succeeded_us = cluster_now(c);
+    }
+    h->transfer = h->claim.is_transfer ? h->claim.manifest_entry.data_epoch : (struct data_epoch){0};
+    h->awaits_us = 0;
+    h->pulls_replica = false;
+    /* After an offer, this node may still have an outdated estate of the dead node. */
+    set_promotion(c, g, &h->claim.dead, h->claim.has_replica ? PROMOTION_SERVED : PROMOTION_NONE);
+}
+
+bool failover_bring(const struct cluster *c, unsigned g)
+{
+    return standbys_exist(c) && (c->leases->failover[g].promotion == PROMOTION_SERVED ||
+                                 c->leases->failover[g].promotion == PROMOTION_PULLED);
+}
+
+bool failover_keep_source(const struct cluster *c, unsigned g)
+{
+    return standbys_exist(c) && c->source[g] != NOBODY &&
+           c->leases->serving_leases[g].items == c->leases->items[g];
+}
+
+void cluster_brought(struct cluster *c, uint16_t granule)
+{
+    if (!failover_bring(c, granule))
+        return;
+    set_promotion(c, granule, &nobody, PROMOTION_NONE);
+    cluster_publish_soon(c);
+}
+
+/* ---- a giver or a taker has died ---------------------------------------- */
+
+/* Returns true if a wait goes on. It begins when `holds` becomes true, and *since_us is 0 before. */
+static bool waits(const struct cluster *c, int64_t *since_us, bool holds, int quarters, int64_t extra_us)
+{
+    if (holds && *since_us == 0)
+        *since_us = cluster_now(c);
+    if (!holds || have_passed(c, *since_us + extra_us, quarters))
+        *since_us = 0;
+    return *since_us != 0;
+}
+
+bool failover_await_offer(struct cluster *c, unsigned g)
+{
+    struct failover *h;
+
+    if (!standbys_exist(c))
+        return false;
+    h = &c->leases->failover[g];
+    h->pulls_replica = h->pulls_replica && c->pull[g].boots > 0;
+    return waits(c, &h->awaits_us, is_dead(c, &c->pull[g]) && !h->pulls_replica, OTHERS_WAIT,
+                 wait_for_return_us(c, &c->pull[g]));
+}
+
+bool failover_await_successor(struct cluster *c, unsigned g)
+{
+    return standbys_exist(c) && waits(c, &c->leases->failover[g].lost_recipient_us,
+                                      is_dead(c, &c->given[g]) && c->leases->yielded[g].data_epoch.number > 0,
+                                      DONOR_WAITS, wait_for_return_us(c, &c->given[g]));
+}
+
+void failover_follow(struct cluster *c, unsigned g)
+{
+    const struct failover *h = standbys_exist(c) ? &c->leases->failover[g] : NULL;
+
+    if (h != NULL && (h->promotion == PROMOTION_OFFERED
+                          ? c->given[g].boots == 0
+                          : failover_bring(c, g) && h->items != c->leases->serving_leases[g].items))
+        set_promotion(c, g, &nobody, PROMOTION_NONE);
+}
+
+/* ---- offers ------------------------------------------------------------- */
+
+/* This node is the taker, and the heir of the giver offers the rest of the items. Returns true if it takes
+ * them. `mark` is the giver's count of strikes. */
+static bool accepts_replica(struct cluster *c, const struct grant_item *item)
+{
+    unsigned g = item->granule;
+    struct failover *h = &c->leases->failover[g];
+    struct serving_lease *t = &c->leases->serving_leases[g];
+
+    if (h->awaits_us == 0 || !is_dead(c, &c->pull[g]) ||
+        item->mark < c->hooks.fence_count(c->hooks.owner, &c->pull[g]))
+        return false;
+    if (t->data_epoch.number == 0 ? !serving_lease_receive(t, &item->data_epoch)
+                                  : data_epoch_compare(&h->transfer, &item->data_epoch) != 0)
+        return false;
+    h->awaits_us = 0;
+    cluster_changed(c, CLUSTER_CLAIMED, NULL);
+    leases_soon(c);
+    return true;
+}
+
+static void hear(struct cluster *c, const struct holder *from, const struct grant_item *item)
+{
+    unsigned g = item->granule;
+    struct failover *h = &c->leases->failover[g];
+    struct holder dead = c->pull[g];
+
+    if (item->flags == GRANT_UNUSED) {
+        if (holder_equals(from, &h->stale_donor))
+            return;
+        h->offer = (struct claim){.dead = holders_at(c->table, g)->holder,
+                                  .manifest_entry = {.data_epoch = item->data_epoch, .source = *from}};
+    } else if (accepts_replica(c, item)) {
+        h->pulls_replica = !is_self(c, from);
+        c->pull[g] = h->pulls_replica ? *from : nobody;
+        if (!h->pulls_replica)
+            set_promotion(c, g, &dead, PROMOTION_PULLED);
+    }
+}
+
+void failover_message(struct cluster *c, const struct message_sender *from, const struct grant_message *m)
+{
+    const struct record *r = membership_find(c->members, &from->id, NULL);
+    struct holder sender = {from->id, m->list};
+
+    if (!standbys_exist(c) || r == NULL || cluster_life(c, &sender) != HOLDER_LIVES)
+        return;
+    for (unsigned i = 0; i < m->count; i++) {
+        struct grant_item item = grant_message_item(m, i);
+
+        hear(c, &sender, &item);
+    }
+}
+
+/* An estate is offered only once, and not while the taker may use an earlier one. Returns true if the offer
+ * runs. This node then counts as the giver. */
+static bool stands_in(struct cluster *c, unsigned g, const struct manifest_entry *b)
+{
+    const struct held *held = holders_at(c->table, g);
+    struct failover *h = &c->leases->failover[g];
+
+    if (data_epoch_compare(&h->offered, &b->data_epoch) == 0 && h->offered_fence_count == b->fence_count)
+        return h->promotion == PROMOTION_OFFERED;
+    if (h->promotion == PROMOTION_OFFERED)
+        return false;
+    h->offered = b->data_epoch;
+    h->offered_fence_count = b->fence_count;
+    c->given[g] = held->holder;
+    c->leases->yielded[g] = (struct yielded){0};
+    set_promotion(c, g, &held->source, PROMOTION_OFFERED);
+    claims_seen(c);
+    return true;
+}
+
+/* Returns true if this node has the estate of a giver whose taker lives. */
+static bool offers_replica(struct cluster *c, unsigned g, struct grant_item *item)
+{
+    const struct held *held = holders_at(c->table, g);
+    struct manifest_entry b;
+
+    if (cluster_life(c, &held->holder) != HOLDER_LIVES || !has_manifest_entry(c, g, &held->source, &b) ||
+        !holder_equals(&b.recipient, &held->holder) ||
+        (is_self(c, &held->holder) ? c->leases->failover[g].awaits_us == 0 : !stands_in(c, g, &b)))
+        return false;
+    *item = (struct grant_item){.granule = g, .data_epoch = b.data_epoch, .mark = b.fence_count};
+    item->data_epoch.transfers++;
+    return true;
+}
+
+/* Returns the node that gets an offer for this granule, or NULL. */
+static const struct node_id *offer_for(struct cluster *c, unsigned g, struct grant_item *item)
+{
+    const struct view *view = c->state.view;
+
+    if (c->leases->failover[g].lost_recipient_us == 0 || view->owner[g] == NOBODY)
+        return offers_replica(c, g, item) ? &holders_at(c->table, g)->holder.id : NULL;
+    *item = (struct grant_item){.granule = g,
+                                .flags = GRANT_UNUSED,
+                                .data_epoch = data_epoch_before_transfer(&c->leases->yielded[g].data_epoch)};
+    return &view->members[view->owner[g]].id;
+}
+
+/* Sends the offers for the node that gets the one for `first`, and removes them from `to`. */
+static void send_offers(struct cluster *c, const struct node_id **to, const struct grant_item *items,
+                        unsigned first)
+{
+    struct grant_message m = {
+        .type = GRANT_OFFER, .asker = c->leases->terms.self, .list = cluster_self(c).boots};
+    const struct node_id *node = to[first];
+    uint8_t room[DATAGRAM_MAX];
+    struct grant_writer w;
+
+    grant_write(&w, room, sizeof room, granules_of(c), &m);
+    for (unsigned g = first; g < granules_of(c); g++) {
+        if (to[g] == NULL || !node_id_equals(to[g], node))
+            continue;
+        if (!grant_write_item(&w, &items[g]))
+            break;
+        to[g] = NULL;
+    }
+    cluster_send(c, node, grant_written(&w));
+}
+
+/* Returns true if the granule waits for an absent node, although a standby would have taken over by now. */
+static bool note_absence(struct cluster *c, unsigned g)
+{
+    struct failover *h = &c->leases->failover[g];
+
+    if (c->state.view->holder[g] != NOBODY || !is_dead(c, &holders_at(c->table, g)->holder))
+        h->missing_us = 0;
+    else if (h->missing_us == 0 || !c->leases->has_quorum) /* this node may be the absent one */
+        h->missing_us = cluster_now(c);
+    return (awaits_holder(c, g) && have_passed(c, h->missing_us, CLAIM_LASTS)) ||
+           (h->awaits_us != 0 && have_passed(c, h->awaits_us, CLAIM_LASTS));
+}
+
+bool failover_round(struct cluster *c)
+{
+    const struct node_id *to[GRANULES_MAX];
+    struct grant_item items[GRANULES_MAX];
+    struct holder self = cluster_self(c);
+    bool is_urgent = false;
+
+    if (!standbys_exist(c))
+        return false;
+    c->leases->awaited = 0;
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        const struct failover *h = &c->leases->failover[g];
+
+        c->leases->awaited += note_absence(c, g);
+        failover_follow(c, g);
+        to[g] = offer_for(c, g, &items[g]);
+        is_urgent |= to[g] != NULL || h->awaits_us != 0;
+        if (h->awaits_us != 0 || h->lost_recipient_us != 0)
+            cluster_publish_soon(c); /* claims_sources() ends these waits */
+        if (to[g] != NULL && node_id_equals(to[g], &c->self)) {
+            hear(c, &self, &items[g]);
+            to[g] = NULL;
+        }
+    }
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        if (to[g] != NULL)
+            send_offers(c, to, items, g);
+    }
+    return is_urgent;
+}

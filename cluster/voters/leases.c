@@ -1,0 +1,502 @@
+/* leases.c - lets a strict node serve its granules only while a majority of the voters allows it
+ *
+ * In each round, this node asks the voters for its granules. It also asks for granules that it owns now and
+ * that belonged to dead nodes. It changes the table of holders only after the first lease has begun. So the
+ * table shows which node serves a granule, and not which node would like to. If a node serves a granule and
+ * receives an entry with another holder, it knows better and corrects the entry. */
+#include "cluster/voters/leases_inside.h"
+
+#include <stdlib.h>
+
+#include <xxhash.h>
+
+#include "server/base/check.h"
+
+enum {
+    ROUNDS = 4,             /* rounds for each lease while all is well */
+    URGENT_ROUNDS = 16,     /* rounds for each lease while some granule is not served yet */
+    URGENT_US = 125 * 1000, /* the longest time between two such rounds */
+    SOON_US = 5000,         /* delay of the next round after a change */
+    /* While no leases are needed: they are extended in each round, without asking a voter. */
+    UNBOUND_US = 1000 * 1000 * 1000
+};
+
+/* ---- start and stop ------------------------------------------------------- */
+
+/* Returns a hash of the list of voters. It includes the duration of a lease, so nodes with another duration
+ * also count as nodes with another list. */
+static uint64_t hash_of_list(const struct cluster_options *o)
+{
+    uint64_t hash = (uint64_t)o->lease_us ^ o->voter_names;
+
+    for (unsigned i = 0; i < o->voter_count && o->voter_names == 0; i++) {
+        hash = XXH3_64bits_withSeed(o->voters[i].ip, sizeof o->voters[i].ip, hash);
+        hash = XXH3_64bits_withSeed(&o->voters[i].port, sizeof o->voters[i].port, hash);
+    }
+    return hash;
+}
+
+static uint64_t random_name(const struct cluster *c)
+{
+    uint64_t name = c->out.random(c->out.ctx);
+
+    return name != 0 ? name : 1;
+}
+
+static uint64_t name_of_process(const struct cluster *c)
+{
+    uint64_t node = XXH3_64bits(c->self.bytes, sizeof c->self.bytes);
+
+    return (node & VOTER_NODE_BITS) | (random_name(c) & ~VOTER_NODE_BITS) | 1;
+}
+
+bool leases_new(struct cluster *c)
+{
+    const struct cluster_options *o = &c->options;
+    size_t granules = o->rules.granules;
+    struct leases *l;
+
+    if (o->voter_count == 0)
+        return true;
+    if ((l = c->leases = calloc(1, sizeof *l)) == NULL ||
+        (l->entries = calloc(granules, sizeof *l->entries)) == NULL ||
+        (l->sync.deferred = calloc(granules, sizeof *l->sync.deferred)) == NULL)
+        return false;
+    l->list = hash_of_list(o);
+    leases_recall(c);
+    l->round_us = l->end_us = NEVER_US;
+    if (!o->strict)
+        return true;
+    l->alone = l->first = o->alone;
+    l->bound = !l->alone;
+    l->terms.self = name_of_process(c);
+    l->terms.span_us = serving_lease_span(o->lease_us);
+    return (l->serving_leases = calloc(granules, sizeof *l->serving_leases)) != NULL &&
+           (l->served = calloc(granules, sizeof *l->served)) != NULL &&
+           (l->until_us = calloc(granules, sizeof *l->until_us)) != NULL &&
+           (l->rest_us = calloc(granules, sizeof *l->rest_us)) != NULL &&
+           (l->items = calloc(granules, sizeof *l->items)) != NULL &&
+           (l->released = calloc(granules, sizeof *l->released)) != NULL &&
+           (l->yielded = calloc(granules, sizeof *l->yielded)) != NULL &&
+           (l->from_file = calloc(granules, sizeof *l->from_file)) != NULL &&
+           (c->hooks.manifest_entry == NULL || (l->failover = calloc(granules, sizeof *l->failover)) != NULL);
+}
+
+void leases_free(struct cluster *c)
+{
+    struct leases *l = c->leases;
+
+    if (l == NULL)
+        return;
+    free(l->entries);
+    free(l->sync.deferred);
+    free(l->serving_leases);
+    free(l->served);
+    free(l->until_us);
+    free(l->rest_us);
+    free(l->items);
+    free(l->released);
+    free(l->yielded);
+    free(l->from_file);
+    free(l->kept);
+    free(l->failover);
+    free(l);
+    c->leases = NULL;
+}
+
+void leases_start(struct cluster *c)
+{
+    struct leases *l = c->leases;
+    int64_t now = cluster_now(c);
+
+    if (l == NULL)
+        return;
+    voter_start(&l->voter, l->entries, granules_of(c), l->list, c->options.lease_us, random_name(c), now);
+    l->voter.standbys_us = l->failover != NULL ? c->options.lease_us : 0;
+    voter_adopt(&l->voter, l->list, voters_are_joint(&l->record));
+    voter_opens(&l->voter, c->options.opens_us);
+    l->voted_record = l->record.number;
+    sync_start(c);
+    leases_recall_voter(c);
+    l->voted_us = l->started_us = l->whole_us = now;
+    leases_remember(c); /* this shows whether the state file can be written */
+    if (leases_kept(c))
+        l->round_us = now;
+}
+
+/* ---- consequences of answers and of time ---------------------------------- */
+
+void leases_soon(struct cluster *c)
+{
+    int64_t at = cluster_now(c) + SOON_US;
+
+    if (at < c->leases->round_us)
+        c->leases->round_us = at;
+}
+
+void leases_now(struct cluster *c)
+{
+    if (leases_kept(c))
+        c->leases->round_us = cluster_now(c);
+    cluster_arm(c);
+}
+
+/* Returns true if this node has given the granule away, but still serves it until the next view is
+ * published. The lease stays valid for that time, because no other node asks the voters for the granule
+ * before. */
+static bool is_yielding(const struct cluster *c, unsigned g)
+{
+    const struct leases *l = c->leases;
+
+    return !l->serving_leases[g].serving && !l->served[g] && c->state.self != NOBODY &&
+           c->state.view->holder[g] == c->state.self;
+}
+
+void leases_look(struct cluster *c)
+{
+    struct leases *l = c->leases;
+    int64_t now = cluster_now(c);
+
+    l->end_us = NEVER_US;
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        struct serving_lease *t = &l->serving_leases[g];
+        serving_lease_lapse(&l->terms, t, now);
+        if (!l->bound)
+            l->until_us[g] = now + UNBOUND_US;
+        else if (!is_yielding(c, g))
+            l->until_us[g] = serving_lease_until(&l->terms, t);
+        if (l->bound && l->expiry_us != 0 && l->until_us[g] > l->expiry_us)
+            l->until_us[g] = l->expiry_us;
+        if (t->serving && l->until_us[g] < l->end_us)
+            l->end_us = l->until_us[g];
+        if (t->serving == l->served[g])
+            continue;
+        l->served[g] = t->serving;
+        c->counters.leases_begun += t->serving;
+        c->counters.leases_ended += !t->serving;
+        if (t->serving) {
+            l->from_file[g] = false;
+            if (t->copied.number > 0)
+                failover_won(c, g);
+            else
+                claims_won(c, g, NULL);
+            t->copied = (struct data_epoch){0};
+        }
+        if (!t->serving && l->bound && c->pull[g].boots > 0 && !standbys_exist(c))
+            /* The items that have arrived stay; the others might be older than these when they arrive. */
+            cluster_pulled(c, (uint16_t)g);
+        cluster_changed(c, t->serving ? CLUSTER_CLAIMED : CLUSTER_LAPSED, NULL);
+        /* A voter vouches only from the second question on, and this node has to ask again for leases that
+         * have ended. */
+        leases_soon(c);
+    }
+    for (unsigned g = 0; g < granules_of(c); g++)
+        loss_confirm(c, g);
+    if (c->hooks.leased != NULL)
+        c->hooks.leased(c->hooks.owner, l->until_us);
+}
+
+bool standbys_exist(const struct cluster *c)
+{
+    return leases_rule(c) && c->leases->failover != NULL;
+}
+
+bool leases_allow(const struct cluster *c, unsigned granule)
+{
+    return !leases_rule(c) || c->leases->serving_leases[granule].serving;
+}
+
+bool leases_runs(const struct cluster *c, unsigned granule)
+{
+    return cluster_now(c) < serving_lease_until(&c->leases->terms, &c->leases->serving_leases[granule]);
+}
+
+const uint32_t *leases_items(struct cluster *c)
+{
+    if (!leases_rule(c))
+        return NULL;
+    for (unsigned g = 0; g < granules_of(c); g++)
+        c->leases->items[g] = c->leases->serving_leases[g].items;
+    return c->leases->items;
+}
+
+/* Returns true if the node has said that it stays, after this one began to stop. Nodes without a note have an
+ * older version. */
+static bool stays(const struct cluster *c, const struct record *r)
+{
+    const struct voter_note *note = notes_of(c, r);
+
+    return note == NULL || (note->at_us > c->drained_us && !(note->flags & NODE_STOPS));
+}
+
+/* If the voters that stay cannot be a majority, this node is needed only until all granules have arrived. */
+bool leases_need_us(struct cluster *c)
+{
+    const struct voter_sets *sets;
+    uint32_t settled = 0, others = 0, staying = 0;
+
+    if (!leases_rule(c))
+        return false;
+    sets = &c->leases->terms.sets;
+    for (unsigned s = 0; s < c->leases->record.count; s++) {
+        const struct record *r = leases_who_has(c, s);
+        if (r == NULL || node_id_equals(&r->id, &c->self))
+            continue;
+        others |= 1U << s;
+        staying |= (uint32_t)stays(c, r) << s;
+        settled |= (uint32_t)leases_voter_stays(c, s) << s;
+    }
+    if (leading_hands_over(c) || (voters_are_enough(sets, others) && !voters_are_enough(sets, settled)))
+        return true;
+    return !voters_are_enough(sets, staying) && !notes_all_rest(c, false);
+}
+
+/* Before this, all threads must know that this node does not serve the granule any more, so that they drop
+ * its items before they serve it again. If memory is too short to publish this, no lease begins. */
+void leases_begin_empty(struct cluster *c, unsigned g)
+{
+    if (!c->leases->bound) {
+        /* Keeps the items, because this node serves them in any case. */
+        serving_lease_begin(&c->leases->terms, &c->leases->serving_leases[g]);
+        return;
+    }
+    if (!cluster_settled(c))
+        return;
+    CHECK(c->state.self == NOBODY || c->state.view->holder[g] != c->state.self);
+    serving_lease_begin(&c->leases->terms, &c->leases->serving_leases[g]);
+    loss_expect(c, g);
+    if (c->pull[g].boots > 0) {
+        c->counters.gifts_lost++;
+        cluster_pulled(c, (uint16_t)g); /* the items at the previous holder are invalid */
+    }
+}
+
+/* ---- rounds of questions -------------------------------------------------- */
+
+bool leases_vouched(const struct cluster *c, unsigned g)
+{
+    const struct leases *l = c->leases;
+
+    return l->serving_leases[g].serving &&
+           serving_lease_is_vouched(&l->terms, &l->serving_leases[g], cluster_now(c));
+}
+
+/* The next holder can keep the items only if a majority of the voters vouches for them. The voters do so a
+ * moment after a lease has begun or the items got a new lineage. */
+bool leases_may_yield(const struct cluster *c, unsigned g)
+{
+    const struct leases *l = c->leases;
+
+    if (!leases_kept(c))
+        return true;
+    if (!l->bound)
+        return !l->first;
+    if (!l->serving_leases[g].serving)
+        return l->serving_leases[g].former.number ==
+               0; /* only this node can show that it has renamed the items */
+    /* If this node and its voter crash during the gift, the heir needs the others. */
+    return leases_vouched(c, g) &&
+           (!standbys_exist(c) ||
+            (leases_answering(c) &
+             ~serving_lease_vouched(&l->terms, &l->serving_leases[g], cluster_now(c))) == 0);
+}
+
+/* After the whole cluster was stopped, this node has items from its save-file. It may serve them if a
+ * majority of the voters remembers them. But some voters may not run yet, and others may have granted the
+ * granule to a node without items. That node pauses from time to time (SERVING_LEASE_RELEASE), and then this
+ * one tries again with a higher lineage. Returns false if the items are lost. */
+static bool claim_saved(struct cluster *c, unsigned g, int64_t now)
+{
+    struct leases *l = c->leases;
+    struct serving_lease *t = &l->serving_leases[g];
+
+    if (serving_lease_is_hopeless(&l->terms, t) || now >= leases_held_until_us(c)) {
+        l->from_file[g] = false;
+        return false;
+    }
+    if (serving_lease_is_outbid(&l->terms, t, now) && now - t->since_us >= c->options.lease_us)
+        serving_lease_rename(&l->terms, t);
+    return true;
+}
+
+/* Asks for this granule, drops it, or begins to serve it, depending on whether this node should have it and
+ * on what the voters have answered. */
+static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
+{
+    struct leases *l = c->leases;
+    struct serving_lease *t = &l->serving_leases[g];
+    enum serving_lease_advice advice;
+
+    /* The items of this node will be saved, or come from a file and wait until it knows the others. */
+    if ((c->left && l->will_save) || (l->from_file[g] && !c->learned))
+        return;
+    if (t->serving && !(c->left && !c->dirty)) {
+        if (manifest_must_outbid(c, g, now))
+            serving_lease_rename(&l->terms, t);
+        return;
+    }
+    /* The voters may have granted a claim of an heir already, even if the holder is back. */
+    if (!claims_wants(c, g, calm) && (t->copied.number == 0 || c->left)) {
+        l->released[g] = t->data_epoch;
+        l->from_file[g] = false;
+        serving_lease_drop(t);
+        return;
+    }
+    if (t->data_epoch.number == 0) {
+        t->since_us = t->since_us > 0 ? t->since_us : now;
+        if (failover_decide(c, g))
+            return;
+        /* If the previous holder has not answered for so long, it does not know about voters. */
+        if (leases_donor(c, g)->boots == 0 || now - t->since_us >= c->options.lease_us)
+            leases_begin_empty(c, g);
+        return;
+    }
+    if ((l->from_file[g] && claim_saved(c, g, now)) || wait_for_voters(c, g, now))
+        return;
+    advice = now < l->rest_us[g] ? SERVING_LEASE_GO_ON : serving_lease_advice(&l->terms, t, now);
+    if (failover_give_up(c, g, advice))
+        return;
+    switch (advice) {
+    case SERVING_LEASE_GO_ON:
+    case SERVING_LEASE_RENAME: return;
+    case SERVING_LEASE_BEGIN: leases_begin_empty(c, g); return;
+    case SERVING_LEASE_RELEASE:
+        l->released[g] = serving_lease_release(t);
+        l->rest_us[g] = now + cluster_jitter(c, c->options.lease_us / 2);
+        return;
+    }
+}
+
+/* Decides for each granule what to ask for, and sends the questions to the voters. The next round follows
+ * soon if something is urgent, for example if this node still waits for items. */
+static void round_of_questions(struct cluster *c, int64_t now)
+{
+    struct leases *l = c->leases;
+    bool calm = claims_are_calm(c, now), urgent = failover_round(c), news = false;
+    unsigned rest;
+    int64_t pause_us;
+
+    wait_note_quorum(c, now);
+    failover_rename(c);
+    urgent = urgent || l->must_rename;
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        review(c, g, calm, now);
+        urgent = urgent || (l->serving_leases[g].data_epoch.number > 0 && !leases_vouched(c, g)) ||
+                 c->pull[g].boots > 0 || leases_donor(c, g)->boots > 0;
+        news = news || l->released[g].number > 0;
+    }
+    leases_fetch(c);
+    rest = urgent || news ? 0 : leases_rest(c, l->rounds++);
+    for (unsigned voter = 0; voter < l->terms.voters; voter++)
+        if (!(rest >> voter & 1))
+            leases_ask_voter(c, voter);
+    memset(l->released, 0, granules_of(c) * sizeof *l->released);
+    pause_us = c->options.lease_us / (urgent ? URGENT_ROUNDS : ROUNDS);
+    l->round_us = now + (urgent && pause_us > URGENT_US ? URGENT_US : pause_us);
+}
+
+void leases_decide(struct cluster *c, int64_t now)
+{
+    if (!leases_kept(c))
+        return;
+    if (now >= leading_next_us(c))
+        leading_decide(c, now);
+    if (c->leases->expiry_us != 0 && now >= c->leases->expiry_us)
+        c->leases->round_us = now;
+    if (now < c->leases->round_us && now < c->leases->end_us)
+        return;
+    if (now >= c->leases->round_us) {
+        leases_bind(c);
+        leases_look(c); /* leases that have ended must be known before questions are sent */
+        round_of_questions(c, now);
+    }
+    leases_look(c);
+}
+
+void leases_seen(struct cluster *c)
+{
+    if (leases_kept(c))
+        leases_soon(c);
+}
+
+int64_t leases_next_us(const struct cluster *c)
+{
+    int64_t at;
+
+    if (!leases_kept(c) || !c->started)
+        return NEVER_US;
+    at = c->leases->round_us < c->leases->end_us ? c->leases->round_us : c->leases->end_us;
+    return at < leading_next_us(c) ? at : leading_next_us(c);
+}
+
+/* ---- received messages ---------------------------------------------------- */
+
+/* A node that is no voter has answered. Returns true if this shows that the address of a seed leads to
+ * several nodes, or is a second address of one node. An unknown sender proves nothing, because it may be a
+ * voter that sends from another address. */
+static bool shows_unclear_seeds(const struct cluster *c, const struct message_sender *from)
+{
+    const struct record *r = membership_find(c->members, &from->id, NULL);
+
+    return !c->leases->had_most && c->leases->record.number == 0 && r != NULL && r->state == MEMBER_ALIVE;
+}
+
+bool leases_message(struct cluster *c, const struct message_sender *from, struct slice packet)
+{
+    struct grant_message m;
+    struct grant_writer w;
+    uint8_t room[DATAGRAM_MAX];
+    struct voter_message about_voters;
+
+    if (voter_message_read(packet, &about_voters)) {
+        if (c->leases != NULL)
+            leases_about_voters(c, from, &about_voters);
+        return true;
+    }
+    if (!grant_message_read(packet, granules_of(c), &m))
+        return false;
+    if (c->leases == NULL)
+        return true;
+    switch (m.type) {
+    case GRANT_RENEW:
+    case GRANT_ASK:
+    case GRANT_TAKE_OVER:
+    case GRANT_WITHDRAW:
+        if (leases_answer(c, &from->address, &m, &w, room))
+            c->out.send_datagram(c->out.ctx, &from->address, grant_written(&w));
+        if (m.list != c->leases->list)
+            notes_tell_record(c, &from->address);
+        return true;
+    case GRANT_FETCH: leases_tell_data_epochs(c, from, &m); return true;
+    case GRANT_STAND: return true;
+    case GRANT_OFFER: failover_message(c, from, &m); return true;
+    case GRANT_RENEWED:
+    case GRANT_ANSWERS:
+    case GRANT_OTHERS:
+        /* An earlier process at this address may have asked voters that this one does not know. */
+        if (!leases_kept(c) || m.asker != c->leases->terms.self)
+            break;
+        if (leases_voter_of(c, from) < c->leases->record.count)
+            leases_hear(c, leases_voter_of(c, from), &m);
+        else if (shows_unclear_seeds(c, from))
+            leases_unclear(c);
+        break;
+    case GRANT_GIVEN:
+        if (leases_kept(c) && m.asker == c->leases->terms.self)
+            leases_take_data_epochs(c, from, &m);
+        break;
+    }
+    if (leases_kept(c))
+        leases_look(c);
+    return true;
+}
+
+void leases_check(const struct cluster *c)
+{
+    if (c->leases == NULL)
+        return;
+    if (c->started)
+        voter_check(&c->leases->voter);
+    for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
+        serving_lease_check(&c->leases->terms, &c->leases->serving_leases[g]);
+}

@@ -1,0 +1,385 @@
+/* leases_inside.h - internal structs and functions of leases.c, leases_*.c and binding.c
+ * In the code, a *seat* is a voter (voter.h). */
+#ifndef CORRAL_LEASES_INSIDE_H
+#define CORRAL_LEASES_INSIDE_H
+
+#include "cluster/cluster_inside.h"
+#include "cluster/standby_placement.h"
+#include "cluster/voters/grant_message.h"
+#include "cluster/voters/voters_heard.h"
+#include "cluster/voters/serving_lease.h"
+#include "cluster/voters/voter_message.h"
+
+/* A granule that this node gave away, with the first process that asked for its lineage. */
+struct yielded {
+    struct holder to;
+    uint64_t process;
+    struct data_epoch data_epoch;
+    uint32_t items;    /* of the tenure that has ended */
+    bool is_announced; /* all bound heirs know that the granule was given away */
+};
+
+/* The last time that this node had to do without items of a granule; see leases_loss.c. */
+struct granule_loss {
+    uint32_t items;  /* of the serving lease that lacks them */
+    bool is_pending; /* this node has not served since */
+    bool had_holder, is_counted;
+};
+
+/* With what a node asks for the granule of a dead one. */
+struct claim {
+    struct holder dead;
+    struct manifest_entry manifest_entry;
+    bool has_replica; /* false: the node that had given it the granule still has all items */
+    bool is_transfer; /* no node has died; see failover_receive() */
+};
+
+/* A standby gives a failed claim up within this time, and then repeats its withdrawal for as long. */
+enum { WITHDRAWAL_LEASES = 3 };
+
+/* What failover.c and manifest.c know about one granule. Times are 0 while nothing waits. */
+struct failover {
+    struct data_epoch announced; /* all bound heirs know this lineage of the tenure */
+    struct data_epoch transfer;  /* with which this node has got the granule */
+    struct claim claim;          /* valid while the tenure has `copied` */
+    int64_t claim_us;
+    struct data_epoch withdrawn; /* of the last claim that this node has given up */
+    int64_t withdraws_us;        /* until when it repeats that withdrawal */
+    struct claim offer;          /* of the node that had given the granule to the dead one */
+    struct holder stale_donor;   /* was absent during a flush, so its offer is refused */
+    /* The voters do not accept an estate with this lineage, and such an offer. A node that was wrongly
+     * declared dead may leave a better one later. */
+    struct data_epoch refused, refused_offer;
+    struct data_epoch
+        offered; /* with the next field, identifies the estate that this node has offered last */
+    uint32_t offered_fence_count;
+    enum promotion promotion;
+    struct holder predecessor; /* whose estate `legacy` is about */
+    uint32_t items;            /* of the tenure to which it belongs */
+    int64_t found_us;          /* since when it could claim the granule with an estate */
+    int64_t awaits_us;         /* since when this node waits for an offer, because its giver is dead */
+    int64_t lost_recipient_us; /* since when it keeps the items for the successor of its dead taker */
+    int64_t missing_us;        /* since when the holder is dead */
+    int64_t outbid_us;         /* since when some voter has a later data epoch than the one that is served */
+    bool pulls_replica;        /* the source of the granule is the heir of its giver */
+};
+
+/* A change of the voters that this node leads, or may have to lead; see leases_lead.c. */
+struct leading {
+    bool active;
+    struct proposal proposal;
+    /* This node only asks which change a former leader has begun: `begun`, if its number is not 0. `told` are
+     * the voters that have answered. It asks at the time `search_us`; NEVER_US: all have answered. */
+    bool searches;
+    uint32_t told;
+    struct voters_record begun;
+    int64_t search_us;
+    struct ballot highest;       /* the highest ballot that this node has heard of */
+    int64_t look_us, repeat_us;  /* times of the next look at the voters, and of the next questions */
+    int64_t until_us;            /* then this node gives the proposal up */
+    int64_t gone_us[VOTERS_MAX]; /* for each voter: since when it is missing; 0: it is there */
+    int64_t many_us; /* since when enough nodes are ready to join a single voter; 0: they are not */
+    int64_t calm_us; /* since when no heir is needed; NEVER_US: one may be; 0: none ever was */
+    uint32_t polled; /* number of nodes that were asked in this turn */
+};
+
+/* An answer that waits until the vote file has its entry. */
+struct deferred_grant {
+    uint64_t change;   /* of the entry; 0: nothing waits */
+    struct address to; /* port 0: this node */
+    uint64_t asker;
+    int64_t asked_us;
+    struct grant_item item;
+};
+
+/* See leases_sync.c. */
+struct vote_sync {
+    enum vote_task task; /* the one that runs */
+    uint64_t change;     /* the last change that it writes */
+    bool protects_keys;  /* see cluster_vote_task() */
+    bool was_valid;      /* the file was read or synced, and not removed since */
+    bool votes_count;    /* see rule (5) */
+    bool has_failed;     /* the last write */
+    /* Since when grants wait, and since when tasks run, without any task that has succeeded. 0: they do not.
+     */
+    int64_t blocked_us, busy_us;
+    int64_t retry_us, again_us;      /* see RETRY_US and AGAIN_US */
+    struct deferred_grant *deferred; /* for each granule */
+};
+
+/* As which of the voters in cluster-seeds this node has made the entries that it has read from a save-file.
+ */
+struct recalled_place {
+    bool is_unchecked;
+    unsigned place;
+};
+
+struct leases {
+    struct voters_record record; /* the voters; for record 0, see leases_record() */
+    uint64_t list, first_list;   /* hashes of this record, and of the voters in cluster-seeds */
+    /* What the state file should contain. `saves` is the number of times that it has changed, and `saved` the
+     * last of these changes that was written. */
+    struct voters_memory memory;
+    uint64_t saves, saved;
+    enum cluster_disk disk;
+    bool took_majority, may_have_taken_majority; /* see the functions of cluster.h with these names */
+    struct leading leading;
+    struct voter_state voter;
+    struct grant_entry *entries;
+    int64_t voted_us;      /* when this voter got its present record, or when it was started */
+    uint64_t voted_record; /* the number of that record */
+    struct vote_sync sync;
+    struct recalled_place recalled;
+    /* The rest is used only if this node is strict. */
+    struct serving_lease_terms terms;
+    struct serving_lease *serving_leases;
+    /* True if this node serves only what the voters allow. Until all nodes are strict, this node asks the
+     * voters, but serves without their permission. */
+    bool bound;
+    int64_t differ_us; /* since when a node of an older version names other voters, see leases_bind() */
+    bool unclear;      /* the seeds do not say which nodes are the voters, so `bound` stays false */
+    bool alone;        /* there has never been another node */
+    bool first;        /* this node was alone, and other nodes get no keys from it until it is bound */
+    bool had_most;
+    bool has_quorum; /* in this round; see wait_note_quorum() */
+    bool *served;    /* whether the table and the next view regard this node as serving the granule */
+    int64_t *until_us, *rest_us;
+    uint32_t *items;             /* the values that were published last */
+    struct data_epoch *released; /* lineages that the voters can forget, but do not know about yet */
+    struct yielded *yielded;
+    struct granule_loss losses[GRANULES_MAX];
+    bool will_save;  /* this node has left, and its items will be saved; see leases_keep.c */
+    bool *from_file; /* the items of the granule come from a file, and no lease has begun yet */
+    int64_t started_us;
+    int64_t rest_since_us, rest_asked_us; /* for notes_all_rest() */
+    int64_t whole_us;          /* for leases_wait_for_items(): since when all granules have been served */
+    struct cluster_kept *kept; /* what this voter has read from the save-file, until it starts */
+    struct failover *failover; /* for each granule; NULL: the option standby is off */
+    bool keeps_keys;           /* see cluster_set_keeps_keys() */
+    struct holder succeeded;   /* the last dead node of which this one has taken over a granule */
+    int64_t succeeded_us;
+    unsigned awaited;  /* see cluster_awaited_granules() */
+    bool must_rename;  /* cluster_rename() was called, and failover_rename() has not done it yet */
+    int64_t rename_us; /* when it was called */
+    int64_t expiry_us; /* for cluster_transfer_to_self(): no lease lasts longer; 0: no limit */
+    bool needs_replica, defers_fence; /* see cluster_set_replication() */
+    struct voter_heard heard[VOTERS_MAX];
+    bool ask_all[VOTERS_MAX];     /* this voter's marks differ, so all granules need a new question */
+    int64_t other_us[VOTERS_MAX]; /* when the voter last reported another list of voters; 0: never */
+    /* Time of the next round of questions; end of the first lease that expires. */
+    int64_t round_us, end_us;
+    unsigned rounds; /* number of rounds so far */
+};
+
+static inline unsigned granules_of(const struct cluster *c)
+{
+    return c->options.rules.granules;
+}
+
+/* Returns true if this node asks for leases, because it is strict and there are voters. */
+static inline bool leases_kept(const struct cluster *c)
+{
+    return c->leases != NULL && c->leases->serving_leases != NULL;
+}
+
+/* ---- leases.c ---- */
+/* Starts the next round of questions in a moment. */
+void leases_soon(struct cluster *);
+/* Starts it at once. */
+void leases_now(struct cluster *);
+/* Checks all leases, reports those that have begun, and stops serving granules whose lease has ended. */
+void leases_look(struct cluster *);
+/* Returns true if this node serves the granule, and a majority of the voters vouches for its items under
+ * their present lineage. */
+bool leases_vouched(const struct cluster *, unsigned granule);
+/* Asks the voters for the granule with a new lineage and without items. */
+void leases_begin_empty(struct cluster *, unsigned granule);
+
+/* ---- leases_loss.c ---- */
+/* If this node serves the granule with the items that it now asks for, that is a loss. */
+void loss_expect(struct cluster *, unsigned granule);
+/* Reports such a loss if the lease has begun. */
+void loss_confirm(struct cluster *, unsigned granule);
+
+/* ---- binding.c ---- */
+/* What the other living nodes have reported about their use of leases. */
+struct leases_others {
+    unsigned without;   /* number of nodes that serve without leases */
+    struct node_id one; /* one of these nodes */
+    bool free;          /* some nodes ask for leases, but do not need them yet */
+    bool by_others;     /* some nodes have another list of voters */
+};
+struct leases_others leases_others(const struct cluster *);
+/* Called if it is not certain which nodes are the voters. From now on, this node serves without leases, and
+ * reports this to the others. */
+void leases_unclear(struct cluster *);
+
+/* ---- leases_voters.c: which nodes are the voters ---- */
+/* Returns the living node at the address of one of the first seeds, or NULL. */
+const struct record *leases_at_seed(const struct cluster *, unsigned seed);
+/* Returns the living node that is this voter, or NULL. */
+const struct record *leases_who_has(const struct cluster *, unsigned voter);
+struct address leases_voter_at(const struct cluster *, unsigned voter);
+bool leases_voter_is_self(const struct cluster *, unsigned voter);
+/* Returns the voter that has sent a message, or the number of voters if it was none. */
+unsigned leases_voter_of(const struct cluster *, const struct message_sender *);
+/* Returns the present record. For record 0, it has the ids of the nodes that live at the addresses. */
+struct voters_record leases_record(const struct cluster *);
+/* Uses this record from now on, if it replaces the present one. */
+void leases_adopt(struct cluster *, const struct voters_record *);
+/* Numbers this record as the successor of voters that are lost, and tells all nodes. They drop their items.
+ */
+void leases_replace_lost(struct cluster *, struct voters_record *);
+/* Called at the start: uses what this node remembers. */
+void leases_recall(struct cluster *);
+/* Writes l->memory to the disk. */
+void leases_remember(struct cluster *);
+/* Returns true if a node with these vitals asks other voters than this one. */
+bool leases_differ(const struct cluster *, const struct vitals *theirs);
+/* Returns true if this node is a voter by its own record. */
+bool leases_is_voter(const struct cluster *);
+
+/* ---- leases_seeds.c: the voters and the first seeds ---- */
+/* Returns true if the first voters are about to choose a record that names them by their ids. */
+bool seeds_need_record(const struct cluster *);
+/* Notes which voter is at each of the first seeds. Returns true if the state file has to be written. */
+bool seeds_note_voters(struct cluster *);
+/* Returns true if this node has started without a record, or as a voter at one of the first seeds. */
+bool seeds_may_substitute(const struct cluster *);
+bool seeds_have_substitute(const struct cluster *, unsigned voter);
+/* Replaces the voters if a majority of them has substitutes. */
+void seeds_recover(struct cluster *);
+
+/* ---- leases_notes.c: what the nodes say about themselves as possible voters ---- */
+/* Returns true if this node could be a voter now. */
+bool notes_self_is_ready(const struct cluster *);
+/* These send the present record, and the state of this node: to a node that may have an older record, to the
+ * voters, or to all nodes. The last one begins with the voters, because they have to answer the others. */
+void notes_tell_record(struct cluster *, const struct address *to);
+void notes_tell_voters(struct cluster *);
+void notes_tell_all(struct cluster *);
+/* Asks the voters and some other nodes about their state. */
+void notes_ask(struct cluster *);
+/* Returns what this process has said, or NULL if it has said nothing. Then its version may be too old. */
+const struct voter_note *notes_of(const struct cluster *, const struct record *);
+/* Returns true if the node has lately sent this flag of enum NODE_... */
+bool notes_say(const struct cluster *, const struct record *, uint8_t flag);
+/* Returns true if the node has a state file, but has lately said that it cannot write it. */
+bool notes_disk_fails(const struct cluster *, const struct record *);
+/* Returns true if another node lives, takes granules, and does not stop. */
+bool notes_others_stay(const struct cluster *);
+/* Returns true if all living nodes have said something. */
+bool notes_are_complete(const struct cluster *);
+void notes_hear(struct cluster *, const struct message_sender *, const struct voter_message *);
+
+/* ---- leases_choose.c: choosing a record ---- */
+/* Returns when all leases have expired that were granted until this time, on all clocks. */
+int64_t leases_gone_us(const struct cluster *, int64_t since_us);
+/* Asks the voters to choose this record. If they have begun with another one, it is continued instead. */
+void choose_record(struct cluster *, const struct voters_record *next);
+/* Asks the voters which change they have begun, and changes nothing. */
+void choose_search(struct cluster *);
+void choose_decide(struct cluster *, int64_t now_us);
+void leases_say(struct cluster *, const struct address *to, const struct voter_message *);
+void leases_about_voters(struct cluster *, const struct message_sender *, const struct voter_message *);
+
+/* ---- leases_lead.c: when the voters have to change ---- */
+void leading_decide(struct cluster *, int64_t now_us);
+int64_t leading_next_us(const struct cluster *);
+/* Returns true if this node stops, and another one can soon vote instead. */
+bool leading_hands_over(struct cluster *);
+/* Returns true if the nodes that stay have a majority of the voters now, but not without this one and
+ * the other voters that stop. */
+bool leading_is_needed(const struct cluster *);
+/* Returns true if this is so, and no other node can take over its vote. */
+bool leading_is_stuck(const struct cluster *);
+/* Returns true if this voter stops, and will leave without handing its vote over. */
+bool leading_just_leaves(const struct cluster *, unsigned voter);
+/* Returns true if this node has lost contact with others, and they would have no majority without it. */
+bool leading_may_be_needed(const struct cluster *);
+/* If a zone has a majority of the voters although there are enough nodes in other zones, writes its name and
+ * returns its number of voters. Otherwise returns 0. */
+unsigned leading_crowded_zone(const struct cluster *, char name[ZONE_MAX + 1]);
+
+/* ---- leases_ask.c: this node asks the voters ---- */
+/* Returns true if the present node of this voter has answered for so long that the voter vouches. */
+bool leases_voter_stays(const struct cluster *, unsigned voter);
+/* Returns the voters that have answered recently, with one bit for each. */
+uint32_t leases_answering(const struct cluster *);
+/* Returns true if a majority has answered questions that were sent at this time or later. */
+bool leases_most_have_answered(const struct cluster *, int64_t asked_us);
+void leases_ask_voter(struct cluster *, unsigned voter);
+/* Returns the voters that need no question in this round, with one bit for each. */
+unsigned leases_rest(const struct cluster *, unsigned round);
+/* Handles the answer of a voter. */
+void leases_hear(struct cluster *, unsigned voter, const struct grant_message *);
+
+/* ---- manifest.c: this node has an heir ---- */
+/* Returns true if this node must not ask for the granule yet, because its heir does not know the lineage. */
+bool manifest_holds_back(const struct cluster *, unsigned granule);
+/* Gives the items new lineages if cluster_rename() has asked for this, and if it is possible now. */
+void failover_rename(struct cluster *);
+/* For a served granule: returns true if it needs a new data epoch now, because a voter knows a later one. */
+bool manifest_must_outbid(struct cluster *, unsigned granule, int64_t now_us);
+
+/* ---- failover.c: another node has died ---- */
+/* For a granule that this node wants and does not ask for yet: claims it with the items of a dead node, or
+ * lets other nodes go first. Returns false if neither applies. */
+bool failover_decide(struct cluster *, unsigned granule);
+/* Ends such a claim if the voters do not accept it, and then returns true. */
+bool failover_give_up(struct cluster *, unsigned granule, enum serving_lease_advice);
+/* The voters have accepted it. */
+void failover_won(struct cluster *, unsigned granule);
+/* Like serving_lease_receive(), for the answer of a living giver. */
+bool failover_receive(struct cluster *, unsigned granule, const struct data_epoch *);
+/* Sends the offers. Returns true if the next round should follow soon. */
+bool failover_round(struct cluster *);
+void failover_message(struct cluster *, const struct message_sender *from, const struct grant_message *);
+
+/* ---- leases_keep.c: the whole cluster stops and starts ---- */
+/* Called directly after the start of the voter: uses the entries from the file. */
+void leases_recall_voter(struct cluster *);
+/* Returns the time until which this node waits for voters that can vouch for its items from the file. */
+int64_t leases_held_until_us(const struct cluster *);
+/* Returns true if the cluster was just started or has just regained its quorum, and some nodes may still have
+ * items from before. The voters must not change meanwhile, because the next ones could not vouch for these
+ * items. */
+bool leases_wait_for_items(struct cluster *);
+/* Returns false if the voter must not answer yet. */
+bool leases_know_place(struct cluster *);
+
+/* ---- leases_sync.c: the vote file ---- */
+/* Called directly after the start of the voter: uses the entries from the vote file. */
+void sync_start(struct cluster *);
+/* Returns true if this node should have a vote file. */
+bool sync_is_needed(const struct cluster *);
+/* Sends this grant when its entry is synced. `to` is NULL for this node. */
+void sync_defer(struct cluster *, const struct address *to, const struct grant_message *request,
+                const struct grant_item *grant);
+/* Returns true if the voter must be silent because of its disk. */
+bool sync_is_stuck(const struct cluster *);
+
+/* ---- leases_wait.c: some voters or holders are absent ---- */
+/* Returns how much longer than usual this node waits for the items of that process, or 0. */
+int64_t wait_for_return_us(const struct cluster *, const struct holder *process);
+/* Called at the beginning of each round. */
+void wait_note_quorum(struct cluster *, int64_t now_us);
+/* For a granule that this node asks for, but does not serve: returns true if it must not give up yet. */
+bool wait_for_voters(struct cluster *, unsigned granule, int64_t now_us);
+
+/* ---- leases_grant.c: this node is a voter ---- */
+/* Writes the answer into `room`, which has DATAGRAM_MAX bytes. Returns false if there is no answer now.
+ * `from` is NULL for this node. */
+bool leases_answer(struct cluster *, const struct address *from, const struct grant_message *,
+                   struct grant_writer *, uint8_t *room);
+
+/* ---- leases_transfer.c: passes lineages on from node to node ---- */
+/* Returns the node that has to be asked for the lineage of this granule; boots 0: none. */
+const struct holder *leases_donor(const struct cluster *, unsigned granule);
+void leases_fetch(struct cluster *);
+void leases_tell_data_epochs(struct cluster *, const struct message_sender *from,
+                             const struct grant_message *);
+void leases_take_data_epochs(struct cluster *, const struct message_sender *from,
+                             const struct grant_message *);
+
+#endif

@@ -1,0 +1,209 @@
+/* leases_notes.c - what the nodes tell each other about themselves as possible voters
+ *
+ * A voter asks the other nodes once in a second. Each answer also has the record of the sender, so this is a
+ * second way by which every node gets the latest record. */
+#include "cluster/voters/leases_inside.h"
+
+enum {
+    FRESH_US = 4 * 1000 * 1000, /* the state of a node counts for this time */
+    POLLED = 10                 /* number of nodes that are asked again at once, besides the voters */
+};
+
+static bool forgets(const struct cluster *c)
+{
+    return c->hooks.remember == NULL || c->leases->disk == CLUSTER_DISK_FAILS;
+}
+
+bool notes_self_is_ready(const struct cluster *c)
+{
+    const struct voter_state *voter = &c->leases->voter;
+
+    return leases_kept(c) && !forgets(c) && c->leases->saved > 0 && !c->draining && !c->left && c->learned &&
+           membership_find(c->members, &c->self, NULL)->probation == 0 && !sync_is_stuck(c) &&
+           voter_hears(voter, voter->list, cluster_now(c)) == VOTER_HEARS;
+}
+
+void leases_say(struct cluster *c, const struct address *to, const struct voter_message *m)
+{
+    uint8_t room[VOTER_MESSAGE_MAX];
+
+    if (to->port != 0)
+        c->out.send_datagram(c->out.ctx, to, (struct slice){room, voter_message_write(m, room)});
+}
+
+/* Returns what this node says about itself, except NODE_MOVES. */
+static unsigned own_flags(const struct cluster *c)
+{
+    bool stops = c->draining || c->left;
+    bool needs_file = sync_is_needed(c) && !forgets(c) && c->leases->saved > 0 && !stops;
+
+    return (notes_self_is_ready(c) ? NODE_IS_READY : 0U) | (stops ? NODE_STOPS : 0U) |
+           (forgets(c) ? NODE_FORGETS : 0U) |
+           (c->leases->disk != CLUSTER_DISK_WORKS ? NODE_DISK_IS_BAD : 0U) |
+           (needs_file ? NODE_NEEDS_VOTE_FILE : 0U) | (seeds_may_substitute(c) ? NODE_MAY_SUBSTITUTE : 0U);
+}
+
+static void tell(struct cluster *c, const struct address *to, bool asks)
+{
+    struct voter_message m = {.type = VOTER_HERE, .list = c->leases->list, .record = c->leases->record};
+
+    m.flags = (uint8_t)(own_flags(c) | (asks ? NODE_ASKS : 0U) | (claims_are_open(c) ? NODE_MOVES : 0U));
+    leases_say(c, to, &m);
+}
+
+void notes_tell_record(struct cluster *c, const struct address *to)
+{
+    if (c->leases->record.number > 0)
+        tell(c, to, false);
+}
+
+void notes_tell_voters(struct cluster *c)
+{
+    for (unsigned s = 0; s < c->leases->record.count; s++) {
+        struct address at = leases_voter_at(c, s);
+
+        if (!leases_voter_is_self(c, s))
+            tell(c, &at, false);
+    }
+}
+
+void notes_tell_all(struct cluster *c)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    notes_tell_voters(c);
+    while ((r = membership_next(c->members, &cursor)) != NULL)
+        if (r->state <= MEMBER_SUSPECT && voters_find(&c->leases->record, &r->id) == c->leases->record.count)
+            tell(c, &r->address, false);
+}
+
+void notes_ask(struct cluster *c)
+{
+    struct leading *lead = &c->leases->leading;
+    struct voters_record voters = leases_record(c);
+    const struct record *r;
+    uint32_t cursor = 0, place = 0, asked = 0;
+
+    while ((r = membership_next(c->members, &cursor)) != NULL) {
+        if (r->state > MEMBER_SUSPECT || node_id_equals(&r->id, &c->self))
+            continue;
+        place++;
+        if (voters_find(&voters, &r->id) < voters.count || notes_of(c, r) == NULL ||
+            (place > lead->polled && asked++ < POLLED))
+            tell(c, &r->address, true);
+    }
+    lead->polled = place > lead->polled + POLLED ? lead->polled + POLLED : 0;
+}
+
+/* Unlike leases_is_voter(), this is not true for all nodes before the first record of voters. */
+static bool is_voter(const struct cluster *c)
+{
+    struct voters_record voters = leases_record(c);
+
+    return voters_find(&voters, &c->self) < voters.count;
+}
+
+/* Without a majority of the voters, granules cannot reach their next holder. So if a whole cluster stops,
+ * each voter waits until all others have said that they do not move any. Returns true if this is so, and if
+ * this node does not move any either. */
+bool notes_all_rest(struct cluster *c, bool moves)
+{
+    enum { AGAIN_US = 100 * 1000, SILENT_US = 20 * 1000 * 1000 };
+    struct leases *l = c->leases;
+    int64_t now = cluster_now(c);
+    const struct record *r;
+    uint32_t cursor = 0;
+    bool rest = true, asks;
+
+    if (!leases_rule(c) || !is_voter(c) || leases_lost_most(c))
+        return !moves;
+    if (moves) {
+        l->rest_since_us = 0;
+        return false;
+    }
+    if (l->rest_since_us == 0)
+        l->rest_since_us = now;
+    asks = now - l->rest_asked_us >= AGAIN_US;
+    while ((r = membership_next(c->members, &cursor)) != NULL) {
+        const struct voter_note *note = r->state <= MEMBER_SUSPECT ? notes_of(c, r) : NULL;
+
+        /* Nodes without a note have an older version. A node that stays silent may be frozen. */
+        if (note == NULL || node_id_equals(&r->id, &c->self) ||
+            (note->at_us > l->rest_since_us && !(note->flags & NODE_MOVES)) ||
+            (now - note->at_us >= SILENT_US && now - l->rest_since_us >= SILENT_US))
+            continue;
+        rest = false;
+        if (asks)
+            tell(c, &r->address, true);
+    }
+    if (asks)
+        l->rest_asked_us = now;
+    return rest;
+}
+
+/* ---- reading the notes ------------------------------------------------------- */
+
+const struct voter_note *notes_of(const struct cluster *c, const struct record *r)
+{
+    const struct voter_note *note = membership_note(c->members, &r->id);
+
+    return note->at_us > 0 && note->boots == r->incarnation >> 16 ? note : NULL;
+}
+
+bool notes_say(const struct cluster *c, const struct record *r, uint8_t flag)
+{
+    const struct voter_note *note = notes_of(c, r);
+
+    if (node_id_equals(&r->id, &c->self))
+        return own_flags(c) & flag;
+    return note != NULL && cluster_now(c) - note->at_us < FRESH_US && (note->flags & flag);
+}
+
+bool notes_disk_fails(const struct cluster *c, const struct record *r)
+{
+    return notes_say(c, r, NODE_DISK_IS_BAD) && notes_say(c, r, NODE_FORGETS);
+}
+
+/* A node that stops tells this to the voters first, and its weight of 0 arrives a moment later. */
+bool notes_others_stay(const struct cluster *c)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while ((r = membership_next(c->members, &cursor)) != NULL)
+        if (r->state <= MEMBER_SUSPECT && r->weight > 0 && !notes_say(c, r, NODE_STOPS) &&
+            !node_id_equals(&r->id, &c->self))
+            return true;
+    return false;
+}
+
+bool notes_are_complete(const struct cluster *c)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while ((r = membership_next(c->members, &cursor)) != NULL)
+        if (r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self) && notes_of(c, r) == NULL)
+            return false;
+    return true;
+}
+
+void notes_hear(struct cluster *c, const struct message_sender *from, const struct voter_message *m)
+{
+    struct voter_note *note = membership_note(c->members, &from->id);
+    const struct record *r = membership_find(c->members, &from->id, NULL);
+
+    if (note == NULL || r->state > MEMBER_SUSPECT) /* perhaps a node of another cluster */
+        return;
+    if ((m->flags & NODE_STOPS) && !(note->flags & NODE_STOPS))
+        c->leases->leading.look_us = cluster_now(c); /* this may be a voter */
+    if (c->leases->record.number == 0 && (m->flags & ~note->flags & NODE_NEEDS_VOTE_FILE))
+        c->leases->leading.look_us = cluster_now(c);
+    *note = (struct voter_note){r->incarnation >> 16, m->list, cluster_now(c), m->flags};
+    if (m->record.number > 0)
+        leases_adopt(c, &m->record);
+    if ((m->flags & NODE_ASKS) ||
+        (c->leases->record.number > 0 && voters_replace(&c->leases->record, &m->record)))
+        tell(c, &from->address, false);
+}

@@ -1,0 +1,130 @@
+/* leases_transfer.c - passes the lineage of a granule on to its next holder
+ *
+ * A new holder asks the previous one for the lineage. It needs the lineage so that the voters vouch for the
+ * items. */
+#include "server/base/check.h"
+
+#include "cluster/voters/leases_inside.h"
+
+void leases_yield(struct cluster *c, unsigned g, const struct holder *to)
+{
+    struct leases *l = c->leases;
+
+    if (!leases_kept(c))
+        return;
+    l->yielded[g] =
+        (struct yielded){.to = *to, .items = l->serving_leases[g].items, .is_announced = !standbys_exist(c)};
+    l->yielded[g].data_epoch = serving_lease_give(&l->serving_leases[g]);
+    l->served[g] = false;
+}
+
+void leases_given(struct cluster *c, unsigned g)
+{
+    struct leases *l = c->leases;
+
+    if (!leases_kept(c) || l->serving_leases[g].serving || l->serving_leases[g].data_epoch.number == 0)
+        return;
+    l->released[g] = l->serving_leases[g].data_epoch;
+    l->from_file[g] = false;
+    serving_lease_drop(&l->serving_leases[g]);
+}
+
+/* If this node needs leases, it pulls no items before it knows their lineage, so `pull` still has the
+ * previous holder. If it needs no leases, it may already have pulled everything. Then the table still says
+ * which node gave the granule away. */
+const struct holder *leases_donor(const struct cluster *c, unsigned g)
+{
+    static const struct holder nobody;
+    const struct held *held = holders_at(c->table, g);
+    struct holder self = cluster_self(c);
+    struct vitals vitals;
+
+    if (c->leases->serving_leases[g].data_epoch.number > 0)
+        return &nobody;
+    if (c->leases->bound || c->pull[g].boots > 0)
+        return &c->pull[g];
+    if (!holder_equals(&held->holder, &self) || holder_equals(&held->source, &self) ||
+        cluster_life(c, &held->source) != HOLDER_LIVES ||
+        membership_find(c->members, &held->source.id, &vitals) == NULL || vitals.voters == 0)
+        return &nobody;
+    return &held->source;
+}
+
+static void fetch(struct cluster *c, unsigned g)
+{
+    const struct holder *donor = leases_donor(c, g);
+    struct grant_message m = {
+        .type = GRANT_FETCH, .asker = c->leases->terms.self, .asked_us = cluster_now(c)};
+    struct grant_item item = {.granule = g};
+    uint8_t room[DATAGRAM_MAX];
+    struct grant_writer w;
+
+    /* Asks with one message for all granules that came from the same node. */
+    grant_write(&w, room, sizeof room, granules_of(c), &m);
+    for (unsigned i = 0; i < granules_of(c); i++) {
+        item.granule = i;
+        if (holder_equals(leases_donor(c, i), donor) && !grant_write_item(&w, &item)) {
+            cluster_send(c, &donor->id, grant_written(&w));
+            grant_write(&w, room, sizeof room, granules_of(c), &m);
+            grant_write_item(&w, &item);
+        }
+    }
+    cluster_send(c, &donor->id, grant_written(&w));
+}
+
+/* Sends lineages to the node that got the granules. This is allowed only after this node has stopped serving
+ * them. */
+void leases_tell_data_epochs(struct cluster *c, const struct message_sender *from,
+                             const struct grant_message *m)
+{
+    struct grant_message reply = {.type = GRANT_GIVEN, .asker = m->asker, .asked_us = m->asked_us};
+    uint8_t room[DATAGRAM_MAX];
+    struct grant_writer w;
+
+    if (!leases_kept(c) || !cluster_settled(c))
+        return;
+    grant_write(&w, room, sizeof room, granules_of(c), &reply);
+    for (unsigned i = 0; i < m->count; i++) {
+        struct grant_item item = grant_message_item(m, i);
+        struct yielded *y = &c->leases->yielded[item.granule];
+        if (y->data_epoch.number > 0 && !y->is_announced && standbys_exist(c))
+            continue; /* the other node asks again */
+        if (c->leases->failover != NULL && !node_id_equals(&y->to.id, &from->id))
+            continue; /* it means an earlier process of this node, whose heir has the items */
+        if (node_id_equals(&y->to.id, &from->id) && (y->process == 0 || y->process == m->asker)) {
+            y->process = m->asker;
+            item.data_epoch = y->data_epoch;
+        }
+        CHECK(grant_write_item(&w, &item));
+    }
+    if (w.count > 0)
+        c->out.send_datagram(c->out.ctx, &from->address, grant_written(&w));
+}
+
+/* Handles the answer of a previous holder. If it has no items for this node, the granule begins empty. */
+void leases_take_data_epochs(struct cluster *c, const struct message_sender *from,
+                             const struct grant_message *m)
+{
+    for (unsigned i = 0; i < m->count; i++) {
+        struct grant_item item = grant_message_item(m, i);
+        const struct holder *donor = leases_donor(c, item.granule);
+        if (donor->boots == 0 || !node_id_equals(&donor->id, &from->id))
+            continue;
+        if (item.data_epoch.number == 0 || !failover_receive(c, item.granule, &item.data_epoch))
+            leases_begin_empty(c, item.granule);
+    }
+    c->leases->round_us = cluster_now(c);
+}
+
+/* Asks each node that has given granules to this one for their lineages. */
+void leases_fetch(struct cluster *c)
+{
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        const struct holder *donor = leases_donor(c, g);
+        bool first = donor->boots > 0;
+        for (unsigned i = 0; first && i < g; i++)
+            first = !holder_equals(leases_donor(c, i), donor);
+        if (first)
+            fetch(c, g);
+    }
+}

@@ -1,0 +1,263 @@
+/* leases_voters.c - the present record of voters: who they are, how a new record arrives, and what this node
+ * remembers as a voter
+ *
+ * A node asks the voters of a new record at once. As a voter itself, it first writes the record to the disk,
+ * and answers by the old record until then. */
+#include "server/base/check.h"
+
+#include "cluster/voters/leases_inside.h"
+
+/* ---- the voters ------------------------------------------------------------- */
+
+static bool is_named_by_address(const struct cluster *c)
+{
+    return c->leases->record.number == 0;
+}
+
+const struct record *leases_at_seed(const struct cluster *c, unsigned seed)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while ((r = membership_next(c->members, &cursor)) != NULL)
+        if (r->state <= MEMBER_SUSPECT && address_equals(&r->address, &c->options.voters[seed]))
+            return r;
+    return NULL;
+}
+
+const struct record *leases_who_has(const struct cluster *c, unsigned voter)
+{
+    const struct record *r;
+
+    if (is_named_by_address(c))
+        return leases_at_seed(c, voter);
+    r = membership_find(c->members, &c->leases->record.voter[voter].id, NULL);
+    return r != NULL && r->state <= MEMBER_SUSPECT ? r : NULL;
+}
+
+struct address leases_voter_at(const struct cluster *c, unsigned voter)
+{
+    const struct record *r;
+
+    if (is_named_by_address(c))
+        return c->options.voters[voter];
+    r = membership_find(c->members, &c->leases->record.voter[voter].id, NULL);
+    return r != NULL ? r->address : c->leases->record.voter[voter].at;
+}
+
+bool leases_voter_is_self(const struct cluster *c, unsigned voter)
+{
+    const struct record *self = membership_find(c->members, &c->self, NULL);
+
+    return is_named_by_address(c) ? address_equals(&c->options.voters[voter], &self->address)
+                                  : node_id_equals(&c->leases->record.voter[voter].id, &c->self);
+}
+
+unsigned leases_voter_of(const struct cluster *c, const struct message_sender *from)
+{
+    const struct record *r = membership_find(c->members, &from->id, NULL);
+    const struct address *at = r != NULL ? &r->address : &from->address;
+    unsigned voter = 0;
+
+    if (!is_named_by_address(c))
+        return voters_find(&c->leases->record, &from->id);
+    while (voter < c->options.voter_count && !address_equals(at, &c->options.voters[voter]))
+        voter++;
+    return voter;
+}
+
+struct voters_record leases_record(const struct cluster *c)
+{
+    struct voters_record r = c->leases->record;
+
+    for (unsigned s = 0; is_named_by_address(c) && s < r.count; s++) {
+        const struct record *who = leases_who_has(c, s);
+
+        r.voter[s] = (struct voter){.at = c->options.voters[s], .sets = VOTER_NOW};
+        if (who != NULL)
+            r.voter[s].id = who->id;
+    }
+    return r;
+}
+
+/* ---- memory --------------------------------------------------------------- */
+
+static uint64_t list_of(const struct cluster *c, const struct voters_record *r)
+{
+    return r->number == 0 ? c->leases->first_list : voters_hash(r) ^ (uint64_t)c->options.lease_us;
+}
+
+void leases_remember(struct cluster *c)
+{
+    struct leases *l = c->leases;
+
+    l->saves++;
+    if (c->hooks.remember != NULL)
+        c->hooks.remember(c->hooks.owner, &l->memory, l->saves);
+    else
+        cluster_remembered(c, l->saves);
+}
+
+void cluster_remembered(struct cluster *c, uint64_t save)
+{
+    struct leases *l = c->leases;
+
+    if (l == NULL || save != l->saves || l->saved == save)
+        return;
+    l->saved = save;
+    if (l->voter.list == l->memory.list)
+        return;
+    voter_adopt(&l->voter, l->memory.list, voters_are_joint(&l->memory.record));
+    if (voters_only_get_ids(&l->memory.record))
+        voter_keep_vouches(&l->voter);
+    l->voted_us = cluster_now(c);
+    l->voted_record = l->memory.record.number;
+    (void)leases_know_place(c);
+}
+
+void cluster_disk_is(struct cluster *c, enum cluster_disk disk)
+{
+    if (c->leases == NULL || c->leases->disk == disk)
+        return;
+    c->leases->disk = disk;
+    notes_tell_voters(c);
+}
+
+bool leases_is_voter(const struct cluster *c)
+{
+    const struct voters_record *r = &c->leases->memory.record;
+
+    return r->number == 0 || voters_find(r, &c->self) < r->count;
+}
+
+/* ---- a new record ----------------------------------------------------------- */
+
+/* Finds for each voter of `next` its place in the present record. */
+static void find_places(const struct cluster *c, const struct voters_record *next,
+                        unsigned places[VOTERS_MAX])
+{
+    struct voters_record now = leases_record(c);
+
+    for (unsigned s = 0; s < VOTERS_MAX; s++) {
+        unsigned was = s < next->count ? voters_find(&now, &next->voter[s].id) : now.count;
+
+        places[s] = was < now.count ? was : VOTERS_MAX;
+    }
+}
+
+static void set_terms(struct cluster *c)
+{
+    struct leases *l = c->leases;
+
+    l->list = list_of(c, &l->record);
+    l->terms.voters = l->record.count;
+    l->terms.sets = voters_sets(&l->record);
+}
+
+/* Prepares for the voters of the next record. What this node knows about nodes that stay voters
+ * remains valid, but their places may change. */
+static void ask_others(struct cluster *c, const struct voters_record *next)
+{
+    struct voter_heard heard[VOTERS_MAX] = {{0}};
+    int64_t gone_us[VOTERS_MAX] = {0};
+    struct leases *l = c->leases;
+    unsigned places[VOTERS_MAX];
+
+    find_places(c, next, places);
+    for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
+        serving_lease_adopt(&l->terms, &l->serving_leases[g], places, cluster_now(c));
+    for (unsigned s = 0; s < VOTERS_MAX; s++) {
+        if (places[s] == VOTERS_MAX)
+            continue;
+        heard[s] = l->heard[places[s]];
+        gone_us[s] = l->leading.gone_us[places[s]];
+    }
+    memcpy(l->heard, heard, sizeof heard);
+    memcpy(l->leading.gone_us, gone_us, sizeof gone_us);
+    memset(l->other_us, 0, sizeof l->other_us);
+    memset(l->ask_all, 0, sizeof l->ask_all);
+}
+
+/* Somebody has said that most voters are lost for good. So nobody knows which items are current. */
+static void start_over(struct cluster *c)
+{
+    struct leases *l = c->leases;
+
+    for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
+        serving_lease_drop(&l->serving_leases[g]);
+    voter_start_over(&l->voter, cluster_now(c));
+}
+
+void leases_adopt(struct cluster *c, const struct voters_record *next)
+{
+    struct leases *l = c->leases;
+    bool lost = voters_were_lost(next, &l->record);
+
+    if (!voters_replace(next, &l->record))
+        return;
+    ask_others(c, next);
+    l->record = *next;
+    set_terms(c);
+    l->terms.adopted_us = cluster_now(c);
+    l->unclear = false;
+    l->leading.active = false;
+    l->memory = (struct voters_memory){.record = *next, .list = l->list, .seeds = l->memory.seeds};
+    (void)seeds_note_voters(c);
+    if (lost)
+        start_over(c);
+    leases_remember(c);
+    cluster_tell_vitals(c);
+    if (leases_kept(c)) /* answers count only if the questions are sent after this moment */
+        l->round_us = cluster_now(c) + 1;
+    if (c->hooks.voters != NULL)
+        c->hooks.voters(c->hooks.owner, next);
+}
+
+void leases_replace_lost(struct cluster *c, struct voters_record *next)
+{
+    next->number = (c->leases->record.number / VOTERS_LOST_STEP + 1) * VOTERS_LOST_STEP;
+    leases_adopt(c, next);
+    notes_tell_all(c);
+}
+
+bool leases_differ(const struct cluster *c, const struct vitals *theirs)
+{
+    return theirs->voters != 0 && (theirs->voters | VITALS_BOUND) != (leases_vitals(c) | VITALS_BOUND);
+}
+
+void leases_saw(struct cluster *c, const struct message_sender *from, const struct vitals *theirs)
+{
+    if (c->leases != NULL && leases_differ(c, theirs))
+        notes_tell_record(c, &from->address);
+}
+
+/* Later records differ only for a moment. */
+bool leases_agree(const struct cluster *c, const struct node_id *other)
+{
+    struct vitals theirs;
+
+    return !leases_rule(c) || c->leases->record.number > 0 ||
+           membership_find(c->members, other, &theirs) == NULL || !leases_differ(c, &theirs);
+}
+
+/* Begins with the record of voters from the state file, or with the first seeds if there is none. The file
+ * may also say which next record this voter has accepted. That counts only if cluster-seeds has not changed.
+ */
+void leases_recall(struct cluster *c)
+{
+    struct leases *l = c->leases;
+
+    l->first_list = l->list;
+    l->record = (struct voters_record){.count = c->options.voter_count};
+    for (unsigned s = 0; s < l->record.count; s++)
+        l->record.voter[s].sets = VOTER_NOW;
+    if (c->options.memory.record.number > 0)
+        l->record = c->options.memory.record;
+    set_terms(c);
+    l->memory = (struct voters_memory){.record = l->record, .list = l->list};
+    if (c->options.memory.list == l->list)
+        l->memory.choice = c->options.memory.choice;
+    if (c->options.memory.seeds.list == l->first_list)
+        l->memory.seeds = c->options.memory.seeds;
+    l->memory.seeds.list = l->first_list;
+}

@@ -1,0 +1,112 @@
+/* leases_wait.c - waits for absent nodes, because they may return with their vote files or their kept keys
+ *
+ * A node keeps its items, and a voter its reservations for standbys, while an absent voter could still decide
+ * for them. Nobody serves these granules meanwhile, so the wait has a limit. It only delays decisions, and so
+ * cannot lead to stale values. */
+#include "cluster/voters/leases_inside.h"
+
+/* In leases. A plain cache waits only for a slow disk or a quick restart, because it prefers misses to
+ * errors. */
+enum { PROTECTED_WAIT = 15, CACHE_WAIT = 4 };
+
+/* All nodes have the same rules about keys, so the voters have vote files if this node has one. */
+static int64_t max_wait_us(const struct cluster *c)
+{
+    const struct leases *l = c->leases;
+
+    if (!l->bound || !(l->voter.is_durable || sync_is_needed(c)))
+        return 0;
+    return (l->sync.protects_keys ? PROTECTED_WAIT : CACHE_WAIT) * c->options.lease_us;
+}
+
+/* The limit counts from the last change of the members, because a voter may return after any time. */
+void wait_note_quorum(struct cluster *c, int64_t now)
+{
+    struct leases *l = c->leases;
+
+    l->has_quorum = leases_most_have_answered(c, now - c->options.lease_us / 4 * 3);
+    if (!l->has_quorum && now - c->members_us < max_wait_us(c) && now > l->voter.no_quorum_us)
+        l->voter.no_quorum_us = now;
+}
+
+/* If the holder is back, or a later standby has asked, a standby must not wait, but withdraw. */
+static bool is_undecided(const struct cluster *c, unsigned g, int64_t now)
+{
+    const struct leases *l = c->leases;
+    const struct serving_lease *t = &l->serving_leases[g];
+
+    if (t->copied.number > 0 && (cluster_life(c, &l->failover[g].claim.dead) == HOLDER_LIVES ||
+                                 t->highest.number > t->data_epoch.number))
+        return false;
+    return serving_lease_is_undecided(&l->terms, t, now);
+}
+
+/* A standby that serves a part of a replica must get the rest, too. A majority of the voters keeps the holder
+ * out meanwhile (rule 8 of voter.h). */
+static bool completes_takeover(const struct cluster *c, unsigned g, int64_t now)
+{
+    const struct leases *l = c->leases;
+
+    return l->serving_leases[g].copied.number > 0 && l->failover[g].claim.has_replica &&
+           holder_equals(&l->failover[g].claim.dead, &l->succeeded) &&
+           now - l->succeeded_us < TAKEOVER_LEASES * c->options.lease_us &&
+           !serving_lease_is_hopeless(&l->terms, &l->serving_leases[g]);
+}
+
+/* Without a quorum, this node asks for nothing and keeps no other node waiting (whose_turn()). So that time
+ * does not count. */
+bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
+{
+    struct leases *l = c->leases;
+    struct serving_lease *t = &l->serving_leases[g];
+
+    if (completes_takeover(c, g, now))
+        return true;
+    if (!is_undecided(c, g, now))
+        return false;
+    if (t->undecided_us == 0 || (l->had_most && !l->has_quorum))
+        t->undecided_us = now;
+    if (now - t->undecided_us >= max_wait_us(c))
+        return false;
+    if (t->copied.number > 0)
+        l->failover[g].claim_us = now;
+    return true;
+}
+
+/* ---- a node may return with the last copy of its kept keys ---- */
+
+/* A process that was declared dead may only be frozen or cut off. */
+int64_t wait_for_return_us(const struct cluster *c, const struct holder *process)
+{
+    const struct record *r;
+
+    if (!c->leases->keeps_keys || process->boots == 0)
+        return 0;
+    r = membership_find(c->members, &process->id, NULL);
+    if (r == NULL || r->incarnation >> 16 != process->boots || r->state == MEMBER_LEFT)
+        return 0;
+    return PROTECTED_WAIT * c->options.lease_us;
+}
+
+void cluster_set_keeps_keys(struct cluster *c, bool keeps_keys)
+{
+    if (c->leases != NULL)
+        c->leases->keeps_keys = keeps_keys;
+}
+
+unsigned cluster_awaited_granules(const struct cluster *c)
+{
+    return standbys_exist(c) ? c->leases->awaited : 0;
+}
+
+/* An absent donor misses the flush. Its recipient knows which databases to leave out, but a node that would
+ * replace this recipient does not. */
+void cluster_flushed(struct cluster *c)
+{
+    for (unsigned g = 0; standbys_exist(c) && g < granules_of(c); g++) {
+        const struct holder *donor = &holders_at(c->table, g)->source;
+
+        if (donor->boots > 0 && cluster_life(c, donor) == HOLDER_DEAD)
+            c->leases->failover[g].stale_donor = *donor;
+    }
+}

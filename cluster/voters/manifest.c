@@ -1,0 +1,222 @@
+/* manifest.c - this node has an heir: computes its will, and makes the will of a failed heir worthless
+ *
+ * REPLICATION.md explains the protocol, and failover.c is the other side. */
+#include "cluster/voters/leases_inside.h"
+
+#include "server/base/check.h"
+
+/* ---- the will ----------------------------------------------------------- */
+
+/* Returns true if the taker of this granule still pulls the items that this node has given it. */
+static bool is_donor(const struct cluster *c, unsigned g)
+{
+    return c->given[g].boots > 0 && c->leases->yielded[g].data_epoch.number > 0;
+}
+
+/* The control thread looks at all granules in each turn, so its loops call standbys_exist() only once. */
+static unsigned granules_in_manifest(const struct cluster *c)
+{
+    return standbys_exist(c) ? granules_of(c) : 0;
+}
+
+static void fill_manifest_entry(const struct cluster *c, unsigned g, struct manifest_entry *b)
+{
+    const struct leases *l = c->leases;
+    const struct serving_lease *t = &l->serving_leases[g];
+
+    b->transfer = c->pull[g].boots > 0 ? TRANSFER_RECIPIENT : is_donor(c, g) ? TRANSFER_DONOR : TRANSFER_NONE;
+    if (t->keeps && t->copied.number == 0) {
+        b->data_epoch = t->data_epoch;
+        b->items = t->items;
+        if (c->pull[g].boots > 0 && !l->failover[g].pulls_replica)
+            b->source = c->pull[g];
+    } else if (is_donor(c, g)) {
+        b->data_epoch = data_epoch_before_transfer(&l->yielded[g].data_epoch);
+        b->items = l->yielded[g].items;
+        b->recipient = c->given[g];
+    }
+}
+
+void cluster_manifest(const struct cluster *c, struct manifest_entry *manifest)
+{
+    memset(manifest, 0, granules_of(c) * sizeof *manifest);
+    for (unsigned g = 0, count = granules_in_manifest(c); g < count; g++)
+        fill_manifest_entry(c, g, &manifest[g]);
+}
+
+static bool is_unannounced(const struct leases *l, unsigned g)
+{
+    const struct serving_lease *t = &l->serving_leases[g];
+
+    return t->keeps && !t->serving && t->copied.number == 0 &&
+           data_epoch_compare(&t->data_epoch, &l->failover[g].announced) != 0;
+}
+
+void cluster_on_manifest_acked(struct cluster *c)
+{
+    struct leases *l = c->leases;
+    bool has_waited = false;
+
+    for (unsigned g = 0, count = granules_in_manifest(c); g < count; g++) {
+        has_waited |= is_unannounced(l, g);
+        l->failover[g].announced = l->serving_leases[g].data_epoch;
+        l->yielded[g].is_announced = true;
+    }
+    if (has_waited)
+        leases_now(c);
+}
+
+bool manifest_holds_back(const struct cluster *c, unsigned g)
+{
+    return standbys_exist(c) && is_unannounced(c->leases, g);
+}
+
+/* An heir looks for an estate of the holder in its table. After a takeover, only this node can tell it the
+ * new one. */
+static bool is_untold(const struct cluster *c, unsigned g)
+{
+    const struct serving_lease *t = &c->leases->serving_leases[g];
+
+    return c->news_us != NEVER_US && t->serving && t->data_epoch.transfers == 0 && rumours_has(c->news, g);
+}
+
+bool cluster_is_recovering(const struct cluster *c)
+{
+    for (unsigned g = 0, count = granules_in_manifest(c); g < count; g++) {
+        const struct leases *l = c->leases;
+        const struct failover *h = &l->failover[g];
+
+        if (h->promotion != PROMOTION_NONE || h->awaits_us != 0 || h->lost_recipient_us != 0 ||
+            is_untold(c, g) || l->serving_leases[g].copied.number > 0 ||
+            (c->pull[g].boots > 0 && h->pulls_replica) ||
+            (c->given[g].boots > 0 && !holder_equals(&c->given[g], &l->yielded[g].to)))
+            return true;
+    }
+    return false;
+}
+
+/* ---- strikes ------------------------------------------------------------ */
+
+/* If this node is the one that hears nothing, its heir is healthy and needs the will. So it waits until it
+ * hears a majority, or until its leases end. In the second case, it does not ask for the new lineages before
+ * it hears a majority again (whose_turn()). A stopping node also waits if the voters stop, because each
+ * saves the last lineage that it has granted. A new one that only a minority gets could leave none on which a
+ * majority agrees. */
+static bool may_rename(const struct cluster *c)
+{
+    const struct leases *l = c->leases;
+    uint32_t alive = 0;
+    unsigned g = 0;
+
+    for (unsigned s = 0; s < l->record.count; s++) {
+        const struct record *r = leases_who_has(c, s);
+
+        alive |= (uint32_t)(r != NULL && r->state == MEMBER_ALIVE) << s;
+    }
+    while (g < granules_of(c) && !l->serving_leases[g].serving)
+        g++;
+    return g == granules_of(c) || (leases_most_have_answered(c, l->rename_us) &&
+                                   (!c->draining || voters_are_enough(&l->terms.sets, alive)));
+}
+
+/* The voters grant a transferred granule without waiting. So all that this node has promised under its
+ * leases, for example to nodes with near copies, must have expired before a standby learns of the transfer.
+ */
+static bool end_leases(struct cluster *c)
+{
+    struct leases *l = c->leases;
+
+    if (cluster_now(c) < l->expiry_us)
+        return false;
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        if (l->serving_leases[g].serving)
+            serving_lease_end(&l->serving_leases[g]);
+    }
+    l->expiry_us = 0;
+    leases_look(c);
+    return true;
+}
+
+void failover_rename(struct cluster *c)
+{
+    struct leases *l = c->leases;
+
+    if (!l->must_rename || !(l->expiry_us != 0 ? end_leases(c) : may_rename(c)))
+        return;
+    l->must_rename = false;
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        serving_lease_lapse(&l->terms, &l->serving_leases[g], cluster_now(c));
+        if (l->serving_leases[g].serving)
+            serving_lease_rename(&l->terms, &l->serving_leases[g]);
+        else if (l->serving_leases[g].keeps && l->serving_leases[g].copied.number == 0)
+            (void)serving_lease_release(
+                &l->serving_leases[g]); /* the grants stay, so the heir has no head start */
+    }
+}
+
+void cluster_rename(struct cluster *c)
+{
+    if (!leases_kept(c))
+        return;
+    c->leases->must_rename = true;
+    c->leases->rename_us = cluster_now(c);
+    failover_rename(c);
+    leases_now(c);
+}
+
+void cluster_transfer_to_self(struct cluster *c)
+{
+    struct leases *l = c->leases;
+
+    if (!leases_kept(c))
+        return;
+    CHECK(!l->must_rename && l->expiry_us == 0);
+    l->expiry_us = cluster_now(c);
+    for (unsigned g = 0; l->bound && g < granules_of(c); g++) {
+        if (l->serving_leases[g].serving && l->until_us[g] > l->expiry_us)
+            l->expiry_us = l->until_us[g];
+    }
+    cluster_rename(c);
+}
+
+void cluster_set_replication(struct cluster *c, bool needs_replica, bool defers_fence)
+{
+    if (c->leases == NULL)
+        return;
+    c->leases->needs_replica = needs_replica;
+    c->leases->defers_fence = defers_fence;
+}
+
+bool fence_is_deferred(const struct cluster *c)
+{
+    return standbys_exist(c) && c->leases->defers_fence;
+}
+
+/* No manifest covers the new data epoch at first. And the later one is usually a standby's failed claim,
+ * which will be withdrawn. */
+bool manifest_must_outbid(struct cluster *c, unsigned g, int64_t now)
+{
+    struct leases *l = c->leases;
+    bool is_outbid = serving_lease_advice(&l->terms, &l->serving_leases[g], now) == SERVING_LEASE_RENAME;
+    struct failover *h;
+
+    if (!l->needs_replica || !standbys_exist(c))
+        return is_outbid;
+    h = &l->failover[g];
+    if (!is_outbid || l->defers_fence)
+        h->outbid_us = 0;
+    else if (h->outbid_us == 0)
+        h->outbid_us = now;
+    return h->outbid_us != 0 && now - h->outbid_us >= WITHDRAWAL_LEASES * c->options.lease_us;
+}
+
+bool cluster_is_renamed(const struct cluster *c)
+{
+    if (leases_kept(c) && c->leases->must_rename)
+        return false;
+    for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++) {
+        if (c->leases->serving_leases[g].serving && !leases_vouched(c, g))
+            return false;
+    }
+    return true;
+}

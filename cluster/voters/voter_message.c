@@ -1,0 +1,54 @@
+#include "cluster/voters/voter_message.h"
+
+#include "cluster/members/message.h"
+
+enum { HEAD = 3 + 5 * 8 };
+
+bool voter_message_is(struct slice packet)
+{
+    return packet.len >= HEAD && packet.data[0] == MESSAGE_VERSION && packet.data[1] >= VOTER_HERE &&
+           packet.data[1] <= VOTER_REFUSED;
+}
+
+size_t voter_message_write(const struct voter_message *m, uint8_t room[VOTER_MESSAGE_MAX])
+{
+    uint64_t numbers[] = {m->list, m->ballot.round, m->ballot.leader, m->accepted.round, m->accepted.leader};
+
+    room[0] = MESSAGE_VERSION;
+    room[1] = (uint8_t)m->type;
+    room[2] = m->flags;
+    for (size_t i = 0; i < 5; i++) {
+        uint64_t number = htobe64(numbers[i]);
+        memcpy(room + 3 + 8 * i, &number, 8);
+    }
+    return HEAD + (m->record.number > 0 ? voters_write(&m->record, room + HEAD) : 0);
+}
+
+bool voter_message_read(struct slice packet, struct voter_message *m)
+{
+    struct slice rest = {packet.data + HEAD, packet.len - HEAD};
+    uint64_t numbers[5];
+
+    if (!voter_message_is(packet))
+        return false;
+    memcpy(numbers, packet.data + 3, sizeof numbers);
+    *m = (struct voter_message){.type = packet.data[1],
+                                .flags = packet.data[2],
+                                .list = be64toh(numbers[0]),
+                                .ballot = {be64toh(numbers[1]), be64toh(numbers[2])},
+                                .accepted = {be64toh(numbers[3]), be64toh(numbers[4])}};
+    if (rest.len > 0 && (!voters_read(&rest, &m->record) || rest.len > 0))
+        return false;
+    /* Rounds must be small enough to be raised further. */
+    if (m->ballot.round > INT64_MAX || m->accepted.round > INT64_MAX)
+        return false;
+    switch (m->type) {
+    case VOTER_HERE: return m->ballot.round == 0 && m->accepted.round == 0;
+    case VOTER_PROMISED: return m->ballot.round > 0 && (m->accepted.round > 0) == (m->record.number > 0);
+    case VOTER_ACCEPT: return m->ballot.round > 0 && m->accepted.round == 0 && m->record.number > 0;
+    case VOTER_PROMISE:
+    case VOTER_ACCEPTED:
+    case VOTER_REFUSED: return m->ballot.round > 0 && m->accepted.round == 0 && m->record.number == 0;
+    }
+    return false;
+}

@@ -1,0 +1,61 @@
+/* voter_message.h - messages about the record of voters (voter_record.h): converts between bytes and structs
+ *
+ * The types continue those of grant_message.h. Older versions count such packets as invalid, and ignore them.
+ * All messages have the same form. Numbers are big-endian:
+ *
+ *   version:1  type:1  flags:1  list:8  round:8 leader:8  round:8 leader:8  record
+ *
+ *   here      74  list              "This is my record, and my state"; also the answer to itself
+ *   promise   75  list ballot       "Please take part in no lower ballot than this one"
+ *   promised  76  list ballot ballot record   "I promise this." The second ballot and the record are what the
+ *                                   voter has already accepted
+ *   accept    77  list ballot record   "Please accept this record as the next one"
+ *   accepted  78  list ballot       "I have accepted it"
+ *   refused   79  list ballot       "I have promised this higher ballot"
+ *
+ * `list` is the hash of the sender's present record. The record is left out if it is that of cluster-seeds.
+ */
+#ifndef CORRAL_VOTER_MESSAGE_H
+#define CORRAL_VOTER_MESSAGE_H
+
+#include "cluster/voters/paxos.h"
+
+enum voter_message_type {
+    VOTER_HERE = 74,
+    VOTER_PROMISE,
+    VOTER_PROMISED,
+    VOTER_ACCEPT,
+    VOTER_ACCEPTED,
+    VOTER_REFUSED
+};
+
+/* The state of a node, in VOTER_HERE. */
+enum {
+    NODE_ASKS = 1,     /* please answer */
+    NODE_IS_READY = 2, /* the node can be a voter: its silence after the start is over */
+    NODE_STOPS = 4,
+    /* the node has no state file or cannot write it, so it cannot be a voter of later records */
+    NODE_FORGETS = 8,
+    NODE_MOVES = 16, /* granules are on the way to or from the node */
+    /* its disk is full or fails. Without NODE_FORGETS, it still writes its state file */
+    NODE_DISK_IS_BAD = 32,
+    NODE_NEEDS_VOTE_FILE = 64, /* as a voter; it can also write its state file, and does not stop */
+    NODE_MAY_SUBSTITUTE = 128  /* see leases_seeds.c */
+};
+
+struct voter_message {
+    enum voter_message_type type;
+    uint8_t flags;
+    uint64_t list;
+    struct ballot ballot, accepted;
+    struct voters_record record; /* number 0: none */
+};
+
+enum { VOTER_MESSAGE_MAX = 3 + 5 * 8 + VOTERS_BYTES_MAX };
+bool voter_message_is(struct slice packet);
+/* Returns the number of bytes. */
+size_t voter_message_write(const struct voter_message *, uint8_t room[VOTER_MESSAGE_MAX]);
+/* Returns false if the packet is invalid. */
+bool voter_message_read(struct slice packet, struct voter_message *);
+
+#endif

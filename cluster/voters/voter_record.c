@@ -1,0 +1,188 @@
+#include "cluster/voters/voter_record.h"
+
+#include <xxhash.h>
+
+#include "server/base/check.h"
+
+/* ---- sets ------------------------------------------------------------- */
+
+bool voters_are_most(uint32_t set, uint32_t yes)
+{
+    return 2 * __builtin_popcount(set & yes) > __builtin_popcount(set);
+}
+
+bool voters_are_enough(const struct voter_sets *sets, uint32_t yes)
+{
+    return voters_are_most(sets->now, yes) && (sets->old == 0 || voters_are_most(sets->old, yes));
+}
+
+struct voter_sets voters_sets(const struct voters_record *r)
+{
+    struct voter_sets sets = {0};
+
+    for (unsigned i = 0; i < r->count; i++) {
+        sets.now |= r->voter[i].sets & VOTER_NOW ? 1U << i : 0;
+        sets.old |= r->voter[i].sets & VOTER_OLD ? 1U << i : 0;
+    }
+    return sets;
+}
+
+unsigned voters_find(const struct voters_record *r, const struct node_id *id)
+{
+    unsigned i = 0;
+
+    while (i < r->count && !node_id_equals(&r->voter[i].id, id))
+        i++;
+    return i;
+}
+
+/* ---- records ---------------------------------------------------------- */
+
+uint64_t voters_hash(const struct voters_record *r)
+{
+    uint8_t bytes[VOTERS_BYTES_MAX];
+
+    return XXH3_64bits(bytes, voters_write(r, bytes));
+}
+
+bool voters_replace(const struct voters_record *r, const struct voters_record *known)
+{
+    return r->number != known->number ? r->number > known->number : voters_hash(r) > voters_hash(known);
+}
+
+struct voters_record voters_joint(const struct voters_record *r, const struct voter *now, unsigned count)
+{
+    struct voters_record joint = *r;
+
+    CHECK(count > 0 && count <= VOTER_SET_MAX && r->count <= VOTER_SET_MAX && !voters_are_joint(r));
+    joint.number++;
+    for (unsigned i = 0; i < joint.count; i++)
+        joint.voter[i].sets = VOTER_OLD;
+    for (unsigned i = 0; i < count; i++) {
+        unsigned at = voters_find(r, &now[i].id);
+
+        if (at < r->count) {
+            joint.voter[at].at = now[i].at;
+            joint.voter[at].sets |= VOTER_NOW;
+            continue;
+        }
+        joint.voter[joint.count] = now[i];
+        joint.voter[joint.count++].sets = VOTER_NOW;
+    }
+    return joint;
+}
+
+struct voters_record voters_final(const struct voters_record *joint)
+{
+    struct voters_record r = {.number = joint->number + 1};
+
+    CHECK(voters_are_joint(joint));
+    for (unsigned i = 0; i < joint->count; i++) {
+        if (!(joint->voter[i].sets & VOTER_NOW))
+            continue;
+        r.voter[r.count] = joint->voter[i];
+        r.voter[r.count++].sets = VOTER_NOW;
+    }
+    return r;
+}
+
+/* In record 0, the ids of the voters are not certain, so only their number is compared. */
+bool voters_may_follow(const struct voters_record *r, const struct voters_record *next)
+{
+    struct voters_record final;
+    unsigned old = 0;
+
+    if (next->number != r->number + 1)
+        return false;
+    if (voters_are_joint(r)) {
+        final = voters_final(r);
+        return voters_hash(&final) == voters_hash(next);
+    }
+    for (unsigned i = 0; i < next->count; i++) {
+        if (!(next->voter[i].sets & VOTER_OLD))
+            continue;
+        old++;
+        if (r->number > 0 && voters_find(r, &next->voter[i].id) == r->count)
+            return false;
+    }
+    return old == r->count;
+}
+
+/* ---- bytes ------------------------------------------------------------ */
+
+static void put(uint8_t **to, const void *bytes, size_t len)
+{
+    memcpy(*to, bytes, len);
+    *to += len;
+}
+
+size_t voters_write(const struct voters_record *r, uint8_t *to)
+{
+    uint64_t number = htobe64(r->number);
+    uint8_t *at = to, count = (uint8_t)r->count;
+
+    put(&at, &number, sizeof number);
+    put(&at, &count, 1);
+    for (unsigned i = 0; i < r->count; i++) {
+        const struct voter *v = &r->voter[i];
+        uint16_t port = htobe16(v->at.port);
+
+        put(&at, &v->sets, 1);
+        put(&at, v->id.bytes, NODE_ID_BYTES);
+        put(&at, v->at.ip, sizeof v->at.ip);
+        put(&at, &port, sizeof port);
+    }
+    return (size_t)(at - to);
+}
+
+static void get(struct slice *from, void *bytes, size_t len)
+{
+    memcpy(bytes, from->data, len);
+    from->data += len;
+    from->len -= len;
+}
+
+/* Each set has at most VOTER_SET_MAX voters, and no node is in the record twice. */
+bool voters_are_valid(const struct voters_record *r)
+{
+    static const struct node_id unknown;
+    struct voter_sets sets = voters_sets(r);
+
+    if (r->number == 0)
+        return r->count == 0;
+
+    for (unsigned i = 0; i < r->count; i++) {
+        const struct voter *v = &r->voter[i];
+
+        if (v->sets == 0 || v->sets > (VOTER_NOW | VOTER_OLD))
+            return false;
+        if (node_id_equals(&v->id, &unknown) ? v->sets != VOTER_OLD : voters_find(r, &v->id) != i)
+            return false;
+    }
+    return r->number < INT64_MAX && sets.now != 0 && __builtin_popcount(sets.now) <= VOTER_SET_MAX &&
+           __builtin_popcount(sets.old) <= VOTER_SET_MAX;
+}
+
+bool voters_read(struct slice *from, struct voters_record *r)
+{
+    uint8_t count;
+
+    *r = (struct voters_record){0};
+    if (from->len < sizeof r->number + 1)
+        return false;
+    get(from, &r->number, sizeof r->number);
+    get(from, &count, 1);
+    r->number = be64toh(r->number);
+    if (count > VOTERS_MAX || from->len < (size_t)count * VOTER_BYTES)
+        return false;
+    for (r->count = 0; r->count < count; r->count++) {
+        struct voter *v = &r->voter[r->count];
+
+        get(from, &v->sets, 1);
+        get(from, v->id.bytes, NODE_ID_BYTES);
+        get(from, v->at.ip, sizeof v->at.ip);
+        get(from, &v->at.port, sizeof v->at.port);
+        v->at.port = be16toh(v->at.port);
+    }
+    return r->number > 0 && voters_are_valid(r);
+}

@@ -1,0 +1,184 @@
+/* voters_report.c - reports which voters answer, and whether this node needs leases, for operators */
+#include "cluster/voters/leases_inside.h"
+
+static enum voter_status state_of(const struct cluster *c, unsigned voter, const struct record *there)
+{
+    const struct leases *l = c->leases;
+    int64_t now = cluster_now(c);
+
+    if (voter_answers(&l->heard[voter], now, c->options.lease_us))
+        return VOTER_STATUS_ANSWERS;
+    if (there != NULL && notes_disk_fails(c, there))
+        return VOTER_STATUS_DISK_FAILS;
+    if (l->other_us[voter] > 0 && now - l->other_us[voter] < c->options.lease_us)
+        return VOTER_STATUS_OTHER_LIST;
+    return there != NULL ? VOTER_STATUS_SILENT : VOTER_STATUS_ABSENT;
+}
+
+/* Returns the voters that answer, and whose processes still run. A grant outlasts the process that has made
+ * it, but will not be renewed. */
+static uint32_t working(const struct cluster *c)
+{
+    uint32_t voters = 0;
+
+    for (unsigned s = 0; s < c->leases->record.count; s++) {
+        const struct record *r = leases_who_has(c, s);
+
+        if (r != NULL && r->state == MEMBER_ALIVE && r->incarnation >> 16 == c->leases->heard[s].boots)
+            voters |= 1U << s;
+    }
+    return voters & leases_answering(c);
+}
+
+/* Returns how many voters vouch for the granule with the fewest of them, among those that this node
+ * serves. */
+static unsigned vouching(const struct cluster *c)
+{
+    const struct leases *l = c->leases;
+    int64_t now = cluster_now(c);
+    uint32_t work = working(c);
+    unsigned least = (unsigned)__builtin_popcount(work);
+
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        uint32_t vouch = serving_lease_vouched(&l->terms, &l->serving_leases[g], now);
+        unsigned voters = (unsigned)__builtin_popcount(vouch & work);
+
+        if (l->serving_leases[g].serving && voters < least)
+            least = voters;
+    }
+    return least;
+}
+
+/* Returns true if the voters that live would still be a majority after one more crash, but those that vouch
+ * would not. The cluster would then continue without the items. */
+static bool is_fragile(const struct cluster *c)
+{
+    const struct leases *l = c->leases;
+    int64_t now = cluster_now(c);
+    uint32_t living = 0, vouch = working(c);
+
+    for (unsigned s = 0; s < l->record.count; s++)
+        living |= (uint32_t)(leases_who_has(c, s) != NULL) << s;
+    for (unsigned g = 0; g < granules_of(c); g++)
+        if (l->serving_leases[g].serving)
+            vouch &= serving_lease_vouched(&l->terms, &l->serving_leases[g], now);
+    /* The last round stands for the crash of a node that is no voter. */
+    for (unsigned s = 0; s <= l->record.count; s++)
+        if (voters_are_enough(&l->terms.sets, living & ~(1U << s)) &&
+            !voters_are_enough(&l->terms.sets, vouch & ~(1U << s)))
+            return true;
+    return false;
+}
+
+/* A voter that has not answered for a gift yet still vouches for the giver, which is enough for an heir. */
+static uint32_t vouch_for_standby(const struct leases *l, const struct serving_lease *t, int64_t now)
+{
+    uint32_t voters = serving_lease_vouched(&l->terms, t, now);
+
+    for (unsigned s = 0; s < l->terms.voters && t->data_epoch.transfers > 0; s++)
+        voters |= (uint32_t)(t->words[s].said == SAID_NOTHING) << s;
+    return voters;
+}
+
+bool cluster_manifest_counts(const struct cluster *c)
+{
+    const struct leases *l = c->leases;
+    int64_t now = cluster_now(c);
+    uint32_t others, vouch;
+
+    if (!standbys_exist(c))
+        return false;
+    others = working(c);
+    for (unsigned s = 0; s < l->record.count; s++)
+        others &= ~((uint32_t)(leases_voter_is_self(c, s) || leading_just_leaves(c, s)) << s);
+    vouch = others;
+    for (unsigned g = 0; g < granules_of(c); g++)
+        if (l->serving_leases[g].keeps &&
+            l->serving_leases[g].copied.number == 0) /* a claim is not in the will */
+            vouch &= vouch_for_standby(l, &l->serving_leases[g], now);
+    return voters_are_enough(&l->terms.sets, others) &&
+           voters_are_most(l->terms.sets.old != 0 ? l->terms.sets.old : l->terms.sets.now, vouch);
+}
+
+static enum cluster_binding binding_of(const struct cluster *c, const struct leases_others *others)
+{
+    if (!leases_kept(c))
+        return CLUSTER_UNASKED;
+    if (c->leases->bound)
+        return CLUSTER_BOUND;
+    if (c->leases->unclear)
+        return CLUSTER_UNCLEAR;
+    if (others->without > 0)
+        return CLUSTER_MIXED;
+    return c->leases->alone ? CLUSTER_ALONE : CLUSTER_BINDS;
+}
+
+/* Voters know the disks of all nodes, and the other nodes know those of the voters. In a large cluster, a
+ * node hears from a voter only now and then, so the last note counts however old it is. */
+static void count_bad_disks(const struct cluster *c, struct cluster_voters *out)
+{
+    struct voters_record voters = leases_record(c);
+    bool votes = voters_find(&voters, &c->self) < voters.count;
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    out->disks_bad = c->leases->disk != CLUSTER_DISK_WORKS;
+    out->disks_failing = c->leases->disk == CLUSTER_DISK_FAILS;
+    while ((r = membership_next(c->members, &cursor)) != NULL) {
+        const struct voter_note *note = r->state <= MEMBER_SUSPECT ? notes_of(c, r) : NULL;
+
+        if (note == NULL || !(note->flags & NODE_DISK_IS_BAD) || node_id_equals(&r->id, &c->self) ||
+            (!votes && voters_find(&voters, &r->id) == voters.count))
+            continue;
+        out->disks_bad++;
+        out->disks_failing += (note->flags & NODE_FORGETS) != 0;
+        if (out->bad_disk_at.port == 0 || (note->flags & NODE_FORGETS))
+            out->bad_disk_at = r->address;
+    }
+}
+
+/* The first record has a time limit here, because a node of an old version or a bad disk can prevent it. */
+static bool voters_change(const struct cluster *c)
+{
+    enum { FIRST_RECORD_LEASES = 3 };
+
+    return c->leases->terms.sets.old != 0 ||
+           (cluster_now(c) - c->members_us < FIRST_RECORD_LEASES * c->options.lease_us &&
+            seeds_need_record(c));
+}
+
+bool cluster_is_bound(const struct cluster *c)
+{
+    return leases_rule(c);
+}
+
+void cluster_voters(const struct cluster *c, struct cluster_voters *out)
+{
+    struct leases_others others = leases_others(c);
+
+    *out = (struct cluster_voters){
+        .binding = binding_of(c, &others), .without = others.without, .one = others.one};
+    if (c->leases != NULL)
+        count_bad_disks(c, out);
+    if (!leases_kept(c))
+        return;
+    out->needed = c->left ? cluster_took_majority(c) : leading_is_stuck(c);
+    out->voters = c->leases->record.count;
+    out->answering = (unsigned)__builtin_popcount(leases_answering(c));
+    out->vouching = vouching(c);
+    out->fragile = is_fragile(c);
+    out->crowded_voters = leading_crowded_zone(c, out->crowded_zone);
+    out->enough = cluster_hears_voters(c);
+    /* `corral restart` waits until all voters vouch. It must also wait for the end of a change. */
+    if (voters_change(c) && out->vouching == out->voters)
+        out->vouching--;
+    out->joint = c->leases->terms.sets.old != 0;
+    for (unsigned s = 0; s < out->voters; s++) {
+        const struct record *r = leases_who_has(c, s);
+
+        out->voter[s] = (struct cluster_voter){
+            .at = leases_voter_at(c, s), .state = state_of(c, s, r), .known = r != NULL};
+        if (r != NULL)
+            out->voter[s].node = r->id;
+    }
+}

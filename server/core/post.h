@@ -1,0 +1,107 @@
+/* post.h - messages between workers ("letters"), for example to send data to clients of another worker.
+ *
+ * A connection belongs to one worker, and only this worker writes to it. So a published message, an
+ * invalidated key or a line of MONITOR is sent as a letter to the inbox of the client's worker. That worker
+ * delivers it after it has finished its current work. A letter contains the ids of its clients. Its text is a
+ * blob, which all letters about the same event share.
+ *
+ * Rules:
+ * (1) Letters from one sender to one worker arrive in the order in which they were sent.
+ * (2) An inbox has at most push-queue-limit bytes. If a letter does not fit, this is counted. Published
+ * messages and lines of MONITOR are then lost. A lost invalidation is replaced by "everything is invalid",
+ * which is always safe.
+ * (3) A thread may send letters while it holds any other lock, because no other lock is taken under the inbox
+ * lock. */
+#ifndef CORRAL_POST_H
+#define CORRAL_POST_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "server/core/session.h"
+#include "server/store/blob.h"
+
+struct server;
+struct worker;
+
+/* A client's id and the index of its worker in one word, so that lists of clients are short. 0: no client. */
+typedef uint64_t post_address;
+enum { ADDRESS_WORKER_SHIFT = 48 };
+static inline post_address address_of(const struct session *s)
+{
+    return s->id | (uint64_t)s->worker << ADDRESS_WORKER_SHIFT;
+}
+static inline uint64_t address_id(post_address a)
+{
+    return a & (((uint64_t)1 << ADDRESS_WORKER_SHIFT) - 1);
+}
+static inline unsigned address_worker(post_address a)
+{
+    return (unsigned)(a >> ADDRESS_WORKER_SHIFT);
+}
+
+enum worker_msg_kind {
+    /* A published message; the text is in RESP2, and in RESP3 only its first byte is different. */
+    WORKER_MSG_MESSAGE,
+    /* The same, for a keyspace event of another node. Clients of cluster-client-port do not get it. */
+    WORKER_MSG_EVENT,
+    WORKER_MSG_LINE, /* for clients that use MONITOR; the text is sent unchanged */
+    /* An array of changed keys, for clients that track them. `about`: the client that changed them, or 0. */
+    WORKER_MSG_INVALID,
+    WORKER_MSG_CHANGED,     /* an array of changed keys, for clients that track all keys with a prefix */
+    WORKER_MSG_ALL_INVALID, /* all keys are invalid; for all clients of the worker that use tracking */
+    /* All keys of other nodes are invalid; for clients that may have read such keys through this node. */
+    WORKER_MSG_ALL_ELSEWHERE,
+    /* Like WORKER_MSG_INVALID, for a client that gets the invalidations of `about`; no body: all keys. */
+    WORKER_MSG_REDIRECTED,
+    /* For `about`: the client to which its invalidations are redirected does not exist. */
+    WORKER_MSG_REDIRECT_LOST,
+    WORKER_MSG_WAKE,     /* try a waiting request again */
+    WORKER_MSG_TIME_OUT, /* end a waiting request as if it had timed out */
+    WORKER_MSG_UNBLOCK,  /* end a waiting request with an error: CLIENT UNBLOCK ERROR */
+    WORKER_MSG_UNPAUSE   /* CLIENT PAUSE has ended; for all clients of the worker */
+};
+
+struct worker_msg {
+    struct worker_msg *next;
+    struct blob *body; /* NULL: none */
+    post_address about;
+    enum worker_msg_kind kind;
+    unsigned worker; /* the index of the worker whose inbox gets the message */
+    uint32_t to_len;
+    uint64_t to[]; /* ids of clients */
+};
+
+/* Frees a message and unpins its body. */
+void worker_msg_free(struct worker_msg *worker_msg);
+
+/* An inbox, embedded in its worker. All fields except `some` are protected by the worker's inbox lock. */
+struct post_box {
+    struct worker_msg *first, *last;
+    size_t bytes;
+    /* A letter did not fit: tell all clients that use tracking that everything is invalid. */
+    bool all_invalid;
+    _Atomic bool some; /* true if the inbox is not empty; can be read without the lock */
+};
+void post_box_clear(struct post_box *box);
+
+/* Sends a letter at once to these addresses, in any order. The letter gets its own pin of the body, so the
+ * caller keeps its pin. */
+void post_to(struct server *server, enum worker_msg_kind kind, struct blob *body, post_address about,
+             const post_address *to, size_t n);
+/* The same, but the letter first goes to the outbox of the calling worker. The worker sends it after the
+ * current batch and before the replies of that batch. This is so cheap that it may be done under the lock of
+ * a shard. */
+void post_later(struct server *server, enum worker_msg_kind kind, struct blob *body, post_address about,
+                const post_address *to, size_t n);
+/* Sends a letter without a list of clients, for example WORKER_MSG_ALL_INVALID, to every worker at once. */
+void post_everybody(struct server *server, enum worker_msg_kind kind);
+/* Sends the letters that post_later() has collected. */
+void post_flush(struct worker *worker);
+
+/* Returns the worker that runs in the calling thread, or NULL if this thread is no worker. */
+struct worker *post_me(void);
+void post_set_me(struct worker *worker);
+
+#endif

@@ -1,0 +1,78 @@
+/* transaction.h - the requests that a session has queued after MULTI, and its watched keys.
+ *
+ * Requests are copied into the queue. Their number is limited by client-multi-limit, and their size by
+ * client-multi-bytes-limit. A large value that is in a blob is not copied but pinned. If a request cannot be
+ * queued, the transaction fails: EXEC executes nothing, and returns EXECABORT as in redis. The handlers are
+ * in command/transaction_commands.c. */
+#ifndef CORRAL_TRANSACTION_H
+#define CORRAL_TRANSACTION_H
+
+#include "server/core/watch.h"
+
+struct command;
+struct script;
+
+struct queued {
+    struct queued *next;
+    const struct command *command;
+    struct request request;
+    struct key first_key; /* like that of struct exec, so that it is hashed only once; data NULL: unknown */
+    struct blob *backing; /* the blob that contains the bytes of the request, or NULL */
+    /* The script whose text the request contains, or NULL; remote/ask/script_text.h */
+    struct script *script;
+    struct slice words[]; /* followed by the bytes of the words, if there is no blob */
+};
+
+/* What another node had for a key when the client watched it; gather/expected.h. */
+struct expected_mark {
+    uint64_t cas;     /* changes whenever the key changes. 0: unknown */
+    uint8_t hash[16]; /* of the value, for nodes of older versions. Zeros: there was none */
+};
+struct expected {
+    struct expected *next;
+    struct expected_mark mark;
+    uint32_t len;
+    uint8_t name[];
+};
+
+struct transaction {
+    struct queued *first, *last;
+    uint32_t len;
+    size_t bytes, blobs; /* used memory, and the part of it that is in blobs */
+    bool spoilt;         /* a request could not be queued, so EXEC will fail */
+    struct watch_list watched;
+    struct expected *expected;
+    uint32_t expected_len;
+};
+
+/* Returns the transaction of a session, and creates it if necessary. Returns NULL if memory is short. */
+struct transaction *transaction_of(struct session *session);
+/* Returns the memory used by queued requests and watched keys. Adds the part that is in blobs to *blobs. */
+size_t transaction_holds(const struct session *session, size_t *blobs);
+/* Call this when the session ends. */
+void transaction_free(struct server *server, struct session *session);
+
+/* For WATCH: adds a key. Returns false if client-watch-limit or watch-limit is reached, or if memory is
+ * short. The session must have a transaction. */
+bool transaction_watch(struct exec *x, const struct key *key);
+/* EXEC will only be successful if the key has not changed since then. Returns false if client-watch-limit is
+ * reached, or if memory is short. The session must have a transaction. */
+bool transaction_expect(struct exec *x, struct slice name, struct expected_mark mark);
+/* Forgets the watched keys. */
+void transaction_unwatch(struct server *server, struct session *session);
+/* For MULTI: the following requests are queued. */
+void transaction_begin(struct session *session);
+/* Adds a request to the queue and replies QUEUED. If this is impossible, replies with the reason, and EXEC
+ * will fail. The number of arguments and the keys must have been checked before. */
+void transaction_queue(struct exec *x, const struct command *command, const struct request *rq);
+/* Makes EXEC fail, because a request could not be queued. Does nothing outside of MULTI. */
+void transaction_spoil(struct session *session);
+/* Replies that the number of arguments is wrong. If the command is EXEC, this also ends the transaction. */
+void transaction_refuse_arity(struct exec *x, const struct command *command);
+/* Ends MULTI and returns the queued requests, which the caller must free. */
+struct queued *transaction_take(struct session *session);
+void transaction_free_queued(struct queued **queued);
+/* For DISCARD and RESET: frees the queued requests, and forgets the watched keys. */
+void transaction_end(struct server *server, struct session *session);
+
+#endif

@@ -1,0 +1,416 @@
+#include "server/herd/fill_profiles.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/herd/bins.h"
+#include "server/herd/loads/fetching.h"
+
+enum {
+    SETS = 256,
+    WAYS = 4,
+    STRIPES = 16,
+    FULL = 256, /* at this number, all counts are halved, so that old habits are forgotten */
+    FEW = 3,    /* with fewer values than this, nothing is known yet */
+    SOME = 8,   /* with fewer misses than this, it is not clear that they are not filled */
+    MANY = 32, /* if nearly none of this number of misses is followed by a value, no client waits, in spite of
+                  a rule */
+    /* A miss is judged after this time at the earliest, because its value may still come. */
+    MAX_WAIT_MS = 300,
+    SAMPLES = 64,   /* in each period of this length */
+    TOOK_SHIFT = 2, /* a longer time changes the average by a quarter of the difference */
+    /* Of two times that are compared, the longer one counts as at most this, or as twice the other. */
+    TOOK_LONG_MS = 800,
+    /* After two clients that had to wait for themselves, no client has to. */
+    TWICE_STEP = 2,
+    TWICE_SURE = 2,
+    TWICE_MOST = 8,
+    /* After so many waits in vain, no request waits until this many values have come. */
+    VAIN_SURE = 4,
+    VAIN = 1024,
+    VAIN_APART_MS = 250, /* waits at the same time count once, because the machine may have been busy */
+    /* The same while it is not known whether clients fill such keys. */
+    VAIN_UNKNOWN = 2,
+    VAIN_UNKNOWN_APART_MS = 100,
+    /* So many waits for new kinds may be in vain. Each value of a new kind allows one more. Some programs
+     * have a kind for each key, such as "user5:name". */
+    TRIES = 4,
+    /* Keys without a prefix have their own part of the table, because there may be many. */
+    SETS_OF_KEYS = SETS / 4,
+    /* One value over another connection may be a writer's. More of them show a pool. */
+    STRAYS_SURE = 2,
+    STRAYS_MOST = 8,
+    MEMORY_MS = 10 * 60 * 1000, /* for how long a pool and the slowest load are remembered */
+    FEW_LEASES = 5,             /* with fewer fills than this, a percentile makes no sense */
+    MARGIN_MS = 10,             /* added to leases for delays in the network and in both schedulers */
+};
+
+enum flag { FILLED = 1, RARELY = 2, LOOKS_TWICE = 4, IN_VAIN = 8, NEVER = 16, POOLED = 32, MEASURED = 64 };
+
+struct row {
+    _Atomic uint32_t tag; /* from the hash of the prefix; 0: free */
+    _Atomic uint32_t flags;
+    _Atomic uint32_t took_ms, slowest_ms;
+    _Atomic uint32_t busy_ms;      /* the lower half of `period`, once it has enough samples */
+    _Atomic uint32_t p99_ms, seen; /* of the fills in `bins` */
+    /* The rest is under the stripe's lock. */
+    uint32_t sent, filled, repeats, samples;
+    uint32_t young[2]; /* the latest misses, which are not in `sent` yet: of this period and the one before */
+    instant period;
+    uint32_t twice, vain;
+    uint32_t strays;
+    instant strayed_at, slowest_at;
+    instant vain_at; /* when a wait in vain was last counted */
+    uint64_t noted;  /* the value of stripe.notes at the last update */
+    uint16_t bins[BINS];
+};
+
+struct stripe {
+    pthread_mutex_t lock;
+    uint64_t notes;
+};
+
+struct fill_profiles {
+    struct stripe stripes[STRIPES];
+    struct row rows[SETS][WAYS];
+    _Atomic int tries; /* how many more waits for new kinds may be in vain */
+};
+
+struct fill_profiles *fill_profiles_new(void)
+{
+    struct fill_profiles *h = calloc(1, sizeof *h);
+
+    if (h == NULL)
+        return NULL;
+    atomic_init(&h->tries, TRIES);
+    for (unsigned i = 0; i < STRIPES; i++)
+        pthread_mutex_init(&h->stripes[i].lock, NULL);
+    return h;
+}
+
+void fill_profiles_free(struct fill_profiles **fill_profiles)
+{
+    if (*fill_profiles == NULL)
+        return;
+    for (unsigned i = 0; i < STRIPES; i++)
+        pthread_mutex_destroy(&(*fill_profiles)->stripes[i].lock);
+    free(*fill_profiles);
+    *fill_profiles = NULL;
+}
+
+/* ---- rows ---- */
+
+struct place {
+    unsigned set;
+    uint32_t tag;
+};
+
+static struct place place_of(struct prefix prefix)
+{
+    uint32_t tag = (uint32_t)(prefix.hash >> 32);
+    uint64_t set =
+        prefix.none ? prefix.hash % SETS_OF_KEYS : SETS_OF_KEYS + prefix.hash % (SETS - SETS_OF_KEYS);
+
+    return (struct place){(unsigned)set, tag != 0 ? tag : 1};
+}
+
+static int way_of(const struct fill_profiles *h, struct place p)
+{
+    for (int way = 0; way < WAYS; way++) {
+        if (atomic_load_explicit(&h->rows[p.set][way].tag, memory_order_relaxed) == p.tag)
+            return way;
+    }
+    return -1;
+}
+
+/* Returns a row of zeros if the kind is unknown. */
+static const struct row *row_of(const struct fill_profiles *h, struct prefix prefix)
+{
+    static const struct row unknown;
+    struct place p = place_of(prefix);
+    int way = way_of(h, p);
+
+    return way >= 0 ? &h->rows[p.set][way] : &unknown;
+}
+
+/* Another prefix may take over the row in the meantime. Then a single request is treated wrongly. */
+struct fill_profile fill_profiles_of(const struct fill_profiles *h, struct prefix prefix, instant steady)
+{
+    const struct row *r = row_of(h, prefix), *all = prefix.none ? row_of(h, prefix_none()) : r;
+    uint32_t flags = atomic_load_explicit(&r->flags, memory_order_relaxed);
+    uint32_t busy_ms = atomic_load_explicit(&all->busy_ms, memory_order_relaxed);
+
+    /* If clients rarely fill keys without a prefix, there is no need to follow each of them. */
+    if ((flags & ~(uint32_t)MEASURED) == 0)
+        flags |= atomic_load_explicit(&all->flags, memory_order_relaxed) & RARELY;
+    if (!(flags & FILLED) && atomic_load_explicit(&h->tries, memory_order_relaxed) <= 0)
+        flags |= IN_VAIN;
+    return (struct fill_profile){.filled = flags & FILLED,
+                                 .rarely = flags & RARELY,
+                                 .never = flags & NEVER,
+                                 .in_vain = flags & IN_VAIN,
+                                 .looks_twice = flags & LOOKS_TWICE,
+                                 .young = atomic_load_explicit(&all->seen, memory_order_relaxed) < MANY,
+                                 .pooled = atomic_load_explicit(&all->flags, memory_order_relaxed) & POOLED,
+                                 .slowest_ms = atomic_load_explicit(&all->slowest_ms, memory_order_relaxed),
+                                 .measured = flags & MEASURED,
+                                 .busy = busy_ms != 0 && (uint32_t)steady.ms - busy_ms < MAX_WAIT_MS,
+                                 .took_ms = atomic_load_explicit(&r->took_ms, memory_order_relaxed)};
+}
+
+unsigned fill_profiles_stopped(const struct fill_profiles *h)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < SETS * WAYS; i++)
+        n += (atomic_load_explicit(&h->rows[i / WAYS][i % WAYS].flags, memory_order_relaxed) &
+              (RARELY | IN_VAIN)) != 0;
+    return n;
+}
+
+/* Another prefix may take over the row in the meantime. Then the length of a single lease is wrong. */
+uint32_t fill_profiles_lease_ms(const struct fill_profiles *h, struct prefix prefix,
+                                const struct fill_profiles_bounds *b)
+{
+    const struct row *r = row_of(h, prefix_together(prefix));
+    uint32_t seen = atomic_load_explicit(&r->seen, memory_order_relaxed);
+    uint64_t ms = 0;
+
+    if (seen > 0)
+        ms = (uint64_t)atomic_load_explicit(&r->p99_ms, memory_order_relaxed) * 3 / 2 + MARGIN_MS;
+    if (seen < FEW_LEASES && ms < b->default_ms)
+        ms = b->default_ms;
+    if (ms < b->min_ms)
+        ms = b->min_ms;
+    return ms > b->max_ms ? b->max_ms : (uint32_t)ms;
+}
+
+/* Other threads may read the first fields meanwhile. */
+static void forget(struct row *r)
+{
+    for (_Atomic uint32_t *at = &r->flags; at <= &r->seen; at++)
+        atomic_store_explicit(at, 0, memory_order_relaxed);
+    memset(&r->sent, 0, sizeof *r - offsetof(struct row, sent));
+}
+
+/* Locks the stripe of a prefix, and returns its row. If it has none, replaces the oldest row of its set. */
+static struct row *begin(struct fill_profiles *h, struct prefix prefix, struct stripe **stripe)
+{
+    struct place p = place_of(prefix);
+    struct stripe *s = *stripe = &h->stripes[p.set % STRIPES];
+    struct row *set = h->rows[p.set], *r;
+    int way;
+
+    pthread_mutex_lock(&s->lock);
+    s->notes++;
+    way = way_of(h, p);
+    if (way < 0) {
+        way = 0;
+        for (int i = 1; i < WAYS; i++) {
+            if (set[i].noted < set[way].noted)
+                way = i;
+        }
+        forget(&set[way]);
+        atomic_store_explicit(&set[way].tag, p.tag, memory_order_relaxed);
+    }
+    r = &set[way];
+    r->noted = s->notes;
+    return r;
+}
+
+/* As long as few misses are judged, the latest ones count, too, except those of one load. Misses of the same
+ * keys only count until there is a value of any key. */
+static uint32_t judge(const struct row *r)
+{
+    uint32_t repeats = r->filled == 0 ? r->repeats : 0, judged = r->sent > 0 ? r->sent + repeats : 0;
+    uint32_t all = r->sent + r->young[0] + r->young[1] + repeats;
+    uint32_t sent = judged < SOME && all > judged + FETCHING_COUNTED ? all - FETCHING_COUNTED : judged;
+    bool never =
+        r->filled == 0 ? all >= MANY || r->vain >= VAIN_UNKNOWN : r->vain >= VAIN_SURE && r->filled * 8 < all;
+
+    if (r->filled * 3 >= sent * 2)
+        return r->filled >= FEW ? FILLED : 0;
+    return (never ? NEVER : 0) | (judged < SOME ? 0 : RARELY);
+}
+
+/* Ends a change of the row: halves the counts if they are large, so that older events count less, and
+ * publishes the result for readers without the lock. */
+static uint32_t end(struct row *r, struct stripe *s)
+{
+    uint32_t flags = (r->twice > TWICE_SURE ? LOOKS_TWICE : 0) | (r->strays >= STRAYS_SURE ? POOLED : 0);
+
+    if (r->sent + r->filled >= FULL * 2) {
+        r->sent /= 2;
+        r->filled /= 2;
+        r->young[0] /= 2;
+        r->young[1] /= 2;
+    }
+    flags |= judge(r);
+    if ((flags & FILLED) || r->vain > 0)
+        flags |= MEASURED;
+    if (r->vain >= (flags & FILLED ? VAIN_SURE : VAIN_UNKNOWN))
+        flags |= IN_VAIN;
+    atomic_store_explicit(&r->flags, flags, memory_order_relaxed);
+    pthread_mutex_unlock(&s->lock);
+    return flags;
+}
+
+/* ---- noting ---- */
+
+/* Counts a sample, and begins a new period if it is time. */
+static void count_sample(struct row *r, instant steady)
+{
+    if (r->period.ms == 0 || since(steady, r->period).ms >= MAX_WAIT_MS) {
+        r->sent += r->young[1];
+        r->young[1] = r->young[0];
+        r->young[0] = r->samples = 0;
+        r->period = steady;
+    }
+    if (++r->samples == SAMPLES)
+        atomic_store_explicit(&r->busy_ms, (uint32_t)r->period.ms, memory_order_relaxed);
+}
+
+/* Counts a client that was sent to load a key. It counts only after a while, because its value may still
+ * come. */
+static void note_sent(struct fill_profiles *h, struct prefix prefix, bool repeats, instant steady)
+{
+    struct stripe *s;
+    struct row *r = begin(h, prefix, &s);
+
+    count_sample(r, steady);
+    r->young[0] += !repeats;
+    r->repeats += repeats && r->repeats < MANY;
+    end(r, s);
+}
+
+void fill_profiles_sent(struct fill_profiles *h, struct prefix prefix, bool repeats, instant steady)
+{
+    note_sent(h, prefix, repeats, steady);
+    if (prefix.none)
+        note_sent(h, prefix_none(), repeats, steady);
+}
+
+static uint32_t limited_by(uint32_t ms, uint32_t other_ms)
+{
+    uint32_t most = other_ms > TOOK_LONG_MS / 2 ? other_ms * 2 : TOOK_LONG_MS;
+
+    return ms < most ? ms : most;
+}
+
+/* One slow query must not stop clients from waiting for the next ones. So a shorter time counts for more. A
+ * time that may include a wait must not make the next waits much longer. */
+static uint32_t average(uint32_t before, const struct fetching_value *v)
+{
+    uint32_t took_ms = (uint32_t)v->took.ms, most = before + before / 4 + 1;
+
+    if (before == 0)
+        return took_ms + (took_ms == 0);
+    if (took_ms < before)
+        return (limited_by(before, took_ms) + took_ms + 1) / 2;
+    if (v->unsure)
+        return took_ms < most ? took_ms : most;
+    return before + ((limited_by(took_ms, before) - before) >> TOOK_SHIFT);
+}
+
+/* ---- the length of leases ---- */
+
+static uint32_t p99_of(const struct row *r, uint32_t seen)
+{
+    uint32_t above = seen / 100, passed = 0;
+
+    for (unsigned i = BINS; i-- > 0;) {
+        passed += r->bins[i];
+        if (passed > above)
+            return bin_top(i);
+    }
+    return 0;
+}
+
+void fill_profiles_took(struct fill_profiles *h, struct prefix prefix, uint32_t took_ms, instant steady)
+{
+    struct stripe *s;
+    struct row *r = begin(h, prefix_together(prefix), &s);
+    uint32_t seen = atomic_load_explicit(&r->seen, memory_order_relaxed);
+
+    count_sample(r, steady);
+    if (seen >= FULL) {
+        seen = 0;
+        for (unsigned i = 0; i < BINS; i++)
+            seen += r->bins[i] /= 2;
+    }
+    if (since(steady, r->strayed_at).ms >= MEMORY_MS)
+        r->strays = 0;
+    if (took_ms > atomic_load_explicit(&r->slowest_ms, memory_order_relaxed) ||
+        since(steady, r->slowest_at).ms >= MEMORY_MS) {
+        atomic_store_explicit(&r->slowest_ms, took_ms, memory_order_relaxed);
+        r->slowest_at = steady;
+    }
+    r->bins[bin_of(took_ms)]++;
+    atomic_store_explicit(&r->seen, ++seen, memory_order_relaxed);
+    atomic_store_explicit(&r->p99_ms, p99_of(r, seen), memory_order_relaxed);
+    end(r, s);
+}
+
+/* ---- values that follow a miss ---- */
+
+/* Learns from a value that a client has stored after a miss. */
+static void note_filled(struct fill_profiles *h, struct prefix prefix, const struct fetching_value *v)
+{
+    struct stripe *s;
+    struct row *r = begin(h, prefix, &s);
+    uint32_t before = atomic_load_explicit(&r->took_ms, memory_order_relaxed);
+
+    /* The later values of a crowd say little, because many queries at once make the database slow. */
+    if (v->measures)
+        atomic_store_explicit(&r->took_ms, average(before, v), memory_order_relaxed);
+    if (v->answers > 0 && r->filled < FEW && atomic_load_explicit(&h->tries, memory_order_relaxed) < TRIES)
+        atomic_fetch_add_explicit(&h->tries, 1, memory_order_relaxed);
+    r->filled += v->answers;
+    if (v->gains || r->vain >= VAIN_SURE)
+        r->vain -= r->vain > 0;
+    if (v->looked_twice && r->twice < TWICE_MOST)
+        r->twice += TWICE_STEP;
+    else if (v->strayed && r->twice > 0) /* the connection may have served another thread */
+        r->twice--;
+    end(r, s);
+}
+
+void fill_profiles_filled(struct fill_profiles *h, struct prefix prefix, const struct fetching_value *v)
+{
+    note_filled(h, prefix, v);
+    if (prefix.none)
+        note_filled(h, prefix_none(), v);
+}
+
+void fill_profiles_strayed(struct fill_profiles *h, struct prefix prefix, bool was_writer, instant steady)
+{
+    struct stripe *s;
+    struct row *r = begin(h, prefix_together(prefix), &s);
+
+    if (was_writer) {
+        r->strays -= r->strays > 0;
+    } else {
+        r->strays += r->strays < STRAYS_MOST;
+        r->strayed_at = steady;
+    }
+    end(r, s);
+}
+
+bool fill_profiles_vain(struct fill_profiles *h, struct prefix prefix, instant steady)
+{
+    struct stripe *s;
+    struct row *r = begin(h, prefix, &s);
+    uint32_t before = atomic_load_explicit(&r->flags, memory_order_relaxed);
+    int64_t apart_ms = judge(r) == FILLED ? VAIN_APART_MS : VAIN_UNKNOWN_APART_MS;
+
+    if (r->vain < VAIN_SURE && (r->vain_at.ms == 0 || since(steady, r->vain_at).ms >= apart_ms)) {
+        r->vain_at = steady;
+        if (r->filled == 0)
+            atomic_fetch_sub_explicit(&h->tries, 1, memory_order_relaxed);
+        if (++r->vain == VAIN_SURE)
+            r->vain = VAIN;
+    }
+    return end(r, s) & ~before & IN_VAIN;
+}

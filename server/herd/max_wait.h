@@ -1,0 +1,24 @@
+/* max_wait.h - how long a read may wait for a value that another client loads.
+ *
+ * Some clients give up early, and some raise an error when too many of their connections are in use. */
+#ifndef CORRAL_MAX_WAIT_H
+#define CORRAL_MAX_WAIT_H
+
+#include "server/core/exec.h"
+
+/* Returns at most half of the client's time-out, and at most MAX_WAIT_MOST_MS. */
+enum { MAX_WAIT_MOST_MS = 400 }; /* most clients give up after a second or later */
+uint32_t max_wait_ms(const struct exec *x);
+
+/* Call this when CLIENT SETINFO has set the name of the library. */
+void max_wait_learn_library(struct session *session);
+
+/* redis-py opens 100 connections at most. Its requests that wait are counted for each address. Returns NULL
+ * for all other clients. */
+enum { MAX_WAIT_POOLS = 1024, MAX_WAIT_POOL_WAITS_MAX = 80 };
+struct max_wait_pools {
+    _Atomic uint32_t waiting[MAX_WAIT_POOLS];
+};
+_Atomic uint32_t *max_wait_pool(struct max_wait_pools *pools, const struct exec *x);
+
+#endif

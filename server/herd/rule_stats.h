@@ -1,0 +1,48 @@
+/* rule_stats.h - statistics of herd protection for each rule. Any thread may update them. */
+#ifndef CORRAL_RULE_STATS_H
+#define CORRAL_RULE_STATS_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+#include "server/herd/bins.h"
+
+enum { TALLY_GLOB_MAX = 256, TALLIES = 128 };
+
+struct tally {
+    /* The pattern of the rule; "": this struct is free. Only changed while no thread uses the struct. */
+    char glob[TALLY_GLOB_MAX];
+    _Atomic uint64_t parked_now, parked;
+    _Atomic uint64_t fetches; /* clients that got a miss together with the right to fill the key */
+    _Atomic uint64_t avoided; /* requests that were answered with a value that another client loaded */
+    _Atomic uint64_t stale;   /* the part of `avoided` that got an expired value */
+    _Atomic uint64_t early;   /* the part of `fetches` that began before the value had expired */
+    _Atomic uint64_t late;    /* fills that came too late and were refused */
+    _Atomic uint64_t expired; /* leases that expired */
+    /* Requests that got a miss at once, because keys with this prefix are rarely filled. */
+    _Atomic uint64_t not_parked;
+    /* Requests that got an error, because too many fetches were running. */
+    _Atomic uint64_t turned_away;
+    _Atomic uint64_t waits[BINS];
+    /* The limit of running fetches; NULL: the rule never had one. Exists as long as the server. */
+    struct limit *limit;
+};
+
+static inline void tally_add(_Atomic uint64_t *figure, uint64_t n)
+{
+    atomic_fetch_add_explicit(figure, n, memory_order_relaxed);
+}
+static inline uint64_t tally_get(const _Atomic uint64_t *figure)
+{
+    return atomic_load_explicit(figure, memory_order_relaxed);
+}
+static inline void tally_wait(_Atomic uint64_t *waits, int64_t ms)
+{
+    tally_add(&waits[bin_of(ms > 0 ? (ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX) : 0)], 1);
+}
+/* Returns the time within which `percent` of the requests were answered, or 0 if there was none. */
+uint32_t tally_quantile(const _Atomic uint64_t *waits, unsigned percent);
+/* Sets everything except parked_now to 0. */
+void tally_reset(struct tally *tally);
+
+#endif

@@ -1,0 +1,250 @@
+#include "server/nodes/handover/joint/hosting.h"
+
+#include "cluster/slot.h"
+#include "protocol/key_names.h"
+#include "server/base/gate.h"
+#include "server/base/lock.h"
+#include "server/core/changes.h"
+#include "server/journal/core/standby_records.h"
+#include "server/nodes/control/routes.h"
+#include "server/nodes/handover/retention.h"
+#include "server/nodes/handover/joint/joint_inside.h"
+#include "server/nodes/locations/joint_keys.h"
+
+enum {
+    ORPHAN_MS = 300, /* a frozen guest is usually confirmed within this time */
+    ORPHANS = 1024,  /* in each tick */
+    MAX_WAIT_MS = 2000,
+};
+
+/* ---- arriving and leaving ---- */
+
+uint64_t hosting_for(struct worker *w, uint8_t db, struct slice name)
+{
+    const struct server *server = w->server;
+
+    if (server->notes == NULL || w->routes.routes->holders[0] != ROUTE_HERE ||
+        !serving_is_strict(&server->serving) || !store_keeps(server->store, db, name))
+        return 0;
+    return joint_keys_host(server->joint_keys).own;
+}
+
+static void drop_item(struct server *server, struct store_local *local, const struct key *key)
+{
+    struct store_edit e;
+
+    if (notes_get(server->notes, NOTE_GUEST, key, NULL))
+        (void)notes_record(server, local, NOTE_GUEST, key, NULL, false);
+    store_edit_begin(server->store, local, key, clock_items(), &e);
+    store_edit_drop_moved(&e);
+    store_edit_end(&e);
+    journal_end_notes(server->journal, local);
+}
+
+/* If this node does not keep the key, its replies would not wait for the note. */
+bool hosting_store(struct worker *w, const struct key *key, const struct wire_item *wire_item,
+                   uint64_t settled, uint64_t host, uint64_t stay)
+{
+    struct server *server = w->server;
+    struct note note = {.party = host, .number = stay};
+
+    retention_make_way(server, w->exec.local, key);
+    drop_item(server, w->exec.local, key);
+    if (host != 0 && !notes_record(server, w->exec.local, NOTE_GUEST, key, &note,
+                                   !store_keeps(server->store, key->db, key_slice(key))))
+        return false;
+    if (wire_item != NULL && !move_store_item(w, wire_item, settled, NULL))
+        counter_add(&w->counters, joined_lost, 1);
+    journal_end_notes(server->journal, w->exec.local);
+    return true;
+}
+
+static bool is_valid(const struct server *server, const struct note *note)
+{
+    struct joint_keys_host host = joint_keys_host(server->joint_keys);
+
+    return note->party == host.own || note->party == host.adopted;
+}
+
+void hosting_put_away(struct server *server, struct store_local *local, const struct key *key)
+{
+    struct store_edit e;
+    struct note note;
+
+    if (server->notes == NULL) {
+        drop_item(server, local, key);
+        return;
+    }
+    LOCKED(retention_lock(server, key));
+    if (retention_has(server, key, PEER_BACK))
+        return;
+    if (!notes_get(server->notes, NOTE_GUEST, key, &note) || !is_valid(server, &note)) {
+        drop_item(server, local, key);
+        return;
+    }
+    store_edit_begin(server->store, local, key, clock_items(), &e);
+    retention_take(server, &e, PEER_BACK);
+}
+
+bool hosting_answers_for_dead(struct server *server)
+{
+    struct joint_keys_host host = joint_keys_host(server->joint_keys);
+
+    return host.is_adopting || (host.adopted != 0 && clock_ticks_ms() < host.adopted_until_ms);
+}
+
+bool hosting_must_stay(struct server *server)
+{
+    return hosting_answers_for_dead(server) ||
+           clock_ticks_ms() < joint_keys_host(server->joint_keys).stays_until_ms;
+}
+
+bool hosting_holds_on(struct server *server)
+{
+    return joint_keys_host(server->joint_keys).questions > 0 || notes_count(server->notes, NOTE_GUEST) > 0 ||
+           hosting_must_stay(server);
+}
+
+/* ---- going home ---- */
+
+static void give_back(struct worker *w, const struct node_question *q, const struct key *key,
+                      const struct note *asked, struct out *out, size_t begun)
+{
+    struct joint_keys *j = w->server->joint_keys;
+    struct note note;
+
+    if (!notes_get(w->server->notes, NOTE_GUEST, key, &note) || note.party != asked->party ||
+        note.number != asked->number) {
+        if (asked->party == joint_keys_host(j).own &&
+            joint_keys_may_come(j, key->db, key_slice(key), asked->number))
+            move_give_no_item(q, out, TAKEN_LATER);
+        else
+            move_give_never(out);
+    } else if (retention_has(w->server, key, PEER_BACK)) {
+        (void)move_give_retained(w, q, key, out, begun);
+    } else if (joint_keys_has_just_arrived(j, key->db, key_slice(key), w->steady)) {
+        move_give_no_item(q, out, TAKEN_LATER);
+    } else if (move_give_noted(w, q, key, out, begun)) {
+        changes_moved(w->server, key);
+        joint_keys_item_left(j, key->db, key_slice(key));
+    }
+}
+
+/* Only the node that serves granule 0 knows what has become of a host. */
+void hosting_give_back(struct worker *w, const struct node_question *q, uint64_t host, struct slice keys,
+                       struct out *out)
+{
+    struct joint_keys_host here = joint_keys_host(w->server->joint_keys);
+    bool knows = w->routes.routes->holders[0] == ROUTE_HERE && !routes_are_void(w->server, &w->routes) &&
+                 !(host == here.adopted && here.is_adopting);
+    bool is_gone = knows && host != here.own && host != here.adopted;
+    struct note asked = {.party = host};
+    struct slice name;
+    size_t begun;
+    uint8_t db;
+
+    out_commit(out,
+               number_put(out_room(out, JOINT_PROCESS_BYTES),
+                          is_gone ? joint_keys_process(w->server->joint_keys) : host, JOINT_PROCESS_BYTES));
+    begun = out->len;
+    while (!is_gone && joint_cut_back(&keys, &asked.number, &db, &name)) {
+        struct key key = store_key_in(w->server->store, db, name);
+
+        joint_begin_alone(w, &key);
+        if (!knows || joint_is_busy(w) || joint_script_has_priority(w) || q->terms == NULL ||
+            !q->terms->retains)
+            move_give_no_item(q, out, TAKEN_LATER);
+        else
+            give_back(w, q, &key, &asked, out, begun);
+        gate_open(w->server->gate, w->index);
+    }
+}
+
+/* ---- orphans ---- */
+
+bool hosting_is_needed(struct worker *w, uint8_t db, struct slice name)
+{
+    struct node_id recipient;
+
+    return routes_holder(w->routes.routes, slot_of_key(name)) != ROUTE_HERE ||
+           joint_keys_place(w->server->joint_keys, db, name, &recipient) != JOINT_KEYS_HOME ||
+           routes_are_void(w->server, &w->routes);
+}
+
+/* The guest may have come again since the home was asked. */
+static void drop_orphan(struct worker *w, uint8_t db, struct slice name, int64_t asked_ms)
+{
+    struct key key = store_key_in(w->server->store, db, name);
+    LOCKED(retention_lock(w->server, &key));
+    struct note note;
+
+    if (notes_get(w->server->notes, NOTE_RETAINED, &key, &note) && note.party == PEER_BACK &&
+        (int64_t)note.local < asked_ms)
+        retention_drop(w->server, w->exec.local, &key);
+}
+
+/* A home of an older version answers nothing, and cannot have inherited a note. */
+static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
+{
+    struct question *q = arg;
+    struct worker *w = q->worker;
+    struct slice keys = {q->body + JOINT_PROCESS_BYTES, q->len - JOINT_PROCESS_BYTES}, name;
+    bool enters = answer->end == CALL_ANSWERED && !w->exec.alone;
+    uint8_t db;
+
+    if (enters) {
+        gate_enter(w->server->gate, w->index);
+        for (size_t i = 0; key_name_cut(&keys, &db, &name); i++) {
+            if (i >= answer->bytes.len || answer->bytes.data[i] == 0)
+                drop_orphan(w, db, name, call->began.ms);
+        }
+        gate_leave(w->server->gate, w->index);
+    }
+    question_free(q);
+}
+
+static void ask_home(struct question *q)
+{
+    struct call_options o = {.kind = PEER_SPARED, .max_wait_ms = MAX_WAIT_MS, .done = on_answer, .arg = q};
+
+    if (!question_may_send(q, PEER_SPARED) ||
+        call_message(q->worker, q->member, (struct slice){q->body, q->len}, &o) == NULL)
+        question_free(q);
+}
+
+static bool is_orphan(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const struct worker *w = arg;
+
+    (void)db;
+    return note->party == PEER_BACK && w->steady.ms - (int64_t)note->local >= ORPHAN_MS &&
+           routes_holder(w->routes.routes, slot_of_key(name)) != ROUTE_NOBODY;
+}
+
+void hosting_tick(struct worker *w)
+{
+    struct question *questions = NULL, *next;
+    struct out names = {0};
+    struct slice name;
+    uint8_t db;
+
+    (void)notes_select(w->server->notes, NOTE_RETAINED, is_orphan, w, ORPHANS, &names);
+    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
+        uint16_t home = routes_holder(w->routes.routes, slot_of_key(name));
+        struct key key = store_key_in(w->server->store, db, name);
+        struct note note;
+
+        if (!notes_get(w->server->notes, NOTE_GUEST, &key, &note) || !is_valid(w->server, &note) ||
+            (home == ROUTE_HERE && !hosting_is_needed(w, db, name)))
+            drop_orphan(w, db, name, w->steady.ms);
+        else if (home == ROUTE_HERE)
+            joint_keys_want_back(w->server->joint_keys, db, name);
+        else
+            question_add(&questions, w, home, db, name);
+    }
+    out_free(&names);
+    for (struct question *q = questions; q != NULL; q = next) {
+        next = q->next;
+        ask_home(q);
+    }
+}

@@ -1,0 +1,46 @@
+/* hosting.h - the joint node's kept guests, which survive its crash and that of their home
+ * (cluster/REPLICATION.md).
+ *
+ * Such a guest has a NOTE_GUEST from its arrival until its home has confirmed that it is back. If this node
+ * must not serve it any more, it is frozen, and is an *orphan* until some node asks for it. All functions do
+ * nothing harmful without the option standby. */
+#ifndef CORRAL_HOSTING_H
+#define CORRAL_HOSTING_H
+
+#include "server/core/node_question.h"
+#include "server/core/state.h"
+
+/* The number of a host is even, and that of a process is odd. */
+static inline bool is_host(uint64_t number)
+{
+    return number % 2 == 0;
+}
+
+/* Returns the host that asks for this key, or 0 if its stay needs no notes. */
+uint64_t hosting_for(struct worker *w, uint8_t db, struct slice name);
+/* Stores a guest, and its note if `host` is not 0. `parcel` is NULL if the key has no item. Returns false if
+ * memory is short. */
+struct wire_item;
+bool hosting_store(struct worker *w, const struct key *key, const struct wire_item *wire_item,
+                   uint64_t settled, uint64_t host, uint64_t stay);
+/* Removes the item of a guest that this node does not serve. With a valid note, it is frozen. Call it inside
+ * the gate, and before the guest is forgotten. */
+void hosting_put_away(struct server *server, struct store_local *local, const struct key *key);
+
+/* Answers a BACK that names a host. `keys` is the rest of its body. */
+void hosting_give_back(struct worker *w, const struct node_question *q, uint64_t host, struct slice keys,
+                       struct out *out);
+/* Returns true if the home of this key still needs what the joint node has of it, or cannot tell. */
+bool hosting_is_needed(struct worker *w, uint8_t db, struct slice name);
+/* Asks the homes of orphans whether they are needed. Worker 0 calls it regularly, within a batch. */
+void hosting_tick(struct worker *w);
+
+/* Returns true if granule 0 has to stay at this node. */
+bool hosting_holds_on(struct server *server);
+/* The same for a reason that does not end when the guests have gone. */
+bool hosting_must_stay(struct server *server);
+/* Returns true while homes may ask this node for the guests of a dead joint node. No will names that host,
+ * and no heir gets these items. */
+bool hosting_answers_for_dead(struct server *server);
+
+#endif

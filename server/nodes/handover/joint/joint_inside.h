@@ -1,0 +1,147 @@
+/* joint_inside.h - what the files about the joint node share; see joint.h.
+ *
+ *   joint.c          finds out where keys are, and brings those of a request
+ *   joint_question.c  questions between nodes, and the items in their answers
+ *   joint_home.c     the other side: sends keys away, and takes them back
+ *   joint_script.c   brings keys that a script, or SORT, has not declared
+ *   hosting.c        kept keys at the joint node, with the option standby
+ *   joint_tidy.c     gives back what is not needed any more */
+#ifndef CORRAL_JOINT_INSIDE_H
+#define CORRAL_JOINT_INSIDE_H
+
+#include "server/core/post.h"
+#include "server/nodes/handover/handover_inside.h"
+#include "server/nodes/handover/joint/joint.h"
+#include "server/nodes/handover/wire_item.h"
+#include "server/nodes/near/borrowed.h"
+#include "server/nodes/remote/link/link.h"
+
+/* The state of this module in each worker. */
+struct joint_state {
+    /* For joint.c: a request has just waited in vain for a key that no node serves, or that its home refuses.
+     * Those that begin before this time do not wait for such keys. */
+    instant homeless_until;
+    instant moves_began; /* for joint_script.c: since when scripts wait for moving slots; ms 0: they do not */
+    bool scripts_ask_all; /* some script has asked all nodes when it could not start again */
+    /* The current request, and joint_keys_version() when its keys were found here. */
+    struct {
+        const struct command *command;
+        const struct request *request;
+        uint64_t version;
+    } placed;
+    int64_t renews_none_until_ms; /* see joint_keeps_declared() */
+};
+
+enum {
+    JOINT_PROCESS_BYTES = 8,
+    JOINT_LOOK_MS = 2,      /* between two looks for keys that are on their way */
+    JOINT_FLUSH_MS = 50,    /* a flush that still waits for keys says so again within this time */
+    JOINT_CONNECT_MS = 100, /* how long a request waits for new connections to other nodes */
+};
+
+/* ---- joint_question.c ---- */
+
+/* Removes a number from the beginning of the bytes. Returns false if it is not complete. */
+bool joint_cut_number(struct slice *bytes, unsigned len, uint64_t *value);
+
+/* A question to another node about some keys, and the names of these keys. */
+struct question {
+    struct question *next;
+    struct worker *worker;
+    post_address who; /* the request that needs the keys, or 0 */
+    struct node_id to;
+    uint16_t member;
+    uint64_t settled; /* for wire_item_store() */
+    bool ends_stays;  /* the answer to a BACK has ended the stay of some noted key */
+    uint64_t host;    /* for a JOIN with kept keys: see hosting_for() */
+    struct clock_sample sent;
+    bool failed; /* memory was short */
+    size_t len, cap;
+    uint8_t *body;
+};
+
+/* `process` is the first field of the body. Returns NULL if memory is short. */
+struct question *question_new(struct worker *w, uint16_t member, uint64_t process);
+void question_free(struct question *q);
+/* Returns room for so many bytes, and question_key() appends a key. They fail if memory is short. */
+uint8_t *question_room(struct question *q, size_t more);
+bool question_key(struct question *q, uint8_t db, struct slice name);
+/* Appends a key to the question of the list that is for this home, or to a new one. */
+void question_add(struct question **list, struct worker *w, uint16_t home, uint8_t db, struct slice name);
+bool question_may_send(const struct question *q, enum peer_kind kind);
+/* Sends a JOIN or BACK, which then belongs to the move. `options` needs no `arg`. Returns the number of the
+ * move, or 0 if it could not be sent. */
+uint64_t question_send(struct question *q, struct move_options options);
+/* Sends a SPARED, and frees the question. */
+void question_tell(struct question *q);
+
+/* Stores an item that has arrived from another node; NULL: there is none. An older one with this key may be
+ * left from an earlier time, in which this node served its slot. */
+void joint_store_item(struct worker *w, const struct key *key, const struct wire_item *wire_item,
+                      uint64_t settled);
+/* Counts a key whose item, if it had one, is lost, and notes this for CORRAL WHY. */
+void joint_note_lost(struct worker *w, const struct key *key);
+/* Reads what another node has sent for one key. `written` is that of the answer, and the times of the parcel
+ * count from w->now. Returns false if the answer is malformed. */
+bool joint_cut_item(struct worker *w, struct slice *bytes, instant written, const struct key *key,
+                    enum taken_what *what, struct wire_item *wire_item);
+/* Removes the next key from the body of a BACK. */
+bool joint_cut_back(struct slice *keys, uint64_t *number, uint8_t *db, struct slice *name);
+/* Returns true if a script has paused and has perhaps changed a key. */
+bool joint_is_busy(const struct worker *w);
+/* Closes the gate for this key, so that no other worker executes a request about it. */
+void joint_begin_alone(struct worker *w, const struct key *key);
+
+/* ---- joint.c ---- */
+
+/* The keys of a request that are searched, and the questions about those that are not here. */
+struct search {
+    struct exec *x;
+    struct question *questions;
+    bool all;
+    bool lacks_room; /* this node has just had no room for one of them */
+    bool now;        /* for a script that cannot wait */
+};
+void joint_look_for(void *search, struct slice name);
+/* Asks for the keys that are not here. */
+struct search joint_look_for_all(struct exec *x, const struct command *c, const struct request *rq);
+/* Sends a JOIN, or ends it at once if that is impossible. Returns the number of its move, or 0. */
+uint64_t joint_ask(struct question *q, enum move_urge urge);
+/* Asks a home for a longer grant, if it ends soon. */
+void joint_renew(struct worker *w, uint16_t home, const struct clock_sample *now);
+/* Returns true if the current request may wait until this worker has connected to a node for the first time.
+ */
+
+/* ---- joint_home.c ---- */
+
+/* Returns which node has a key that belongs to this node: ROUTE_HERE, a member, or ROUTE_NOBODY while the key
+ * is on its way. */
+uint16_t joint_place_of_away(struct worker *w, uint8_t db, struct slice name);
+/* Asks for all keys that should come back. */
+void joint_call_back(struct worker *w);
+/* The same for noted keys if this node serves granule 0 itself. Call it between requests. */
+void joint_call_back_here(struct worker *w);
+bool joint_any_key(void *arg, uint8_t db, struct slice name);
+
+/* ---- joint_script.c ---- */
+
+/* Returns true if this worker has just begun to connect to some node. */
+bool joint_is_connecting(struct worker *w, int64_t most_ms);
+/* Returns false while this worker connects to some node, or one of its links is about to be replaced. */
+bool joint_has_links(struct worker *w);
+bool joint_has_time(const struct exec *x);
+bool joint_is_hopeless(struct exec *x, const struct command *c, const struct request *rq);
+/* Call it when a request gives up. If one of its keys has no node, or a home that refuses it, the next such
+ * requests give up sooner. */
+void joint_waited_in_vain(struct exec *x, const struct command *c, const struct request *rq);
+/* A running script cannot get a key whose slot is changing its node. So a late script
+ * (locations/joint_keys.h) does not begin while slots move. Returns true if the request waits for this
+ * reason. */
+bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq);
+/* Nor can it get a key from an answer that waits for the heir, because no worker would send that answer. Call
+ * this when the request has become alone. Returns true if it waits for this reason. */
+bool joint_script_lets_items_go(struct exec *x, const struct command *c, const struct request *rq);
+/* Returns true if such a script has waited for a while, so no more guests should leave before it has run. */
+bool joint_script_has_priority(const struct worker *w);
+
+#endif

@@ -1,0 +1,195 @@
+/* joint_tidy.c - gives keys back that no joint request needs any more, and deletes those that their homes
+ * have given up. */
+#include <limits.h>
+
+#include <utlist.h>
+
+#include "cluster/slot.h"
+#include "server/base/gate.h"
+#include "server/base/log.h"
+#include "server/core/blocked_pops.h"
+#include "server/core/changes.h"
+#include "server/core/state.h"
+#include "server/nodes/control/control.h"
+#include "server/nodes/control/routes.h"
+#include "server/nodes/handover/joint/joint_inside.h"
+#include "server/nodes/locations/joint_keys.h"
+#include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/handover/joint/hosting.h"
+#include "server/nodes/locations/move_notes.h"
+
+enum {
+    LOOKED_THROUGH = 256,      /* number of guests that are checked in each turn */
+    IDLE_MS = 1000,            /* a key goes home when no joint request has needed it for this time */
+    IDLE_BYTES = 4096,         /* a large key stays for one more second for each of these bytes */
+    IDLE_MOST_MS = 600 * 1000, /* no key stays longer than this without being needed */
+    SILENCES = 10, /* a joint node has gone if it is silent for this multiple of cluster-lease-ms */
+};
+
+/* ---- in the background ---- */
+
+static bool has_gone(void *arg, const struct node_id *recipient)
+{
+    const struct view *view = arg;
+    uint16_t member = view_find(view, recipient);
+
+    return member == NOBODY || view->members[member].state == VIEW_FAILED;
+}
+
+/* The guests of one turn that are not needed any more. */
+struct tidying {
+    struct worker *worker;
+    bool all; /* this node is not the joint node any more */
+    struct question *spared, *lost;
+    uint64_t homes; /* a bit for each home of a guest, by the last bits of its index */
+};
+
+/* Decides what to do with a key of another node: keep it, give it back, or delete it because its node does
+ * not rely on this one any more. */
+static bool tidy(void *arg, uint8_t db, struct slice name, const struct node_id *home, enum guest_state state,
+                 instant needed)
+{
+    struct tidying *t = arg;
+    const struct routes *r = t->worker->routes.routes;
+    uint16_t holder = routes_holder(r, slot_of_key(name));
+
+    if (state == GUEST_COMES || holder >= ROUTE_HERE)
+        return false;
+    if (state == GUEST_NOT || !node_id_equals(&r->view->members[holder].id, home))
+        question_add(&t->lost, t->worker, holder, db, name);
+    else if (t->all || !is_before(t->worker->steady, after(needed, (span){IDLE_MS})))
+        question_add(&t->spared, t->worker, holder, db, name);
+    t->homes |= (uint64_t)1 << holder % 64;
+    return false;
+}
+
+/* Deletes the items of keys that their homes have given up. */
+static void delete_lost(struct worker *w, const struct question *q)
+{
+    const struct routes *r = w->routes.routes;
+    struct joint_keys *j = w->server->joint_keys;
+    struct slice keys = {q->body + JOINT_PROCESS_BYTES, q->len - JOINT_PROCESS_BYTES}, name;
+    uint8_t db;
+
+    while (key_name_cut(&keys, &db, &name)) {
+        struct key key = store_key_in(w->server->store, db, name);
+        uint16_t holder = routes_holder(r, slot_of_key(name));
+
+        joint_begin_alone(w, &key);
+        if (holder < ROUTE_HERE &&
+            joint_keys_guest(j, db, name, &r->view->members[holder].id, &q->sent) == GUEST_NOT) {
+            hosting_put_away(w->server, w->exec.local, &key);
+            changes_moved(w->server, &key); /* also if there was no item: clients keep misses, too */
+            joint_keys_forget(j, db, name);
+        }
+        gate_open(w->server->gate, w->index);
+    }
+}
+
+/* A large value stays longer, because moving it takes long. Keys for which clients wait stay, too, and so
+ * does the list to which a waiting BLMOVE will move its element. Otherwise the client would have to wait for
+ * that list once more when the element arrives. */
+static bool is_idle(struct worker *w, const struct key *key, instant needed)
+{
+    struct store_peek peek;
+    int64_t ms = IDLE_MS;
+
+    if (blocked_pops_has(w->server, key) || blocked_pops_may_fill(w->server, key))
+        return false;
+    if (store_look(w->exec.store, w->exec.local, key, w->now, false, &peek) != PEEK_MISS)
+        ms += (int64_t)peek.len / IDLE_BYTES * 1000;
+    return !is_before(w->steady, after(needed, (span){ms < IDLE_MOST_MS ? ms : IDLE_MOST_MS}));
+}
+
+/* Tells a node which of its keys the joint node does not need any more. That node then takes them back. */
+static void send_spared(struct worker *w, struct question *q, bool all)
+{
+    struct question *idle = question_new(w, q->member, joint_keys_process(w->server->joint_keys));
+    struct slice keys = {q->body + JOINT_PROCESS_BYTES, q->len - JOINT_PROCESS_BYTES}, name;
+    uint8_t db;
+
+    while (idle != NULL && key_name_cut(&keys, &db, &name)) {
+        struct key key = store_key_in(w->server->store, db, name);
+
+        if (all || is_idle(w, &key, joint_keys_needed(w->server->joint_keys, db, name)))
+            question_key(idle, db, name);
+    }
+    if (idle != NULL)
+        question_tell(idle);
+}
+
+static void tidy_up(struct worker *w)
+{
+    struct clock_sample now;
+    struct tidying t = {.worker = w,
+                        .all = w->routes.routes->holders[0] != ROUTE_HERE ||
+                               control_drains(w->server->control) ||
+                               option_live(w->exec.options, joined_keys_max) == 0 ||
+                               (joint_keys_is_closed(w->server->joint_keys, 0, w->steady) &&
+                                notes_count(w->server->notes, NOTE_GUEST) > 0)};
+    struct question *q, *next;
+
+    clock_sample_now(&now);
+    joint_keys_look_through(w->server->joint_keys, t.all ? UINT_MAX : LOOKED_THROUGH, tidy, &t);
+    for (uint16_t i = 0; i < w->routes.routes->view->member_count; i++) {
+        if ((t.homes >> i % 64 & 1) && i != w->routes.routes->self) {
+            joint_renew(w, i, &now);
+            tracked_rely_on(w, i);
+        }
+    }
+    for (q = t.lost; q != NULL; q = next) {
+        next = q->next;
+        delete_lost(w, q);
+        question_free(q);
+    }
+    for (q = t.spared; q != NULL; q = next) {
+        next = q->next;
+        send_spared(w, q, t.all);
+        question_free(q);
+    }
+}
+
+static void note_lost(void *arg, uint8_t db, struct slice name)
+{
+    struct worker *w = arg;
+    struct key key = store_key_in(w->server->store, db, name);
+
+    joint_note_lost(w, &key);
+}
+
+static void report_lost(struct worker *w)
+{
+    size_t lost = joint_keys_each_lost(w->server->joint_keys, note_lost, w);
+
+    if (lost > 0)
+        log_event(LOG_LEVEL_WARNING, "joined_keys_lost", "keys=%zu", lost);
+}
+
+void joint_tick(struct worker *w)
+{
+    struct joint_keys *j = w->server->joint_keys;
+    struct joint_keys_sizes sizes;
+    const struct routes *r;
+
+    if (w->index != 0 || w->links == NULL)
+        return;
+    report_lost(w);
+    sizes = joint_keys_sizes(j);
+    if (sizes.away + sizes.guests + notes_count(w->server->notes, NOTE_GUEST) == 0)
+        return;
+    gate_enter(w->server->gate, w->index);
+    routes_enter(w->server, &w->routes);
+    if ((r = w->routes.routes) != NULL) {
+        (void)joint_keys_give_up(j, has_gone, (void *)(uintptr_t)r->view, w->steady,
+                                 (span){SILENCES * option_live(w->exec.options, cluster_lease_ms)});
+        report_lost(w);
+        if (control_drains(w->server->control))
+            joint_keys_want_all_back(j, joint_any_key, NULL);
+        hosting_tick(w);
+        joint_call_back(w);
+        joint_call_back_here(w);
+        tidy_up(w);
+    }
+    routes_leave(&w->routes);
+    gate_leave(w->server->gate, w->index);
+}

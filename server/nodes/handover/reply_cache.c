@@ -1,0 +1,252 @@
+#include "server/nodes/handover/reply_cache.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include <utlist.h>
+
+#include "server/base/check.h"
+#include "server/base/lock.h"
+
+struct cached_reply {
+    struct cached_reply *next, *prev;
+    uint64_t number;
+    struct cached_reply_load load;
+    instant began;
+    bool is_written; /* false: a worker still executes the question */
+    uint8_t *bytes;  /* NULL if memory was short */
+    size_t len;
+};
+
+/* A process that has asked for items. */
+struct asker {
+    struct asker *next;
+    uint64_t process, floor;
+    uint64_t bytes, unevictable; /* of all its shipments */
+    instant heard;
+    struct cached_reply *reply_cache; /* ordered by their numbers */
+};
+
+struct reply_cache {
+    pthread_mutex_t lock;
+    struct asker *askers;
+};
+
+struct reply_cache *reply_cache_new(void)
+{
+    struct reply_cache *all = calloc(1, sizeof *all);
+
+    if (all != NULL)
+        pthread_mutex_init(&all->lock, NULL);
+    return all;
+}
+
+static void drop(struct asker *a, struct cached_reply *s)
+{
+    CHECK(a->bytes >= s->len && a->unevictable >= s->load.unevictable);
+    a->bytes -= s->len;
+    a->unevictable -= s->load.unevictable;
+    DL_DELETE(a->reply_cache, s);
+    free(s->bytes);
+    free(s);
+}
+
+static void forget(struct reply_cache *all, struct asker *a)
+{
+    while (a->reply_cache != NULL)
+        drop(a, a->reply_cache);
+    LL_DELETE(all->askers, a);
+    free(a);
+}
+
+void reply_cache_free(struct reply_cache **reply_cache)
+{
+    struct reply_cache *all = *reply_cache;
+
+    *reply_cache = NULL;
+    if (all == NULL)
+        return;
+    while (all->askers != NULL)
+        forget(all, all->askers);
+    pthread_mutex_destroy(&all->lock);
+    free(all);
+}
+
+static struct asker *asker_of(const struct reply_cache *all, uint64_t process)
+{
+    struct asker *a;
+
+    LL_SEARCH_SCALAR(all->askers, a, process, process);
+    return a;
+}
+
+/* Returns the last shipment whose number is not higher, or NULL. Most questions are new ones, so the search
+ * begins at the end. */
+static struct cached_reply *last_up_to(const struct asker *a, uint64_t number)
+{
+    struct cached_reply *s = a->reply_cache != NULL ? a->reply_cache->prev : NULL;
+
+    while (s != NULL && s->number > number)
+        s = s != a->reply_cache ? s->prev : NULL;
+    return s;
+}
+
+void reply_cache_confirm(struct reply_cache *all, uint64_t process, uint64_t floor, instant now)
+{
+    LOCKED(&all->lock);
+    struct asker *a = asker_of(all, process);
+
+    if (a == NULL) {
+        if ((a = calloc(1, sizeof *a)) == NULL)
+            return;
+        a->process = process;
+        LL_PREPEND(all->askers, a);
+    }
+    a->heard = now;
+    if (floor > a->floor)
+        a->floor = floor;
+    while (a->reply_cache != NULL && a->reply_cache->number < a->floor)
+        drop(a, a->reply_cache);
+}
+
+static enum cached_reply_state repeat(const struct cached_reply *s, struct out *out,
+                                      struct cached_reply_news *news)
+{
+    if (s->bytes == NULL)
+        return s->is_written ? CACHED_REPLY_OVER : CACHED_REPLY_LATER;
+    out_append(out, s->bytes, s->len);
+    news->began = s->began;
+    return CACHED_REPLY_AGAIN;
+}
+
+enum cached_reply_state reply_cache_begin(struct reply_cache *all, struct cached_reply_id id, instant now,
+                                          struct out *out, struct cached_reply_news *news)
+{
+    LOCKED(&all->lock);
+    struct asker *a = asker_of(all, id.process);
+    struct cached_reply *before, *s;
+
+    if (a == NULL)
+        return CACHED_REPLY_LATER;
+    if (id.number < a->floor)
+        return CACHED_REPLY_OVER;
+    if ((before = last_up_to(a, id.number)) != NULL && before->number == id.number)
+        return repeat(before, out, news);
+    /* The question at the floor never waits, because the floor can rise only after it. */
+    if ((a->bytes >= REPLY_CACHE_BYTES && id.number > a->floor) || (s = malloc(sizeof *s)) == NULL)
+        return CACHED_REPLY_LATER;
+    *s = (struct cached_reply){.number = id.number, .began = now};
+    DL_APPEND_ELEM(a->reply_cache, before, s);
+    news->unevictable = a->unevictable;
+    return CACHED_REPLY_NEW;
+}
+
+/* Takes over `bytes`. */
+static void keep(struct reply_cache *all, struct cached_reply_id id, uint8_t *bytes, size_t len,
+                 struct cached_reply_load load)
+{
+    LOCKED(&all->lock);
+    struct asker *a = asker_of(all, id.process);
+    struct cached_reply *s = a != NULL ? last_up_to(a, id.number) : NULL;
+
+    if (s == NULL || s->number != id.number) { /* the asking node has given up meanwhile */
+        free(bytes);
+        return;
+    }
+    CHECK(!s->is_written);
+    s->is_written = true;
+    s->bytes = bytes;
+    s->len = len;
+    s->load = load;
+    a->bytes += len;
+    a->unevictable += load.unevictable;
+}
+
+void reply_cache_end(struct reply_cache *all, struct cached_reply_id id, struct slice answer,
+                     struct cached_reply_load load)
+{
+    uint8_t *bytes = answer.len > 0 ? malloc(answer.len) : NULL;
+
+    if (bytes != NULL)
+        memcpy(bytes, answer.data, answer.len);
+    keep(all, id, bytes, bytes != NULL ? answer.len : 0, load);
+}
+
+uint64_t reply_cache_write_off(struct reply_cache *all, struct cached_reply_id id)
+{
+    LOCKED(&all->lock);
+    struct asker *a = asker_of(all, id.process);
+    struct cached_reply *s = a != NULL ? last_up_to(a, id.number) : NULL;
+    uint64_t lost;
+
+    if (s == NULL || s->number != id.number)
+        return 0;
+    lost = s->load.last_copies;
+    s->load.last_copies = 0;
+    return lost;
+}
+
+uint64_t reply_cache_write_off_ended(struct reply_cache *all,
+                                     bool (*has_ended)(void *arg, const struct holder *recipient), void *arg)
+{
+    uint64_t lost = 0;
+    LOCKED(&all->lock);
+
+    for (const struct asker *a = all->askers; a != NULL; a = a->next) {
+        for (struct cached_reply *s = a->reply_cache; s != NULL; s = s->next) {
+            if (s->load.last_copies == 0 || !has_ended(arg, &s->load.recipient))
+                continue;
+            lost += s->load.last_copies;
+            s->load.last_copies = 0;
+        }
+    }
+    return lost;
+}
+
+bool reply_cache_is_open(struct reply_cache *all, instant since)
+{
+    LOCKED(&all->lock);
+
+    for (const struct asker *a = all->askers; a != NULL; a = a->next) {
+        for (const struct cached_reply *s = a->reply_cache; s != NULL; s = s->next) {
+            if (!is_before(s->began, since))
+                return true;
+        }
+    }
+    return false;
+}
+
+static uint64_t last_copies_for(const struct asker *a)
+{
+    uint64_t count = 0;
+
+    for (const struct cached_reply *s = a->reply_cache; s != NULL; s = s->next)
+        count += s->load.last_copies;
+    return count;
+}
+
+uint64_t reply_cache_last_copies(struct reply_cache *all)
+{
+    uint64_t count = 0;
+    LOCKED(&all->lock);
+
+    for (const struct asker *a = all->askers; a != NULL; a = a->next)
+        count += last_copies_for(a);
+    return count;
+}
+
+uint64_t reply_cache_expire(struct reply_cache *all, instant now)
+{
+    uint64_t lost = 0;
+    struct asker *next;
+    LOCKED(&all->lock);
+
+    for (struct asker *a = all->askers; a != NULL; a = next) {
+        next = a->next;
+        if (since(now, a->heard).ms < REPLY_CACHE_KEPT_MS)
+            continue;
+        lost += last_copies_for(a);
+        forget(all, a);
+    }
+    return lost;
+}

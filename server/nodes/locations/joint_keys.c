@@ -1,0 +1,177 @@
+/* joint_keys.c - what joint_keys_away.c and joint_keys_guests.c have in common, and the scripts that need
+ * other nodes. */
+#include "server/nodes/locations/joint_keys_inside.h"
+
+#include <stdlib.h>
+#include <sys/random.h>
+
+#include <xxhash.h>
+
+#include "server/base/check.h"
+
+uint64_t joint_keys_new_host(const struct joint_keys *j)
+{
+    return (XXH3_64bits_withSeed(&j->host.own, sizeof j->host.own, j->process) | 2) & ~UINT64_C(1);
+}
+
+struct joint_keys *joint_keys_new(void)
+{
+    struct joint_keys *j = calloc(1, sizeof *j);
+
+    if (j == NULL)
+        return NULL;
+    if (getrandom(&j->process, sizeof j->process, 0) != sizeof j->process)
+        j->process = (uint64_t)(uintptr_t)j;
+    j->process |= 1;
+    j->host.own = joint_keys_new_host(j);
+    j->number = j->first_number = j->process >> 2; /* so the stays of different homes differ */
+    pthread_mutex_init(&j->lock, NULL);
+    return j;
+}
+
+void joint_keys_free(struct joint_keys **joint_keys)
+{
+    struct joint_keys *j = *joint_keys;
+
+    *joint_keys = NULL;
+    if (j == NULL)
+        return;
+    while (j->away != NULL)
+        joint_keys_drop_away(j, j->away);
+    (void)joint_keys_each_lost(j, NULL, NULL);
+    while (j->guests != NULL)
+        joint_keys_drop_guest(j, j->guests);
+    while (j->homes != NULL) {
+        struct home *h = j->homes;
+
+        j->homes = h->next;
+        free(h);
+    }
+    pthread_mutex_destroy(&j->lock);
+    free(j);
+}
+
+/* ---- names ---- */
+
+size_t joint_keys_make_id(uint8_t id[1 + STORE_KEY_MAX], uint8_t db, struct slice name)
+{
+    CHECK(name.len <= STORE_KEY_MAX);
+    id[0] = db;
+    if (name.len > 0)
+        memcpy(id + 1, name.data, name.len);
+    return 1 + name.len;
+}
+
+void joint_keys_count(struct joint_keys *j, _Atomic uint32_t *all, const uint8_t *id, size_t len,
+                      uint32_t more)
+{
+    uint32_t in_slot = atomic_fetch_add(&j->in_slot[slot_of_key(joint_keys_name_in(id, len))], more);
+    uint32_t before = atomic_fetch_add(all, more);
+
+    CHECK(more == 1 || (in_slot > 0 && before > 0));
+    atomic_fetch_add(&j->version, 1);
+}
+
+bool joint_keys_in_slot(const struct joint_keys *j, unsigned slot)
+{
+    return (atomic_load_explicit(&j->away_len, memory_order_acquire) |
+            atomic_load_explicit(&j->guests_len, memory_order_acquire)) != 0 &&
+           atomic_load_explicit(&j->in_slot[slot], memory_order_acquire) != 0;
+}
+
+uint64_t joint_keys_version(const struct joint_keys *j)
+{
+    return atomic_load_explicit(&j->version, memory_order_acquire);
+}
+
+uint64_t joint_keys_process(const struct joint_keys *j)
+{
+    return j->process;
+}
+
+void joint_keys_close(struct joint_keys *j, unsigned granule, instant until)
+{
+    atomic_store(&j->closed_until_ms[granule], until.ms);
+}
+
+bool joint_keys_is_closed(const struct joint_keys *j, unsigned granule, instant now)
+{
+    return now.ms < atomic_load(&j->closed_until_ms[granule]);
+}
+
+void joint_keys_flush_waits(struct joint_keys *j, enum joint_keys_flush where, instant until)
+{
+    atomic_store(&j->flush_until_ms[where], until.ms);
+}
+
+bool joint_keys_is_flushing(const struct joint_keys *j, enum joint_keys_flush where, instant now)
+{
+    return now.ms < atomic_load(&j->flush_until_ms[where]);
+}
+
+void joint_keys_shut(struct joint_keys *j)
+{
+    LOCKED(&j->lock);
+
+    j->is_shut = true;
+}
+
+bool joint_keys_is_shut(struct joint_keys *j)
+{
+    LOCKED(&j->lock);
+
+    return j->is_shut;
+}
+
+/* Never 0, which means an unused place. */
+static uint64_t script_mark(struct slice script)
+{
+    return XXH3_64bits(script.data, script.len) | 1;
+}
+
+void joint_keys_note_script(struct joint_keys *j, struct slice script)
+{
+    uint64_t mark = script_mark(script);
+
+    atomic_store(&j->scripts[mark / 2 % SCRIPTS], mark);
+    atomic_store(&j->some_scripts, true);
+}
+
+bool joint_keys_knows_script(const struct joint_keys *j, struct slice script)
+{
+    uint64_t mark;
+
+    if (!atomic_load_explicit(&j->some_scripts, memory_order_relaxed))
+        return false;
+    mark = script_mark(script);
+    return atomic_load(&j->scripts[mark / 2 % SCRIPTS]) == mark;
+}
+
+void joint_keys_note_late_script(struct joint_keys *j, struct slice script)
+{
+    uint64_t mark = script_mark(script);
+
+    atomic_store(&j->late_scripts[mark / 2 % SCRIPTS], mark);
+}
+
+bool joint_keys_is_late_script(const struct joint_keys *j, struct slice script)
+{
+    uint64_t mark;
+
+    if (!atomic_load_explicit(&j->some_scripts, memory_order_relaxed))
+        return false;
+    mark = script_mark(script);
+    return atomic_load(&j->late_scripts[mark / 2 % SCRIPTS]) == mark;
+}
+
+struct joint_keys_sizes joint_keys_sizes(const struct joint_keys *j)
+{
+    return (struct joint_keys_sizes){atomic_load(&j->away_len), atomic_load(&j->guests_len)};
+}
+
+bool joint_keys_has_granted(struct joint_keys *j, uint64_t number)
+{
+    LOCKED(&j->lock);
+
+    return number > j->first_number && number <= j->number;
+}

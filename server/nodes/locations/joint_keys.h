@@ -1,0 +1,266 @@
+/* joint_keys.h - the keys that one node serves for others, because some requests need them together.
+ *
+ * Scripts, transactions, RENAME or BLPOP may need keys of several nodes. One node executes all such requests,
+ * the *joint node* (joint/joint.h). It gets each key from the node that serves the key's slot, which is
+ * called the *home* of the key. From then on the joint node serves the key, also for all other requests,
+ * until the home takes it back.
+ *
+ * This module only remembers which keys these are. At their home, they are *away*. At the joint node, they
+ * are *guests*.
+ *
+ * Rules:
+ * (1) The joint node may serve guests only during a *grant* of their home. The grant begins before the joint
+ * node asks for it, and is measured by the clock on which most time has passed. The home waits longer than it
+ * has said. So the joint node stops first; only a script that has begun goes on with its declared keys.
+ * (2) The home gives up a key that is away only if the grant is over and the joint node has gone. The key is
+ * then a miss. Everything that the joint node got before is void. The joint node learns this from `since` in
+ * the next answer of the home, and ignores older answers.
+ * (3) Keys are known by their whole names. If two keys had the same hash, one of them could otherwise be
+ * served by two nodes.
+ *
+ * (4) With the option standby, kept keys are *noted*. They are never given up, but asked back from whichever
+ * node serves granule 0 (joint/hosting.h).
+ *
+ * Any thread may call these functions. `db` is the store's number of a database. */
+#ifndef CORRAL_JOINT_KEYS_H
+#define CORRAL_JOINT_KEYS_H
+
+#include "cluster/node_id.h"
+#include "server/nodes/near/borrowed.h"
+#include "server/store/store.h"
+
+struct joint_keys;
+
+/* Returns NULL if there is not enough memory. */
+struct joint_keys *joint_keys_new(void);
+void joint_keys_free(struct joint_keys **joint_keys);
+
+/* Returns false if no key of this slot is away or a guest. Takes no lock, so most requests cost no more. */
+bool joint_keys_in_slot(const struct joint_keys *joint_keys, unsigned slot);
+/* Returns a number that changes whenever a key leaves this node or arrives. */
+uint64_t joint_keys_version(const struct joint_keys *joint_keys);
+/* Returns a number that is different in each process. */
+uint64_t joint_keys_process(const struct joint_keys *joint_keys);
+
+/* Sends no more keys of this granule away until then. */
+void joint_keys_close(struct joint_keys *joint_keys, unsigned granule, instant until);
+bool joint_keys_is_closed(const struct joint_keys *joint_keys, unsigned granule, instant now);
+
+/* A flush waits for keys to go home: one at this node, or one at the home of some guests. */
+enum joint_keys_flush { FLUSH_HERE, FLUSH_ELSEWHERE, JOINT_KEYS_FLUSHES };
+/* Notes such a flush. joint_keys_is_flushing() returns true for it until `until`. */
+void joint_keys_flush_waits(struct joint_keys *joint_keys, enum joint_keys_flush where, instant until);
+bool joint_keys_is_flushing(const struct joint_keys *joint_keys, enum joint_keys_flush where, instant now);
+
+/* The node is about to stop. From now on, no key leaves for the joint node, and none is asked for. */
+void joint_keys_shut(struct joint_keys *joint_keys);
+bool joint_keys_is_shut(struct joint_keys *joint_keys);
+
+/* Remembers the scripts that need undeclared keys of other nodes, by their text, SHA-1 or name. If there are
+ * many, some are forgotten. */
+void joint_keys_note_script(struct joint_keys *joint_keys, struct slice script);
+bool joint_keys_knows_script(const struct joint_keys *joint_keys, struct slice script);
+/* The same for *late* scripts: they had written something by then, so they could not start again. */
+void joint_keys_note_late_script(struct joint_keys *joint_keys, struct slice script);
+bool joint_keys_is_late_script(const struct joint_keys *joint_keys, struct slice script);
+
+struct joint_keys_sizes {
+    size_t away, guests;
+};
+struct joint_keys_sizes joint_keys_sizes(const struct joint_keys *joint_keys);
+
+/* What a home says in each answer. */
+struct joint_keys_grant {
+    uint64_t process; /* joint_keys_process() of the home */
+    uint64_t since;   /* keys that the joint node got with a smaller number are void */
+    uint64_t number;  /* of the keys in this answer */
+    uint32_t ms;      /* length of the grant. 0: there is none */
+    bool lists;       /* the home's SCAN includes the keys that are away: PEER_KNOWS_SCANS */
+};
+
+/* ---- at the home ---- */
+
+/* Grants the joint node `taker` the use of all keys that it has or gets now. Returns false if this is not
+ * possible yet: another process of the same node may still serve keys, or there are too many joint nodes. */
+bool joint_keys_give_grant(struct joint_keys *joint_keys, const struct node_id *recipient, uint64_t process,
+                           instant now, uint32_t ms, struct joint_keys_grant *grant);
+
+/* Returns true if a grant of this process had this number. */
+bool joint_keys_has_granted(struct joint_keys *joint_keys, uint64_t number);
+
+enum joint_keys_place {
+    JOINT_KEYS_HOME,      /* the key is not away */
+    JOINT_KEYS_AWAY,      /* the joint node serves it */
+    JOINT_KEYS_COMES_BACK /* no node serves it until it has arrived */
+};
+enum joint_keys_place joint_keys_place(struct joint_keys *joint_keys, uint8_t db, struct slice name,
+                                       struct node_id *recipient);
+/* Notes that a key is away. If it was already, the joint node has lost the answer with its item. Returns
+ * false if there is no memory, or if `most` keys are away. `place` is that of store_scan_place(). `host` is 0
+ * unless the key is noted. */
+bool joint_keys_leaves(struct joint_keys *joint_keys, uint8_t db, struct slice name,
+                       const struct node_id *recipient, uint64_t number, uint64_t place, size_t most,
+                       uint64_t host);
+/* Adds a noted key that was away when its previous home died. Returns false if memory is short. */
+bool joint_keys_take_over(struct joint_keys *joint_keys, uint8_t db, struct slice name, uint64_t host,
+                          uint64_t number, uint64_t place);
+/* Visits the keys of a database that are away, and that a scan passes between two cursors. `to` is 0 for the
+ * end. Returns `to`, or an earlier cursor if it has stopped there because it has seen more than `most` keys.
+ */
+uint64_t joint_keys_scan_away(struct joint_keys *joint_keys, uint8_t db, uint64_t from, uint64_t to,
+                              size_t most, void (*visit)(void *arg, uint8_t db, struct slice name),
+                              void *arg);
+/* Returns a number that changes whenever a key stops being away. */
+uint64_t joint_keys_returns(const struct joint_keys *joint_keys);
+
+/* The key is not away, for example because the item did not fit into the answer. */
+void joint_keys_stays(struct joint_keys *joint_keys, uint8_t db, struct slice name);
+
+/* Says that a key, or all keys that `wanted` selects, should come back. joint_keys_next_back() then returns
+ * them, until joint_keys_on_back() is called for each. The second function returns how many of the keys are
+ * away. */
+void joint_keys_want_back(struct joint_keys *joint_keys, uint8_t db, struct slice name);
+size_t joint_keys_want_all_back(struct joint_keys *joint_keys,
+                                bool (*wanted)(void *arg, uint8_t db, struct slice name), void *arg);
+/* Visits up to `most` keys that have to be asked back from one node. Returns their number. `taker` is set
+ * before the first visit, and `process` identifies the process that got the keys. */
+struct joint_keys_back {
+    struct node_id recipient;
+    uint64_t process;
+    bool is_noted; /* set by the caller: visit noted keys. `process` is their host */
+    /* Returns false if the key has to wait, or memory is short. */
+    bool (*visit)(struct joint_keys_back *back, uint8_t db, struct slice name, uint64_t number);
+};
+unsigned joint_keys_next_back(struct joint_keys *joint_keys, struct joint_keys_back *back, unsigned most);
+/* The joint node has sent the key back, or does not have it. */
+void joint_keys_on_back(struct joint_keys *joint_keys, uint8_t db, struct slice name, uint64_t number);
+/* The same for a noted key whose host is lost. joint_keys_each_lost() then visits it. */
+void joint_keys_on_lost(struct joint_keys *joint_keys, uint8_t db, struct slice name, uint64_t number);
+/* Returns true if this node waits for this item. `number` is the one that joint_keys_leaves() got. */
+bool joint_keys_awaits(struct joint_keys *joint_keys, uint8_t db, struct slice name, uint64_t number);
+/* There was no answer, or the joint node needs the key for a moment longer. `gone`: another process of the
+ * same node has answered, so the key is a miss as soon as the grant is over. */
+void joint_keys_on_not_back(struct joint_keys *joint_keys, uint8_t db, struct slice name, bool gone,
+                            instant now);
+/* This node has no room for the item, so the joint node goes on serving the key. */
+void joint_keys_stays_away(struct joint_keys *joint_keys, uint8_t db, struct slice name, uint64_t number);
+/* Visits the keys that were given up since the last call, and returns their number. No lock is held during
+ * the visits. */
+size_t joint_keys_each_lost(struct joint_keys *joint_keys,
+                            void (*visit)(void *arg, uint8_t db, struct slice name), void *arg);
+/* The joint node has answered a question for keys. */
+void joint_keys_on_heard(struct joint_keys *joint_keys, const struct node_id *recipient, instant now);
+/* Gives up all keys that are at nodes that have gone, if their grants are over. Also those at a node that has
+ * not answered for the time `silence` although keys should come back. Returns their number. Call it
+ * regularly. */
+size_t joint_keys_give_up(struct joint_keys *joint_keys,
+                          bool (*has_gone)(void *arg, const struct node_id *recipient), void *arg,
+                          instant now, span silence);
+/* This node has lost some slots. If `lost` returns true for a key that is away, this node could not take it
+ * back, and another node may have served it. Then all keys are given up when their grants are over. */
+void joint_keys_lose_all(struct joint_keys *joint_keys, bool (*lost)(void *arg, struct slice name),
+                         void *arg);
+/* This node begins to drop the old items of some slots. An item that returned later would outlive them, and
+ * hide a newer value. So the keys of these slots are not awaited any more, unless they are noted. */
+void joint_keys_outdate(struct joint_keys *joint_keys, bool (*is_swept)(void *arg, struct slice name),
+                        void *arg);
+
+/* ---- at the joint node ---- */
+
+enum guest_state {
+    GUEST_NOT,
+    GUEST_COMES, /* this node has asked for the key */
+    GUEST_LATE,  /* the key is here, but the grant has to be renewed first */
+    GUEST_HERE
+};
+/* `now` must have been read after the request arrived. */
+enum guest_state joint_keys_guest(struct joint_keys *joint_keys, uint8_t db, struct slice name,
+                                  const struct node_id *home, const struct clock_sample *now);
+/* Returns true if this node has the key from any home. While it only waits for it, the store may still have
+ * an older item, from the time when this node was the home. The next home needs that item. */
+bool joint_keys_is_guest(struct joint_keys *joint_keys, uint8_t db, struct slice name);
+/* The same, or the guest is noted, and its item has not been put away yet. */
+bool joint_keys_has_item(struct joint_keys *joint_keys, uint8_t db, struct slice name);
+/* The home asks the key of this stay back. Returns true if the answer with it may still be on its way. */
+bool joint_keys_may_come(struct joint_keys *joint_keys, uint8_t db, struct slice name, uint64_t number);
+/* Returns true if the request that needs this guest should have a moment to use it. */
+bool joint_keys_has_just_arrived(struct joint_keys *joint_keys, uint8_t db, struct slice name, instant now);
+/* Returns true for a guest that SCAN finds at its home. The caller may hold the lock of a shard. */
+bool joint_keys_is_listed_at_home(struct joint_keys *joint_keys, uint8_t db, struct slice name);
+/* Like joint_keys_guest(), if the key is needed for a joint request. It then stays for at least a moment. */
+enum guest_state joint_keys_needs(struct joint_keys *joint_keys, uint8_t db, struct slice name,
+                                  const struct node_id *home, const struct clock_sample *now, instant steady);
+/* Returns true if the grant of this home should be renewed, and no worker has asked for that yet. The caller
+ * must ask then, and call joint_keys_heard(). */
+bool joint_keys_should_renew(struct joint_keys *joint_keys, const struct node_id *home,
+                             const struct clock_sample *now);
+/* Notes that this node asks the home for a key. Returns false if it already has, or if there is no memory.
+ * `routes` is the version of the routes that name this home. */
+bool joint_keys_asks(struct joint_keys *joint_keys, uint8_t db, struct slice name, const struct node_id *home,
+                     uint64_t routes);
+/* An answer of a home has arrived; `grant` is NULL if the question was lost. `sent` is the time of the
+ * question, or earlier. Returns false if the answer is too old to be used. */
+bool joint_keys_heard(struct joint_keys *joint_keys, const struct node_id *home,
+                      const struct joint_keys_grant *grant, const struct clock_sample *sent);
+/* The answer for one key has arrived. If `here` is true, this node serves the key from now on. Returns false
+ * if no request waits for this answer; its item must then not be stored. `host` is 0 unless the key is noted.
+ */
+bool joint_keys_arrives(struct joint_keys *joint_keys, uint8_t db, struct slice name,
+                        const struct node_id *home, uint64_t number, bool here, uint64_t host, instant now);
+
+/* Returns how many keys are on their way to this node. No node has such a key at the moment. */
+size_t joint_keys_coming(struct joint_keys *joint_keys);
+
+/* Returns when a joint request last needed the key. */
+instant joint_keys_needed(struct joint_keys *joint_keys, uint8_t db, struct slice name);
+enum joint_keys_return {
+    RETURN_NONE, /* this node does not have the key */
+    RETURN_LATER,
+    RETURN_NOW /* send the item, and then call joint_keys_forget() */
+};
+enum joint_keys_return joint_keys_return(struct joint_keys *joint_keys, uint8_t db, struct slice name,
+                                         uint64_t number, instant now);
+void joint_keys_forget(struct joint_keys *joint_keys, uint8_t db, struct slice name);
+/* Like joint_keys_forget(), but a question for the key stays valid. */
+void joint_keys_item_left(struct joint_keys *joint_keys, uint8_t db, struct slice name);
+/* Stops serving the guests that `wanted` selects, and stops waiting for those that are on their way. Appends
+ * them to `names` unless that is NULL, in the form of protocol/key_names.h. */
+struct out;
+void joint_keys_dismiss(struct joint_keys *joint_keys, bool (*wanted)(void *arg, struct slice name),
+                        void *arg, struct out *names);
+/* Visits some guests, others each time. Forgets a guest if `visit` returns true. */
+void joint_keys_look_through(struct joint_keys *joint_keys, unsigned most,
+                             bool (*visit)(void *arg, uint8_t db, struct slice name,
+                                           const struct node_id *home, enum guest_state state,
+                                           instant needed),
+                             void *arg);
+/* Forgets the guests that `lost` selects. Returns their number. */
+size_t joint_keys_forget_some(struct joint_keys *joint_keys, bool (*lost)(void *arg, struct slice name),
+                              void *arg);
+
+/* ---- the host of noted guests ---- */
+
+struct joint_keys_host {
+    uint64_t own;
+    uint64_t adopted;         /* the dead host whose guests this node has inherited; 0: none */
+    bool is_adopting;         /* they are not all in the freezer yet */
+    int64_t adopted_until_ms; /* their homes ask for them until then */
+    int64_t stays_until_ms;   /* the same for the heirs of homes, after a question has failed */
+    unsigned questions;       /* the JOINs under way that name a host */
+};
+struct joint_keys_host joint_keys_host(struct joint_keys *joint_keys);
+void joint_keys_count_question(struct joint_keys *joint_keys, int more);
+/* Call it before new routes are published. `generation` is theirs for granule 0. If it has changed, the
+ * noted guests are lost, and there is a new host. */
+void joint_keys_follow_host(struct joint_keys *joint_keys, uint32_t generation, bool serves);
+void joint_keys_host_stays(struct joint_keys *joint_keys, int64_t until_ms);
+void joint_keys_adopts(struct joint_keys *joint_keys, uint64_t host);
+void joint_keys_on_adopted(struct joint_keys *joint_keys, uint64_t host, int64_t until_ms);
+
+/* Returns true if some key is away or a guest without notes, although `is_kept` selects it. With
+ * `calls_back`, such keys of this node are asked back. */
+bool joint_keys_lacks_notes(struct joint_keys *joint_keys,
+                            bool (*is_kept)(void *arg, uint8_t db, struct slice name), void *arg,
+                            bool calls_back);
+
+#endif

@@ -1,0 +1,545 @@
+/* promotion.c - uses the estate of a dead node.
+ *
+ * If this node serves a granule with it, it *brings* the items into the databases of the clients: at once if
+ * a request needs the key, and all others in the background. Guests and offered items go to the freezer
+ * instead, from where other nodes get them. */
+#include "cluster/slot.h"
+#include "protocol/key_names.h"
+#include "server/base/check.h"
+#include "server/base/gate.h"
+#include "server/base/lock.h"
+#include "server/journal/core/standby_records.h"
+#include "server/nodes/control/control.h"
+#include "server/nodes/control/routes.h"
+#include "server/nodes/handover/retention.h"
+#include "server/nodes/handover/handover.h"
+#include "server/nodes/loss/losses.h"
+#include "server/nodes/locations/joint_keys.h"
+#include "server/nodes/standby/replica.h"
+#include "server/nodes/standby/standby_inside.h"
+#include "server/nodes/standby/transitions.h"
+
+/* The parts of estates->inherited. */
+enum {
+    OWNER = 31,
+    IS_SOURCE = 32, /* PROMOTION_PULLED */
+    HAS_ITEMS = 64,
+};
+_Static_assert((int)HIDDEN_OWNERS <= (int)OWNER, "the flags are above the owner");
+
+enum { STEP_ITEMS = 64 };
+
+static struct replica *replica_of(struct replicas *all, unsigned owner)
+{
+    return &all->all[owner - HIDDEN_FIRST_REPLICA];
+}
+
+/* ---- for the control thread ---- */
+
+/* A process has several estates if it was wrongly taken for dead. The latest one counts. */
+static struct replica *find(struct replicas *all, const struct holder *dead, bool must_be_closed)
+{
+    struct replica *found = NULL;
+
+    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
+        if ((e->state == REPLICA_CLOSED || (e->state == REPLICA_OPEN && !must_be_closed)) &&
+            e->manifest != NULL && holder_equals(&e->holder, dead) &&
+            (found == NULL || e->heard_ms > found->heard_ms))
+            found = e;
+    }
+    return found;
+}
+
+/* Says for each database whether the holder had flushed it during its pull of the granule. */
+static void copy_flushes(const struct replica *e, unsigned g, bool *databases)
+{
+    for (unsigned db = 0; flushes_have_any(&e->manifest->flushes, g) && db < STORE_DATABASES_MAX; db++)
+        databases[db] =
+            e->manifest->granules[g].source.boots > 0 && flushes_have(&e->manifest->flushes, db, g);
+}
+
+static bool close_replica(struct server *server, const struct holder *dead, unsigned granule,
+                          struct manifest_entry *out, bool *flushed)
+{
+    LOCKED(&server->standby->replicas->lock);
+    struct replica *e = find(server->standby->replicas, dead, false);
+
+    if (e == NULL || e->is_applying || e->manifest->granules[granule].data_epoch.number == 0)
+        return false;
+    if (e->state == REPLICA_OPEN || e->spare_ms != 0) {
+        replica_set_state(e, REPLICA_CLOSED);
+        e->spare_ms = 0;
+        e->needed_ms = clock_ticks_ms();
+    }
+    if (!drops_apply(e))
+        return false;
+    CHECK(e->state == REPLICA_CLOSED);
+    *out = e->manifest->granules[granule];
+    copy_flushes(e, granule, flushed);
+    return true;
+}
+
+bool standby_manifest_entry(struct server *server, const struct holder *dead, unsigned granule,
+                            struct manifest_entry *out)
+{
+    bool flushed[STORE_DATABASES_MAX] = {false};
+
+    if (!close_replica(server, dead, granule, out, flushed))
+        return false;
+    for (unsigned db = 0; db < STORE_DATABASES_MAX; db++)
+        out->lacks_flush |= flushed[db] && !standby_has_flushed(server, db, granule, TRANSFER_DONOR);
+    return true;
+}
+
+static void set_promotion(struct server *server, unsigned g, const struct holder *dead,
+                          enum promotion promotion, bool *flushed)
+{
+    struct replicas *all = server->standby->replicas;
+    _Atomic uint8_t *offered = &hidden_of(server)->offered[g];
+    LOCKED(&all->lock);
+    struct replica *e = find(all, dead, true);
+    unsigned before = (all->taken_over[g] & OWNER) | *offered;
+
+    all->taken_over[g] = *offered = 0;
+    all->has_notes_to_take[g] = false;
+    all->is_brought[g] = false;
+    if (before != HIDDEN_NOBODY) {
+        CHECK(replica_of(all, before)->uses > 0);
+        replica_of(all, before)->uses--;
+    }
+    if (promotion == PROMOTION_NONE)
+        return;
+    if (e == NULL) {
+        if (promotion != PROMOTION_OFFERED)
+            control_brought(server->control, (uint16_t)g);
+        return;
+    }
+    e->uses++;
+    copy_flushes(e, g, flushed);
+    if (promotion == PROMOTION_OFFERED)
+        *offered = (uint8_t)e->owner;
+    else
+        all->taken_over[g] = (uint8_t)(e->owner | (promotion == PROMOTION_PULLED ? IS_SOURCE : 0) |
+                                       (e->manifest->granules[g].has_items ? HAS_ITEMS : 0));
+    all->has_notes_to_take[g] = promotion == PROMOTION_SERVED && e->manifest->granules[g].has_items;
+    all->has_promotions = true;
+    server->standby->has_news = true;
+}
+
+struct offer {
+    const struct routes *routes;
+    unsigned granule;
+};
+
+static bool is_of_offer(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const struct offer *o = arg;
+
+    (void)db;
+    return note->party == PEER_TAKE && routes_granule(o->routes, slot_of_key(name)) == o->granule;
+}
+
+/* The taker has not confirmed all items. No sweep would find them, because this node has never served them.
+ */
+static void end_offer(struct server *server, unsigned g)
+{
+    struct offer offer = {atomic_load(&server->routes), g}; /* only this thread replaces the routes */
+
+    retention_drop_some(server, server->standby->local, is_of_offer, &offer);
+}
+
+void standby_takes_over(struct server *server, unsigned g, const struct holder *dead,
+                        enum promotion promotion)
+{
+    bool was_offered = hidden_of(server)->offered[g] != HIDDEN_NOBODY;
+    bool flushed[STORE_DATABASES_MAX] = {false};
+
+    set_promotion(server, g, dead, promotion, flushed);
+    if (promotion == PROMOTION_SERVED)
+        manifest_adopt_flushes(server, g, flushed);
+    if (was_offered)
+        end_offer(server, g);
+}
+
+struct taking {
+    const struct replicas *all;
+    const struct routes *next;
+    unsigned owner;
+};
+
+static bool is_taken(const struct taking *t, unsigned g)
+{
+    return t->all->has_notes_to_take[g] && (t->all->taken_over[g] & OWNER) == t->owner &&
+           t->next->holders[g] == ROUTE_HERE;
+}
+
+static bool is_of_taken_granule(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const struct taking *t = arg;
+
+    (void)db;
+    (void)note;
+    return is_taken(t, routes_granule(t->next, slot_of_key(name)));
+}
+
+/* The moves of the dead node are unknown here, so its notes of arrival stay until the pull has ended. */
+static void take_notes(struct server *server, struct replica *e, enum note_kind kind, struct taking *t)
+{
+    struct store_local *local = server->standby->local;
+    struct out names = {0};
+    struct slice name;
+    struct note note;
+    uint8_t db;
+
+    (void)notes_select(e->notes, kind, is_of_taken_granule, t, SIZE_MAX, &names);
+    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
+        struct key key = store_key_in(server->store, db, name);
+
+        if (!notes_get(e->notes, kind, &key, &note))
+            continue;
+        note.local = t->next->generation[routes_granule(t->next, slot_of_key(name))];
+        if (kind == NOTE_ARRIVED)
+            note.number = 0;
+        else
+            (void)joint_keys_take_over(server->joint_keys, db, name, note.party, note.number,
+                                       store_scan_place(server->store, &key));
+        (void)notes_record(server, local, kind, &key, &note, false);
+    }
+    journal_end_notes(server->journal, local);
+    out_free(&names);
+}
+
+/* Only this thread ends a legacy, so the estates stay without the lock. */
+void promotion_take_notes(struct server *server, const struct routes *next)
+{
+    struct replicas *all = server->standby->replicas;
+    struct taking t = {.all = all, .next = next};
+
+    for (unsigned g = 0; g < next->view->rules.granules; g++) {
+        struct replica *e;
+
+        t.owner = all->taken_over[g] & OWNER;
+        if (!is_taken(&t, g))
+            continue;
+        e = replica_of(all, t.owner);
+        take_notes(server, e, NOTE_ARRIVED, &t);
+        take_notes(server, e, NOTE_AWAY, &t);
+        if (g == 0) {
+            joint_keys_adopts(server->joint_keys, e->manifest->host);
+            LOCKED(&all->lock);
+            e->has_guests_to_adopt = true;
+        }
+        for (unsigned other = g; other < next->view->rules.granules; other++)
+            all->has_notes_to_take[other] &= !is_taken(&t, other);
+    }
+}
+
+/* ---- single items ---- */
+
+static bool take_from(struct worker *w, uint8_t db, const struct key *key, struct carried *carried)
+{
+    struct key hidden = store_key_in(w->server->store, db, key_slice(key));
+    struct store_edit e;
+    bool found;
+
+    if (db == 0)
+        return false;
+    store_edit_begin(w->server->store, w->exec.local, &hidden, w->now, &e);
+    found = carried != NULL && wire_item_carry(&e, (span){REPLICA_LATE_MS}, carried);
+    store_edit_drop_moved(&e);
+    store_edit_end(&e);
+    return found;
+}
+
+/* Removes the item from the estate. Returns true if `carried` has it now; that may be NULL. A key that has
+ * just become a kept one may be there twice. */
+static bool take_out(struct worker *w, unsigned owner, const struct key *key, struct carried *carried)
+{
+    bool found = take_from(w, hidden_find(w->server, owner, key->db, true), key, carried);
+
+    return take_from(w, hidden_find(w->server, owner, key->db, false), key, found ? NULL : carried) || found;
+}
+
+static bool is_guest(struct replicas *all, unsigned owner, const struct key *key)
+{
+    return notes_get(replica_of(all, owner)->notes, NOTE_GUEST, key, NULL);
+}
+
+/* If this node had given the granule to the dead one, it may have frozen items that have never arrived. */
+static void restore_retained(struct worker *w, const struct key *key)
+{
+    if (!retention_has(w->server, key, PEER_TAKE))
+        return;
+    if (notes_get(w->server->notes, NOTE_ARRIVED, key, NULL))
+        retention_drop(w->server, w->exec.local, key);
+    else
+        retention_restore(w->server, w->exec.local, key);
+}
+
+/* The dead home had not dropped its item yet, but this node has got the key as the joint node. */
+static bool has_been_guest(const struct server *server, const struct key *key)
+{
+    struct note guest, away;
+
+    return notes_get(server->notes, NOTE_GUEST, key, &guest) &&
+           notes_get(server->notes, NOTE_AWAY, key, &away) && guest.party == away.party &&
+           guest.number == away.number;
+}
+
+void standby_bring(struct worker *w, const struct key *key)
+{
+    struct replicas *all = w->server->standby != NULL ? w->server->standby->replicas : NULL;
+    unsigned g = routes_granule(w->routes.routes, slot_of_key(key_slice(key)));
+    unsigned how = all != NULL ? all->taken_over[g] : 0;
+    struct carried carried;
+    bool is_outdated;
+
+    if (how == 0 || w->routes.routes->holders[g] != ROUTE_HERE)
+        return;
+    is_outdated = how & IS_SOURCE ? handover_has_had(w, key) : has_been_guest(w->server, key);
+    LOCKED(retention_lock(w->server, key));
+    if (!(how & IS_SOURCE))
+        restore_retained(w, key);
+    if (!(how & HAS_ITEMS) || is_guest(all, how & OWNER, key) ||
+        !take_out(w, how & OWNER, key, is_outdated ? NULL : &carried))
+        return;
+    if (wire_item_put_down(w->server->store, w->exec.local, &carried.wire_item, key->db) == STORE_OK) {
+        counter_add(&w->counters, standby_inherited, 1);
+    } else {
+        counter_add(&w->counters, handover_lost, 1);
+        losses_add_key(control_losses(w->server), key->db, key_slice(key));
+    }
+    wire_item_release(&carried);
+}
+
+static void retain(struct worker *w, unsigned owner, const struct key *key, enum peer_kind kind)
+{
+    struct carried carried;
+    bool found = take_out(w, owner, key, &carried);
+
+    if (found || kind == PEER_BACK)
+        retention_put(w->server, w->exec.local, key, found ? &carried.wire_item : NULL, kind);
+    if (found)
+        wire_item_release(&carried);
+}
+
+void standby_retain(struct worker *w, const struct key *key)
+{
+    unsigned owner =
+        hidden_of(w->server)->offered[routes_granule(w->routes.routes, slot_of_key(key_slice(key)))];
+    LOCKED(retention_lock(w->server, key));
+
+    if (owner != HIDDEN_NOBODY && !is_guest(w->server->standby->replicas, owner, key))
+        retain(w, owner, key, PEER_TAKE);
+}
+
+/* ---- the guests of a dead joint node ---- */
+
+/* Returns true if this node is the home of the key. After a gift or a lapse of the lease, this is still true
+ * if the node has the key's item, or has granted this stay itself. */
+static bool is_home_of(struct worker *w, const struct key *key, uint64_t stay)
+{
+    struct standby *s = w->server->standby;
+    unsigned g = routes_granule(w->routes.routes, slot_of_key(key_slice(key)));
+    struct store_peek peek;
+
+    if (w->routes.routes->holders[g] == ROUTE_HERE)
+        return true;
+    if (!joint_keys_has_granted(w->server->joint_keys, stay) &&
+        store_look(w->server->store, w->exec.local, key, w->now, false, &peek) == PEEK_MISS)
+        return false;
+    LOCKED(&s->lock);
+    return s->manifest.granules[g].has_items;
+}
+
+/* The key may have gone home and come here since, or this node may have it frozen for a later stay. */
+static void adopt(struct worker *w, struct replica *e, const struct key *key)
+{
+    struct server *server = w->server;
+    struct note guest, away;
+    bool is_home;
+
+    if (!notes_get(e->notes, NOTE_GUEST, key, &guest))
+        return;
+    is_home = is_home_of(w, key, guest.number);
+    LOCKED(retention_lock(server, key));
+    if (guest.party == e->manifest->host && !notes_get(server->notes, NOTE_GUEST, key, NULL) &&
+        (notes_get(server->notes, NOTE_AWAY, key, &away) ? away.number == guest.number : !is_home) &&
+        notes_set(server->notes, NOTE_GUEST, key, &guest))
+        retain(w, e->owner, key, PEER_BACK);
+    else
+        (void)take_out(w, e->owner, key, NULL);
+    (void)notes_set(e->notes, NOTE_GUEST, key, NULL);
+}
+
+static bool any_note(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    (void)arg;
+    (void)db;
+    (void)name;
+    (void)note;
+    return true;
+}
+
+/* Homes find out in their next tick which node serves granule 0 now. So it stays here for a moment. */
+static void adopt_some(struct worker *w, struct replica *e)
+{
+    struct out names = {0};
+    struct slice name;
+    uint8_t db;
+
+    (void)notes_select(e->notes, NOTE_GUEST, any_note, NULL, STEP_ITEMS, &names);
+    for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
+        struct key key = store_key_in(w->server->store, db, name);
+
+        adopt(w, e, &key);
+    }
+    out_free(&names);
+    if (notes_count(e->notes, NOTE_GUEST) > 0)
+        return;
+    joint_keys_on_adopted(w->server->joint_keys, e->manifest->host,
+                          w->ticks_ms + w->exec.options->cluster_lease_ms);
+    LOCKED(&w->server->standby->replicas->lock);
+    e->has_guests_to_adopt = false;
+}
+
+/* ---- in the background ---- */
+
+static bool is_served_with(const struct worker *w, unsigned g, unsigned owner)
+{
+    return (w->server->standby->replicas->taken_over[g] & OWNER) == owner &&
+           w->routes.routes->holders[g] == ROUTE_HERE;
+}
+
+static void bring_named(struct worker *w, struct out *names)
+{
+    struct slice name;
+    uint8_t db;
+
+    for (struct slice list = {names->data, out_pending(names)}; key_name_cut(&list, &db, &name);) {
+        struct key key = store_key_in(w->server->store, db, name);
+
+        standby_bring(w, &key);
+    }
+    out_free(names);
+}
+
+struct finding {
+    const struct worker *worker;
+    unsigned owner;
+    uint8_t db;
+    struct out names;
+};
+
+static bool is_searched(const struct finding *f, struct slice name)
+{
+    return f->worker->server->standby->replicas
+               ->searched[routes_granule(f->worker->routes.routes, slot_of_key(name))] == f->owner;
+}
+
+static void note_name(void *arg, const struct scan_item *item)
+{
+    struct finding *f = arg;
+
+    if (is_searched(f, item->key))
+        out_commit(&f->names,
+                   key_name_put(out_room(&f->names, KEY_NAME_HEAD + item->key.len), f->db, item->key));
+}
+
+static bool is_retained_for_dead(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    (void)db;
+    return note->party == PEER_TAKE && is_searched(arg, name);
+}
+
+/* Everything has been brought for the granules that this node has served during the whole search. */
+static void end_search(struct worker *w, struct replica *e)
+{
+    struct replicas *all = w->server->standby->replicas;
+    struct finding f = {.worker = w, .owner = e->owner};
+
+    (void)notes_select(w->server->notes, NOTE_RETAINED, is_retained_for_dead, &f, SIZE_MAX, &f.names);
+    bring_named(w, &f.names);
+    for (unsigned g = 0; g < w->routes.routes->view->rules.granules; g++) {
+        if (all->searched[g] != e->owner)
+            continue;
+        all->searched[g] = HIDDEN_NOBODY;
+        all->is_brought[g] = true;
+        control_brought(w->server->control, (uint16_t)g);
+    }
+    e->brings = false;
+}
+
+static void bring_some(struct worker *w, struct replica *e)
+{
+    struct hidden *hidden = hidden_of(w->server);
+    struct finding f = {.worker = w, .owner = e->owner};
+
+    while (e->bring_db < STORE_DATABASES_MAX && hidden->owners[e->bring_db] != e->owner)
+        e->bring_db++;
+    if (e->bring_db == STORE_DATABASES_MAX) {
+        end_search(w, e);
+        return;
+    }
+    f.db = hidden->clients[e->bring_db];
+    e->bring_cursor =
+        store_scan(w->server->store, e->bring_db, e->bring_cursor, STEP_ITEMS, w->now, note_name, &f);
+    bring_named(w, &f.names);
+    e->bring_db += e->bring_cursor == 0;
+}
+
+/* A search goes on only for granules that are still served. */
+static void follow_routes(struct worker *w, struct replica *e)
+{
+    struct replicas *all = w->server->standby->replicas;
+    bool begins = !e->brings;
+
+    e->brings = false;
+    for (unsigned g = 0; g < w->routes.routes->view->rules.granules; g++) {
+        if (all->searched[g] == e->owner && !is_served_with(w, g, e->owner))
+            all->searched[g] = HIDDEN_NOBODY;
+        else if (begins && !all->is_brought[g] && is_served_with(w, g, e->owner))
+            all->searched[g] = (uint8_t)e->owner;
+        e->brings |= all->searched[g] == e->owner;
+    }
+    if (begins)
+        e->bring_db = (unsigned)(e->bring_cursor = 0);
+}
+
+/* Returns true if there was something to do. The gate may make this worker wait, and the feeds with it. */
+static bool use(struct worker *w, struct replica *e, bool adopts)
+{
+    routes_enter(w->server, &w->routes);
+    follow_routes(w, e);
+    routes_leave(&w->routes);
+    if (!adopts && !e->brings)
+        return false;
+    (void)gate_enter(w->server->gate, w->index);
+    routes_enter(w->server, &w->routes);
+    if (adopts)
+        adopt_some(w, e);
+    follow_routes(w, e);
+    if (e->brings)
+        bring_some(w, e);
+    routes_leave(&w->routes);
+    gate_leave(w->server->gate, w->index);
+    return true;
+}
+
+bool promotion_turn(struct worker *w)
+{
+    struct replicas *all = w->server->standby->replicas;
+    bool is_used[HIDDEN_REPLICAS], adopts[HIDDEN_REPLICAS], more = false;
+
+    pthread_mutex_lock(&all->lock);
+    for (unsigned i = 0; i < HIDDEN_REPLICAS; i++)
+        more |= is_used[i] = (adopts[i] = all->all[i].has_guests_to_adopt) || all->all[i].uses > 0;
+    all->has_promotions = more;
+    pthread_mutex_unlock(&all->lock);
+    more = false;
+    for (unsigned i = 0; i < HIDDEN_REPLICAS; i++) {
+        if (is_used[i] || all->all[i].brings)
+            more |= use(w, &all->all[i], adopts[i]);
+    }
+    return more;
+}

@@ -1,0 +1,761 @@
+/* replica.c - the heir's thread: applies the feeds of other nodes to their estates, and frees these. */
+#include "server/nodes/standby/replica.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <utlist.h>
+
+#include "protocol/key_names.h"
+#include "server/base/check.h"
+#include "server/base/lock.h"
+#include "server/command/databases.h"
+#include "server/net/conn.h"
+#include "server/nodes/control/control.h"
+#include "server/nodes/control/routes.h"
+#include "server/nodes/standby/standby_inside.h"
+#include "server/nodes/standby/transitions.h"
+#include "server/tls/channel.h"
+
+enum {
+    TICK_MS = 100,
+    MEASURE_MS = 1000,
+    FREEING_MS = 2000,
+    CLAIM_LEASES = 6,       /* after a holder's death, its granules are claimed within this time */
+    UNCONNECTED_MS = 10000, /* a holder that lives has struck this heir out by then */
+    SILENT_MS = 120000,     /* the same if its end of the connection may have gone unnoticed */
+    SPARE_LEASES = 20,      /* longer than a holder defers a fence */
+    RELIED_ON_MS = 1000,
+    DROP_TRIES = 300, /* of a millisecond each */
+    FULL_PART = 2,    /* while memory is short, at most one item in FULL_PART is a copy */
+};
+
+/* The connection of a holder. */
+struct feed_conn {
+    struct feed_wire wire; /* must be the first member */
+    struct feed_conn *next;
+    struct replicas *replicas;
+    struct replica *replica;
+    struct handshake handshake;
+    uint8_t question[PEER_FEED_BYTES];
+    int64_t read_ms; /* the holder's time in its last message */
+    int64_t refused_ms;
+};
+
+/* ---- room ---- */
+
+/* Replicas may use the memory of the cache, but leave some to keys that move here. */
+static uint64_t most_kept_bytes(const struct server *server, const struct store_stats *stats)
+{
+    uint64_t limit =
+        option_share(option_live(&server->options, keep_memory), server_memory_limit(&server->options));
+    uint64_t most = stats->capacity_bytes / 8 * 7;
+
+    return limit > most && limit < stats->capacity_bytes ? limit : most;
+}
+
+static bool is_freeing(const struct replicas *all)
+{
+    return all->freed_ms != 0 && clock_ticks_ms() - all->freed_ms < FREEING_MS;
+}
+
+static bool has_room_for(struct server *server, uint64_t bytes)
+{
+    struct store_stats stats;
+
+    store_stats(server->store, &stats);
+    return bytes == 0 || stats.kept_bytes + bytes <= most_kept_bytes(server, &stats);
+}
+
+/* The caller holds the lock. */
+static void make_void(struct replica *e, enum feed_status why)
+{
+    if (e->state != REPLICA_OPEN)
+        return;
+    replica_set_state(e, REPLICA_VOID);
+    e->end = why;
+}
+
+static bool has_kept_items(const struct replica *e)
+{
+    bool some = false;
+
+    for (int db = 0; db < e->server->options.databases && !some; db++)
+        some = hidden_find(e->server, e->owner, (unsigned)db, true) != 0;
+    return some;
+}
+
+static bool is_fed(const struct replica *e)
+{
+    return e->feed_conn != NULL && clock_ticks_ms() - e->heard_ms < RELIED_ON_MS;
+}
+
+/* A holder that defers its fence has no other valid replica. */
+static bool may_be_relied_on(const struct replica *e)
+{
+    return e->manifest != NULL && !e->is_superseded && !e->is_abandoned &&
+           option_live(&e->server->options, min_replicas_to_write) != 0;
+}
+
+/* Returns true if there were any. The caller holds the lock. */
+static bool shed_spares(struct replicas *all)
+{
+    bool some = false;
+
+    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
+        if ((e->state != REPLICA_OPEN && e->state != REPLICA_CLOSED) || e->spare_ms == 0 || e->uses > 0 ||
+            may_be_relied_on(e))
+            continue;
+        replica_set_state(e, REPLICA_VOID);
+        e->end = FEED_OVER;
+        some = true;
+    }
+    return some;
+}
+
+/* The holder of an estate with a will may have died, and then this is the only copy of its keys. So such an
+ * estate ends only with a message that the holder sends from now on. The caller holds the lock. */
+static void shed_one(struct replicas *all)
+{
+    struct replica *victim = NULL;
+
+    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
+        if (e->state == REPLICA_OPEN && has_kept_items(e) &&
+            (e->manifest == NULL || (victim == NULL && is_fed(e))))
+            victim = e;
+    }
+    if (victim != NULL && victim->manifest == NULL)
+        make_void(victim, FEED_NO_ROOM);
+    else if (victim != NULL && victim->unwanted_ms == 0)
+        victim->unwanted_ms = clock_items().ms;
+}
+
+/* The node's own keys go first, so this may give an estate up. */
+static void measure(struct replicas *all, bool must_shed)
+{
+    struct server *server = all->server;
+    uint64_t hidden, kept = store_kept_bytes(server->store, &hidden);
+    struct store_stats stats;
+
+    store_stats(server->store, &stats);
+    all->is_full = stats.value_bytes >= stats.capacity_bytes / 10 * 9 &&
+                   hidden_count(server, false) * FULL_PART > stats.items;
+    if (is_freeing(all) ||
+        (kept <= most_kept_bytes(server, &stats) && !(must_shed && hidden > stats.capacity_bytes / 64)))
+        return;
+    LOCKED(&all->lock);
+    if (!shed_spares(all))
+        shed_one(all);
+}
+
+void standby_on_no_room(struct server *server)
+{
+    if (server->standby != NULL)
+        server->standby->replicas->must_shed = true;
+}
+
+/* ---- what a replay needs ---- */
+
+static uint8_t on_database(void *arg, unsigned number, bool is_kept, bool creates)
+{
+    struct replica *e = arg;
+    uint8_t db = hidden_find(e->server, e->owner, number, is_kept);
+
+    if (db != 0 || !creates)
+        return db;
+    if (is_kept &&
+        hidden_create(e->server, HIDDEN_RETENTION, number, true) == 0) /* guests and offers need it */
+        return 0;
+    db = hidden_create(e->server, e->owner, number, is_kept);
+    if (is_kept && store_keep_version(e->server->store) == 0) {
+        LOCKED(&e->server->options_lock);
+
+        if (databases_keep(e->server) != NULL)
+            return 0;
+    }
+    return db;
+}
+
+static void on_flush(void *arg, unsigned number)
+{
+    struct replica *e = arg;
+
+    hidden_flush(e->server, e->owner, number);
+    LOCKED(&e->server->standby->replicas->lock);
+    drops_came(e, number, NULL);
+}
+
+/* The workers make room for more groups when they have removed the items of earlier ones. */
+static bool on_drop(void *arg, const struct group_drop *drop)
+{
+    struct replica *e = arg;
+    unsigned tries = 0;
+
+    while (!hidden_drop(e->server, e->owner, drop)) {
+        if (++tries > DROP_TRIES)
+            return false;
+        usleep(1000);
+    }
+    LOCKED(&e->server->standby->replicas->lock);
+    drops_came(e, drop->db, drop);
+    return true;
+}
+
+static bool on_note(void *arg, struct slice note)
+{
+    const struct replica *e = arg;
+
+    return notes_apply(e->notes, note);
+}
+
+/* ---- estates ---- */
+
+static void close_feed_conn(struct feed_conn *in)
+{
+    if (in->replica != NULL)
+        in->replica->feed_conn = NULL;
+    in->replica = NULL;
+    feed_wire_close(&in->wire);
+}
+
+static bool put_status(struct feed_conn *in, enum feed_status status)
+{
+    const struct replica *e = in->replica;
+    const size_t bytes = FEED_STATUS_BYTES + 1;
+    struct feed_message m = {
+        FEED_STATUS, e != NULL ? e->applied : 0, clock_items().ms, in->read_ms, {NULL, bytes}};
+    uint8_t *to;
+
+    feed_put_head(&in->wire.out, &m);
+    to = number_put(out_room(&in->wire.out, bytes), status, 1);
+    to = number_put(to, in->replicas->is_full, 1);
+    to = number_put(to, e != NULL ? replay_report(e->replay).copies_refused : 0, 8);
+    out_commit(&in->wire.out, number_put(to, FEED_KNOWS_FLUSHES, 1));
+    return feed_wire_send(&in->wire);
+}
+
+/* The connection stays until the holder closes it, so that this answer is not lost. */
+static void refuse(struct feed_conn *in, enum feed_status status)
+{
+    if (in->replica != NULL)
+        in->replica->feed_conn = NULL;
+    in->replica = NULL;
+    in->refused_ms = clock_ticks_ms();
+    if (!put_status(in, status))
+        close_feed_conn(in);
+}
+
+/* No other thread uses a void estate. */
+static void free_replica(struct replicas *all, struct replica *e)
+{
+    if (e->feed_conn != NULL)
+        refuse(e->feed_conn, e->end);
+    if (has_kept_items(e)) {
+        all->freed_ms = clock_ticks_ms();
+        for (struct replica *other = all->all; other < all->all + HIDDEN_REPLICAS; other++)
+            other->unwanted_ms = 0; /* there may be enough room now */
+    }
+    hidden_release(all->server, e->owner);
+    replay_end(&e->replay);
+    notes_clear(e->notes);
+    LOCKED(&all->lock);
+    drops_forget(e);
+    free(e->manifest);
+    e->manifest = NULL;
+    replica_set_state(e, REPLICA_FREE);
+}
+
+static void free_void(struct replicas *all)
+{
+    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
+        bool is_void;
+
+        pthread_mutex_lock(&all->lock);
+        is_void = e->state == REPLICA_VOID;
+        pthread_mutex_unlock(&all->lock);
+        if (is_void && replica_set_aside(e))
+            free_replica(all, e);
+    }
+}
+
+static struct replica *begin_replica(struct replicas *all, const struct holder *holder, uint64_t session)
+{
+    LOCKED(&all->lock);
+    struct replica *e = all->all;
+    struct replay_replica calls = {on_database, on_flush, on_drop, on_note, NULL};
+
+    while (e < all->all + HIDDEN_REPLICAS && e->state != REPLICA_FREE)
+        e++;
+    if (e == all->all + HIDDEN_REPLICAS || (e->notes == NULL && (e->notes = notes_new()) == NULL))
+        return NULL;
+    calls.arg = e;
+    if ((e->replay = replay_begin_replica(all->server, all->local, &calls)) == NULL)
+        return NULL;
+    replica_set_state(e, REPLICA_OPEN);
+    e->holder = *holder;
+    e->session = session;
+    e->applied = 0;
+    e->has_guests_to_adopt = e->is_superseded = false;
+    e->unwanted_ms = e->spare_ms = 0;
+    e->needed_ms = clock_ticks_ms();
+    memset(e->recent, 0, sizeof e->recent);
+    return e;
+}
+
+/* The holder may vanish before its new full sync is complete, and the old replica may still be valid then.
+ * With min-replicas-to-write, the holder relies on that. The caller holds the lock. */
+static void abandon(struct replica *e, enum feed_start start)
+{
+    if (e->manifest == NULL || !store_has_keep_rules(e->server->store)) {
+        make_void(e, FEED_OVER);
+        return;
+    }
+    if (e->feed_conn != NULL)
+        close_feed_conn(e->feed_conn);
+    e->is_abandoned = start != FEED_IS_NEW_UNFENCED;
+    if (!e->is_abandoned)
+        e->spare_ms = 0; /* its time as a spare begins again */
+    else if (e->state == REPLICA_OPEN)
+        e->spare_ms = clock_ticks_ms();
+}
+
+/* Returns the open estate of this session. A process that begins a new one has given up the others. */
+static struct replica *find_session(struct replicas *all, const struct holder *holder, uint64_t session,
+                                    enum feed_start start)
+{
+    LOCKED(&all->lock);
+    struct replica *found = NULL;
+
+    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
+        if ((e->state != REPLICA_OPEN && e->state != REPLICA_CLOSED) || !holder_equals(&e->holder, holder))
+            continue;
+        if (e->session == session && e->state == REPLICA_OPEN)
+            found = e;
+        else if (start != FEED_RESUMES)
+            abandon(e, start);
+    }
+    return found;
+}
+
+/* The holder was taken for dead. A second estate of it could not be offered while the first one is. */
+static bool uses_replica_of(struct replicas *all, const struct holder *holder)
+{
+    LOCKED(&all->lock);
+    const struct replica *e = all->all;
+
+    while (e < all->all + HIDDEN_REPLICAS &&
+           !(e->state == REPLICA_CLOSED && e->uses > 0 && holder_equals(&e->holder, holder)))
+        e++;
+    return e < all->all + HIDDEN_REPLICAS;
+}
+
+static void make_room_for(struct replicas *all, uint64_t bytes)
+{
+    bool fits = has_room_for(all->server, bytes);
+    unsigned used = 0;
+    LOCKED(&all->lock);
+
+    for (const struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++)
+        used += e->state != REPLICA_FREE;
+    if (!fits || used == HIDDEN_REPLICAS)
+        (void)shed_spares(all);
+}
+
+static void greet(struct replicas *all, struct feed_conn *in)
+{
+    struct holder holder = {in->handshake.other, number_get(in->question + 8, 8)};
+    uint64_t session = number_get(in->question, 8);
+    enum feed_start start = in->question[24];
+    bool is_new = start != FEED_RESUMES;
+    struct replica *e = find_session(all, &holder, session, start);
+
+    if (e == NULL && is_new)
+        make_room_for(all, number_get(in->question + 16, 8));
+    free_void(all);
+    if (e == NULL && (!is_new || server_is_stopping(all->server) || uses_replica_of(all, &holder))) {
+        refuse(in, is_new ? FEED_DELETED : FEED_OVER);
+        return;
+    }
+    if (e == NULL && (!(is_freeing(all) || has_room_for(all->server, number_get(in->question + 16, 8))) ||
+                      (e = begin_replica(all, &holder, session)) == NULL)) {
+        refuse(in, FEED_NO_ROOM);
+        return;
+    }
+    if (e->feed_conn != NULL)
+        close_feed_conn(e->feed_conn);
+    e->feed_conn = in;
+    e->is_abandoned = false;
+    e->heard_ms = clock_ticks_ms();
+    in->replica = e;
+    if (!put_status(in, FEED_GOES_ON))
+        close_feed_conn(in);
+}
+
+/* ---- messages ---- */
+
+/* A closed replica ends later, because a claim may still use it. The caller holds the lock. */
+static void supersede_others(struct replicas *all, const struct replica *newest)
+{
+    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
+        if (e == newest || !holder_equals(&e->holder, &newest->holder))
+            continue;
+        e->is_superseded = true;
+        make_void(e, FEED_OVER);
+    }
+}
+
+static enum feed_status take_manifest(struct replicas *all, struct replica *e, struct slice bytes)
+{
+    struct manifest *manifest = malloc(sizeof *manifest);
+
+    if (manifest == NULL || !manifest_take(bytes, manifest)) {
+        free(manifest);
+        return FEED_DELETED;
+    }
+    LOCKED(&all->lock);
+    if (e->manifest == NULL)
+        supersede_others(all, e);
+    free(e->manifest);
+    e->manifest = manifest;
+    return FEED_GOES_ON;
+}
+
+/* A change that does not fit its key has come too late, so the replica is incomplete. */
+static enum feed_status take_records(struct replicas *all, struct replica *e, const struct feed_message *m)
+{
+    struct replay_report before = replay_report(e->replay), after;
+    enum replay_status status;
+
+    replay_set_ahead(e->replay, m->other_ms + REPLICA_LATE_MS);
+    status = replay_frame(e->replay, m->body);
+    after = replay_report(e->replay);
+    if (after.copies != before.copies || after.prolonged != before.prolonged) {
+        all->copies += after.copies - before.copies;
+        all->prolonged += after.prolonged - before.prolonged;
+    }
+    if (status == REPLAY_NO_SPACE || status == REPLAY_NO_DATABASE)
+        return FEED_NO_ROOM;
+    return status == REPLAY_OK && after.mismatches == 0 ? FEED_GOES_ON : FEED_DELETED;
+}
+
+static enum feed_status take(struct replicas *all, struct replica *e, const struct feed_message *m)
+{
+    if (m->kind == FEED_BEAT)
+        return FEED_GOES_ON;
+    if ((m->kind != FEED_RECORDS && m->kind != FEED_MANIFEST) || m->number != e->applied + 1)
+        return FEED_DELETED;
+    CHECK(e->is_applying && e->uses == 0);
+    e->applied++;
+    return m->kind == FEED_MANIFEST ? take_manifest(all, e, m->body) : take_records(all, e, m);
+}
+
+/* Returns false if the estate takes no more messages. */
+static bool take_all(struct replicas *all, struct feed_conn *in)
+{
+    struct replica *e = in->replica;
+    enum feed_status status = FEED_GOES_ON;
+    struct feed_message m = {0};
+    bool is_open;
+
+    pthread_mutex_lock(&all->lock);
+    is_open = e->is_applying = e->state == REPLICA_OPEN;
+    pthread_mutex_unlock(&all->lock);
+    while (is_open && status == FEED_GOES_ON && feed_wire_next(&in->wire, &m)) {
+        in->read_ms = m.time_ms;
+        status = take(all, e, &m);
+    }
+    LOCKED(&all->lock);
+    e->is_applying = false;
+    e->heard_ms = clock_ticks_ms();
+    if (status == FEED_GOES_ON && e->unwanted_ms != 0 && m.kind != 0 &&
+        m.time_ms + m.other_ms >= e->unwanted_ms)
+        status = FEED_NO_ROOM;
+    if (status != FEED_GOES_ON)
+        make_void(e, status);
+    else if (m.kind != 0)
+        drops_heard(e, m.time_ms + m.other_ms);
+    return e->state == REPLICA_OPEN;
+}
+
+static void on_ready(struct loop_source *source, unsigned events)
+{
+    struct feed_conn *in = (struct feed_conn *)source;
+    enum feed_read read = in->wire.loop != NULL ? feed_wire_receive(&in->wire) : FEED_READ_NOTHING;
+
+    (void)events;
+    if (in->wire.loop == NULL)
+        return;
+    if (in->replica == NULL) {
+        in->wire.in.sent = in->wire.in.len;
+    } else if (read == FEED_READ_SOME && !take_all(in->replicas, in)) {
+        free_void(in->replicas);
+        if (in->replica != NULL)
+            refuse(in, FEED_OVER);
+        return;
+    }
+    if (read == FEED_READ_FAILED ||
+        !(read == FEED_READ_SOME && in->replica != NULL ? put_status(in, FEED_GOES_ON)
+                                                        : feed_wire_send(&in->wire)))
+        close_feed_conn(in);
+}
+
+/* ---- regularly ---- */
+
+static bool lives(const struct view *view, const struct holder *holder)
+{
+    uint16_t member = view_find(view, &holder->id);
+
+    return view_lives(view, member) && routes_boots(&view->members[member]) == holder->boots;
+}
+
+/* Without a majority of the voters, nobody can claim a granule for a long time. */
+static bool may_be_claimed(const struct replica *e, const struct view *view)
+{
+    unsigned g = 0;
+
+    while (g < view->rules.granules &&
+           (e->manifest->granules[g].data_epoch.number == 0 || view->holder[g] != NOBODY))
+        g++;
+    return g < view->rules.granules;
+}
+
+static bool is_needed(struct replica *e, const struct view *view, int64_t now_ms)
+{
+    bool holder_lives = lives(view, &e->holder);
+
+    if (e->state == REPLICA_OPEN && holder_lives) {
+        e->needed_ms = now_ms;
+        if (e->is_abandoned)
+            return false;
+        return now_ms - e->heard_ms < (e->feed_conn != NULL  ? SILENT_MS
+                                       : e->manifest != NULL ? UNCONNECTED_MS
+                                                             : RELIED_ON_MS);
+    }
+    if (e->manifest == NULL)
+        return now_ms - e->heard_ms < RELIED_ON_MS; /* this node may not know the holder yet */
+    if (e->uses > 0 || e->has_guests_to_adopt || may_be_claimed(e, view))
+        e->needed_ms = now_ms;
+    return now_ms - e->needed_ms < CLAIM_LEASES * (int64_t)e->server->options.cluster_lease_ms;
+}
+
+/* A holder that has stopped feeding this node may have no other replica yet. Only the voters know whether
+ * this one is still valid, so it stays for a while as a spare. */
+static bool may_stay(struct replica *e, const struct view *view, int64_t now_ms)
+{
+    if (is_needed(e, view, now_ms)) {
+        e->spare_ms = 0;
+        return true;
+    }
+    if (e->spare_ms == 0)
+        e->spare_ms = now_ms;
+    return e->manifest != NULL && !e->is_superseded && lives(view, &e->holder) &&
+           store_has_keep_rules(e->server->store) &&
+           now_ms - e->spare_ms < SPARE_LEASES * (int64_t)e->server->options.cluster_lease_ms;
+}
+
+static void forget_old(struct replicas *all, int64_t now_ms)
+{
+    const struct routes *r = routes_pin_current(all->server);
+    LOCKED(&all->lock);
+
+    for (struct replica *e = all->all; r != NULL && e < all->all + HIDDEN_REPLICAS; e++) {
+        replica_follow_losses(e, r);
+        drops_tend(e);
+        if ((e->state == REPLICA_OPEN || e->state == REPLICA_CLOSED) && !may_stay(e, r->view, now_ms)) {
+            replica_set_state(e, REPLICA_VOID);
+            e->end = FEED_OVER;
+        }
+    }
+    routes_unpin(&r);
+}
+
+/* The loop may still have an event for a connection that another one has closed, so they are freed here. */
+static void tend_feed_conns(struct replicas *all, int64_t now_ms)
+{
+    uint64_t demands = link_demands(all->server);
+    struct feed_conn *next;
+
+    for (struct feed_conn *in = all->feed_conns; in != NULL; in = next) {
+        next = in->next;
+        if ((demands != all->demands && !link_may_stay(all->server, &in->handshake)) ||
+            (in->replica == NULL && now_ms - in->refused_ms >= UNCONNECTED_MS))
+            close_feed_conn(in);
+        if (in->wire.loop == NULL) {
+            LL_DELETE(all->feed_conns, in);
+            free(in);
+        }
+    }
+    all->demands = demands;
+}
+
+static void tick(struct replicas *all)
+{
+    int64_t now_ms = clock_ticks_ms();
+    uint64_t hidden;
+    bool must_shed;
+
+    if (now_ms - all->ticked_ms < TICK_MS)
+        return;
+    all->ticked_ms = now_ms;
+    must_shed = atomic_exchange(&all->must_shed, false);
+    if (must_shed || now_ms - all->measured_ms >= MEASURE_MS ||
+        store_kept_bytes(all->server->store, &hidden) > server_memory_limit(&all->server->options) / 2) {
+        all->measured_ms = now_ms;
+        measure(all, must_shed);
+    }
+    forget_old(all, now_ms);
+    free_void(all);
+    tend_feed_conns(all, now_ms);
+}
+
+/* ---- the thread ---- */
+
+static void on_wake(struct loop_source *source, unsigned events)
+{
+    struct replicas *all = (struct replicas *)((uintptr_t)source - offsetof(struct replicas, source));
+    struct feed_conn *arrived, *next;
+    eventfd_t ignored;
+
+    (void)events;
+    eventfd_read(all->eventfd, &ignored);
+    pthread_mutex_lock(&all->lock);
+    arrived = all->arrived;
+    all->arrived = NULL;
+    pthread_mutex_unlock(&all->lock);
+    for (struct feed_conn *in = arrived; in != NULL; in = next) {
+        next = in->next;
+        LL_PREPEND(all->feed_conns, in);
+        if (feed_wire_open(&in->wire, all->loop, in->wire.fd, in->wire.tls))
+            greet(all, in);
+    }
+}
+
+void standby_adopt(struct conn *link, const struct handshake *handshake, struct slice body)
+{
+    struct standby *s = link->worker->server->standby;
+    struct feed_conn *in = s != NULL ? calloc(1, sizeof *in) : NULL;
+
+    if (in == NULL)
+        return;
+    *in = (struct feed_conn){.wire = {.source.ready = on_ready, .fd = link->session.fd, .tls = link->tls},
+                             .replicas = s->replicas,
+                             .handshake = *handshake};
+    memcpy(in->question, body.data, sizeof in->question);
+    loop_remove(link->worker->loop, link->session.fd);
+    link->session.fd = -1;
+    link->tls = NULL;
+    LOCKED(&s->replicas->lock);
+    LL_APPEND(s->replicas->arrived, in);
+    eventfd_write(s->replicas->eventfd, 1);
+}
+
+/* A holder that learns of the end needs no strike. */
+static void give_up_all(struct replicas *all)
+{
+    struct feed_conn *next;
+
+    on_wake(&all->source, 0);
+    pthread_mutex_lock(&all->lock);
+    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++)
+        make_void(e, FEED_DELETED);
+    pthread_mutex_unlock(&all->lock);
+    for (struct feed_conn *in = all->feed_conns; in != NULL; in = next) {
+        next = in->next;
+        if (in->replica != NULL)
+            refuse(in, in->replica->state == REPLICA_VOID ? in->replica->end : FEED_OVER);
+        close_feed_conn(in);
+        free(in);
+    }
+    all->feed_conns = NULL;
+    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++)
+        (void)replica_set_aside(e); /* control_stop() waits for the files */
+}
+
+static void *run(void *arg)
+{
+    struct replicas *all = arg;
+
+    pthread_setname_np(pthread_self(), "heir");
+    while (!all->stops) {
+        loop_run(all->loop, loop_wait(all->loop, drops_scan(all) ? 0 : TICK_MS));
+        tick(all);
+    }
+    give_up_all(all);
+    return NULL;
+}
+
+struct replicas *replicas_new(struct server *server)
+{
+    struct replicas *all = calloc(1, sizeof *all);
+
+    if (all == NULL)
+        return NULL;
+    pthread_mutex_init(&all->lock, NULL);
+    all->server = server;
+    all->source.ready = on_wake;
+    for (unsigned i = 0; i < HIDDEN_REPLICAS; i++)
+        all->all[i] = (struct replica){.server = server, .owner = HIDDEN_FIRST_REPLICA + i};
+    if ((all->eventfd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) < 0 || (all->loop = loop_new()) == NULL ||
+        !loop_add(all->loop, all->eventfd, LOOP_READ, &all->source) ||
+        (all->local = store_local_new(server->store)) == NULL)
+        replicas_free(&all);
+    return all;
+}
+
+bool replicas_start(struct replicas *all)
+{
+    return all->runs = pthread_create(&all->thread, NULL, run, all) == 0;
+}
+
+void replicas_stop(struct replicas *all)
+{
+    if (!all->runs)
+        return;
+    all->stops = true;
+    eventfd_write(all->eventfd, 1);
+    pthread_join(all->thread, NULL);
+    all->runs = false;
+}
+
+void replicas_free(struct replicas **replicas)
+{
+    struct replicas *all = *replicas;
+
+    *replicas = NULL;
+    if (all == NULL)
+        return;
+    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
+        drops_forget(e);
+        replay_end(&e->replay);
+        notes_free(&e->notes);
+        free(e->manifest);
+    }
+    store_local_free(&all->local);
+    loop_free(&all->loop);
+    if (all->eventfd >= 0)
+        close(all->eventfd);
+    pthread_mutex_destroy(&all->lock);
+    free(all);
+}
+
+/* A holder that is silent may be dead, and this node should then inherit before it leaves. */
+enum departure standby_departure(struct server *server)
+{
+    struct replicas *all = server->standby != NULL ? server->standby->replicas : NULL;
+    enum departure worst = DEPARTURE_FREE;
+
+    if (all == NULL)
+        return worst;
+    LOCKED(&all->lock);
+    for (const struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
+        if (e->state != REPLICA_OPEN || e->manifest == NULL)
+            continue;
+        if (clock_ticks_ms() - e->heard_ms < RELIED_ON_MS)
+            return DEPARTURE_IS_STANDBY;
+        if (e->needed_ms + RELIED_ON_MS > clock_ticks_ms() && e->feed_conn != NULL)
+            worst = DEPARTURE_WAITS;
+    }
+    return worst;
+}

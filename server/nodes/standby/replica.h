@@ -1,0 +1,127 @@
+/* replica.h - what this node has as the heir of others; shared by replica.c, promotion.c and drops.c.
+ *
+ * Rules:
+ * 1. Only the heir's thread creates, changes and frees an estate, until another thread closes it.
+ * 2. An estate is closed only between two messages, so it has whole groups.
+ * 3. Its items end REPLICA_LATE_MS after the originals. So a change that comes late still finds its key. */
+#ifndef CORRAL_REPLICA_H
+#define CORRAL_REPLICA_H
+
+#include "server/journal/replay.h"
+#include "server/nodes/handover/hidden.h"
+#include "server/nodes/locations/move_notes.h"
+#include "server/nodes/standby/feed_wire.h"
+#include "server/nodes/standby/standby.h"
+
+enum { REPLICA_LATE_MS = 3000, RECENT_DROPS = 32 };
+
+enum replica_state { REPLICA_FREE, REPLICA_OPEN, REPLICA_CLOSED, REPLICA_VOID };
+
+struct replica {
+    enum replica_state state;
+    enum feed_status end; /* what the holder is told about a void estate */
+    struct server *server;
+    unsigned owner; /* see handover/hidden.h */
+    struct holder holder;
+    uint64_t session, applied;
+    bool is_applying;
+    int64_t unwanted_ms;       /* see shed_one(); on the clock of items, or 0. Only for the heir's thread */
+    struct manifest *manifest; /* NULL: none has come yet */
+    struct notes *notes;
+    struct replay *replay;
+    struct feed_conn *_Atomic feed_conn; /* its connection, or NULL */
+    _Atomic int64_t heard_ms, needed_ms; /* on the steady clock */
+    unsigned uses;                       /* granules with a legacy */
+    bool has_guests_to_adopt;
+    bool is_abandoned;  /* its holder has fenced it, and has begun a new full sync with this node */
+    bool is_superseded; /* a later full sync is complete */
+    int64_t spare_ms;   /* since when it stays only if there is room; see may_stay(). 0: it is needed */
+
+    /* ---- replica_aside.c ---- */
+    struct {
+        bool is_followed;                  /* `losses` is valid */
+        uint16_t losses[GRANULES_DEFAULT]; /* the loss count of each granule when the holder last had it */
+        struct aside_job *job;
+    } aside;
+
+    /* ---- drops.c ---- */
+    struct doubtful_drop *drops;
+    size_t drops_bytes;
+    struct drop_scan *scan; /* applies drops that have left the list. Only the heir's thread changes it */
+    struct recent_drop {
+        uint64_t hash;
+        int64_t ms;
+    } recent[RECENT_DROPS];
+    unsigned recent_next;
+    bool has_last_drop; /* it was closed before this node began its last drop */
+
+    /* ---- only for worker 0: the search for items that have not been brought yet ---- */
+    bool brings;
+    unsigned bring_db;
+    uint64_t bring_cursor;
+};
+
+struct replicas {
+    pthread_mutex_t lock;
+    struct replica all[HIDDEN_REPLICAS];
+    /* For each granule that this node serves with an estate: its owner, and the flags of promotion.c. */
+    _Atomic uint8_t taken_over[GRANULES_MAX];
+    uint8_t searched[GRANULES_MAX];       /* only for worker 0: the owner whose search includes the granule */
+    bool has_notes_to_take[GRANULES_MAX]; /* only for the control thread */
+    _Atomic bool is_brought[GRANULES_MAX]; /* the control thread is about to end its legacy */
+    _Atomic bool has_promotions;
+    _Atomic bool must_shed, is_full;
+    _Atomic uint64_t copies, prolonged; /* not counted by a worker yet */
+
+    struct loop_source source; /* of the eventfd */
+    struct server *server;
+    struct loop *loop;
+    int eventfd;
+    pthread_t thread;
+    bool runs;
+    _Atomic bool stops;
+    struct store_local *local;
+    struct feed_conn *arrived, *feed_conns;
+    uint64_t demands;
+    int64_t ticked_ms, measured_ms;
+    int64_t freed_ms; /* when the last estate was freed. The store counts its bytes a little longer */
+};
+
+/* ---- replica.c ---- */
+
+/* Returns NULL if memory is short. */
+struct replicas *replicas_new(struct server *server);
+bool replicas_start(struct replicas *replicas);
+void replicas_stop(struct replicas *replicas);
+void replicas_free(struct replicas **replicas);
+
+/* ---- drops.c; the caller holds the lock ---- */
+
+/* The holder has done this, by its journal. `drop` is NULL for a flush, whose `db` may be
+ * STORE_ALL_DATABASES. */
+void drops_came(struct replica *replica, unsigned db, const struct group_drop *drop);
+/* The holder has sent a message at this time of this node's clock of items. */
+void drops_heard(struct replica *replica, int64_t sent_ms);
+/* Applies the drops that the holder may have missed. Returns false if some have to wait for a scan. */
+bool drops_apply(struct replica *replica);
+/* For the heir's thread: closes a replica with too many such drops, and begins the scan if one is needed. */
+void drops_tend(struct replica *replica);
+void drops_forget(struct replica *replica);
+/* For the heir's thread, without the lock: continues all scans. Returns true if some are not finished. */
+bool drops_scan(struct replicas *replicas);
+
+/* ---- replica_aside.c; for the thread that frees replicas ---- */
+
+/* Call it regularly, with the lock. */
+void replica_follow_losses(struct replica *replica, const struct routes *routes);
+/* For a replica that has ended. Returns true when it may be freed; call it again until then. */
+bool replica_set_aside(struct replica *replica);
+
+/* ---- promotion.c ---- */
+
+/* For the control thread: takes over the notes of the granules that this node has just inherited. */
+void promotion_take_notes(struct server *server, const struct routes *next);
+/* For worker 0. Returns true if it has more to do. */
+bool promotion_turn(struct worker *w);
+
+#endif

@@ -1,0 +1,44 @@
+/* event_interest.h - keyspace events for clients of other nodes.
+ *
+ * A client at `port` gets the events of all nodes. For this, each node tells the others to which channels of
+ * keyspace events its clients have subscribed: its wishes. The other nodes then send it only these events. It
+ * also tells them the value of notify-keyspace-events that a client has set last, because this option counts
+ * for the whole cluster.
+ *
+ * Nodes send this again when something has changed, when another node joins, and from time to time.
+ * remote/ask/event_news.h sends the messages:
+ *
+ *   EVENTS   1 'w'   8 version of the wishes   8 version of the option, or 0   4 its value
+ *            the wishes as an array in RESP: names of channels with "c" in front, and patterns with "p"
+ *   EVENTS   1 'e'   events as an array in RESP: channel, message, channel, message ... */
+#ifndef CORRAL_EVENT_INTEREST_H
+#define CORRAL_EVENT_INTEREST_H
+
+#include "cluster/node_id.h"
+#include "server/core/exec.h"
+
+enum event_news { NEWS_WISHES = 'w', NEWS_EVENTS = 'e' };
+enum { EVENT_INTEREST_HEAD = 1 + 8 + 8 + 4 };
+
+/* Returns NULL if memory is short. */
+struct event_interest *event_interest_new(void);
+void event_interest_free(struct event_interest **wishes);
+
+/* A client has set notify-keyspace-events for all nodes. */
+void event_interest_set_option(struct server *server);
+
+/* Returns true if another node wishes any events. */
+bool event_interest_some(const struct server *server);
+/* Call this for each event, also under the lock of a shard. If another node wishes it, this worker remembers
+ * it in worker->happened: 8 mark of the node   the channel and the message as bulk strings. */
+void event_interest_look(struct server *server, struct slice channel, struct slice message);
+
+/* Returns a number that changes when the other nodes should get this node's message again. */
+uint64_t event_interest_version(const struct server *server);
+/* Appends the message. Returns false if there has never been anything that other nodes have to know. */
+bool event_interest_put(const struct server *server, struct out *to);
+bool event_interest_is_told(const struct server *server);
+/* The node has left the cluster. */
+void event_interest_forget(struct server *server, uint64_t mark);
+
+#endif

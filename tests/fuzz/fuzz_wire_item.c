@@ -1,0 +1,40 @@
+/* fuzz_wire_item.c - a parcel (an item on its way to another node) is refused, or writing it again gives the
+ * same bytes. */
+#include "server/nodes/handover/move.h"
+#include "tests/fuzz/target.h"
+
+/* In the answer to a MOVE, a byte stands in front of each parcel. */
+static void check_answer(struct slice rest)
+{
+    static struct worker worker;
+    const uint8_t *end = rest.data + rest.len;
+    enum taken_what what;
+    struct wire_item p;
+
+    for (const uint8_t *from = rest.data; move_cut_item(&worker, &rest, worker.now, &what, &p);
+         from = rest.data) {
+        HOLDS(rest.data > from && rest.data + rest.len == end && what <= TAKEN_NO_ROOM);
+        HOLDS(what == TAKEN_WIRE_ITEM ? p.key.data > from && p.key.data + p.key.len <= rest.data
+                                      : rest.data == from + 1);
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
+{
+    struct slice rest = {in, len};
+    struct wire_item p;
+
+    check_answer(rest);
+    while (rest.len > 0) {
+        const uint8_t *from = rest.data;
+
+        if (!wire_item_take(&rest, &p))
+            return 0;
+        size_t size = (size_t)(rest.data - from);
+        uint8_t *back = malloc(size);
+        HOLDS(back != NULL && wire_item_size(&p) == size && wire_item_put(back, &p) == back + size);
+        HOLDS(memcmp(back, from, size) == 0);
+        free(back);
+    }
+    return 0;
+}

@@ -1,0 +1,324 @@
+#include "tests/sim_cluster/fleet_standbys.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cluster/cluster_inside.h"
+#include "cluster/standby_placement.h"
+#include "server/base/check.h"
+
+#define MAX_WAIT_US FLEET_SECOND
+
+struct fleet_replica {
+    struct fleet_replica *older;
+    struct holder holder;
+    bool is_closed, is_deleted, is_second;
+    uint32_t fence_count;
+    struct manifest_entry *manifest;
+    unsigned *value;
+};
+
+struct fleet_promotion {
+    enum promotion kind;
+    const struct fleet_replica *replica;
+};
+
+struct fleet_standby {
+    /* As a holder. `estate` belongs to the heir, so it may be used only while that process runs. */
+    struct fleet_replica *replica;
+    unsigned standby_node, standby_boots;
+    int64_t heard_us;
+    bool is_fencing;
+    uint32_t fence_count;
+    /* As an heir. */
+    struct fleet_replica *replicas;
+    struct fleet_promotion *promotions; /* for each granule */
+    /* As a taker: for each node, the count of strikes that came with its last answer. */
+    uint32_t *fence_count_of;
+};
+
+static unsigned granules_of(const struct fleet *f)
+{
+    return f->options.rules.granules;
+}
+
+static void *zeroes(size_t count, size_t size)
+{
+    void *memory = calloc(count, size);
+
+    CHECK(memory != NULL);
+    return memory;
+}
+
+/* Returns the number of nodes if no node has this id. */
+static unsigned node_with(const struct fleet *f, const struct node_id *id)
+{
+    unsigned i = 0;
+
+    for (; i < f->count; i++) {
+        struct node_id its = world_id(f->world, i);
+
+        if (node_id_equals(&its, id))
+            break;
+    }
+    return i;
+}
+
+static bool can_talk(const struct fleet *f, unsigned a, unsigned b)
+{
+    return b < f->count && f->nodes[b].standby != NULL && world_connects(f->world, a, b) &&
+           world_connects(f->world, b, a);
+}
+
+/* ---- the heir ---- */
+
+static struct fleet_replica *add_replica(struct fleet_node *standby_node, const struct fleet_node *of)
+{
+    struct fleet_replica *e = zeroes(1, sizeof *e);
+
+    *e = (struct fleet_replica){.older = standby_node->standby->replicas,
+                                .holder = cluster_self(of->cluster),
+                                .manifest = zeroes(granules_of(of->fleet), sizeof *e->manifest),
+                                .value = zeroes(granules_of(of->fleet), sizeof *e->value)};
+    return standby_node->standby->replicas = e;
+}
+
+static struct fleet_replica *find_replica(const struct fleet_node *n, const struct holder *holder)
+{
+    struct fleet_replica *e = n->standby->replicas;
+
+    while (e != NULL && !holder_equals(&e->holder, holder))
+        e = e->older;
+    return e != NULL && !e->is_deleted ? e : NULL;
+}
+
+static bool on_manifest_entry(void *owner, const struct holder *dead, unsigned g, struct manifest_entry *out)
+{
+    struct fleet_replica *e = find_replica(owner, dead);
+
+    if (e == NULL || e->manifest[g].data_epoch.number == 0)
+        return false;
+    e->is_closed = true;
+    *out = e->manifest[g];
+    out->is_second = e->is_second;
+    out->fence_count = e->fence_count;
+    return true;
+}
+
+static void on_takes_over(void *owner, unsigned g, const struct holder *dead, enum promotion kind)
+{
+    struct fleet_node *n = owner;
+    const struct fleet_replica *e = find_replica(n, dead);
+
+    /* The claim must have come from this estate. Any other one may be outdated. */
+    CHECK(kind == PROMOTION_NONE || (e != NULL && e->is_closed && e->manifest[g].data_epoch.number > 0));
+    n->standby->promotions[g] = (struct fleet_promotion){kind, kind != PROMOTION_NONE ? e : NULL};
+    n->fleet->promotions[kind]++;
+}
+
+static uint32_t on_fence_count(void *owner, const struct holder *donor)
+{
+    const struct fleet_node *n = owner;
+    unsigned node = node_with(n->fleet, &donor->id);
+
+    return node < n->fleet->count ? n->standby->fence_count_of[node] : 0;
+}
+
+/* ---- the items ---- */
+
+static unsigned value_in(const struct fleet_promotion *promotion, unsigned g)
+{
+    return promotion->replica != NULL && promotion->replica->manifest[g].has_items
+               ? promotion->replica->value[g]
+               : 0;
+}
+
+void fleet_standbys_open(struct fleet_node *n, unsigned g, uint32_t items)
+{
+    const struct fleet_promotion *promotion = &n->standby->promotions[g];
+
+    if (items == 0 || items != n->items[g])
+        n->value[g] = 0;
+    n->items[g] = items;
+    if (promotion->kind == PROMOTION_SERVED && value_in(promotion, g) != 0)
+        n->value[g] = value_in(promotion, g);
+}
+
+static void pull(struct fleet_node *n, const struct cluster_state *state, unsigned g)
+{
+    struct fleet *f = n->fleet;
+    unsigned from = node_with(f, &state->view->members[state->source[g]].id);
+    const struct fleet_node *source = &f->nodes[from];
+    const struct fleet_promotion *promotion;
+
+    if (from != n->index && !can_talk(f, n->index, from))
+        return;
+    n->standby->fence_count_of[from] = source->standby->fence_count;
+    if (n->pulls_until[g] > world_now_us(f->world))
+        return;
+    promotion = &source->standby->promotions[g];
+    if (n->value[g] == 0)
+        n->value[g] =
+            source == n || promotion->kind == PROMOTION_OFFERED ? value_in(promotion, g) : source->value[g];
+    if (source == n)
+        cluster_brought(n->cluster, (uint16_t)g);
+    else
+        cluster_pulled(n->cluster, (uint16_t)g);
+}
+
+static void read_and_write(struct fleet_node *n, unsigned g)
+{
+    struct fleet *f = n->fleet;
+
+    if (f->trace && n->value[g] < f->written[g])
+        printf("# %10.6f s node %u serves granule %u with value %u instead of %u\n",
+               (double)world_now_us(f->world) / 1e6, n->index, g, n->value[g], f->written[g]);
+    f->lost += n->value[g] == 0 && f->written[g] > 0;
+    f->olds += n->value[g] > 0 && n->value[g] < f->written[g];
+    n->value[g] = ++f->written[g];
+}
+
+/* ---- the holder ---- */
+
+static void write_replica(const struct fleet_node *n, struct fleet_replica *e)
+{
+    cluster_manifest(n->cluster, e->manifest);
+    for (unsigned g = 0; g < granules_of(n->fleet); g++) {
+        e->manifest[g].has_items = e->manifest[g].items == n->items[g];
+        e->value[g] = n->value[g];
+    }
+    e->fence_count = n->standby->fence_count;
+}
+
+static bool standby_runs(const struct fleet_node *n)
+{
+    const struct fleet_node *standby_node = &n->fleet->nodes[n->standby->standby_node];
+
+    return standby_node->standby != NULL && standby_node->boots == n->standby->standby_boots;
+}
+
+static bool is_able(void *arg, uint16_t member)
+{
+    const struct fleet_node *n = arg;
+
+    return can_talk(n->fleet, n->index,
+                    node_with(n->fleet, &cluster_state(n->cluster)->view->members[member].id));
+}
+
+/* A working heir stays, even if another node has become the usual one. */
+static void choose_standby(struct fleet_node *n)
+{
+    const struct cluster_state *state = cluster_state(n->cluster);
+    struct fleet_standby *s = n->standby;
+    uint16_t member = state->self != NOBODY ? view_standby(state->view, state->self, is_able, n) : NOBODY;
+
+    if (member == NOBODY)
+        return;
+    s->standby_node = node_with(n->fleet, &state->view->members[member].id);
+    s->standby_boots = n->fleet->nodes[s->standby_node].boots;
+    s->replica = add_replica(&n->fleet->nodes[s->standby_node], n);
+}
+
+/* Returns true if changes can be settled now. */
+static bool tend_standby(struct fleet_node *n)
+{
+    struct fleet_standby *s = n->standby;
+    int64_t now = world_now_us(n->fleet->world);
+
+    if (s->is_fencing && !cluster_is_renamed(n->cluster))
+        return false;
+    s->is_fencing = false;
+    if (s->replica == NULL)
+        choose_standby(n);
+    if (s->replica == NULL ||
+        (standby_runs(n) && !s->replica->is_closed && can_talk(n->fleet, n->index, s->standby_node))) {
+        s->heard_us = now;
+        return true;
+    }
+    if (now - s->heard_us >= MAX_WAIT_US) {
+        s->replica = NULL;
+        s->is_fencing = true;
+        s->fence_count++;
+        cluster_rename(n->cluster);
+    }
+    return false;
+}
+
+void fleet_standbys_step(struct fleet_node *n)
+{
+    const struct cluster_state *state = cluster_state(n->cluster);
+    bool settles;
+
+    if (!world_connects(n->fleet->world, n->index, n->index))
+        return; /* it is frozen */
+    settles = tend_standby(n);
+    for (unsigned g = 0; settles && g < granules_of(n->fleet); g++) {
+        if (!n->serves[g] || state->source[g] == SOURCE_AWAITED || !fleet_serves(n->fleet, n->index, g))
+            continue;
+        if (state->source[g] == NOBODY)
+            read_and_write(n, g);
+        else
+            pull(n, state, g);
+    }
+    if (settles && n->standby->replica != NULL)
+        write_replica(n, n->standby->replica);
+    if (settles)
+        cluster_on_manifest_acked(n->cluster);
+}
+
+/* ---- start, end and tests ---- */
+
+void fleet_standbys_start(struct fleet_node *n, struct cluster_hooks *hooks)
+{
+    n->standby = zeroes(1, sizeof *n->standby);
+    n->standby->promotions = zeroes(granules_of(n->fleet), sizeof *n->standby->promotions);
+    n->standby->fence_count_of = zeroes(n->fleet->count, sizeof *n->standby->fence_count_of);
+    hooks->manifest_entry = on_manifest_entry;
+    hooks->takes_over = on_takes_over;
+    hooks->fence_count = on_fence_count;
+}
+
+void fleet_standbys_end(struct fleet_node *n)
+{
+    if (n->standby == NULL)
+        return;
+    for (struct fleet_replica *e = n->standby->replicas, *older; e != NULL; e = older) {
+        older = e->older;
+        free(e->manifest);
+        free(e->value);
+        free(e);
+    }
+    free(n->standby->promotions);
+    free(n->standby->fence_count_of);
+    free(n->standby);
+    n->standby = NULL;
+}
+
+unsigned fleet_standby_of(const struct fleet *f, unsigned node)
+{
+    const struct fleet_node *n = &f->nodes[node];
+
+    return n->standby->replica != NULL && standby_runs(n) ? n->standby->standby_node : f->count;
+}
+
+bool fleet_is_protected(const struct fleet *f, unsigned node)
+{
+    const struct cluster *c = f->nodes[node].cluster;
+
+    return fleet_standby_of(f, node) < f->count && cluster_manifest_counts(c) && !cluster_is_recovering(c);
+}
+
+void fleet_add_second_standby(struct fleet *f, unsigned node, unsigned second)
+{
+    struct fleet_replica *e = add_replica(&f->nodes[second], &f->nodes[node]);
+
+    write_replica(&f->nodes[node], e);
+    e->is_second = true;
+}
+
+void fleet_drop_replica(struct fleet *f, unsigned node)
+{
+    CHECK(fleet_standby_of(f, node) < f->count);
+    f->nodes[node].standby->replica->is_deleted = true;
+    f->nodes[node].standby->replica = NULL;
+}

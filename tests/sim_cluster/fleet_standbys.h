@@ -1,0 +1,31 @@
+/* fleet_standbys.h - plays the part of server/nodes/standby for the nodes of a fleet (cluster/REPLICATION.md)
+ *
+ * Each granule has one key, which its holder changes in each step of the fleet. In the same step, the heir
+ * gets all values and the will. If it cannot be reached, nothing is written, and it is struck out after a
+ * second. The key moves at the end of a pull, and the giver keeps it, like a frozen item. */
+#ifndef CORRAL_TESTS_FLEET_STANDBYS_H
+#define CORRAL_TESTS_FLEET_STANDBYS_H
+
+#include "tests/sim_cluster/fleet.h"
+
+/* ---- for tests ---- */
+
+/* Returns the number of the node's bound heir, or the number of nodes if it has none. */
+unsigned fleet_standby_of(const struct fleet *, unsigned node);
+/* Returns true if a crash of this node must lose nothing. */
+bool fleet_is_protected(const struct fleet *, unsigned node);
+/* Gives another node the same estate as the heir, like in the middle of a change of heirs. */
+void fleet_add_second_standby(struct fleet *, unsigned node, unsigned second);
+/* The heir deletes its estate, as if it had no room. The node looks for another one in its next step. */
+void fleet_drop_replica(struct fleet *, unsigned node);
+
+/* ---- for fleet.c ---- */
+
+void fleet_standbys_start(struct fleet_node *, struct cluster_hooks *);
+void fleet_standbys_end(struct fleet_node *);
+/* The node begins to serve a granule, with the items that have this number. */
+void fleet_standbys_open(struct fleet_node *, unsigned granule, uint32_t items);
+/* Pulls items, checks and changes the values, and feeds the heir. */
+void fleet_standbys_step(struct fleet_node *);
+
+#endif
