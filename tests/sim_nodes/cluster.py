@@ -109,7 +109,7 @@ class Cluster:
     def serving(self):
         return [k for k in self.running() if k not in self.stopping]
 
-    def takers(self, without):
+    def recipients(self, without):
         """Returns the nodes that can take the keys of these."""
         return set(self.serving()) - {*without, self.plan.arbiter}
 
@@ -192,7 +192,7 @@ class Cluster:
     def node_at(self, address):
         return next((k for k in self.places if ADDRESS % k == address.partition(":")[0]), None)
 
-    def heir_of(self, k):
+    def standby_of(self, k):
         return self.node_at(self.protection(k).get("heir", ""))
 
     def joint_node(self, asked=None):

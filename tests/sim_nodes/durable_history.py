@@ -1,4 +1,4 @@
-"""durable_history.py - checks what appendonly and heirs promise. An heir counts as `appendfsync always`.
+"""durable_history.py - checks what appendonly and standbys promise. A standby counts as `appendfsync always`.
 
 Each account is several keys. A *step* is one atomic request that adds 1 to the number in all of them. The value of each
 Operation is the number that its client has learnt: from the reply to its STEP, from a READ, or as the element that a

@@ -4,7 +4,7 @@ Nothing that a node says excuses a loss here. Each series begins in a calm clust
 waiting for the machine, or runs with min-replicas-to-write and may end with its death."""
 import contextlib
 
-from heir_steps import TAKEOVER, await_calm, await_protection, crash, failed, heir_of, heir_step, joint_node, trouble, within
+from standby_steps import TAKEOVER, await_calm, await_protection, crash, failed, standby_of, standby_step, joint_node, trouble, within
 from machine import now, sleep
 from steps import between, change_routes_by
 
@@ -46,7 +46,7 @@ def packet_loss(w, k):
 
 @contextlib.contextmanager
 def cut_link(w, k):
-    other = w.random.choice([heir_of(w, k), heir_of(w, k), w.other_than(k)])
+    other = w.random.choice([standby_of(w, k), standby_of(w, k), w.other_than(k)])
     w.say("  node %d cannot reach node %d" % (k, other))
     with changed(between([k], [other]), cuts=1):
         sleep(w.random.uniform(1, 6))
@@ -81,7 +81,7 @@ def fall_ill(w, illness):
             crash(w, k)
 
 
-@heir_step
+@standby_step
 def bad_link_in_takeover(w):
     """A standby loses packets to another node while it takes over. That link then fails, and the holder returns."""
     def held():
@@ -89,7 +89,7 @@ def bad_link_in_takeover(w):
 
     await_calm(w)
     k = w.one()
-    standby = heir_of(w, k)
+    standby = standby_of(w, k)
     others, own = [node for node in w.nodes.running() if node not in (k, standby)], held()
     if len(others) < 2:
         return
@@ -102,16 +102,16 @@ def bad_link_in_takeover(w):
             sleep(w.random.uniform(1, 8))
 
 
-@heir_step
+@standby_step
 def flapping_network(w):
     fall_ill(w, flapping)
 
 
-@heir_step
+@standby_step
 def lossy_network(w):
     fall_ill(w, packet_loss)
 
 
-@heir_step
+@standby_step
 def single_cut_link(w):
     fall_ill(w, cut_link)

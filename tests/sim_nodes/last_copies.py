@@ -65,7 +65,7 @@ class LastCopies(Callers):
 
     def holders(self):
         nodes = self.weather.nodes
-        copies = {k: {k, nodes.heir_of(k)} - {None} for k in nodes.running()}
+        copies = {k: {k, nodes.standby_of(k)} - {None} for k in nodes.running()}
         homes = {slot: nodes.node_at(node[0]) for first, last, node, *_ in nodes.ask(nodes.running()[0], "CLUSTER", "SLOTS")
                  for slot in range(first, last + 1, 16)}
         return {key: copies[homes[slot_of(key) // 16 * 16]] for key in self.keys}

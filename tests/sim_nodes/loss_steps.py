@@ -47,7 +47,7 @@ def long_cut(w, k):
 
 @loss_step
 def cut_and_crash_of_standby(w, k):
-    standby = w.nodes.heir_of(k) or w.other_than(k)
+    standby = w.nodes.standby_of(k) or w.other_than(k)
     with cut_off(w, k):
         w.nodes.kill(standby)
         w.start(standby)

@@ -1,4 +1,4 @@
-"""protection.py - judges what the nodes have told the steps of heir_steps.py. It has no client."""
+"""protection.py - judges what the nodes have told the steps of standby_steps.py. It has no client."""
 import protection_history
 from workload import Workload
 

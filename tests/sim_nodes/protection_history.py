@@ -3,7 +3,7 @@
 The value of each Operation is what a node has answered: PROTECTED, or its kept_unprotected_reason.
 * VICTIM: the node fails directly afterwards.
 * JOIN: another node joins. This must not end the protection.
-* HICCUP: the heir is frozen for half a second, and must stay. If it is a voter, the node cannot know that it still votes.
+* HICCUP: the standby is frozen for half a second, and must stay. If it is a voter, the node cannot know that it still votes.
 * RETURNS begins when the nodes and voters agree after a step. It ends when the node is protected, or the driver gives up."""
 import collections
 

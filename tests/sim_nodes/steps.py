@@ -34,7 +34,7 @@ end
 return 1"""
 PLANNED, FAULTS, DRILLS = {}, {}, {}  # a plan has drills only if its options and clients suit them
 SINGLE = {}  # for a single node with appendonly: journal_steps.py
-HEIRS = {}   # for a cluster whose kept keys survive a crash: heir_steps.py
+STANDBYS = {}   # for a cluster whose kept keys survive a crash: standby_steps.py
 VOTERS = {}  # for a cluster whose voters remember: voter_steps.py
 LOSSES = {}  # for a cluster that loses kept keys: loss_steps.py
 
@@ -58,12 +58,12 @@ class Weather:
         self.new_links = []  # the nodes replace their connections, because a secret was removed
         # Parts of `faulty` that must not lose keys which seldom change (resting_history.py):
         self.outages, self.covered_crashes = [], []
-        self.survived = []    # the parts of `faulty` that lose no kept key, thanks to appendonly or an heir
+        self.survived = []    # the parts of `faulty` that lose no kept key, thanks to appendonly or a standby
         self.power_cuts = []  # their moments
         self.restarts = []  # the moments at which a single node was started again
         self.failing_syncs = []
         self.has_replaced = False  # a node has come back without its state file
-        self.looks, self.away = [], set()  # for heir_steps.py: what nodes have said about their protection, and its victims
+        self.looks, self.away = [], set()  # for standby_steps.py: what nodes have said about their protection, and its victims
         self.declares_keys = False         # no undeclared keys now
         self.bystanders = []               # the clients that voter_steps.py tells about its faults
         self.last_copies = []              # the same for loss_steps.py
@@ -91,7 +91,7 @@ class Weather:
         self.random, self.length = random.Random(step.dice), step.length
         self.say("step %d: %s" % (step.number, step.kind))
         if self.nodes.serving() or step.kind == "join":
-            {**PLANNED, **FAULTS, **DRILLS, **SINGLE, **HEIRS, **VOTERS, **LOSSES}[step.kind](self)
+            {**PLANNED, **FAULTS, **DRILLS, **SINGLE, **STANDBYS, **VOTERS, **LOSSES}[step.kind](self)
 
     def await_faults(self):
         """Waits for the end of all faults."""
@@ -111,7 +111,7 @@ class Weather:
 
     @contextlib.contextmanager
     def during(self, *lists, aftermath=None):
-        """New voters and absent heirs can delay the recovery by almost three leases (docs/CLUSTER.md)."""
+        """New voters and absent standbys can delay the recovery by almost three leases (docs/CLUSTER.md)."""
         if aftermath is None:
             aftermath = max(AFTERMATH, 3 * self.lease)
         time = [now(), math.inf]
@@ -179,10 +179,10 @@ class Weather:
         while not (have_met := self.nodes.have_met()) and now() < limit:
             sleep(LOOK)
         self.say("  nodes %s stop" % some)
-        last = not self.nodes.takers(some)
+        last = not self.nodes.recipients(some)
         begin = now()
         # A voter hands over its vote before its slots. The last hand-over of all is worth waiting for.
-        self.hurry_until = begin + (3.5 if len(self.nodes.takers(some)) == 1 else 1)
+        self.hurry_until = begin + (3.5 if len(self.nodes.recipients(some)) == 1 else 1)
         is_saved = last and have_met and self.plan.save_files
         with self.during(*[self.faulty] * (last or not have_met or self.needs_votes_of(some)), *[self.outages] * is_saved):
             for k in some:
@@ -219,7 +219,7 @@ class Weather:
         self.wait("the nodes did not agree", self.nodes.is_settled)
 
 
-def seats_in(some_figures):
+def voters_in(some_figures):
     """Returns a text with the addresses of all voters."""
     return " ".join(value for figures in some_figures for name, value in figures.items() if re.fullmatch(r"seat\d+", name))
 
@@ -251,13 +251,13 @@ def visit(w):
         while now() < limit and w.nodes.figures(k).get("granules_held", "0") == "0":
             sleep(0.05)
         sleep(w.random.uniform(0, 0.3))
-        seats = seats_in([w.nodes.figures(other) for other in w.nodes.serving()])
-        may_crash = w.plan.has_faults and len(w.nodes.serving()) > 3 and machine.ADDRESS % k not in seats
+        voters = voters_in([w.nodes.figures(other) for other in w.nodes.serving()])
+        may_crash = w.plan.has_faults and len(w.nodes.serving()) > 3 and machine.ADDRESS % k not in voters
         if may_crash and w.random.random() < 0.3:
             with w.during(w.faulty):
                 w.say("  node %d crashes" % k)
                 w.nodes.kill(k)
-        elif w.nodes.takers([k]):
+        elif w.nodes.recipients([k]):
             w.stop([k])
         if w.plan.has_drills and w.random.random() < 0.7:
             sleep(LATELY)  # a crash may lose the keys that are younger
@@ -268,7 +268,7 @@ def visit(w):
 def drain(w):
     """One node or several at once."""
     some = w.some(w.random.choice([1, len(w.nodes.serving()) - 1]))
-    if w.nodes.takers(some) and not w.needs_votes_of(some):
+    if w.nodes.recipients(some) and not w.needs_votes_of(some):
         w.stop(some)
 
 
@@ -281,7 +281,7 @@ def shrink(w):
         order.remove(joint)
         order.insert(-1, joint)
     for k in order[:-1]:
-        if w.nodes.takers([k]) and not w.needs_votes_of([k]):
+        if w.nodes.recipients([k]) and not w.needs_votes_of([k]):
             w.stop([k])
     sleep(min(w.length, 1))
     for k in before:
@@ -352,7 +352,7 @@ def may_vanish(w, every):
     """Returns the nodes without which a majority of the voters remains. `every` has the figures of each node."""
     if all(int(figures["seats"]) >= 3 and figures["seats_vouching"] == figures["seats"] for figures in every.values()):
         return list(every)
-    return [k for k in every if machine.ADDRESS % k not in seats_in(every.values())]
+    return [k for k in every if machine.ADDRESS % k not in voters_in(every.values())]
 
 
 def wait_for_victim(w, is_ready, is_victim=lambda figures: True):

@@ -17,8 +17,8 @@ def voter_step(function):
     def play(w):
         w.settle()
         sleep(CALM)
-        seats = [value for name, value in w.nodes.figures(w.one()).items() if re.fullmatch(r"seat\d+", name)]
-        voters = [w.nodes.node_at(seat.partition("addr=")[2]) for seat in seats]
+        voters = [value for name, value in w.nodes.figures(w.one()).items() if re.fullmatch(r"seat\d+", name)]
+        voters = [w.nodes.node_at(voter.partition("addr=")[2]) for voter in voters]
         if len(voters) < 3:
             return
         with contextlib.ExitStack() as stack:

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # How a node tells clients and operators whether its kept keys would survive a crash: server/core/protection.h.
-# The scenarios wait_* and heir_slows_writes of the simulator test what depends on time.
+# The scenarios wait_* and standby_slows_writes of the simulator test what depends on time.
 
 setup() { load helper; }
 teardown() { stop_restarted; }

@@ -1,4 +1,4 @@
-"""A node strikes its heir out while the voters stop one by one. They must still agree on its items when all start again."""
+"""A node strikes its standby out while the voters stop one by one. They must still agree on its items when all start again."""
 from machine import sleep
 
 SETUP = {"nodes": 4, "save_files": True, "options": {"standby": "yes"}}
@@ -9,8 +9,8 @@ def play(s):
     changed = s.key_of(4, "changed:")
     s.ask(1, "MSET", *(word for key in [changed, *keys] for word in (key, "value")))
     s.until(lambda: all(s.nodes.figures(k)["standby_percent"] == "100" for k in s.nodes.places), look=0.1)
-    heir, writer = s.nodes.heir_of(4), s.client(4)
-    first, last = sorted({1, 2, 3} - {heir})
+    standby, writer = s.nodes.standby_of(4), s.client(4)
+    first, last = sorted({1, 2, 3} - {standby})
     slow = {k: s.client(k) for k in (first, last, 4)}
     for k, client in slow.items():  # these nodes run until their clients read the replies
         client("SET", large := s.key_of(k, "large:"), "x" * 1000000)
@@ -19,8 +19,8 @@ def play(s):
     s.until_logged(4, "cluster_draining")
     for k in (1, 2, 3):
         s.nodes.stop(k)
-    s.until_logged(heir, "cluster_draining")
-    with s.routes([(heir, 4)], cuts=1):  # otherwise the heir says that it has deleted the replica
+    s.until_logged(standby, "cluster_draining")
+    with s.routes([(standby, 4)], cuts=1):  # otherwise the standby says that it has deleted the replica
         writer.send(["DEL", changed])
         s.until_logged(4, "standby_lost")
     for k, client in slow.items():

@@ -4,7 +4,7 @@ import re
 
 import writes
 from caller import Callers
-from scenarios.common import heirs
+from scenarios.common import standbys
 from write_cases import CASES, NOT_SENT
 
 SETUP = {"options": {"standby": "kept", "keep": writes.KEEP}}
@@ -35,12 +35,12 @@ def play(s):
     idle = [case for n, case in enumerate(CASES) if not changes_something(writes.Trial("small:%d" % n, *case, False), model)]
     assert not idle, idle
 
-    heirs.begin(s)
+    standbys.begin(s)
     tag = s.key_of(2)
     trials = [writes.Trial("write:{%s}%d" % (tag, n), *case, True) for n, case in enumerate(CASES)]
     for trial in trials:
         trial.play(call, model)
     call.close()
-    heirs.crash(s, 2)
+    standbys.crash(s, 2)
     wrong = [(trial.case, trial.write.value, found) for trial in trials if (found := trial.show(call)) != trial.write.value]
     assert not wrong, wrong

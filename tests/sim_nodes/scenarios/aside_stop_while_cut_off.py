@@ -1,14 +1,14 @@
 """A node that stops while it is cut off sets its keys aside, but says that its standby may have them."""
 from cluster import KEPT_LOST
 from last_copies import aside_files
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {"options": {**heirs.OPTIONS, "cluster-drain-timeout": 5}}
+SETUP = {"options": {**standbys.OPTIONS, "cluster-drain-timeout": 5}}
 
 
 def play(s):
-    heirs.begin(s)
-    queues = heirs.Queues(s)
+    standbys.begin(s)
+    queues = standbys.Queues(s)
     with s.cut([3]):
         s.until_agreed(1, 2)
         s.nodes.stop(3)

@@ -1,14 +1,14 @@
 """A standby stops while the cluster waits for a dead holder. Its outdated replica is the last copy."""
 from last_copies import aside_files
-from scenarios.common import heirs, illness
+from scenarios.common import standbys, illness
 
-SETUP = {"options": {**heirs.OPTIONS, "cluster-drain-timeout": 2, "pack": "no"}}
+SETUP = {"options": {**standbys.OPTIONS, "cluster-drain-timeout": 2, "pack": "no"}}
 SCHEDULES = 1
 
 
 def play(s):
-    heirs.begin(s)
-    standby = s.nodes.heir_of(1)
+    standbys.begin(s)
+    standby = s.nodes.standby_of(1)
     s.store(1, s.some_keys_of(1, 100, "kept:"), "a session")
     with illness.away_without_standby(s, 1):
         s.until_logged(standby, "event=holder_awaited")

@@ -1,4 +1,4 @@
-"""A voter that has just started grants a dead node's granules at once. The heirs must wait for the voters that vouch."""
+"""A voter that has just started grants a dead node's granules at once. The standbys must wait for the voters that vouch."""
 from machine import sleep
 
 SETUP = {"nodes": 4, "sizes": {1: {"weight": 0}}, "options": {"standby": "yes"}}

@@ -1,14 +1,14 @@
 """A standby dies silently, and the third node has no room. min-replicas-to-write must not stall the cache for long."""
 from machine import sleep
-from scenarios.common import heirs, illness, room
+from scenarios.common import standbys, illness, room
 
 SETUP = {"options": {**illness.NEEDS_REPLICA["options"], "standby": "yes", "pack": "no"}}
 SCHEDULES = 1
 
 
 def play(s):
-    heirs.begin(s)
-    standby, cached, kept = s.nodes.heir_of(1), s.key_of(1), s.key_of(1, "kept:")
+    standbys.begin(s)
+    standby, cached, kept = s.nodes.standby_of(1), s.key_of(1), s.key_of(1, "kept:")
     s.store(1, [cached, kept], "old")
     s.configure(5 - standby, "maxmemory", "4mb")
     room.store(s, 1, s.some_keys_of(1, 400, "kept:large:"), 20000)

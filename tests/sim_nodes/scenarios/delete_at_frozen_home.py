@@ -2,14 +2,14 @@
 import contextlib
 
 from machine import sleep
-from scenarios.common import heirs
+from scenarios.common import standbys
 from workload import Refused
 
-SETUP = heirs.SETUP
+SETUP = standbys.SETUP
 
 
 def play(s):
-    heirs.begin(s)
+    standbys.begin(s)
     joint = s.joint_node()
     home = joint % 4 + 1
     entry = home % 4 + 1

@@ -1,20 +1,20 @@
 """A standby has won only some granules when it loses contact with a voter for several leases. The holder returns meanwhile
 with LMOVEs that the standby lacks. It must not get the other granules, because half of each LMOVE would survive."""
 from machine import sleep
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = heirs.SETUP
+SETUP = standbys.SETUP
 SCHEDULES = 4
 
 
 def play(s):
-    heirs.begin(s)
-    holder = heirs.holder_for(s, 4)
+    standbys.begin(s)
+    holder = standbys.holder_for(s, 4)
     voter = holder % 3 + 1
     keys, client, before = s.some_keys_of(holder, 60, "kept:"), s.client(holder), s.info(4, "cluster_granules_held")
     pairs = list(zip(keys[:30], keys[30:]))
     s.pipeline(holder, (["RPUSH", source, "job"] for source, _ in pairs))
-    assert heirs.is_protected(s, holder)
+    assert standbys.is_protected(s, holder)
     with s.cut([holder]):
         client.send(*(["LMOVE", *pair, "LEFT", "RIGHT"] for pair in pairs))
         sleep(0.01)

@@ -1,17 +1,17 @@
 """A recipient has executed a flush that never reaches one of its donors, and has then deleted keys without asking that
 donor. After its crash, these keys stay deleted, whether the donor is its standby or not."""
 from machine import sleep
-from scenarios.common import flushes, heirs
+from scenarios.common import flushes, standbys
 
-SETUP = heirs.SLOW_JOIN
+SETUP = standbys.SLOW_JOIN
 SCHEDULES = 4
 
 
 def play(s):
-    heirs.begin(s)
+    standbys.begin(s)
     flushes.fill(s)
-    heirs.join_slowly(s)
-    standby, keys = s.nodes.heir_of(4), [key for prefix in flushes.PREFIXES for key in s.some_keys_of(4, 40, prefix)]
+    standbys.join_slowly(s)
+    standby, keys = s.nodes.standby_of(4), [key for prefix in flushes.PREFIXES for key in s.some_keys_of(4, 40, prefix)]
     donor = standby if s.weather.plan.seed % 2 else standby % 3 + 1
     asked = next(k for k in (1, 2, 3) if k not in (donor, standby))
     client, deleter = s.client(asked), s.client(4)
@@ -24,6 +24,6 @@ def play(s):
         s.nodes.kill(4)
         s.nodes.kill(asked)
     s.start(asked)
-    heirs.hurry_all(s)
+    standbys.hurry_all(s)
     s.until_agreed()
     assert set(s.pipeline(donor, [["SELECT", 1], *(["GET", key] for key in keys)])) == {"OK", None}

@@ -1,19 +1,19 @@
 """A donor without a replica freezes while the last of its keys move. The recipients wait for them.
 The donor misses an INVALIDATE meanwhile, so that must not be confirmed, although all slots are served."""
 from machine import sleep
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {**heirs.SLOW_JOIN, "options": {**heirs.SLOW_JOIN["options"], "pack": "no"}}
+SETUP = {**standbys.SLOW_JOIN, "options": {**standbys.SLOW_JOIN["options"], "pack": "no"}}
 SCHEDULES = 1
 
 
 def play(s):
-    heirs.begin(s)
+    standbys.begin(s)
     s.start(4)
-    heirs.begin(s)
+    standbys.begin(s)
     for k in 1, 2, 3:
         s.configure(k, "maxmemory", "4mb")
-    queues = heirs.Queues(s, s.some_keys_of(4, 1500, "kept:"), padding=3000)
+    queues = standbys.Queues(s, s.some_keys_of(4, 1500, "kept:"), padding=3000)
     s.until(lambda: s.nodes.protection(4)["unprotected_reason"] == "no-room", look=0.1)
     s.nodes.stop(4)
     s.until(lambda: sum(s.info(k, "cluster_granules_held") for k in (1, 2, 3)) == 1024, look=0.1)

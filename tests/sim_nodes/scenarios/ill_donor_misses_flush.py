@@ -3,9 +3,9 @@ The recipient still waits for the kept lists of database 0, and takes no flushed
 import binascii
 
 from machine import sleep
-from scenarios.common import flushes, heirs
+from scenarios.common import flushes, standbys
 
-SETUP = {**heirs.SETUP, "latency": 0.01}
+SETUP = {**standbys.SETUP, "latency": 0.01}
 SCHEDULES = 1
 
 
@@ -16,13 +16,13 @@ def has_node(ranges, key):
 
 
 def play(s):
-    heirs.begin(s)
+    standbys.begin(s)
     for k in 1, 2, 3:
         s.configure(k, "maxmemory", "4mb")
-    queues = heirs.Queues(s, s.some_keys_of(4, 1500, "kept:"), padding=3000)
+    queues = standbys.Queues(s, s.some_keys_of(4, 1500, "kept:"), padding=3000)
     flushes.fill(s)
     s.until(lambda: s.nodes.protection(4)["unprotected_reason"] == "no-room", look=0.1)
-    heirs.until_yielded(s, [4], lambda: s.nodes.stop(4))
+    standbys.until_yielded(s, [4], lambda: s.nodes.stop(4))
     with s.frozen(4):
         for k in 1, 2, 3:
             s.configure(k, "maxmemory", "64mb")

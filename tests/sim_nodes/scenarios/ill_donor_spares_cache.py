@@ -1,16 +1,16 @@
 """While a donor is awaited, its cache keys miss and its kept keys fail. Its return undoes no write of a cache key,
 even if the miss has left a lease."""
 from machine import sleep
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {**heirs.SLOW_JOIN, "options": {**heirs.SLOW_JOIN["options"], "pack": "no", "cluster-drain-timeout": 60}}
+SETUP = {**standbys.SLOW_JOIN, "options": {**standbys.SLOW_JOIN["options"], "pack": "no", "cluster-drain-timeout": 60}}
 SCHEDULES = 1
 
 
 def play(s):
-    heirs.begin(s)
+    standbys.begin(s)
     s.start(4)
-    heirs.begin(s)
+    standbys.begin(s)
     for k in 1, 2, 3:
         s.configure(k, "maxmemory", "4mb")
     kept, pages, untouched = (s.some_keys_of(4, *some) for some in [(1500, "kept:"), (10, "page:"), (10, "other:")])

@@ -7,6 +7,6 @@ SETUP = illness.NEEDS_REPLICA
 
 
 def play(s):
-    with illness.losing_nothing(s) as ill, s.cut([ill], [s.nodes.heir_of(ill)]):
+    with illness.losing_nothing(s) as ill, s.cut([ill], [s.nodes.standby_of(ill)]):
         sleep(s.weather.random.uniform(1, 5))
         s.nodes.kill(ill)

@@ -1,19 +1,19 @@
 """A standby has room for only one replica. It keeps the valid one while the holder defers its fence."""
 from machine import now, sleep
-from scenarios.common import heirs, illness, room
+from scenarios.common import standbys, illness, room
 
 SETUP = {"options": {**illness.NEEDS_REPLICA["options"], "pack": "no"}}
 SCHEDULES = 2
 
 
 def play(s):
-    heirs.begin(s)
-    standby, keys = s.nodes.heir_of(1), s.some_keys_of(1, 400, "kept:large:")
+    standbys.begin(s)
+    standby, keys = s.nodes.standby_of(1), s.some_keys_of(1, 400, "kept:large:")
     s.configure(5 - standby, "maxmemory", "4mb")
     s.configure(standby, "maxmemory", "16mb")
     room.store(s, 1, keys, 20000)
     sleep(2)
-    heirs.until_protected(s, 1)
+    standbys.until_protected(s, 1)
     used, limit = s.info(standby, "used_memory"), now() + 28
     with s.cut([1], [standby]):
         s.until_logged(1, "standby_lost")

@@ -7,7 +7,7 @@ SETUP = illness.SETUP
 
 
 def play(s):
-    with illness.losing_nothing(s) as ill, s.cut([ill], [s.nodes.heir_of(ill)]):
+    with illness.losing_nothing(s) as ill, s.cut([ill], [s.nodes.standby_of(ill)]):
         sleep(2.8)
         with s.cut([ill]):
             sleep(10)

@@ -3,9 +3,9 @@ import itertools
 import random
 
 from machine import Event, sleep
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {"spares": 1, "workers": 4, "is_full": True, "options": {**heirs.OPTIONS, "standby": "yes"}}
+SETUP = {"spares": 1, "workers": 4, "is_full": True, "options": {**standbys.OPTIONS, "standby": "yes"}}
 SCHEDULES = 2
 PUSH_ALL = "local length for _, key in ipairs(KEYS) do length = redis.call('RPUSH', key, 'job') end return length"
 

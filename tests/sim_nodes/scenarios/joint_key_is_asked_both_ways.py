@@ -1,21 +1,21 @@
 """The answer with a key is lost. The home asks the key back while the joint node keeps asking for it, and must get it."""
 from machine import now, sleep
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {**heirs.SETUP, "latency": 0.01}
+SETUP = {**standbys.SETUP, "latency": 0.01}
 
 
 def play(s):
-    heirs.begin(s)
-    joint, home = heirs.distant_home(s)
+    standbys.begin(s)
+    joint, home = standbys.distant_home(s)
     keys = s.some_keys_of(home, 2, "kept:")
-    queues = heirs.Queues(s, keys)
-    request = heirs.at_joint_node("return 1", *keys)
+    queues = standbys.Queues(s, keys)
+    request = standbys.at_joint_node("return 1", *keys)
     with s.routes([(home, joint)], cuts=1):
         s.client(joint).send(request)
         sleep(0.1)
-        heirs.kill(s, home)
-        end = now() + 3  # the heir has taken over by then
+        standbys.kill(s, home)
+        end = now() + 3  # the standby has taken over by then
         while now() < end:
             s.client(joint).send(request)
             sleep(0.1)

@@ -10,12 +10,12 @@ SETUP = {"nodes": 2, "spares": 1}
 LATENCY = 0.03
 
 
-def break_links_after(s, giver, taker):
-    """Waits until the giver has sent more items, and destroys them on their way."""
-    given = s.info(giver, "cluster_handover_given")
-    s.until(lambda: s.info(giver, "cluster_handover_given") > given, look=0.005)
-    world.reset(giver, taker)
-    world.reset(taker, giver)
+def break_links_after(s, donor, recipient):
+    """Waits until the donor has sent more items, and destroys them on their way."""
+    given = s.info(donor, "cluster_handover_given")
+    s.until(lambda: s.info(donor, "cluster_handover_given") > given, look=0.005)
+    world.reset(donor, recipient)
+    world.reset(recipient, donor)
 
 
 def play(s):

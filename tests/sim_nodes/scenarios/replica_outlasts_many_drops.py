@@ -1,9 +1,9 @@
 """Applications invalidate megabytes of tags while a node is dead, and before its standby has noticed that.
 The replica still has the kept lists afterwards, but no kept key that was invalidated."""
 from machine import sleep
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = heirs.SETUP
+SETUP = standbys.SETUP
 SCHEDULES = 1
 BATCHES, TAGS = 8, 480
 
@@ -13,8 +13,8 @@ def tag(batch, n):
 
 
 def play(s):
-    heirs.begin(s)
-    queues, standby = heirs.Queues(s, s.some_keys_of(4, 50, "kept:")), s.nodes.heir_of(4)
+    standbys.begin(s)
+    queues, standby = standbys.Queues(s, s.some_keys_of(4, 50, "kept:")), s.nodes.standby_of(4)
     asked = standby % 3 + 1
     tagged, prefixed = s.some_keys_of(4, BATCHES, "kept:tagged:"), s.some_keys_of(4, 10, "kept:prefixed:")
     for batch, key in enumerate(tagged):
@@ -24,7 +24,7 @@ def play(s):
     drops += [["TAG", *(tag(batch, n) for n in range(TAGS))] for batch in range(BATCHES)]
     clients = [s.client(asked) for _ in drops]
     with s.cut([4]):
-        heirs.kill(s, 4)
+        standbys.kill(s, 4)
         for client, drop in zip(clients, drops):
             client.send(["INVALIDATE", *drop])
         sleep(0.3)

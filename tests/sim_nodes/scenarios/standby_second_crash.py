@@ -12,7 +12,7 @@ def play(s):
     s.until(lambda: all(s.logged("member_failed", k) for k in s.nodes.running()))
     copies.until_copied(s)
     assert s.total("cluster_granules_held") > 900  # the percentage stays low until the granules of the dead node are served
-    s.until_agreed()  # no granule is on its way from an heir to its owner
+    s.until_agreed()  # no granule is on its way from a standby to its owner
     copies.until_copied(s)
     copies.crash(s, 3)
     assert set(s.read(1, copies.KEYS)) == {"first"}

@@ -1,7 +1,7 @@
 """A new node gets a voter's late answer to the process that had its address before, and still serves only with leases.
 
 It has no state file, so it knows only the seeds, and that voter is none of them."""
-from heir_steps import replace
+from standby_steps import replace
 from machine import sleep
 
 SETUP = {"nodes": 4}

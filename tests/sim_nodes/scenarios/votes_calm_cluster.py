@@ -4,9 +4,9 @@ import os
 import disk
 import world
 from machine import sleep
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {"options": heirs.OPTIONS}
+SETUP = {"options": standbys.OPTIONS}
 SCHEDULES = 1
 
 
@@ -14,8 +14,8 @@ def play(s):
     def times_of_writes():
         return [os.stat(s.nodes.vote_file(k)).st_mtime_ns for k in s.nodes.places]
 
-    heirs.begin(s)
-    queues = heirs.Queues(s)
+    standbys.begin(s)
+    queues = standbys.Queues(s)
     sleep(1)
     syncs, times = s.total("cluster_vote_syncs"), times_of_writes()
     for k in s.nodes.places:

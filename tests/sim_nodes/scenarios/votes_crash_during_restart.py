@@ -1,14 +1,14 @@
 """One of three nodes crashes while another is away for a planned restart. The one whose votes are behind returns first."""
 from machine import sleep
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {"options": heirs.OPTIONS, "sync_time": 0.005}
+SETUP = {"options": standbys.OPTIONS, "sync_time": 0.005}
 SCHEDULES = 1
 
 
 def play(s):
-    heirs.begin(s)
-    queues = heirs.Queues(s)
+    standbys.begin(s)
+    queues = standbys.Queues(s)
     s.stop(1)
     sleep(3)
     s.nodes.kill(2)

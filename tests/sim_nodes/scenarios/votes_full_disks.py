@@ -3,22 +3,22 @@ import os
 
 import world
 from machine import sleep
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {"options": heirs.OPTIONS, "sync_time": 0.005}
+SETUP = {"options": standbys.OPTIONS, "sync_time": 0.005}
 
 
 def play(s):
-    heirs.begin(s)
+    standbys.begin(s)
     s.stop(3)
     os.remove(s.nodes.vote_file(3))
     for k in 2, 3:
         world.set_disk(k, 1, world.ns(0.005))
     s.start(3)
-    heirs.begin(s)
+    standbys.begin(s)
     sleep(1)
-    queues = heirs.Queues(s)
-    heirs.kill(s, 1)
+    queues = standbys.Queues(s)
+    standbys.kill(s, 1)
     s.until(s.nodes.serve_all, 2.5, look=0.05)
     s.until_agreed()
     queues.check()

@@ -1,16 +1,16 @@
 """One of three nodes is dead, and a second one crashes later. The first one has missed the failover, and returns first.
 So the healthy node must keep its keys and its replica until the second one is back."""
 from machine import sleep
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {"options": heirs.OPTIONS, "sync_time": 0.005}
+SETUP = {"options": standbys.OPTIONS, "sync_time": 0.005}
 SCHEDULES = 1
 
 
 def play(s):
-    heirs.begin(s)
-    queues = heirs.Queues(s)
-    heirs.crash(s, 1)
+    standbys.begin(s)
+    queues = standbys.Queues(s)
+    standbys.crash(s, 1)
     sleep(4)
     queues.push(3)
     s.nodes.kill(2)

@@ -1,15 +1,15 @@
 """A voter with a stuck disk stops as planned. It does not wait for its files for ever, and no key is lost."""
 import disk
 import world
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {"nodes": 4, "options": heirs.OPTIONS}
+SETUP = {"nodes": 4, "options": standbys.OPTIONS}
 SCHEDULES = 1
 
 
 def play(s):
-    heirs.begin(s)
-    queues = heirs.Queues(s)
+    standbys.begin(s)
+    queues = standbys.Queues(s)
     world.set_disk(1, *disk.FAULTS["stuck"])
     with s.within(30):
         s.stop(1)

@@ -3,17 +3,17 @@ nothing, even if the disk is stuck for longer than nodes wait for an absent vote
 import disk
 import world
 from machine import sleep
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {"options": heirs.OPTIONS}
+SETUP = {"options": standbys.OPTIONS}
 SCHEDULES = 1
 
 
 def play(s):
-    heirs.begin(s)
-    queues, takeovers = heirs.Queues(s), [s.info(k, "cluster_takeovers") for k in (2, 3)]
+    standbys.begin(s)
+    queues, takeovers = standbys.Queues(s), [s.info(k, "cluster_takeovers") for k in (2, 3)]
     world.set_disk(2, *disk.FAULTS["stuck"])
-    heirs.kill(s, 1)
+    standbys.kill(s, 1)
     sleep(45)
     assert [s.info(k, "cluster_takeovers") for k in (2, 3)] == takeovers
     assert s.info(3, "cluster_seats_answering") == 1 and s.logged("event=cluster_votes_not_written", 2)

@@ -3,17 +3,17 @@ import disk
 import steps
 import world
 from machine import ADDRESS
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {"spares": 1, "options": heirs.OPTIONS}
+SETUP = {"spares": 1, "options": standbys.OPTIONS}
 SCHEDULES = 1
 
 
 def play(s):
-    heirs.begin(s)
-    queues = heirs.Queues(s)
+    standbys.begin(s)
+    queues = standbys.Queues(s)
     world.set_disk(2, *disk.FAULTS["stuck"])
     s.start(4)
-    s.until(lambda: ADDRESS % 2 not in steps.seats_in([s.nodes.figures(1)]), look=0.5)
+    s.until(lambda: ADDRESS % 2 not in steps.voters_in([s.nodes.figures(1)]), look=0.5)
     s.until_voting()
     queues.check()

@@ -1,14 +1,14 @@
 """Only a voter that never returns could confirm the keys. After 30 s, the others go on without them."""
 import os
 
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {"options": heirs.OPTIONS}
+SETUP = {"options": standbys.OPTIONS}
 SCHEDULES = 1
 
 
 def play(s):
-    heirs.begin(s)
+    standbys.begin(s)
     s.nodes.kill(1)
     s.nodes.kill(2)
     os.remove(s.nodes.vote_file(1))

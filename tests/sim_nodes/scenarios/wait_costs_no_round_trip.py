@@ -1,14 +1,14 @@
 """A WAIT behind a write of the node's own key returns 1 together with that write, and seldom asks other nodes."""
 from machine import now
-from scenarios.common import heirs
+from scenarios.common import standbys
 from steps import between
 
-SETUP = {"options": heirs.OPTIONS}
+SETUP = {"options": standbys.OPTIONS}
 ROUND_TRIP, WRITES = 0.02, 30
 
 
 def play(s):
-    heirs.begin(s)
+    standbys.begin(s)
     client, own, other = s.client(1), s.key_of(1, "kept:"), s.key_of(2, "kept:")
     assert client("WAIT", 1, 0) == client("WAIT", 0, 0) == 1
     with s.routes(between([1], [2, 3]), latency=ROUND_TRIP / 2):

@@ -1,22 +1,22 @@
-"""While one node has no heir, WAIT returns 0 at all nodes, and min-replicas-to-write refuses only that node's kept keys."""
-from scenarios.common import heirs, room
+"""While one node has no standby, WAIT returns 0 at all nodes, and min-replicas-to-write refuses only that node's kept keys."""
+from scenarios.common import standbys, room
 
-SETUP = {"options": {**heirs.OPTIONS, "pack": "no"}}
+SETUP = {"options": {**standbys.OPTIONS, "pack": "no"}}
 SCHEDULES = 1
 REFUSAL = "NOREPLICAS Not enough good replicas to write."
 
 
 def play(s):
-    heirs.begin(s)
+    standbys.begin(s)
     key, of_others, page = s.key_of(1, "kept:"), s.key_of(2, "kept:"), s.key_of(1, "page:")
     large, client = s.some_keys_of(1, 400, "kept:large:"), s.client(2)
     for k in 2, 3:
         s.configure(k, "maxmemory", "4mb")
     stored = s.meanwhile(lambda: room.store(s, 1, large, 20000))
-    s.until(lambda: client("WAIT", 1, 1) is not None and not heirs.is_protected(s, 1), look=0.001)
+    s.until(lambda: client("WAIT", 1, 1) is not None and not standbys.is_protected(s, 1), look=0.001)
     assert client.pipeline([["SET", key, "old"], ["WAIT", 1, 100]]) == ["OK", 0]  # a recent answer does not count
     stored()
-    s.until(lambda: "because the heir has no memory" in s.ask(1, "MEMORY", "DOCTOR"), look=1)
+    s.until(lambda: "because the standby has no memory" in s.ask(1, "MEMORY", "DOCTOR"), look=1)
     assert [s.ask(k, "WAIT", 1, 100) for k in (1, 2, 3)] == [0, 0, 0]
 
     for k in 1, 2, 3:

@@ -1,12 +1,12 @@
 """A home passes a write on to the joint node. WAIT then needs a new answer of that node, too."""
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = heirs.SETUP
+SETUP = standbys.SETUP
 
 
 def play(s):
-    heirs.begin(s)
-    joint, home = heirs.distant_home(s)
+    standbys.begin(s)
+    joint, home = standbys.distant_home(s)
     asker = next(k for k in s.nodes.running() if k not in (joint, home))
     key, at_home = s.some_keys_of(home, 2, "kept:")
     client = s.client(asker)
@@ -18,5 +18,5 @@ def play(s):
         return s.info(asker, "cluster_standby_asked") - before
 
     assert questions_after(at_home) == 1
-    s.ask(joint, *heirs.at_joint_node("return redis.call('SET', KEYS[1], 1)", key))
+    s.ask(joint, *standbys.at_joint_node("return redis.call('SET', KEYS[1], 1)", key))
     assert questions_after(key) == 3

@@ -1,4 +1,4 @@
-"""The heir of a granule has no copies of some keys. If the holder crashes, these keys are lost, and CORRAL WHY says so."""
+"""The standby of a granule has no copies of some keys. If the holder crashes, these keys are lost, and CORRAL WHY says so."""
 SETUP = {"options": {"standby": "session:*"}}
 
 

@@ -1,4 +1,4 @@
-"""A node loses its leases while its answer to another node waits for the heir. The other node does not wait in vain."""
+"""A node loses its leases while its answer to another node waits for the standby. The other node does not wait in vain."""
 import contextlib
 
 from machine import now, sleep
@@ -9,7 +9,7 @@ SETUP = {"nodes": 5, "options": {"standby": "yes"}}
 
 def play(s):
     keys = s.keys_of(5)
-    keys = [next(keys) for _ in range(16)]  # so that the heirs of some are on the other side
+    keys = [next(keys) for _ in range(16)]  # so that the standbys of some are on the other side
     clients = [s.client(4) for _ in keys]
     for client, key in zip(clients, keys):
         assert client("SET", key, "old") == "OK"

@@ -4,10 +4,10 @@ import itertools
 import random
 
 from machine import sleep
-from scenarios.common import heirs
+from scenarios.common import standbys
 
-SETUP = {"options": heirs.OPTIONS}
-NEEDS_REPLICA = {"options": {**heirs.OPTIONS, "min-replicas-to-write": 1}}
+SETUP = {"options": standbys.OPTIONS}
+NEEDS_REPLICA = {"options": {**standbys.OPTIONS, "min-replicas-to-write": 1}}
 
 
 @contextlib.contextmanager
@@ -19,10 +19,10 @@ def losing_nothing(s):
                 acknowledged.add(str(number))
             sleep(0.2)
 
-    heirs.begin(s)
+    standbys.begin(s)
     s.weather.random = random.Random(s.weather.plan.seed)
     ill = s.weather.one()
-    queues, key, acknowledged, is_over = heirs.Queues(s), s.key_of(ill, "kept:set:"), set(), False
+    queues, key, acknowledged, is_over = standbys.Queues(s), s.key_of(ill, "kept:set:"), set(), False
     writer = s.meanwhile(write)
     yield ill
     is_over = True
@@ -36,7 +36,7 @@ def losing_nothing(s):
 def away_without_standby(s, k):
     """Node K fences its standby, and is cut off before another one has a replica."""
     others, fences = set(s.nodes.running()) - {k}, s.info(k, "cluster_standby_struck_out")
-    with s.routes([(other, k) for other in others], latency=0.15), s.cut([k], [s.nodes.heir_of(k)]):
+    with s.routes([(other, k) for other in others], latency=0.15), s.cut([k], [s.nodes.standby_of(k)]):
         s.until(lambda: s.info(k, "cluster_standby_struck_out") > fences)
         sleep(0.35)
     with s.cut([k]):

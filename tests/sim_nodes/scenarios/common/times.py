@@ -26,13 +26,13 @@ def check_ends(ends, wanted):
     assert ends and all(-EARLY_MS <= end - wanted <= LATE_MS for end in ends), {end - wanted for end in ends}
 
 
-def stalled_move(s, giver, taker, client, request):
-    """The request makes the taker ask for keys. First the giver is frozen while the question waits for it, and then the
-    taker while the answer waits."""
-    with s.frozen(giver):
+def stalled_move(s, donor, recipient, client, request):
+    """The request makes the recipient ask for keys. First the donor is frozen while the question waits for it, and then the
+    recipient while the answer waits."""
+    with s.frozen(donor):
         client.send(request)
         sleep(STALL)
-    with s.frozen(taker):
+    with s.frozen(recipient):
         sleep(STALL)
     return client.receive()
 

@@ -1,0 +1,21 @@
+"""If a node dies without a replica, the other nodes wait for its return, but only for 30 s."""
+from machine import sleep
+from scenarios.common import standbys, room
+
+SETUP = {"options": {**standbys.OPTIONS, "pack": "no"}}
+SCHEDULES = 1
+
+
+def play(s):
+    standbys.begin(s)
+    key = s.key_of(1)
+    for k in 2, 3:
+        s.configure(k, "maxmemory", "4mb")
+    room.store(s, 1, s.some_keys_of(1, 1200, "kept:large:"), 20000)
+    s.until(lambda: s.nodes.protection(1)["unprotected_reason"] == "no-room", 5)
+    s.nodes.kill(1)
+    with s.within(33):
+        sleep(28)
+        assert not s.agree() and s.logged("event=holder_awaited")
+        s.until_agreed()
+        assert s.client(2)("SET", key, "value") == "OK"
