@@ -293,7 +293,8 @@ static void publish(struct cluster *c)
     c->dirty = false;
     claims_sources(c, view);
     same_sources = memcmp(c->source, c->next_source, size) == 0;
-    /* If this node has begun or ceased to need leases, only `items` may differ. The will depends on it. */
+    /* If this node has begun or ceased to need leases, only `items` may differ. The manifest depends on
+     * it. */
     if (!update_losses(c) && view == c->state.view && same_sources &&
         (c->state.items != NULL) == leases_rule(c)) {
         view_unpin(&view);

@@ -1,8 +1,11 @@
 /* cluster.h - the interface of cluster/: which nodes live, and which node serves which keys
  *
+ * This is the control plane, which Redis Cluster runs over its cluster bus. Unlike there, a node can be
+ * required to have a lease from a quorum before it serves keys (rule 6, and voter.h).
+ *
  * This module combines membership (member.h), the table of holders (holders.h) and views (view.h). It is the
  * only user of the transport, and passes each received message to the right part. It does no input or output
- * itself, so the simulator can run it, too. In the code, a *seat* is a voter (voter.h).
+ * itself, so the simulator can run it, too.
  *
  * Rules:
  * (1) All calls come from one thread.
@@ -37,8 +40,8 @@ struct cluster_state {
     const struct view *view;
     uint16_t self; /* index in view->members; NOBODY after this node has left */
     /* For each granule that this node holds: the member that still has items of it, or NOBODY. It is this
-     * node if only an estate here has some, and SOURCE_AWAITED if a dead giver's heir may still offer some.
-     */
+     * node if the remaining items are only in a replica here, and SOURCE_AWAITED if the standby of a dead
+     * donor may still offer some. */
     const uint16_t *source;
     /* For each granule: a number that changes when the items that this node has kept become invalid. If this
      * node gets a granule back and the number is still the same, no other node has served the granule in the
@@ -119,10 +122,10 @@ struct cluster_hooks {
      * cluster_remembered() with the same number. NULL: there is no state file. Then this node votes only as
      * long as the voters are those of cluster-seeds. */
     void (*remember)(void *owner, const struct voters_memory *, uint64_t save);
-    /* These three are for the option standby (REPLICATION.md), and are all NULL without it. bequest() returns
-     * false if this node has no will of that process for the granule. Otherwise it closes the estate.
-     * inherits() reports what this node does with it from now on; there may be no such estate. strikes()
-     * returns the highest count that this giver has sent with items. */
+    /* These three are for the option standby (REPLICATION.md), and are all NULL without it. manifest_entry()
+     * returns false if this node has no manifest of the dead process that lists the granule. Otherwise it
+     * closes the replica. takes_over() reports how this node uses that replica from now on; the replica may
+     * not exist. fence_count() returns the highest fence count that this donor has sent with items. */
     bool (*manifest_entry)(void *owner, const struct holder *dead, unsigned granule,
                            struct manifest_entry *out);
     void (*takes_over)(void *owner, unsigned granule, const struct holder *dead, enum promotion);
@@ -153,7 +156,7 @@ struct cluster_options {
     /* The first voters (voter.h): an odd number, and the same on all nodes. A strict node serves only the
      * granules that a majority of the voters allows. This does not apply while any other node serves without
      * leases. If there are no voters, a strict node behaves like any other. */
-    struct address voters[VOTER_SET_MAX]; /* port 0: not known yet, see cluster_seat_found() */
+    struct address voters[VOTER_SET_MAX]; /* port 0: not known yet, see cluster_voter_found() */
     unsigned voter_count;
     uint64_t voter_names;        /* a hash of the configured names of the voters; 0: they have no names */
     struct voters_memory memory; /* what `remember` has written before; zeroes: nothing */
@@ -221,23 +224,23 @@ unsigned cluster_awaited_granules(const struct cluster *);
 /* Reports that this node has flushed a database. */
 void cluster_flushed(struct cluster *);
 
-/* Computes the will, which has an element for each granule. */
+/* Computes the manifest, which has an entry for each granule. */
 void cluster_manifest(const struct cluster *, struct manifest_entry *manifest);
-/* Reports that all bound heirs have that will. Nothing may have happened in between. */
+/* Reports that all in-sync standbys have that manifest. Nothing may have changed since it was computed. */
 void cluster_on_manifest_acked(struct cluster *);
-/* Returns true if the other voters would accept the will after a crash of this node. */
+/* Returns true if the other voters would accept the manifest after a crash of this node. */
 bool cluster_manifest_counts(const struct cluster *);
-/* Returns true if this node has or needs items of a dead node, which its will cannot cover. */
+/* Returns true if this node has or needs items of a dead node, which its manifest cannot cover. */
 bool cluster_is_recovering(const struct cluster *);
-/* Reports that all items of this granule have left the estate. */
+/* Reports that all items of this granule have been moved out of the replica. */
 void cluster_brought(struct cluster *, uint16_t granule);
 
-/* Gives all items of this node a new lineage, so that the copies of other nodes are worth nothing any more.
- * cluster_is_renamed() returns true when a majority of the voters knows the new lineages. */
+/* Fences the standbys: raises the data epochs of all granules of this node, so that no existing replica can
+ * be promoted. cluster_is_renamed() returns true when a majority of the voters knows the new epochs. */
 void cluster_rename(struct cluster *);
 bool cluster_is_renamed(const struct cluster *);
 /* Like cluster_rename(), but lets the serving leases end, and transfers the granules to this node itself. No
- * voter learns the new data epochs before cluster_will_is_known(). */
+ * voter learns the new data epochs before cluster_on_manifest_acked(). */
 void cluster_transfer_to_self(struct cluster *);
 /* `needs_replica`: min-replicas-to-write is set. `defers_fence`: the last valid replica gets no new
  * manifests, so this node must not change what it holds. */
@@ -275,11 +278,11 @@ struct cluster_voters {
      * voters that answer. */
     unsigned vouching;
     /* Some voters live, but do not vouch. So a single crash could make the items of this node invalid, and
-     * their standby copies, too. */
+     * their replica, too. */
     bool fragile;
     struct cluster_voter voter[VOTERS_MAX];
     bool enough; /* a majority of the voters answers */
-    bool joint;  /* the voters change at this moment, and `seat` has both the old and the new ones */
+    bool joint;  /* the voters are changing, and `voter` has both the old and the new ones */
     /* If this node stopped, the others would have no majority of the voters, and it cannot hand its vote
      * over. */
     bool needed;

@@ -118,7 +118,7 @@ int64_t spread_next_us(const struct cluster *);
 bool claims_take(struct cluster *, const struct view *);
 /* A node with serving leases must not simply take such a granule. claims_wants() returns true if the node
  * should ask the voters for it. claims_won() takes the granule after they have granted it.
- * `source` is NULL unless this node has inherited it. */
+ * `source` is NULL unless this node has claimed the granule through a failover. */
 bool claims_wants(const struct cluster *, unsigned granule, bool calm);
 bool claims_are_calm(const struct cluster *, int64_t now_us);
 void claims_won(struct cluster *, unsigned granule, const struct holder *source);
@@ -160,7 +160,7 @@ void leases_drain(struct cluster *);
 /* Called for each message of another node. If the node has another record of voters, sends it that of this
  * node. */
 void leases_saw(struct cluster *, const struct message_sender *, const struct vitals *theirs);
-/* Returns the value of `seats` in the vitals of this node (message.h). */
+/* Returns the value of `voters` in the vitals of this node (message.h). */
 uint32_t leases_vitals(const struct cluster *);
 /* Returns true if this node needs leases to serve. It does not need them while some node serves without. */
 bool leases_rule(const struct cluster *);
@@ -182,23 +182,24 @@ bool leases_agree(const struct cluster *, const struct node_id *other);
 /* Returns true if the other nodes would lose their leases if this node left now, but not if it leaves a
  * moment later. */
 bool leases_need_us(struct cluster *);
-/* Returns true if this node needs leases, and the option standby is on. The next seven are in failover.c. */
+/* Returns true if this node needs leases, and the option standby is on. */
 bool standbys_exist(const struct cluster *);
 /* Returns true if no transfer may begin; see cluster_set_replication(). */
 bool fence_is_deferred(const struct cluster *);
-/* Returns true if this node is claiming the granule with the items of a dead node, or is about to. */
+/* The next seven are in failover.c. This one returns true if this node is claiming the granule with the items
+ * of a dead node, or is about to. */
 bool failover_will_claim(const struct cluster *, unsigned granule);
 /* Returns true if a pull outlasts the lapse of its lease. The workers then remember which keys have arrived
  * or were deleted, and go on if the voters confirm the same items. */
 bool failover_keep_source(const struct cluster *, unsigned granule);
-/* Returns true if this node still has to move items of the granule out of an estate. */
+/* Returns true if this node still has to move items of the granule out of a replica. */
 bool failover_bring(const struct cluster *, unsigned granule);
 /* These two return true if `pull` or `given` must stay for now, although that node is dead. */
 bool failover_await_offer(struct cluster *, unsigned granule);
 bool failover_await_successor(struct cluster *, unsigned granule);
-/* Ends the use of an estate for this granule if its items are not needed any more. */
+/* Stops using a replica for this granule if its items are not needed any more. */
 void failover_follow(struct cluster *, unsigned granule);
-/* Returns true if this node has an estate with which it can claim the granule. */
+/* Returns true if this node has a replica with which it can claim the granule. */
 bool leases_may_take_over(const struct cluster *, unsigned granule);
 /* Returns true if this node has the items of the granule from a file, and no other node serves it. */
 bool leases_saved(const struct cluster *, unsigned granule);

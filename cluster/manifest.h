@@ -1,5 +1,9 @@
-/* manifest.h - what a node tells its heir about its granules, so that the heir can claim them
- * (REPLICATION.md) */
+/* manifest.h - what a holder tells its standby about its granules, so that the standby can take them over
+ * after a crash
+ *
+ * The manifest is the metadata of a replica. Its data epochs play the role of Kafka's leader epochs. A
+ * standby can be promoted only for the granules that its manifest lists, and only if the voters confirm that
+ * these epochs are still current (REPLICATION.md). */
 #ifndef CORRAL_MANIFEST_H
 #define CORRAL_MANIFEST_H
 
@@ -8,28 +12,28 @@
 
 enum transfer_role { TRANSFER_NONE, TRANSFER_RECIPIENT, TRANSFER_DONOR };
 
-/* The part of a will that concerns one granule. In a holder, boots 0 means that there is none. */
+/* One granule of a manifest. A `struct holder` whose `boots` is 0 means "none". */
 struct manifest_entry {
-    struct data_epoch data_epoch; /* number 0: the node has nothing of this granule */
-    struct holder source;         /* still has some of the items */
-    struct holder recipient;      /* has got the granule, and still pulls its items */
+    struct data_epoch data_epoch; /* number 0: the holder has nothing of this granule */
+    struct holder source;         /* incoming transfer: the donor, which still has some of the items */
+    struct holder recipient;      /* outgoing transfer: the new holder, which still pulls the items */
     uint32_t items;               /* only at the holder: identifies the items, like in struct cluster_state */
-    bool has_items;               /* the items of the estate belong to this lineage */
+    bool has_items;               /* the replica's items belong to this data epoch */
     uint8_t transfer; /* only at the holder: enum transfer_role, also before it knows the data epoch */
     /* Only at the standby: the holder has flushed a database during its pull, and the standby has not flushed
      * it as a donor of this granule. */
     bool lacks_flush;
-    /* The last two are only set at the heir, and are the same for all granules. */
-    bool is_second;       /* a former heir may still have the will, and goes first */
-    uint32_t fence_count; /* how many heirs the node had struck out */
+    /* The last two are only set at the standby, and are the same for all granules. */
+    bool is_second;       /* the previous standby may still have the manifest, and fails over first */
+    uint32_t fence_count; /* how many standbys the holder had fenced */
 };
 
-/* What an heir does with the part of an estate that belongs to one granule. */
+/* How a standby uses its replica of one granule after the holder has died. */
 enum promotion {
     PROMOTION_NONE,
     PROMOTION_SERVED, /* it serves the granule in place of the dead node */
-    PROMOTION_PULLED, /* the dead node had given it the granule, so the estate has the rest of the items */
-    PROMOTION_OFFERED /* the dead node had given the granule to a third one, which pulls from the estate */
+    PROMOTION_PULLED, /* it was the recipient of a transfer, and takes the rest from the replica */
+    PROMOTION_OFFERED /* a third node was the recipient, and pulls the rest from the replica */
 };
 
 #endif

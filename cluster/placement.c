@@ -59,8 +59,8 @@ uint64_t placement_cost(uint64_t node_key, unsigned granule, unsigned weight)
 
 /* ---- the matching ---- */
 
-/* A node during the matching. Here, a *seat* is not a voter. The seats are sorted by id, so their indices
- * have the same order as the ids. */
+/* A node during the matching. The places are sorted by id, so their indices have the same order as the
+ * ids. */
 struct place {
     struct node_id id;
     uint64_t key;
@@ -192,7 +192,7 @@ static void match(struct matching *m, uint16_t *result)
     }
 }
 
-/* ---- from the nodes of the caller to seats, and back ---- */
+/* ---- from the nodes of the caller to places, and back ---- */
 
 static int by_id(const void *a, const void *b)
 {

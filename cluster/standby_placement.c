@@ -38,7 +38,7 @@ static size_t count_in(const struct view *view, size_t first, const char *zone)
     return count;
 }
 
-/* Returns the member at which the search for an heir begins. */
+/* Returns the member at which the search for a standby begins. */
 static size_t usual_standby(const struct view *view, uint16_t holder)
 {
     const char *zone = view->members[holder].zone, *next = next_zone(view, zone);

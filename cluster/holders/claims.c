@@ -142,7 +142,7 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
     }
     c->pull[g] = nobody;
     c->claimed[g] = false;
-    if (c->given[g].boots > 0) /* the successor of a dead taker may go on pulling */
+    if (c->given[g].boots > 0) /* the node that replaces a dead recipient may go on pulling */
         c->given[g] =
             holder_equals(&c->given[g], &is->holder) || is_self(c, &is->source) ? is->holder : nobody;
     if (is_self(c, &is->holder)) {
@@ -250,8 +250,9 @@ static void claimed(struct cluster *c, unsigned g, const struct holder *by, bool
     cluster_changed(c, CLUSTER_YIELDED, &by->id);
 }
 
-/* With heirs, granule 0 can leave only when its guests have gone home, and requests for them wait until it
- * has left (REPLICATION.md). That takes much less time than the claimer waits before it asks again. */
+/* With standbys, granule 0 can be transferred only when its guests have gone home, and requests for them wait
+ * until the transfer (REPLICATION.md). That takes much less time than the claimer waits before it asks
+ * again. */
 static void answer_claim(struct cluster *c, const struct holder *by, const bool *wanted)
 {
     uint16_t member = view_find(c->state.view, &by->id);
@@ -273,8 +274,8 @@ static void answer_claim(struct cluster *c, const struct holder *by, const bool 
         claims_tell(c); /* at once, because no node serves these granules until the other one knows */
 }
 
-/* A taker without a lease may have been taken for dead. Its successor then needs the items of the giver.
- * And a loss count rises only with the lease, so the giver must not drop its items earlier. */
+/* A recipient without a lease may have been declared dead. The node that replaces it then needs the donor's
+ * items. Also, a loss count rises only with the lease, so the donor must not drop its items earlier. */
 static bool may_end_transfer(const struct cluster *c, unsigned g)
 {
     return !standbys_exist(c) || leases_allow(c, g);
@@ -282,7 +283,7 @@ static bool may_end_transfer(const struct cluster *c, unsigned g)
 
 /* Tells the asker which of these granules this node no longer pulls from it. If this node has not yet heard
  * that it holds a granule, it still has to pull the items, so it says nothing. The asker may also be the
- * heir of a giver of whose death this node has yet to hear. */
+ * standby of a donor whose death this node does not know of yet. */
 static void answer_given(struct cluster *c, const struct message_sender *from, const struct holder_message *m)
 {
     const struct record *asker = membership_find(c->members, &from->id, NULL);

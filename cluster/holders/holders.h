@@ -1,5 +1,8 @@
 /* holders.h - the table of holders, which all nodes have: which process serves each granule
  *
+ * This is the slot map of Redis Cluster, and it also spreads by gossip. But each granule has its own version,
+ * where Redis has one `configEpoch` for all slots of a node.
+ *
  * Rules:
  * (1) If two nodes have different entries for a granule, the higher version wins. For equal versions the
  * lower node id wins, and for equal ids the later process. Nothing else is merged. So all nodes that got the

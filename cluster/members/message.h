@@ -3,8 +3,8 @@
  * A packet is a datagram or one message on a stream. It consists of a version byte and one or more messages.
  * Numbers are big-endian:
  *
- *   ping      1  seq:4 target:20 epoch:8 seats:4 table:8 time:8   "Are you there, and are you target?"
- *   ack       2  seq:4 epoch:8 seats:4 table:8     "Yes"
+ *   ping      1  seq:4 target:20 epoch:8 voters:4 table:8 time:8   "Are you there, and are you target?"
+ *   ack       2  seq:4 epoch:8 voters:4 table:8    "Yes"
  *   nack      3  seq:4                             "I probed the node for you, and got no answer yet"
  *   relay     4  seq:4 target:20 address           "Please probe target for me"
  *   stranger  5  seq:4 target:20                   "I am at this address now, and I am not target"
@@ -70,7 +70,7 @@ struct voter_note {
     int64_t at_us; /* 0: nothing */
     uint8_t flags;
 };
-enum { VITALS_BOUND = 2 }; /* a bit of `seats`: the node serves only what the voters allow */
+enum { VITALS_BOUND = 2 }; /* a bit of `voters`: the node serves only what the voters allow */
 
 struct digest {
     uint32_t live;

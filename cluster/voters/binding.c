@@ -61,9 +61,9 @@ static bool voters_stay(const struct cluster *c)
 }
 
 /* Returns true if there is a lease for every granule that this node serves, and no granule is moving. A
- * granule from a node that needed no leases may have come without its lineage, so this node would first have
- * to wait for a lease. The first node of a cluster got no granules from others, so moving granules do not
- * matter there. */
+ * granule from a node that needed no leases may have come without its data epoch, so this node would first
+ * have to wait for a lease. The first node of a cluster got no granules from others, so moving granules do
+ * not matter there. */
 static bool is_covered(const struct cluster *c)
 {
     if (c->state.view->moving > 0 && !c->leases->first)

@@ -1,22 +1,22 @@
-/* failover.c - a node has died, and this one has its estate or needs the rest of its items
+/* failover.c - a node has died, and this one has its replica or needs the rest of its items
  *
- * REPLICATION.md explains the protocol, and manifest.c is the other side. Several nodes may be able to claim
- * a granule, and if they asked at once, each could get a part of the votes. So they take turns: the heir,
- * then a second heir, and then the owner. */
+ * REPLICATION.md explains the protocol, and manifest.c is the holder's side. Several nodes may be able to
+ * claim a granule, and if they asked at once, they could split the vote. So they take turns, as replicas do
+ * by their rank in Redis Cluster: first the standby, then a second standby, and then the owner. */
 #include "cluster/voters/leases_inside.h"
 
 #include "server/base/check.h"
 
-/* These count in quarters of a lease. The heir has won after one lease at the latest. */
+/* These count in quarters of a lease. The standby has won after one lease at the latest. */
 enum {
     SECOND_WAITS = 5,
-    OTHERS_WAIT = 6, /* also a taker, for the offer of its giver's heir */
+    OTHERS_WAIT = 6, /* also a recipient, for the offer of its donor's standby */
     CLAIM_LASTS = 8,
-    DONOR_WAITS = 24, /* for the successor of its taker */
+    DONOR_WAITS = 24, /* for the node that replaces its dead recipient */
 };
 
-/* How much longer than a lease a taker waits for the lineage. Its giver may have to strike an heir out first,
- * or be dead without anybody knowing. Neither takes less time if the leases are short. */
+/* How much longer than a lease a recipient waits for the data epoch. Its donor may have to fence a standby
+ * first, or may have died unnoticed. Neither takes less time if the leases are short. */
 enum { DATA_EPOCH_WAITS_US = 8 * 1000 * 1000 };
 
 /* A claim skips so many numbers for each fence that its manifest counts. So if two standbys split the voters,
@@ -72,8 +72,8 @@ static bool has_manifest_entry(const struct cluster *c, unsigned g, const struct
            c->hooks.manifest_entry(c->hooks.owner, process, g, b);
 }
 
-/* Finds the estate with which this node may claim the granule. The table may name a taker of which the will
- * does not know. That node has not got the lineage then, so it cannot serve. */
+/* Finds the replica with which this node may claim the granule. The table of holders may name a recipient
+ * that the manifest does not list. That recipient has not got the data epoch then, so it cannot serve. */
 static bool find_replica(const struct cluster *c, unsigned g, struct claim *claim)
 {
     const struct held *held = holders_at(c->table, g);
@@ -141,7 +141,7 @@ bool failover_decide(struct cluster *c, unsigned g)
     if (find_replica(c, g, &claim)) {
         struct failover *h = &c->leases->failover[g];
 
-        if (h->found_us < since_us) /* as a taker, this node may have wanted the granule before the death */
+        if (h->found_us < since_us) /* as a recipient, it may have wanted the granule before the death */
             h->found_us = cluster_now(c);
         if (!claim.manifest_entry.is_second || have_passed(c, h->found_us, SECOND_WAITS))
             begin(c, g, &claim);
@@ -166,8 +166,9 @@ bool failover_decide(struct cluster *c, unsigned g)
     return true;
 }
 
-/* This node may have had items with a higher lineage, which no majority has learnt. It must not use a lower
- * one, so it claims the gift as the heir of a taker would. */
+/* This node may once have had items with a higher data epoch, which no majority has learnt. It must not use a
+ * lower one, so it claims the transferred granule through the failover path, as a recipient's standby
+ * would. */
 bool failover_receive(struct cluster *c, unsigned g, const struct data_epoch *transfer)
 {
     struct serving_lease *t = &c->leases->serving_leases[g];
@@ -245,7 +246,7 @@ void failover_won(struct cluster *c, unsigned g)
     h->transfer = h->claim.is_transfer ? h->claim.manifest_entry.data_epoch : (struct data_epoch){0};
     h->awaits_us = 0;
     h->pulls_replica = false;
-    /* After an offer, this node may still have an outdated estate of the dead node. */
+    /* After an offer, this node may still have a stale replica of the dead node. */
     set_promotion(c, g, &h->claim.dead, h->claim.has_replica ? PROMOTION_SERVED : PROMOTION_NONE);
 }
 
@@ -269,7 +270,7 @@ void cluster_brought(struct cluster *c, uint16_t granule)
     cluster_publish_soon(c);
 }
 
-/* ---- a giver or a taker has died ---------------------------------------- */
+/* ---- a donor or a recipient has died ------------------------------------ */
 
 /* Returns true if a wait goes on. It begins when `holds` becomes true, and *since_us is 0 before. */
 static bool waits(const struct cluster *c, int64_t *since_us, bool holds, int quarters, int64_t extra_us)
@@ -312,8 +313,8 @@ void failover_follow(struct cluster *c, unsigned g)
 
 /* ---- offers ------------------------------------------------------------- */
 
-/* This node is the taker, and the heir of the giver offers the rest of the items. Returns true if it takes
- * them. `mark` is the giver's count of strikes. */
+/* This node is the recipient, and the donor's standby offers the rest of the items. Returns true if this node
+ * accepts them. `mark` is the fence count in that standby's manifest. */
 static bool accepts_replica(struct cluster *c, const struct grant_item *item)
 {
     unsigned g = item->granule;
@@ -365,8 +366,8 @@ void failover_message(struct cluster *c, const struct message_sender *from, cons
     }
 }
 
-/* An estate is offered only once, and not while the taker may use an earlier one. Returns true if the offer
- * runs. This node then counts as the giver. */
+/* A replica is offered only once, and not while the recipient may use an earlier one. Returns true if the
+ * offer is open. This node then counts as the donor. */
 static bool stands_in(struct cluster *c, unsigned g, const struct manifest_entry *b)
 {
     const struct held *held = holders_at(c->table, g);
@@ -385,7 +386,7 @@ static bool stands_in(struct cluster *c, unsigned g, const struct manifest_entry
     return true;
 }
 
-/* Returns true if this node has the estate of a giver whose taker lives. */
+/* Returns true if this node has the replica of a dead donor whose recipient is alive. */
 static bool offers_replica(struct cluster *c, unsigned g, struct grant_item *item)
 {
     const struct held *held = holders_at(c->table, g);

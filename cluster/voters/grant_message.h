@@ -1,31 +1,32 @@
 /* grant_message.h - messages between nodes and voters: converts between bytes and structs
  *
- * In the code, a *seat* is a voter. voter.h explains lineages and marks. A packet is a datagram with a
- * single message. The type byte is at the same place as in message.h and holder_message.h, and distinguishes
- * them. A node that is too old to know voters counts such a packet as invalid and ignores it. All messages
- * have the same form. Numbers are big-endian:
+ * These are the lease RPCs, comparable to LeaseGrant and LeaseKeepAlive in etcd, but a node sends them to
+ * each voter. voter.h explains data epochs and marks. A packet is a datagram with a single message. The type
+ * byte is at the same place as in message.h and holder_message.h, and distinguishes them. A node that is too
+ * old to know voters counts such a packet as invalid and ignores it. All messages have the same form. Numbers
+ * are big-endian:
  *
  *   version:1  type:1  log2 of granules:1  asker:8  asked:8  list:8  marks:8  item ...
- *   item = granule:2  flags:1  number:8  founder:8  gifts:4  mark:8
+ *   item = granule:2  flags:1  number:8  founder:8  transfers:4  mark:8
  *
- *   renew    64  list marks   "Please renew all granules for which you vouch, if these are their marks"
- *   ask      65  list item    "May I serve these granules?", or "I do not need them any more"
- *   fetch    66  item         to the previous holder: "What was the lineage of these granules?"
- *   renewed  67  marks        answer to `renew`; marks 0: the marks differ, so the node has to ask for all
- *   answers  68  item         answer to `ask`
- *   given    69  item         answer to `fetch`; number 0: the node gets no items
- *   others   70  list         answer to `renew` and `ask` if the voter has this other list of voters
- *   inherit  71  list item    "May I serve these granules? I have copies of the items with this lineage."
- *   stand    72  list marks   version 0.1.0 asks for copies in this way, and gets no answer
- *   offer    96  list item    "I have the items that a dead node has left of these granules."
- *   withdraw 97  list item    "I have asked for these lineages as an heir, but never served them."
+ *   renew     64  list marks   "Please renew all granules for which you vouch, if these are their marks"
+ *   ask       65  list item    "May I serve these granules?", or "I do not need them any more"
+ *   fetch     66  item         to the donor: "What is the data epoch of these granules?"
+ *   renewed   67  marks        answer to `renew`; marks 0: the marks differ, so the node has to ask for all
+ *   answers   68  item         answer to `ask`
+ *   given     69  item         answer to `fetch`; number 0: the node gets no items
+ *   others    70  list         answer to `renew` and `ask` if the voter has this other list of voters
+ *   take_over 71  list item    "May I serve these granules? I have a replica with this data epoch."
+ *   stand     72  list marks   version 0.1.0 asks for copies in this way, and gets no answer
+ *   offer     96  list item    "I have the items that a dead node has left of these granules."
+ *   withdraw  97  list item    "I have claimed these data epochs as a standby, but never served them."
  *
- * The mark in `inherit` is the number of the new lineage, whose founder is the asker. In `offer`, `list` is
- * the boots of the sender, and the mark is the count of strikes in the will (REPLICATION.md).
+ * The mark in `take_over` is the number of the new data epoch, whose founder is the asker. In `offer`, `list`
+ * is the boots of the sender, and the mark is the fence count of the manifest (REPLICATION.md).
  *
  * `asker` is the process that asks, and `asked` is its clock at that time. Answers repeat both. Unused
  * fields are 0. There is only one valid encoding for each message, and all others are refused: the granules
- * ascend, and the numbers of a lineage are small enough to be raised further. */
+ * ascend, and the numbers of a data epoch are small enough to be raised further. */
 #ifndef CORRAL_GRANT_MESSAGE_H
 #define CORRAL_GRANT_MESSAGE_H
 
@@ -49,7 +50,7 @@ enum grant_message_type {
 enum {
     GRANT_FLAG_SERVING = 1, /* ask: the asker serves the granule now */
     GRANT_RELEASED = 2,     /* ask: the asker does not need the granule any more */
-    GRANT_UNUSED = 1,       /* offer: the sender is the giver, and its taker has died */
+    GRANT_UNUSED = 1,       /* offer: the sender is the donor, and its recipient has died */
     GRANT_FLAG_GRANTED = 1, /* answers */
     GRANT_FLAG_VOUCHES = 2, /* answers: no other node has served the granule since the asker did */
     GRANT_FLAG_ANEW =

@@ -282,7 +282,7 @@ bool leases_vouched(const struct cluster *c, unsigned g)
 }
 
 /* The next holder can keep the items only if a majority of the voters vouches for them. The voters do so a
- * moment after a lease has begun or the items got a new lineage. */
+ * moment after a lease has begun or the data epoch was raised. */
 bool leases_may_yield(const struct cluster *c, unsigned g)
 {
     const struct leases *l = c->leases;
@@ -291,10 +291,10 @@ bool leases_may_yield(const struct cluster *c, unsigned g)
         return true;
     if (!l->bound)
         return !l->first;
+    /* Only this node can prove that a raised data epoch stands for the same items. */
     if (!l->serving_leases[g].serving)
-        return l->serving_leases[g].former.number ==
-               0; /* only this node can show that it has renamed the items */
-    /* If this node and its voter crash during the gift, the heir needs the others. */
+        return l->serving_leases[g].former.number == 0;
+    /* If this node and its voter crash during the transfer, the standby needs the other voters. */
     return leases_vouched(c, g) &&
            (!standbys_exist(c) ||
             (leases_answering(c) &
@@ -304,7 +304,7 @@ bool leases_may_yield(const struct cluster *c, unsigned g)
 /* After the whole cluster was stopped, this node has items from its save-file. It may serve them if a
  * majority of the voters remembers them. But some voters may not run yet, and others may have granted the
  * granule to a node without items. That node pauses from time to time (SERVING_LEASE_RELEASE), and then this
- * one tries again with a higher lineage. Returns false if the items are lost. */
+ * one tries again with a higher data epoch. Returns false if the items are lost. */
 static bool claim_saved(struct cluster *c, unsigned g, int64_t now)
 {
     struct leases *l = c->leases;
@@ -335,7 +335,7 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
             serving_lease_rename(&l->terms, t);
         return;
     }
-    /* The voters may have granted a claim of an heir already, even if the holder is back. */
+    /* The voters may already have granted this node's claim as a standby, even if the holder is back. */
     if (!claims_wants(c, g, calm) && (t->copied.number == 0 || c->left)) {
         l->released[g] = t->data_epoch;
         l->from_file[g] = false;

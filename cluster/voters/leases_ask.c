@@ -33,7 +33,7 @@ bool leases_most_have_answered(const struct cluster *c, int64_t asked_us)
 
 /* A voter stops vouching for a holder when it grants the granule to another node. So a node that reaches no
  * majority asks for no new lease: it could not get one, and after a network outage, no items would be left.
- * When the majority is back, the holders ask first, then the heirs, and then all others. */
+ * When the majority is back, the holders ask first, then the standbys, and then all others. */
 enum turn { TURN_NOBODY, TURN_HOLDERS, TURN_STANDBYS, TURN_ALL };
 
 static bool most_answer_for(const struct cluster *c, int64_t span_us)
@@ -193,7 +193,7 @@ static void put(struct cluster *c, unsigned voter, struct grant_writer *w, uint8
 
 /* Renews all leases of this voter with one message. If more is needed, further messages name the granules
  * that this node has withdrawn from or released, those for which it has no lease, and those of which it has
- * only standby copies. */
+ * only a replica. */
 void leases_ask_voter(struct cluster *c, unsigned voter)
 {
     struct leases *l = c->leases;

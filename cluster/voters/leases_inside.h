@@ -1,5 +1,5 @@
-/* leases_inside.h - internal structs and functions of leases.c, leases_*.c and binding.c
- * In the code, a *seat* is a voter (voter.h). */
+/* leases_inside.h - internal structs and functions of leases.c, leases_*.c, binding.c, failover.c and
+ * manifest.c */
 #ifndef CORRAL_LEASES_INSIDE_H
 #define CORRAL_LEASES_INSIDE_H
 
@@ -10,13 +10,13 @@
 #include "cluster/voters/serving_lease.h"
 #include "cluster/voters/voter_message.h"
 
-/* A granule that this node gave away, with the first process that asked for its lineage. */
+/* A granule that this node has transferred, with the first process that asked for its data epoch. */
 struct yielded {
     struct holder to;
     uint64_t process;
     struct data_epoch data_epoch;
-    uint32_t items;    /* of the tenure that has ended */
-    bool is_announced; /* all bound heirs know that the granule was given away */
+    uint32_t items;    /* of the serving lease that has ended */
+    bool is_announced; /* all in-sync standbys know of the transfer */
 };
 
 /* The last time that this node had to do without items of a granule; see leases_loss.c. */
@@ -26,11 +26,11 @@ struct granule_loss {
     bool had_holder, is_counted;
 };
 
-/* With what a node asks for the granule of a dead one. */
+/* The basis on which this node claims the granule of a dead node. */
 struct claim {
     struct holder dead;
     struct manifest_entry manifest_entry;
-    bool has_replica; /* false: the node that had given it the granule still has all items */
+    bool has_replica; /* false: the donor that had transferred the granule to it still has all items */
     bool is_transfer; /* no node has died; see failover_receive() */
 };
 
@@ -39,29 +39,29 @@ enum { WITHDRAWAL_LEASES = 3 };
 
 /* What failover.c and manifest.c know about one granule. Times are 0 while nothing waits. */
 struct failover {
-    struct data_epoch announced; /* all bound heirs know this lineage of the tenure */
+    struct data_epoch announced; /* the last data epoch that all in-sync standbys have confirmed */
     struct data_epoch transfer;  /* with which this node has got the granule */
-    struct claim claim;          /* valid while the tenure has `copied` */
+    struct claim claim;          /* valid while the serving lease has `copied` */
     int64_t claim_us;
     struct data_epoch withdrawn; /* of the last claim that this node has given up */
     int64_t withdraws_us;        /* until when it repeats that withdrawal */
-    struct claim offer;          /* of the node that had given the granule to the dead one */
+    struct claim offer;          /* from the donor that had transferred the granule to the dead node */
     struct holder stale_donor;   /* was absent during a flush, so its offer is refused */
-    /* The voters do not accept an estate with this lineage, and such an offer. A node that was wrongly
-     * declared dead may leave a better one later. */
+    /* The data epochs of the last replica and of the last offer that the voters have refused. A node that was
+     * wrongly declared dead may leave a better replica later. */
     struct data_epoch refused, refused_offer;
-    struct data_epoch
-        offered; /* with the next field, identifies the estate that this node has offered last */
+    /* These two identify the replica that this node has offered last. */
+    struct data_epoch offered;
     uint32_t offered_fence_count;
     enum promotion promotion;
-    struct holder predecessor; /* whose estate `legacy` is about */
-    uint32_t items;            /* of the tenure to which it belongs */
-    int64_t found_us;          /* since when it could claim the granule with an estate */
-    int64_t awaits_us;         /* since when this node waits for an offer, because its giver is dead */
-    int64_t lost_recipient_us; /* since when it keeps the items for the successor of its dead taker */
+    struct holder predecessor; /* the dead node whose replica `promotion` refers to */
+    uint32_t items;            /* of the serving lease to which the promotion belongs */
+    int64_t found_us;          /* since when this node could claim the granule with a replica */
+    int64_t awaits_us;         /* since when it waits for an offer, because its donor is dead */
+    int64_t lost_recipient_us; /* since when it keeps the items for the successor of its dead recipient */
     int64_t missing_us;        /* since when the holder is dead */
     int64_t outbid_us;         /* since when some voter has a later data epoch than the one that is served */
-    bool pulls_replica;        /* the source of the granule is the heir of its giver */
+    bool pulls_replica;        /* this node pulls the items from the standby of its donor */
 };
 
 /* A change of the voters that this node leads, or may have to lead; see leases_lead.c. */
@@ -79,7 +79,7 @@ struct leading {
     int64_t until_us;            /* then this node gives the proposal up */
     int64_t gone_us[VOTERS_MAX]; /* for each voter: since when it is missing; 0: it is there */
     int64_t many_us; /* since when enough nodes are ready to join a single voter; 0: they are not */
-    int64_t calm_us; /* since when no heir is needed; NEVER_US: one may be; 0: none ever was */
+    int64_t calm_us; /* since when no failover is pending; NEVER_US: one may be; 0: none ever was */
     uint32_t polled; /* number of nodes that were asked in this turn */
 };
 
@@ -139,13 +139,13 @@ struct leases {
     int64_t differ_us; /* since when a node of an older version names other voters, see leases_bind() */
     bool unclear;      /* the seeds do not say which nodes are the voters, so `bound` stays false */
     bool alone;        /* there has never been another node */
-    bool first;        /* this node was alone, and other nodes get no keys from it until it is bound */
+    bool first;        /* this node was alone, and other nodes get no keys from it before it needs leases */
     bool had_most;
     bool has_quorum; /* in this round; see wait_note_quorum() */
     bool *served;    /* whether the table and the next view regard this node as serving the granule */
     int64_t *until_us, *rest_us;
     uint32_t *items;             /* the values that were published last */
-    struct data_epoch *released; /* lineages that the voters can forget, but do not know about yet */
+    struct data_epoch *released; /* data epochs whose release the voters have yet to learn */
     struct yielded *yielded;
     struct granule_loss losses[GRANULES_MAX];
     bool will_save;  /* this node has left, and its items will be saved; see leases_keep.c */
@@ -190,9 +190,9 @@ void leases_now(struct cluster *);
 /* Checks all leases, reports those that have begun, and stops serving granules whose lease has ended. */
 void leases_look(struct cluster *);
 /* Returns true if this node serves the granule, and a majority of the voters vouches for its items under
- * their present lineage. */
+ * their present data epoch. */
 bool leases_vouched(const struct cluster *, unsigned granule);
-/* Asks the voters for the granule with a new lineage and without items. */
+/* Asks the voters for the granule with a new data epoch and without items. */
 void leases_begin_empty(struct cluster *, unsigned granule);
 
 /* ---- leases_loss.c ---- */
@@ -314,10 +314,10 @@ unsigned leases_rest(const struct cluster *, unsigned round);
 /* Handles the answer of a voter. */
 void leases_hear(struct cluster *, unsigned voter, const struct grant_message *);
 
-/* ---- manifest.c: this node has an heir ---- */
-/* Returns true if this node must not ask for the granule yet, because its heir does not know the lineage. */
+/* ---- manifest.c: this node has a standby ---- */
+/* Returns true if this node must not ask for the granule yet, because its standby lacks the data epoch. */
 bool manifest_holds_back(const struct cluster *, unsigned granule);
-/* Gives the items new lineages if cluster_rename() has asked for this, and if it is possible now. */
+/* Raises the data epochs if cluster_rename() has asked for this, and if it is possible now. */
 void failover_rename(struct cluster *);
 /* For a served granule: returns true if it needs a new data epoch now, because a voter knows a later one. */
 bool manifest_must_outbid(struct cluster *, unsigned granule, int64_t now_us);
@@ -330,7 +330,7 @@ bool failover_decide(struct cluster *, unsigned granule);
 bool failover_give_up(struct cluster *, unsigned granule, enum serving_lease_advice);
 /* The voters have accepted it. */
 void failover_won(struct cluster *, unsigned granule);
-/* Like serving_lease_receive(), for the answer of a living giver. */
+/* Like serving_lease_receive(), for the answer of a living donor. */
 bool failover_receive(struct cluster *, unsigned granule, const struct data_epoch *);
 /* Sends the offers. Returns true if the next round should follow soon. */
 bool failover_round(struct cluster *);
@@ -373,8 +373,8 @@ bool wait_for_voters(struct cluster *, unsigned granule, int64_t now_us);
 bool leases_answer(struct cluster *, const struct address *from, const struct grant_message *,
                    struct grant_writer *, uint8_t *room);
 
-/* ---- leases_transfer.c: passes lineages on from node to node ---- */
-/* Returns the node that has to be asked for the lineage of this granule; boots 0: none. */
+/* ---- leases_transfer.c: passes data epochs from donors to recipients ---- */
+/* Returns the node that has to be asked for the data epoch of this granule; boots 0: none. */
 const struct holder *leases_donor(const struct cluster *, unsigned granule);
 void leases_fetch(struct cluster *);
 void leases_tell_data_epochs(struct cluster *, const struct message_sender *from,

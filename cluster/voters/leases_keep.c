@@ -1,7 +1,7 @@
 /* leases_keep.c - what a node keeps in a file while the whole cluster is stopped
  *
- * If no other node can take the granules of a stopping node, it saves their items. For the voters, they are a
- * gift from this process to the next one of the same node (serving_lease_save()). So the next process may
+ * If no other node can take the granules of a stopping node, it saves their items. For the voters, this is a
+ * transfer from this process to the next one of the same node (serving_lease_save()). So the next process may
  * serve them only if a majority of the voters vouches that no other node has served the granule since. The
  * voters stop, too, and may have no vote file (leases_sync.c). So each of them saves its entries
  * (voter_keep()).

@@ -4,7 +4,7 @@
  * with the lowest id leads. If two nodes lead at once, the ballots decide (paxos.h). So a mistake here can
  * cost keys, but never leads to old values. Rules:
  * (1) A joint record is followed by its new set when all leases from before have expired.
- *     After a failure, it also waits for the heirs.
+ *     After a failure, it also waits until the standbys have taken over.
  * (2) A voter is replaced if it stops, has left, was forgotten, is missing for GONE_US, or cannot write its
  * state file. If a majority could not write theirs, the voters could not change any more.
  * (3) If no other node is ready, nothing changes while the remaining voters are a majority. Otherwise, one of
@@ -23,7 +23,7 @@ enum {
     GONE_US = 60 * SECOND,
     GROW_US = 10 * SECOND,
     SEARCH_US = 60 * SECOND,   /* between two searches for the change of a former leader */
-    STANDBYS_LEASES = 6,       /* the longest time for which a joint record waits for heirs */
+    STANDBYS_LEASES = 6,       /* the longest time for which a joint record waits for a failover */
     ANSWER_US = 3 * SECOND,    /* the longest time to wait for nodes that have not said anything yet */
     HAND_OVER_US = 20 * SECOND /* how long a stopping voter that is not needed waits for a successor */
 };
@@ -379,7 +379,7 @@ static bool name_voters(const struct cluster *c, struct voters_record *present)
     return voters_are_enough(&sets, known);
 }
 
-/* A suspected giver may have no granules any more, while its takers still wait for the lineages. */
+/* A suspected donor may have no granules any more, while its recipients still wait for the data epochs. */
 static bool standbys_may_be_needed(const struct cluster *c)
 {
     const struct record *r;
@@ -395,7 +395,7 @@ static bool standbys_may_be_needed(const struct cluster *c)
 }
 
 /* The new voters vouch only for items that were served under the joint record. So that record stays until the
- * heirs of failed nodes have served for a lease. */
+ * standbys of failed nodes have served for a lease. */
 static bool waits_for_standbys(struct cluster *c, int64_t now)
 {
     struct leases *l = c->leases;

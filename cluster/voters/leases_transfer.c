@@ -1,7 +1,7 @@
-/* leases_transfer.c - passes the lineage of a granule on to its next holder
+/* leases_transfer.c - passes the data epoch of a granule from the donor to the recipient
  *
- * A new holder asks the previous one for the lineage. It needs the lineage so that the voters vouch for the
- * items. */
+ * This is a lease transfer. The recipient asks the donor for the data epoch, because the voters vouch for the
+ * items only under that epoch. */
 #include "server/base/check.h"
 
 #include "cluster/voters/leases_inside.h"
@@ -29,9 +29,9 @@ void leases_given(struct cluster *c, unsigned g)
     serving_lease_drop(&l->serving_leases[g]);
 }
 
-/* If this node needs leases, it pulls no items before it knows their lineage, so `pull` still has the
- * previous holder. If it needs no leases, it may already have pulled everything. Then the table still says
- * which node gave the granule away. */
+/* If this node needs leases, it pulls no items before it knows their data epoch, so `pull` still has the
+ * donor. If it needs no leases, it may already have pulled everything. Then the table still says which node
+ * was the donor. */
 const struct holder *leases_donor(const struct cluster *c, unsigned g)
 {
     static const struct holder nobody;
@@ -72,8 +72,8 @@ static void fetch(struct cluster *c, unsigned g)
     cluster_send(c, &donor->id, grant_written(&w));
 }
 
-/* Sends lineages to the node that got the granules. This is allowed only after this node has stopped serving
- * them. */
+/* Sends data epochs to the recipient of the granules. This is allowed only after this node has stopped
+ * serving them. */
 void leases_tell_data_epochs(struct cluster *c, const struct message_sender *from,
                              const struct grant_message *m)
 {
@@ -90,7 +90,7 @@ void leases_tell_data_epochs(struct cluster *c, const struct message_sender *fro
         if (y->data_epoch.number > 0 && !y->is_announced && standbys_exist(c))
             continue; /* the other node asks again */
         if (c->leases->failover != NULL && !node_id_equals(&y->to.id, &from->id))
-            continue; /* it means an earlier process of this node, whose heir has the items */
+            continue; /* the request is for an earlier process of this node, whose standby has the items */
         if (node_id_equals(&y->to.id, &from->id) && (y->process == 0 || y->process == m->asker)) {
             y->process = m->asker;
             item.data_epoch = y->data_epoch;
@@ -116,7 +116,7 @@ void leases_take_data_epochs(struct cluster *c, const struct message_sender *fro
     c->leases->round_us = cluster_now(c);
 }
 
-/* Asks each node that has given granules to this one for their lineages. */
+/* Asks each donor for the data epochs of the granules that it has transferred to this node. */
 void leases_fetch(struct cluster *c)
 {
     for (unsigned g = 0; g < granules_of(c); g++) {

@@ -1,13 +1,13 @@
-/* manifest.c - this node has an heir: computes its will, and makes the will of a failed heir worthless
+/* manifest.c - the holder's side of failover: computes its manifest, and fences a standby that has failed
  *
- * REPLICATION.md explains the protocol, and failover.c is the other side. */
+ * REPLICATION.md explains the protocol, and failover.c is the standby's side. */
 #include "cluster/voters/leases_inside.h"
 
 #include "server/base/check.h"
 
-/* ---- the will ----------------------------------------------------------- */
+/* ---- the manifest ------------------------------------------------------- */
 
-/* Returns true if the taker of this granule still pulls the items that this node has given it. */
+/* Returns true if this node has transferred the granule, and the recipient still pulls its items. */
 static bool is_donor(const struct cluster *c, unsigned g)
 {
     return c->given[g].boots > 0 && c->leases->yielded[g].data_epoch.number > 0;
@@ -71,8 +71,8 @@ bool manifest_holds_back(const struct cluster *c, unsigned g)
     return standbys_exist(c) && is_unannounced(c->leases, g);
 }
 
-/* An heir looks for an estate of the holder in its table. After a takeover, only this node can tell it the
- * new one. */
+/* A standby looks for a replica of the holder that its own table names. After a takeover, only this node can
+ * tell it who the new holder is. */
 static bool is_untold(const struct cluster *c, unsigned g)
 {
     const struct serving_lease *t = &c->leases->serving_leases[g];
@@ -95,13 +95,13 @@ bool cluster_is_recovering(const struct cluster *c)
     return false;
 }
 
-/* ---- strikes ------------------------------------------------------------ */
+/* ---- fencing ------------------------------------------------------------ */
 
-/* If this node is the one that hears nothing, its heir is healthy and needs the will. So it waits until it
- * hears a majority, or until its leases end. In the second case, it does not ask for the new lineages before
- * it hears a majority again (whose_turn()). A stopping node also waits if the voters stop, because each
- * saves the last lineage that it has granted. A new one that only a minority gets could leave none on which a
- * majority agrees. */
+/* Returns true if the data epochs may be raised now. If it is this node that is cut off, its standby is
+ * healthy and needs a valid manifest. So the node waits until a majority answers, or until its leases expire.
+ * In the second case, it does not ask for the new epochs before a majority answers again (whose_turn()). A
+ * stopping node also waits if the voters stop, because each of them saves the last epoch that it has granted.
+ * If only a minority got the new one, there might be no epoch on which a majority agrees. */
 static bool may_rename(const struct cluster *c)
 {
     const struct leases *l = c->leases;
@@ -149,8 +149,8 @@ void failover_rename(struct cluster *c)
         if (l->serving_leases[g].serving)
             serving_lease_rename(&l->terms, &l->serving_leases[g]);
         else if (l->serving_leases[g].keeps && l->serving_leases[g].copied.number == 0)
-            (void)serving_lease_release(
-                &l->serving_leases[g]); /* the grants stay, so the heir has no head start */
+            /* The voters get no release and keep their grants, so the standby has no head start. */
+            (void)serving_lease_release(&l->serving_leases[g]);
     }
 }
 

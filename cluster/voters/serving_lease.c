@@ -80,7 +80,7 @@ int64_t serving_lease_until(const struct serving_lease_terms *terms, const struc
     return latest;
 }
 
-/* ---- the lineage that this node asks for ---------------------------------- */
+/* ---- the data epoch that this node asks for --------------------------- */
 
 static void forget_answers(struct serving_lease *t)
 {
@@ -95,7 +95,7 @@ static void rise(struct data_epoch *highest, const struct data_epoch *data_epoch
         *highest = *data_epoch;
 }
 
-/* From now on, asks the voters for this lineage. `keeps` says whether there are items of it. */
+/* From now on, asks the voters for this data epoch. `keeps` says whether there are items of it. */
 static void ask_for(struct serving_lease *t, struct data_epoch data_epoch, bool keeps)
 {
     CHECK(!t->serving);
@@ -159,7 +159,7 @@ struct data_epoch serving_lease_save(struct serving_lease *t)
     return serving_lease_give(t);
 }
 
-/* The present grants stay valid, so they still keep other nodes out. The question for the new lineage
+/* The present grants stay valid, so they still keep other nodes out. The request for the new data epoch
  * contains the marks of the old one. So the voters know that the items are the same. */
 void serving_lease_rename(const struct serving_lease_terms *terms, struct serving_lease *t)
 {
@@ -177,8 +177,8 @@ void serving_lease_rename(const struct serving_lease_terms *terms, struct servin
     }
 }
 
-/* Works like a gift from this node to itself. So if a release or an answer arrives late, it cannot concern
- * the new lineage. */
+/* Works like a transfer from this node to itself. So a release or an answer that arrives late cannot affect
+ * the new data epoch. */
 struct data_epoch serving_lease_release(struct serving_lease *t)
 {
     struct data_epoch released = t->data_epoch, next = released, former = t->former;
@@ -186,7 +186,7 @@ struct data_epoch serving_lease_release(struct serving_lease *t)
     struct serving_lease_word words[VOTERS_MAX] = {{0}};
 
     CHECK(released.number > 0);
-    /* A voter that has missed the rename recognizes the items only by its mark. */
+    /* A voter that has missed the raised data epoch recognizes the items only by its mark. */
     for (unsigned s = 0; s < VOTERS_MAX && former.number > 0; s++)
         words[s].mark = t->words[s].mark;
     next.transfers++;
@@ -197,7 +197,7 @@ struct data_epoch serving_lease_release(struct serving_lease *t)
     return released;
 }
 
-/* ---- the tenure ------------------------------------------------------- */
+/* ---- the lease -------------------------------------------------------- */
 
 void serving_lease_end(struct serving_lease *t)
 {
@@ -257,7 +257,7 @@ static bool is_late(const struct serving_lease_terms *terms, const struct servin
            asked_us <= terms->adopted_us;
 }
 
-/* The voters vouch for standby copies only as long as the items have the same lineage. */
+/* The voters vouch for a replica only as long as the holder has not raised the data epoch. */
 static bool may_grant_later(const struct serving_lease *t, const struct grant_reply *answer)
 {
     return t->copied.number == 0 || data_epoch_covers(&t->copied, &answer->data_epoch);
@@ -348,9 +348,9 @@ bool serving_lease_is_undecided(const struct serving_lease_terms *terms, const s
     return !serving_lease_is_hopeless(terms, t) && (t->copied.number == 0 || !has_rival);
 }
 
-/* If a voter knows a later lineage, it will never grant this one. Together with one voter that does not
+/* If a voter knows a later data epoch, it will never grant this one. Together with one voter that does not
  * answer, this can be enough to prevent a majority. If this node has no items to lose, it is best to begin
- * with a higher lineage at once. */
+ * with a higher epoch at once. */
 enum serving_lease_advice serving_lease_advice(const struct serving_lease_terms *terms,
                                                const struct serving_lease *t, int64_t now)
 {
@@ -367,7 +367,7 @@ enum serving_lease_advice serving_lease_advice(const struct serving_lease_terms 
         return serving_lease_is_outbid(terms, t, now) ? SERVING_LEASE_RENAME : SERVING_LEASE_GO_ON;
     if (t->keeps ? serving_lease_is_hopeless(terms, t) : passed > 0)
         return SERVING_LEASE_BEGIN;
-    /* The voters that can vouch for standby copies wait until the dead holder's lease has ended. One that has
+    /* The voters that can vouch for a replica wait until the dead holder's lease has expired. One that has
      * just started does not know the holder, so it answers much earlier. */
     if (t->copied.number > 0 && held > 0)
         return SERVING_LEASE_GO_ON;

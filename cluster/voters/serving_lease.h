@@ -1,28 +1,29 @@
 /* serving_lease.h - decides which granules this node may serve, from the replies of the voters (voter.h)
  *
- * A *tenure* is the time in which this node may serve a granule, so it is the node's serving lease. It
- * begins when a majority of the voters has granted the granule. If this node has kept items of the granule,
- * a majority must also vouch for them. The tenure ends when too few grants are still valid. The items stay,
- * but they may be served again only in a new tenure.
+ * A *serving lease* is the time in which this node may serve a granule, like a range lease in CockroachDB. It
+ * is not stored in a replicated log: the node itself counts the grants of the voters. The lease begins when a
+ * majority has granted the granule. If this node already has items of the granule, a majority must also vouch
+ * for them. The lease ends when too few grants are still valid. The items stay, but they may be served again
+ * only under a new lease.
  *
  * Rules:
  * (1) A grant counts from the time at which the question was sent, and for a little less time than the voter
  * counts it.
  * (2) Before this node sends a question, counts an answer or sends a reply, it reads the clock and checks
- * whether the tenure has ended. Otherwise, a late answer could extend a tenure that has ended unnoticed.
- * (3) This node never asks again for a lineage that it has given away or released. The same items continue
- * under the next lineage, which has one more gift.
- * (4) A process accepts a gift only if it was meant for this process, and if it is higher than all lineages
- * whose items this process ever had. The reason is that the message may arrive late or twice. A lineage that
- * this process asked for but never got does not count, because other nodes had these items.
- * (5) A voter that has granted a later lineage refuses this one for ever, unless an heir withdraws that
- * lineage. So if a node serves a granule, and a majority vouches for its items, it renames them: it asks for
- * a lineage that is higher than all those it has received.
- * (6) If the voters change (voter_record.h), a tenure continues until its last lease ends. Meanwhile, this
- * node asks the voters of the new record. It says that it serves the granule only if these have granted it,
- * too. Otherwise, a voter could vouch because of a lease that nobody has prolonged.
- * (7) Only the process that has renamed items can prove that they are the same, with its marks. So if it ends
- * before a majority vouches for the new lineage, the next process continues the former one.
+ * whether the lease has expired. Otherwise, a late answer could extend a lease that has expired unnoticed.
+ * (3) This node never asks again for a data epoch that it has transferred or released. The same items
+ * continue under the next epoch, whose `transfers` is higher by one.
+ * (4) A process accepts a transfer only if it was meant for this process, and if its data epoch is higher
+ * than all those whose items this process ever had. The reason is that the message may arrive late or twice.
+ * An epoch that this process asked for but never got does not count, because other nodes had these items.
+ * (5) A voter that has granted a later data epoch refuses this one for ever, unless a standby withdraws the
+ * later one. So if a node serves a granule, and a majority vouches for its items, it raises their data epoch
+ * above all those that it has received (serving_lease_rename()).
+ * (6) If the voters change (voter_record.h), a lease continues until the grants of the previous record
+ * expire. Meanwhile, this node asks the voters of the new record. It says that it serves the granule only if
+ * these have granted it, too. Otherwise, a voter could vouch because of a lease that nobody has renewed.
+ * (7) Only the process that has raised a data epoch can prove, with its marks, that the items are the same.
+ * So if it ends before a majority vouches for the new epoch, the next process continues the former one.
  *
  * The functions are pure: the caller passes the memory and the time. */
 #ifndef CORRAL_SERVING_LEASE_H
@@ -46,7 +47,7 @@ int64_t serving_lease_span(int64_t lease_us);
 /* The last answer of one voter. */
 struct serving_lease_word {
     int64_t asked_us; /* when the question was sent */
-    uint64_t mark;    /* the mark of the voter's entry (voter.h); valid until the lineage changes */
+    uint64_t mark;    /* the mark of the voter's entry (voter.h); valid until the data epoch changes */
     enum { SAID_NOTHING, SAID_YES, SAID_HELD, SAID_PASSED } said;
     bool vouches; /* counts only while the grant is valid, like `anew` */
     bool anew;    /* see voter.h */
@@ -54,47 +55,47 @@ struct serving_lease_word {
 
 /* The state of one granule. All zeroes: this node has never asked for it. */
 struct serving_lease {
-    struct data_epoch data_epoch; /* the lineage that this node asks for; number 0: none */
-    struct data_epoch highest;    /* the highest lineage that this process has received */
-    struct data_epoch had;        /* the highest lineage whose items this process had, or was about to get */
-    /* The items are standby copies, which were made under this lineage of another node. Number 0: they are
-     * not. The caller sets this to 0 when the tenure has begun. */
+    struct data_epoch data_epoch; /* the data epoch that this node asks for; number 0: none */
+    struct data_epoch highest;    /* the highest one that this process has received */
+    struct data_epoch had;        /* the highest one whose items this process had, or was about to get */
+    /* During a failover: the data epoch under which the items were replicated from another node. Number 0:
+     * they are not from a replica. The caller sets this to 0 when the lease has begun. */
     struct data_epoch copied;
-    /* The lineage before a rename for which no majority has vouched yet. Number 0: there is no such rename.
-     */
+    /* After the data epoch was raised: the previous one, until a majority vouches for the new one. Otherwise
+     * number 0. */
     struct data_epoch former;
     bool keeps;     /* there are items, here or at the node that gave the granule to this one */
     uint32_t items; /* changes whenever the kept items become invalid */
     bool serving;
-    /* Number of tenures so far; a reply is valid only in the tenure in which its request was executed. */
+    /* Number of leases so far. A reply is valid only under the lease in which its request was executed. */
     uint32_t count;
-    int64_t since_us;     /* when the first voter granted this lineage or refused it for ever; 0: none has */
+    int64_t since_us;     /* when the first voter granted this epoch or refused it for ever; 0: none has */
     int64_t bridge_us;    /* the end of the lease that the voters of the previous record have granted */
     int64_t undecided_us; /* since when the caller waits for absent voters (leases_wait.c); 0: it does not */
     struct serving_lease_word words[VOTERS_MAX];
 };
 
-/* Asks the voters for a granule of which this node has no items. Must not be called during a tenure. */
+/* Asks the voters for a granule of which this node has no items. Must not be called during a lease. */
 void serving_lease_begin(const struct serving_lease_terms *, struct serving_lease *);
-/* Asks the voters for a granule of which this node has standby copies. `copied` is the lineage that the items
- * had when they were copied. Must not be called during a tenure. */
+/* Asks the voters for a granule of which this node has a replica. `copied` is the data epoch of that replica.
+ * Must not be called during a lease. */
 void serving_lease_take_over(const struct serving_lease_terms *, struct serving_lease *,
                              const struct data_epoch *copied);
 /* Asks the voters for a granule that another node has handed over. Returns false if this node already serves
  * the granule, or if the offer is outdated. */
 bool serving_lease_receive(struct serving_lease *, const struct data_epoch *);
-/* Gives the items to another node. Returns the lineage for which that node has to ask; number 0: there are
- * no items. The caller must not send this lineage before the whole node has stopped serving the granule. */
+/* Transfers the items to another node. Returns the data epoch for which the recipient has to ask; number 0:
+ * there are no items. The caller must not send it before the whole node has stopped serving the granule. */
 struct data_epoch serving_lease_give(struct serving_lease *);
 /* Like serving_lease_give(), for the next process of this node. */
 struct data_epoch serving_lease_save(struct serving_lease *);
-/* Gives the kept items a new lineage that is higher than all those that this node has received. If there is a
- * tenure, it continues. */
+/* Raises the data epoch of the kept items above all those that this node has received. A running lease
+ * continues. */
 void serving_lease_rename(const struct serving_lease_terms *, struct serving_lease *);
 /* Stops asking for the granule. The kept items become invalid. */
 void serving_lease_drop(struct serving_lease *);
-/* Lets other nodes try to get the granule. Returns the lineage that the voters may forget. From now on, this
- * node asks for the next lineage of the same items. Must not be called during a tenure. */
+/* Lets other nodes try to get the granule. Returns the data epoch that the voters may forget. From now on,
+ * this node asks for the next epoch of the same items. Must not be called during a lease. */
 struct data_epoch serving_lease_release(struct serving_lease *);
 
 /* The voters have changed. `before` are the terms until now. `places` says for each new voter which place it
@@ -108,33 +109,33 @@ uint32_t serving_lease_vouched(const struct serving_lease_terms *, const struct 
 /* Returns true if so many voters vouch that another node can get the items. */
 bool serving_lease_is_vouched(const struct serving_lease_terms *, const struct serving_lease *,
                               int64_t now_us);
-/* Returns true if the tenure has just ended. The node must then stop serving the granule and must not send
+/* Returns true if the lease has just expired. The node must then stop serving the granule and must not send
  * replies. */
 bool serving_lease_lapse(const struct serving_lease_terms *, struct serving_lease *, int64_t now_us);
 /* Ends the serving lease although its grants are still valid. The items stay. */
 void serving_lease_end(struct serving_lease *);
-/* Returns when the tenure will end if no voter answers any more, or 0 outside of a tenure. */
+/* Returns when the lease will expire if no voter answers any more, or 0 if there is no lease. */
 int64_t serving_lease_until(const struct serving_lease_terms *, const struct serving_lease *);
 
 struct grant_request serving_lease_question(const struct serving_lease_terms *, struct serving_lease *,
                                             unsigned granule, unsigned voter, int64_t now_us);
 /* Handles the answer of a voter. `asked_us` is the time at which the question was sent. Returns true if a
- * tenure has just begun. */
+ * lease has just begun. */
 bool serving_lease_answered(const struct serving_lease_terms *, struct serving_lease *, unsigned voter,
                             int64_t asked_us, const struct grant_reply *, int64_t now_us);
 /* Returns the mark of a voter that already vouches, or 0 if this granule needs a question of its own. A
  * voter can renew all granules with marks in a single step, see voter_renew(). */
 uint64_t serving_lease_mark(const struct serving_lease_terms *, const struct serving_lease *, unsigned voter);
-/* Reports that the voter has renewed the granule in this way. Returns true if a tenure has just begun. */
+/* Reports that the voter has renewed the granule in this way. Returns true if a lease has just begun. */
 bool serving_lease_renewed(const struct serving_lease_terms *, struct serving_lease *, unsigned voter,
                            int64_t asked_us, int64_t now_us);
 
 enum serving_lease_advice {
     SERVING_LEASE_GO_ON,
-    /* Call serving_lease_rename(): the tenure continues, but some voter will never grant this lineage. */
+    /* Call serving_lease_rename(): the lease continues, but some voter will never grant this data epoch. */
     SERVING_LEASE_RENAME,
-    SERVING_LEASE_BEGIN, /* call serving_lease_begin(): too few voters will ever grant this lineage or vouch
-                            for it */
+    /* Call serving_lease_begin(): too few voters will ever grant this data epoch or vouch for it. */
+    SERVING_LEASE_BEGIN,
     /* Call serving_lease_release(), and ask again later: other nodes may have as many grants, and wait for
        ours. */
     SERVING_LEASE_RELEASE
@@ -142,13 +143,13 @@ enum serving_lease_advice {
 enum serving_lease_advice serving_lease_advice(const struct serving_lease_terms *,
                                                const struct serving_lease *, int64_t now_us);
 
-/* Returns true if enough voters vouch for the kept items, but another one has granted a later lineage. Then
- * serving_lease_rename() can help. */
+/* Returns true if enough voters vouch for the kept items, but another one has granted a later data epoch.
+ * Then serving_lease_rename() can help. */
 bool serving_lease_is_outbid(const struct serving_lease_terms *, const struct serving_lease *,
                              int64_t now_us);
 /* Returns true if the kept items can never be served again, because too many voters know of another node. */
 bool serving_lease_is_hopeless(const struct serving_lease_terms *, const struct serving_lease *);
-/* Outside of a tenure: returns true if voters that do not answer could still let one begin. */
+/* Only while there is no lease: returns true if voters that do not answer could still let one begin. */
 bool serving_lease_is_undecided(const struct serving_lease_terms *, const struct serving_lease *,
                                 int64_t now_us);
 

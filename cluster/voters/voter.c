@@ -6,7 +6,7 @@
 
 /* A reservation lasts a quarter of a lease. A node that waits for a granule asks four times in this time. */
 enum { RESERVED_PART = 4 };
-enum { CLAIM_LEASES = 3 }; /* after an heir's last question, because its withdrawal may be late */
+enum { CLAIM_LEASES = 3 }; /* after a standby's last request, because its withdrawal may be late */
 
 int data_epoch_compare(const struct data_epoch *a, const struct data_epoch *b)
 {
@@ -210,9 +210,9 @@ static bool is_reserved(const struct voter_state *s, const struct grant_entry *e
            (e->vouches && e->until_us > e->before_us && now < from_us + s->standbys_us);
 }
 
-/* Only the last holder of the items can have given them away, and it has stopped serving them before. So the
- * new holder need not wait until the old grant expires, and the old holder need not release it. A node that
- * serves has won already, perhaps as the heir for which the granule is reserved. */
+/* Only the last holder of the items can have transferred them, and it has stopped serving them before. So the
+ * recipient need not wait until the old grant expires, and the donor need not release it. A node that serves
+ * has won already, perhaps as the standby for which the granule is reserved. */
 static bool is_free(const struct voter_state *s, const struct grant_entry *e, uint64_t asker,
                     const struct grant_request *q, int64_t now)
 {
@@ -279,7 +279,7 @@ static bool is_ceded(const struct voter_state *s, const struct grant_entry *e, i
 }
 
 /* Includes grants that end soon, because those of one holder may end a round apart. Leaves out fresh grants,
- * because the holder may be a giver that is still alive. */
+ * because the holder may be a donor that is still alive. */
 static void side_with_standby(struct voter_state *s, uint64_t holder, uint64_t standby, int64_t now)
 {
     begin_takeover(s, holder, standby, now);
@@ -295,8 +295,8 @@ static void side_with_holder(struct voter_state *s, uint64_t holder, int64_t now
             e->until_us = now + s->lease_us;
 }
 
-/* Returns false if the asker has lost its lease, and this voter has sided with its heir. A giver that claims
- * a granule back from its dead taker has lost nothing. */
+/* Returns false if the asker has lost its lease, and this voter has sided with its standby. This does not
+ * apply to a donor that claims a granule back from its dead recipient, because it has lost no lease. */
 static bool may_return(struct voter_state *s, const struct grant_entry *e, uint64_t asker,
                        const struct grant_request *q, int64_t now)
 {
@@ -309,7 +309,7 @@ static bool may_return(struct voter_state *s, const struct grant_entry *e, uint6
     return true;
 }
 
-/* Returns true if an heir's claim is still open, and the question may come from the former holder. If the
+/* Returns true if a standby's claim is still open, and the request may come from the former holder. If the
  * former entry had no vouch, any node may be that holder. */
 static bool awaits_claim(const struct voter_state *s, const struct grant_entry *e, uint64_t asker,
                          const struct grant_request *q, int64_t now)
@@ -321,8 +321,8 @@ static bool awaits_claim(const struct voter_state *s, const struct grant_entry *
             data_epoch_continues(&q->data_epoch, &e->former.data_epoch));
 }
 
-/* Call it before the entry gets a new lineage. A voter grants a claim only if the former holder has stopped
- * serving, so the former grant ends now at the latest. */
+/* Call it before the entry gets a new data epoch. A voter grants a claim only if the former holder has
+ * stopped serving, so the former grant ends now at the latest. */
 static void note_claim(const struct voter_state *s, struct grant_entry *e, bool is_standby, int64_t now)
 {
     int64_t ended_us = e->until_us <= e->before_us ? 0 : e->until_us < now ? e->until_us : now;
@@ -387,7 +387,7 @@ static bool is_renewed(const struct voter_state *s, const struct grant_entry *e,
            e->until_us > e->before_us;
 }
 
-/* Each mark belongs to one state of one entry. So if the sums of the marks are equal, the lineages and the
+/* Each mark belongs to one state of one entry. So if the sums of the marks are equal, the data epochs and the
  * holder are the same, too. */
 bool voter_renew(struct voter_state *s, uint64_t asker, uint64_t marks, int64_t now)
 {

@@ -1,46 +1,48 @@
 /* voter.h - the rules by which a voter lets only one node at a time serve a granule
  *
- * In the code, a *seat* is a voter. A few nodes of the cluster are voters. A node serves a granule only
- * while a majority of the voters has granted it this granule (serving_lease.h). Two majorities always have a
- * voter in common, and a voter grants a granule to only one node at a time. So two nodes never serve the same
- * granule. No file says when its grants end. So after a restart, it does not answer until
- * all its earlier grants have expired.
+ * The voters are a lease service, like etcd's leases or CockroachDB's range leases, but without a leader or a
+ * replicated log: each voter decides alone, and the node that asks counts the grants. A few nodes of the
+ * cluster are voters. A node serves a granule only while a majority of them has granted it this granule
+ * (serving_lease.h). Two majorities always have a voter in common, and a voter grants a granule to only one
+ * node at a time. So two nodes never serve the same granule. The expiry times of grants are not stored on
+ * disk. So after a restart, a voter does not answer until all its earlier grants must have expired.
  *
- * Three terms are used here. A *lineage* identifies the items of a granule and how often they were handed
- * over. A voter *vouches* for a node if it knows that no other node has served the granule since. A *mark*
- * identifies a state of the voter's entry for a granule.
+ * Three terms are used here. A *data epoch*, like Kafka's leader epoch, identifies the items of a granule and
+ * counts their transfers. A voter *vouches* for a node if it knows that no other node has served the granule
+ * since that node did. A *mark* is the version of the voter's entry for a granule.
  *
  * Rules:
  * (1) While a grant is valid, no other node gets the granule. The only exception is the node to which the
- * holder itself has given it.
- * (2) A voter refuses a lineage for ever if it has already granted a later one, or the same one to another
+ * holder itself has transferred it.
+ * (2) A voter refuses a data epoch for ever if it has already granted a later one, or the same one to another
  * node, unless that node withdraws its claim.
  * (3) A voter can vouch for a node only if its entry has not changed since the node served the granule.
- * Therefore, the node sends the mark that it got from the voter. The voter also vouches if the node gives
- * the same items a new lineage. This is necessary if another voter has granted a later lineage.
+ * Therefore, the node sends the mark that it got from the voter. The voter also vouches if the node raises
+ * the data epoch of the same items. This is necessary if another voter has granted a later epoch.
  * (4) A node with another list of voters gets nothing, because two majorities of different lists may have no
  * voter in common.
- * (5) A node may have standby copies of another node's items (failover.c). A voter vouches for them if it
- * vouches for the items, and if these still have the lineage under which they were copied. So the holder
- * makes all copies worthless by giving its items a new lineage. While such a node waits for the end of a
- * grant, nodes without copies do not get the granule. A node with outdated copies gets nothing.
+ * (5) A standby has a replica of another node's items (failover.c). A voter vouches for the replica if it
+ * vouches for the items, and if these still have the data epoch under which they were replicated. So the
+ * holder fences all standbys by raising its data epoch. While a standby waits for a grant to expire, nodes
+ * without a replica do not get the granule. A standby with a stale replica gets nothing.
  * (6) The voters can change (voter_record.h). While the record is joint, a voter of the new set does not know
  * yet which nodes serve. So it vouches *anew* only after a node has served under the joint record. When the
  * next record comes, all other vouches end.
  * (7) If the whole cluster stops, a voter puts its entries into its save-file. After the next start, it holds
  * these granules for the nodes that have saved their items. Without a vote file, it uses the entries once.
- * (8) If a holder returns while its heir asks, a voter sides with whichever asks first, for all granules of
- * that holder. So the same node gets a majority for each. The holder may have changes that the heir lacks,
- * and half of an atomic request must not survive. The first grant to an heir thus decides about its whole
- * replica: the holder gets nothing until the heir has withdrawn, or has had a lease of contact with the
- * voter to ask for the rest. If the heir stays silent, this ends after TAKEOVER_LEASES.
- * (9) The voters may be split so that neither gets a majority. An heir that gives up without having served
- * *withdraws* its claim, and the voter restores its former entry, as if the questions of the heir had been
- * lost. While the claim may be open, the voter gives the former holder no answer, because a refusal would
- * make that node drop its items.
- * (10) A voter with a vote file sends a grant only when the entry's holder and lineage are synced. After a
- * crash, it was then only paused for the others, and has missed some questions. A new vouch is written at
- * once, too, but no answer waits for it, because a file without it only claims less.
+ * (8) If a holder returns during a failover to its standby, a voter sides with whichever asks first, for all
+ * granules of that holder. So the same node gets a majority for each. This matters because the holder may
+ * have changes that the standby lacks, and half of an atomic request must not survive. The first grant to a
+ * standby thus decides about its whole replica: the holder gets nothing until the standby has withdrawn, or
+ * has been in contact with the voter for a lease, in which it can ask for the rest. If the standby stays
+ * silent, this ends after TAKEOVER_LEASES.
+ * (9) In a split vote, neither node gets a majority. A standby that gives up without having served
+ * *withdraws* its claim, and the voter restores its former entry, as if the standby's requests had been lost.
+ * While the claim may be open, the voter does not answer the former holder, because a refusal would make that
+ * node drop its items.
+ * (10) A voter with a vote file sends a grant only when the entry's holder and data epoch are synced to disk.
+ * To the others, its crash then looks like a pause in which it has missed some requests. A new vouch is
+ * written at once, too, but no answer waits for it, because a file without it only claims less.
  *
  * The functions are pure: the caller passes the memory and the time. The clock may run too fast or too slow
  * by one part in VOTER_DRIFT at most. */
@@ -57,22 +59,22 @@ enum {
     VOTER_DRIFT = 11      /* chronyd corrects a clock by making it up to one part in 12 slower or faster */
 };
 
-/* Identifies the items of a granule. A node that starts without items takes a number above all that it has
- * received, and adds its own name as `founder`. Each time another node gets the items, `gifts` rises by one.
- * The highest lineage wins. */
+/* Identifies one history of a granule's items. A node that starts without items takes a number above all that
+ * it has received, and adds its own name as `founder`. Each time the items are transferred to another node,
+ * `transfers` rises by one. The highest data epoch wins. */
 struct data_epoch {
     uint64_t number, founder; /* number 0: none */
     uint32_t transfers;
 };
 int data_epoch_compare(const struct data_epoch *, const struct data_epoch *);
-/* Returns true if both lineages are about the same items, even if these belong to different nodes. */
+/* Returns true if both data epochs stand for the same items, even if these were transferred in between. */
 static inline bool data_epoch_continues(const struct data_epoch *a, const struct data_epoch *b)
 {
     return a->number == b->number && a->founder == b->founder;
 }
 
-/* Returns true if copies that were made under this lineage are current for a voter that has granted
- * `granted`. It may not have heard of the last gifts, but whoever made a gift has stopped serving. */
+/* Returns true if a replica with the data epoch `copied` is current for a voter that has granted `granted`.
+ * The voter may have missed the last transfers. That is safe, because each donor has stopped serving. */
 static inline bool data_epoch_covers(const struct data_epoch *copied, const struct data_epoch *granted)
 {
     return data_epoch_continues(copied, granted) && copied->transfers >= granted->transfers;
@@ -87,9 +89,9 @@ struct grant_request {
     unsigned granule;
     struct data_epoch data_epoch;
     bool serving; /* the asker serves the granule at this moment */
-    /* The mark that the asker got from this voter for these items, also under an older lineage; 0: none. */
+    /* The mark that the asker got from this voter for these items, also under an older epoch; 0: none. */
     uint64_t mark;
-    /* If the asker has standby copies of the items: the lineage that the items had then. Number 0: none. */
+    /* If the asker is a standby: the data epoch of its replica. Number 0: none. */
     struct data_epoch copied;
 };
 
@@ -97,12 +99,12 @@ struct grant_reply {
     bool granted;
     bool vouches;                 /* no other node has served the granule since the asker did */
     bool anew;                    /* the asker has also served it under the present, joint record of voters */
-    struct data_epoch data_epoch; /* the granted lineage; if none was granted, the one that prevents it */
+    struct data_epoch data_epoch; /* the granted epoch; after a refusal, the one that prevents the grant */
     uint64_t mark;                /* the mark of the granted entry */
     bool is_withheld; /* by rule (8) or (9). Send no answer, because a refusal makes a node drop its items */
 };
 
-/* What an entry was before an heir got the granule. */
+/* What an entry was before a standby got the granule. */
 struct voter_former {
     struct data_epoch data_epoch;
     uint64_t holder, mark;
@@ -113,20 +115,20 @@ struct voter_former {
 struct grant_entry {
     struct data_epoch data_epoch;
     uint64_t holder;  /* the random number by which the voter knows the process */
-    uint64_t mark;    /* changes with each new lineage or holder */
+    uint64_t mark;    /* changes with each new data epoch or holder */
     int64_t until_us; /* end of the grant; 0: it was released */
     /* Until this time, the holder may still serve other items that were granted to it before. The reason is
      * that questions may arrive late, and that the asker may have got older items since. So after a release,
      * the voter still has to wait until this time. */
     int64_t before_us;
-    int64_t reserved_us; /* until this time, only a node with standby copies can become the holder */
+    int64_t reserved_us; /* until this time, only a node with a replica can become the holder */
     int64_t ceded_us;    /* until this time, the holder does not get the granule back; see rule (8) */
     bool vouches, anew;
     bool held; /* see voter_recall() */
-    /* Not 0: the holder is an heir that has not said that it serves. Its claim is open until then. */
+    /* Not 0: the holder is a standby that has not reported that it serves. Its claim is open until then. */
     int64_t claim_us;
     struct voter_former former; /* valid if `claim_us` is not 0; see rule (9) */
-    uint64_t change;            /* the number of the last change of the holder or lineage; see rule (10) */
+    uint64_t change;            /* the number of the last change of holder or data epoch; see rule (10) */
     uint64_t restored_mark;     /* the mark that came from the vote file; only for voter_check() */
 };
 
@@ -145,8 +147,8 @@ struct voter_state {
     bool joint;
     int64_t lease_us, silent_until_us, latest_us;
     int64_t held_until_us; /* until then, granules that are `held` are not granted to other nodes */
-    /* When a grant runs out, only a node with copies gets the granule for so long, because an heir may learn
-     * of the death later than others. The caller sets this after voter_start(). */
+    /* When a grant expires, only a node with a replica gets the granule for this long, because the standby
+     * may learn of the death later than other nodes. The caller sets this after voter_start(). */
     int64_t standbys_us;
     /* The last time at which no standby could ask, because there was no quorum. `standbys_us` counts from
      * then at the earliest. The caller sets this. */
@@ -173,8 +175,7 @@ struct voter_kept {
     bool held; /* the holder has not released the granule, so it may have saved its items */
 };
 
-/* `entries` must have room for all granules. `dice` are 64 random bits, which must differ after each
- * start. */
+/* `entries` must have room for all granules. `rng` is 64 random bits, which must differ after each start. */
 void voter_start(struct voter_state *, struct grant_entry *entries, unsigned granules, uint64_t list,
                  int64_t lease_us, uint64_t rng, int64_t now_us);
 
@@ -232,10 +233,10 @@ struct grant_reply voter_ask(struct voter_state *, uint64_t asker, const struct 
 /* Renews all granules for which the voter vouches to this asker. `marks` is the sum of their marks, see
  * voter_add_mark(). If the voter has other marks, changes nothing and returns false. */
 bool voter_renew(struct voter_state *, uint64_t asker, uint64_t marks, int64_t now_us);
-/* Reports that the asker does not need this lineage any more. The asker must never ask for it again, because
- * this message may arrive late. */
+/* Reports that the asker does not need this data epoch any more. The asker must never ask for it again,
+ * because this message may arrive late. */
 void voter_release(struct voter_state *, uint64_t asker, unsigned granule, const struct data_epoch *);
-/* Reports that the asker has never served under this lineage, and never will. See rule (9). */
+/* Reports that the asker has never served under this data epoch, and never will. See rule (9). */
 void voter_withdraw(struct voter_state *, uint64_t asker, unsigned granule, const struct data_epoch *,
                     int64_t now_us);
 /* Adds a mark to a sum of marks. The order of the marks makes no difference. */

@@ -1,5 +1,8 @@
 /* voter_record.h - the record that says which nodes are the voters, and how it may change
  *
+ * The voters change by joint consensus, as in Raft, but each step is chosen with Paxos instead of being
+ * written to a log.
+ *
  * A cluster begins with record 0: the voters are the first nodes in cluster-seeds, and any process at their
  * addresses may vote. All later records name the voters by their node ids. A set of voters is never replaced
  * at once. Between two sets, there is a *joint* record, which contains the old set and the new one. While it

@@ -1,8 +1,8 @@
 /* voters_heard.h - remembers which voters answer this node, and since when
  *
- * In the code, a *seat* is a voter (voter.h). After a restart, a voter does not answer for the duration of a
- * lease, and it vouches for a node only from the second question on. So if a voter stops before another one
- * that was just restarted is ready again, all other nodes lose their majority. */
+ * After a restart, a voter does not answer for the duration of a lease, and it vouches for a node only from
+ * the second request on. So if a voter stops before another one that was just restarted is ready again, all
+ * other nodes lose their quorum. */
 #ifndef CORRAL_VOTERS_HEARD_H
 #define CORRAL_VOTERS_HEARD_H
 

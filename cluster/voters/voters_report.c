@@ -70,7 +70,8 @@ static bool is_fragile(const struct cluster *c)
     return false;
 }
 
-/* A voter that has not answered for a gift yet still vouches for the giver, which is enough for an heir. */
+/* A voter that has not answered since a transfer still vouches for the donor, which is enough for a standby
+ * to take over. */
 static uint32_t vouch_for_standby(const struct leases *l, const struct serving_lease *t, int64_t now)
 {
     uint32_t voters = serving_lease_vouched(&l->terms, t, now);
@@ -94,7 +95,7 @@ bool cluster_manifest_counts(const struct cluster *c)
     vouch = others;
     for (unsigned g = 0; g < granules_of(c); g++)
         if (l->serving_leases[g].keeps &&
-            l->serving_leases[g].copied.number == 0) /* a claim is not in the will */
+            l->serving_leases[g].copied.number == 0) /* a pending claim is not in the manifest */
             vouch &= vouch_for_standby(l, &l->serving_leases[g], now);
     return voters_are_enough(&l->terms.sets, others) &&
            voters_are_most(l->terms.sets.old != 0 ? l->terms.sets.old : l->terms.sets.now, vouch);
