@@ -103,9 +103,9 @@ enum peer_knows {
     PEER_KNOWS_FOLLOWS = 32,     /* it obeys PEER_FOLLOWS */
     PEER_KNOWS_RULES = 32,       /* the message RULES */
     PEER_KNOWS_SCANS = 32,       /* its SCAN includes its keys that the joint node has */
-    PEER_KNOWS_MOVES = 64,       /* the message MOVE, and a BATCH that lists only lasting items */
+    PEER_KNOWS_MOVES = 64,       /* the message MOVE, and a BATCH that lists only unevictable items */
     PEER_KNOWS_PROTECTION = 128, /* the message PROTECTION */
-    PEER_KNOWS_STANDBYS = 128,   /* FEED, and a MOVE whose items are frozen */
+    PEER_KNOWS_STANDBYS = 128,   /* FEED, and a MOVE whose items are retained */
     PEER_KNOWS_IN_ANSWER = 255,
     PEER_KNOWS_FLAGS = 1 << 8, /* all PEER_FLAGS */
     PEER_KNOWS_LOANS = 1 << 9,

@@ -16,7 +16,7 @@ struct pick_table;
 struct pick_table *pick_table_new(enum pick_kind kind, uint32_t keys, double exponent);
 void pick_table_free(struct pick_table **t);
 
-/* Returns 64 random bits and updates *dice, which can have any start value. */
+/* Returns 64 random bits and updates *rng, which can have any start value. */
 static inline uint64_t rng_roll(uint64_t *rng)
 {
     /* A Weyl sequence: each number is multiplied by a changed copy of itself, with a result of 128 bits. This

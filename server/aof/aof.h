@@ -1,11 +1,11 @@
 /* aof.h - the option appendonly: a file that is a bound reader of the journal (journal/core/journal.h).
  *
  * Rules:
- * 1. A group is settled when it is in the file; with `appendfsync always`, when the file is synced. Replies
- * wait for this (net/withheld.h). No worker waits for the disk.
+ * 1. A group is committed when it is in the file; with `appendfsync always`, when the file is synced. Replies
+ *    wait for this (net/withheld.h). No worker waits for the disk.
  * 2. Space is reserved ahead. If there is none, writes of kept keys are refused before they run
  *    (command/admission/kept_writes.h).
- * 3. After a failed write or sync, nothing is settled until a new file is complete.
+ * 3. After a failed write or sync, nothing is committed until a new file is complete.
  * 4. A new file is another reader, with a walk. It replaces the old file when it has all that this one has.
  * 5. A file that does not get the changes any more is renamed first, so that no start finds its old values.
  *
@@ -45,7 +45,7 @@ void aof_put_aside(const char *why);
 
 /* What the process that wrote last has said about itself. This is the contents of FILE_FRAME_OPENED. */
 struct aof_writer_note {
-    uint8_t is_lazy; /* it has settled groups before they were synced */
+    uint8_t is_lazy; /* it has committed groups before they were synced */
     char boot[MACHINE_BOOT_ID];
 };
 

@@ -1,4 +1,4 @@
-/* aof_append.c - the appender: writes the journal's frames to the file, and settles them. */
+/* aof_append.c - the appender: writes the journal's frames to the file, and commits them. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -122,7 +122,7 @@ static bool is_sync_late(const struct aof *a)
            aof_now_ms() - a->unsynced_ms >= UNSYNCED_MAX_MS;
 }
 
-/* Tells the keeper what was written, and syncs it if necessary. Returns true if it may be settled. */
+/* Tells the keeper what was written, and syncs it if necessary. Returns true if it may be committed. */
 static bool secure(struct aof *a, bool syncs)
 {
     struct aof_file *f = &a->file;
@@ -195,8 +195,8 @@ static bool append_some(struct aof *a)
 
 /* ---- changing files ---- */
 
-/* Gives the new file all groups that the old one may have settled, and its name. Returns NULL, or the reason
- * of a failure. */
+/* Gives the new file all groups that the old one may have committed, and its name. Returns NULL, or the
+ * reason of a failure. */
 static const char *publish(struct aof *a)
 {
     uint64_t last = journal_last(a->server->journal);
@@ -260,7 +260,7 @@ static void take_new_file(struct aof *a)
     if (failure == NULL) {
         exchange(a, a->next);
         a->next = (struct aof_file){.writer.fd = -1};
-        (void)append_some(a); /* if there was no file, these groups were settled without one */
+        (void)append_some(a); /* if there was no file, these groups were committed without one */
     }
     aof_end_compaction(a, failure);
 }

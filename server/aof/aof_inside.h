@@ -35,7 +35,7 @@ struct aof {
     struct server *server;
     struct pidfile claim;
     _Atomic bool is_crowded; /* many clients of one worker have waited since the appender last looked */
-    /* Only for the appender. If the reader has no open file, it only keeps groups from being settled. */
+    /* Only for the appender. If the reader has no open file, it only keeps groups from being committed. */
     struct aof_file file;
     uint64_t reserved;    /* the disk has room for the file up to this size */
     struct aof_file next; /* see enum compaction */
@@ -44,7 +44,7 @@ struct aof {
     struct aof_thread appender, keeper;
     bool is_on, stops;
     bool has_kept_keys, holds_all_writes;
-    char broken[AOF_REASON_MAX]; /* why nothing is settled any more, or empty */
+    char broken[AOF_REASON_MAX]; /* why nothing is committed any more, or empty */
     char full[AOF_REASON_MAX];   /* why no space is reserved, or empty */
 
     int fd;          /* of `file`; -1: there is none that can be used */

@@ -433,7 +433,7 @@ static void wait_for_standbys(struct exec *x, int64_t replicas, span timeout, bo
     reply_integer(x, state == WRITES_PROTECTED);
 }
 
-/* `at` is the argument with the number of replicas. An heir has no file, so it never counts for WAITAOF. */
+/* `at` is the argument with the number of replicas. A standby has no file, so it never counts for WAITAOF. */
 static void wait_for_copies(struct exec *x, const struct request *rq, uint32_t at, bool wants_disk)
 {
     bool may_wait = exec_outcome(x) != PARK_TIMED_OUT && exec_may_park(x), on_disk;

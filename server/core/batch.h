@@ -22,7 +22,7 @@ struct asked {
     struct session *link; /* the connection from which the request came */
     uint64_t node;        /* a number that identifies the other node */
     unsigned parts;       /* number of requests in its frame; 0 if it is not the first of them */
-    bool has_waited;      /* the other node knows that the request waits, and has more patience */
+    bool has_waited;      /* the other node knows that the request waits, and allows it more time */
     bool is_queued; /* its answer is not in the output of the batch, but waits in a buffer of the link */
 };
 

@@ -75,7 +75,7 @@ enum departure {
     DEPARTURE_NO_ROOM     /* another node has just had no room for a kept key of this one */
 };
 
-/* What the functions of cluster/cluster.h say about this node's will. */
+/* The state of this node's manifest, as the functions of cluster/cluster.h report it. */
 struct manifest_news {
     const struct manifest_entry *manifest;
     unsigned granules;
@@ -203,19 +203,19 @@ struct hooks {
     bool (*may_be_served)(struct exec *x, const struct command *command, const struct request *rq);
 
     /* ---- handover/, control/: copies for the case that a node dies; standby/standby.h ---- */
-    /* For a key of this node: if an estate has its item, moves that to where clients find it. */
+    /* For a key of this node: if its item is in a replica, moves it to the clients' database. */
     void (*bring_copy)(struct worker *worker, const struct key *key);
-    /* For a key that another node pulls from an estate here: moves its item to the freezer. */
+    /* For a key that another node pulls from a replica here: turns its item into a retained item. */
     void (*retain_copy)(struct worker *worker, const struct key *key);
     /* This node is going to serve a key of the granule without the item of its source. GRANULES_MAX: of all.
      */
     void (*spoils_source)(struct server *server, unsigned granule);
-    void (*on_no_room)(struct server *server); /* for a lasting item of another node */
+    void (*on_no_room)(struct server *server); /* for an unevictable item of another node */
     /* The key has left for the joint node, or has arrived there, without a note. */
     void (*on_missing_note)(struct server *server, const struct key *key);
-    /* The next five are for the control thread. bequeath() returns true if all bound heirs have this will.
-     * fence_task() may ask for new lineages, and struck() is called when cluster_is_renamed().
-     * cluster/cluster.h explains the others. */
+    /* The next five are for the control thread. update_manifest() returns true if all in-sync standbys have
+     * this manifest. fence_task() may ask to raise the data epochs, and fenced() is called when a quorum has
+     * recorded them (cluster_is_renamed()). cluster/cluster.h explains the others. */
     bool (*update_manifest)(struct server *server, const struct manifest_news *news);
     enum fence_task (*fence_task)(struct server *server);
     void (*fenced)(struct server *server);

@@ -22,7 +22,7 @@ struct node_question {
     /* When this node began to write the answer, by the clock of items and by the steady clock; only set
      * within a batch. The answer carries this time, so the times of all its items must count from here. */
     instant began, began_steady;
-    uint32_t fence_count;     /* server->strikes before the answer was begun */
+    uint32_t fence_count;     /* server->fence_count before the answer was begun */
     struct move_terms *terms; /* if the question is inside of a MOVE (nodes/handover/move.h); else NULL */
 };
 

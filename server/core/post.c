@@ -75,7 +75,7 @@ static bool is_invalidation(enum worker_msg_kind kind)
            kind == WORKER_MSG_REDIRECT_LOST;
 }
 
-/* These letters always fit into the inbox, because they are small, and there are at most as many as waiting
+/* These messages always fit into the inbox, because they are small, and there are at most as many as waiting
  * requests. */
 static bool is_always_taken(enum worker_msg_kind kind)
 {
@@ -93,7 +93,7 @@ static void count_lost(enum worker_msg_kind kind, size_t recipients)
         counter_add(me->exec.counters, push_dropped, recipients);
 }
 
-/* Records that a letter was lost, because memory is short or the inbox is full. The inbox must be locked. */
+/* Records that a message was lost, because memory is short or the inbox is full. The inbox must be locked. */
 static void lose(struct post_box *box, enum worker_msg_kind kind, size_t recipients)
 {
     if (is_invalidation(kind))

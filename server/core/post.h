@@ -1,17 +1,17 @@
-/* post.h - messages between workers ("letters"), for example to send data to clients of another worker.
+/* post.h - messages between workers, for example to send data to clients of another worker.
  *
  * A connection belongs to one worker, and only this worker writes to it. So a published message, an
- * invalidated key or a line of MONITOR is sent as a letter to the inbox of the client's worker. That worker
- * delivers it after it has finished its current work. A letter contains the ids of its clients. Its text is a
- * blob, which all letters about the same event share.
+ * invalidated key or a line of MONITOR is sent as a worker message to the inbox of the client's worker. That
+ * worker delivers it after it has finished its current work. A worker message contains the ids of its
+ * clients. Its text is a blob, which all messages about the same event share.
  *
  * Rules:
- * (1) Letters from one sender to one worker arrive in the order in which they were sent.
- * (2) An inbox has at most push-queue-limit bytes. If a letter does not fit, this is counted. Published
- * messages and lines of MONITOR are then lost. A lost invalidation is replaced by "everything is invalid",
- * which is always safe.
- * (3) A thread may send letters while it holds any other lock, because no other lock is taken under the inbox
- * lock. */
+ * (1) Messages from one sender to one worker arrive in the order in which they were sent.
+ * (2) An inbox has at most push-queue-limit bytes. If a worker message does not fit, this is counted.
+ *     Published messages and lines of MONITOR are then lost. A lost invalidation is replaced by "everything
+ *     is invalid", which is always safe.
+ * (3) A thread may send messages while it holds any other lock, because no other lock is taken under the
+ *     inbox lock. */
 #ifndef CORRAL_POST_H
 #define CORRAL_POST_H
 
@@ -80,24 +80,24 @@ void worker_msg_free(struct worker_msg *worker_msg);
 struct post_box {
     struct worker_msg *first, *last;
     size_t bytes;
-    /* A letter did not fit: tell all clients that use tracking that everything is invalid. */
+    /* A message did not fit: tell all clients that use tracking that everything is invalid. */
     bool all_invalid;
     _Atomic bool some; /* true if the inbox is not empty; can be read without the lock */
 };
 void post_box_clear(struct post_box *box);
 
-/* Sends a letter at once to these addresses, in any order. The letter gets its own pin of the body, so the
+/* Sends a message at once to these addresses, in any order. The message gets its own pin of the body, so the
  * caller keeps its pin. */
 void post_to(struct server *server, enum worker_msg_kind kind, struct blob *body, post_address about,
              const post_address *to, size_t n);
-/* The same, but the letter first goes to the outbox of the calling worker. The worker sends it after the
+/* The same, but the message first goes to the outbox of the calling worker. The worker sends it after the
  * current batch and before the replies of that batch. This is so cheap that it may be done under the lock of
  * a shard. */
 void post_later(struct server *server, enum worker_msg_kind kind, struct blob *body, post_address about,
                 const post_address *to, size_t n);
-/* Sends a letter without a list of clients, for example WORKER_MSG_ALL_INVALID, to every worker at once. */
+/* Sends a message without a list of clients, for example WORKER_MSG_ALL_INVALID, to every worker at once. */
 void post_everybody(struct server *server, enum worker_msg_kind kind);
-/* Sends the letters that post_later() has collected. */
+/* Sends the messages that post_later() has collected. */
 void post_flush(struct worker *worker);
 
 /* Returns the worker that runs in the calling thread, or NULL if this thread is no worker. */

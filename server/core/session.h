@@ -44,7 +44,7 @@ enum server_mode {
     SERVER_USERS = 1 << 23,    /* the rights of users have changed; session_user.h */
     SERVER_HOT_KEYS = 1 << 24, /* the cost of each request is added to its keys; stats/hot_keys.h */
     SERVER_DISK = 1 << 25,     /* the journal's file cannot take all writes now; admission/kept_writes.h */
-    SERVER_STANDBY = 1 << 26,  /* the same for the heir */
+    SERVER_STANDBY = 1 << 26,  /* the same for the standby */
 };
 
 /* How far a client can be trusted because of the way it is connected. */

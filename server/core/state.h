@@ -153,13 +153,13 @@ struct server {
     struct borrowed *borrowed;
     /* Keys that the joint node serves in place of others; locations/joint_keys.h */
     struct joint_keys *joint_keys;
-    /* The notes about keys that move, locations/move_notes.h, and the heir and estates of this node,
-     * standby/standby.h. Both are NULL if the option standby is off. */
+    /* The notes about moving keys (locations/move_notes.h), and this node's replication state, both as a
+     * holder and as a standby (standby/standby.h). Both are NULL if the option standby is off. */
     struct notes *notes;
     struct standby *standby;
     _Atomic uint64_t fence;          /* all replies wait for this group of the journal; 0: there is none */
-    _Atomic uint32_t fence_count;    /* how many heirs this node has struck out */
-    _Atomic uint32_t withheld_moves; /* answers to MOVE that are being written, or wait for the heir */
+    _Atomic uint32_t fence_count;    /* how many standbys this node has fenced */
+    _Atomic uint32_t withheld_moves; /* answers to MOVE that are being written, or wait for the standby */
     struct journal *journal;         /* the changes of kept keys; journal/core/journal.h */
     struct aof *aof;                 /* the option appendonly; aof/aof.h */
     struct backup *backup;           /* journal/backup.h */
@@ -271,11 +271,11 @@ struct worker_inbox {
     int eventfd;
     pthread_mutex_t lock;
     struct conn *arrived;     /* new connections for this worker; under the lock */
-    struct post_box post;     /* messages for clients of this worker ("letters"); post.h */
+    struct post_box post;     /* messages for clients of this worker; post.h */
     _Atomic bool killed_some; /* true if another thread has marked a session of this worker as killed */
     /* True if all clients together use too much memory, and the largest one belongs to this worker. */
     _Atomic bool overloaded;
-    _Atomic bool holds; /* some replies of this worker wait for changes to be settled; net/withheld.h */
+    _Atomic bool holds; /* some replies of this worker wait for changes to be committed; net/withheld.h */
 };
 
 struct worker {
@@ -360,7 +360,7 @@ static inline uint8_t server_db(struct server *server, int db)
     return atomic_load_explicit(&server->databases[db], memory_order_relaxed);
 }
 
-/* Returns true for databases that no client can select. They contain estates and frozen items. */
+/* Returns true for databases that no client can select. They contain replicas and retained items. */
 static inline bool server_db_is_hidden(const struct server *server, unsigned db)
 {
     return db >= (unsigned)server->options.databases;
@@ -375,7 +375,7 @@ static inline bool server_stops(const struct server *server)
 
 /* Wakes all workers, so that they notice a change. Any thread may call this. */
 void server_wake_workers(struct server *server);
-/* Wakes the workers whose replies wait for changes to be settled, except `by`, which may be NULL. */
+/* Wakes the workers whose replies wait for changes to be committed, except `by`, which may be NULL. */
 void server_wake_holders(struct server *server, const struct worker *by);
 /* Asks all workers to stop, and returns at once. Any thread may call this. `now`: do not wait until clients
  * have read their replies. */

@@ -59,7 +59,7 @@ struct evict_host {
     int64_t (*expires)(void *ctx, evict_id id);
     /* Returns the hash that was passed to admitted(). (wtinylfu) */
     uint64_t (*hash)(void *ctx, evict_id id);
-    /* Returns an item, chosen by the random number `dice`. All items must have the same chance. Returns
+    /* Returns an item, chosen by the random number `rng`. All items must have the same chance. Returns
      * EVICT_NOBODY if there is none. (random) */
     evict_id (*any)(void *ctx, uint64_t rng);
     /* Returns how expensive it was to load the item just now, as a class of evict_cost.h. Returns 0 if

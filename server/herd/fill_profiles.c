@@ -12,7 +12,7 @@ enum {
     SETS = 256,
     WAYS = 4,
     STRIPES = 16,
-    FULL = 256, /* at this number, all counts are halved, so that old habits are forgotten */
+    FULL = 256, /* at this number, all counts are halved, so that old behaviour fades */
     FEW = 3,    /* with fewer values than this, nothing is known yet */
     SOME = 8,   /* with fewer misses than this, it is not clear that they are not filled */
     MANY = 32, /* if nearly none of this number of misses is followed by a value, no client waits, in spite of

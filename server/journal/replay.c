@@ -232,7 +232,7 @@ static bool find_db(const struct replay *r, uint64_t number, uint8_t *db)
     return number < r->databases_len;
 }
 
-/* A record that changes an existing key finds nothing if the estate has no database for it yet. */
+/* A record that changes an existing key finds nothing if the replica has no database for it yet. */
 static bool find_hidden(const struct replay *r, uint64_t number, enum record_kind kind, uint8_t *db)
 {
     bool creates = kind == RECORD_PUT || kind == RECORD_COPY;

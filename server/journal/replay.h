@@ -18,7 +18,8 @@ struct replay *replay_begin(struct exec *x);
  * `is_own` makes the times exact even if the wall clock is set. Returns NULL if memory is short. */
 struct replay *replay_begin_apart(uint64_t memory, bool is_own);
 
-/* How an heir's replay finds the hidden databases of its estate. `number` is that of a client's database. */
+/* How a standby's replay finds the hidden databases of its replica. `number` is that of a client's
+ * database. */
 struct replay_replica {
     /* Returns the database for kept keys or for copies, or 0 if there is none. With `creates`, that means
      * that none is left. */
@@ -28,10 +29,10 @@ struct replay_replica {
     bool (*note)(void *arg, struct slice note);
     void *arg;
 };
-/* Applies frames to an estate, while the workers run. Returns NULL if memory is short. */
+/* Applies frames to a replica, while the workers run. Returns NULL if memory is short. */
 struct replay *replay_begin_replica(struct server *server, struct store_local *local,
                                     const struct replay_replica *replica);
-/* The times of an estate are those of the writer's clock of items plus this. */
+/* The times in a replica are those of the writer's clock of items, plus `ms`. */
 void replay_set_ahead(struct replay *replay, int64_t ms);
 void replay_end(struct replay **replay);
 

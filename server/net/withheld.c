@@ -84,7 +84,7 @@ static bool keep(struct conn *c, struct withheld *h, size_t mark, size_t pins)
     out_split(&w->out, mark, pins, &h->out);
     bytes = withheld_bytes(c);
     if (!conn_is_link(c) && bytes > backlog_most(&c->backlog, conn_output_limit(c)))
-        c->paused = true; /* a disk or an heir may take seconds */
+        c->paused = true; /* a disk or a standby may take seconds */
     return !h->out.failed && !conn_is_over_limit(c, bytes);
 }
 
@@ -189,7 +189,7 @@ static void send_all(struct conn *c)
     turn_go_on(c, group_io_answer(c) || conn_send_turn(c));
 }
 
-/* Sends the replies whose changes are settled. If a reply has become invalid, a client's connection is
+/* Sends the replies whose changes are committed. If a reply has become invalid, a client's connection is
  * closed. Another node gets an answer for each of its requests, because it would otherwise take this node for
  * busy. */
 static void release(struct conn *c)
@@ -197,7 +197,7 @@ static void release(struct conn *c)
     bool some = false;
 
     while (c->withheld != NULL) {
-        bool was_settled = is_settled(c); /* first, because a strike makes replies void before it settles */
+        bool was_settled = is_settled(c); /* first, because a fence cancels replies before it commits */
 
         if (is_void(c)) {
             if (!conn_is_link(c) || c->withheld->instead.failed) {
@@ -244,7 +244,7 @@ void withheld_release(struct worker *w)
         release(c);
     }
     group_io_end(w->group_io);
-    /* Another worker that settles a change reads this after the change is settled. So either it sees `true`
-     * and wakes this worker, or this worker sees the settled change in its next turn. */
+    /* A worker that commits a change reads this flag afterwards. So either it sees `true` and wakes this
+     * worker, or this worker sees the committed change in its next turn. */
     atomic_store(&w->inbox.holds, w->holding != NULL);
 }

@@ -1,6 +1,6 @@
-/* withheld.h - replies that wait until a change is settled.
+/* withheld.h - replies that wait until a change is committed.
  *
- * No client may get a result that a crash could take back. In a cluster, the heir may not have the change
+ * No client may get a result that a crash could take back. In a cluster, the standby may not have the change
  * yet (standby/standby.h). At a single node, it may not be in the journal's file (aof/aof.h). So the replies
  * stay here, for about the time of one message to another node and back, or of one sync. The worker goes on
  * with other clients, and also executes the next requests of this one. */
@@ -18,7 +18,7 @@ struct withheld {
     uint64_t until; /* the number of the journal's group */
     instant began;  /* on the steady clock */
     uint64_t term;  /* see serving.h */
-    /* For answers with items: 1 + server->strikes, because a strike makes them void. 0 for all others. */
+    /* For answers with items: 1 + server->fence_count, because a fence cancels them. 0 for all others. */
     uint32_t fence_count;
     struct out out;
     struct out instead; /* for another node: the answers to send if these become invalid */
@@ -57,7 +57,7 @@ static inline void withheld_note_seen(struct exec *x, struct session *s)
  * out->pins_len at the mark. Returns false if the caller has to close the connection. */
 bool withheld_keep(struct conn *conn, size_t mark, size_t pins);
 /* The same for an answer to another node, which waits for this group. It does not wait for the answers before
- * it. `strikes` is the field of struct withheld. */
+ * it. `fence_count` is the field of struct withheld. */
 bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t until, uint32_t fence_count);
 /* Returns the buffer for messages that must come after these replies, or NULL if the client has so many
  * unread bytes that it will be closed. Some replies must be withheld. */
@@ -66,7 +66,7 @@ struct out *withheld_end(struct conn *conn);
 struct out *withheld_instead(struct conn *conn);
 /* Returns how many bytes are withheld. */
 size_t withheld_bytes(const struct conn *conn);
-/* Sends the replies whose changes are settled. Call it in each turn. */
+/* Sends the replies whose changes are committed. Call it in each turn. */
 void withheld_release(struct worker *worker);
 /* Returns true if the replies of several connections wait. */
 bool withheld_are_many(const struct worker *worker);

@@ -12,7 +12,7 @@
  *
  * A request may also be woken for no reason. To wake a client, call post_to() or post_later() with
  * WORKER_MSG_WAKE and the client's address. A handler that stores this address somewhere must do so before
- * its last check. If the letter arrives before the request begins to wait, the request is still woken. */
+ * its last check. If the message arrives before the request begins to wait, the request is still woken. */
 #ifndef CORRAL_PARK_H
 #define CORRAL_PARK_H
 

@@ -1,6 +1,6 @@
 /* pubsub.h - the subscriptions of all clients, and PUBLISH.
  *
- * All workers share one registry with one lock. Publishing takes the lock for reading, and sends the letters
+ * All workers share one registry with one lock. Publishing takes the lock for reading, and sends the messages
  * while it has the lock. So a client gets everything that is published after the reply to its SUBSCRIBE, and
  * nothing that is published after the reply to its UNSUBSCRIBE. PUBLISH returns the exact number of copies
  * that were sent. There are limits for the number of subscriptions of a client, and for the memory of all

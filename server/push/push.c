@@ -242,7 +242,7 @@ static void tell_redirect_lost(struct push *push)
 }
 
 /* Sends an invalidation to a client that uses tracking, to the client to which it redirects, or to a node. If
- * `letter` is NULL, all keys are invalid. */
+ * `worker_msg` is NULL, all keys are invalid. */
 static void tell_tracker(struct worker *w, struct push *push, const struct worker_msg *worker_msg)
 {
     struct blob *body = worker_msg != NULL ? worker_msg->body : NULL;
@@ -297,7 +297,7 @@ static void tell_all_trackers(struct worker *w, enum worker_msg_kind kind)
 }
 
 /* Sends an invalidation. If a waiting request of the client has just been executed by another worker, for
- * example BLMOVE, the invalidation must come after its reply. The reply is on its way, so the letter goes to
+ * example BLMOVE, the invalidation must come after its reply. The reply is on its way, so the message goes to
  * the end of the queue. */
 static void tell_change(struct worker *w, struct push *push, const struct worker_msg *l)
 {
@@ -355,14 +355,14 @@ static void wake_paused(struct worker *w)
     }
 }
 
-/* Returns how much memory a letter needs for each client: its text if it is copied, and little if it is
+/* Returns how much memory a message needs for each client: its text if it is copied, and little if it is
  * pinned. */
 static size_t said_to_one(const struct worker_msg *l)
 {
     return l->body != NULL && l->body->capacity < PIN_BYTES ? l->body->capacity : sizeof *l;
 }
 
-/* Delivers a letter to its next clients. Returns false if some of them have to wait. */
+/* Delivers a message to its next clients. Returns false if some of them have to wait. */
 static bool hand_over_to_some(struct worker *w, const struct worker_msg *l)
 {
     while (w->opening_at < l->to_len && w->said_bytes < SAY_BYTES) {
@@ -372,7 +372,7 @@ static bool hand_over_to_some(struct worker *w, const struct worker_msg *l)
     return w->opening_at == l->to_len;
 }
 
-/* Returns false if the letter was not delivered completely. */
+/* Returns false if the message was not delivered completely. */
 static bool open_worker_msg(struct worker *w, const struct worker_msg *l)
 {
     switch (l->kind) {
@@ -393,7 +393,7 @@ static bool open_worker_msg(struct worker *w, const struct worker_msg *l)
     return hand_over_to_some(w, l);
 }
 
-/* Moves the letters of the inbox to the end of `opening`. */
+/* Moves the messages of the inbox to the end of `opening`. */
 static void fetch(struct worker *w)
 {
     struct post_box *inbox = &w->inbox.post, *opening = &w->opening;

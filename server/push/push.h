@@ -1,7 +1,7 @@
 /* push.h - clients that can get messages without sending a request.
  *
  * A session gets a struct push when it first subscribes, uses tracking or MONITOR, has to wait, or gets the
- * invalidations of another client. When a letter arrives (post.h), the worker finds the struct by the
+ * invalidations of another client. When a message arrives (post.h), the worker finds the struct by the
  * client's id. Only this worker uses it. */
 #ifndef CORRAL_PUSH_H
 #define CORRAL_PUSH_H
@@ -18,7 +18,7 @@ struct tracked_request {
     bool has_script;      /* some of them are read by a script */
     bool noted;           /* it has waited for another node, and its keys were added to the table */
     uint64_t told;        /* tracking_state.told at that time */
-    uint64_t heard;       /* links->heard at that time */
+    uint64_t heard;       /* links->tracked.heard at that time */
     struct out overtaken; /* the keys whose invalidation must be sent again behind the reply */
     bool paused; /* it is a script that has run for long, so invalidations were delivered meanwhile */
     struct out by_scripts; /* the keys that its scripts have read, here or at other nodes */

@@ -247,7 +247,7 @@ static bool is_by_prefix(const struct exec *x)
     return x->asked == NULL && x->session->push->tracking.bcast;
 }
 
-/* If `body` is NULL, all keys are invalid. The letter is about its receiver, which shows that it reports no
+/* If `body` is NULL, all keys are invalid. The message is about its receiver, which shows that it reports no
  * new change. */
 static void tell_asker(struct exec *x, struct blob *body)
 {

@@ -24,7 +24,7 @@ enum invalid_what { INVALID_READ, INVALID_PREFIXED, INVALID_ALL };
 /* From now on, the node that sent this request gets invalidations. Returns false if memory is short; then the
  * request fails. */
 bool nodes_listen(struct exec *x);
-/* Sends a message with invalidations to a node. If `letter` is NULL, all keys are invalid. */
+/* Sends a message with invalidations to a node. If `worker_msg` is NULL, all keys are invalid. */
 void nodes_tell(struct push *push, const struct worker_msg *worker_msg);
 
 #endif

@@ -2,21 +2,21 @@
  *
  * Rules:
  * 1. The file is removed after it was read, and before the first client gets a reply. So if the node is
- * killed while it reads, nothing is lost, and old values cannot replace newer ones.
+ *    killed while it reads, nothing is lost, and old values cannot replace newer ones.
  * 2. The file gets its name only when it is complete. A file of another program is neither removed nor
  *    overwritten.
  * 3. A node of a cluster saves only the items that no other node takes, because all nodes stop. It also saves
  *    what the voters need to know at the next start (cluster/voters/leases_keep.c). They decide which items
- * are still valid.
+ *    are still valid.
  * 4. If something cannot be read, its keys are misses.
  * 5. If a node starts while the previous process still writes, it waits. If another process has saved its
  *    items while this node served, that file is removed, because its values may be older.
  * 6. With appendonly, the kept keys and the libraries are not in this file. It is read after the journal's.
  *
- * The file begins with a head. Then follow chunks of parcels (wire_item.h), each with its own checksum. The
- * file can only be read on the same kind of machine. Items that were read since they were written are in
- * separate chunks, which are read last. So if there is less memory than before, the other items are
- * evicted first. */
+ * The file begins with a head. Then follow chunks of wire items (wire_item.h), each with its own checksum.
+ * The file can only be read on the same kind of machine. Items that were read since they were written are in
+ * separate chunks, which are read last. So if there is less memory than before, the other items are evicted
+ * first. */
 #ifndef CORRAL_SAVED_H
 #define CORRAL_SAVED_H
 

@@ -31,7 +31,7 @@ struct reading {
     struct saved_head head;
     struct cluster_kept *kept;  /* NULL: the node was not in a cluster */
     instant written;            /* when the times in the file were taken, by this process's clock of items */
-    _Atomic uint64_t kept_lost; /* lasting items (store/eviction/moved.h) that could not be stored */
+    _Atomic uint64_t kept_lost; /* unevictable items (store/eviction/moved.h) that could not be stored */
     _Atomic bool has_kept;      /* see saved_secure */
     /* Used by all threads, while they hold the lock. */
     pthread_mutex_t lock;
@@ -109,7 +109,7 @@ static bool fetch(struct reader *me, const struct saved_chunk *chunk, uint64_t a
            XXH3_64bits(me->data, chunk->bytes) == chunk->hash;
 }
 
-/* Reads the next few parcels, and prefetches the memory that the store needs for them. */
+/* Reads the next few wire items, and prefetches the memory that the store needs for them. */
 static unsigned take_some(struct store *store, struct slice *bytes, struct wire_item some[TOGETHER])
 {
     unsigned n = 0;

@@ -28,7 +28,7 @@ static struct key key_of(const struct found *f)
                         .hash = f->hash};
 }
 
-/* The key is unsettled before any reader can see the new value. */
+/* The key counts as uncommitted before any reader can see the new value. */
 void copied_tell(struct shard *s, const struct found *f)
 {
     struct key key = key_of(f);

@@ -275,7 +275,7 @@ static inline unsigned index_depth(const struct index *ix)
 }
 /* Visits the slots of one bucket. */
 void index_visit(const struct index *ix, uint32_t bucket, void (*visit)(void *arg, slot_id id), void *arg);
-/* Returns a used slot, chosen by the random number `dice`. Returns 0 if a short search from there finds
+/* Returns a used slot, chosen by the random number `rng`. Returns 0 if a short search from there finds
  * none. */
 slot_id index_any(const struct index *ix, uint64_t rng);
 

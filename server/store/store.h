@@ -440,7 +440,7 @@ uint64_t store_scan(struct store *store, unsigned db, uint64_t cursor, size_t co
 
 /* Returns the cursor at which a scan would visit this key. Cursors rise during a scan. */
 uint64_t store_scan_place(const struct store *store, const struct key *key);
-/* Returns a cursor somewhere in the middle of the scan, chosen by the random number `dice`. */
+/* Returns a cursor somewhere in the middle of the scan, chosen by the random number `rng`. */
 uint64_t store_scan_anywhere(const struct store *store, uint64_t rng);
 
 /* Drops all items. The next calls of store_tick() return their memory to the system. */

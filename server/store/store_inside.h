@@ -225,8 +225,8 @@ static inline uint8_t marks_of(const struct store *store, const struct key *key)
 }
 
 void look_at_marked(const struct store *store, struct store_local *local, const struct key *key);
-/* Notes that this worker has seen an unsettled key (copied.h, keep_watch.h). Call it after the item was
- * found. */
+/* Notes that this worker has seen a key with an uncommitted change (copied.h, keep_watch.h). Call it after
+ * the item was found. */
 static inline void look_whether_settled(const struct store *store, struct store_local *local,
                                         const struct key *key)
 {

@@ -160,7 +160,7 @@ static enum MHD_Result answer_nodes(struct server *server, struct MHD_Connection
     return result;
 }
 
-/* Only a node that has just started waits for its heir. Later, a single crash would make several nodes
+/* Only a node that has just started waits for its standby. Later, a single crash would make several nodes
  * unready. */
 static bool awaits_protection(struct server *server, const struct control_status *status)
 {

@@ -113,7 +113,7 @@ bool disk_admits(struct exec *x, const struct command *c, const struct request *
     return false;
 }
 
-/* ---- the heir ---- */
+/* ---- the standby ---- */
 
 static bool lacks_replica(struct server *server)
 {
@@ -141,7 +141,7 @@ void standby_update_mode(struct server *server, instant steady)
         atomic_fetch_or_explicit(&server->modes, SERVER_STANDBY, memory_order_relaxed);
 }
 
-/* Nothing wakes the write, because the heir needs longer than LOOK_MS for such a backlog anyway. */
+/* Nothing wakes the write, because the standby needs more than LOOK_MS for such a backlog anyway. */
 static bool waits_for_standby(struct exec *x)
 {
     enum { LOOK_MS = 5 };

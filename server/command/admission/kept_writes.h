@@ -1,6 +1,6 @@
 /* kept_writes.h - decides before a write of a kept key whether the readers of the journal can take it.
  *
- * These are the file of appendonly (aof/aof.h), or the heir in a cluster (cluster/REPLICATION.md). If a
+ * These are the file of appendonly (aof/aof.h), or the standby in a cluster (cluster/REPLICATION.md). If a
  * reader has fallen behind, the write waits. If the disk is unusable, or if min-replicas-to-write is set and
  * the node is not protected, the write is refused. A mode of the server is set only meanwhile, so requests
  * normally pay nothing for this.

@@ -114,7 +114,7 @@ static bool drop(void *arg, struct group_drop *drop, span open)
     return group_drop(x, drop);
 }
 
-/* Returns how long items can be on their way from another node, or be inherited from one that has died. */
+/* Returns how long items can be on their way from another node, or be taken over from one that has died. */
 static span moves(const struct exec *x)
 {
     if (!(atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_CLUSTER))

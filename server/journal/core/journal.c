@@ -342,7 +342,7 @@ void journal_append(struct journal *j, struct keep_notes *notes)
     number = append(j, notes->writer);
     pthread_mutex_unlock(&j->lock);
     writer_clear(notes->writer);
-    /* Without a bound heir, nothing waits. But WAIT must know about just these changes. */
+    /* Without an in-sync standby, no reply waits. But WAIT must know about exactly these changes. */
     if (number > atomic_load_explicit(&j->settled, memory_order_relaxed) || j->server->standby != NULL)
         notes->seen = number;
 }

@@ -8,7 +8,7 @@
  * 1. The records of a key are in the order of its changes, because they are appended while its shard is
  *    locked, or before the atomic request releases the key.
  * 2. After any frame, a reader whose walk has ended has the kept keys of one moment.
- * 3. A group is *settled* when all bound readers have confirmed it.
+ * 3. A group is *committed* when all *bound* readers have confirmed it. An in-sync standby is bound.
  * 4. Without readers, nothing is recorded, unless the journal was told to stay on.
  *
  * Any thread may call these functions if it has no shard locked, unless a comment says otherwise. Only one
@@ -64,11 +64,11 @@ struct journal_wish {
 struct journal_reader *journal_subscribe(struct journal *journal, const struct journal_wish *wish);
 /* The reader must have confirmed all frames that it has taken. */
 void journal_unsubscribe(struct journal_reader **reader);
-/* Sets whether groups are settled only when this reader has confirmed them. At first, it is not bound. To
+/* Sets whether groups are committed only when this reader has confirmed them. At first, it is not bound. To
  * replace a bound reader, bind the new one first. */
 void journal_bind(struct journal_reader *reader, bool is_bound);
 /* Returns NULL, or why the reader has missed a change and gets no more frames. If it is bound, nothing more
- * is settled until it is unbound. */
+ * is committed until it is unbound. */
 const char *journal_failure(struct journal_reader *reader);
 
 /* A longer frame has only one group, or one item of a walk. */
@@ -93,7 +93,7 @@ void journal_reject(struct journal_reader *reader, struct journal_frame **frame)
 
 /* ---- numbers ---- */
 
-/* These four take no lock. Without a bound reader, all groups are settled, and the backlog is 0. */
+/* These four take no lock. Without a bound reader, all groups are committed, and the backlog is 0. */
 uint64_t journal_last(const struct journal *journal);
 uint64_t journal_committed(const struct journal *journal);
 uint64_t journal_taken(const struct journal *journal); /* the last group that any reader has taken */
@@ -104,8 +104,8 @@ uint64_t journal_backlog_max(const struct journal *journal);
 bool journal_is_behind(const struct journal *journal); /* the backlog is above that */
 
 /* Returns the number of the last group that this worker has made, or whose keys it has read, since it last
- * called this function. Replies must not be sent before that group is settled. Returns 0 if there is none. A
- * key that is not kept never causes a number. Call it outside of atomic requests, and only if
+ * called this function. Replies must not be sent before that group is committed. Returns 0 if there is none.
+ * A key that is not kept never causes a number. Call it outside of atomic requests, and only if
  * store_local_met_kept() returns true, which is cheaper. */
 uint64_t journal_take_seen(struct exec *x);
 /* The worker's next reply may depend on any group so far, for example because another worker has made it. */

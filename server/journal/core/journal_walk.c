@@ -40,8 +40,8 @@ static void turn_off_if_unread(struct journal *j)
 
 /* ---- moves ---- */
 
-/* All keys stay watched until the moves are settled. Otherwise, a client could change a key that is no longer
- * kept, and a crash would bring its old value back. */
+/* All keys stay watched until the moves are committed. Otherwise, a client could change a key that is no
+ * longer kept, and a crash would bring its old value back. */
 static enum keep_moves move(struct journal *j, struct worker *w, int64_t until_ns)
 {
     enum keep_moves moves;

@@ -18,7 +18,7 @@
  *   LIBRARIES  text: all libraries, as in the save-file
  *   BEGIN, END of a walk
  *
- * Only heirs get these. The first three are about copies of keys that are not kept:
+ * Only standbys get these. The first three are about copies of keys that are not kept:
  *
  *   COPY       like PUT
  *   UNCOPY     key

@@ -1,4 +1,4 @@
-/* standby_records.h - the records that only an heir gets: copies of keys that are not kept, and notes about
+/* standby_records.h - the records that only a standby gets: copies of keys that are not kept, and notes about
  * keys that move (cluster/REPLICATION.md). The journal must be on. */
 #ifndef CORRAL_JOURNAL_STANDBY_RECORDS_H
 #define CORRAL_JOURNAL_STANDBY_RECORDS_H
@@ -19,7 +19,7 @@ bool journal_copy(struct journal *journal, struct store_edit *edit);
 void journal_note(struct journal *journal, struct store_local *local, struct slice note, bool is_fence);
 void journal_end_notes(struct journal *journal, struct store_local *local);
 
-/* Removes the item and ends the edit, but lets the heirs keep their copy. */
+/* Removes the item and ends the edit, but lets the standbys keep their copy. */
 void journal_drop_here_only(struct store_edit *edit);
 /* Lets them delete this copy, unless the key of the open edit exists again. */
 void journal_drop_there(struct journal *journal, struct store_edit *edit);
@@ -27,7 +27,7 @@ void journal_drop_there(struct journal *journal, struct store_edit *edit);
 /* Gives only this reader the item of an open edit, as an item of `key`. */
 void journal_put_for(struct journal_reader *reader, const struct key *key, struct store_edit *edit);
 
-/* Lets all replies wait until everything so far is settled, whatever their keys are. */
+/* Lets all replies wait until everything so far is committed, whatever their keys are. */
 void journal_fence(struct journal *journal);
 
 #endif

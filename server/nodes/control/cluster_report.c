@@ -95,9 +95,9 @@ static void put_counters(struct sheet *sheet, const struct counters *counters)
     }
 }
 
-/* A suspected node no longer counts as alive, but the routes still have it as a holder and an heir. They also
- * follow a death or a join only after a moment. Until then, it is not known which copies count. And copies
- * are worth nothing unless enough voters vouch for them. */
+/* A suspected node no longer counts as alive, but the routes still have it as a holder and a standby. They
+ * also follow a death or a join only after a moment. Until then, it is not known which copies count. And
+ * copies are worth nothing unless enough voters vouch for them. */
 static unsigned copied_percent(struct server *server, const struct routes *r, const struct control_status *s)
 {
     bool known = s->members[MEMBER_SUSPECT] == 0 && s->members[MEMBER_ALIVE] == r->view->member_count;

@@ -469,8 +469,8 @@ static void begin_fence(struct control *c)
         cluster_transfer_to_self(c->cluster);
 }
 
-/* If an heir has failed, all items get a new lineage. Its will is worth nothing when a majority of the voters
- * knows this. */
+/* Fences a failed standby by raising the data epochs of all granules. Once a quorum has recorded them, the
+ * standby can no longer take over with its manifest. */
 static void tend_standbys(struct control *c)
 {
     cluster_set_keeps_keys(c->cluster, store_has_keep_rules(c->server->store));

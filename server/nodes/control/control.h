@@ -75,7 +75,7 @@ void control_link_refused(struct control *control, const struct node_id *id);
 bool control_is_alive(struct control *control, const struct node_id *id);
 /* Reports that the workers have pulled all items of the granule from its source; see cluster.h. */
 void control_pulled(struct control *control, uint16_t granule);
-/* The same for the items of an estate. */
+/* The same for the items of a replica. */
 void control_brought(struct control *control, uint16_t granule);
 /* This node has flushed a database. */
 void control_flushed(struct control *control);
@@ -115,7 +115,7 @@ struct control_status {
 /* Copies the current statistics. They may be a moment old. */
 void control_status(struct control *control, struct control_status *out);
 
-/* Lets the control thread look at the heirs; see standby/standby.h. */
+/* Wakes the control thread, so that it checks the standbys; see standby/standby.h. */
 void control_wake(struct control *control);
 
 /* Returns true if no other node can have served the keys of this one, or can do so while this one is

@@ -86,7 +86,7 @@ struct control {
     bool waited;        /* the drain is over, and no operator has ended it early */
     bool told_delay;    /* the log has said why the stop takes so long */
     bool awaits_holder; /* the log has said so */
-    bool is_fencing;    /* waits until the voters know the new lineages, see standby/standby.h */
+    bool is_fencing;    /* waits until a quorum has the new data epochs; standby/standby.h */
     bool stop, left, members_changed, seeds_changed;
     struct first_share first_share;
     /* for consistency strict: until when each serving lease lasts, as reported by cluster.h */
@@ -162,7 +162,7 @@ void publish_routes(void *owner, const struct cluster_state *state, enum cluster
 bool publish_let_go(void *owner, bool *granules);
 /* Publishes the same state again, after the set of closed granules has changed. */
 void publish_again(struct control *control);
-/* Gives the present will to the heirs. Returns true if they have it already. */
+/* Sends the current manifest to the standbys. Returns true if they already have it. */
 bool publish_manifest(struct control *c);
 /* Called in each turn: completes the work that has to wait until all workers use the latest routes. */
 void publish_follow(struct control *control);

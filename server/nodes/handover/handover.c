@@ -1,7 +1,7 @@
 /* handover.c - pulls items from the node that served a granule before. handover_give.c is the other side.
  *
- * Worker 0 does the background work. It makes rounds for each source: a round first pulls the lasting items
- * (store/eviction/moved.h), then the used ones, and then all others. If a round has left out no key, it
+ * Worker 0 does the background work. It makes rounds for each source: a round first pulls the unevictable
+ * items (store/eviction/moved.h), then the used ones, and then all others. If a round has left out no key, it
  * closes the granules that had this source when the round began. */
 #include "server/nodes/handover/handover.h"
 
@@ -139,7 +139,7 @@ static bool is_here(struct exec *x, const struct key *key)
     return store_look(x->store, x->local, key, x->now, false, &peek) != PEEK_MISS || peek.herded;
 }
 
-/* The source may still have a frozen item of such a key. */
+/* The source may still have a retained item of such a key. */
 static bool has_arrived(const struct worker *w, const struct key *key)
 {
     return notes_get(w->server->notes, NOTE_ARRIVED, key, NULL);
@@ -154,7 +154,7 @@ bool handover_has_had(struct worker *w, const struct key *key)
            atomic_load(&h->void_source[key->db][granule]);
 }
 
-/* Returns true if the item of this key is not at the source. If an estate here has it, brings it. */
+/* Returns true if the item of this key is not at the source. If a replica here has it, brings it. */
 static bool needs_no_pull(struct worker *w, const struct key *key, uint16_t source)
 {
     if (is_here(&w->exec, key))
@@ -171,7 +171,8 @@ static bool needs_no_pull(struct worker *w, const struct key *key, uint16_t sour
     return true;
 }
 
-/* From now on, this node serves the key without its item. The heir must not pull that either. */
+/* From now on, this node serves the key without its item. After a failover, the standby must not pull that
+ * item either. */
 static void give_up(struct worker *w, const struct key *key, uint64_t id)
 {
     hooks.spoils_source(w->server, routes_granule(w->routes.routes, slot_of_key(key_slice(key))));
@@ -204,7 +205,7 @@ struct taking {
     struct round *round; /* the background work to which it belongs, or NULL */
     /* number of the latest drop of a group that all nodes knew before the TAKE was sent */
     uint64_t settled;
-    struct note note; /* for the keys that the source has frozen */
+    struct note note; /* for the keys that the source has retained */
     size_t bytes;     /* of its answer */
     instant began;
     bool left_some, lacked_room; /* like in struct round */
@@ -252,7 +253,7 @@ static void store_arrival(void *arg)
         counter_add(&w->counters, handover_lost, 1);
     if (a->wire_item->trip.is_noted &&
         routes_holder(w->routes.routes, slot_of_key(a->wire_item->key)) != ROUTE_HERE)
-        move_doubt_all(w->server); /* this node's heir may pull the item */
+        move_doubt_all(w->server); /* this node's standby may pull the item */
     journal_end_notes(w->server->journal, w->exec.local);
 }
 
@@ -422,7 +423,7 @@ static bool is_donor_overdue(struct exec *x, const struct key *key)
                                                  option_live(x->options, cluster_forward_timeout));
 }
 
-/* A write that has waited in vain gives up the old value, unless that may be a lasting item. Only the source
+/* A write that has timed out gives up the old value, unless that may be an unevictable item. Only the source
  * knows whether the item has a TTL. No request goes on without a kept key, not even a read. */
 static enum handover_key stop_waiting(struct exec *x, const struct key *key, uint64_t id, bool reads,
                                       bool is_late)
@@ -596,7 +597,8 @@ static void round_begin(struct handover *h, struct round *r, const struct routes
 }
 
 /* The TAKE of a request may be slower than the whole round, and after the granule is closed, its item would
- * be thrown away. And the source then drops its frozen items, so the heir must have them. */
+ * be thrown away. The source also drops its retained items then, so this node's standby must have them
+ * first. */
 static bool has_all_items(struct worker *w, struct round *r)
 {
     if (!pulls_ended_until(w->server->handover->pulls, r->last_pull))
@@ -785,7 +787,8 @@ static void on_page(void *arg, struct call *call, const struct call_answer *answ
 }
 
 /* All other answers on the link wait behind that of a TAKE, also the grants of a joint node. So a TAKE should
- * need only TAKE_MS longer than the smallest one, whose time is that of the network and the source's heir. */
+ * need only TAKE_MS longer than the smallest one, whose time is that of the network and the source's
+ * standby. */
 static void pace(struct round *r, const struct taking *t)
 {
     int64_t took_ms = since(r->worker->steady, t->began).ms, more_ms;

@@ -1,5 +1,8 @@
 /* handover.h - moves the items of a granule from its previous node to the one that serves it now.
  *
+ * This is slot migration in Redis Cluster. There, the old node pushes the keys, and gives up the slot at the
+ * end. Here, the new node serves at once, and pulls the keys afterwards.
+ *
  * The granule itself moves first (holders/holders.h). As soon as the routes say HERE, only this node serves
  * it, and the previous node forwards requests to this one. Then the items follow: an item moves at once when
  * a request needs it, and all others move in the background, beginning with the kept and the used ones.
@@ -7,7 +10,7 @@
  * Rules:
  * 1. If the key of a request is not here, the request waits until the key is settled (pulls.h). So no item is
  *    missed, and an arriving item never overwrites what was written or deleted here.
- * 2. Each TAKE is a move (move.h). If this node has no room for a lasting item, the item stays at the
+ * 2. Each TAKE is a move (move.h). If this node has no room for an unevictable item, the item stays at the
  *    previous node, its granule stays open, and requests for its key get an error.
  * 3. If the previous node fails, its keys are misses.
  * 4. If a node still has items of a granule that it does not serve any more, and no other node asks for them,
@@ -50,7 +53,7 @@ bool handover_ready(struct exec *x, const struct command *command, const struct 
 enum handover_key {
     HANDOVER_HERE,  /* or it has no item, or another node serves it */
     HANDOVER_COMES, /* after its last key, the request must call handover_park() and return without a reply */
-    HANDOVER_LATE,  /* the request has waited in vain for a lasting item */
+    HANDOVER_LATE,  /* the request has timed out waiting for an unevictable item */
     HANDOVER_NO_ROOM /* the item stays at the previous node */
 };
 /* Like handover_ready(), but for one key. Set `reads` for a plain read, such as GET. If it has waited in

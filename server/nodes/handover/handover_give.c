@@ -52,14 +52,15 @@ bool page_open(struct slice *page, uint64_t *cursor, unsigned *keys)
 
 /* ---- giving items away ---- */
 
-/* The asking node may not know yet that this one was restarted. The items are then at its heir. */
+/* The asking node may not know yet that this node has restarted. The items that it wants are then at the
+ * standby of the previous process. */
 static bool is_meant(const struct routes *r, uint64_t boots)
 {
     return r->self == NOBODY || routes_boots(&r->view->members[r->self]) == boots;
 }
 
-/* If the asking node has inherited a granule, it may know this earlier than this one. The list would lack the
- * keys of that granule. */
+/* After a failover, the asking node may know that it holds a granule before this node does. The list would
+ * then lack the keys of that granule. */
 static bool is_as_expected(const struct routes *r, uint16_t asker, const uint8_t expected[PAGE_EXPECTS])
 {
     const uint8_t *bits = expected + 8;
@@ -82,7 +83,7 @@ static bool are_its_own(const struct routes *r, uint16_t asker, struct slice bod
     return keys == 0 && body.len == 0;
 }
 
-/* Returns the estate from which the holder of this key pulls its items, or HIDDEN_NOBODY. */
+/* Returns the replica from which the holder of this key pulls its items, or HIDDEN_NOBODY. */
 static unsigned offered_from(const struct server *server, const struct routes *r, struct slice name)
 {
     return server->notes != NULL ? hidden_of(server)->offered[routes_granule(r, slot_of_key(name))]

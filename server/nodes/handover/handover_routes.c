@@ -190,7 +190,7 @@ void handover_before(struct server *server, const struct routes *before, struct 
     for (unsigned g = 0; g < h->granules; g++) {
         if (next->source[g] == SOURCE_AWAITED && (before == NULL || before->source[g] != SOURCE_AWAITED)) {
             h->awaited_ms[g] = clock_ticks_ms();
-            move_doubt_all(server); /* the giver's heir may still have their items */
+            move_doubt_all(server); /* the donor's standby may still have their items */
         }
         if (next->source[g] == NOBODY || (before != NULL && before->source[g] != NOBODY))
             continue;

@@ -159,7 +159,7 @@ static bool is_swept(void *arg, uint8_t db, struct slice name, const struct note
     return note->party == PEER_TAKE && h->swept[slot_of_key(name) / (SLOTS / h->granules)];
 }
 
-/* Another node has inherited the key while it was at the joint node. */
+/* Another node has become the key's home by a failover, while the key was at the joint node. */
 static bool has_other_home(void *arg, uint8_t db, struct slice name, const struct note *note)
 {
     struct server *server = arg;
@@ -171,7 +171,7 @@ static bool has_other_home(void *arg, uint8_t db, struct slice name, const struc
     return server->handover->swept[g] && r->view->holder[g] != NOBODY && r->view->holder[g] != r->self;
 }
 
-/* Drops the frozen items that no other node has confirmed. Returns false if it has to be called again. */
+/* Drops the retained items that no other node has confirmed. Returns false if it has to be called again. */
 static bool drop_retained(struct server *server, struct store_local *local)
 {
     if (notes_count(server->notes, NOTE_RETAINED) + notes_count(server->notes, NOTE_AWAY) == 0)

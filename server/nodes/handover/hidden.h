@@ -1,8 +1,11 @@
 /* hidden.h - the databases that no client can select, and who uses them.
  *
- * An *owner* is the freezer or an estate. For each database of the clients, it may have one hidden database
- * for kept items, and one for others. Any thread may call these functions, but only one at a time creates or
- * releases the databases of an estate. */
+ * They are numbered databases, like those of SELECT. A Redis replica has its copy in the normal databases. A
+ * standby also serves keys of its own, so it has to keep the copies apart.
+ *
+ * An *owner* is a replica, or the set of retained items (retention.h). For each database of the clients, it
+ * may have one hidden database for kept items, and one for others. Any thread may call these functions, but
+ * only one at a time creates or releases the databases of a replica. */
 #ifndef CORRAL_HIDDEN_H
 #define CORRAL_HIDDEN_H
 
@@ -22,7 +25,7 @@ struct hidden {
     pthread_mutex_t lock;
     _Atomic uint8_t databases[HIDDEN_OWNERS][2][STORE_DATABASES_MAX]; /* by `is_kept`; 0: none */
     _Atomic uint8_t owners[STORE_DATABASES_MAX], clients[STORE_DATABASES_MAX];
-    /* For each granule: the estate from which its taker pulls the items. */
+    /* For each granule: the replica from which the recipient of its transfer pulls the items. */
     _Atomic uint8_t offered[GRANULES_MAX];
 };
 
@@ -40,7 +43,7 @@ bool hidden_drop(struct server *server, unsigned owner, const struct group_drop 
 void hidden_release(struct server *server, unsigned owner);
 /* Adds the databases with the kept items of an owner to `keys`. Returns false if it has none. */
 bool hidden_include(const struct server *server, unsigned owner, struct aside_keys *keys);
-/* Returns how many items all estates have in their databases of this kind. */
+/* Returns how many items all replicas have in their databases of this kind. */
 uint64_t hidden_count(struct server *server, bool is_kept);
 
 #endif

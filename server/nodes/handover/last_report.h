@@ -1,5 +1,6 @@
-/* last_report.h - a node that has just started gets to know until when the changes of the database have
- * arrived (groups/age_limits.h): it asks the others, or finds it in its save-file.
+/* last_report.h - a node that has just started learns up to which time the changes of the database have
+ * arrived (groups/age_limits.h). Stream processors call this a watermark. The node asks the others, or finds
+ * the time in its save-file.
  *
  * It gets its keys from them, so what they know also holds for these keys. Otherwise, it would have to hide
  * them until the next report, and then drop them. The question is CORRAL FOLLOWED name OTHERS, and the answer

@@ -1,33 +1,37 @@
 /* move.h - the one way in which items go from one node to another.
  *
- * The *taker* asks the *giver* for items with TAKE (handover.h), JOIN or BACK (joint.h). Such a question and
- * its answer are a *move*. This module wraps the question into a MOVE, and adds these rules:
+ * It does the job of Redis's MIGRATE. But the new node pulls the items, and a broken connection does not
+ * leave it unclear which node has them.
  *
- * 1. The taker says how much room it has for lasting items (store/eviction/moved.h). The giver sends no more
- * than that. An item without room stays where it is.
- * 2. The taker stores each lasting item that it gets, whatever keep-memory says, and evicts other items for
- *    it. If several givers use the same room at the same moment, the taker exceeds its limit.
- * 3. The giver keeps its answer until the taker has confirmed it (reply_cache.h). If a link breaks, the taker
- *    repeats the question and gets the same answer. For the callers, that is only an answer that comes late.
- * 4. A move ends without its items only if one of the nodes fails, or if they cannot talk for a minute.
- *    The taker then tells the giver before it confirms later answers, so that a drain can report the loss.
+ * The *recipient* asks the *donor* for items with TAKE (handover.h), JOIN or BACK (joint.h). Such a question
+ * and its answer are a *move*. This module wraps the question into a MOVE, and adds these rules:
+ *
+ * 1. The recipient says how much room it has for unevictable items (store/eviction/moved.h). The donor sends
+ *    no more than that. An item without room stays where it is.
+ * 2. The recipient stores each unevictable item that it gets, whatever keep-memory says, and evicts other
+ *    items for it. If several donors use the same room at the same moment, the recipient exceeds its limit.
+ * 3. The donor keeps its answer until the recipient has confirmed it (reply_cache.h). If a link breaks, the
+ *    recipient repeats the question and gets the same answer. For the callers, that is only an answer that
+ *    comes late.
+ * 4. A move ends without its items only if one of the nodes fails, or if they cannot talk for a minute. The
+ *    recipient then tells the donor before it confirms later answers, so that a drain can report the loss.
  * 5. An item keeps its rank.
  *
- * 6. If both nodes have the option standby, the giver also *freezes* kept items until the taker's heir has
- *    them (retention.h). The parts in brackets exist only then, and the highest bit of the kind says so.
+ * 6. If both nodes have the option standby, the donor also *retains* kept items until the recipient's standby
+ *    has them (retention.h). The parts in brackets exist only then, and the highest bit of the kind says so.
  *
  * Nodes without PEER_KNOWS_MOVES get and send the bare question. Then none of these rules holds.
  *
  * Numbers are little-endian, and the number in front of each field is its length in bytes:
- *   MOVE   8 process of the taker   8 floor   8 number   8 bytes of room   1 kind   [8 doubt   8 host]
- *          the body of that kind. A TAKE has the boots of the giver in place of the host
- *          answer: 4 milliseconds since it was first written   1 enum move_flags   [4 strikes]
+ *   MOVE   8 process of the recipient   8 floor   8 number   8 bytes of room   1 kind   [8 doubt   8 host]
+ *          the body of that kind. A TAKE has the boots of the donor in place of the host
+ *          answer: 4 milliseconds since it was first written   1 enum move_flags   [4 fence count]
  *          the answer of that kind
- *   A MOVE that only confirms earlier answers: 8 process   8 floor   [8 doubt]      answer: [4 strikes]
+ *   A MOVE that only confirms earlier answers: 8 process   8 floor   [8 doubt]      answer: [4 fence count]
  *   A MOVE that gives up the answer at the floor: 8 process   8 floor   1 zero. Older nodes refuse it
  *   Each key of these answers has one byte: enum taken_what, TAKEN_UNEVICTABLE, TAKEN_NOTED, and the rank in
  *   the upper half.
- *   After TAKEN_WIRE_ITEM, a parcel (wire_item.h) follows. */
+ *   After TAKEN_WIRE_ITEM, a wire item (wire_item.h) follows. */
 #ifndef CORRAL_MOVE_H
 #define CORRAL_MOVE_H
 
@@ -48,16 +52,16 @@ enum taken_what {
     TAKEN_NONE, /* there is no item */
     TAKEN_WIRE_ITEM,
     TAKEN_LATER,  /* ask again */
-    TAKEN_NO_ROOM /* the item is larger than the taker's room; only in a MOVE */
+    TAKEN_NO_ROOM /* the item is larger than the recipient's room; only in a MOVE */
 };
 
 enum move_flags {
-    MOVE_PACKS = 1,   /* the giver packs its values */
+    MOVE_PACKS = 1,   /* the donor packs its values */
     MOVE_REFUSED = 2, /* like PEER_NOT_MINE, but final: a repeated question is refused, too */
     MOVE_RETAINS = 4
 };
 
-/* ---- the taker: move_take.c ---- */
+/* ---- the recipient: move_take.c ---- */
 
 /* How much of the store's overdraft (overdraft.h) a move may use, in eighths. From a quarter on, the store
  * refuses some scripts, and from a half on all of them. */
@@ -74,7 +78,7 @@ struct move_options {
     bool is_awaited; /* see PEER_AWAITED */
     bool bare;       /* the answer has no items, so it may be lost */
     /* Stores the items. It is called exactly once, also if the move fails, and within a batch. The worker
-     * need not be the one that has begun the move. CALL_BUSY: the giver lives, but its answer is lost. */
+     * need not be the one that has begun the move. CALL_BUSY: the donor lives, but its answer is lost. */
     void (*store)(struct worker *worker, void *arg, const struct call_answer *answer);
     /* Called afterwards by the worker that has begun the move: between two batches, or within move_await().
      */
@@ -87,11 +91,11 @@ struct move_options {
 uint64_t move_begin(struct worker *w, uint16_t donor, struct slice body, const struct move_options *options);
 /* Repeats questions, and confirms answers. Each worker calls it regularly. */
 void move_tick(struct worker *w);
-/* Returns the highest count of strikes that this giver has sent, since this node last had nothing to pull. */
+/* Returns the highest fence count that this donor has sent since this node last had nothing to pull. */
 uint32_t move_fence_count_of(struct server *server, const struct holder *donor);
 void move_forget_fence_counts(struct server *server);
-/* The second function returns true if this node's heir has the items of all TAKEs to this giver, up to the
- * number that the first one has returned. */
+/* move_has_committed() returns true if this node's standby has the items of all TAKEs to this donor, up to a
+ * number that move_last_number() has returned. */
 uint64_t move_last_number(struct server *server);
 bool move_has_committed(struct server *server, const struct node_id *donor, uint64_t last);
 /* No move so far is confirmed any more, so their notes of arrival stay. */
@@ -106,15 +110,15 @@ uint64_t move_that_brings(struct worker *w, enum peer_kind kind, const struct ke
 bool move_await(struct worker *w, uint64_t number, int64_t most_ms);
 
 /* Removes what an answer says about one key from `bytes`. `written` is that of the answer, and the times of
- * the parcel then count from w->now. Returns false if the answer is malformed. The caller compares the
- * parcel's key with the one that it has asked for. parcel->trip is also set if there is no item. */
+ * the wire item then count from w->now. Returns false if the answer is malformed. The caller compares the
+ * item's key with the one that it has asked for. wire_item->trip is also set if there is no item. */
 bool move_cut_item(struct worker *w, struct slice *bytes, instant written, enum taken_what *what,
                    struct wire_item *wire_item);
 /* Stores an item like wire_item_store(). If that fails, notes the loss and returns false. */
 bool move_store_item(struct worker *w, const struct wire_item *wire_item, uint64_t settled,
                      const _Atomic bool *refused);
 
-/* Returns how many bytes of lasting items this node can take. */
+/* Returns how many bytes of unevictable items this node can take. */
 uint64_t move_room(struct server *server, enum move_urge urge);
 /* Notes that a key has stayed at another node, because this one has no room. If a request has asked for it,
  * move_lacks_room() then returns true for a moment. */
@@ -123,9 +127,9 @@ bool move_lacks_room(const struct worker *w, uint64_t hash);
 /* Replies to a request that needs such a key. */
 void move_refuse(struct exec *x, const struct request *rq);
 
-/* ---- the giver: move_give.c ---- */
+/* ---- the donor: move_give.c ---- */
 
-/* What the taker of the current question has room for. It is part of struct node_question. */
+/* What the recipient of the current question has room for. It is part of struct node_question. */
 struct move_terms {
     uint64_t room;                 /* what it has said, without the items of this answer */
     uint64_t on_the_way;           /* bytes of earlier answers, which it may have counted or not */
@@ -138,10 +142,10 @@ struct move_terms {
  * the output before the first key of this answer. Returns true unless the item stays. */
 bool move_give(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
                size_t begun);
-/* The same, but the key is frozen even if it has no item, and the answer says that it is noted. */
+/* The same, but the key is retained even if it has no item, and the answer says that it is noted. */
 bool move_give_noted(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
                      size_t begun);
-/* The same for a key that is frozen already. */
+/* The same for a key that is retained already. */
 bool move_give_retained(struct worker *w, const struct node_question *q, const struct key *key,
                         struct out *out, size_t begun);
 /* Answers a BACK for a guest that has never arrived. */
@@ -153,8 +157,8 @@ void move_give_no_item(const struct node_question *q, struct out *out, enum take
  * second one if another node has lately had no room for an item of this one. */
 bool move_is_unconfirmed(struct server *server);
 bool move_was_refused(struct server *server);
-/* Returns how many lasting items have left the store, but were lost on their way during the drain, or are
- * still unconfirmed. Frozen items do not count. */
+/* Returns how many unevictable items have left the store, but were lost on their way during the drain, or are
+ * still unconfirmed. Retained items do not count. */
 uint64_t move_count_undelivered(struct server *server);
 
 #endif

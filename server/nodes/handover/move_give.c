@@ -8,9 +8,9 @@
 #include "server/nodes/control/control.h"
 
 enum {
-    ANSWER_MAX = 1 << 20, /* most bytes of items in one answer. The taker asks again for the rest */
+    ANSWER_MAX = 1 << 20, /* most bytes of items in one answer. The recipient asks again for the rest */
     CONFIRM_MS = 5000,    /* how long a node that stops waits until an answer is confirmed */
-    REFUSED_MS = 3000,    /* a taker without room asks again within this time */
+    REFUSED_MS = 3000,    /* a recipient without room asks again within this time */
 };
 
 /* ---- items ---- */
@@ -22,7 +22,7 @@ void move_give_no_item(const struct node_question *q, struct out *out, enum take
     out_append(out, &byte, 1);
 }
 
-/* `terms` is NULL if the taker's room does not matter. `sent` bytes are in the answer already. */
+/* `terms` is NULL if the recipient's room does not matter. `sent` bytes are in the answer already. */
 static enum taken_what decide(const struct move_terms *terms, size_t size, size_t sent)
 {
     if (terms != NULL && size + terms->on_the_way > terms->room)
@@ -144,7 +144,7 @@ bool move_give_noted(struct worker *w, const struct node_question *q, const stru
     return give_and_retain(w, q, key, out, begun, true);
 }
 
-/* The first answer with this item may still wait for the heir. */
+/* The first answer with this item may still wait for the standby. */
 bool move_give_retained(struct worker *w, const struct node_question *q, const struct key *key,
                         struct out *out, size_t begun)
 {
@@ -170,7 +170,7 @@ void move_give_never(struct out *out)
 
 /* ---- answers that do not arrive ---- */
 
-/* Notes that so many lasting items of this node have not reached their taker. */
+/* Notes that so many unevictable items of this node have not reached their recipient. */
 static void note_undelivered(struct server *server, uint64_t items)
 {
     if (items > 0 && control_drains(server->control))
@@ -311,7 +311,7 @@ static enum peer_status answer_move(struct worker *w, const struct node_question
     case CACHED_REPLY_AGAIN:
         if (!out->failed && is_before(news.began, q->began_steady))
             number_put(out->data + begun, (uint64_t)since(q->began_steady, news.began).ms, 4);
-        journal_see_all(&w->exec); /* the first answer may still wait for the heir */
+        journal_see_all(&w->exec); /* the first answer may still wait for the standby */
     }
     if (!out->failed && (out->data[begun + MOVE_ANSWER_HEAD - 1] & MOVE_RETAINS))
         number_put(out->data + begun + MOVE_ANSWER_HEAD, q->fence_count, MOVE_FENCE_COUNT);

@@ -16,19 +16,19 @@ enum { REFUSALS = 256 };
 
 struct moves {
     _Atomic int64_t moved_ms; /* when this node last took items, or answered a JOIN or BACK */
-    /* as the taker */
-    pthread_mutex_t lock; /* for `givers`, their lists, and `last` */
+    /* as the recipient */
+    pthread_mutex_t lock; /* for `donors`, their lists, and `last` */
     struct donor *donors;
     uint64_t last;           /* number of the latest move */
-    _Atomic uint64_t doubt;  /* the items of the moves up to this one may not be at this node's heir */
-    struct fenced *fenced;   /* the givers that have struck out an heir */
+    _Atomic uint64_t doubt;  /* this node's standby may lack the items of the moves up to this one */
+    struct fenced *fenced;   /* the donors that have fenced a standby */
     _Atomic bool has_donors; /* so that an idle node needs no lock */
     struct refusal {         /* keys for which requests have found no room */
         _Atomic uint64_t hash;
         _Atomic int64_t until_ms;
     } refusals[REFUSALS];
     _Atomic int64_t next_warning_ms;
-    /* as the giver */
+    /* as the donor */
     struct reply_cache *reply_cache;
     _Atomic int64_t refused_until_ms; /* see move_was_refused() */
     _Atomic uint64_t lost_in_drain;   /* see move_count_undelivered() */
@@ -39,7 +39,7 @@ static inline struct moves *moves_of(const struct server *server)
     return server->handover->moves;
 }
 
-/* Writes off the answers that no taker will confirm any more. One worker calls it regularly. */
+/* Writes off the answers that no recipient will confirm any more. One worker calls it regularly. */
 void move_give_tick(struct worker *w);
 /* Returns true if the body of a TAKE, JOIN or BACK names one of these keys. */
 bool move_names_some(const struct worker *w, enum peer_kind kind, struct slice body,

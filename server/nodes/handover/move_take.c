@@ -24,8 +24,8 @@
 #include "cluster/holders/holders.h"
 
 enum {
-    /* The giver does not serve the items of an answer any more. So a move may take much longer than any
-     * client waits. */
+    /* Once the donor has put items into an answer, it no longer serves them. So a move keeps trying much
+     * longer than any client waits. */
     MAX_WAIT_MS = 60 * 1000,
     RECEIPT_MAX_WAIT_MS = 2000,
     SLOW_MS = 1000,
@@ -66,9 +66,9 @@ struct move {
     instant until;
     struct call *call; /* the question, or the wait for the link; NULL: move_tick() has to go on */
     bool is_wrapped;   /* the last question was a MOVE */
-    /* With the option standby, a finished move stays in the list until its items are settled. */
+    /* With the option standby, a finished move stays in the list until its items are committed. */
     bool is_finished;
-    /* The answer was lost. The move holds back the floor until the giver knows this, or has forgotten it. */
+    /* The answer was lost. The move holds back the floor until the donor knows this, or has forgotten it. */
     bool is_given_up;
     uint64_t group; /* the last one of the journal then; UINT64_MAX: some items have no record yet */
     uint64_t term;  /* see serving.h */
@@ -206,7 +206,7 @@ bool move_store_item(struct worker *w, const struct wire_item *wire_item, uint64
     return status == STORE_OK;
 }
 
-/* ---- moves whose items the giver has frozen ---- */
+/* ---- moves whose items the donor has retained ---- */
 
 /* The caller holds the lock. */
 static void doubt(struct moves *ms, uint64_t number)
@@ -229,8 +229,9 @@ static uint64_t group_of_items(const struct worker *w)
     return is_known ? journal_last(w->server->journal) : UINT64_MAX;
 }
 
-/* Lets the floor pass the finished moves whose items are settled. A node without leases settles everything,
- * although its heir may serve without these items. The caller holds the lock. */
+/* Advances the floor past the finished moves whose items are committed. A node without serving leases counts
+ * everything as committed, although its standby may take over without these items. The caller holds the
+ * lock. */
 static void remove_settled(struct server *server, struct donor *g)
 {
     uint64_t settled = journal_committed(server->journal);
@@ -326,7 +327,8 @@ static bool is_dropped(void *arg, uint8_t db, struct slice name, const struct no
     return note->party == d->donor && note->number > d->moves->doubt && note->number < d->floor;
 }
 
-/* The giver has answered a question with this floor, so neither it nor its heir has those items any more. */
+/* The donor has answered a question with this floor, so neither it nor its standby has those items any
+ * more. */
 static void forget_arrivals(struct worker *w, const struct donor *g, uint64_t floor)
 {
     struct dropped d = {node_id_mark(&g->id), floor, moves_of(w->server)};
@@ -354,7 +356,7 @@ static void leave(struct worker *w)
     gate_leave(w->server->gate, w->index);
 }
 
-/* Returns the giver's index in the worker's routes, or NOBODY if its process has ended. */
+/* Returns the donor's index in the worker's routes, or NOBODY if its process has ended. */
 static uint16_t member_of(const struct worker *w, const struct donor *g)
 {
     const struct view *view = w->routes.routes->view;
@@ -404,7 +406,7 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
 static void on_connected(void *arg, struct call *call, const struct call_answer *answer);
 static void on_answer(void *arg, struct call *call, const struct call_answer *answer);
 
-/* Sends the question. Its form depends on the features of the giver, so it may have to wait for the link. */
+/* Sends the question. Its form depends on the features of the donor, so it may have to wait for the link. */
 static void ask(struct move *m, uint16_t member)
 {
     struct worker *w = m->worker;
@@ -547,7 +549,7 @@ static bool has_lost_its_host(const struct move *m)
     return m->options.host != 0 && m->options.host != joint_keys_host(m->worker->server->joint_keys).own;
 }
 
-/* Returns true if the giver may still have an answer for this move. */
+/* Returns true if the donor may still have an answer for this move. */
 static bool is_worth_repeating(const struct move *m)
 {
     return m->in_doubt && !m->is_stored && m->worker->links != NULL && !has_lost_its_host(m) &&
@@ -702,7 +704,7 @@ static void on_given_up(void *arg, struct call *call, const struct call_answer *
     m->is_given_up = answer->end != CALL_ANSWERED && answer->end != CALL_NOT_MINE;
 }
 
-/* Tells the giver that the answer at the floor was lost. The caller holds the lock. */
+/* Tells the donor that the answer at the floor was lost. The caller holds the lock. */
 static void send_given_up(struct worker *w, struct donor *g, uint16_t member)
 {
     struct move *m = g->moves;
@@ -820,7 +822,7 @@ static bool await_or_forget(struct call *call, int64_t most_ms)
     return false;
 }
 
-/* The worker that has begun the move cannot store its items before the script has ended. But the giver sends
+/* The worker that has begun the move cannot store its items before the script has ended. But the donor sends
  * the same answer to each worker that asks with the same number. */
 static bool ask_instead(struct worker *w, struct move *m, uint16_t member, int64_t most_ms)
 {
@@ -834,7 +836,7 @@ static bool ask_instead(struct worker *w, struct move *m, uint16_t member, int64
     m->in_doubt = true;
     if (!await_or_forget(send_wrapped(w, member, m, URGE_UTMOST, &o), most_ms))
         return false;
-    if (!m->is_stored) /* the giver still works on the first question */
+    if (!m->is_stored) /* the donor still works on the first question */
         nanosleep(&pause, NULL);
     return true;
 }

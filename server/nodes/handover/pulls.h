@@ -1,18 +1,18 @@
 /* pulls.h - remembers which keys are on their way from the node that served them before.
  *
- * Only one request pulls a key, and the others wait for it. After that, the key is *settled*: its item is
- * here if there was one, and the key is not pulled again. The settled keys are remembered while there is
- * room. If one is forgotten, the key is pulled once more, and no item is found. Keys that were given up are
- * remembered to the end.
+ * This is request coalescing, like Go's singleflight, but it also remembers which keys are done. Only one
+ * request pulls a key, and the others wait for it. After that, the key is *settled*: its item is here if
+ * there was one, and the key is not pulled again. The settled keys are remembered while there is room. If one
+ * is forgotten, the key is pulled once more, and no item is found. Keys that were given up are remembered to
+ * the end.
  *
  * So an item is always in one place: at the old node, then on its way and noted here, then here. If it is
- * lost on its way, the key is a miss. If a key was given up (pulls_settle), its item is thrown away when
- * it still arrives.
+ * lost on its way, the key is a miss. If a key was given up (pulls_settle), its item is thrown away when it
+ * still arrives.
  *
- * A key is known by an id of 64 bits, which the caller computes from the hash of the key, its database,
- * and the number of the handover. So a key that is settled in one handover is not settled in the next one.
- * Any thread may call these functions. The lock of a stripe is taken before the locks of shards and
- * inboxes. */
+ * A key is known by an id of 64 bits, which the caller computes from the hash of the key, its database, and
+ * the number of the handover. So a key that is settled in one handover is not settled in the next one. Any
+ * thread may call these functions. The lock of a stripe is taken before the locks of shards and inboxes. */
 #ifndef CORRAL_PULLS_H
 #define CORRAL_PULLS_H
 

@@ -22,7 +22,7 @@ struct cached_reply {
 struct asker {
     struct asker *next;
     uint64_t process, floor;
-    uint64_t bytes, unevictable; /* of all its shipments */
+    uint64_t bytes, unevictable; /* of all its cached replys */
     instant heard;
     struct cached_reply *reply_cache; /* ordered by their numbers */
 };
@@ -80,8 +80,8 @@ static struct asker *asker_of(const struct reply_cache *all, uint64_t process)
     return a;
 }
 
-/* Returns the last shipment whose number is not higher, or NULL. Most questions are new ones, so the search
- * begins at the end. */
+/* Returns the last cached reply whose number is not higher, or NULL. Most questions are new ones, so the
+ * search begins at the end. */
 static struct cached_reply *last_up_to(const struct asker *a, uint64_t number)
 {
     struct cached_reply *s = a->reply_cache != NULL ? a->reply_cache->prev : NULL;

@@ -1,7 +1,10 @@
 /* reply_cache.h - keeps answers with items until the asking node has confirmed that it has stored them.
  *
- * A *shipment* is the answer to one MOVE (move.h). The asking process numbers its questions. With each one it
- * sends its *floor*: it has finished all its questions to this node with a lower number.
+ * Like the duplicate request cache of NFS, it gives at-most-once execution. But an answer is freed when it is
+ * confirmed, and not to make room for newer ones.
+ *
+ * A *cached reply* is the answer to one MOVE (move.h). The asking process numbers its questions. With each
+ * one it sends its *floor*: it has finished all its questions to this node with a lower number.
  *
  * Rules:
  * 1. A question is executed at most once. If it comes again, it gets the same answer.
@@ -36,16 +39,15 @@ enum cached_reply_state {
 };
 
 struct cached_reply_news {
-    uint64_t
-        unevictable; /* CACHED_REPLY_NEW: bytes of lasting items in all unconfirmed answers to this process */
-    instant began;   /* CACHED_REPLY_AGAIN: `now` of the call that has returned CACHED_REPLY_NEW */
+    uint64_t unevictable; /* CACHED_REPLY_NEW: bytes of such items that this process has not confirmed */
+    instant began;        /* CACHED_REPLY_AGAIN: `now` of the call that has returned CACHED_REPLY_NEW */
 };
 
 /* What an answer contains, and for which process. */
 struct cached_reply_load {
     struct holder recipient;
-    uint64_t unevictable; /* bytes of lasting items */
-    uint32_t last_copies; /* lasting items that exist only in this answer */
+    uint64_t unevictable; /* bytes of unevictable items */
+    uint32_t last_copies; /* unevictable items that exist only in this answer */
 };
 
 /* NULL when memory is short. */

@@ -81,8 +81,9 @@ static bool take_out(struct server *server, struct store_local *local, const str
     return found;
 }
 
-/* If a frozen guest is frozen again for another reason, it has been back at its home in between. Its note
- * would keep granule 0 from moving. `is_replaced`: the heir has a newer item of this key, which must stay. */
+/* If a retained guest is retained again for another reason, it has been back at its home in between. Its note
+ * would keep granule 0 from moving. `is_replaced`: the standby has a newer item of this key, which must
+ * stay. */
 static void forget_guest(struct server *server, struct store_local *local, const struct key *key,
                          bool is_replaced)
 {
@@ -143,7 +144,7 @@ static void drop_copy(struct server *server, struct store_local *local, const st
     store_edit_end(&e);
 }
 
-/* If the key is not kept any more, the heir would miss its next changes. */
+/* If the key is not kept any more, the standby would miss its next changes. */
 void retention_restore(struct server *server, struct store_local *local, const struct key *key)
 {
     struct carried carried;
@@ -207,8 +208,8 @@ void retention_forget_stays(struct server *server, struct store_local *local, no
     notes_remove_some(server, local, NOTE_AWAY, wanted, arg);
 }
 
-/* This needs the lock even if nothing is frozen. Another worker may be in the middle of retention_drop(), and
- * would then remove the note of the new guest. */
+/* This needs the lock even if nothing is retained. Another worker may be in the middle of retention_drop(),
+ * and would then remove the note of the new guest. */
 void retention_make_way(struct server *server, struct store_local *local, const struct key *key)
 {
     if (server->notes == NULL)
@@ -271,7 +272,7 @@ void retention_confirm(struct worker *w, uint64_t process, uint64_t floor, uint6
         seen->seen = f->last_drop;
 }
 
-/* ---- the heir's copies ---- */
+/* ---- the standby's copies ---- */
 
 static bool is_own(void *arg, uint8_t db, struct slice name, const struct note *note)
 {
@@ -291,7 +292,7 @@ static bool has_item(const struct store_edit *e)
     return e->found && state_exists(e->state);
 }
 
-/* If the key exists again, the heir has that item, which is newer. */
+/* If the key exists again, the standby has that item, which is newer. */
 static void record(struct server *server, struct store_local *local, const struct key *key,
                    struct journal_reader *standby_node)
 {

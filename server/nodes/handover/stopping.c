@@ -45,7 +45,7 @@ static void count_item(void *arg, const struct scan_item *item)
                !is_saved(c, item->key);
 }
 
-/* A frozen guest waits for its home to confirm it, and any other item for the new holder of its granule. */
+/* A retained guest waits for its home to confirm it, and any other item for the new holder of its granule. */
 static bool is_undelivered(void *arg, uint8_t db, struct slice name, const struct note *note)
 {
     const bool *is_pulled_from = arg;
@@ -55,7 +55,7 @@ static bool is_undelivered(void *arg, uint8_t db, struct slice name, const struc
     return note->party == PEER_BACK || (note->party == PEER_TAKE && *is_pulled_from);
 }
 
-/* Counts the frozen items that only this node may have. */
+/* Counts the retained items that only this node may have. */
 static size_t count_retained(struct server *server, bool is_pulled_from)
 {
     struct out names = {0};

@@ -1,5 +1,6 @@
 /* stopping.h - tells a node that stops whether items are still moving, and how many kept keys it will lose.
- * Only the control thread calls these functions. */
+ *
+ * This is part of what is usually called draining a node. Only the control thread calls these functions. */
 #ifndef CORRAL_STOPPING_H
 #define CORRAL_STOPPING_H
 

@@ -11,7 +11,7 @@ struct unpacker {
     pthread_t thread;
     bool runs, ends;
     struct unpacked *waiting, **last, *ready;
-    _Atomic size_t bytes; /* size of all parcels that are waiting or finished */
+    _Atomic size_t bytes; /* size of all wire items that are waiting or finished */
 };
 
 struct unpacker *unpacker_new(void)

@@ -1,8 +1,8 @@
 /* unpacker.h - a thread that builds large collections which have arrived from other nodes (collection.h).
  *
- * Building a collection with a million members takes a second, and a worker's clients cannot wait that
- * long. In the meantime, the pull of the key stays under way (pulls.h). So only requests for this key have
- * to wait. */
+ * Like Redis's lazy freeing, this moves slow work on large values out of the event loop. Building a
+ * collection with a million members takes a second, and a worker's clients cannot wait that long. In the
+ * meantime, the pull of the key stays under way (pulls.h). So only requests for this key have to wait. */
 #ifndef CORRAL_UNPACKER_H
 #define CORRAL_UNPACKER_H
 
@@ -15,7 +15,7 @@ struct unpacked {
     struct wire_item wire_item; /* `built` contains the finished collection */
     enum store_status status;
     uint64_t id, settled; /* values of the caller */
-    instant now;          /* the times of the parcel count from here */
+    instant now;          /* the times of the wire item count from here */
     size_t size;
     uint8_t bytes[];
 };
@@ -23,7 +23,7 @@ struct unpacked {
 /* NULL when memory is short. */
 struct unpacker *unpacker_new(void);
 void unpacker_free(struct unpacker **unpacker);
-/* Gives a copy of the parcel to the thread. Returns false if the parcel is small, or cannot be accepted
+/* Gives a copy of the wire item to the thread. Returns false if the wire item is small, or cannot be accepted
  * now. The caller then stores it directly. */
 bool unpacker_take(struct unpacker *unpacker, const struct wire_item *wire_item, instant now, uint64_t id,
                    uint64_t settled);

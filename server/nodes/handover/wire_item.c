@@ -110,7 +110,7 @@ static void get_rest(const uint8_t *at, unsigned flags, struct wire_item *p)
         p->tags.tags[i] = get(&at, 8);
 }
 
-/* Returns false for a parcel that no node would send, and that the store could not keep. */
+/* Returns false for a wire item that no node would send, and that the store could not keep. */
 static bool is_valid(const struct wire_item *p, unsigned flags)
 {
     const int64_t far = INT64_MAX / 4;

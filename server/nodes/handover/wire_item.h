@@ -1,5 +1,7 @@
 /* wire_item.h - encodes an item with all its properties, to send it to another node or to save it.
  *
+ * It is like the payload of Redis's DUMP, but also has the key, its TTL, its lease and its tags.
+ *
  * Times are sent as the time that is left, so the clocks of the two nodes need not agree. The receiver
  * subtracts the time on the way with wire_item_age(). All numbers are little-endian, and the number in front
  * of each field is its length in bytes:
@@ -20,11 +22,11 @@
 #include "server/base/log.h"
 #include "server/store/store.h"
 
-/* What is known about an item that moves, besides its parcel. */
+/* What is known about a moving item, besides its encoded fields. */
 struct wire_item_trip {
     bool handed;   /* like in struct store_value */
     bool has_room; /* the item was sent because this node had room for it, so no limit refuses it */
-    bool is_noted; /* the sender has frozen the item or noted the key, so the receiver needs a note, too */
+    bool is_noted; /* the sender has retained the item or noted the key, so the receiver needs a note, too */
     bool is_local; /* it comes from another database of this node, so it has seen all drops of groups */
     uint8_t rank;  /* bits of enum store_rank */
 };
@@ -57,14 +59,14 @@ struct wire_item {
 size_t wire_item_size(const struct wire_item *wire_item);
 /* Writes wire_item_size() bytes and returns the position behind them. */
 uint8_t *wire_item_put(uint8_t *to, const struct wire_item *wire_item);
-/* Removes one parcel from `bytes`. Its slices point into these bytes. Returns false if there is no valid
- * parcel. */
+/* Removes one wire item from `bytes`. Its slices point into these bytes. Returns false if there is no valid
+ * wire item. */
 bool wire_item_take(struct slice *bytes, struct wire_item *wire_item);
 
 /* Describes the item of an open edit: a normal item, one in its grace, or a pending one. Returns false if
- * there is no item. The parcel is valid while the edit is open. */
+ * there is no item. The wire item is valid while the edit is open. */
 bool wire_item_of(struct store_edit *edit, struct wire_item *wire_item);
-/* Makes all times of the parcel count from a moment that is later by `passed`, which may be negative. The
+/* Makes all times of the wire item count from a moment that is later by `passed`, which may be negative. The
  * item, its fields, its grace and its lease still end at the same moments. */
 void wire_item_age(struct wire_item *wire_item, span passed);
 /* Builds a collection ahead, because this takes most of the time when it is stored. Returns
@@ -83,12 +85,12 @@ struct carried {
     struct wire_item wire_item;
     uint8_t *copy;
 };
-/* Like wire_item_of(), but the parcel stays valid until wire_item_release(), and its times end earlier by
+/* Like wire_item_of(), but the wire item stays valid until wire_item_release(), and its times end earlier by
  * `earlier`. A large value is not copied, so the caller must drop the item. Returns false also if memory is
  * short. */
 bool wire_item_carry(struct store_edit *edit, span earlier, struct carried *carried);
 void wire_item_release(struct carried *carried);
-/* Stores such a parcel in this database, unless the key exists there. */
+/* Stores such a wire item in this database, unless the key exists there. */
 enum store_status wire_item_put_down(struct store *store, struct store_local *local,
                                      const struct wire_item *wire_item, uint8_t db);
 

@@ -254,7 +254,7 @@ static enum took take_frame(struct worker *w, struct inbound *h, const struct pe
         else if (!inbound_is_served(w, &request->session))
             inbound_withdraw(request);
         return TOOK_OTHER;
-    case PEER_FEED: /* the link ends for this worker, and goes on in the heir's thread */
+    case PEER_FEED: /* the link ends for this worker, and goes on in the standby's thread */
         standby_adopt(h->link, &h->handshake, body);
         return TOOK_BROKEN;
     default: break;

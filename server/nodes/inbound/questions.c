@@ -35,7 +35,7 @@ void inbound_end_answer(struct worker *w, struct out *out, size_t mark, size_t p
     put_head(out, mark, pinned, &h, asked->status);
 }
 
-/* `strikes` is the field of struct withheld. */
+/* `fence_count` is the field of struct withheld. */
 static bool hold(struct worker *w, const struct inbound *h, const struct peer_header *asked, size_t mark,
                  size_t pins, uint32_t fence_count)
 {
@@ -80,7 +80,7 @@ static const struct kind {
     bool in_batch;              /* it needs routes, and waits while a request runs alone */
     /* If requests run alone with some keys, only a question about these keys waits. NULL: it never does */
     node_question_is_about *is_about;
-    bool waits_for_changes; /* the answer waits until the heir has the changes that it shows */
+    bool waits_for_changes; /* the answer waits until the standby has the changes that it shows */
 } kinds[] = {
 #define MESSAGE(name, kind, needs, function, ...) [PEER_##name] = {.serve = (function), __VA_ARGS__},
 #include "protocol/messages.def"

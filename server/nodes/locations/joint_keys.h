@@ -1,25 +1,27 @@
 /* joint_keys.h - the keys that one node serves for others, because some requests need them together.
  *
- * Scripts, transactions, RENAME or BLPOP may need keys of several nodes. One node executes all such requests,
- * the *joint node* (joint/joint.h). It gets each key from the node that serves the key's slot, which is
- * called the *home* of the key. From then on the joint node serves the key, also for all other requests,
- * until the home takes it back.
+ * Scripts, transactions, RENAME or BLPOP may need keys of several nodes. Redis Cluster refuses such requests
+ * with CROSSSLOT, and many databases use two-phase commit. Corral moves the keys instead. One node executes
+ * all such requests, the *joint node* (joint/joint.h). It gets each key from the node that serves the key's
+ * slot, which is called the *home* of the key. From then on the joint node serves the key, also for all other
+ * requests, until the home takes it back.
  *
  * This module only remembers which keys these are. At their home, they are *away*. At the joint node, they
  * are *guests*.
  *
  * Rules:
  * (1) The joint node may serve guests only during a *grant* of their home. The grant begins before the joint
- * node asks for it, and is measured by the clock on which most time has passed. The home waits longer than it
- * has said. So the joint node stops first; only a script that has begun goes on with its declared keys.
+ *     node asks for it, and is measured by the clock on which most time has passed. The home waits longer
+ *     than it has said. So the joint node stops first; only a script that has begun goes on with its declared
+ *     keys.
  * (2) The home gives up a key that is away only if the grant is over and the joint node has gone. The key is
- * then a miss. Everything that the joint node got before is void. The joint node learns this from `since` in
- * the next answer of the home, and ignores older answers.
+ *     then a miss. Everything that the joint node got before is void. The joint node learns this from `since`
+ *     in the next answer of the home, and ignores older answers.
  * (3) Keys are known by their whole names. If two keys had the same hash, one of them could otherwise be
- * served by two nodes.
+ *     served by two nodes.
  *
  * (4) With the option standby, kept keys are *noted*. They are never given up, but asked back from whichever
- * node serves granule 0 (joint/hosting.h).
+ *     node serves granule 0 (joint/hosting.h).
  *
  * Any thread may call these functions. `db` is the store's number of a database. */
 #ifndef CORRAL_JOINT_KEYS_H
@@ -80,7 +82,7 @@ struct joint_keys_grant {
 
 /* ---- at the home ---- */
 
-/* Grants the joint node `taker` the use of all keys that it has or gets now. Returns false if this is not
+/* Grants the joint node `recipient` the use of all keys that it has or gets now. Returns false if this is not
  * possible yet: another process of the same node may still serve keys, or there are too many joint nodes. */
 bool joint_keys_give_grant(struct joint_keys *joint_keys, const struct node_id *recipient, uint64_t process,
                            instant now, uint32_t ms, struct joint_keys_grant *grant);
@@ -122,7 +124,7 @@ void joint_keys_stays(struct joint_keys *joint_keys, uint8_t db, struct slice na
 void joint_keys_want_back(struct joint_keys *joint_keys, uint8_t db, struct slice name);
 size_t joint_keys_want_all_back(struct joint_keys *joint_keys,
                                 bool (*wanted)(void *arg, uint8_t db, struct slice name), void *arg);
-/* Visits up to `most` keys that have to be asked back from one node. Returns their number. `taker` is set
+/* Visits up to `most` keys that have to be asked back from one node. Returns their number. `recipient` is set
  * before the first visit, and `process` identifies the process that got the keys. */
 struct joint_keys_back {
     struct node_id recipient;
@@ -242,10 +244,10 @@ size_t joint_keys_forget_some(struct joint_keys *joint_keys, bool (*lost)(void *
 
 struct joint_keys_host {
     uint64_t own;
-    uint64_t adopted;         /* the dead host whose guests this node has inherited; 0: none */
-    bool is_adopting;         /* they are not all in the freezer yet */
+    uint64_t adopted;         /* the dead host whose guests this node has taken over; 0: none */
+    bool is_adopting;         /* not all of them are retained items yet */
     int64_t adopted_until_ms; /* their homes ask for them until then */
-    int64_t stays_until_ms;   /* the same for the heirs of homes, after a question has failed */
+    int64_t stays_until_ms;   /* the same for the standbys of homes, after a question has failed */
     unsigned questions;       /* the JOINs under way that name a host */
 };
 struct joint_keys_host joint_keys_host(struct joint_keys *joint_keys);

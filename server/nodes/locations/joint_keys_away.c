@@ -200,7 +200,7 @@ bool joint_keys_leaves(struct joint_keys *j, uint8_t db, struct slice name, cons
     struct recipient *t = j->recipients;
 
     if (a != NULL) {                   /* the joint node has lost the answer with the item */
-        if (a->host != 0 || host != 0) /* the item may be frozen, here or there */
+        if (a->host != 0 || host != 0) /* the item may be retained, here or there */
             want_back(j, a);
         if (a->comes_back || !node_id_equals(&a->recipient->id, recipient))
             return false;

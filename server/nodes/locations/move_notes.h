@@ -1,7 +1,10 @@
-/* move_notes.h - facts about keys that are on their way between nodes (cluster/REPLICATION.md).
+/* move_notes.h - records where a key is while it moves between nodes (cluster/REPLICATION.md).
  *
- * A node has its own notes, and those of each estate. Any thread may call these functions. The lock of the
- * notes is taken after those of the freezer and of locations/joint_keys.h, and before that of the journal. */
+ * Notes are like the intent records of a two-phase commit: after a crash, they say how far a move has got.
+ * But they are replicated to the standby, and not written to a disk.
+ *
+ * A node has its own notes, and those of each replica. Any thread may call these functions. The lock of the
+ * notes is taken after those of retention.h and joint_keys.h, and before that of the journal. */
 #ifndef CORRAL_MOVE_NOTES_H
 #define CORRAL_MOVE_NOTES_H
 
@@ -11,16 +14,15 @@
 enum note_kind {
     NOTE_AWAY,     /* party: the host. number: the stay. local: the generation in struct routes */
     NOTE_GUEST,    /* party: the host. number: the stay */
-    NOTE_ARRIVED,  /* party: node_id_mark() of the giver. number: the move; 0: the note stays to the end */
-    NOTE_RETAINED, /* party: the kind of the move. number: 1 if it is from an estate. local: the steady time
-                    */
-    NOTE_SHIPPED, /* a frozen item waits for its confirmation. party: the taker's process. number: the move */
+    NOTE_ARRIVED,  /* party: node_id_mark() of the donor. number: the move; 0: the note stays to the end */
+    NOTE_RETAINED, /* party: the kind of the move. number: 1 if from a replica. local: the steady time */
+    NOTE_SHIPPED,  /* a retained item is unconfirmed. party: the recipient's process. number: the move */
     NOTE_KINDS
 };
 
 struct note {
     uint64_t party, number;
-    uint64_t local; /* the heir does not get it */
+    uint64_t local; /* is not replicated */
 };
 
 /* Returns NULL if memory is short. */
@@ -48,9 +50,9 @@ bool notes_record(struct server *server, struct store_local *local, enum note_ki
 /* Removes the notes that `wanted` selects, and records this. */
 void notes_remove_some(struct server *server, struct store_local *local, enum note_kind kind,
                        notes_filter *wanted, void *arg);
-/* Records all notes again, for a new heir. */
+/* Records all notes again, for a new standby. */
 void notes_record_all(struct server *server, struct store_local *local);
-/* Applies such a record to the notes of an estate. Returns false if it is malformed, or memory is short. */
+/* Applies such a record to the notes of a replica. Returns false if it is malformed, or memory is short. */
 bool notes_apply(struct notes *notes, struct slice record);
 
 #endif

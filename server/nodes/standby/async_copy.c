@@ -1,11 +1,11 @@
-/* async_copy.c - gives the heir copies of the keys that the option standby names, and that are not kept.
+/* async_copy.c - asynchronous replication of the keys that the option standby names and that are not kept.
  *
  * Rules:
  * 1. A copied item is marked. Its next change records only that the copy is deleted (store/copied.h).
  * 2. New items are copied in each tick, and changed ones after a second, because they may change again.
- * 3. A search through all items finds the rest, and counts the copies. It takes 2 % of the time at most.
- * 4. A mark does not say who has the copy. So the first search for an heir copies marked items, too, and so
- *    does a later one if the heir has had no room for some.
+ * 3. A search through all items finds the rest, and counts the copies. It takes 2% of the time at most.
+ * 4. A mark does not say who has the copy. So the first search for a standby copies marked items, too, and so
+ *    does a later one if the standby has had no room for some.
  * 5. If rule 2 may have overlooked items, the percentage is 99 at most until a later search has ended.
  *
  * Only worker 0 uses this, except where a comment says otherwise. */
@@ -56,14 +56,14 @@ struct async_copy {
     struct out changed;   /* the names of items whose copies were deleted */
     int64_t changed_ms;   /* when the first of them was noted */
     struct tally tally;
-    bool is_counted;   /* `tally` is about the present heir */
+    bool is_counted;   /* `tally` is about the present standby */
     bool has_skipped;  /* new or changed items may have been overlooked since the last search began */
     bool had_skipped;  /* the same for the time before, until that search ends */
     uint64_t stored;   /* items_total of the store when all new items had been copied */
-    uint64_t forgiven; /* of the heir's lacking copies, so many were made again */
+    uint64_t forgiven; /* how many of the copies that the standby lacked were sent again */
     uint64_t group;    /* the journal's group of the last copy */
 
-    uint64_t session, term; /* of the heir, and of this node's leases */
+    uint64_t session, term; /* of the standby, and of this node's leases */
     bool may_copy, has_new, was_new;
     struct store_place *newest;
     struct step step;
@@ -364,8 +364,8 @@ uint64_t async_copy_copies(const struct server *server)
     return c->tally.copies;
 }
 
-/* Returns the part of the granules whose items can have a replica. The keys of a dead node exist only once
- * until an heir serves them, and those at a source have no copy. */
+/* Returns the fraction of the granules whose items can have a replica. The keys of a dead node exist only
+ * once until its standby has taken over, and those that are still at a source have no copy. */
 static double covered_part(const struct routes *r)
 {
     unsigned granules = r->view->rules.granules, served = 0, held = 0, pulled = 0;
@@ -378,7 +378,7 @@ static double covered_part(const struct routes *r)
     return held > 0 ? (double)pulled / held * served / granules : 0;
 }
 
-/* Adds the items that are not kept. Returns false if they have not been counted for this heir. */
+/* Adds the items that are not kept. Returns false if they have not been counted for this standby. */
 static bool add_copies(struct server *server, const struct feed *standby_node, uint64_t stored,
                        struct tally *sum)
 {

@@ -1,10 +1,11 @@
-/* drops.c - lets FLUSHALL and INVALIDATE reach the estates and the frozen items.
+/* drops.c - applies FLUSHALL and INVALIDATE to the replicas and the retained items.
  *
- * All nodes execute these commands, each at its own time. An open estate must not follow this node, because
- * its holder may have written the key again since. It gets the drop through the journal. But the holder may
- * be dead, or may have struck this heir out. So this node remembers its own drop as *doubtful*, and applies
- * it if it closes the estate while it is in doubt. If the list becomes too long, it closes the estate early.
- * That stays valid unless the holder returns, which then has to fence this standby. */
+ * All nodes execute these commands, each at its own time. This node must not apply its own drop to an open
+ * replica, because the holder may have written the key again since. The replica gets the drop through the
+ * feed. But the holder may be dead, or may have fenced this standby. So this node remembers its own drop as
+ * *doubtful*, and applies it if it closes the replica while the doubt lasts. If the list becomes too long, it
+ * closes the replica early. The replica stays valid unless the holder returns, which then has to fence this
+ * standby. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,7 +24,7 @@
 enum {
     SAME_MS = 5000, /* two nodes execute the same command within this time */
     DOUBTFUL_BYTES = 1 << 20,
-    DOUBTFUL_BYTES_MOST = 8 * DOUBTFUL_BYTES, /* the heir's thread may be too busy to close the estate */
+    DOUBTFUL_BYTES_MOST = 8 * DOUBTFUL_BYTES, /* the standby's thread may be too busy to close the replica */
     NOTED_BYTES = 16 * 1024, /* a longer list is left to a scan, so that it does not fill the store's notes */
 };
 
@@ -142,8 +143,8 @@ static bool has_given_granules(const struct replica *e)
 }
 
 /* If the holder dies before it has executed the command, all nodes are asked again. But a node of an older
- * version does not do that. And the holder may execute it and then strike this heir out, which has no effect
- * on granules that it has given away. */
+ * version does not do that. And the holder may execute it and then fence this standby, which has no effect on
+ * granules that it has already transferred. */
 void drops_heard(struct replica *e, int64_t sent_ms)
 {
     int64_t margin_ms =
@@ -203,8 +204,8 @@ static bool reach_closed(struct server *server, unsigned db, const struct group_
     return fits;
 }
 
-/* An estate may have been closed since reach_closed(). No item has left it yet, because that needs the gate.
- */
+/* A replica may have been closed since reach_closed(). No item has left it yet, because that needs the
+ * gate. */
 static void reach_open(struct server *server, unsigned db, const struct group_drop *drop)
 {
     struct replicas *all = server->standby->replicas;

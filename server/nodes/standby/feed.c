@@ -24,7 +24,7 @@ enum {
 struct feed_entry {
     struct feed_entry *next;
     uint64_t number;
-    struct journal_frame *frame; /* NULL: this is a will */
+    struct journal_frame *frame; /* NULL: this is a manifest */
     struct out manifest;
     uint64_t version;
 };
@@ -297,7 +297,7 @@ void feed_send(struct feed *f, struct worker *w)
 
 /* ---- answers ---- */
 
-/* The heir has read its clock before the answer was on its way. So its copies never live too long. */
+/* The standby read its clock before it sent the answer. So its copies never expire too late. */
 static void note_times(struct feed *f, const struct feed_message *m)
 {
     int64_t now_ms = clock_items().ms, trip_ms = now_ms - m->other_ms;

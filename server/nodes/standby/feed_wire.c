@@ -18,7 +18,7 @@ enum {
     FLUSHES_FOLLOW = UINT16_MAX, /* in place of a granule */
 };
 
-/* ---- the will ---- */
+/* ---- the manifest ---- */
 
 static uint8_t *put_holder(uint8_t *to, const struct holder *h)
 {
@@ -102,7 +102,7 @@ bool manifest_take(struct slice bytes, struct manifest *manifest)
 
         if (g == FLUSHES_FOLLOW)
             return take_flushes(at + 2, end, &manifest->flushes);
-        /* A lineage must be small enough to be raised. */
+        /* A data epoch must be small enough that it can still be raised. */
         if (g >= GRANULES_MAX || data_epoch.number > INT64_MAX / 2 || data_epoch.transfers > INT32_MAX / 2)
             return false;
         manifest->granules[g] = (struct manifest_entry){.data_epoch = data_epoch,

@@ -1,23 +1,26 @@
-/* feed_wire.h - the connection from a holder to its heir, and the messages on it.
+/* feed_wire.h - the replication protocol: the connection from a holder to its standby, and its messages.
  *
- * It begins as a data link with one frame, FEED (protocol/peer.h). Numbers are little-endian, and the number
- * in front of each field is its length in bytes:
+ * FEED and STATUS correspond to Redis's PSYNC and REPLCONF ACK. But here the holder opens the connection, and
+ * positions are message numbers instead of byte offsets.
+ *
+ * The connection begins as a data link with one frame, FEED (protocol/peer.h). Numbers are little-endian, and
+ * the number in front of each field is its length in bytes:
  *
  *   FEED       8 session   8 boots of the holder   8 bytes of its kept keys   1 enum feed_start
  *   then       8 length of the body   1 enum feed_kind   8 number   8 time   8 other time   body
  *
- * The holder numbers its RECORDS and WILLs from 1. `time` is the sender's clock of items. The holder's `other
- * time` says how far the heir's clock is ahead at least. The heir answers the FEED, and each time that bytes
- * arrive, with a STATUS. That has the last number which it has applied, and the last time which it has read.
- * After a new connection, the holder goes on behind that number.
+ * The holder numbers its RECORDS and MANIFESTs from 1. `time` is the sender's clock of items. The holder's
+ * `other time` is a lower bound for how far the standby's clock is ahead. The standby sends a STATUS in
+ * answer to the FEED, and whenever bytes arrive. It contains the last number that the standby has applied,
+ * and the last time that it has read. After a reconnect, the holder resumes after that number.
  *
  *   STATUS     1 enum feed_status   1 whether it wants no more copies   8 copies for which it had no room
  *              [1 enum feed_feature]
- *   WILL       4 strikes   8 host   1 is_second, then for each granule with a bequest:
- *              2 granule   8 number   8 founder   4 gifts   1 has_items   28 source   28 taker
+ *   MANIFEST   4 fence count   8 host   1 is_second, then for each granule with an entry:
+ *              2 granule   8 number   8 founder   4 transfers   1 has_items   28 source   28 recipient
  *              [2 FLUSHES_FOLLOW, then for each flushed database: 1 database   128 a bit for each granule]
  *
- * A standby of 0.2.0 sends no features. Only one with FEED_KNOWS_FLUSHES gets the last part of a WILL. */
+ * A standby of 0.2.0 sends no features. Only one with FEED_KNOWS_FLUSHES gets the last part of a MANIFEST. */
 #ifndef CORRAL_FEED_WIRE_H
 #define CORRAL_FEED_WIRE_H
 
@@ -38,8 +41,8 @@ enum feed_start {
 
 enum feed_status {
     FEED_GOES_ON,
-    FEED_OVER,    /* the heir does not know the session, or has closed the estate and may use it */
-    FEED_DELETED, /* it has deleted the estate */
+    FEED_OVER,    /* the standby does not know the session, or has closed the replica for a failover */
+    FEED_DELETED, /* it has deleted the replica */
     FEED_NO_ROOM  /* the same, for lack of memory */
 };
 

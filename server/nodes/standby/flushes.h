@@ -1,8 +1,9 @@
 /* flushes.h - remembers which databases a node has flushed while it transferred a granule.
  *
- * A recipient pulls no more items of a flushed database, because its donor may not have executed the flush.
- * Its standby must not pull them either after a failover, so the manifest lists these databases. The items of
- * the other databases stay protected. */
+ * The marks work like tombstones, but each covers a whole database of a granule. A recipient pulls no more
+ * items of a flushed database, because its donor may not have executed the flush. Its standby must not pull
+ * them either after a failover, so the manifest lists these databases. The items of the other databases stay
+ * protected. */
 #ifndef CORRAL_FLUSHES_H
 #define CORRAL_FLUSHES_H
 

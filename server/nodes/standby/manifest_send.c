@@ -1,6 +1,7 @@
-/* manifest_send.c - keeps this node's will and its notes in step with its routes. The control thread does
- * most of this. A will is queued behind all earlier changes and before all later ones, so it must be queued
- * before the routes that need it are published. */
+/* manifest_send.c - keeps this node's manifest and its notes consistent with its routes.
+ *
+ * The control thread does most of this. A manifest is queued after all earlier changes and before all later
+ * ones, so it must be queued before the routes that depend on it are published. */
 #include <string.h>
 
 #include "cluster/slot.h"
@@ -16,10 +17,10 @@
 
 static const struct holder nobody;
 
-/* ---- the will ---- */
+/* ---- the manifest ---- */
 
 /* If a source was removed, this node is about to serve keys without asking it. Not all of their changes have
- * records, so all replies wait until the heir knows. The caller holds the lock. */
+ * records, so all replies wait until the standby knows. The caller holds the lock. */
 static void tell_standbys(struct server *server, bool has_lost_source)
 {
     struct standby *s = server->standby;
@@ -190,8 +191,8 @@ static bool is_of_other_pull(void *arg, uint8_t db, struct slice name, const str
     return c->is_new[g] && c->next->source[g] != NOBODY;
 }
 
-/* The key belongs to items that another node has served since. Its frozen item is dropped when it arrives
- * again, or when the node that has got it confirms. */
+/* Another node has served the key's granule since, so the retained item is outdated. It is dropped when the
+ * key arrives again, or when its recipient confirms. */
 static bool is_of_other_items(void *arg, uint8_t db, struct slice name, const struct note *note)
 {
     const struct change *c = arg;
@@ -208,7 +209,7 @@ static bool is_guest_at_home(void *arg, uint8_t db, struct slice name, const str
     return note->party == PEER_BACK && routes_holder(c->next, slot_of_key(name)) == ROUTE_HERE;
 }
 
-/* This node is about to be the home of some of its frozen guests. Unless such a key is away, its next item
+/* This node is about to be the home of some of its retained guests. Unless such a key is away, its next item
  * would count as a guest. */
 static void forget_orphans(struct change *c)
 {
@@ -272,7 +273,7 @@ void standby_opens(struct server *server, const struct routes *next)
 
 /* ---- for worker 0 ---- */
 
-/* The heir must first know that the source has gone. */
+/* The standby must first know that the source has gone. */
 static bool is_after_its_pull(void *arg, uint8_t db, struct slice name, const struct note *note)
 {
     const struct change *c = arg;

@@ -1,8 +1,8 @@
-/* promotion.c - uses the estate of a dead node.
+/* promotion.c - promotes the replica of a dead node during a failover.
  *
- * If this node serves a granule with it, it *brings* the items into the databases of the clients: at once if
- * a request needs the key, and all others in the background. Guests and offered items go to the freezer
- * instead, from where other nodes get them. */
+ * If this node serves a granule from the replica, it *brings* the items into the databases of the clients: at
+ * once if a request needs the key, and all others in the background. Guests, and items that are offered to
+ * the recipient of a transfer, become retained items instead, which other nodes then fetch. */
 #include "cluster/slot.h"
 #include "protocol/key_names.h"
 #include "server/base/check.h"
@@ -19,7 +19,7 @@
 #include "server/nodes/standby/standby_inside.h"
 #include "server/nodes/standby/transitions.h"
 
-/* The parts of estates->inherited. */
+/* The parts of replicas->taken_over. */
 enum {
     OWNER = 31,
     IS_SOURCE = 32, /* PROMOTION_PULLED */
@@ -36,7 +36,7 @@ static struct replica *replica_of(struct replicas *all, unsigned owner)
 
 /* ---- for the control thread ---- */
 
-/* A process has several estates if it was wrongly taken for dead. The latest one counts. */
+/* A process has several replicas here if it was wrongly declared dead. The latest one counts. */
 static struct replica *find(struct replicas *all, const struct holder *dead, bool must_be_closed)
 {
     struct replica *found = NULL;
@@ -139,8 +139,8 @@ static bool is_of_offer(void *arg, uint8_t db, struct slice name, const struct n
     return note->party == PEER_TAKE && routes_granule(o->routes, slot_of_key(name)) == o->granule;
 }
 
-/* The taker has not confirmed all items. No sweep would find them, because this node has never served them.
- */
+/* The recipient has not confirmed all items. No sweep would find them, because this node has never served
+ * them. */
 static void end_offer(struct server *server, unsigned g)
 {
     struct offer offer = {atomic_load(&server->routes), g}; /* only this thread replaces the routes */
@@ -209,7 +209,7 @@ static void take_notes(struct server *server, struct replica *e, enum note_kind 
     out_free(&names);
 }
 
-/* Only this thread ends a legacy, so the estates stay without the lock. */
+/* Only this thread ends a promotion, so the replicas cannot be freed while it works without the lock. */
 void promotion_take_notes(struct server *server, const struct routes *next)
 {
     struct replicas *all = server->standby->replicas;
@@ -251,7 +251,7 @@ static bool take_from(struct worker *w, uint8_t db, const struct key *key, struc
     return found;
 }
 
-/* Removes the item from the estate. Returns true if `carried` has it now; that may be NULL. A key that has
+/* Removes the item from the replica. Returns true if `carried` has it now; that may be NULL. A key that has
  * just become a kept one may be there twice. */
 static bool take_out(struct worker *w, unsigned owner, const struct key *key, struct carried *carried)
 {
@@ -265,7 +265,8 @@ static bool is_guest(struct replicas *all, unsigned owner, const struct key *key
     return notes_get(replica_of(all, owner)->notes, NOTE_GUEST, key, NULL);
 }
 
-/* If this node had given the granule to the dead one, it may have frozen items that have never arrived. */
+/* If this node had transferred the granule to the dead one, it may still retain items that never arrived
+ * there. */
 static void restore_retained(struct worker *w, const struct key *key)
 {
     if (!retention_has(w->server, key, PEER_TAKE))
@@ -335,8 +336,8 @@ void standby_retain(struct worker *w, const struct key *key)
 
 /* ---- the guests of a dead joint node ---- */
 
-/* Returns true if this node is the home of the key. After a gift or a lapse of the lease, this is still true
- * if the node has the key's item, or has granted this stay itself. */
+/* Returns true if this node is the home of the key. After a transfer or a lapse of the lease, this is still
+ * true if the node has the key's item, or has granted this stay itself. */
 static bool is_home_of(struct worker *w, const struct key *key, uint64_t stay)
 {
     struct standby *s = w->server->standby;
@@ -352,7 +353,7 @@ static bool is_home_of(struct worker *w, const struct key *key, uint64_t stay)
     return s->manifest.granules[g].has_items;
 }
 
-/* The key may have gone home and come here since, or this node may have it frozen for a later stay. */
+/* The key may have gone home and come here since, or this node may retain it for a later stay. */
 static void adopt(struct worker *w, struct replica *e, const struct key *key)
 {
     struct server *server = w->server;

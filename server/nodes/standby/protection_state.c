@@ -19,7 +19,8 @@ static enum protection_gap gap_without_standby(const struct standby *s)
     return replication_lacks_room(s) ? GAP_NO_ROOM : s->is_mixed ? GAP_OTHER_NODE : GAP_NO_STANDBY;
 }
 
-/* Clients got their replies for inherited items long ago, so nothing else waits until the heir has them. */
+/* Writes of the items that this node has taken over were acknowledged long ago. So no reply waits until its
+ * own standby has them. */
 static bool is_recovering(const struct server *server, const struct feed *standby_node)
 {
     const struct standby *s = server->standby;
@@ -126,7 +127,7 @@ void standby_protection(struct server *server, struct protection *out)
         memcpy(out->standby_node, standby_node->address, sizeof out->standby_node);
 }
 
-/* ---- what the heir may lack ---- */
+/* ---- what the standby may lack ---- */
 
 void standby_on_missing_note(struct server *server, const struct key *key)
 {

@@ -1,4 +1,4 @@
-/* replica.c - the heir's thread: applies the feeds of other nodes to their estates, and frees these. */
+/* replica.c - the standby's thread: applies the feeds of other nodes to their replicas, and frees these. */
 #include "server/nodes/standby/replica.h"
 
 #include <stdlib.h>
@@ -24,7 +24,7 @@ enum {
     MEASURE_MS = 1000,
     FREEING_MS = 2000,
     CLAIM_LEASES = 6,       /* after a holder's death, its granules are claimed within this time */
-    UNCONNECTED_MS = 10000, /* a holder that lives has struck this heir out by then */
+    UNCONNECTED_MS = 10000, /* by then, a holder that is alive has fenced this standby */
     SILENT_MS = 120000,     /* the same if its end of the connection may have gone unnoticed */
     SPARE_LEASES = 20,      /* longer than a holder defers a fence */
     RELIED_ON_MS = 1000,
@@ -115,8 +115,9 @@ static bool shed_spares(struct replicas *all)
     return some;
 }
 
-/* The holder of an estate with a will may have died, and then this is the only copy of its keys. So such an
- * estate ends only with a message that the holder sends from now on. The caller holds the lock. */
+/* If a replica has a manifest and its holder has died, it is the only copy of these keys. So such a replica
+ * is deleted only when a message that was sent after this moment shows that the holder is alive. The caller
+ * holds the lock. */
 static void shed_one(struct replicas *all)
 {
     struct replica *victim = NULL;
@@ -132,7 +133,7 @@ static void shed_one(struct replicas *all)
         victim->unwanted_ms = clock_items().ms;
 }
 
-/* The node's own keys go first, so this may give an estate up. */
+/* The node's own keys have priority, so this may delete a replica. */
 static void measure(struct replicas *all, bool must_shed)
 {
     struct server *server = all->server;
@@ -210,7 +211,7 @@ static bool on_note(void *arg, struct slice note)
     return notes_apply(e->notes, note);
 }
 
-/* ---- estates ---- */
+/* ---- replicas ---- */
 
 static void close_feed_conn(struct feed_conn *in)
 {
@@ -247,7 +248,7 @@ static void refuse(struct feed_conn *in, enum feed_status status)
         close_feed_conn(in);
 }
 
-/* No other thread uses a void estate. */
+/* No other thread uses a void replica. */
 static void free_replica(struct replicas *all, struct replica *e)
 {
     if (e->feed_conn != NULL)
@@ -321,7 +322,7 @@ static void abandon(struct replica *e, enum feed_start start)
         e->spare_ms = clock_ticks_ms();
 }
 
-/* Returns the open estate of this session. A process that begins a new one has given up the others. */
+/* Returns the open replica of this session. A process that begins a new one has given up the others. */
 static struct replica *find_session(struct replicas *all, const struct holder *holder, uint64_t session,
                                     enum feed_start start)
 {
@@ -339,7 +340,7 @@ static struct replica *find_session(struct replicas *all, const struct holder *h
     return found;
 }
 
-/* The holder was taken for dead. A second estate of it could not be offered while the first one is. */
+/* The holder was declared dead. A second replica of it could not be offered while the first one is. */
 static bool uses_replica_of(struct replicas *all, const struct holder *holder)
 {
     LOCKED(&all->lock);
@@ -451,7 +452,7 @@ static enum feed_status take(struct replicas *all, struct replica *e, const stru
     return m->kind == FEED_MANIFEST ? take_manifest(all, e, m->body) : take_records(all, e, m);
 }
 
-/* Returns false if the estate takes no more messages. */
+/* Returns false if the replica takes no more messages. */
 static bool take_all(struct replicas *all, struct feed_conn *in)
 {
     struct replica *e = in->replica;
@@ -651,7 +652,7 @@ void standby_adopt(struct conn *link, const struct handshake *handshake, struct 
     eventfd_write(s->replicas->eventfd, 1);
 }
 
-/* A holder that learns of the end needs no strike. */
+/* A holder that learns that its replica was deleted need not fence this standby. */
 static void give_up_all(struct replicas *all)
 {
     struct feed_conn *next;
@@ -740,7 +741,7 @@ void replicas_free(struct replicas **replicas)
     free(all);
 }
 
-/* A holder that is silent may be dead, and this node should then inherit before it leaves. */
+/* A silent holder may be dead, and this node should then take over before it leaves. */
 enum departure standby_departure(struct server *server)
 {
     struct replicas *all = server->standby != NULL ? server->standby->replicas : NULL;

@@ -1,9 +1,13 @@
-/* replica.h - what this node has as the heir of others; shared by replica.c, promotion.c and drops.c.
+/* replica.h - the standby's side of replication; shared by replica.c, promotion.c and drops.c.
+ *
+ * A replica is this node's copy of one holder's keys. Unlike a Redis replica, it serves no reads, and a node
+ * can have several of them beside its own keys.
  *
  * Rules:
- * 1. Only the heir's thread creates, changes and frees an estate, until another thread closes it.
- * 2. An estate is closed only between two messages, so it has whole groups.
- * 3. Its items end REPLICA_LATE_MS after the originals. So a change that comes late still finds its key. */
+ * 1. Only the standby's thread creates, changes and frees a replica, until another thread closes it.
+ * 2. A replica is closed only between two messages, so it never has a part of an atomic request.
+ * 3. Its items expire REPLICA_LATE_MS after the originals. So a change that comes late still finds its
+ *    key. */
 #ifndef CORRAL_REPLICA_H
 #define CORRAL_REPLICA_H
 
@@ -19,19 +23,19 @@ enum replica_state { REPLICA_FREE, REPLICA_OPEN, REPLICA_CLOSED, REPLICA_VOID };
 
 struct replica {
     enum replica_state state;
-    enum feed_status end; /* what the holder is told about a void estate */
+    enum feed_status end; /* the status that the holder gets for a void replica */
     struct server *server;
     unsigned owner; /* see handover/hidden.h */
     struct holder holder;
     uint64_t session, applied;
     bool is_applying;
-    int64_t unwanted_ms;       /* see shed_one(); on the clock of items, or 0. Only for the heir's thread */
+    int64_t unwanted_ms; /* see shed_one(); on the clock of items, or 0. Only for the standby's thread */
     struct manifest *manifest; /* NULL: none has come yet */
     struct notes *notes;
     struct replay *replay;
     struct feed_conn *_Atomic feed_conn; /* its connection, or NULL */
     _Atomic int64_t heard_ms, needed_ms; /* on the steady clock */
-    unsigned uses;                       /* granules with a legacy */
+    unsigned uses;                       /* granules for which it is promoted */
     bool has_guests_to_adopt;
     bool is_abandoned;  /* its holder has fenced it, and has begun a new full sync with this node */
     bool is_superseded; /* a later full sync is complete */
@@ -47,7 +51,7 @@ struct replica {
     /* ---- drops.c ---- */
     struct doubtful_drop *drops;
     size_t drops_bytes;
-    struct drop_scan *scan; /* applies drops that have left the list. Only the heir's thread changes it */
+    struct drop_scan *scan; /* applies drops that have left the list. Only the standby's thread changes it */
     struct recent_drop {
         uint64_t hash;
         int64_t ms;
@@ -64,11 +68,12 @@ struct replica {
 struct replicas {
     pthread_mutex_t lock;
     struct replica all[HIDDEN_REPLICAS];
-    /* For each granule that this node serves with an estate: its owner, and the flags of promotion.c. */
+    /* For each granule that this node serves from a replica: that replica's `owner`, and the flags of
+     * promotion.c. */
     _Atomic uint8_t taken_over[GRANULES_MAX];
     uint8_t searched[GRANULES_MAX];       /* only for worker 0: the owner whose search includes the granule */
     bool has_notes_to_take[GRANULES_MAX]; /* only for the control thread */
-    _Atomic bool is_brought[GRANULES_MAX]; /* the control thread is about to end its legacy */
+    _Atomic bool is_brought[GRANULES_MAX]; /* the control thread is about to end its promotion */
     _Atomic bool has_promotions;
     _Atomic bool must_shed, is_full;
     _Atomic uint64_t copies, prolonged; /* not counted by a worker yet */
@@ -84,7 +89,7 @@ struct replicas {
     struct feed_conn *arrived, *feed_conns;
     uint64_t demands;
     int64_t ticked_ms, measured_ms;
-    int64_t freed_ms; /* when the last estate was freed. The store counts its bytes a little longer */
+    int64_t freed_ms; /* when the last replica was freed. The store counts its bytes a little longer */
 };
 
 /* ---- replica.c ---- */
@@ -104,10 +109,11 @@ void drops_came(struct replica *replica, unsigned db, const struct group_drop *d
 void drops_heard(struct replica *replica, int64_t sent_ms);
 /* Applies the drops that the holder may have missed. Returns false if some have to wait for a scan. */
 bool drops_apply(struct replica *replica);
-/* For the heir's thread: closes a replica with too many such drops, and begins the scan if one is needed. */
+/* For the standby's thread: closes a replica with too many such drops, and begins the scan if one is
+ * needed. */
 void drops_tend(struct replica *replica);
 void drops_forget(struct replica *replica);
-/* For the heir's thread, without the lock: continues all scans. Returns true if some are not finished. */
+/* For the standby's thread, without the lock: continues all scans. Returns true if some are not finished. */
 bool drops_scan(struct replicas *replicas);
 
 /* ---- replica_aside.c; for the thread that frees replicas ---- */
@@ -119,7 +125,7 @@ bool replica_set_aside(struct replica *replica);
 
 /* ---- promotion.c ---- */
 
-/* For the control thread: takes over the notes of the granules that this node has just inherited. */
+/* For the control thread: adopts the notes of the granules that this node has just taken over. */
 void promotion_take_notes(struct server *server, const struct routes *next);
 /* For worker 0. Returns true if it has more to do. */
 bool promotion_turn(struct worker *w);

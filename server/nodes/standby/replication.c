@@ -1,5 +1,5 @@
-/* replication.c - chooses this node's heir, binds it, changes it, and strikes it out; "The feed" in
- * cluster/REPLICATION.md. */
+/* replication.c - chooses this node's standby, gets it in sync, replaces it, and fences it. See "How a
+ * standby gets in sync" and "Why is a stale replica never promoted?" in cluster/REPLICATION.md. */
 #include "cluster/standby_placement.h"
 #include "server/base/check.h"
 #include "server/base/gate.h"
@@ -13,7 +13,7 @@
 #include "server/nodes/standby/transitions.h"
 
 enum {
-    STEADY_MS = 500,  /* a working heir is replaced only if another one has been better for so long */
+    STEADY_MS = 500,  /* a working standby is replaced only if another node has been better for so long */
     FAILED_MS = 1000, /* until a node that has failed is asked again */
     NO_ROOM_MS = 4000,
     NO_ROOM_DOUBLINGS = 4,
@@ -142,7 +142,7 @@ static void defer_fence(struct worker *w, struct feed *older)
     fence_set_state(s, FENCING_AWAITS_SYNC);
 }
 
-/* New lineages make the wills of both heirs worthless. */
+/* Raising the data epochs fences both standbys, because it outdates both manifests. */
 static void fencing(struct worker *w, struct feed *failed)
 {
     struct standby *s = w->server->standby;
@@ -216,9 +216,9 @@ static void dismiss(struct feed *f)
     feed_set_state(f, FEED_DISMISSED);
 }
 
-/* ---- a new heir ---- */
+/* ---- a new standby ---- */
 
-/* The walk lacks the notes and the frozen items, so they follow now. */
+/* The full sync leaves out the notes and the retained items, so they are sent now. */
 static void bind_standby(struct worker *w, struct feed *f)
 {
     struct standby *s = w->server->standby;
@@ -250,7 +250,8 @@ static void tell_first_manifest(struct worker *w, struct feed *f, bool is_second
         n->until_ms = 0;
 }
 
-/* While two heirs have the will, each might inherit some granules. So both must have exactly the same. */
+/* While two standbys have the manifest, each might take over some granules. So both must have exactly the
+ * same changes. */
 static void begin_change(struct worker *w, struct feed *old, struct feed *f)
 {
     struct standby *s = w->server->standby;
@@ -408,7 +409,7 @@ static bool is_for(const struct feed *f, const struct view *view, uint16_t membe
            f->standby_node.boots == routes_boots(&view->members[member]);
 }
 
-/* A node that stops, or has just seen another one come, keeps its heir if that goes on. */
+/* A working standby stays if this node is stopping, or if a better candidate has only just appeared. */
 static uint16_t best_standby(struct worker *w, const struct routes *r)
 {
     struct standby *s = w->server->standby;
@@ -559,8 +560,8 @@ enum fence_task standby_fence_task(struct server *server)
     return s->deferred_ms != 0 ? FENCE_BY_TRANSFER : FENCE_AT_ONCE;
 }
 
-/* A granule that was given away has no new lineage. If the heir lacks its last changes, no client may learn
- * of them. */
+/* A fence does not raise the data epoch of a granule that was already transferred. So if the standby lacks
+ * the last changes of that granule, no client may see them. */
 void standby_fenced(struct server *server)
 {
     struct standby *s = server->standby;

@@ -1,20 +1,23 @@
-/* standby.h - the option standby: another node, the *heir*, has a replica of this node's keys.
+/* standby.h - the option standby: synchronous primary-backup replication.
  *
- * cluster/REPLICATION.md explains the protocol and its words. Each node has both roles:
+ * Another node, the *standby*, has a replica of this node's keys, and takes over if this node crashes. Unlike
+ * in Redis Cluster, a write of a kept key is acknowledged only when the in-sync standby has it, and an
+ * outdated replica is never promoted. cluster/REPLICATION.md explains the protocol and its terms. Each node
+ * has both roles:
  *
- *   as a holder   feed.c        one heir: its connection, and the messages that it has not confirmed
- *                 replication.c  chooses heirs, binds them, changes them, and strikes them out
- *                 manifest_send.c    keeps the will and the notes in step with the routes
- *                 async_copy.c      copies the keys that are not kept
- *                 protection_state.c   says whether the kept keys are protected
- *                 transitions.c checks the states of feeds, fences and replicas
- *   as an heir    replica.c     a thread that applies the feeds of other nodes
- *                 drops.c       lets FLUSHALL and INVALIDATE reach them
- *                 drop_scan.c   applies INVALIDATEs for which the store has no room
- *                 promotion.c      uses an estate when its holder is dead
+ *   as a holder    feed.c              the connection to one standby, and its unconfirmed messages
+ *                  replication.c       chooses standbys, gets them in sync, replaces and fences them
+ *                  manifest_send.c     keeps the manifest and the notes consistent with the routes
+ *                  async_copy.c        copies the keys that are not kept
+ *                  protection_state.c  says whether the kept keys are protected
+ *                  transitions.c       checks the states of feeds, fences and replicas
+ *   as a standby   replica.c           a thread that applies the feeds of other nodes
+ *                  drops.c             applies FLUSHALL and INVALIDATE to the replicas
+ *                  drop_scan.c         applies INVALIDATEs for which the store has no room
+ *                  promotion.c         promotes a replica when its holder is dead
  *
- * Worker 0 does the holder's work. The heir has a thread of its own, because a script may wait for a node
- * whose answer waits for this heir. */
+ * Worker 0 does the holder's work. The standby's work has a thread of its own, because a script may wait for
+ * a node whose answer waits for this standby. */
 #ifndef CORRAL_STANDBY_H
 #define CORRAL_STANDBY_H
 
@@ -70,7 +73,7 @@ void standby_takes_over(struct server *server, unsigned granule, const struct ho
 /* The control thread calls these before and after handover_before(). */
 void standby_before_routes(struct server *server, const struct routes *next);
 void standby_opens(struct server *server, const struct routes *next);
-/* For a node that stops: says whether other nodes still rely on it as their heir. */
+/* For a node that stops: says whether other nodes still rely on it as their standby. */
 enum departure standby_departure(struct server *server);
 
 #endif

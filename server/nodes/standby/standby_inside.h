@@ -1,6 +1,6 @@
 /* standby_inside.h - what the files of this folder share.
  *
- * Locks are taken in this order: gate, `lock` of struct standby or of struct estates, the others. */
+ * Locks are taken in this order: gate, `lock` of struct standby or of struct replicas, the others. */
 #ifndef CORRAL_STANDBY_INSIDE_H
 #define CORRAL_STANDBY_INSIDE_H
 
@@ -10,7 +10,7 @@
 
 enum { FEEDS = 2, COOLDOWNS = 8 };
 
-/* A node that has failed as an heir, and is not asked again at once. */
+/* A node that has failed as a standby, and is not chosen again for a while. */
 struct cooldown {
     struct holder node;
     int64_t until_ms;
@@ -37,25 +37,25 @@ struct standby {
     enum fence_state fencing;
     int64_t deferred_ms; /* since when a fence is deferred although there is a quorum; 0: none is deferred */
     int64_t doubted_ms;  /* when the death of the failed standby was last in doubt */
-    struct feed *successor;   /* the second feed with a will, while the heir changes */
-    bool has_passed_manifest; /* its barrier is behind that will */
+    struct feed *successor;   /* the second feed with a manifest, while the standby is replaced */
+    bool has_passed_manifest; /* its barrier is behind that manifest */
     struct cooldown cooldown[COOLDOWNS];
-    struct node_id wanted; /* the best heir, and since when */
+    struct node_id wanted; /* the best standby, and since when */
     int64_t wanted_ms, ticked_ms;
-    _Atomic bool is_mixed; /* some node cannot be an heir */
+    _Atomic bool is_mixed; /* some node cannot be a standby */
 
     /* ---- manifest_send.c ---- */
     struct manifest manifest;
-    uint64_t version;                    /* of the will */
-    uint64_t renamed;                    /* the last version with a lineage that no earlier will covers */
+    uint64_t version;                    /* of the manifest */
+    uint64_t renamed;                    /* the last version with a data epoch that no earlier one covers */
     uint64_t yielded;                    /* the last version in which a granule was given away */
     bool manifest_counts, is_recovering; /* see struct manifest_news */
     bool has_quorum;                     /* the same */
-    uint64_t recovered_version;          /* of the will, when the last recovery ended */
+    uint64_t recovered_version;          /* of the manifest, when the last recovery ended */
     uint64_t recovered_group;            /* of the journal, at the same moment */
     uint32_t opened[GRANULES_MAX];       /* the `items` with which this node has last served each granule */
     bool has_source[GRANULES_MAX];
-    bool is_spoilt[GRANULES_MAX]; /* the heir must not pull from the source */
+    bool is_spoilt[GRANULES_MAX]; /* the standby must not pull from the source */
     unsigned spoilt;              /* how many are */
     struct store_local *local;    /* for the control thread */
 
@@ -65,13 +65,13 @@ struct standby {
     int64_t since_ms;
     _Atomic bool may_lack_notes;   /* some kept keys may be away or guests without a note */
     _Atomic uint64_t keep_version; /* for which that was last checked */
-    bool lacks_retained;           /* some frozen item comes from an estate */
+    bool lacks_retained;           /* some retained item comes from a replica */
 
     struct async_copy *async_copy; /* NULL: only kept keys have a replica */
     struct replicas *replicas;
 };
 
-/* Worker 0 calls this when more groups of the journal are settled. */
+/* Worker 0 calls this when more groups of the journal are committed. */
 void standby_on_committed(struct server *server);
 /* This node has flushed a database, which may be STORE_ALL_DATABASES. */
 void manifest_note_flush(struct server *server, unsigned db);
@@ -88,13 +88,13 @@ bool replication_turn(struct worker *w);
 void replication_tick(struct worker *w);
 /* The connection of this feed is ready. */
 void replication_hear(struct server *server, struct feed *feed);
-/* Returns the heir that would inherit now, or NULL. */
+/* Returns the standby that would take over if this node crashed now, or NULL. */
 struct feed *replication_standby(struct standby *s);
 bool replication_lacks_room(const struct standby *s);
 
 /* ---- protection_state.c ---- */
 
-/* Call it with the lock, after anything has changed, and before that settles replies. */
+/* Call it with the lock after each change of state, before that change releases any replies. */
 void protection_state_update(struct server *server);
 void protection_state_tick(struct worker *w);
 

@@ -1,7 +1,8 @@
 /* transitions.h - the three state machines of replication, and the rules that connect them.
  *
- * Every change of a state goes through these functions. They end the process if a transition or a rule is
- * broken, because the node could otherwise acknowledge a write that a failover would lose. */
+ * These are run-time assertions of the protocol's invariants. Every change of a state goes through these
+ * functions. They end the process if a transition or a rule is broken, because the node could otherwise
+ * acknowledge a write that a failover would lose. */
 #ifndef CORRAL_TRANSITIONS_H
 #define CORRAL_TRANSITIONS_H
 

@@ -25,7 +25,7 @@ enum keep_note {
 struct keep_notes {
     uint8_t what; /* bits of enum keep_note, for the open edit */
     bool had;     /* the watcher knew the key when this edit began */
-    /* The highest number of an unsettled change that this thread has made or met. 0: none. */
+    /* The highest number of an uncommitted change that this thread has made or met. 0: none. */
     uint64_t seen;
     uint64_t open_shards; /* see store_wait_for_edits() */
     /* These three belong to the watcher. */
@@ -41,7 +41,7 @@ struct keep_watcher {
     void (*removed)(void *arg, struct store_edit *edit);
     /* store_edit_write() has written to an existing string. `written` follows when the edit ends. */
     void (*wrote)(void *arg, struct store_edit *edit, size_t offset, struct slice bytes);
-    /* Returns the number of the last change of this key, or a higher one. 0: it is settled. */
+    /* Returns the number of the last change of this key, or a higher one. 0: it is committed. */
     uint64_t (*unsettled)(void *arg, uint64_t hash);
     void *arg;
 };
@@ -59,7 +59,7 @@ static inline bool store_edit_is_watched(const struct store_edit *edit)
     return __builtin_expect((edit->marks & MARK_WATCHED) != 0, 0);
 }
 
-/* Returns true if this thread has made or met a change that is not settled. */
+/* Returns true if this thread has made or met a change that is not committed. */
 bool store_local_met_kept(const struct store_local *local);
 /* Readers take no lock, so they can see a change before its edit has ended and reported it. This waits for
  * the edits that this thread has met. Returns false if there were none. */
@@ -82,7 +82,7 @@ void store_end_moves(struct store *store);
 
 /* Computes the table again. The caller holds marks_lock. */
 void keep_watch_refresh(struct store *store);
-/* Notes that this thread has met the key, if its last change is not settled. */
+/* Notes that this thread has met the key, if its last change is not committed. */
 void keep_watch_look(const struct store *store, struct store_local *local, uint64_t hash);
 /* Call these if the key has MARK_KEPT. */
 void keep_watch_begin(struct store_edit *e);

@@ -1,7 +1,8 @@
 /* moved.h - what the store offers for items that move to another node, or to the save-file and back.
  *
- * A *lasting* item is one that the store never evicts: a kept one, any item with noeviction, and one without
- * an expiry if only expiring items are evicted. Such an item must not move to a node without room for it. */
+ * An *unevictable* item is one that the store never evicts: a kept one, any item with noeviction, and one
+ * without an expiry if only expiring items are evicted. Such an item must not move to a node without room for
+ * it. */
 #ifndef CORRAL_STORE_MOVED_H
 #define CORRAL_STORE_MOVED_H
 
@@ -17,11 +18,11 @@ enum store_rank {
 /* Returns the rank of the item that was found or is in its grace. */
 uint8_t store_edit_rank(struct store_edit *edit);
 
-/* Returns true if an item with this key is a lasting one. `expires` says whether it has an expiry. */
+/* Returns true if an item with this key is an unevictable one. `expires` says whether it has an expiry. */
 bool store_is_unevictable(const struct store *store, unsigned db, struct slice name, bool expires);
-/* Returns true if the store may have lasting items beside others. */
+/* Returns true if the store may have unevictable items beside others. */
 bool store_has_both_kinds(const struct store *store);
-/* Returns how many more bytes of lasting items fit if all other items are evicted, and if the store may
+/* Returns how many more bytes of unevictable items fit if all other items are evicted, and if the store may
  * exceed its limit by `beyond`. keep-memory does not count. The caller must have no open edit. */
 uint64_t store_room_for_unevictable(struct store *store, uint64_t beyond);
 

@@ -1,8 +1,8 @@
 /* holdings.h - what the nodes of a cluster hold at one moment, and how much room they have.
  *
- * *Lasting* keys are those that a node never evicts: kept ones, all keys with noeviction, and those without a
- * TTL with a volatile- policy. Messages call all of them kept. Only fields that older nodes have are needed.
- */
+ * *Unevictable* keys are those that a node never evicts: kept ones, all keys with noeviction, and those
+ * without a TTL with a volatile- policy. Messages call all of them kept. Only fields that older nodes have
+ * are needed. */
 #ifndef CORRAL_TOOL_HOLDINGS_H
 #define CORRAL_TOOL_HOLDINGS_H
 
@@ -20,7 +20,7 @@ struct holding {
     bool asks_for_room;                   /* false: an older node, which drops what keep-memory refuses */
     bool has_options;                     /* the next three fields are known */
     double handover_rate, drain_timeout_s;
-    bool appends;                  /* appendonly has all its lasting keys */
+    bool appends;                  /* appendonly has all its unevictable keys */
     bool saves;                    /* it has a save-file, and writes it if no node takes its keys */
     double lost, emptied, expired; /* counters: keys lost on their way, granules taken without keys */
 };

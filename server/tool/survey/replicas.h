@@ -10,7 +10,7 @@ void replicas_show(struct node *node, const redisReply *info, const redisReply *
 
 /* Waits until all nodes that answer are protected, or until it is clear that more waiting will not help. In
  * that case it prints the reason, unless it is in `*said`, a set of reasons that begins as 0. Returns false
- * if an heir was still receiving keys after `timeout_s`. */
+ * if a standby was still receiving keys after `timeout_s`. */
 bool replicas_await(const struct listed_members *members, const char *password, long timeout_s,
                     unsigned *said);
 

@@ -1,5 +1,5 @@
-/* voters.h - reads from a node's INFO how many voters answer it. Voters (called seats in the code) decide
- * which node serves which keys. */
+/* voters.h - reads from a node's INFO how many voters answer it. Voters decide which node serves which keys.
+ * The fields of INFO about them begin with `cluster_seats` or `cluster_seat0`. */
 #ifndef CORRAL_VOTERS_H
 #define CORRAL_VOTERS_H
 

@@ -12,7 +12,7 @@
 #include "server/nodes/locations/joint_keys.h"
 
 enum {
-    ORPHAN_MS = 300, /* a frozen guest is usually confirmed within this time */
+    ORPHAN_MS = 300, /* a retained guest is usually confirmed within this time */
     ORPHANS = 1024,  /* in each tick */
     MAX_WAIT_MS = 2000,
 };
@@ -183,7 +183,7 @@ static void drop_orphan(struct worker *w, uint8_t db, struct slice name, int64_t
         retention_drop(w->server, w->exec.local, &key);
 }
 
-/* A home of an older version answers nothing, and cannot have inherited a note. */
+/* A home of an older version answers nothing, and cannot have got a note by a failover. */
 static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
 {
     struct question *q = arg;

@@ -2,8 +2,8 @@
  * (cluster/REPLICATION.md).
  *
  * Such a guest has a NOTE_GUEST from its arrival until its home has confirmed that it is back. If this node
- * must not serve it any more, it is frozen, and is an *orphan* until some node asks for it. All functions do
- * nothing harmful without the option standby. */
+ * must not serve it any more, it becomes a retained item, and is an *orphan* until some node asks for it. All
+ * functions do nothing harmful without the option standby. */
 #ifndef CORRAL_HOSTING_H
 #define CORRAL_HOSTING_H
 
@@ -18,13 +18,13 @@ static inline bool is_host(uint64_t number)
 
 /* Returns the host that asks for this key, or 0 if its stay needs no notes. */
 uint64_t hosting_for(struct worker *w, uint8_t db, struct slice name);
-/* Stores a guest, and its note if `host` is not 0. `parcel` is NULL if the key has no item. Returns false if
- * memory is short. */
+/* Stores a guest, and its note if `host` is not 0. `wire_item` is NULL if the key has no item. Returns false
+ * if memory is short. */
 struct wire_item;
 bool hosting_store(struct worker *w, const struct key *key, const struct wire_item *wire_item,
                    uint64_t settled, uint64_t host, uint64_t stay);
-/* Removes the item of a guest that this node does not serve. With a valid note, it is frozen. Call it inside
- * the gate, and before the guest is forgotten. */
+/* Removes the item of a guest that this node does not serve. If its note is valid, the item is retained. Call
+ * it inside the gate, and before the guest is forgotten. */
 void hosting_put_away(struct server *server, struct store_local *local, const struct key *key);
 
 /* Answers a BACK that names a host. `keys` is the rest of its body. */
@@ -39,8 +39,8 @@ void hosting_tick(struct worker *w);
 bool hosting_holds_on(struct server *server);
 /* The same for a reason that does not end when the guests have gone. */
 bool hosting_must_stay(struct server *server);
-/* Returns true while homes may ask this node for the guests of a dead joint node. No will names that host,
- * and no heir gets these items. */
+/* Returns true while homes may ask this node for the guests of a dead joint node. No manifest lists that
+ * host, and these items are not replicated. */
 bool hosting_answers_for_dead(struct server *server);
 
 #endif

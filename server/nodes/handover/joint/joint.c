@@ -320,7 +320,7 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
 
     if (answer->end == CALL_NOT_MINE && home != NOBODY && (l = links_find(w->links, home)) != NULL)
         l->refuses_guests_until = after(w->steady, (span){JOINT_CONNECT_MS});
-    /* The home may have died with the item frozen, and its heir will ask this host. */
+    /* The home may have died while it retained the item. Its standby will then ask this host. */
     if (q->host != 0 && (answer->end == CALL_LOST || answer->end == CALL_BUSY))
         joint_keys_host_stays(j, w->ticks_ms + HOST_STAYS_LEASES * w->exec.options->cluster_lease_ms);
     grant.lists = valid && home != NOBODY && link_knows(links_find(w->links, home), PEER_KNOWS_SCANS);

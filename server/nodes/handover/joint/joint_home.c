@@ -69,7 +69,7 @@ static bool collect(struct joint_keys_back *back, uint8_t db, struct slice name,
     uint8_t *p;
 
     if (back->is_noted && routes_holder(r, slot_of_key(name)) != ROUTE_HERE)
-        return false; /* the heir of this node may need it */
+        return false; /* the standby of this node may need it */
     if (q == NULL &&
         (q = c->question = question_new(c->worker, member != NOBODY ? member : 0, back->process)) == NULL)
         return false;
@@ -88,7 +88,7 @@ static bool collect(struct joint_keys_back *back, uint8_t db, struct slice name,
 
 enum homecoming { COMES_BACK, NEVER_LEFT, IS_LOST };
 
-/* The frozen item is in the freezer, or in the estate of the previous home. */
+/* The old item is among this node's retained items, or in the replica of the previous home. */
 static void end_noted_stay(struct worker *w, const struct key *key, enum homecoming how,
                            const struct wire_item *wire_item, uint64_t settled)
 {
@@ -108,7 +108,7 @@ static void end_noted_stay(struct worker *w, const struct key *key, enum homecom
     journal_end_notes(server->journal, w->exec.local);
 }
 
-/* Handles the answer for a noted key. `parcel` has only its `trip` if there is no item. */
+/* Handles the answer for a noted key. `wire_item` has only its `trip` if there is no item. */
 static void take_noted(struct question *q, const struct key *key, uint64_t number, bool is_gone,
                        enum taken_what what, const struct wire_item *wire_item)
 {
@@ -292,7 +292,7 @@ static bool send_item(struct worker *w, const struct node_question *q, const str
     return true;
 }
 
-/* The same for a key whose item is frozen here until the joint node's heir has it. */
+/* The same for a key whose item this node retains until the joint node's standby has it. */
 static bool send_noted(struct worker *w, const struct node_question *q, const struct key *key,
                        uint64_t number, struct out *out, size_t begun)
 {
@@ -482,7 +482,7 @@ enum peer_status joint_serve_spared(struct worker *w, const struct node_question
         joint_keys_want_back(w->server->joint_keys, db, name);
         out_append(out, &(uint8_t){hosting_is_needed(w, db, name)}, 1);
     }
-    journal_see_all(&w->exec); /* the heir must not think that these keys are still away */
+    journal_see_all(&w->exec); /* the standby must not think that these keys are still away */
     joint_call_back(w);
     return PEER_OK;
 }
@@ -572,7 +572,8 @@ void joint_follow(struct server *server, const struct routes *before, const stru
 
     if (joint_keys_sizes(server->joint_keys).away > 0)
         joint_keys_lose_all(server->joint_keys, has_moved, &move);
-    /* The heir of a joint node answers for it only for a while, even if its next process is back at once. */
+    /* After a joint node has crashed, its standby answers for it only for a while, even if the node restarts
+     * at once. */
     if (server->notes != NULL && now->moved[0] != before->moved[0])
         (void)joint_keys_want_all_back(server->joint_keys, joint_any_key, NULL);
 }

@@ -1,11 +1,11 @@
 /* joint_inside.h - what the files about the joint node share; see joint.h.
  *
- *   joint.c          finds out where keys are, and brings those of a request
+ *   joint.c           finds out where keys are, and brings those of a request
  *   joint_question.c  questions between nodes, and the items in their answers
- *   joint_home.c     the other side: sends keys away, and takes them back
- *   joint_script.c   brings keys that a script, or SORT, has not declared
- *   hosting.c        kept keys at the joint node, with the option standby
- *   joint_tidy.c     gives back what is not needed any more */
+ *   joint_home.c      the other side: sends keys away, and takes them back
+ *   joint_script.c    brings keys that a script, or SORT, has not declared
+ *   hosting.c         kept keys at the joint node, with the option standby
+ *   joint_tidy.c      gives back what is not needed any more */
 #ifndef CORRAL_JOINT_INSIDE_H
 #define CORRAL_JOINT_INSIDE_H
 
@@ -81,8 +81,8 @@ void joint_store_item(struct worker *w, const struct key *key, const struct wire
                       uint64_t settled);
 /* Counts a key whose item, if it had one, is lost, and notes this for CORRAL WHY. */
 void joint_note_lost(struct worker *w, const struct key *key);
-/* Reads what another node has sent for one key. `written` is that of the answer, and the times of the parcel
- * count from w->now. Returns false if the answer is malformed. */
+/* Reads what another node has sent for one key. `written` is that of the answer, and the times of the wire
+ * item count from w->now. Returns false if the answer is malformed. */
 bool joint_cut_item(struct worker *w, struct slice *bytes, instant written, const struct key *key,
                     enum taken_what *what, struct wire_item *wire_item);
 /* Removes the next key from the body of a BACK. */
@@ -138,8 +138,8 @@ void joint_waited_in_vain(struct exec *x, const struct command *c, const struct 
  * (locations/joint_keys.h) does not begin while slots move. Returns true if the request waits for this
  * reason. */
 bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq);
-/* Nor can it get a key from an answer that waits for the heir, because no worker would send that answer. Call
- * this when the request has become alone. Returns true if it waits for this reason. */
+/* Nor can it get a key from an answer that waits for the standby, because no worker would send that answer.
+ * Call this when the request has become alone. Returns true if it waits for this reason. */
 bool joint_script_lets_items_go(struct exec *x, const struct command *c, const struct request *rq);
 /* Returns true if such a script has waited for a while, so no more guests should leave before it has run. */
 bool joint_script_has_priority(const struct worker *w);

@@ -33,7 +33,7 @@ struct peer {
 
 struct waiting_client {
     post_address address;
-    uint64_t group; /* of the journal, which has to be settled; 0: the client waits for answers */
+    uint64_t group; /* of the journal, which has to be committed; 0: the client waits for answers */
 };
 
 /* What one worker knows. Only its own thread uses this. */
@@ -341,7 +341,7 @@ static enum writes_state state_now(struct exec *x, struct knowledge *k, bool wai
         return WRITES_IN_DOUBT;
     if (r == NULL || r->self == NOBODY || !follow_routes(k, r) || !k->is_whole)
         return WRITES_UNKNOWN;
-    /* In this order, because a strike also settles the changes, but ends the protection first. */
+    /* Check in this order, because a fence also commits the changes, but ends the protection first. */
     is_settled = s->journal_seen <= journal_committed(x->server->journal);
     if (!is_protected(x->server))
         return WRITES_UNKNOWN;

@@ -1,11 +1,11 @@
 /* protection_news.h - finds out for WAIT whether a client's writes of kept keys would survive a crash.
  *
- * A node that is protected (core/protection.h) has all its settled changes at its heir. So the writes are
+ * If a node is protected (core/protection.h), its standby has all its committed changes. So the writes are
  * safe if the nodes that have them are protected at some moment after them, and have not failed in between.
  * Each worker asks the other nodes with the message PROTECTION, and its clients share the answers.
  *
  * Rules:
- * 1. This node must be protected now, the client's changes must be settled, and all slots must be served.
+ * 1. This node must be protected now, the client's changes must be committed, and all slots must be served.
  * 2. Each other node must have said that it is protected. If the client has sent a write to that node since
  *    its last WAIT, or to a node that has passed writes on since then, only a question after the beginning of
  *    this WAIT counts. Otherwise, a recent one is enough, so a WAIT for local keys needs no message.

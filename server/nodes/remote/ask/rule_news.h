@@ -24,7 +24,7 @@ void rule_news_tick(struct worker *worker);
  * that, this node must not pull its keys, because it could evict some that should be kept. */
 bool rule_news_has_compared(struct server *server, const struct view_member *member);
 enum peer_standby { PEER_STANDBY_UNKNOWN, PEER_HAS_STANDBY, PEER_LACKS_STANDBY };
-/* Returns whether that node has the option standby, and a version that can be an heir. */
+/* Returns whether that node has the option standby, and a version that can be a standby. */
 enum peer_standby rule_news_standby_of(struct server *server, const struct view_member *member);
 /* Implements hooks.tell_rules. */
 void rule_news_tell(struct exec *x, const struct request *rq);

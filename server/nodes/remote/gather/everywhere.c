@@ -120,8 +120,8 @@ bool everywhere_serves(const struct exec *x)
     return true;
 }
 
-/* The heir of a node that has gone may have replied while it still expected that node to do it. That node may
- * also have gone before this request began, or its next process may have answered. */
+/* A node may have failed before it executed the command, while its standby has replied in the belief that it
+ * would. That node may also have failed before this request began, or its next process may have answered. */
 bool everywhere_ask_to_delete(struct exec *x, struct gather *g, const struct request *rq)
 {
     bool serves = everywhere_serves(x);

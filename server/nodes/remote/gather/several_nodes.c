@@ -345,7 +345,7 @@ static bool is_refused(struct exec *x, const struct gather *g, struct key_words 
 }
 
 /* A repeated MSET could replace a newer value of another client. A repeated DEL only causes a miss, unless
- * the item is lasting: a frozen node may pass on the first attempt long after the reply. */
+ * the item is unevictable: a frozen node may pass on the first attempt long after the reply. */
 static bool must_not_repeat(const struct exec *x, const struct command *command, const struct request *rq)
 {
     struct key_words keys = command_keys(command, rq);
