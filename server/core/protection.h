@@ -18,8 +18,8 @@ struct server;
     X(OFF, "standby-off", "the option standby is off")                                                       \
     X(NOT_STRICT, "not-strict", "the node serves without serving leases")                                    \
     X(NO_STANDBY, "no-heir", "no other node can keep a replica")                                             \
-    X(NO_ROOM, "no-room", "the heir has no memory for a replica")                                            \
-    X(COPYING, "copying", "the heir is still receiving the keys")                                            \
+    X(NO_ROOM, "no-room", "the standby has no memory for a replica")                                         \
+    X(COPYING, "copying", "the standby is still receiving the keys")                                         \
     X(OTHER_NODE, "other-node", "another node has an older version, or runs without standby")                \
     X(VOTERS, "voters", "too few other voters would confirm the replica")                                    \
     X(RECOVERING, "recovering", "the node is taking over keys after a failure")

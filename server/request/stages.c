@@ -359,7 +359,7 @@ static const struct stage {
     {SESSION_SUBSCRIBED | SESSION_MONITOR | SESSION_DEBUGS, false, check_session, "check_session", "allowed"},
     {SERVER_PAUSED, true, hold_back, "hold_back", "CLIENT PAUSE does not delay this request"},
     {SERVER_DISK, false, check_disk, "check_disk", "the journal's file does not delay this request"},
-    {SERVER_STANDBY, false, check_standby, "check_heir", "the heir does not delay this request"},
+    {SERVER_STANDBY, false, check_standby, "check_heir", "the standby does not delay this request"},
     {SERVER_CLUSTER, false, find_nodes, "find_nodes", NULL},
     {SESSION_MULTI, false, queue, "queue", "not queued"},
     {SERVER_CLUSTER, false, pass_on, "pass_on", "not forwarded"},

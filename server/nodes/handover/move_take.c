@@ -36,7 +36,7 @@ enum {
 };
 
 _Static_assert(2 * MAX_WAIT_MS < REPLY_CACHE_KEPT_MS,
-               "a giver must remember the floor of each late question");
+               "a donor must remember the floor of each late question");
 
 /* A process that this node has asked for items. It is forgotten when it has got the last receipt. */
 struct donor {

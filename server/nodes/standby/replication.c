@@ -153,7 +153,7 @@ static void fencing(struct worker *w, struct feed *failed)
     for (struct feed *f = s->feeds; f < s->feeds + FEEDS; f++) {
         if (f->state == FEED_UNUSED || !f->was_told)
             continue;
-        feed_fail(f, "the other heir has failed");
+        feed_fail(f, "the other standby has failed");
         feed_set_state(f, FEED_FENCED);
     }
     s->successor = NULL;

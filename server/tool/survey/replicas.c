@@ -146,7 +146,7 @@ bool replicas_await(const struct listed_members *members, const char *password, 
                 break;
         }
         if (f.gap == GAP_COPYING) {
-            fprintf(stderr, "corral: %s has not copied its kept keys to its heir within %ld s\n", m->label,
+            fprintf(stderr, "corral: %s has not copied its kept keys to its standby within %ld s\n", m->label,
                     timeout_s);
             return false;
         }
