@@ -1,5 +1,5 @@
-/* fuzz_feed.c - any bytes are cut into messages of a feed, and a will among them is refused or understood.
- * Writing and reading them again gives the same. */
+/* fuzz_feed.c - any bytes are cut into messages of a feed, and a manifest among them is refused or
+ * understood. Writing and reading them again gives the same. */
 #include "server/nodes/standby/feed_wire.h"
 #include "tests/fuzz/target.h"
 

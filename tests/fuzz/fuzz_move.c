@@ -1,5 +1,5 @@
 /* fuzz_move.c - any bytes are refused as a MOVE, or its head is skipped exactly: it concerns a key if the
- * question inside of it does. The head is longer if the nodes freeze their items. */
+ * question inside of it does. The head is longer if the nodes retain the items that they send. */
 #include "server/nodes/handover/move_inside.h"
 #include "tests/fuzz/target.h"
 

@@ -1,4 +1,4 @@
-/* fuzz_replica.c - any bytes are refused as records for an heir, or leave sound items. These are in hidden
+/* fuzz_replica.c - any bytes are refused as records for a standby, or leave valid items. These are in hidden
  * databases, and only those in the databases for kept keys are kept. */
 #include "server/collection/collection.h"
 #include "server/filter/bloom.h"

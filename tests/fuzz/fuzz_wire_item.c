@@ -1,9 +1,9 @@
-/* fuzz_wire_item.c - a parcel (an item on its way to another node) is refused, or writing it again gives the
- * same bytes. */
+/* fuzz_wire_item.c - a wire item (an item serialized for another node) is refused, or writing it again gives
+ * the same bytes. */
 #include "server/nodes/handover/move.h"
 #include "tests/fuzz/target.h"
 
-/* In the answer to a MOVE, a byte stands in front of each parcel. */
+/* In the answer to a MOVE, one byte precedes each wire item. */
 static void check_answer(struct slice rest)
 {
     static struct worker worker;

@@ -34,7 +34,7 @@ struct fleet_node {
     int64_t writes_us;
     bool disk_fails;      /* nothing is written until this is false again */
     int64_t *pulls_until; /* when the node will have pulled all items of the granule; 0: it has no source */
-    struct fleet_standby *standby; /* NULL: the node has no heir, and is none */
+    struct fleet_standby *standby; /* NULL: the node takes no part in replication */
     /* Only with `saves` or `standby`: the number of the last value in each granule, and the number that
      * identifies its items (see cluster_state). `file` is what the node has saved. */
     unsigned *value;
@@ -67,10 +67,9 @@ struct fleet {
     uint64_t epoch_fell;
     uint64_t events[MEMBER_CONFLICT + 1];
     bool forgets; /* nodes that start from now on have no state file, and another id each time */
-    bool standby; /* nodes that start from now on have heirs; see fleet_standbys.h */
-    unsigned promotions[PROMOTION_OFFERED +
-                        1]; /* how often an heir has used an estate for a granule in each way */
-    bool seedless;          /* nodes that start from now on have no seeds */
+    bool standby; /* nodes that start from now on have standbys; see fleet_standbys.h */
+    unsigned promotions[PROMOTION_OFFERED + 1]; /* granules for each kind of promotion */
+    bool seedless;                              /* nodes that start from now on have no seeds */
     bool saves; /* nodes have a save-file, and write a new value into each of their granules all the time */
     unsigned *written; /* the last value of each granule */
     unsigned lost,

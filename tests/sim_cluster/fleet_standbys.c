@@ -24,16 +24,16 @@ struct fleet_promotion {
 };
 
 struct fleet_standby {
-    /* As a holder. `estate` belongs to the heir, so it may be used only while that process runs. */
+    /* As a holder. `replica` belongs to the standby, so it may be used only while that process runs. */
     struct fleet_replica *replica;
     unsigned standby_node, standby_boots;
     int64_t heard_us;
     bool is_fencing;
     uint32_t fence_count;
-    /* As an heir. */
+    /* As a standby. */
     struct fleet_replica *replicas;
     struct fleet_promotion *promotions; /* for each granule */
-    /* As a taker: for each node, the count of strikes that came with its last answer. */
+    /* As a recipient: for each node, the fence count that came with its last answer. */
     uint32_t *fence_count_of;
 };
 
@@ -70,7 +70,7 @@ static bool can_talk(const struct fleet *f, unsigned a, unsigned b)
            world_connects(f->world, b, a);
 }
 
-/* ---- the heir ---- */
+/* ---- the standby ---- */
 
 static struct fleet_replica *add_replica(struct fleet_node *standby_node, const struct fleet_node *of)
 {
@@ -110,7 +110,7 @@ static void on_takes_over(void *owner, unsigned g, const struct holder *dead, en
     struct fleet_node *n = owner;
     const struct fleet_replica *e = find_replica(n, dead);
 
-    /* The claim must have come from this estate. Any other one may be outdated. */
+    /* The claim must have come from this replica. Any other one may be outdated. */
     CHECK(kind == PROMOTION_NONE || (e != NULL && e->is_closed && e->manifest[g].data_epoch.number > 0));
     n->standby->promotions[g] = (struct fleet_promotion){kind, kind != PROMOTION_NONE ? e : NULL};
     n->fleet->promotions[kind]++;
@@ -205,7 +205,7 @@ static bool is_able(void *arg, uint16_t member)
                     node_with(n->fleet, &cluster_state(n->cluster)->view->members[member].id));
 }
 
-/* A working heir stays, even if another node has become the usual one. */
+/* A working standby is kept, even if the placement now prefers another node. */
 static void choose_standby(struct fleet_node *n)
 {
     const struct cluster_state *state = cluster_state(n->cluster);
@@ -219,7 +219,7 @@ static void choose_standby(struct fleet_node *n)
     s->replica = add_replica(&n->fleet->nodes[s->standby_node], n);
 }
 
-/* Returns true if changes can be settled now. */
+/* Returns true if changes can be committed now. */
 static bool tend_standby(struct fleet_node *n)
 {
     struct fleet_standby *s = n->standby;

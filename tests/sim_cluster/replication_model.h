@@ -1,14 +1,14 @@
 /* replication_model.h - models of the protocols in cluster/REPLICATION.md, for search.h
  *
  * Each model has one granule or one key. Its file begins with what it assumes. All of them assume that the
- * feed works: an heir has some beginning of the journal, and a reply waits until all bound heirs have the
- * change. So a single step lets an heir catch up with its holder. */
+ * feed works: a standby has a prefix of the journal, and a reply waits until all in-sync standbys have the
+ * change. So a single step lets a standby catch up with its holder. */
 #ifndef CORRAL_TESTS_STANDBYS_MODEL_H
 #define CORRAL_TESTS_STANDBYS_MODEL_H
 
 #include "tests/sim_cluster/search.h"
 
-extern const struct model claim_model; /* which node the voters let serve a granule that is given away */
+extern const struct model claim_model; /* which node may serve a granule during a transfer */
 extern const struct model item_model;  /* an item that moves with its granule */
 extern const struct model guest_model; /* a key that goes to the joint node and back */
 extern const struct model fence_model; /* a holder that loses contact with its standby */

@@ -1,72 +1,73 @@
-/* replication_model_claim.c - which node the voters let serve a granule that is given away
+/* replication_model_claim.c - which node the voters let serve a granule during a transfer
  *
- * A giver serves a granule, and may give it to a taker. Each has an heir, and one of them may get a second
- * one. The next owner has no will. Voter 0 runs on the giver's node, and voter 1 on the taker's. Questions
- * arrive late or never. Clients write whenever a node may answer them, because this is the worst case.
+ * A donor serves a granule, and may transfer it to a recipient. Each has a standby, and one of them may get a
+ * second one. The next owner has no manifest. Voter 0 runs on the donor's node, and voter 1 on the
+ * recipient's. Requests to the voters arrive late or never. Clients write whenever a node may answer them,
+ * because this is the worst case.
  *
- * A fault is a strike, a new lineage without a strike, or a node that asks for the granule although its
- * holder lives. After the last kind, a grant may expire at any moment, and only safety is checked. In
- * addition, one node may crash while it is protected. Then the items must be served again.
+ * A fault is a fence, a new data epoch without a fence, or a node that claims the granule although its holder
+ * is alive. After the last kind, a grant may expire at any moment, and only safety is checked. In addition,
+ * one node may crash while it is protected. Then the items must be served again.
  *
- * Assumed: voters do not restart, and marks and clocks work (voter_game.h plays these). The items that the
- * taker pulls are current (replication_model_item.c). After a crash, a node that has to wait waits long
- * enough: the first heir has asked each voter by then. */
+ * Assumed: voters do not restart, and marks and clocks work (voter_game.h tests these). The items that the
+ * recipient pulls are current (replication_model_item.c). After a crash, a node that has to wait waits long
+ * enough: the first standby has asked each voter by then. */
 #include "tests/sim_cluster/replication_model.h"
 
 #include <stdint.h>
 
 #define MISTAKES(X)                                                                                          \
     X(NO_MISTAKE, "")                                                                                        \
-    X(ASKS_EARLY, "a node asks the voters before its heir has the will")                                     \
-    X(SAME_TRANSFERS, "a voter accepts only copies with the lineage that it has")                            \
-    X(ONE_TRANSFER, "a voter accepts copies with one more gift, but not with two")                           \
-    X(ANY_TRANSFERS, "a voter accepts copies with fewer gifts")                                              \
-    X(TRANSFER_WAITS, "copies with more gifts wait until the giver's grant has ended")                       \
-    X(NO_REFUSAL, "a voter that vouches for other items grants the granule to an heir")                      \
-    X(NO_TURNS, "the next owner does not wait for the heir")                                                 \
-    X(BOTH_STANDBYS, "the new heir does not wait for the old one")                                           \
-    X(NO_PAUSE, "a will changes while two heirs have one")                                                   \
+    X(ASKS_EARLY, "a node asks the voters before its standby has the manifest")                              \
+    X(SAME_TRANSFERS, "a voter accepts only replicas with its own data epoch")                               \
+    X(ONE_TRANSFER, "a voter accepts a replica that is one transfer ahead, but not two")                     \
+    X(ANY_TRANSFERS, "a voter accepts a replica that is some transfers behind")                              \
+    X(TRANSFER_WAITS, "a replica that is a transfer ahead waits until the donor's grant has ended")          \
+    X(NO_REFUSAL, "a voter that vouches for other items grants the granule to a standby")                    \
+    X(NO_TURNS, "the next owner does not wait for the standby")                                              \
+    X(BOTH_STANDBYS, "the new standby does not wait for the old one")                                        \
+    X(NO_PAUSE, "a manifest changes while two standbys have one")                                            \
     X(OWN_VOTER, "a node counts its own voter when it says that it is protected")                            \
-    X(LAGGING_VOTER, "a gift counts as protected although a voter lacks the lineage")                        \
-    X(TELLS_EARLY, "the taker gets the lineage before the giver's heir knows of the gift")                   \
-    X(NO_OFFER, "the giver does not offer its items to the next owner")                                      \
-    X(OFFERS_NEXT, "the giver offers its items with the taker's lineage")                                    \
-    X(NO_RENAME, "replies go on before the voters know the new lineage")                                     \
-    X(NO_RELEASE, "a node without a lease keeps its lineage at a strike")                                    \
-    X(KEEPS_REPLIES, "a strike releases the waiting replies of a granule that was given away")
+    X(LAGGING_VOTER, "a transfer counts as protected although a voter lacks the data epoch")                 \
+    X(TELLS_EARLY, "the recipient gets the data epoch before the donor's standby knows of the transfer")     \
+    X(NO_OFFER, "the donor does not offer its items to the next owner")                                      \
+    X(OFFERS_NEXT, "the donor offers its items with the recipient's data epoch")                             \
+    X(NO_RENAME, "replies resume before the voters know the new data epoch")                                 \
+    X(NO_RELEASE, "a node without a lease keeps its data epoch when it fences")                              \
+    X(KEEPS_REPLIES, "a fence releases the waiting replies of a granule that was transferred")
 enum { MISTAKES(MISTAKE_NAME) };
 
 enum { DONOR, RECIPIENT, DONORS_STANDBY, RECIPIENTS_STANDBY, SECOND_STANDBY, OWNER, NODES, NOBODY = NODES };
 enum { HOLDERS = 2, STANDBYS = 3, VOTERS = 3, MOST = 2 };
 
-/* A lineage is one byte: 3 bits for its number, 3 for its founder and 2 for its gifts. 0: none. */
+/* A data epoch is one byte: 3 bits for its number, 3 for its founder and 2 for its transfers. 0: none. */
 enum { TRANSFERS = 3, FOUNDER_SHIFT = 2, NUMBER_SHIFT = 5 };
 
 struct voter {
     uint8_t data_epoch, holder;
     bool vouches, dead;
-    uint8_t reserved; /* the heirs that wait for the end of the grant, one bit for each */
+    uint8_t reserved; /* the standbys that wait for the end of the grant, one bit for each */
 };
 
 struct node {
     uint8_t data_epoch; /* what it asks for */
-    uint8_t asked;      /* the last lineage that it has sent to the voters */
+    uint8_t asked;      /* the last data epoch that it has sent to the voters */
     uint8_t late;       /* the one before, which may still arrive */
-    uint8_t copied;     /* the lineage in its will, or in the giver's offer */
-    uint8_t since;      /* the lineage with which its tenure began */
+    uint8_t copied;     /* the data epoch in its manifest, or in the donor's offer */
+    uint8_t since;      /* the data epoch with which its serving lease began */
     uint8_t robbed;     /* the voters that have ended its grant before the time */
     bool serves, is_old, fence_count;
-    /* As an heir: */
+    /* As a standby: */
     uint8_t holder;
     bool bound, knows_transfer;
-    bool is_second; /* the will names an earlier heir */
+    bool is_second; /* the manifest names an earlier standby */
 };
 
 struct claim {
     uint8_t mistake, faults;
     struct voter voter[VOTERS];
     struct node node[NODES];
-    uint8_t transfer; /* the lineage for the taker */
+    uint8_t transfer; /* the data epoch for the recipient */
     bool transfer_taken, replica_offered;
     uint8_t dead;
     bool is_protected;
@@ -113,8 +114,8 @@ static bool is_free_at_once(const struct claim *c, const struct voter *e, unsign
            (has_copies(c, e, copied) && copied > e->data_epoch && c->mistake != TRANSFER_WAITS);
 }
 
-/* Counts the living voters, except `without`, that vouch for the node's present lineage. A node without items
- * needs only their grants. */
+/* Counts the living voters, except `without`, that vouch for the node's current data epoch. A node without
+ * items needs only their grants. */
 static unsigned vouching(const struct claim *c, unsigned n, unsigned without)
 {
     bool is_empty = n == OWNER && c->node[n].copied == 0;
@@ -208,7 +209,7 @@ static bool manifest_is_settled(const struct claim *c, unsigned n)
     return true;
 }
 
-/* An heir that has asked the voters confirms nothing more. */
+/* A standby that has asked the voters confirms nothing more. */
 static bool may_reply(const struct claim *c, unsigned n)
 {
     for (unsigned h = DONORS_STANDBY; h < OWNER; h++) {
@@ -256,7 +257,7 @@ static bool begins(void *state, unsigned n)
     return c->node[n].serves = true;
 }
 
-/* ---- steps of the giver and the taker ---- */
+/* ---- steps of the donor and the recipient ---- */
 
 static bool lapses(void *state, unsigned n)
 {
@@ -308,8 +309,8 @@ static bool transfer_arrives(void *state, unsigned variant)
     return true;
 }
 
-/* Like serving_lease_rename() and serving_lease_release(). A rename may outbid the voters' lineages, or not
- * know them. */
+/* Like serving_lease_rename() and serving_lease_release(). The node raises its data epoch either above those
+ * of the voters, or without knowing them. */
 static bool change_data_epoch(struct claim *c, struct node *n, bool outbids)
 {
     if (n->serves)
@@ -409,14 +410,14 @@ static bool crashes(void *state, unsigned variant)
     return true;
 }
 
-/* ---- steps of the heirs and the next owner ---- */
+/* ---- steps of the standbys and the next owner ---- */
 
 static bool may_take_over(const struct node *standby_node, unsigned n)
 {
     return standby_node->holder == n && standby_node->copied != 0 && !standby_node->knows_transfer;
 }
 
-/* Returns true if a voter has yet to hear from this heir, or with `to_the_end` has yet to grant. */
+/* Returns true if a voter has yet to hear from this standby, or with `to_the_end` has yet to grant. */
 static bool is_at_work(const struct claim *c, unsigned h, bool to_the_end)
 {
     for (unsigned v = 0; v < VOTERS && may_take_over(&c->node[h], c->dead); v++) {
@@ -436,7 +437,7 @@ static bool is_its_turn(const struct claim *c, unsigned n)
         if (is_at_work(c, h, false))
             return false;
     }
-    /* If the giver's heir knows of the gift, the granule belongs to the taker, which lives. */
+    /* If the donor's standby knows of the transfer, the granule belongs to the recipient, which is alive. */
     return c->dead == RECIPIENT ||
            !(c->node[DONORS_STANDBY].knows_transfer || c->node[SECOND_STANDBY].knows_transfer);
 }
@@ -528,7 +529,7 @@ static const char *judge(void *state)
         node->fence_count = node->fence_count && vouching(c, n, VOTERS) < MOST;
         if (may_reply(c, n))
             clients_write(c, n);
-        /* While it pulls, the taker also depends on the giver's heir. */
+        /* While it pulls, the recipient also depends on the donor's standby. */
         if (n < HOLDERS && !c->false_death && standbys_of(c, n) > 0 && manifest_is_settled(c, n) &&
             manifest_is_settled(c, DONOR) && vouching(c, n, c->mistake == OWN_VOTER ? VOTERS : n) >= MOST &&
             (n == DONOR || vouching(c, n, DONOR) >= MOST))
@@ -576,18 +577,18 @@ static const struct model_step steps[] = {
     {question_is_late, (2 * HOLDERS * VOTERS), "a voter grants an old question", false},
     {begins, NODES, "a node begins to serve", false},
     {lapses, HOLDERS, "a lease ends", true},
-    {gives, 1, "the giver gives the granule away", false},
-    {transfer_arrives, 1, "the taker gets the lineage", false},
-    {renames, 2 * HOLDERS, "a node takes a new lineage", true},
-    {fence_count, 2 * STANDBYS, "an heir is struck out", true},
-    {binds_second, HOLDERS, "a node binds a second heir", false},
-    {manifest_arrives, STANDBYS, "an heir gets the will", false},
-    {dismisses, HOLDERS, "a node dismisses its first heir", false},
+    {gives, 1, "the donor transfers the granule", false},
+    {transfer_arrives, 1, "the recipient gets the data epoch", false},
+    {renames, 2 * HOLDERS, "a node raises its data epoch", true},
+    {fence_count, 2 * STANDBYS, "a standby is fenced", true},
+    {binds_second, HOLDERS, "a node gets a second in-sync standby", false},
+    {manifest_arrives, STANDBYS, "a standby gets the manifest", false},
+    {dismisses, HOLDERS, "a node dismisses its first standby", false},
     {crashes, 2 * HOLDERS, "a protected node crashes", true},
-    {notices_crash, STANDBYS + 1, "an heir or the next owner begins to ask", false},
-    {errs, (STANDBYS + 1) * HOLDERS, "an heir or the next owner takes a living node for dead", true},
-    {reserves, (STANDBYS * VOTERS), "a voter lets an heir wait", false},
-    {offers_replica, STANDBYS, "an heir offers the giver's estate to the taker", false},
+    {notices_crash, STANDBYS + 1, "a standby or the next owner begins to ask", false},
+    {errs, (STANDBYS + 1) * HOLDERS, "a standby or the next owner declares a living node dead", true},
+    {reserves, (STANDBYS * VOTERS), "a voter lets a standby wait", false},
+    {offers_replica, STANDBYS, "a standby offers the donor's replica to the recipient", false},
     {0}};
 
 static const char *const mistakes[] = {MISTAKES(MISTAKE_TEXT) NULL};

@@ -1,16 +1,17 @@
 /* replication_model_guest.c - a kept key that goes to the joint node and back
  *
  * The key can leave its home three times. Questions and confirmations of all its stays arrive at any later
- * time, also repeatedly, or never. The joint node can always freeze its guest.
+ * time, also repeatedly, or never. At any time, the joint node can stop serving its guest and retain it.
  *
- * A fault is the end of the home or of the joint node, with or without an heir, or a home that gives the key
- * up. An heir takes the place of its holder, and has an heir of its own. As long as each fault has an heir,
- * the key must be able to come home, and the joint node to remove its note.
+ * A fault is the end of the home or of the joint node, with or without a standby, or a home that gives the
+ * key up. A standby takes the place of its holder, and has a standby of its own. As long as a standby takes
+ * over after each fault, the key must be able to come home, and the joint node to remove its note.
  *
- * Assumed: only one node serves a granule, and an outdated heir cannot inherit (replication_model_claim.c). A
- * grant ends before another node serves the key's slot (locations/joint_keys.h). A node that is wrongly
- * declared dead sends nothing that its heir has not confirmed, so it is like one that has crashed. After a
- * crash or a failed move, the joint node keeps granule 0 for so long that the home has got the key back. */
+ * Assumed: only one node serves a granule, and an outdated standby cannot take over
+ * (replication_model_claim.c). A grant ends before another node serves the key's slot
+ * (locations/joint_keys.h). A node that is wrongly declared dead sends nothing that its standby has not
+ * confirmed, so it is like one that has crashed. After a crash or a failed move, the joint node keeps granule
+ * 0 for so long that the home has got the key back. */
 #include "tests/sim_cluster/replication_model.h"
 
 #include <stdint.h>
@@ -18,23 +19,23 @@
 #define MISTAKES(X)                                                                                          \
     X(NO_MISTAKE, "")                                                                                        \
     X(NO_RETENTION, "the home deletes the item when it sends it")                                            \
-    X(SENDS_EARLY, "the home answers before its note is settled, or after it has lost its lease")            \
-    X(SENDS_AGAIN, "the home sends its frozen item again if the key is away")                                \
-    X(GOT_EARLY, "the joint node confirms before the guest is settled, or after it has lost its lease")      \
+    X(SENDS_EARLY, "the home answers before its note is committed, or after losing its lease")               \
+    X(SENDS_AGAIN, "the home sends its retained item again if the key is away")                              \
+    X(GOT_EARLY, "the joint node confirms before the guest is committed, or after losing its lease")         \
     X(GOT_ANY_STAY, "the joint node's confirmation names no stay")                                           \
     X(BACK_DELETES, "the joint node removes its note when it returns the key")                               \
     X(BACK_ANY_STAY, "the home uses an answer about another stay")                                           \
-    X(HOME_EARLY, "the home confirms before the item is settled, or after it has lost its lease")            \
+    X(HOME_EARLY, "the home confirms before the item is committed, or after losing its lease")               \
     X(HOME_ANY_STAY, "the home's confirmation names no stay")                                                \
     X(NOT_WAITING, "the joint node says that a key has never arrived, but still takes the answer")           \
-    X(NO_RESTORE, "the home drops the frozen item of a key that has never arrived")                          \
-    X(ALWAYS_RESTORES, "the home serves its frozen item again if the host has gone")                         \
+    X(NO_RESTORE, "the home drops the retained item of a key that has never arrived")                        \
+    X(ALWAYS_RESTORES, "the home serves its retained item again if the host has gone")                       \
     X(SAME_HOST, "the joint node keeps its host number when its items become invalid")                       \
-    X(STANDBY_NEW_HOST, "the heir of the joint node does not answer for the dead host")                      \
-    X(GIVES_IN_DOUBT, "the joint node gives granule 0 away soon after a crash or a failed move")             \
-    X(GIVES_GUESTS, "the joint node gives granule 0 away while it has the note of a guest")                  \
+    X(STANDBY_NEW_HOST, "the standby of the joint node does not answer for the dead host")                   \
+    X(GIVES_IN_DOUBT, "the joint node transfers granule 0 soon after a crash or a failed move")              \
+    X(GIVES_GUESTS, "the joint node transfers granule 0 while it has the note of a guest")                   \
     X(DROPS_ORPHAN, "the joint node drops a guest whose grant is void")                                      \
-    X(SERVES_ORPHAN, "the joint node serves a frozen guest again when it gets a new grant")
+    X(SERVES_ORPHAN, "the joint node serves a retained guest again when it gets a new grant")
 enum { MISTAKES(MISTAKE_NAME) };
 
 enum { STAYS = 3 };
@@ -252,7 +253,7 @@ static void take_new_host(struct visit *v)
         v->question = OF_LOST_HOST;
 }
 
-/* Another node serves granule 0 from now on, with what its heir has. */
+/* Another node serves granule 0 from now on, with what its standby has. */
 static void change_joint(struct visit *v, struct share share, bool new_host)
 {
     v->joint = v->joints_standby = share;
@@ -353,20 +354,20 @@ static void start(void *state, unsigned mistake, unsigned faults)
 
 static const struct model_step steps[] = {
     {client_writes, 2, "a client writes at the joint node (0) or the home (1)", false},
-    {home_settles, 1, "the home's changes are settled", false},
-    {joint_settles, 1, "the joint node's changes are settled", false},
+    {home_settles, 1, "the home's changes are committed", false},
+    {joint_settles, 1, "the joint node's changes are committed", false},
     {joint_asks, 1, "the joint node asks for the key", false},
     {join_fails, 1, "the move to the joint node fails", false},
     {home_sends, 1, "the home sends the item", false},
     {guest_arrives, 1, "the guest arrives", false},
-    {home_drops, 1, "the home drops its frozen item", false},
+    {home_drops, 1, "the home drops its retained item", false},
     {joint_returns, STAYS, "the joint node is asked to return the key of a stay", false},
     {key_comes_home, 1, "its answer arrives", false},
     {joint_drops, 1, "the joint node hears that the key is not away", false},
     {grant_ends, 1, "the grant becomes void", false},
-    {joint_gives, 1, "the joint node gives granule 0 away", false},
-    {joint_ends, 2, "the joint node ends without (0) or with (1) an heir", true},
-    {home_ends, 2, "the home ends without (0) or with (1) an heir", true},
+    {joint_gives, 1, "the joint node transfers granule 0", false},
+    {joint_ends, 2, "the joint node ends without (0) or with (1) a standby", true},
+    {home_ends, 2, "the home ends without (0) or with (1) a standby", true},
     {home_gives_up, 1, "the home gives the key up", true},
     {0}};
 

@@ -1,18 +1,18 @@
 /* replication_model_item.c - an item that moves with its granule
  *
- * The taker serves the granule, and pulls one item. The item is kept, or it only has a marked copy at the
- * giver's heir. Two moves can be under way at a time, for example one for a request and one in the
- * background. Each can fail, and confirmations arrive late or never. The giver has up to two heirs, one after
- * the other.
+ * The recipient serves the granule, and pulls one item. The item is kept, or it only has a marked copy at the
+ * donor's standby. Two moves can be under way at a time, for example one for a request and one in the
+ * background. Each can fail, and confirmations arrive late or never. The donor has up to two standbys, one
+ * after the other.
  *
- * A fault is a strike by the giver, an offer of an estate while the giver lives, or the end of the giver or
- * the taker. The taker's heir then takes its place, and has an heir of its own. A kept item must arrive
- * unless the giver has ended without an heir, or the taker has given up.
+ * These are the faults: the donor fences its standby, a standby offers its replica while the donor is alive,
+ * or the donor or the recipient ends. The recipient's standby then takes its place, and has a standby of its
+ * own. A kept item must arrive unless the donor has ended without a standby, or the recipient has given up.
  *
  * The server is stricter than this model. It has one move for a key at a time, keeps its notes until the pull
- * has ended, and accepts no offer for a pull that it has inherited.
+ * has ended, and accepts no offer for a pull that it has taken over in a failover.
  *
- * Assumed: only one node serves the granule, and an outdated heir of the taker cannot inherit
+ * Assumed: only one node serves the granule, and an outdated standby of the recipient cannot take over
  * (replication_model_claim.c). INVALIDATE also reaches the items that are on the way. An item that is not
  * kept is in only one move at a time. */
 #include "tests/sim_cluster/replication_model.h"
@@ -21,21 +21,21 @@
 
 #define MISTAKES(X)                                                                                          \
     X(NO_MISTAKE, "")                                                                                        \
-    X(NO_RETENTION, "the giver deletes a kept item when it sends it")                                        \
-    X(ANSWERS_EARLY, "the giver answers before its changes are settled")                                     \
-    X(NO_NOTE, "the taker stores an arriving item if it has none")                                           \
-    X(CONFIRMS_EARLY, "the taker confirms before the item is settled, or after it has lost its lease")       \
-    X(CONFIRMS_FAILED, "the taker confirms a move that has failed")                                          \
-    X(NOTE_ENDS_EARLY, "the taker removes its note when it confirms")                                        \
-    X(OPEN_MOVES, "the taker removes its note while an earlier move is open")                                \
-    X(NO_COUNT, "the taker accepts an offer with a lower count of strikes")                                  \
-    X(STANDBY_NO_COUNT, "the taker's heir accepts an offer before it has heard the giver's count")           \
-    X(KEEPS_ANSWERS, "a strike releases the waiting answers")                                                \
-    X(OLD_SOURCE, "the taker uses an answer of the giver after it has accepted an offer")                    \
-    X(SECOND_OFFER, "the taker accepts a second offer")                                                      \
-    X(GIVES_UP_EARLY, "the taker replies before its heir knows that it has given up")                        \
-    X(SWITCHES_EARLY, "the taker replies before its heir knows that it has accepted an offer")               \
-    X(BY_JOURNAL, "INVALIDATE reaches the estate of a given granule only through the journal")
+    X(NO_RETENTION, "the donor deletes a kept item when it sends it")                                        \
+    X(ANSWERS_EARLY, "the donor answers before its changes are committed")                                   \
+    X(NO_NOTE, "the recipient stores an arriving item if it has none")                                       \
+    X(CONFIRMS_EARLY, "the recipient confirms before the item is committed, or after losing its lease")      \
+    X(CONFIRMS_FAILED, "the recipient confirms a move that has failed")                                      \
+    X(NOTE_ENDS_EARLY, "the recipient removes its note when it confirms")                                    \
+    X(OPEN_MOVES, "the recipient removes its note while an earlier move is open")                            \
+    X(NO_COUNT, "the recipient accepts an offer with a lower fence count")                                   \
+    X(STANDBY_NO_COUNT, "the recipient's standby accepts an offer before it knows the donor's fence count")  \
+    X(KEEPS_ANSWERS, "a fence releases the waiting answers")                                                 \
+    X(OLD_SOURCE, "the recipient uses an answer of the donor after it has accepted an offer")                \
+    X(SECOND_OFFER, "the recipient accepts a second offer")                                                  \
+    X(GIVES_UP_EARLY, "the recipient replies before its standby knows that it has given up")                 \
+    X(SWITCHES_EARLY, "the recipient replies before its standby knows that it has accepted an offer")        \
+    X(BY_JOURNAL, "INVALIDATE reaches the replica of a transferred granule only through the journal")
 enum { MISTAKES(MISTAKE_NAME) };
 
 enum { DONOR, FIRST_REPLICA, SECOND_REPLICA, SOURCES, NO_SOURCE = SOURCES };
@@ -50,7 +50,7 @@ struct source {
     bool closed;
 };
 
-/* What the taker writes into its journal. */
+/* What the recipient writes into its journal. */
 struct share {
     uint8_t item, source;
     bool note;
@@ -60,7 +60,7 @@ struct move {
     enum __attribute__((packed)) { FREE, ASKED, WITHHELD, SENT, STORED } phase;
     uint8_t source, fence_count;
     bool has_item;
-    bool holds_note; /* it was open when the taker heard that the item is dropped */
+    bool holds_note; /* it was open when the recipient learnt that the item is dropped */
 };
 
 struct pull {
@@ -69,11 +69,11 @@ struct pull {
     struct source source[SOURCES];
     bool donor_is_dead;
     struct share recipient, standby_node;
-    uint8_t fence_count; /* the highest count that the taker has heard */
-    bool may_serve;      /* an answer has settled the key */
+    uint8_t fence_count; /* the highest fence count that the recipient has received */
+    bool may_serve;      /* an answer has brought the item, or shown that there is none */
     bool is_dropped;     /* an answer has shown that the source has dropped the item */
     struct move move[MOVES];
-    bool invalidates; /* an INVALIDATE waits for the giver's reply */
+    bool invalidates; /* an INVALIDATE waits for the donor's reply */
     bool is_outdated; /* a client knows that the original has gone */
     bool may_be_lost;
 };
@@ -103,7 +103,7 @@ static bool chooses(void *state, unsigned kept)
     return p->chosen = true;
 }
 
-/* ---- the giver and its estates ---- */
+/* ---- the donor and its replicas ---- */
 
 static void donor_has_settled(struct pull *p)
 {
@@ -219,7 +219,7 @@ static bool closes(void *state, unsigned i)
     return replica->closed = true;
 }
 
-/* ---- the taker ---- */
+/* ---- the recipient ---- */
 
 static bool accepts(void *state, unsigned i)
 {
@@ -302,7 +302,7 @@ static bool removes_note(void *state, unsigned variant)
     return true;
 }
 
-/* The taker has got all items, or it gives up. */
+/* The recipient has pulled all items, or it gives up. */
 static bool stops_pulling(void *state, unsigned variant)
 {
     struct pull *p = state;
@@ -355,7 +355,7 @@ static bool is_served(const struct pull *p)
            p->recipient.source == NO_SOURCE;
 }
 
-/* The reply to a change of a key that is not kept waits only for the will. */
+/* The reply to a change of a key that is not kept waits only for the manifest. */
 static bool changes(void *state, unsigned deletes)
 {
     struct pull *p = state;
@@ -418,25 +418,26 @@ static void start(void *state, unsigned mistake, unsigned faults)
     p->source[FIRST_REPLICA] = (struct source){.has_item = true, .feed = BOUND};
 }
 
-static const struct model_step steps[] = {{chooses, 2, "the item is marked (0) or kept (1)", false},
-                                          {asks, MOVES, "the taker begins a move", false},
-                                          {answers, MOVES, "the source writes its answer", false},
-                                          {answer_arrives, MOVES, "the answer arrives", false},
-                                          {fails, MOVES, "a move fails", false},
-                                          {drops, SOURCES, "a source gets the confirmation", false},
-                                          {donor_settles, 1, "the giver's changes are settled", false},
-                                          {recipient_settles, 1, "the taker's changes are settled", false},
-                                          {removes_note, 1, "the taker removes its note", false},
-                                          {stops_pulling, 1, "the taker stops pulling", false},
-                                          {fence_count, 1, "the giver strikes its heir out", false},
-                                          {binds, 1, "the giver binds a second heir", false},
-                                          {donor_ends, 1, "the giver crashes", true},
-                                          {recipient_ends, 1, "the taker's heir inherits", true},
-                                          {closes, REPLICAS, "an heir of the giver closes its estate", false},
-                                          {accepts, REPLICAS, "the taker accepts its offer", false},
-                                          {changes, 2, "a client changes (0) or deletes (1) the key", false},
-                                          {invalidates, 1, "all nodes execute INVALIDATE", false},
-                                          {0}};
+static const struct model_step steps[] = {
+    {chooses, 2, "the item is marked (0) or kept (1)", false},
+    {asks, MOVES, "the recipient begins a move", false},
+    {answers, MOVES, "the source writes its answer", false},
+    {answer_arrives, MOVES, "the answer arrives", false},
+    {fails, MOVES, "a move fails", false},
+    {drops, SOURCES, "a source gets the confirmation", false},
+    {donor_settles, 1, "the donor's changes are committed", false},
+    {recipient_settles, 1, "the recipient's changes are committed", false},
+    {removes_note, 1, "the recipient removes its note", false},
+    {stops_pulling, 1, "the recipient stops pulling", false},
+    {fence_count, 1, "the donor fences its standby", false},
+    {binds, 1, "the donor gets a second in-sync standby", false},
+    {donor_ends, 1, "the donor crashes", true},
+    {recipient_ends, 1, "the recipient's standby takes over", true},
+    {closes, REPLICAS, "a standby of the donor closes its replica", false},
+    {accepts, REPLICAS, "the recipient accepts its offer", false},
+    {changes, 2, "a client changes (0) or deletes (1) the key", false},
+    {invalidates, 1, "all nodes execute INVALIDATE", false},
+    {0}};
 
 static const char *const mistakes[] = {MISTAKES(MISTAKE_TEXT) NULL};
 

@@ -96,11 +96,10 @@ static bool crashes(uint64_t seed, unsigned voters, unsigned times, int64_t stal
         sample_add(&took, seconds(crash(&b, victim)));
         fleet_start(f, victim);
     }
-    figure(
-        "%d nodes, %u seats, loops that stand still for up to %.0f ms, 1 %% of packets lost, %u crashes: all "
-        "is served again after p50 %.2f s, p99 %.2f s, worst %.2f s",
-        NODES, voters, seconds(stall_most_us) * 1000, times, sample_part(&took, 0.5),
-        sample_part(&took, 0.99), sample_part(&took, 1));
+    figure("%d nodes, %u voters, loops that freeze for up to %.0f ms, 1 %% of packets lost, %u crashes: all "
+           "is served again after p50 %.2f s, p99 %.2f s, worst %.2f s",
+           NODES, voters, seconds(stall_most_us) * 1000, times, sample_part(&took, 0.5),
+           sample_part(&took, 0.99), sample_part(&took, 1));
     EXPECT(sample_part(&took, 1) < 6);
     sample_free(&took);
     fleet_free(&f);

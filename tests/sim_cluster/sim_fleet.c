@@ -450,7 +450,7 @@ static bool idle(uint64_t seed, unsigned nodes, unsigned voters, int64_t us)
         most = sent > most ? sent : most;
         least = sent < least ? sent : least;
     }
-    figure("T10 %u idle nodes, %u seats, digests of the table included: each sends %.0f B/s (%.0f to %.0f)",
+    figure("T10 %u idle nodes, %u voters, digests of the table included: each sends %.0f B/s (%.0f to %.0f)",
            nodes, voters, (double)bytes / nodes / seconds(us), (double)least / seconds(us),
            (double)most / seconds(us));
     /* Each node asks a voter about 1.3 times a second, and a reply has 120 bytes. */

@@ -39,7 +39,7 @@ static bool all_is_kept(const struct fleet *f, unsigned first)
 
         if (n != NULL && (n->gifts_lost > 0 || n->leases_ended > 0 ||
                           (n->takeovers > 0 && (i >= first || f->nodes[i].boots > 1)))) {
-            figure("node %u: %llu gifts were lost, %llu leases ended, %llu granules taken", i,
+            figure("node %u: %llu transfers were lost, %llu leases ended, %llu granules taken", i,
                    (unsigned long long)n->gifts_lost, (unsigned long long)n->leases_ended,
                    (unsigned long long)n->takeovers);
             return false;

@@ -132,12 +132,12 @@ static void begin(struct game *g, struct game_node *n)
         n->serving_lease.data_epoch.founder = n->serving_lease.highest.founder = 1;
     copy_ends(n);
     n->value = 0;
-    SAY("node %d begins lineage %d", (int)(n - g->node), (int)n->serving_lease.data_epoch.number);
+    SAY("node %d begins data epoch %d", (int)(n - g->node), (int)n->serving_lease.data_epoch.number);
 }
 
 /* ---- voters ----------------------------------------------------------------- */
 
-/* Plants the mistakes in which a voter takes copies for current, or for a gift. */
+/* Plants the mistakes in which a voter treats copies as current, or as the result of a transfer. */
 static struct grant_request falsified(const struct game *g, const struct grant_entry *e,
                                       struct grant_request q)
 {
@@ -253,12 +253,12 @@ static bool answer(struct game *g, struct letter *l)
         if (!voter_renew(&p->voter, l->process, l->marks, now) && g->mistake != RENEW_ANY)
             return false;
         l->kind = LETTER_RENEWED;
-        SAY("seat %u renews for node %u", l->place, l->node);
+        SAY("voter %u renews for node %u", l->place, l->node);
     } else {
         l->answer = ask_voter(g, p, l, now);
         l->kind = LETTER_ANSWER;
         l->boot = p->boot;
-        SAY("seat %u to node %u (%d.%u%s): %s%s", l->place, l->node, (int)l->data_epoch.number,
+        SAY("voter %u to node %u (%d.%u%s): %s%s", l->place, l->node, (int)l->data_epoch.number,
             l->data_epoch.transfers, l->question.serving ? ", serving" : "", l->answer.granted ? "yes" : "no",
             l->answer.vouches ? ", and vouches" : "");
     }
@@ -268,8 +268,8 @@ static bool answer(struct game *g, struct letter *l)
 
 /* ---- nodes ------------------------------------------------------------------ */
 
-/* Plants the mistake LONG_VOUCH: a tenure begins if the grants are valid, even if the voters vouched long
- * ago. */
+/* Plants the mistake LONG_VOUCH: a serving lease begins if the grants are valid, even if the voters vouched
+ * long ago. */
 static bool begin_wrongly(const struct game *g, struct game_node *n)
 {
     struct serving_lease *t = &n->serving_lease;
@@ -332,11 +332,11 @@ static void take_transfer(struct game *g, const struct letter *l)
     keep_marks(g, n, &was);
     copy_ends(n);
     n->value = l->value;
-    SAY("node %u takes the gift %d.%u with %u", l->node, (int)l->data_epoch.number, l->data_epoch.transfers,
-        l->value);
+    SAY("node %u accepts the transfer %d.%u with %u", l->node, (int)l->data_epoch.number,
+        l->data_epoch.transfers, l->value);
 }
 
-/* ---- heirs ------------------------------------------------------------ */
+/* ---- standbys --------------------------------------------------------- */
 
 /* Returns true if the node may show its value to clients. */
 static bool is_settled(const struct game *g, struct game_node *n)
@@ -384,7 +384,7 @@ void game_takes_standby(struct game *g, unsigned node, unsigned standby_node)
     h->copy.changes = 0;
     if (g->mistake != COPIES_KEPT)
         h->copy.value = 0;
-    SAY("node %u becomes the heir of node %u", standby_node, node);
+    SAY("node %u becomes the standby of node %u", standby_node, node);
 }
 
 /* While a change is open, the key is not copied. */
@@ -396,11 +396,11 @@ void game_copies(struct game *g, unsigned node)
     if (n->standby_node.session == 0 || !n->serving_lease.serving || !is_settled(g, n))
         return;
     n->copied = true;
-    SAY("node %u copies %u to its heir", node, l.value);
+    SAY("node %u copies %u to its standby", node, l.value);
     send(g, &l);
 }
 
-/* The heir would pull the value from the giver, so the will brings it along. */
+/* A real standby would pull the value from the donor. Here, the manifest carries the value instead. */
 static void tell_manifest(struct game *g, unsigned node)
 {
     struct game_node *n = &g->node[node];
@@ -409,7 +409,7 @@ static void tell_manifest(struct game *g, unsigned node)
     if (n->standby_node.session == 0 || n->open || !has_own_items(n))
         return;
     n->copied = true;
-    SAY("node %u tells its heir the lineage %d.%u before it serves", node, (int)l.data_epoch.number,
+    SAY("node %u sends its standby the data epoch %d.%u before it serves", node, (int)l.data_epoch.number,
         l.data_epoch.transfers);
     send(g, &l);
 }
@@ -430,7 +430,7 @@ void game_tells_data_epoch(struct game *g, unsigned node)
         return;
     if (g->mistake == COPIES_TOLD)
         l.session = g->node[l.node].copy.session;
-    SAY("node %u tells its heir the lineage %d", node, (int)l.data_epoch.number);
+    SAY("node %u sends its standby the data epoch %d", node, (int)l.data_epoch.number);
     send(g, &l);
 }
 
@@ -440,11 +440,11 @@ void game_voids(struct game *g, unsigned node)
 
     if (!g->node[node].open || l.session == 0)
         return;
-    SAY("node %u tells its heir to delete the copy", node);
+    SAY("node %u tells its standby to delete the copy", node);
     send(g, &l);
 }
 
-/* If the node does not serve at the moment, it never asks for the present lineage again. */
+/* If the node does not serve at the moment, it never asks for the current data epoch again. */
 void game_fences(struct game *g, unsigned node)
 {
     struct game_node *n = &g->node[node];
@@ -453,7 +453,7 @@ void game_fences(struct game *g, unsigned node)
     serving_lease_lapse(&n->terms, &n->serving_lease, clock_now(g, &n->clock));
     if (n->standby_node.session == 0)
         return;
-    SAY("node %u strikes out its heir", node);
+    SAY("node %u fences its standby", node);
     copy_ends(n);
     n->standby_node.session = 0;
     n->fenced = n->open && n->serving_lease.serving;
@@ -473,7 +473,7 @@ void game_takes_over(struct game *g, unsigned node)
     serving_lease_lapse(&n->terms, &n->serving_lease, clock_now(g, &n->clock));
     if (n->serving_lease.serving || n->copy.session == 0 || n->copy.data_epoch.number == 0)
         return;
-    SAY("node %u asks with a copy of lineage %d", node, (int)n->copy.data_epoch.number);
+    SAY("node %u asks with a copy of data epoch %d", node, (int)n->copy.data_epoch.number);
     serving_lease_take_over(&n->terms, &n->serving_lease, &n->copy.data_epoch);
     n->copy.named = n->copy.session;
     copy_ends(n);
@@ -575,7 +575,7 @@ void game_delivers(struct game *g, unsigned letter, bool again)
 
     if (!again)
         g->letter[letter] = g->letter[--g->letters];
-    SAY("a late letter arrives:");
+    SAY("a late message arrives:");
     deliver(g, l);
 }
 
@@ -670,7 +670,7 @@ void game_renames(struct game *g, unsigned node)
     if (!n->serving_lease.serving)
         return;
     serving_lease_rename(&n->terms, &n->serving_lease);
-    SAY("node %u goes on as lineage %d", node, (int)n->serving_lease.data_epoch.number);
+    SAY("node %u raises its data epoch to %d", node, (int)n->serving_lease.data_epoch.number);
 }
 
 static void give_up(struct game *g, unsigned node)
@@ -752,7 +752,7 @@ void game_restarts_voter(struct game *g, unsigned voter)
 {
     struct game_place *p = &g->place[voter];
 
-    SAY("seat %u restarts", voter);
+    SAY("voter %u restarts", voter);
     if (g->mistake != VOTES_OUTDATED)
         p->written.is_valid = p->synced.is_valid = false;
     start_voter(g, voter, g->mistake == RECORD_LOST ? 0 : p->voter.list);
@@ -803,7 +803,7 @@ void game_resumes_voter(struct game *g, unsigned voter)
 
     if (p->is_substitute)
         return;
-    SAY("seat %u stops as planned, and starts again", voter);
+    SAY("voter %u stops as planned, and starts again", voter);
     p->file = voter_keep(&p->voter, 0);
     p->file_list = p->voter.list;
     start_with_votes(g, voter);
@@ -813,7 +813,7 @@ void game_resumes_voter(struct game *g, unsigned voter)
         recall(g, voter, &p->file);
 }
 
-/* The items are a gift to the next process. */
+/* The node transfers the items to its own next process. */
 void game_resumes_node(struct game *g, unsigned node)
 {
     struct game_node *n = &g->node[node];
@@ -871,7 +871,7 @@ void game_voter_gets(struct game *g, unsigned voter, unsigned record)
 
     if (record <= p->voter.list)
         return;
-    SAY("seat %u gets record %u", voter, record);
+    SAY("voter %u gets record %u", voter, record);
     voter_adopt(&p->voter, record, g->record[record].old != 0);
     if (record == 1 && g->record[1].old == g->record[1].now)
         voter_keep_vouches(&p->voter);

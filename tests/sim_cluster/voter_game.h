@@ -1,21 +1,20 @@
 /* voter_game.h - plays random games with voters and nodes, to test the rules of voter.h and serving_lease.h
  *
- * In the code, a *seat* is a voter, and a *letter* is a message. The nodes of a game compete for a single
- * granule. Messages are lost, come late or arrive twice. Voters restart and forget their grants. Nodes are
- * killed, freeze, and hand the granule over. Clocks run too fast or too slow. Other nodes become voters
- * (cluster/voters/voter_record.h). During all this, clients send requests to all nodes. The game checks two
- * rules: at most one node serves the granule, and no client reads a value that is older than one that was
- * read or acknowledged before.
+ * The nodes of a game compete for a single granule. Messages (`struct letter`) are lost, come late or arrive
+ * twice. Voters restart and forget their grants. Nodes are killed, freeze, and transfer the granule. Clocks
+ * run too fast or too slow. Other nodes become voters (cluster/voters/voter_record.h). During all this,
+ * clients send requests to all nodes. The game checks two rules: at most one node serves the granule, and no
+ * client reads a value that is older than one that was read or acknowledged before.
  *
  * Voters and nodes can also stop as planned. Then they keep their entries and items in files, and use them
  * after the next start. A voter may also have a vote file, of which a crash loses what was not synced. A
  * substitute may run at its address meanwhile (cluster/voters/leases_seeds.c).
  *
- * A node can also have an heir, which keeps a copy of its value (cluster/voters/failover.c). The game checks
- * that no heir serves an old copy. Its rules for copies are those of server/standby: the result of a change
- * is shown only after the heir has deleted its copy, or after the copy has become worthless. A node that has
- * got a gift can tell its heir the lineage before any voter knows it. And the giver can offer its items to
- * another node, which then asks like an heir (cluster/REPLICATION.md).
+ * A node can also have a standby, which keeps a copy of its value (cluster/voters/failover.c). The game
+ * checks that no standby serves a stale copy. It follows the rules of server/nodes/standby: clients see a
+ * change only after the standby has deleted its copy, or has been fenced. The recipient of a transfer can
+ * send the data epoch to its standby before any voter knows it. And the donor can offer its items to another
+ * node, which then claims the granule like a standby (cluster/REPLICATION.md).
  *
  * The game uses the real code without changes. To show that the game finds mistakes, it can also plant one:
  * it then falsifies the input of the code or its memory. */
@@ -26,19 +25,19 @@
 
 #define GAME_MISTAKES(X)                                                                                     \
     X(NO_MISTAKE, "")                                                                                        \
-    X(NO_MARGIN, "a node counts on a grant for as long as the seat does")                                    \
-    X(NO_SILENCE, "a seat answers at once after its start")                                                  \
-    X(TOLD_VOUCHES, "a seat vouches for whoever asked it")                                                   \
-    X(ANY_MARK, "a seat vouches for who says that he serves, whatever was there since")                      \
-    X(BOOT_ONLY, "a mark stands for the start of the seat's process, not for its entry")                     \
-    X(TRANSFER_VOUCHES, "a seat vouches for a gift though it did not vouch for the giver")                   \
+    X(NO_MARGIN, "a node relies on a grant for as long as the voter keeps it")                               \
+    X(NO_SILENCE, "a voter answers at once after its start")                                                 \
+    X(TOLD_VOUCHES, "a voter vouches for any node that asks")                                                \
+    X(ANY_MARK, "a voter vouches for any node that says it serves, whatever happened since")                 \
+    X(BOOT_ONLY, "a mark identifies the voter's process, not its entry")                                     \
+    X(TRANSFER_VOUCHES, "a voter vouches for a transfer although it did not vouch for the donor")            \
     X(LONG_VOUCH, "a vouch outlives its grant")                                                              \
     X(KEEPS_ALL, "items are served again after a lapse, whoever vouches")                                    \
-    X(LAPSE_UNSEEN, "a late answer prolongs a tenure that had ended unnoticed")                              \
+    X(LAPSE_UNSEEN, "a late answer extends a serving lease that had expired unnoticed")                      \
     X(OLD_ANSWERS, "a grant is counted from when the answer came")                                           \
     X(LATE_REPLY, "replies leave after the lease")                                                           \
-    X(OTHER_SERVING_LEASE, "replies are judged by a later tenure than that of their requests")               \
-    X(SAME_NAMES, "two nodes begin the same lineage")                                                        \
+    X(OTHER_SERVING_LEASE, "a reply is checked against a later serving lease than its request")              \
+    X(SAME_NAMES, "two nodes begin the same data epoch")                                                     \
     X(OTHER_LIST, "a voter answers nodes that have an earlier record")                                       \
     X(AT_ONCE, "the voters are replaced without a joint record")                                             \
     X(HURRY, "a joint record is replaced before the leases from before have expired")                        \
@@ -48,15 +47,15 @@
     X(OLD_VOUCHES, "what a voter vouched for under earlier records counts for the new voters")               \
     X(ANSWERS_KEPT, "answers that belong to the previous record still count")                                \
     X(RECORD_LOST, "a voter forgets the record when it restarts")                                            \
-    X(GIVE_AND_SERVE, "others hear of a gift before the giver has stopped")                                  \
-    X(TRANSFER_TWICE, "a gift is taken twice")                                                               \
-    X(TRANSFER_TO_LATER, "a gift is taken by a later process than it was for")                               \
+    X(GIVE_AND_SERVE, "other nodes learn of a transfer before the donor has stopped serving")                \
+    X(TRANSFER_TWICE, "a transfer is accepted twice")                                                        \
+    X(TRANSFER_TO_LATER, "a transfer is accepted by a later process than it was meant for")                  \
     X(ANY_RELEASE, "a release ends also what was granted after it")                                          \
     X(ALL_RELEASED, "a release ends also what was granted before to who had asked late")                     \
     X(SAME_RELEASED, "what was released is asked for again, not its continuation")                           \
-    X(RENEW_ANY, "a seat renews without comparing marks")                                                    \
-    X(RENAME_TOLD, "a seat vouches for renamed items because the node says that it serves them")             \
-    X(RENAME_ANY, "a seat goes on vouching for a node, whatever items it names next")                        \
+    X(RENEW_ANY, "a voter renews without comparing marks")                                                   \
+    X(RENAME_TOLD, "a voter vouches for a raised data epoch because the node says that it serves")           \
+    X(RENAME_ANY, "a voter goes on vouching for a node, whatever items it names next")                       \
     X(RENAME_MARKS, "a node that begins with other items names the marks of the old ones")                   \
     X(FILE_TWICE, "a voter that crashes uses the entries from its last planned stop again")                  \
     X(FILE_OF_OTHER, "a voter uses the file of another one")                                                 \
@@ -68,20 +67,20 @@
     X(VOTES_BY_ADDRESS, "a voter uses votes that it has written while voters were known by address")         \
     X(VOTES_TOO_EARLY, "a voter uses votes that it has written while another one still had record 0")        \
     X(ITEMS_TOO_OLD, "a node serves after it has saved its items")                                           \
-    X(COPIES_OF_ANY, "a voter vouches for copies of items that have another lineage now")                    \
+    X(COPIES_OF_ANY, "a voter vouches for copies of items that have another data epoch now")                 \
     X(COPIES_UNVOUCHED, "a voter vouches for copies of items for which it does not vouch itself")            \
-    X(COPIES_ONE_VOTER, "copies count as worthless when one voter knows the new lineage")                    \
-    X(COPIES_SENT, "copies count as worthless as soon as the items have a new lineage")                      \
-    X(COPIES_TOLD, "a holder tells the new lineage to an heir that did not delete its copy")                 \
-    X(COPIES_LATE, "an heir stores a copy that is older than a change of which it was told")                 \
-    X(COPIES_KEPT, "an heir keeps its copy when a new session begins")                                       \
-    X(COPIES_SWAPPED, "an heir serves copies of another holder than it has named to the voters")             \
-    X(COPIES_TOO_EARLY, "a holder tells the lineage although a change from before its tenure is open")       \
-    X(COPIES_LAPSED, "a holder whose lease has ended keeps the lineage for which it has struck out an heir") \
-    X(COPIES_OF_DONOR, "a voter vouches for copies from before a gift")                                      \
-    X(COPIES_AT_ONCE, "copies with the voter's lineage need not wait for the end of the grant")              \
-    X(OFFER_OF_TRANSFER, "a giver offers its items to another node with the lineage of the gift")            \
-    X(SERVED_WITHDRAWS, "an heir withdraws a claim under which it has served")                               \
+    X(COPIES_ONE_VOTER, "a fence counts as complete when one voter knows the new data epoch")                \
+    X(COPIES_SENT, "a fence counts as complete as soon as the holder has raised the data epoch")             \
+    X(COPIES_TOLD, "a holder sends the new data epoch to a standby that did not delete its copy")            \
+    X(COPIES_LATE, "a standby stores a copy that is older than a change that it knows of")                   \
+    X(COPIES_KEPT, "a standby keeps its copy when a new session begins")                                     \
+    X(COPIES_SWAPPED, "a standby serves copies of another holder than it has named to the voters")           \
+    X(COPIES_TOO_EARLY, "a holder sends the data epoch while a change under an earlier lease is open")       \
+    X(COPIES_LAPSED, "a holder without a lease keeps its data epoch when it fences a standby")               \
+    X(COPIES_OF_DONOR, "a voter vouches for copies from before a transfer")                                  \
+    X(COPIES_AT_ONCE, "copies with the voter's data epoch need not wait for the end of the grant")           \
+    X(OFFER_OF_TRANSFER, "a donor offers its items to another node with the recipient's data epoch")         \
+    X(SERVED_WITHDRAWS, "a standby withdraws a claim under which it has served")                             \
     X(ANY_WITHDRAWAL, "a withdrawal also undoes a later claim")                                              \
     X(COPIES_FORGOTTEN, "a holder forgets about the copy when its lease has ended")
 
@@ -110,10 +109,10 @@ enum worker_msg_kind {
     LETTER_ANSWER,
     LETTER_RENEWED,
     LETTER_TRANSFER,
-    LETTER_COPY,       /* to the heir: a copy of the value */
-    LETTER_DATA_EPOCH, /* to the heir: the lineage of the items */
-    LETTER_MANIFEST,   /* to the heir: both, for items that the node does not serve yet */
-    LETTER_VOID,       /* to the heir: delete the copy */
+    LETTER_COPY,       /* to the standby: a copy of the value */
+    LETTER_DATA_EPOCH, /* to the standby: the data epoch of the items */
+    LETTER_MANIFEST,   /* to the standby: both, for items that the node does not serve yet */
+    LETTER_VOID,       /* to the standby: delete the copy */
     LETTER_VOIDED      /* its answer */
 };
 struct letter {
@@ -125,8 +124,8 @@ struct letter {
     struct grant_reply answer;
     struct data_epoch data_epoch;
     unsigned value;
-    uint64_t session; /* of an heir, like the next three */
-    uint64_t number;  /* rises with each lineage that is told */
+    uint64_t session; /* of a standby, like the next three */
+    uint64_t number;  /* rises each time a data epoch is sent */
     unsigned changes, from;
 };
 
@@ -141,22 +140,22 @@ struct game_node {
     uint64_t list;
     unsigned value; /* 0: a miss. Each write stores a higher number. */
     bool serves_on; /* used only for the mistake GIVE_AND_SERVE */
-    struct {        /* this node's heir */
+    struct {        /* this node's standby */
         unsigned node;
         uint64_t process, session; /* session 0: there is none */
     } standby_node;
     bool copied;      /* some node may have a copy of the value */
     bool open;        /* the value has changed, and some node may still have an older copy */
-    uint32_t since;   /* the tenure in which the oldest such change was made */
-    bool fenced;      /* that copy is worthless when a majority of the voters knows the present lineage */
-    unsigned changes; /* number of changes of which an heir had to be told */
-    struct {          /* this node as the heir of another one */
+    uint32_t since;   /* the serving lease under which the oldest such change was made */
+    bool fenced;      /* that copy cannot be promoted once a quorum knows the current data epoch */
+    unsigned changes; /* number of changes that had to be sent to a standby */
+    struct {          /* this node as the standby of another one */
         uint64_t session, number;
         struct data_epoch data_epoch;
         unsigned value, changes;
         uint64_t named; /* the session of the copies with which this node has asked the voters */
     } copy;
-    struct { /* the items that this node gave away last, with the lineage that they had here */
+    struct { /* the items that this node transferred last, with the data epoch that they had here */
         struct data_epoch data_epoch;
         unsigned value;
     } given;
@@ -195,7 +194,7 @@ struct game {
     enum game_mistake mistake;
     bool trace;
     int64_t now_us;
-    unsigned nodes, voters; /* `seats` is the number of voters in the first record */
+    unsigned nodes, voters; /* `voters` is the number of voters in the first record */
     struct voter_sets record[GAME_RECORDS];
     bool by_address;      /* any process at the address of a first voter may vote under record 0 */
     unsigned last_record; /* the latest one that was chosen */
@@ -205,7 +204,7 @@ struct game {
     unsigned letters;
     unsigned written, acknowledged;
     uint64_t sessions, manifests;
-    unsigned taken_over;  /* how often an heir has served its copy */
+    unsigned taken_over;  /* how often a standby has served its copy */
     unsigned operations;  /* number of reads and writes that were answered by a serving node */
     unsigned late, lost;  /* in percent of all messages */
     unsigned renewals;    /* in percent of the questions that could be renewals */
@@ -215,7 +214,7 @@ struct game {
     unsigned steps, weight[GAME_MOVES], weights, writes, actor, restless;
 };
 
-/* Prepares a game. The number determines everything that happens. If `nodes` or `seats` is 0, it also
+/* Prepares a game. The number determines everything that happens. If `nodes` or `voters` is 0, it also
  * determines how many there are. */
 void game_start(struct game *, uint64_t number, enum game_mistake, unsigned nodes, unsigned voters);
 /* Plays the game. Returns the broken rule, or NULL if all is well. */
@@ -225,7 +224,7 @@ const char *game_play(struct game *);
 void game_asks(struct game *, unsigned node, unsigned voter);
 void game_gives(struct game *, unsigned node, unsigned to);
 void game_releases(struct game *, unsigned node);
-/* An heir gives up its claim. */
+/* A standby gives up its claim. */
 void game_withdraws(struct game *, unsigned node);
 void game_renames(struct game *, unsigned node); /* only if the node serves */
 void game_writes(struct game *, unsigned node);  /* only if the node serves; the write is acknowledged */
@@ -250,15 +249,15 @@ void game_voter_gets(struct game *, unsigned voter, unsigned record);
 void game_node_gets(struct game *, unsigned node, unsigned record);
 /* Delivers one of the late messages. If `again` is true, it may arrive once more. */
 void game_delivers(struct game *, unsigned letter, bool again);
-/* These are about heirs. A node gets another one as its heir, sends it a copy, and tells it the lineage. It
- * has the copy deleted, or makes it worthless. The heir asks the voters for the granule. */
+/* Replication. A node gets another one as its standby, and sends it a copy and the data epoch. It tells the
+ * standby to delete the copy, or fences it. The standby asks the voters for the granule. */
 void game_takes_standby(struct game *, unsigned node, unsigned standby_node);
 void game_copies(struct game *, unsigned node);
 void game_tells_data_epoch(struct game *, unsigned node);
 void game_voids(struct game *, unsigned node);
 void game_fences(struct game *, unsigned node);
 void game_takes_over(struct game *, unsigned node);
-/* The next owner asks the voters with the items that the node has given away. */
+/* The next owner asks the voters with the items that the node has transferred. */
 void game_offers(struct game *, unsigned node, unsigned owner);
 void game_passes(struct game *, int64_t us);
 /* Checks the two rules. */

@@ -4,7 +4,8 @@ Nothing that a node says excuses a loss here. Each series begins in a calm clust
 waiting for the machine, or runs with min-replicas-to-write and may end with its death."""
 import contextlib
 
-from standby_steps import TAKEOVER, await_calm, await_protection, crash, failed, standby_of, standby_step, joint_node, trouble, within
+from standby_steps import (TAKEOVER, await_calm, await_protection, crash, failed, joint_node, standby_of, standby_step, trouble,
+                           within)
 from machine import now, sleep
 from steps import between, change_routes_by
 

@@ -18,14 +18,14 @@ MORE_STEPS = ["crash_in_move"] * 3 + ["crash_of_joint_node", "flapping_network",
 def plan_of(seed):
     if is_about_losses(seed):
         return LossPlan(seed)
-    return HeirPlan(seed) if is_about_standbys(seed) else VoterPlan(seed) if is_about_voters(seed) else Plan(seed)
+    return StandbyPlan(seed) if is_about_standbys(seed) else VoterPlan(seed) if is_about_voters(seed) else Plan(seed)
 
 
 def is_about_standbys(seed):
     return seed % 4 == 3
 
 
-class HeirPlan(Plan):
+class StandbyPlan(Plan):
     def __init__(self, seed):
         super().__init__(seed)
         choose = self.random.choice

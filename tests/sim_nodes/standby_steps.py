@@ -175,7 +175,7 @@ def crash_of_standby(w):
 
 @standby_step
 def crash_in_takeover(w):
-    """The standby of a failed node fails, too, as soon as it serves inherited keys and says that it is protected."""
+    """The standby of a failed node fails, too, as soon as it serves that node's keys and says that it is protected."""
     def held():
         return int(w.nodes.figures(standby).get("granules_held", 0))
 

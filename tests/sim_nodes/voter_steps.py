@@ -17,8 +17,8 @@ def voter_step(function):
     def play(w):
         w.settle()
         sleep(CALM)
-        voters = [value for name, value in w.nodes.figures(w.one()).items() if re.fullmatch(r"seat\d+", name)]
-        voters = [w.nodes.node_at(voter.partition("addr=")[2]) for voter in voters]
+        lines = [value for name, value in w.nodes.figures(w.one()).items() if re.fullmatch(r"seat\d+", name)]
+        voters = [w.nodes.node_at(line.partition("addr=")[2]) for line in lines]
         if len(voters) < 3:
             return
         with contextlib.ExitStack() as stack:

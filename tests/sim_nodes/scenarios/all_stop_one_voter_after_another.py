@@ -1,4 +1,4 @@
-"""A node strikes its standby out while the voters stop one by one. They must still agree on its items when all start again."""
+"""A node fences its standby while the voters stop one by one. They must still agree on its items when all start again."""
 from machine import sleep
 
 SETUP = {"nodes": 4, "save_files": True, "options": {"standby": "yes"}}

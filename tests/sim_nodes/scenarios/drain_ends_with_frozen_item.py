@@ -1,4 +1,4 @@
-"""With standby, a kept key that is on its way is frozen. If the drain times out, it counts as lost, too."""
+"""With standby, a kept key that is on its way is retained. If the drain times out, it counts as lost, too."""
 from scenarios.common import slow_drain
 
 SETUP = slow_drain.setup(drain_timeout=10, standby="kept")

@@ -1,4 +1,4 @@
-"""A home and the joint node thaw after other nodes have taken over. A borrowed key that returns then is outdated."""
+"""A home and the joint node resume after other nodes have taken over. A borrowed key that returns then is outdated."""
 from machine import sleep
 
 SETUP = {"nodes": 5}

@@ -1,4 +1,4 @@
-"""A node that is saturated for some seconds thaws the values that it reads. Later it packs them again."""
+"""A node that is saturated for some seconds decompresses the values that it reads. Later it compresses them again."""
 import random
 
 from machine import now

@@ -1,4 +1,4 @@
-"""A home has frozen lists that never arrive at the joint node. It gets a new standby, and then dies."""
+"""A home retains lists that never arrive at the joint node. It gets a new standby, and then dies."""
 from machine import sleep
 from scenarios.common import standbys
 

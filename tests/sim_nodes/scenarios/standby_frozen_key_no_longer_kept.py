@@ -1,4 +1,4 @@
-"""The rule for a key is removed while the key is frozen. It is served again and changed, and then its node dies."""
+"""The rule for a key is removed while its item is retained. The key is served again and changed, and then its node dies."""
 from machine import sleep
 from scenarios.common import standbys
 

@@ -1,4 +1,4 @@
-"""A frozen standby keeps writers waiting only for a second, and the copies that it has become invalid."""
+"""A frozen standby keeps writers waiting only for a second, and its copies become invalid."""
 from scenarios.common import copies
 
 SETUP = copies.SETUP

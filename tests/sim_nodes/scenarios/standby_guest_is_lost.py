@@ -1,4 +1,4 @@
-"""The joint node and its standby die together. The home must not serve its frozen item, because that is old."""
+"""The joint node and its standby die together. The home must not serve its retained item, because that is stale."""
 from scenarios.common import standbys
 
 SETUP = standbys.FIVE_VOTERS

@@ -1,4 +1,4 @@
-"""A list is on its way to the joint node when one of the two nodes dies. The frozen item is served again."""
+"""A list is on its way to the joint node when one of the two nodes dies. The retained item is served again."""
 from machine import sleep
 from scenarios.common import standbys
 

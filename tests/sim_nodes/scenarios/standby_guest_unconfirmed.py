@@ -1,4 +1,4 @@
-"""The home dies while it still has frozen items. Its standby replaces them with what the joint node has made of them."""
+"""The home dies while it still retains items. Its standby replaces them with the joint node's newer versions."""
 from scenarios.common import standbys
 
 SETUP = standbys.SETUP

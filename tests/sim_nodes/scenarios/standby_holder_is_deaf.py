@@ -1,4 +1,4 @@
-"""A holder hears nothing for some seconds, but its own packets arrive. Its strike must not cost the kept keys."""
+"""A holder hears nothing for some seconds, but its own packets arrive. Its fence must not lose the kept keys."""
 from machine import sleep
 from scenarios.common import standbys
 

@@ -1,4 +1,4 @@
-"""A home is cut off while it has frozen items, and returns on probation. It drops them, although its routes stay the same."""
+"""A home is cut off while it retains items, and returns on probation. It drops them, although its routes stay the same."""
 from machine import sleep
 from scenarios.common import standbys
 
@@ -19,7 +19,7 @@ def play(s):
     with standbys.unconfirmed(s, joint, home, standbys.at_joint_node("return 1", *keys)), s.cut([home]):
         s.until_agreed(*others)
         sleep(0.5)  # so it gets all news at once, and no later routes
-    sleep(1.5)  # until it has a new standby, which does not get the frozen items
+    sleep(1.5)  # until it has a new standby, which does not get the retained items
     with s.within(3):
         standbys.until_protected(s)
     queues.check()

@@ -1,4 +1,4 @@
-"""The joint node inherits from a home that still had a frozen item. It dies as soon as it says that it is protected."""
+"""The joint node takes over from a home that still retained an item. It dies as soon as it says that it is protected."""
 from scenarios.common import standbys
 
 SETUP = standbys.FIVE_VOTERS

@@ -1,4 +1,4 @@
-"""A standby has just inherited. It loses its power as soon as it says that it is protected."""
+"""A standby has just taken over. It loses its power as soon as it says that it is protected."""
 from machine import sleep
 from scenarios.common import standbys
 

@@ -8,7 +8,7 @@ SCHEDULES = 1
 
 def play(s):
     queues = standbys.join_slowly(s)
-    with s.routes([(4, s.nodes.standby_of(4))], latency=0.6):  # too short for a strike
+    with s.routes([(4, s.nodes.standby_of(4))], latency=0.6):  # too short for a fence
         standbys.hurry(s)
         sleep(0.4)
         with s.cut([4]):

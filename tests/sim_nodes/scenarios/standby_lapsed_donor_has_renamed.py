@@ -1,4 +1,4 @@
-"""A node strikes its standby out, but no voter hears this. Then a new node claims granules from it."""
+"""A node fences its standby, but no voter learns the new data epoch. Then a new node claims granules from it."""
 from machine import sleep
 from scenarios.common import standbys
 

@@ -1,4 +1,4 @@
-"""A donor strikes its standby out, hands over more lists, and dies. The standby must not bring back those that were deleted."""
+"""A donor fences its standby, hands over more lists, and dies. The standby must not bring back those that were deleted."""
 from scenarios.common import standbys
 
 SETUP = standbys.SLOW_JOIN

@@ -11,7 +11,7 @@ def play(s):
     standby, keys = s.nodes.standby_of(joint), s.some_keys_of(home, 5, "kept:")
     queues = standbys.Queues(s, keys)
     s.ask(joint, *standbys.at_joint_node("return 1", *keys))
-    sleep(0.4)  # the home has dropped its frozen items
+    sleep(0.4)  # the home has dropped its retained items
     standbys.kill(s, joint)
     s.until(lambda: s.nodes.joint_node(standby) == standby, look=0.005)
     s.until(lambda: standbys.is_protected(s, standby), look=0.002)

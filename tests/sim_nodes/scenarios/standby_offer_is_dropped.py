@@ -1,4 +1,5 @@
-"""A recipient freezes just after its claim. It wakes up when the voters have accepted the donor again, which has yet to hear this."""
+"""A recipient freezes just after its claim. It resumes when the voters have accepted the donor again, but before the donor knows
+this."""
 from machine import sleep
 from scenarios.common import standbys
 

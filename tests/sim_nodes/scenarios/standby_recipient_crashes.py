@@ -11,7 +11,7 @@ def play(s):
     queues.push(4, keys[:10])
     assert s.ask(4, "DEL", keys[0], keys[10]) == 2
     queues.jobs[keys[0]], queues.jobs[keys[10]] = [], []
-    with s.routes([(k, 4) for k in (1, 2, 3)], latency=standbys.DELAY):  # so these lists are frozen, and on their way
+    with s.routes([(k, 4) for k in (1, 2, 3)], latency=standbys.DELAY):  # so these lists are retained, and on their way
         s.client(4).send(["EXISTS", *keys[11:20]])
         sleep(standbys.DELAY / 2)
         standbys.hurry(s)

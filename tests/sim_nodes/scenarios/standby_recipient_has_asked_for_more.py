@@ -1,4 +1,5 @@
-"""A standby has claimed the granules of a frozen node in vain. Later, that node stops, and dies just after its transfer to the standby."""
+"""A standby has claimed the granules of a frozen node in vain. Later, that node stops, and dies just after it has transferred
+granules to the standby."""
 from machine import sleep
 from scenarios.common import standbys
 

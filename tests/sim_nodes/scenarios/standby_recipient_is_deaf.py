@@ -1,4 +1,4 @@
-"""A new node goes deaf before it has its first lease. It strikes its standby out, but must not make the will worthless."""
+"""A new node stops receiving before it has its first lease. It fences its standby, but must not invalidate the manifest."""
 from machine import sleep
 from scenarios.common import standbys
 

@@ -1,4 +1,4 @@
-"""A standby that is a voter stops, and its holder dies while it dismisses it. The new standby waits, and so must the voters."""
+"""A standby that is a voter stops, and its holder dies while dismissing it. The new standby waits, and so must the voters."""
 from machine import sleep
 from scenarios.common import standbys
 

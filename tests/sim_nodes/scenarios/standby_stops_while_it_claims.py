@@ -1,4 +1,4 @@
-"""A standby is stopped just after the crash of its holder. It stays until it has inherited, and hands everything over."""
+"""A standby is stopped just after the crash of its holder. It stays until it has taken over, and then transfers everything."""
 from scenarios.common import standbys
 
 SETUP = standbys.FIVE_VOTERS | {"spares": 1}

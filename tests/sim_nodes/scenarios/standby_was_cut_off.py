@@ -1,4 +1,4 @@
-"""A standby that was cut off has taken its holder for dead, and was refused. It must still inherit when the holder dies."""
+"""A standby was cut off and declared its holder dead, but its claim was refused. It must still take over when the holder dies."""
 from machine import sleep
 from scenarios.common import standbys
 

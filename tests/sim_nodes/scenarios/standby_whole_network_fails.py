@@ -1,4 +1,4 @@
-"""No node reaches another one for some seconds, so each strikes its standby out. No process ends, and no key may be lost."""
+"""No node reaches another one for some seconds, so each fences its standby. No process ends, and no key may be lost."""
 from machine import sleep
 from scenarios.common import standbys
 

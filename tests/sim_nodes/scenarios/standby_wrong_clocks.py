@@ -19,6 +19,7 @@ def play(s):
                    ["SET", short, "value", "PX", 500], ["HSET", fields, "long", 1, "short", 1],
                    ["HEXPIRE", fields, 100, "FIELDS", 1, "long"], ["HPEXPIRE", fields, 500, "FIELDS", 1, "short"]])
     standbys.crash(s, 1)
-    left = [s.ask(standby, "PTTL", key) for key in (early, late, prolonged)] + s.ask(standby, "HPTTL", fields, "FIELDS", 1, "long")
+    left = [s.ask(standby, "PTTL", key) for key in (early, late, prolonged)]
+    left += s.ask(standby, "HPTTL", fields, "FIELDS", 1, "long")
     assert all(abs(now() + ms / 1000 - begin - 100) < 0.2 for ms in left), left
     assert [s.ask(standby, "PTTL", forever), s.ask(standby, "PTTL", short), s.ask(standby, "HKEYS", fields)] == [-1, -2, ["long"]]

@@ -90,7 +90,7 @@ static void a_node_without_keys_is_no_standby(void **state)
     members[3].state = VIEW_FAILED;
     assert_int_equal(standby_of(0, 4, 0), NOBODY);
     assert_int_equal(standby_of(0, 5, 0), 4);
-    members[2].zone = "b"; /* a node that leaves still needs an heir, also as the last one of its zone */
+    members[2].zone = "b"; /* a node that leaves still needs a standby, even as the last one of its zone */
     assert_int_equal(standby_of(2, 4, 0), 0);
 }
 

@@ -95,7 +95,7 @@ static void a_node_knows_when_it_is_protected_again(void **state)
     }
 }
 
-/* Each of the two other voters would have to vouch for the heir. */
+/* Each of the two other voters would have to vouch for the standby. */
 static void a_voter_is_not_protected_while_it_cannot_reach_another_one(void **state)
 {
     struct fleet *f = with_standbys(MANY, 1);
@@ -117,7 +117,7 @@ static unsigned another_than(unsigned a, unsigned b)
     return node;
 }
 
-/* The holder is a voter, so the two heirs could get one vote each. */
+/* The holder is a voter, so the two standbys could get one vote each. */
 static void a_second_standby_waits_for_the_first(void **state)
 {
     (void)state;
@@ -154,8 +154,8 @@ static void a_standby_that_was_fenced_does_not_harm_the_next_one(void **state)
     }
 }
 
-/* The heir is cut off, and takes all others for dead. When it is back, the voters refuse its estate. Later,
- * it becomes the heir of the same process again. */
+/* The standby is cut off, and declares all others dead. When it is back, the voters refuse its replica.
+ * Later, it becomes the standby of the same process again. */
 static void a_standby_that_was_refused_can_take_over_later(void **state)
 {
     (void)state;
@@ -178,7 +178,7 @@ static void a_standby_that_was_refused_can_take_over_later(void **state)
     }
 }
 
-/* The heir does not reach a voter for so long that the owners ask, too. Then it must give up. */
+/* The standby cannot reach a voter for so long that the owners ask, too. Then it must give up. */
 static void standby_and_owner_do_not_outbid_each_other(void **state)
 {
     (void)state;
@@ -195,7 +195,7 @@ static void standby_and_owner_do_not_outbid_each_other(void **state)
     }
 }
 
-/* ---- a giver or a taker dies ---- */
+/* ---- a donor or a recipient dies ---- */
 
 struct transfer {
     unsigned granule, donor, recipient;
@@ -206,7 +206,8 @@ static const struct serving_lease *serving_lease_at(const struct fleet *f, unsig
     return &f->nodes[node].cluster->leases->serving_leases[granule];
 }
 
-/* Raises the weight of the taker, and runs until some node has given it a granule. Pulls take long. */
+/* Raises the weight of the recipient, and runs until some node has transferred a granule to it. Pulls are
+ * slow. */
 static struct transfer begin_transfer(struct fleet *f, unsigned recipient)
 {
     f->pull_us = 20 * FLEET_SECOND;
@@ -232,7 +233,7 @@ static void until_recipient_serves(struct fleet *f, struct transfer transfer)
     }
 }
 
-/* The crashes come closer together at the beginning, where the nodes exchange the lineage. */
+/* The crashes come closer together at the beginning, where the nodes exchange the data epoch. */
 static void crash_at_each_moment(bool of_donor, unsigned promotions[])
 {
     static const int64_t moments_ms[] = {0, 1, 2, 4, 7, 11, 16, 25, 60, 130, 260, 1000};
@@ -278,7 +279,7 @@ static void a_recipient_may_crash_at_any_moment(void **state)
     assert_true(promotions[PROMOTION_SERVED] > 0);
 }
 
-/* Returns a fleet with a gift whose giver and taker have other heirs than each other. */
+/* Returns a fleet with a transfer in which neither the donor nor the recipient is the other's standby. */
 static struct fleet *with_transfer(unsigned *seed, struct transfer *transfer)
 {
     for (;;) {
@@ -292,7 +293,7 @@ static struct fleet *with_transfer(unsigned *seed, struct transfer *transfer)
     }
 }
 
-/* The feed from a node to its heir stops for less than a second, so there is no strike. */
+/* The feed from a node to its standby stops for less than a second, so the standby is not fenced. */
 static void cut_feed(struct fleet *f, unsigned node, bool cut)
 {
     world_cut(f->world, node, fleet_standby_of(f, node), cut);
@@ -345,8 +346,8 @@ static void the_next_owner_gets_the_donors_items_if_the_recipient_has_not_served
     }
 }
 
-/* The taker has once asked for a higher lineage, so it has to claim the gift like an heir. If the voters do
- * not vouch for it, it must begin without items. */
+/* The recipient has once asked for a higher data epoch, so it has to claim the granule through the failover
+ * path. If the voters do not vouch for it, it must begin without items. */
 static void a_transfer_may_be_lower_than_an_earlier_data_epoch_of_the_recipient(void **state)
 {
     (void)state;
@@ -355,7 +356,7 @@ static void a_transfer_may_be_lower_than_an_earlier_data_epoch_of_the_recipient(
         struct fleet *f = with_transfer(&(unsigned){0}, &transfer);
         unsigned given = 0;
 
-        cut_feed(f, transfer.donor, true); /* so the gifts of other nodes have arrived before */
+        cut_feed(f, transfer.donor, true); /* so the transfers from other nodes arrive first */
         fleet_run(f, 800 * FLEET_MS);
         for (unsigned g = 0; g < GRANULES_MIN; g++) {
             struct serving_lease *t = &f->nodes[transfer.recipient].cluster->leases->serving_leases[g];
@@ -377,7 +378,7 @@ static void a_transfer_may_be_lower_than_an_earlier_data_epoch_of_the_recipient(
     }
 }
 
-/* The giver's heir has not confirmed the gift, so the taker has to wait for a strike. */
+/* The donor's standby has not confirmed the transfer, so the recipient has to wait until it is fenced. */
 static void a_transfer_survives_the_crash_of_the_donors_standby(void **state)
 {
     (void)state;
@@ -390,7 +391,8 @@ static void a_transfer_survives_the_crash_of_the_donors_standby(void **state)
     }
 }
 
-/* The heir has declared the giver dead before the taker, and asks whether the taker still needs the items. */
+/* The standby declares the donor dead before the recipient does, and asks whether the recipient still needs
+ * the items. */
 static void an_offer_lasts_until_the_recipient_knows_of_the_death(void **state)
 {
     (void)state;
@@ -418,7 +420,7 @@ static void an_offer_lasts_until_the_recipient_knows_of_the_death(void **state)
     }
 }
 
-/* The giver's next heir has deleted its estate, so only the outdated one makes an offer. */
+/* The donor's new standby has deleted its replica, so only the outdated standby makes an offer. */
 static void the_recipient_refuses_a_replica_with_a_lower_fence_count(void **state)
 {
     struct transfer transfer;
@@ -452,7 +454,7 @@ static bool has_kept_keys(void *owner, unsigned granule, bool had_holder)
     return had_holder;
 }
 
-/* Otherwise, the giver would drop the last copy of the items without setting it aside. */
+/* Otherwise, the donor would drop the last copy of the items without setting it aside. */
 static void the_donor_learns_of_a_loss_before_the_transfer_ends(void **state)
 {
     struct transfer transfer;
@@ -463,7 +465,7 @@ static void the_donor_learns_of_a_loss_before_the_transfer_ends(void **state)
     (void)state;
     recipient->hooks.lost = has_kept_keys;
     donor->leases->yielded[transfer.granule].data_epoch =
-        (struct data_epoch){0}; /* so the taker begins empty */
+        (struct data_epoch){0}; /* so the recipient begins empty */
     for (int64_t us = 0; donor->given[transfer.granule].boots > 0; us += 50) {
         assert_true(us < 10 * FLEET_SECOND);
         fleet_run(f, 50);

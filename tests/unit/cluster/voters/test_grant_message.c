@@ -122,8 +122,8 @@ static void invalid_messages_are_refused(void **state)
     WITH(FLAGS, 4);
     WITH(FLAGS, 0);      /* refused, but with a mark */
     WITH(MARK, 0);       /* granted, but without a mark */
-    WITH(NUMBER + 7, 0); /* there is no lineage */
-    WITH(NUMBER, 0x80);  /* these two numbers are too high, because a later lineage must be possible */
+    WITH(NUMBER + 7, 0); /* there is no data epoch */
+    WITH(NUMBER, 0x80);  /* these two numbers are too high, because a later data epoch must be possible */
     WITH(TRANSFERS, 0x80);
 #undef WITH
 }

@@ -171,7 +171,7 @@ static void becomes_strict(uint64_t seed, bool knew_voters, bool drains)
     f->options.voter_count = voters;
     f->options.strict = true;
     f->step_us = FLEET_MS;
-    f->pull_us = 1; /* so that all items arrive before the lineages */
+    f->pull_us = 1; /* so that all items arrive before the data epochs */
     for (unsigned i = 0; i < nodes; i++) {
         if (drains) {
             fleet_run(f, (int64_t)(world_random(f->world) % (uint64_t)f->options.lease_us));

@@ -1,5 +1,5 @@
 /* test_voter.c - tests each rule of voter.h and serving_lease.h alone; test_voter_game.c tests all of them
- * together In the code, a *seat* is a voter. */
+ * together */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -89,7 +89,7 @@ static void copies_count_with_the_present_data_epoch_only(void **state)
     assert_true(ask(ALICE, next, true, mark).vouches);                   /* the copies are worthless now */
     now += T;
     assert_false(
-        voter_ask(&voters[0], BOB, &with_copies, now).granted); /* so the real heir keeps its chance */
+        voter_ask(&voters[0], BOB, &with_copies, now).granted); /* so the real standby can still take over */
     with_copies.copied = next;
     assert_true(voter_ask(&voters[0], BOB, &with_copies, now).vouches);
     assert_true(voter_ask(&voters[0], BOB, &with_copies, now).vouches); /* the question may be repeated */
@@ -110,7 +110,8 @@ static void a_grant_that_runs_out_is_reserved_for_standbys(void **state)
     assert_true(ask(ALICE, data_epoch(3, ALICE, 0), false, 0).granted);
 }
 
-/* The heir has won with the other voters, so it asks like any holder. One of those voters may stop soon. */
+/* The standby has a quorum of the other voters, so it asks like any holder. One of those voters may stop
+ * soon. */
 static void a_node_that_serves_need_not_wait_for_standbys(void **state)
 {
     struct data_epoch its = data_epoch(1, ALICE, 0);
@@ -220,7 +221,7 @@ static void a_voter_that_does_not_vouch_grants_to_any_standby(void **state)
     assert_true(a.granted && !a.vouches);
 }
 
-/* Alice has given the items away, so she has stopped. The voter has not heard from the takers. */
+/* Alice has transferred the items, so she no longer serves. The voter has not heard from the recipients. */
 static void copies_with_more_transfers_count_at_once(void **state)
 {
     struct data_epoch its = data_epoch(1, ALICE, 1);
@@ -229,7 +230,7 @@ static void copies_with_more_transfers_count_at_once(void **state)
     (void)state;
     assert_true(ask(ALICE, its, true, ask(ALICE, its, false, 0).mark).vouches);
     now += T;
-    assert_false(voter_ask(&voters[0], BOB, &with_copies, now).granted); /* from before a gift */
+    assert_false(voter_ask(&voters[0], BOB, &with_copies, now).granted); /* from before a transfer */
     assert_true(ask(ALICE, its, false, 0).vouches);
     with_copies.copied.transfers = 3;
     assert_true(voter_ask(&voters[0], BOB, &with_copies, now).vouches);
@@ -269,7 +270,7 @@ static void it_vouches_for_what_it_has_seen(void **state)
     assert_true(ask(ALICE, data_epoch(1, ALICE, 0), false, 0).vouches);
     assert_true(ask(BOB, data_epoch(1, ALICE, 1), false, 0).vouches);
     assert_false(ask(BOB, data_epoch(2, BOB, 0), false, 0).vouches);
-    /* The voter did not vouch for the giver either. */
+    /* The voter did not vouch for the donor either. */
     assert_false(ask(ALICE, data_epoch(2, BOB, 1), false, 0).vouches);
 }
 
@@ -309,9 +310,9 @@ static void a_release_ends_what_it_names(void **state)
     assert_true(ask(BOB, data_epoch(2, BOB, 0), false, 0).granted);
 }
 
-/* ---- tenures ---- */
+/* ---- serving leases ---- */
 
-/* Asks the voter, and handles its answer at once. Returns true if a tenure has just begun. */
+/* Asks the voter, and handles its answer at once. Returns true if a serving lease has just begun. */
 static bool hears(const struct serving_lease_terms *terms, struct serving_lease *t, unsigned voter)
 {
     struct grant_request q = serving_lease_question(terms, t, 0, voter, now);
@@ -363,15 +364,15 @@ static void items_are_served_again_if_most_vouch(void **state)
     assert_true(hears(&alice, &t, 1));
     assert_int_equal(t.count, 2);
     assert_int_equal(t.items, items);
-    /* If the granule comes back from another node, the lineage continues, but the items that were kept here
-     * are outdated. */
+    /* If the granule comes back from another node, the data epoch continues, but the items that were kept
+     * here are outdated. */
     given = serving_lease_give(&t);
     given.transfers++;
     assert_true(serving_lease_receive(&t, &given));
     assert_int_not_equal(t.items, items);
 }
 
-/* Voter 2 has granted a later lineage to Bob. Bob was cut off, so he never served the granule. */
+/* Voter 2 has granted a later data epoch to Bob. Bob was cut off, so he never served the granule. */
 static void items_are_renamed_to_get_past_a_later_data_epoch(void **state)
 {
     struct serving_lease t = {0}, b = {.highest = data_epoch(6, BOB, 0)};
@@ -392,7 +393,7 @@ static void items_are_renamed_to_get_past_a_later_data_epoch(void **state)
     assert_int_equal(t.data_epoch.number, 8);
     assert_true(t.serving && t.count == 1 && t.items == items);
     assert_int_equal(serving_lease_vouched(&alice, &t, now), 0);
-    /* Do not rename again before a majority vouches. */
+    /* Do not raise the data epoch again before a majority vouches. */
     assert_int_equal(serving_lease_advice(&alice, &t, now), SERVING_LEASE_GO_ON);
     hears(&alice, &t, 0);
     hears(&alice, &t, 1);
@@ -440,7 +441,7 @@ static void answers_that_do_not_count(void **state)
     assert_int_equal(data_epoch_compare(&released, &yes.data_epoch), 0);
     assert_int_equal(t.words[0].said, SAID_NOTHING);
     assert_false(
-        serving_lease_answered(&alice, &t, 0, now, &yes, now)); /* an answer for the released lineage */
+        serving_lease_answered(&alice, &t, 0, now, &yes, now)); /* an answer for the released data epoch */
     assert_int_equal(t.words[0].said, SAID_NOTHING);
     yes.data_epoch = t.data_epoch;
     /* The grant has already expired. */
@@ -483,8 +484,8 @@ static void a_transfer_is_taken_once(void **state)
     assert_true(to.data_epoch.number == transfer.number + 1 && !to.keeps);
 }
 
-/* Two nodes asked for the granule at the same time, and one got it. It may give the granule to the other,
- * even if the other one's lineage is higher. */
+/* Two nodes asked for the granule at the same time, and one got it. It may transfer the granule to the other,
+ * even if the other one's data epoch is higher. */
 static void a_transfer_is_taken_by_who_had_wanted_it(void **state)
 {
     struct serving_lease t = {0};
@@ -522,7 +523,7 @@ static void advice(void **state)
     hears(&alice, &a, 0);
     hears(&alice, &a, 2);
     assert_int_equal(serving_lease_advice(&alice, &a, now),
-                     SERVING_LEASE_BEGIN); /* two voters know a later lineage */
+                     SERVING_LEASE_BEGIN); /* two voters know a later data epoch */
 }
 
 int main(void)

@@ -49,7 +49,7 @@ static void no_random_game_breaks_the_rules(void **state)
 
 enum { A, B, C };
 
-/* Prepares a game with one voter or three, and the nodes A, B and C. If two lineages have the same number,
+/* Prepares a game with one voter or three, and the nodes A, B and C. If two data epochs have the same number,
  * the one of the later node in this order is higher, or that of the earlier node if `a_is_first` is false. */
 static struct game *curtain(struct game *g, enum game_mistake mistake, bool a_is_first, bool one_voter)
 {
@@ -116,7 +116,7 @@ static void late_question(struct game *g)
     asks(g, A, "12");
 }
 
-/* The same, but A gives the granule away, and voter 2 cannot vouch for this gift. */
+/* The same, but A transfers the granule, and voter 2 cannot vouch for this transfer. */
 static void late_question_and_transfer(struct game *g)
 {
     serves_and_writes(g, A, "01");
@@ -171,7 +171,8 @@ static void transfer_comes_twice(struct game *g)
     asks(g, B, "012");
 }
 
-/* B gave the granule back before it was killed. Then the first gift arrives again. */
+/* B transferred the granule back before it was killed. Then the message of the first transfer arrives
+ * again. */
 static void transfer_outlives_a_process(struct game *g)
 {
     serves_and_writes(g, A, "012");
@@ -219,8 +220,8 @@ static void late_question_and_release(struct game *g)
     asks(g, C, "01");
 }
 
-/* B gives away items with a lineage that no voter knows. The gift reaches A after A has served other items,
- * for which the voters still vouch. */
+/* B transfers items with a data epoch that no voter knows. The transfer reaches A after A has served other
+ * items, for which the voters still vouch. */
 static void transfer_after_other_items(struct game *g)
 {
     serves_and_writes(g, B, "012");
@@ -288,7 +289,7 @@ static void copy_from_an_earlier_time(struct game *g)
     asks(g, B, "012");
 }
 
-/* A strikes out B while it has no lease, and then continues. */
+/* A fences B while A has no lease, and then continues. */
 static void fences_without_a_lease(struct game *g)
 {
     serves_and_writes(g, A, "012");

@@ -253,7 +253,7 @@ static void test_replies_wait_for_the_changes_that_they_show(void **state)
     subscribe(false, 0);
     set("k:settled", "1");
     set("k:deleted", "1");
-    assert_false(store_local_met_kept(x->local)); /* no reader is bound */
+    assert_false(store_local_met_kept(x->local)); /* no reader is in sync */
     pass_all();
     journal_bind(reader, true);
     set("k:written", "1");
@@ -325,7 +325,7 @@ static void test_a_walk_keeps_pace_with_its_reader_and_misses_no_change(void **s
     }
     subscribe(true, 1 << 20);
     turn_until_idle();
-    for (int i = 0; i < KEYS; i++) { /* the walk has passed some of them */
+    for (int i = 0; i < KEYS; i++) { /* the full sync has passed some of them */
         snprintf(name, sizeof name, "k:%d", i);
         i % 2 == 0 ? write_at(name, 0, "new") : erase(name);
     }

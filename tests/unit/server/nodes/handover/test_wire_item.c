@@ -79,7 +79,7 @@ static void put_there(const char *name, struct store_value v)
     store_edit_end(&e);
 }
 
-/* Moves an item from one store to the other, whose clock is an hour ahead. Returns the size of its parcel. */
+/* Moves an item from one store to the other, whose clock is an hour ahead. Returns its serialized size. */
 static size_t move(const char *name, instant now)
 {
     struct store_edit e = open_at(&from, name, now);
@@ -380,7 +380,7 @@ static void a_value_that_is_already_there_stays(void **state)
     store_edit_end(&e);
 }
 
-/* Random bytes are refused, or are a parcel that is encoded as the same bytes. */
+/* Random bytes are refused, or are a wire item that is encoded as the same bytes. */
 static void damaged_wire_items_are_refused(void **state)
 {
     uint64_t rng = 88172645463325252u;

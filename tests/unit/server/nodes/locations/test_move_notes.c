@@ -1,4 +1,4 @@
-/* test_move_notes.c - the notes of a node, and how they get through its journal to an estate. */
+/* test_move_notes.c - the notes of a node, and how they get through its journal to a replica. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

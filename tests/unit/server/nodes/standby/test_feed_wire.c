@@ -1,4 +1,5 @@
-/* test_feed_wire.c - the bytes of wills and of the messages of a feed, which nodes of other versions read. */
+/* test_feed_wire.c - the bytes of manifests and of the messages of a feed, which nodes of other versions
+ * read. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -35,7 +36,7 @@ static void a_manifest_arrives_with_all_its_fields(void **state)
     sent.fence_count = 3;
     sent.host = UINT64_MAX - 1;
     sent.granules[0].data_epoch.number = 1;
-    sent.granules[1].has_items = true; /* without a lineage, it is left out */
+    sent.granules[1].has_items = true; /* without a data epoch, it is left out */
     sent.granules[LAST] = (struct manifest_entry){.data_epoch = {UINT64_C(1) << 40, UINT64_MAX, 70000},
                                                   .source = {{{5, 6}}, 7},
                                                   .recipient = {{{8, 9}}, 10},
@@ -67,7 +68,7 @@ static void a_manifest_that_is_cut_is_refused(void **state)
 
 static void a_manifest_with_numbers_that_are_too_large_is_refused(void **state)
 {
-    static const size_t highest_bytes[] = {1, 9, 21}; /* of the granule, the number and the gifts */
+    static const size_t highest_bytes[] = {1, 9, 21}; /* of the granule, the number and the transfers */
 
     (void)state;
     sent.granules[5].data_epoch.number = 1;
