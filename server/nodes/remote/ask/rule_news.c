@@ -94,27 +94,34 @@ void rule_news_free(struct rule_news **news)
     free(n);
 }
 
-/* Returns NULL if the link to a new process is not up yet, or if memory is short. */
-static struct peer *find_or_add(struct worker *w, struct rule_news *n, uint16_t member)
+/* Returns NULL if memory is short. */
+static struct peer *add(struct rule_news *n, const struct view_member *m)
 {
-    const struct view_member *m = &w->routes.routes->view->members[member];
-    struct peer *p = find(n, &m->id);
-    const struct link *l;
+    struct peer *p = malloc(sizeof *p);
 
-    if (p != NULL)
-        return p;
-    l = links_to(w->links, member);
-    if (!link_is_up(l) || l->incarnation >> 16 != routes_boots(m) || (p = malloc(sizeof *p)) == NULL)
+    if (p == NULL)
         return NULL;
-    *p = (struct peer){.id = m->id,
-                       .boots = routes_boots(m),
-                       .knows_rules = link_takes(l, PEER_RULES),
-                       .knows_standbys = link_knows(l, PEER_KNOWS_STANDBYS)};
+    *p = (struct peer){.id = m->id, .boots = routes_boots(m)};
     HASH_ADD(hh, n->peers, id, sizeof p->id, p);
     if (p->hh.tbl != NULL)
         return p;
     free(p);
     return NULL;
+}
+
+/* Returns NULL if the link to a new process is not up yet, or if memory is short. */
+static struct peer *find_or_add(struct worker *w, struct rule_news *n, uint16_t member)
+{
+    const struct view_member *m = &w->routes.routes->view->members[member];
+    struct peer *p = find(n, &m->id);
+    const struct link *l = p != NULL ? links_find(w->links, member) : links_to(w->links, member);
+
+    if (!link_is_up(l) || (p == NULL && (p = add(n, m)) == NULL))
+        return p;
+    /* Just after a restart, the link may still have led to the previous process. */
+    p->knows_rules = link_takes(l, PEER_RULES);
+    p->knows_standbys = link_knows(l, PEER_KNOWS_STANDBYS);
+    return p;
 }
 
 /* Messages over different links can overtake each other. */
