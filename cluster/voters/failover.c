@@ -459,8 +459,10 @@ bool failover_round(struct cluster *c)
         return false;
     c->leases->awaited = 0;
     for (unsigned g = 0; g < granules_of(c); g++) {
-        const struct failover *h = &c->leases->failover[g];
+        struct failover *h = &c->leases->failover[g];
 
+        if (holder_equals(&h->stale_donor, &holders_at(c->table, g)->holder)) /* it has new items now */
+            h->stale_donor = nobody;
         c->leases->awaited += note_absence(c, g);
         failover_follow(c, g);
         to[g] = offer_for(c, g, &items[g]);
