@@ -265,10 +265,10 @@ static void note_renewal(struct voter_state *s, uint64_t asker, int64_t now)
     }
 }
 
-static void end_takeovers(struct voter_state *s, uint64_t standby)
+static void end_takeover(struct voter_state *s, uint64_t holder, uint64_t standby)
 {
     for (struct takeover *t = s->takeovers; t < s->takeovers + TAKEOVERS_MAX; t++) {
-        if (t->standby == standby)
+        if (t->holder == holder && t->standby == standby)
             t->until_us = 0;
     }
 }
@@ -431,9 +431,9 @@ void voter_withdraw(struct voter_state *s, uint64_t asker, unsigned granule,
 
     CHECK(granule < s->granules);
     e = &s->entries[granule];
-    end_takeovers(s, asker);
     if (e->claim_us == 0 || e->holder != asker || data_epoch_compare(&e->data_epoch, data_epoch) != 0)
         return;
+    end_takeover(s, e->former.holder, asker);
     *e = (struct grant_entry){.data_epoch = e->former.data_epoch,
                               .holder = e->former.holder,
                               .mark = e->former.mark,

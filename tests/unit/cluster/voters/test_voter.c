@@ -170,6 +170,7 @@ static void a_takeover_ends_when_the_standby_has_had_time_or_withdraws(void **st
         }
         now += T;
         assert_true(grants(BOB, 0, standbys, its));
+        voter_withdraw(&voters[0], BOB, 1, &its, now); /* of some other claim */
         now += 5 * T;
         for (unsigned g = 0; g < 2; g++)
             assert_true(voter_ask(&voters[0], ALICE, &(struct grant_request){g, its, false, 0, none}, now)
