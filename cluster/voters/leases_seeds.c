@@ -129,21 +129,22 @@ void seeds_recover(struct cluster *c)
 {
     const struct voters_record *present = &c->leases->record;
     struct voters_record next = {.count = 0};
-    uint32_t lost;
 
     if (cluster_hears_voters(c) || c->draining || c->left || !are_majority(c, displaced_voters(c, false)))
         return;
     notes_ask(c);
-    if (!are_majority(c, lost = displaced_voters(c, true)))
+    if (!are_majority(c, displaced_voters(c, true)))
         return;
     for (unsigned s = 0; s < c->options.voter_count; s++) {
+        const struct node_id *noted = &c->leases->memory.seeds.voter[s];
         const struct record *there = leases_at_seed(c, s);
 
         if (there != NULL)
             add_voter(&next, &there->id, &there->address);
+        else if (is_voter(c, noted))
+            add_voter(&next, noted, &present->voter[voters_find(present, noted)].at);
+        else
+            return; /* another node may see a node there, and choose that one */
     }
-    for (unsigned v = 0; v < present->count && next.count < c->options.voter_count; v++)
-        if (!(lost >> v & 1) && (present->voter[v].sets & VOTER_NOW))
-            add_voter(&next, &present->voter[v].id, &present->voter[v].at);
     leases_replace_lost(c, &next);
 }
