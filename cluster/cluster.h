@@ -236,11 +236,12 @@ bool cluster_is_recovering(const struct cluster *);
 void cluster_brought(struct cluster *, uint16_t granule);
 
 /* Fences the standbys: raises the data epochs of all granules of this node, so that no existing replica can
- * be promoted. cluster_is_renamed() returns true when a majority of the voters knows the new epochs. */
-void cluster_rename(struct cluster *);
-bool cluster_is_renamed(const struct cluster *);
-/* Like cluster_rename(), but lets the serving leases end, and transfers the granules to this node itself. No
- * voter learns the new data epochs before cluster_on_manifest_acked(). */
+ * be promoted. cluster_has_raised_epochs() returns true when a majority of the voters knows the new epochs.
+ */
+void cluster_raise_epochs(struct cluster *);
+bool cluster_has_raised_epochs(const struct cluster *);
+/* Like cluster_raise_epochs(), but lets the serving leases end, and transfers the granules to this node
+ * itself. No voter learns the new data epochs before cluster_on_manifest_acked(). */
 void cluster_transfer_to_self(struct cluster *);
 /* `needs_replica`: min-replicas-to-write is set. `defers_fence`: the last valid replica gets no new
  * manifests, so this node must not change what it holds. */

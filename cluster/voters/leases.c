@@ -315,7 +315,7 @@ static bool claim_saved(struct cluster *c, unsigned g, int64_t now)
         return false;
     }
     if (serving_lease_is_outbid(&l->terms, t, now) && now - t->since_us >= c->options.lease_us)
-        serving_lease_rename(&l->terms, t);
+        serving_lease_raise_epoch(&l->terms, t);
     return true;
 }
 
@@ -332,7 +332,7 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
         return;
     if (t->serving && !(c->left && !c->dirty)) {
         if (manifest_must_outbid(c, g, now))
-            serving_lease_rename(&l->terms, t);
+            serving_lease_raise_epoch(&l->terms, t);
         return;
     }
     /* The voters may already have granted this node's claim as a standby, even if the holder is back. */
@@ -358,7 +358,7 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
         return;
     switch (advice) {
     case SERVING_LEASE_GO_ON:
-    case SERVING_LEASE_RENAME: return;
+    case SERVING_LEASE_RAISE_EPOCH: return;
     case SERVING_LEASE_BEGIN: leases_begin_empty(c, g); return;
     case SERVING_LEASE_RELEASE:
         l->released[g] = serving_lease_release(t);
@@ -377,8 +377,8 @@ static void round_of_questions(struct cluster *c, int64_t now)
     int64_t pause_us;
 
     wait_note_quorum(c, now);
-    failover_rename(c);
-    urgent = urgent || l->must_rename;
+    failover_raise_epochs(c);
+    urgent = urgent || l->must_raise_epochs;
     for (unsigned g = 0; g < granules_of(c); g++) {
         review(c, g, calm, now);
         urgent = urgent || (l->serving_leases[g].data_epoch.number > 0 && !leases_vouched(c, g)) ||

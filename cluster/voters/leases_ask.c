@@ -52,7 +52,7 @@ static enum turn whose_turn(const struct cluster *c)
     if (!leases_rule(c) || !c->leases->had_most)
         return TURN_ALL;
     if (!leases_most_have_answered(c, cluster_now(c) - 3 * quarter) ||
-        !leases_most_have_answered(c, c->leases->rename_us))
+        !leases_most_have_answered(c, c->leases->raise_us))
         return TURN_NOBODY;
     return !most_answer_for(c, quarter)       ? TURN_HOLDERS
            : !most_answer_for(c, 2 * quarter) ? TURN_STANDBYS
@@ -90,7 +90,7 @@ void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *
     struct leases *l = c->leases;
     int64_t now = cluster_now(c);
     const struct record *r = leases_who_has(c, voter);
-    bool rename_waits;
+    bool raise_waits;
 
     if (m->type == GRANT_OTHERS) {
         struct address at = leases_voter_at(c, voter);
@@ -102,9 +102,9 @@ void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *
     }
     if (!voter_answers(&l->heard[voter], now, c->options.lease_us))
         leases_soon(c); /* this node has not asked the voter for any granule yet */
-    rename_waits = l->rename_us != 0 && !leases_most_have_answered(c, l->rename_us);
+    raise_waits = l->raise_us != 0 && !leases_most_have_answered(c, l->raise_us);
     voter_heard(&l->heard[voter], r != NULL ? r->incarnation >> 16 : 0, m->asked_us, c->options.lease_us);
-    if (rename_waits && leases_most_have_answered(c, l->rename_us))
+    if (raise_waits && leases_most_have_answered(c, l->raise_us))
         leases_now(c);
     if (m->type == GRANT_RENEWED && m->marks == 0 && marks_of(c, voter) != 0) {
         l->ask_all[voter] = true;

@@ -158,10 +158,11 @@ struct leases {
     bool keeps_keys;           /* see cluster_set_keeps_keys() */
     struct holder succeeded;   /* the last dead node of which this one has taken over a granule */
     int64_t succeeded_us;
-    unsigned awaited;  /* see cluster_awaited_granules() */
-    bool must_rename;  /* cluster_rename() was called, and failover_rename() has not done it yet */
-    int64_t rename_us; /* when it was called */
-    int64_t expiry_us; /* for cluster_transfer_to_self(): no lease lasts longer; 0: no limit */
+    unsigned awaited;       /* see cluster_awaited_granules() */
+    bool must_raise_epochs; /* cluster_raise_epochs() was called, and failover_raise_epochs() has not done it
+                               yet */
+    int64_t raise_us;       /* when it was called */
+    int64_t expiry_us;      /* for cluster_transfer_to_self(): no lease lasts longer; 0: no limit */
     bool needs_replica, defers_fence; /* see cluster_set_replication() */
     struct voter_heard heard[VOTERS_MAX];
     bool ask_all[VOTERS_MAX];     /* this voter's marks differ, so all granules need a new question */
@@ -317,8 +318,8 @@ void leases_hear(struct cluster *, unsigned voter, const struct grant_message *)
 /* ---- manifest.c: this node has a standby ---- */
 /* Returns true if this node must not ask for the granule yet, because its standby lacks the data epoch. */
 bool manifest_holds_back(const struct cluster *, unsigned granule);
-/* Raises the data epochs if cluster_rename() has asked for this, and if it is possible now. */
-void failover_rename(struct cluster *);
+/* Raises the data epochs if cluster_raise_epochs() has asked for this, and if it is possible now. */
+void failover_raise_epochs(struct cluster *);
 /* For a served granule: returns true if it needs a new data epoch now, because a voter knows a later one. */
 bool manifest_must_outbid(struct cluster *, unsigned granule, int64_t now_us);
 

@@ -102,7 +102,7 @@ bool cluster_is_recovering(const struct cluster *c)
  * In the second case, it does not ask for the new epochs before a majority answers again (whose_turn()). A
  * stopping node also waits if the voters stop, because each of them saves the last epoch that it has granted.
  * If only a minority got the new one, there might be no epoch on which a majority agrees. */
-static bool may_rename(const struct cluster *c)
+static bool may_raise_epochs(const struct cluster *c)
 {
     const struct leases *l = c->leases;
     uint32_t alive = 0;
@@ -115,7 +115,7 @@ static bool may_rename(const struct cluster *c)
     }
     while (g < granules_of(c) && !l->serving_leases[g].serving)
         g++;
-    return g == granules_of(c) || (leases_most_have_answered(c, l->rename_us) &&
+    return g == granules_of(c) || (leases_most_have_answered(c, l->raise_us) &&
                                    (!c->draining || voters_are_enough(&l->terms.sets, alive)));
 }
 
@@ -137,30 +137,30 @@ static bool end_leases(struct cluster *c)
     return true;
 }
 
-void failover_rename(struct cluster *c)
+void failover_raise_epochs(struct cluster *c)
 {
     struct leases *l = c->leases;
 
-    if (!l->must_rename || !(l->expiry_us != 0 ? end_leases(c) : may_rename(c)))
+    if (!l->must_raise_epochs || !(l->expiry_us != 0 ? end_leases(c) : may_raise_epochs(c)))
         return;
-    l->must_rename = false;
+    l->must_raise_epochs = false;
     for (unsigned g = 0; g < granules_of(c); g++) {
         serving_lease_lapse(&l->terms, &l->serving_leases[g], cluster_now(c));
         if (l->serving_leases[g].serving)
-            serving_lease_rename(&l->terms, &l->serving_leases[g]);
+            serving_lease_raise_epoch(&l->terms, &l->serving_leases[g]);
         else if (l->serving_leases[g].keeps && l->serving_leases[g].copied.number == 0)
             /* The voters get no release and keep their grants, so the standby has no head start. */
             (void)serving_lease_release(&l->serving_leases[g]);
     }
 }
 
-void cluster_rename(struct cluster *c)
+void cluster_raise_epochs(struct cluster *c)
 {
     if (!leases_kept(c))
         return;
-    c->leases->must_rename = true;
-    c->leases->rename_us = cluster_now(c);
-    failover_rename(c);
+    c->leases->must_raise_epochs = true;
+    c->leases->raise_us = cluster_now(c);
+    failover_raise_epochs(c);
     leases_now(c);
 }
 
@@ -170,13 +170,13 @@ void cluster_transfer_to_self(struct cluster *c)
 
     if (!leases_kept(c))
         return;
-    CHECK(!l->must_rename && l->expiry_us == 0);
+    CHECK(!l->must_raise_epochs && l->expiry_us == 0);
     l->expiry_us = cluster_now(c);
     for (unsigned g = 0; l->bound && g < granules_of(c); g++) {
         if (l->serving_leases[g].serving && l->until_us[g] > l->expiry_us)
             l->expiry_us = l->until_us[g];
     }
-    cluster_rename(c);
+    cluster_raise_epochs(c);
 }
 
 void cluster_set_replication(struct cluster *c, bool needs_replica, bool defers_fence)
@@ -197,7 +197,7 @@ bool fence_is_deferred(const struct cluster *c)
 bool manifest_must_outbid(struct cluster *c, unsigned g, int64_t now)
 {
     struct leases *l = c->leases;
-    bool is_outbid = serving_lease_advice(&l->terms, &l->serving_leases[g], now) == SERVING_LEASE_RENAME;
+    bool is_outbid = serving_lease_advice(&l->terms, &l->serving_leases[g], now) == SERVING_LEASE_RAISE_EPOCH;
     struct failover *h;
 
     if (!l->needs_replica || !standbys_exist(c))
@@ -210,9 +210,9 @@ bool manifest_must_outbid(struct cluster *c, unsigned g, int64_t now)
     return h->outbid_us != 0 && now - h->outbid_us >= WITHDRAWAL_LEASES * c->options.lease_us;
 }
 
-bool cluster_is_renamed(const struct cluster *c)
+bool cluster_has_raised_epochs(const struct cluster *c)
 {
-    if (leases_kept(c) && c->leases->must_rename)
+    if (leases_kept(c) && c->leases->must_raise_epochs)
         return false;
     for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++) {
         if (c->leases->serving_leases[g].serving && !leases_vouched(c, g))

@@ -161,7 +161,7 @@ struct data_epoch serving_lease_save(struct serving_lease *t)
 
 /* The present grants stay valid, so they still keep other nodes out. The request for the new data epoch
  * contains the marks of the old one. So the voters know that the items are the same. */
-void serving_lease_rename(const struct serving_lease_terms *terms, struct serving_lease *t)
+void serving_lease_raise_epoch(const struct serving_lease_terms *terms, struct serving_lease *t)
 {
     CHECK(t->serving || (t->keeps && t->copied.number == 0));
     t->since_us = 0;
@@ -364,7 +364,7 @@ enum serving_lease_advice serving_lease_advice(const struct serving_lease_terms 
         held += t->words[s].said == SAID_HELD;
     }
     if (t->serving)
-        return serving_lease_is_outbid(terms, t, now) ? SERVING_LEASE_RENAME : SERVING_LEASE_GO_ON;
+        return serving_lease_is_outbid(terms, t, now) ? SERVING_LEASE_RAISE_EPOCH : SERVING_LEASE_GO_ON;
     if (t->keeps ? serving_lease_is_hopeless(terms, t) : passed > 0)
         return SERVING_LEASE_BEGIN;
     /* The voters that can vouch for a replica wait until the dead holder's lease has expired. One that has

@@ -18,7 +18,7 @@
  * An epoch that this process asked for but never got does not count, because other nodes had these items.
  * (5) A voter that has granted a later data epoch refuses this one for ever, unless a standby withdraws the
  * later one. So if a node serves a granule, and a majority vouches for its items, it raises their data epoch
- * above all those that it has received (serving_lease_rename()).
+ * above all those that it has received (serving_lease_raise_epoch()).
  * (6) If the voters change (voter_record.h), a lease continues until the grants of the previous record
  * expire. Meanwhile, this node asks the voters of the new record. It says that it serves the granule only if
  * these have granted it, too. Otherwise, a voter could vouch because of a lease that nobody has renewed.
@@ -91,7 +91,7 @@ struct data_epoch serving_lease_give(struct serving_lease *);
 struct data_epoch serving_lease_save(struct serving_lease *);
 /* Raises the data epoch of the kept items above all those that this node has received. A running lease
  * continues. */
-void serving_lease_rename(const struct serving_lease_terms *, struct serving_lease *);
+void serving_lease_raise_epoch(const struct serving_lease_terms *, struct serving_lease *);
 /* Stops asking for the granule. The kept items become invalid. */
 void serving_lease_drop(struct serving_lease *);
 /* Lets other nodes try to get the granule. Returns the data epoch that the voters may forget. From now on,
@@ -132,8 +132,9 @@ bool serving_lease_renewed(const struct serving_lease_terms *, struct serving_le
 
 enum serving_lease_advice {
     SERVING_LEASE_GO_ON,
-    /* Call serving_lease_rename(): the lease continues, but some voter will never grant this data epoch. */
-    SERVING_LEASE_RENAME,
+    /* Call serving_lease_raise_epoch(): the lease continues, but some voter will never grant this data epoch.
+     */
+    SERVING_LEASE_RAISE_EPOCH,
     /* Call serving_lease_begin(): too few voters will ever grant this data epoch or vouch for it. */
     SERVING_LEASE_BEGIN,
     /* Call serving_lease_release(), and ask again later: other nodes may have as many grants, and wait for
@@ -144,7 +145,7 @@ enum serving_lease_advice serving_lease_advice(const struct serving_lease_terms 
                                                const struct serving_lease *, int64_t now_us);
 
 /* Returns true if enough voters vouch for the kept items, but another one has granted a later data epoch.
- * Then serving_lease_rename() can help. */
+ * Then serving_lease_raise_epoch() can help. */
 bool serving_lease_is_outbid(const struct serving_lease_terms *, const struct serving_lease *,
                              int64_t now_us);
 /* Returns true if the kept items can never be served again, because too many voters know of another node. */

@@ -85,7 +85,7 @@ struct manifest_news {
 /* What the control thread has to do about a standby that has failed. */
 enum fence_task {
     FENCE_NOTHING,
-    FENCE_AT_ONCE,     /* call cluster_rename() */
+    FENCE_AT_ONCE,     /* call cluster_raise_epochs() */
     FENCE_IS_DEFERRED, /* begin no transfers */
     FENCE_BY_TRANSFER  /* the same, and call cluster_transfer_to_self() */
 };
@@ -215,7 +215,7 @@ struct hooks {
     void (*on_missing_note)(struct server *server, const struct key *key);
     /* The next five are for the control thread. update_manifest() returns true if all in-sync standbys have
      * this manifest. fence_task() may ask to raise the data epochs, and fenced() is called when a quorum has
-     * recorded them (cluster_is_renamed()). cluster/cluster.h explains the others. */
+     * recorded them (cluster_has_raised_epochs()). cluster/cluster.h explains the others. */
     bool (*update_manifest)(struct server *server, const struct manifest_news *news);
     enum fence_task (*fence_task)(struct server *server);
     void (*fenced)(struct server *server);

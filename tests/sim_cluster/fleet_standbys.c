@@ -225,7 +225,7 @@ static bool tend_standby(struct fleet_node *n)
     struct fleet_standby *s = n->standby;
     int64_t now = world_now_us(n->fleet->world);
 
-    if (s->is_fencing && !cluster_is_renamed(n->cluster))
+    if (s->is_fencing && !cluster_has_raised_epochs(n->cluster))
         return false;
     s->is_fencing = false;
     if (s->replica == NULL)
@@ -239,7 +239,7 @@ static bool tend_standby(struct fleet_node *n)
         s->replica = NULL;
         s->is_fencing = true;
         s->fence_count++;
-        cluster_rename(n->cluster);
+        cluster_raise_epochs(n->cluster);
     }
     return false;
 }

@@ -309,8 +309,8 @@ static bool transfer_arrives(void *state, unsigned variant)
     return true;
 }
 
-/* Like serving_lease_rename() and serving_lease_release(). The node raises its data epoch either above those
- * of the voters, or without knowing them. */
+/* Like serving_lease_raise_epoch() and serving_lease_release(). The node raises its data epoch either above
+ * those of the voters, or without knowing them. */
 static bool change_data_epoch(struct claim *c, struct node *n, bool outbids)
 {
     if (n->serves)

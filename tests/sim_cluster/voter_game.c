@@ -356,7 +356,7 @@ static bool has_own_items(const struct game_node *n)
     return n->serving_lease.keeps && n->serving_lease.copied.number == 0;
 }
 
-static struct letter to_standby(struct game *g, unsigned node, enum worker_msg_kind kind)
+static struct letter to_standby(struct game *g, unsigned node, enum letter_kind kind)
 {
     const struct game_node *n = &g->node[node];
 
@@ -458,7 +458,7 @@ void game_fences(struct game *g, unsigned node)
     n->standby_node.session = 0;
     n->fenced = n->open && n->serving_lease.serving;
     if (n->serving_lease.serving) {
-        serving_lease_rename(&n->terms, &n->serving_lease);
+        serving_lease_raise_epoch(&n->terms, &n->serving_lease);
         return;
     }
     n->open = false;
@@ -662,14 +662,14 @@ void game_withdraws(struct game *g, unsigned node)
         send(g, &l);
 }
 
-void game_renames(struct game *g, unsigned node)
+void game_raises_epoch(struct game *g, unsigned node)
 {
     struct game_node *n = &g->node[node];
 
     serving_lease_lapse(&n->terms, &n->serving_lease, clock_now(g, &n->clock));
     if (!n->serving_lease.serving)
         return;
-    serving_lease_rename(&n->terms, &n->serving_lease);
+    serving_lease_raise_epoch(&n->terms, &n->serving_lease);
     SAY("node %u raises its data epoch to %d", node, (int)n->serving_lease.data_epoch.number);
 }
 
@@ -1063,7 +1063,7 @@ static void move(struct game *g)
             game_resumes_node(g, pick(g, g->nodes));
         break;
     case 8: change_voters(g, node); break;
-    case 9: game_renames(g, node); break;
+    case 9: game_raises_epoch(g, node); break;
     case 10: move_copies(g, node); break;
     case 12: move_votes(g, some_voter(g, g->last_record)); break;
     }

@@ -101,7 +101,7 @@ enum {
     GAME_MOVES = 13
 };
 
-enum worker_msg_kind {
+enum letter_kind {
     LETTER_QUESTION,
     LETTER_RENEWAL,
     LETTER_WITHDRAWAL,
@@ -116,7 +116,7 @@ enum worker_msg_kind {
     LETTER_VOIDED      /* its answer */
 };
 struct letter {
-    enum worker_msg_kind kind;
+    enum letter_kind kind;
     unsigned node, place;
     uint64_t process, list, marks, boot;
     int64_t asked_us;
@@ -226,8 +226,8 @@ void game_gives(struct game *, unsigned node, unsigned to);
 void game_releases(struct game *, unsigned node);
 /* A standby gives up its claim. */
 void game_withdraws(struct game *, unsigned node);
-void game_renames(struct game *, unsigned node); /* only if the node serves */
-void game_writes(struct game *, unsigned node);  /* only if the node serves; the write is acknowledged */
+void game_raises_epoch(struct game *, unsigned node); /* only if the node serves */
+void game_writes(struct game *, unsigned node);       /* only if the node serves; the write is acknowledged */
 void game_requests(struct game *, unsigned node, bool writes);
 void game_replies(struct game *, unsigned node);
 /* The next process has no vote file, for example because its version is older. */

@@ -464,7 +464,7 @@ static void begin_fence(struct control *c)
                             task == FENCE_IS_DEFERRED || task == FENCE_BY_TRANSFER);
     c->is_fencing = task == FENCE_AT_ONCE || task == FENCE_BY_TRANSFER;
     if (task == FENCE_AT_ONCE)
-        cluster_rename(c->cluster);
+        cluster_raise_epochs(c->cluster);
     else if (task == FENCE_BY_TRANSFER)
         cluster_transfer_to_self(c->cluster);
 }
@@ -475,7 +475,7 @@ static void tend_standbys(struct control *c)
 {
     cluster_set_keeps_keys(c->cluster, store_has_keep_rules(c->server->store));
     log_awaited(c);
-    if (c->is_fencing && cluster_is_renamed(c->cluster)) {
+    if (c->is_fencing && cluster_has_raised_epochs(c->cluster)) {
         c->is_fencing = false;
         (void)publish_manifest(c); /* the next standby must get the new data epochs with its first manifest */
         hooks.fenced(c->server);

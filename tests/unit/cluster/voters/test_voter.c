@@ -388,9 +388,9 @@ static void items_are_renamed_to_get_past_a_later_data_epoch(void **state)
     hears(&bob, &b, 2);
     hears(&alice, &t, 2);
     assert_int_equal(t.words[2].said, SAID_PASSED);
-    assert_int_equal(serving_lease_advice(&alice, &t, now), SERVING_LEASE_RENAME);
+    assert_int_equal(serving_lease_advice(&alice, &t, now), SERVING_LEASE_RAISE_EPOCH);
     items = t.items;
-    serving_lease_rename(&alice, &t);
+    serving_lease_raise_epoch(&alice, &t);
     assert_int_equal(t.data_epoch.number, 8);
     assert_true(t.serving && t.count == 1 && t.items == items);
     assert_int_equal(serving_lease_vouched(&alice, &t, now), 0);
@@ -420,7 +420,7 @@ static void saved_items_have_the_data_epoch_that_most_voters_know(void **state)
     first = t.data_epoch;
     for (unsigned s = 0; s < 6; s++)
         hears(&alice, &t, s % 3);
-    serving_lease_rename(&alice, &t);
+    serving_lease_raise_epoch(&alice, &t);
     hears(&alice, &t, 0);
     stopped = t;
     assert_int_equal(serving_lease_save(&stopped).number, first.number);

@@ -225,7 +225,7 @@ static void late_question_and_release(struct game *g)
 static void transfer_after_other_items(struct game *g)
 {
     serves_and_writes(g, B, "012");
-    game_renames(g, B);
+    game_raises_epoch(g, B);
     gives_late(g, B, A);
     lease_ends(g);
     serves_and_writes(g, A, "012");
