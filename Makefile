@@ -544,6 +544,7 @@ lint: config.mk lint-scripts ## check the format, the scripts, the layers, the f
 	done
 	@tests/floors
 	@tests/names
+	@tests/lint/retired_words
 	@for page in options:OPTIONS counters:COUNTERS; do \
 	    docs/reference.sh $${page%:*} | cmp -s - docs/$${page#*:}.md || \
 	        { echo "docs/$${page#*:}.md is not what the tables say: make docs" >&2; exit 1; }; \
