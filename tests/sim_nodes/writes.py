@@ -85,7 +85,8 @@ class Trial:
         create, pad, _ = TYPES[self.kind]
         requests = [*create.split(";"), *[pad] * bool(pad and self.is_large), "EXPIRE K %d" % FIRST_TTL]
         keys = [key for word, key in self.keys.items() if word != "N"]
-        self.ask(call, WRITE, [self.words(request, K=key) for key in keys for request in requests])
+        for request in requests:  # if memory is full, the next one would fail for another reason
+            self.ask(call, WRITE, [self.words(request, K=key) for key in keys])
 
     def change(self, call):
         """Returns the last reply."""
