@@ -65,6 +65,8 @@ void control_leave(struct control *control);
 
 /* Returns true if a majority of the voters answers this node, or if the node needs no majority. */
 bool control_has_majority(struct control *control);
+/* Returns true if a member was declared dead within this time. */
+bool control_saw_failure(const struct control *control, int64_t within_ms);
 
 /* Reports what the data links know about another node: control_vouch() that it has replied, and
  * control_link_refused() that its port is closed; see member.h. Such reports are dropped if too many of

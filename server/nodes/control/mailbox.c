@@ -119,12 +119,18 @@ void control_leave(struct control *c)
         mailbox_put(c, &(struct notice){.kind = NOTICE_LEAVE});
 }
 
+bool control_saw_failure(const struct control *c, int64_t within_ms)
+{
+    int64_t failed_ms = atomic_load_explicit(&c->failed_ms, memory_order_relaxed);
+
+    return failed_ms != 0 && clock_ticks_ms() - failed_ms < within_ms;
+}
+
 bool control_may_find_others(const struct control *c)
 {
     enum { SOON_MS = 15000 }; /* a node tries to reach each failed member after 10 s at the latest */
-    int64_t failed_ms = atomic_load_explicit(&c->failed_ms, memory_order_relaxed);
 
-    return failed_ms != 0 && clock_ticks_ms() - failed_ms < SOON_MS;
+    return control_saw_failure(c, SOON_MS);
 }
 
 bool control_drain(struct control *c)

@@ -173,6 +173,21 @@ void joint_waited_in_vain(struct exec *x, const struct command *c, const struct 
         x->worker->links->joint->homeless_until = after(clock_steady(), (span){JOINT_CONNECT_MS});
 }
 
+/* After a failure, a move may be stuck for many leases, because its holder still waits for the failed node as
+ * a donor. Clients must get their errors much earlier. */
+static int64_t max_wait_for_moves_ms(const struct exec *x)
+{
+    enum { DONOR_AWAITED_LEASES = 20, TIMEOUTS = 3 };
+    int64_t busy_ms = option_live(x->options, cluster_busy_timeout);
+    int64_t short_ms = TIMEOUTS * (int64_t)option_live(x->options, cluster_forward_timeout);
+    int64_t awaited_ms = DONOR_AWAITED_LEASES * (int64_t)x->options->cluster_lease_ms;
+
+    if (x->server->standby != NULL && short_ms < busy_ms &&
+        control_saw_failure(x->server->control, awaited_ms))
+        return short_ms;
+    return busy_ms;
+}
+
 /* Returns how long the request may wait in all. A home keeps the keys of a granule that is about to move,
  * and several such moves may follow each other. So the time begins again while a key waits for a move, and
  * when the request returns from another node. In a hopeless case, the request waits only for one attempt to
@@ -193,7 +208,7 @@ static span max_wait_of(struct exec *x, const struct command *c, const struct re
         keys_each(x, c, rq, note_move, &moves);
     }
     ms = since(x->steady, s->parked_first).ms;
-    if ((moves.some || s->park_until.ms == 0) && ms < option_live(x->options, cluster_busy_timeout))
+    if ((moves.some || s->park_until.ms == 0) && ms < max_wait_for_moves_ms(x))
         return (span){ms + usual};
     ms = since(s->park_until, s->parked_first).ms;
     return (span){ms > usual ? ms : usual};
