@@ -29,6 +29,25 @@ void wait_note_quorum(struct cluster *c, int64_t now)
         l->voter.no_quorum_us = now;
 }
 
+/* Returns true if some voters do not answer, but each of them is just being replaced and is no member any
+ * more, for example after `corral forget`. */
+static bool absent_voters_are_gone(const struct cluster *c)
+{
+    const struct voters_record *record = &c->leases->record;
+    uint32_t answering = leases_answering(c);
+    bool some = false;
+
+    for (unsigned v = 0; v < record->count; v++) {
+        if (answering >> v & 1)
+            continue;
+        if ((record->voter[v].sets & VOTER_NOW) ||
+            membership_find(c->members, &record->voter[v].id, NULL) != NULL)
+            return false;
+        some = true;
+    }
+    return some;
+}
+
 /* If the holder is back, or a later standby has asked, a standby must not wait, but withdraw. */
 static bool is_undecided(const struct cluster *c, unsigned g, int64_t now)
 {
@@ -38,7 +57,8 @@ static bool is_undecided(const struct cluster *c, unsigned g, int64_t now)
     if (t->copied.number > 0 && (cluster_life(c, &l->failover[g].claim.dead) == HOLDER_LIVES ||
                                  t->highest.number > t->data_epoch.number))
         return false;
-    return serving_lease_is_undecided(&l->terms, t, now);
+    return serving_lease_is_undecided(&l->terms, t, now) &&
+           !(voters_are_joint(&l->record) && absent_voters_are_gone(c));
 }
 
 /* A standby that serves a part of a replica must get the rest, too. A majority of the voters keeps the holder
