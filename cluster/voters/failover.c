@@ -153,10 +153,13 @@ bool failover_decide(struct cluster *c, unsigned g)
         return cluster_now(c) - since_us <
                c->options.lease_us + DATA_EPOCH_WAITS_US + wait_for_return_us(c, &c->pull[g]);
     /* A new node may have no record of the dead holder. It need not wait for its turn, because claims_wants()
-     * has already waited until the members were calm. */
+     * has already waited until the members were calm. But a donor may not know this node yet, so its offer
+     * needs time. */
     if (cluster_life(c, &held->holder) == HOLDER_LIVES || held->holder.boots == 0)
         return false;
-    if (is_dead(c, &held->holder) && !have_passed(c, since_us, OTHERS_WAIT))
+    if ((is_dead(c, &held->holder) ||
+         (held->source.boots > 0 && cluster_life(c, &held->source) == HOLDER_LIVES)) &&
+        !have_passed(c, since_us, OTHERS_WAIT))
         return true;
     claim = c->leases->failover[g].offer;
     if (!holder_equals(&claim.dead, &held->holder) ||
