@@ -95,6 +95,19 @@ bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
 
 /* ---- a node may return with the last copy of its kept keys ---- */
 
+/* A node without its state file returns with a new id. */
+static bool has_successor(const struct cluster *c, const struct record *dead)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while (dead->state == MEMBER_DEAD && (r = membership_next(c->members, &cursor)) != NULL) {
+        if (r->state == MEMBER_ALIVE && address_equals(&r->address, &dead->address))
+            return true;
+    }
+    return false;
+}
+
 /* A process that was declared dead may only be frozen or cut off. */
 int64_t wait_for_return_us(const struct cluster *c, const struct holder *process)
 {
@@ -103,7 +116,7 @@ int64_t wait_for_return_us(const struct cluster *c, const struct holder *process
     if (!c->leases->keeps_keys || process->boots == 0)
         return 0;
     r = membership_find(c->members, &process->id, NULL);
-    if (r == NULL || r->incarnation >> 16 != process->boots || r->state == MEMBER_LEFT)
+    if (r == NULL || r->incarnation >> 16 != process->boots || r->state == MEMBER_LEFT || has_successor(c, r))
         return 0;
     return PROTECTED_WAIT * c->options.lease_us;
 }
