@@ -196,7 +196,7 @@ endif
 
 LIB_SOURCES  := $(sort $(filter-out server/main.c server/tool/% $(if $(LUA_LIBS),server/script/without_lua.c,server/script/lua/%) \
                     $(if $(MICROHTTPD_LIBS),server/web/without_http.c,server/web/web.c server/web/metrics.c server/web/keys.c server/web/own_client.c server/web/http_library.c) \
-                    $(if $(ZSTD_LIBS),server/pack/without_zstd.c,server/pack/pack.c) \
+                    $(if $(ZSTD_LIBS),server/pack/without_zstd.c server/base/disk/no_compression.c,server/pack/pack.c server/base/disk/compress.c) \
                     $(if $(OPENSSL_LIBS),server/tls/without_openssl.c,server/tls/identity.c server/tls/channel.c server/tls/seal.c server/tls/trust.c server/tls/openssl_library.c), \
                     $(wildcard protocol/*.c server/*.c server/*/*.c server/*/*/*.c server/*/*/*/*.c cluster/*.c cluster/*/*.c)))
 LIB_OBJECTS  := $(LIB_SOURCES:%.c=$(OBJ)/%.o)

@@ -122,6 +122,9 @@ static bool judge_end(const struct loading *l, enum frame_file_status status)
     case FRAME_FILE_NEWER:
         return refuse(l->server, frame_file_status_text(status), advice_for(REPLAY_UNKNOWN));
     case FRAME_FILE_FOREIGN: return refuse(l->server, frame_file_status_text(status), "move it away");
+    case FRAME_FILE_NO_ZSTD:
+        return refuse(l->server, frame_file_status_text(status),
+                      "install zstd, or a Corral that was built with it");
     case FRAME_FILE_FAILED: return refuse(l->server, frame_file_status_text(status), "check the disk");
     }
     CHECK_UNREACHABLE();

@@ -13,7 +13,8 @@ static enum frame_file_status read_all(struct frame_reader *r, int fd, const uin
 
     while (status == FRAME_FILE_OK && (status = frame_reader_next(r, &frame)) == FRAME_FILE_OK) {
         HOLDS(r->at <= r->size && frame.kind >= FILE_FRAME_RECORDS && frame.kind <= FILE_FRAME_CLOSED);
-        HOLDS(memcmp(frame.bytes.data, in + r->at - frame.bytes.len, frame.bytes.len) == 0);
+        HOLDS(r->has_compressed ||
+              memcmp(frame.bytes.data, in + r->at - frame.bytes.len, frame.bytes.len) == 0);
     }
     frame_reader_free(r);
     return status;

@@ -11,6 +11,7 @@
 #include <xxhash.h>
 
 #include "server/base/check.h"
+#include "server/base/disk/compress.h"
 #include "server/base/process/file_beside.h"
 
 /* It differs from that of a save-file in its first bytes, because a node removes such files. */
@@ -19,6 +20,14 @@ static const char magic[8] = {'C', 'O', 'R', 'R', 'A', 'L', 'J', 0x1a};
 enum { HEAD_VERSION = 8, HEAD_USE = 12, HEAD_ID = 16, HEAD_PUBLISHED = 24, HEAD_CHECK = 32 };
 enum { FRAME_KIND = 7, FRAME_LEN = 8, FRAME_SYNCED = 16, FRAME_HASH = 24 };
 enum { PARTS_AT_ONCE = 64, READ_AT_ONCE = 256 * 1024, PADDING = 128 * 1024 };
+enum { KIND_COMPRESSED = 128, KIND_BEGINS_STREAM = 64, KIND_MASK = 63 };
+enum { MARK_BYTES = 8, MARK_STEP_PART = 64, MARK_STEP_LEAST = 4096, MARK_STEP_MOST = 1 << 20 };
+enum {
+    COMPRESSED_LEAST = 128, /* a shorter frame would save less than its head takes */
+    /* If so many bytes have not shrunk by an eighth, the next ones are not tried. */
+    TRIAL_BYTES = 256 * 1024,
+    PAUSE_BYTES = 2 << 20,
+};
 
 /* The first seven bytes of a frame check the rest of its head. So a search for frames need not hash more. */
 static uint64_t check_of(const uint8_t head[FRAME_FILE_FRAME_HEAD], uint64_t id, uint64_t at)
@@ -52,7 +61,7 @@ static bool write_head(const struct frame_writer *w)
     uint64_t at = 0;
 
     memcpy(head, magic, sizeof magic);
-    number_put(head + HEAD_VERSION, FRAME_FILE_VERSION, 4);
+    number_put(head + HEAD_VERSION, w->has_compressed ? FRAME_FILE_VERSION : 1, 4);
     number_put(head + HEAD_USE, w->use, 4);
     number_put(head + HEAD_ID, w->id, 8);
     number_put(head + HEAD_PUBLISHED, w->size, 8);
@@ -62,7 +71,8 @@ static bool write_head(const struct frame_writer *w)
 
 bool frame_writer_create(struct frame_writer *w, const char *path, enum frame_file_use use)
 {
-    *w = (struct frame_writer){.fd = -1, .use = use, .size = FRAME_FILE_HEAD};
+    *w = (struct frame_writer){
+        .fd = -1, .use = use, .size = FRAME_FILE_HEAD, .compresses = use == FRAME_FILE_BACKUP};
     if (getrandom(&w->id, sizeof w->id, 0) != sizeof w->id || asprintf(&w->beside, "%s.new", path) < 0) {
         w->beside = NULL;
         return false;
@@ -86,21 +96,34 @@ static uint64_t hash_of(const struct iovec *parts, size_t n)
     return XXH3_64bits_digest(&state);
 }
 
-bool frame_writer_append(struct frame_writer *w, enum file_frame_kind kind, const struct iovec *parts,
-                         size_t parts_len)
+/* The frame is the one at the end of the file. */
+static void put_frame_head(const struct frame_writer *w, uint8_t head[FRAME_FILE_FRAME_HEAD], unsigned kind,
+                           uint64_t len, uint64_t hash)
 {
-    uint8_t head[FRAME_FILE_FRAME_HEAD];
-    struct iovec some[PARTS_AT_ONCE];
-    uint64_t len = 0, at = w->size;
-    size_t n = 1, next = 0;
-
-    for (size_t i = 0; i < parts_len; i++)
-        len += parts[i].iov_len;
     head[FRAME_KIND] = (uint8_t)kind;
     number_put(head + FRAME_LEN, len, 8);
     number_put(head + FRAME_SYNCED, w->synced, 8);
-    number_put(head + FRAME_HASH, hash_of(parts, parts_len), 8);
-    number_put(head, check_of(head, w->id, at), FRAME_KIND);
+    number_put(head + FRAME_HASH, hash, 8);
+    number_put(head, check_of(head, w->id, w->size), FRAME_KIND);
+}
+
+static uint64_t len_of(const struct iovec *parts, size_t n)
+{
+    uint64_t len = 0;
+
+    for (size_t i = 0; i < n; i++)
+        len += parts[i].iov_len;
+    return len;
+}
+
+static bool append_whole(struct frame_writer *w, unsigned kind, const struct iovec *parts, size_t parts_len)
+{
+    uint8_t head[FRAME_FILE_FRAME_HEAD];
+    struct iovec some[PARTS_AT_ONCE];
+    uint64_t at = w->size;
+    size_t n = 1, next = 0;
+
+    put_frame_head(w, head, kind, len_of(parts, parts_len), hash_of(parts, parts_len));
     some[0] = (struct iovec){head, sizeof head};
     do {
         while (n < PARTS_AT_ONCE && next < parts_len)
@@ -113,12 +136,104 @@ bool frame_writer_append(struct frame_writer *w, enum file_frame_kind kind, cons
     return true;
 }
 
+static struct iovec part_of(struct slice bytes)
+{
+    return (struct iovec){(void *)(uintptr_t)bytes.data, bytes.len};
+}
+
+/* A long frame is written piece by piece, so that it needs no memory, and gets its head last. */
+static bool append_compressed(struct frame_writer *w, unsigned kind, struct compressor_input input)
+{
+    uint64_t begin = w->size + FRAME_FILE_FRAME_HEAD, end = begin, at = w->size;
+    uint8_t head[FRAME_FILE_FRAME_HEAD];
+    XXH3_state_t hash;
+
+    do {
+        struct slice piece;
+        struct iovec part;
+
+        if (!compressor_next(w->compressor, &input, &piece))
+            return false;
+        part = part_of(piece);
+        if (end == begin && input.is_done)
+            return append_whole(w, kind, &part, 1);
+        if (end == begin)
+            XXH3_64bits_reset(&hash);
+        XXH3_64bits_update(&hash, piece.data, piece.len);
+        if (!write_at(w->fd, &part, 1, &end))
+            return false;
+    } while (!input.is_done);
+    put_frame_head(w, head, kind, end - begin, XXH3_64bits_digest(&hash));
+    if (!write_at(w->fd, &(struct iovec){head, sizeof head}, 1, &at))
+        return false;
+    w->size = end;
+    return true;
+}
+
+/* Images and encrypted values do not shrink, and trying it would only cost time. */
+static void judge_ratio(struct frame_writer *w, uint64_t plain, uint64_t compressed)
+{
+    w->tried_result += compressed;
+    if ((w->tried += plain) < TRIAL_BYTES)
+        return;
+    if (w->tried_result > w->tried - w->tried / 8)
+        w->plain_until = w->size + PAUSE_BYTES;
+    w->tried = w->tried_result = 0;
+}
+
+bool frame_writer_append(struct frame_writer *w, enum file_frame_kind kind, const struct iovec *parts,
+                         size_t parts_len)
+{
+    uint64_t len = len_of(parts, parts_len), before = w->size;
+    bool begins = w->compressor == NULL;
+
+    if (!w->compresses || kind != FILE_FRAME_RECORDS || len < COMPRESSED_LEAST ||
+        (w->size < w->plain_until && len < PAUSE_BYTES) ||
+        (begins && (w->compressor = compressor_new()) == NULL))
+        return append_whole(w, kind, parts, parts_len);
+    w->has_compressed = true;
+    if (!append_compressed(w, kind | KIND_COMPRESSED | (begins ? KIND_BEGINS_STREAM : 0u),
+                           (struct compressor_input){.parts = parts, .parts_len = parts_len}))
+        return false;
+    judge_ratio(w, len, w->size - before - FRAME_FILE_FRAME_HEAD);
+    return true;
+}
+
 bool frame_writer_sync(struct frame_writer *w)
 {
     if (fdatasync(w->fd) != 0)
         return false;
     w->synced = w->size;
     return true;
+}
+
+static bool write_mark(struct frame_writer *w, uint64_t size)
+{
+    uint8_t frame[FRAME_FILE_FRAME_HEAD + MARK_BYTES], *contents = frame + FRAME_FILE_FRAME_HEAD;
+    uint64_t at = FRAME_FILE_HEAD;
+
+    number_put(contents, w->marked = size, MARK_BYTES);
+    put_frame_head(&(struct frame_writer){.id = w->id, .size = at}, frame, FILE_FRAME_OPENED, MARK_BYTES,
+                   XXH3_64bits(contents, MARK_BYTES));
+    return write_at(w->fd, &(struct iovec){frame, sizeof frame}, 1, &at);
+}
+
+bool frame_writer_add_mark(struct frame_writer *w)
+{
+    CHECK(w->size == FRAME_FILE_HEAD && w->use == FRAME_FILE_JOURNAL);
+    w->size += FRAME_FILE_FRAME_HEAD + MARK_BYTES;
+    return write_mark(w, w->size);
+}
+
+bool frame_writer_mark(struct frame_writer *w, bool exactly)
+{
+    uint64_t step = w->marked / MARK_STEP_PART;
+
+    step = exactly                  ? 1
+           : step < MARK_STEP_LEAST ? MARK_STEP_LEAST
+           : step > MARK_STEP_MOST  ? MARK_STEP_MOST
+                                    : step;
+    return w->marked == 0 || w->synced < w->marked + step || write_mark(w, w->synced);
 }
 
 void frame_writer_pad(struct frame_writer *w)
@@ -142,7 +257,14 @@ bool frame_writer_publish(struct frame_writer *w, const char *path)
 bool frame_writer_resume(struct frame_writer *w, const struct frame_reader *r)
 {
     CHECK(r->at >= FRAME_FILE_HEAD);
-    *w = (struct frame_writer){.fd = r->fd, .use = r->use, .id = r->id, .size = r->at};
+    *w = (struct frame_writer){.fd = r->fd,
+                               .use = r->use,
+                               .id = r->id,
+                               .size = r->at,
+                               .marked = r->marked,
+                               .has_compressed = r->has_compressed};
+    if (r->at < r->marked && !write_mark(w, r->at))
+        return false;
     if (r->at < r->size && ftruncate(w->fd, (off_t)r->at) != 0)
         return false;
     return (r->at >= r->published || write_head(w)) && frame_writer_sync(w);
@@ -157,6 +279,7 @@ void frame_writer_close(struct frame_writer *w)
     if (w->fd >= 0)
         close(w->fd);
     free(w->beside);
+    compressor_free(&w->compressor);
     *w = (struct frame_writer){.fd = -1};
     errno = reason;
 }
@@ -173,6 +296,7 @@ const char *frame_file_status_text(enum frame_file_status status)
     case FRAME_FILE_NEWER: return "a later version of Corral has written it";
     case FRAME_FILE_FOREIGN: return "it is neither a journal nor a backup of Corral";
     case FRAME_FILE_FAILED: return strerror(errno);
+    case FRAME_FILE_NO_ZSTD: return compress_missing();
     }
     CHECK_UNREACHABLE();
 }
@@ -249,7 +373,7 @@ static enum frame_file_status torn_or_damaged(struct frame_reader *r)
 {
     bool is_torn = false;
 
-    if (r->at < r->published)
+    if (r->at < r->published || r->at < r->marked)
         return FRAME_FILE_DAMAGED;
     for (uint64_t at = r->at; at < r->size; at++) {
         bool has_room = r->size - at >= FRAME_FILE_FRAME_HEAD;
@@ -264,8 +388,30 @@ static enum frame_file_status torn_or_damaged(struct frame_reader *r)
     return is_torn ? FRAME_FILE_TORN : FRAME_FILE_END;
 }
 
-enum frame_file_status frame_reader_next(struct frame_reader *r, struct file_frame *frame)
+static enum frame_file_status decompress(struct frame_reader *r, bool begins, struct slice *bytes)
 {
+    if (r->decompressor == NULL && compress_missing() != NULL)
+        return FRAME_FILE_NO_ZSTD;
+    if (r->decompressor == NULL && !begins)
+        return FRAME_FILE_DAMAGED;
+    if (r->decompressor == NULL && (r->decompressor = decompressor_new()) == NULL)
+        return FRAME_FILE_FAILED;
+    if (begins)
+        decompressor_restart(r->decompressor);
+    if (!decompressor_run(r->decompressor, *bytes, SIZE_MAX, bytes))
+        return errno == ENOMEM ? FRAME_FILE_FAILED : FRAME_FILE_DAMAGED;
+    r->has_compressed = true;
+    return FRAME_FILE_OK;
+}
+
+static bool is_skipped(const struct frame_reader *r, enum file_frame_kind kind)
+{
+    return r->skips_records && kind == FILE_FRAME_RECORDS;
+}
+
+static enum frame_file_status read_frame(struct frame_reader *r, struct file_frame *frame)
+{
+    enum frame_file_status status = FRAME_FILE_OK;
     const uint8_t *head;
     uint64_t len;
 
@@ -276,19 +422,50 @@ enum frame_file_status frame_reader_next(struct frame_reader *r, struct file_fra
     len = number_get(head + FRAME_LEN, 8);
     if (!is_frame_head(r, head, r->at) || len > r->size - r->at - FRAME_FILE_FRAME_HEAD)
         return torn_or_damaged(r);
-    if ((head = fetch(r, r->at, FRAME_FILE_FRAME_HEAD + len)) == NULL)
-        return FRAME_FILE_FAILED;
-    if (number_get(head + FRAME_HASH, 8) != XXH3_64bits(head + FRAME_FILE_FRAME_HEAD, len))
-        return torn_or_damaged(r);
-    if (head[FRAME_KIND] > FILE_FRAME_CLOSED)
-        return FRAME_FILE_NEWER;
-    *frame = (struct file_frame){(enum file_frame_kind)head[FRAME_KIND], {head + FRAME_FILE_FRAME_HEAD, len}};
-    r->at += FRAME_FILE_FRAME_HEAD + len;
-    return FRAME_FILE_OK;
+    *frame = (struct file_frame){.kind = (enum file_frame_kind)(head[FRAME_KIND] & KIND_MASK)};
+    if (!is_skipped(r, frame->kind)) {
+        if ((head = fetch(r, r->at, FRAME_FILE_FRAME_HEAD + len)) == NULL)
+            return FRAME_FILE_FAILED;
+        frame->bytes = (struct slice){head + FRAME_FILE_FRAME_HEAD, len};
+        if (number_get(head + FRAME_HASH, 8) != XXH3_64bits(frame->bytes.data, len))
+            return torn_or_damaged(r);
+        if (frame->kind < FILE_FRAME_RECORDS || frame->kind > FILE_FRAME_CLOSED)
+            return FRAME_FILE_NEWER;
+        if (head[FRAME_KIND] & KIND_COMPRESSED)
+            status = decompress(r, head[FRAME_KIND] & KIND_BEGINS_STREAM, &frame->bytes);
+    }
+    if (status == FRAME_FILE_OK)
+        r->at += FRAME_FILE_FRAME_HEAD + len;
+    return status;
+}
+
+/* Returns true if the first frame is a mark. A running node may have appended since the file was opened. */
+static bool take_mark(struct frame_reader *r, const struct file_frame *frame)
+{
+    struct stat file;
+
+    if (r->at != FRAME_FILE_HEAD + FRAME_FILE_FRAME_HEAD + MARK_BYTES || r->use != FRAME_FILE_JOURNAL ||
+        frame->kind != FILE_FRAME_OPENED || frame->bytes.len != MARK_BYTES)
+        return false;
+    r->marked = number_get(frame->bytes.data, MARK_BYTES);
+    if (r->marked > r->size && fstat(r->fd, &file) == 0 && (uint64_t)file.st_size > r->size)
+        r->size = (uint64_t)file.st_size;
+    return true;
+}
+
+enum frame_file_status frame_reader_next(struct frame_reader *r, struct file_frame *frame)
+{
+    enum frame_file_status status;
+
+    while ((status = read_frame(r, frame)) == FRAME_FILE_OK &&
+           (is_skipped(r, frame->kind) || take_mark(r, frame)))
+        ;
+    return status;
 }
 
 void frame_reader_free(struct frame_reader *r)
 {
+    decompressor_free(&r->decompressor);
     free(r->buffer);
     r->buffer = NULL;
     r->buffer_len = r->buffer_cap = 0;

@@ -9,11 +9,12 @@
  *    Zeros up to the end of the file are not even a torn tail, see frame_writer_pad().
  * 4. The checksums depend on the file's random id and on the frame's position. So blocks of an older file are
  *    not taken for frames, and neither is a value that contains a copy of this file.
+ * 5. Frames may be compressed. A reader gets their plain bytes, but must read them in their order.
  *
  * Numbers are little-endian. The head of the file:
  *
  *   8  "CORRALJ" and the byte 26
- *   4  FRAME_FILE_VERSION
+ *   4  the version: 2 if a frame was compressed before the file got its name, otherwise 1
  *   4  enum frame_file_use
  *   8  a random id
  *   8  the size of the file when it got its name. All these bytes were synced
@@ -22,13 +23,16 @@
  * Each frame, followed by its contents:
  *
  *   7  the upper 56 bits of the XXH3 of the next 25 bytes. The seed is the id plus the position of the frame
- *   1  enum file_frame_kind
- *   8  the length of the contents
+ *   1  enum file_frame_kind. Plus 128: the contents are a block of compress.h. Plus 64: it begins a stream
+ *   8  the length of the contents, as they are in the file
  *   8  how many bytes of the file were synced when this frame was written
  *   8  XXH3 of the contents
  *
- * FILE_FRAME_OPENED is also written when appendfsync changes. Its first byte is 0 for `always` and otherwise
- * 1, and the next 36 are the boot id. FILE_FRAME_CLOSED has no contents. */
+ * FILE_FRAME_OPENED has a struct aof_writer_note (aof/aof.h). FILE_FRAME_CLOSED has no contents.
+ *
+ * Frames cannot show that the end of the file was cut off. So the first frame may be a *mark*, which is
+ * overwritten as the file grows. It has 8 bytes: a size that was synced. Its kind is FILE_FRAME_OPENED,
+ * because readers of version 1 ignore such a frame if it is short. */
 #ifndef CORRAL_FRAME_FILE_H
 #define CORRAL_FRAME_FILE_H
 
@@ -38,7 +42,7 @@
 
 /* Raise the version when older programs would misread a frame or a record. Then add a file to
  * tests/system/journal/files, which all later versions must open. */
-enum { FRAME_FILE_VERSION = 1, FRAME_FILE_HEAD = 40, FRAME_FILE_FRAME_HEAD = 32 };
+enum { FRAME_FILE_VERSION = 2, FRAME_FILE_HEAD = 40, FRAME_FILE_FRAME_HEAD = 32 };
 
 enum frame_file_use { FRAME_FILE_JOURNAL = 1, FRAME_FILE_BACKUP };
 enum file_frame_kind {
@@ -57,6 +61,14 @@ struct frame_writer {
     uint64_t synced; /* this many bytes are on the disk */
     uint64_t padded; /* the size of the file with its zeros; 0: it has none */
     char *beside;    /* the name of the file until it is published, then NULL */
+    uint64_t marked; /* what the mark says; 0: the file has none */
+    /* The caller may change this between frames. At first, it is true for a backup. Without zstd, it has no
+     * effect. */
+    bool compresses;
+    bool has_compressed;           /* the file has a compressed frame */
+    struct compressor *compressor; /* NULL: the next compressed frame begins a stream */
+    uint64_t tried, tried_result;  /* bytes before and after compression, since the ratio was last judged */
+    uint64_t plain_until;          /* the ratio was poor, so frames stay plain up to this size of the file */
 };
 
 /* Creates PATH.new, which only this user can read. It replaces what a crash has left under that name. */
@@ -67,6 +79,11 @@ bool frame_writer_append(struct frame_writer *writer, enum file_frame_kind kind,
 /* After a failure, only close the writer: the kernel has forgotten the bytes that it could not write, so a
  * second sync would succeed without them. */
 bool frame_writer_sync(struct frame_writer *writer);
+/* Gives a new file a mark. Call it before the first frame. */
+bool frame_writer_add_mark(struct frame_writer *writer);
+/* Updates the mark, if there is one. Unless `exactly` is set, it does so only if the synced bytes have grown
+ * by 1/64, at least 4 KB and at most 1 MB, because the next sync has one more page to write. */
+bool frame_writer_mark(struct frame_writer *writer, bool exactly);
 /* Keeps some zeros behind the last frame, if the disk allows it. A sync is a quarter faster if the size of
  * the file has not changed. */
 void frame_writer_pad(struct frame_writer *writer);
@@ -86,6 +103,7 @@ enum frame_file_status {
     FRAME_FILE_NEWER,   /* a later version has written the file */
     FRAME_FILE_FOREIGN, /* it is not a file of this format */
     FRAME_FILE_FAILED,  /* see errno */
+    FRAME_FILE_NO_ZSTD, /* a frame is compressed, and this program cannot decompress it */
 };
 /* Returns a few words for a message. Call it before errno changes. */
 const char *frame_file_status_text(enum frame_file_status status);
@@ -100,6 +118,11 @@ struct frame_reader {
     uint8_t *buffer;    /* has the bytes of the file from `buffer_at` on */
     uint64_t buffer_at;
     size_t buffer_len, buffer_cap;
+    uint64_t marked;     /* what the mark says; 0: none was read */
+    bool has_compressed; /* a compressed frame was read */
+    /* Set it to get only frames without records. The others are neither checked nor decompressed. */
+    bool skips_records;
+    struct decompressor *decompressor;
 };
 struct file_frame {
     enum file_frame_kind kind;

@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include <xxhash.h>
 
+#include "server/base/disk/compress.h"
 #include "server/base/disk/frame_file.h"
 
 enum { FRAMES = 6, PUBLISHED = 2, SYNCED = 4, FILE_MAX = 1024 };
@@ -253,6 +254,108 @@ static void test_a_file_that_is_not_published_changes_nothing(void **state)
     assert_true(slice_equals((struct slice){before.bytes, before.len}, (struct slice){now.bytes, now.len}));
 }
 
+/* Fills the buffer with JSON that differs for each number, or with random bytes. */
+static struct iovec make_value(uint8_t *bytes, size_t len, unsigned number, bool is_random)
+{
+    for (size_t at = 0, n; at < len; at += n) {
+        uint64_t chance = XXH3_64bits_withSeed(&at, sizeof at, number);
+        char text[96];
+
+        n = (size_t)snprintf(text, sizeof text,
+                             "{\"article\": %u, \"currency\": \"EUR\", \"state\": \"in stock\"},",
+                             (unsigned)(chance % 100000));
+        if (is_random)
+            memcpy(text, &chance, n = sizeof chance);
+        memcpy(bytes + at, text, n < len - at ? n : len - at);
+    }
+    return (struct iovec){bytes, len};
+}
+
+enum { VALUES = 600, VALUE_MAX = 5 << 20 };
+static uint8_t value[VALUE_MAX];
+
+/* Most are tiny. One needs several pieces and does not shrink, and one exceeds the reader's first buffer. */
+static struct iovec value_number(unsigned i)
+{
+    return make_value(value, i == 400 ? VALUE_MAX : i == 500 ? 700000 : 20 + i, i, i == 500);
+}
+
+static void read_values(struct frame_reader *r, unsigned count)
+{
+    struct file_frame frame;
+
+    assert_int_equal(frame_reader_open(r, open(path, O_RDWR)), FRAME_FILE_OK);
+    for (unsigned i = 0; i < count; i++) {
+        assert_int_equal(frame_reader_next(r, &frame), FRAME_FILE_OK);
+        assert_int_equal(frame.kind, FILE_FRAME_RECORDS);
+        assert_true(slice_equals(frame.bytes, (struct slice){value, value_number(i).iov_len}));
+    }
+    assert_int_equal(frame_reader_next(r, &frame), FRAME_FILE_END);
+    frame_reader_free(r);
+}
+
+static void test_compressed_frames_are_small_and_go_on_after_a_restart(void **state)
+{
+    struct frame_writer w;
+    struct frame_reader r;
+    uint64_t plain = 0;
+
+    (void)state;
+    if (compress_missing() != NULL)
+        skip();
+    assert_true(frame_writer_create(&w, path, FRAME_FILE_JOURNAL) && frame_writer_publish(&w, path));
+    for (unsigned i = 0; i < VALUES; i++) {
+        struct iovec part;
+
+        if (i == 150 || i == 450) {
+            frame_writer_close(&w);
+            read_values(&r, i);
+            assert_true(frame_writer_resume(&w, &r) && w.has_compressed);
+        }
+        if (i == 400)
+            assert_true(w.size - (uint64_t)i * FRAME_FILE_FRAME_HEAD < plain / 3);
+        part = value_number(i);
+        plain += part.iov_len;
+        w.compresses = i % 50 != 7;
+        assert_true(frame_writer_append(&w, FILE_FRAME_RECORDS, &part, 1));
+    }
+    assert_true(w.size < plain / 3 && w.plain_until > w.size);
+    frame_writer_close(&w);
+    read_values(&r, VALUES);
+    close(r.fd);
+}
+
+static void test_the_mark_shows_that_the_end_is_cut_off(void **state)
+{
+    struct frame_writer w;
+    struct frame_reader r;
+    struct sample s;
+    uint64_t second;
+    unsigned frames;
+    int fd;
+
+    (void)state;
+    assert_true(frame_writer_create(&w, path, FRAME_FILE_JOURNAL) && frame_writer_add_mark(&w) &&
+                frame_writer_publish(&w, path));
+    append_text(&w, texts[0]);
+    second = w.size;
+    append_text(&w, texts[1]);
+    assert_true(frame_writer_sync(&w));
+    append_text(&w, texts[2]);
+    assert_true(frame_writer_mark(&w, true));
+    frame_writer_close(&w);
+    read_whole(&s);
+    expect(&s, s.len, FRAME_FILE_END, 3);
+    expect(&s, s.len - 1, FRAME_FILE_TORN, 2);
+    expect(&s, second + 5, FRAME_FILE_DAMAGED, 1);
+    expect(&s, second, FRAME_FILE_DAMAGED, 1);
+
+    (void)read_frames(&r, fd = file_with(&s, second), &frames);
+    assert_true(frame_writer_resume(&w, &r));
+    assert_int_equal(read_frames(&r, fd, &frames), FRAME_FILE_END);
+    frame_writer_close(&w);
+}
+
 static int make_folder(void **state)
 {
     (void)state;
@@ -275,6 +378,8 @@ int main(void)
         cmocka_unit_test(test_a_file_goes_on_where_it_was_cut),
         cmocka_unit_test(test_padding_is_no_torn_tail),
         cmocka_unit_test(test_a_frame_may_have_many_parts),
+        cmocka_unit_test(test_compressed_frames_are_small_and_go_on_after_a_restart),
+        cmocka_unit_test(test_the_mark_shows_that_the_end_is_cut_off),
         cmocka_unit_test(test_a_file_that_is_not_published_changes_nothing),
     };
 

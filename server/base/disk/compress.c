@@ -1,0 +1,173 @@
+#include "server/base/disk/compress.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <zstd.h>
+#include <zstd_errors.h>
+
+#include "server/base/library.h"
+
+enum {
+    LEVEL = 1,
+    WINDOW_LOG = 18,      /* a block refers to the last 256 KB */
+    WINDOW_LOG_MOST = 23, /* for reading, so that later versions may use more */
+    PIECE_BYTES = 128 * 1024,
+    PLAIN_KEPT_BYTES = 2 << 20, /* a larger buffer is freed before the next block */
+};
+
+/* clang-format off */
+#define ZSTD_FUNCTIONS(F) \
+    F(ZSTD_CCtx_reset) F(ZSTD_CCtx_setParameter) F(ZSTD_DCtx_reset) F(ZSTD_DCtx_setParameter) F(ZSTD_compressStream2) \
+    F(ZSTD_createCCtx) F(ZSTD_createDCtx) F(ZSTD_decompressStream) F(ZSTD_freeCCtx) F(ZSTD_freeDCtx) \
+    F(ZSTD_getErrorCode) F(ZSTD_isError)
+/* clang-format on */
+static struct {
+#define FUNCTION(name) __typeof__(&name) name;
+    ZSTD_FUNCTIONS(FUNCTION)
+#undef FUNCTION
+} zstd;
+
+const char *compress_missing(void)
+{
+#define FUNCTION(name) {#name, (void **)&zstd.name},
+    static const struct loaded_function functions[] = {ZSTD_FUNCTIONS(FUNCTION)};
+#undef FUNCTION
+    static struct library_file file = {.name = "libzstd.so.1",
+                                       .need = "a compressed file needs zstd (on Debian: libzstd1)",
+                                       .functions = functions,
+                                       .len = sizeof functions / sizeof *functions};
+
+    return library_missing(&file);
+}
+
+static bool fail(int error)
+{
+    errno = error;
+    return false;
+}
+
+/* ---- compressing ---- */
+
+struct compressor {
+    ZSTD_CCtx *stream;
+    uint8_t piece[PIECE_BYTES];
+};
+
+struct compressor *compressor_new(void)
+{
+    struct compressor *c = compress_missing() == NULL ? malloc(sizeof *c) : NULL;
+
+    if (c == NULL)
+        return NULL;
+    if ((c->stream = zstd.ZSTD_createCCtx()) == NULL ||
+        zstd.ZSTD_isError(zstd.ZSTD_CCtx_setParameter(c->stream, ZSTD_c_compressionLevel, LEVEL)) ||
+        zstd.ZSTD_isError(zstd.ZSTD_CCtx_setParameter(c->stream, ZSTD_c_windowLog, WINDOW_LOG)))
+        compressor_free(&c);
+    return c;
+}
+
+void compressor_free(struct compressor **c)
+{
+    if (*c == NULL)
+        return;
+    zstd.ZSTD_freeCCtx((*c)->stream);
+    free(*c);
+    *c = NULL;
+}
+
+void compressor_restart(struct compressor *c)
+{
+    (void)zstd.ZSTD_CCtx_reset(c->stream, ZSTD_reset_session_only);
+}
+
+bool compressor_next(struct compressor *c, struct compressor_input *input, struct slice *piece)
+{
+    ZSTD_outBuffer out = {c->piece, sizeof c->piece, 0};
+
+    while (!input->is_done && out.pos < out.size) {
+        bool flushes = input->parts_len == 0;
+        ZSTD_inBuffer in = {NULL, 0, 0};
+        size_t left;
+
+        if (!flushes)
+            in = (ZSTD_inBuffer){input->parts->iov_base, input->parts->iov_len, input->at};
+        left = zstd.ZSTD_compressStream2(c->stream, &out, &in, flushes ? ZSTD_e_flush : ZSTD_e_continue);
+        if (zstd.ZSTD_isError(left))
+            return fail(ENOMEM);
+        input->at = in.pos;
+        if (flushes)
+            input->is_done = left == 0;
+        else if (in.pos == in.size)
+            *input = (struct compressor_input){.parts = input->parts + 1, .parts_len = input->parts_len - 1};
+    }
+    *piece = (struct slice){c->piece, out.pos};
+    return true;
+}
+
+/* ---- decompressing ---- */
+
+struct decompressor {
+    ZSTD_DCtx *stream;
+    ZSTD_outBuffer plain;
+};
+
+struct decompressor *decompressor_new(void)
+{
+    struct decompressor *d = compress_missing() == NULL ? calloc(1, sizeof *d) : NULL;
+
+    if (d == NULL)
+        return NULL;
+    if ((d->stream = zstd.ZSTD_createDCtx()) == NULL ||
+        zstd.ZSTD_isError(zstd.ZSTD_DCtx_setParameter(d->stream, ZSTD_d_windowLogMax, WINDOW_LOG_MOST)))
+        decompressor_free(&d);
+    return d;
+}
+
+void decompressor_free(struct decompressor **d)
+{
+    if (*d == NULL)
+        return;
+    zstd.ZSTD_freeDCtx((*d)->stream);
+    free((*d)->plain.dst);
+    free(*d);
+    *d = NULL;
+}
+
+void decompressor_restart(struct decompressor *d)
+{
+    (void)zstd.ZSTD_DCtx_reset(d->stream, ZSTD_reset_session_only);
+}
+
+static bool grow(ZSTD_outBuffer *plain)
+{
+    size_t size = plain->size < PLAIN_KEPT_BYTES ? PLAIN_KEPT_BYTES : 2 * plain->size;
+    void *more = realloc(plain->dst, size);
+
+    if (more != NULL)
+        *plain = (ZSTD_outBuffer){more, size, plain->pos};
+    return more != NULL;
+}
+
+bool decompressor_run(struct decompressor *d, struct slice block, size_t most, struct slice *plain)
+{
+    ZSTD_inBuffer in = {block.data, block.len, 0};
+
+    if (d->plain.size > PLAIN_KEPT_BYTES) {
+        free(d->plain.dst);
+        d->plain = (ZSTD_outBuffer){NULL, 0, 0};
+    }
+    d->plain.pos = 0;
+    do {
+        size_t result;
+
+        if (d->plain.pos == d->plain.size && !grow(&d->plain))
+            return fail(ENOMEM);
+        result = zstd.ZSTD_decompressStream(d->stream, &d->plain, &in);
+        if (zstd.ZSTD_isError(result))
+            return fail(zstd.ZSTD_getErrorCode(result) == ZSTD_error_memory_allocation ? ENOMEM : EBADMSG);
+        if (d->plain.pos > most)
+            return fail(EBADMSG);
+    } while (in.pos < in.size || d->plain.pos == d->plain.size);
+    *plain = (struct slice){d->plain.dst, d->plain.pos};
+    return true;
+}
