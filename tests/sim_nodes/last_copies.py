@@ -2,6 +2,7 @@
 looks for them in the cluster and in the files of the nodes."""
 import binascii
 import contextlib
+import ctypes
 import itertools
 import pathlib
 import re
@@ -30,6 +31,26 @@ def key_in_each_granule():
 
 def aside_files(nodes):
     return sorted(pathlib.Path(nodes.folder).glob("*.aside/*.corral"))
+
+
+def records_in(file):
+    """Returns the plain bytes of all frames (server/base/disk/frame_file.h)."""
+    data, at, plain, stream = file.read_bytes(), 40, b"", b""
+    while at < len(data):
+        end = at + 32 + int.from_bytes(data[at + 8:at + 16], "little")
+        if data[at + 7] & 128:
+            stream += data[at + 32:end]
+        else:
+            plain += data[at + 32:end]
+        at = end
+    if not stream:
+        return plain
+    zstd, whole = ctypes.CDLL("libzstd.so.1"), stream + b"\1\0\0"  # an empty block ends the stream
+    zstd.ZSTD_decompress.restype = zstd.ZSTD_decompressBound.restype = ctypes.c_ssize_t
+    room = ctypes.create_string_buffer(zstd.ZSTD_decompressBound(whole, ctypes.c_size_t(len(whole))))
+    size = zstd.ZSTD_decompress(room, ctypes.c_size_t(len(room)), whole, ctypes.c_size_t(len(whole)))
+    assert size >= 0, "%s is damaged" % file
+    return plain + room.raw[:size]
 
 
 def count_warnings(nodes):
@@ -79,7 +100,7 @@ class LastCopies(Callers):
         yield
         reads = [o._replace(outcome=OK if o.value else MISS) for o in self.send_all(GET, [["GET", key] for key in values])]
         self.old += [o for o in reads if o.value and o.value not in (values[o.key], values[o.key].encode())]
-        written = b"".join(file.read_bytes() for file in aside_files(nodes))
+        written = b"".join(records_in(file) for file in aside_files(nodes))
         signs = {"warning"} if count_warnings(nodes) > warnings else set()
         signs |= {"report" for k in nodes.running() if nodes.fields(k, "persistence", "kept_").get("loss_reported") == "1"}
         in_files = {key for key, value in values.items() if value.encode() in written}

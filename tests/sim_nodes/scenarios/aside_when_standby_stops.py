@@ -1,5 +1,5 @@
 """A standby stops while the cluster waits for a dead holder. Its outdated replica is the last copy."""
-from last_copies import aside_files
+from last_copies import aside_files, records_in
 from scenarios.common import standbys, illness
 
 SETUP = {"options": {**standbys.OPTIONS, "cluster-drain-timeout": 2, "pack": "no"}}
@@ -15,4 +15,4 @@ def play(s):
         s.nodes.kill(1)
         s.nodes.stop(standby)
         s.until_stopped(standby, code=1)  # it cannot hand its vote over
-    assert sum(file.read_bytes().count(b"a session") for file in aside_files(s.nodes)) == 100
+    assert sum(records_in(file).count(b"a session") for file in aside_files(s.nodes)) == 100
