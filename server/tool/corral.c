@@ -24,7 +24,7 @@
 #include "server/tool/protect_keys.h"
 #include "server/tool/record/record_tool.h"
 #include "server/tool/restart.h"
-#include "server/tool/restore.h"
+#include "server/tool/restore/restore.h"
 #include "server/tool/status.h"
 #include "server/tool/survey/loss_reports.h"
 #include "server/tool/top.h"

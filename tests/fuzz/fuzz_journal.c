@@ -1,10 +1,9 @@
 /* fuzz_journal.c - any bytes are refused as a frame of the journal, or leave a store whose items are sound.
- */
+ * record_split() finds the same records in each frame that is accepted. */
 #include "server/collection/collection.h"
 #include "server/filter/bloom.h"
 #include "server/filter/quotient.h"
-#include "server/journal/core/record.h"
-#include "server/journal/replay.h"
+#include "server/journal/record_split.h"
 #include "server/save/saved.h"
 #include "tests/fuzz/target.h"
 
@@ -22,6 +21,19 @@ static void check_item(void *arg, const struct scan_item *item)
         HOLDS(bloom_is_valid(value.data, value.len) || quotient_is_valid(value.data, value.len));
 }
 
+/* Returns UINT64_MAX if the frame cannot be split. */
+static uint64_t count_records(struct slice frame)
+{
+    struct record record;
+    uint64_t count = 0;
+
+    for (; frame.len > 0; count++) {
+        if (record_split(&frame, &record) != REPLAY_OK)
+            return UINT64_MAX;
+    }
+    return count;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
 {
     static const uint8_t forget_all[] = {RECORD_FLUSH, 0, RECORD_LIBRARIES, 0};
@@ -29,11 +41,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
     uint8_t *frame = exact_copy(in, len);
     struct library *library;
     struct store *store;
-    uint64_t cursor = 0;
+    uint64_t cursor = 0, records = count_records((struct slice){frame, len}), before;
 
     if (replay == NULL)
         HOLDS((replay = replay_begin_apart(MEMORY, true)) != NULL);
-    (void)replay_frame(replay, (struct slice){frame, len});
+    before = replay_report(replay).records;
+    if (replay_frame(replay, (struct slice){frame, len}) == REPLAY_OK)
+        HOLDS(replay_report(replay).records - before == records);
     free(frame);
     store = replay_exec(replay, 0)->store;
     do

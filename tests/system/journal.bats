@@ -33,7 +33,7 @@ play_random_changes() # SEED
     # shellcheck disable=SC2086
     start_keeping --threads 4 ${ways[$1 % 3]}
     python3 "$BATS_TEST_DIRNAME/journal/random_changes.py" "$1" "${JOURNAL_REQUESTS:-12000}" "$PORT" "$MC_PORT" "$copy" \
-        "$CORRAL_BIN/corral" -p "$copy" restore "$BACKUP"
+        "$CORRAL_BIN/corral" -p "$copy" restore --batch=$(($1 % 2 * 256))kb "$BACKUP"
 }
 
 @test "after random requests to four workers, the journal and a backup have the same keys as the node" {

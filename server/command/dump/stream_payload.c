@@ -101,36 +101,75 @@ static void put_packs(struct out *to, const uint8_t *image)
     }
 }
 
-static void put_group(struct out *to, uint8_t *image, const struct stream_group *g)
+/* The pending entries of a group that are written. */
+struct rows {
+    uint8_t *image;
+    const struct stream_group *group;
+    pending_filter *wants;                  /* NULL: all */
+    const struct stream_consumer *consumer; /* NULL: of all consumers */
+    struct stream_rows at;
+};
+
+static const struct stream_pending *next_row(struct rows *rows)
 {
-    const struct stream_consumer *c = NULL;
     const struct stream_pending *row;
-    struct stream_rows at = {0, 0};
+
+    while ((row = stream_rows_next(rows->image, rows->group, &rows->at)) != NULL) {
+        if ((rows->consumer == NULL || row->consumer == rows->consumer->number) &&
+            (rows->wants == NULL || rows->wants(rows->image, rows->group, row)))
+            break;
+    }
+    return row;
+}
+
+static uint64_t count_rows(struct rows rows)
+{
+    uint64_t count = 0;
+
+    if (rows.wants == NULL)
+        return rows.consumer != NULL ? rows.consumer->pending : rows.group->pending;
+    while (next_row(&rows) != NULL)
+        count++;
+    return count;
+}
+
+static void put_group(struct out *to, uint8_t *image, const struct stream_group *g, pending_filter *wants)
+{
+    struct rows rows = {.image = image, .group = g, .wants = wants};
+    const struct stream_pending *row;
 
     rdb_write_text(to, stream_group_name(g));
     put_id(to, stream_id_kept(g->last));
     rdb_write_length(to, halves_join(g->read));
-    rdb_write_length(to, g->pending);
-    while ((row = stream_rows_next(image, g, &at)) != NULL) {
+    rdb_write_length(to, count_rows(rows));
+    while ((row = next_row(&rows)) != NULL) {
         out_append(to, row->id, sizeof row->id);
         put_time(to, row->delivered);
         rdb_write_length(to, (uint64_t)stream_pending_times(row));
     }
     rdb_write_length(to, g->consumers_len);
-    while ((c = stream_consumer_next(image, g, c)) != NULL) {
-        rdb_write_text(to, stream_consumer_name(c));
-        put_time(to, c->seen);
-        rdb_write_length(to, c->pending);
-        for (at = (struct stream_rows){0, 0}; (row = stream_rows_next(image, g, &at)) != NULL;)
-            if (row->consumer == c->number)
-                out_append(to, row->id, sizeof row->id);
+    while ((rows.consumer = stream_consumer_next(image, g, rows.consumer)) != NULL) {
+        rows.at = (struct stream_rows){0, 0};
+        rdb_write_text(to, stream_consumer_name(rows.consumer));
+        put_time(to, rows.consumer->seen);
+        rdb_write_length(to, count_rows(rows));
+        while ((row = next_row(&rows)) != NULL)
+            out_append(to, row->id, sizeof row->id);
     }
+}
+
+static void put_groups(struct out *to, const uint8_t *image, pending_filter *wants)
+{
+    const struct stream_group *g = NULL;
+
+    rdb_write_length(to, stream_look(image)->groups_len);
+    while ((g = stream_group_next(image, g)) != NULL)
+        put_group(to, (uint8_t *)(uintptr_t)image, g, wants);
 }
 
 void stream_payload_put(struct out *to, const uint8_t *image)
 {
     const struct stream *s = stream_look(image);
-    const struct stream_group *g = NULL;
 
     put_packs(to, image);
     rdb_write_length(to, s->count);
@@ -138,9 +177,17 @@ void stream_payload_put(struct out *to, const uint8_t *image)
     put_id(to, stream_end_id(image, false));
     put_id(to, stream_id_kept(s->deleted));
     rdb_write_length(to, s->added);
-    rdb_write_length(to, s->groups_len);
-    while ((g = stream_group_next(image, g)) != NULL)
-        put_group(to, (uint8_t *)(uintptr_t)image, g);
+    put_groups(to, image, NULL);
+}
+
+void stream_payload_put_groups(struct out *to, const uint8_t *image, pending_filter *wants)
+{
+    rdb_write_length(to, 0);    /* packs */
+    rdb_write_length(to, 0);    /* entries */
+    for (int i = 0; i < 3; i++) /* the last, the first and the highest deleted ID */
+        put_id(to, (struct stream_id){0, 0});
+    rdb_write_length(to, 0); /* added entries */
+    put_groups(to, image, wants);
 }
 
 /* ---- reading ---- */

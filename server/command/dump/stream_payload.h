@@ -14,6 +14,11 @@
 
 /* Writes everything between the type PAYLOAD_STREAM and the version. */
 void stream_payload_put(struct out *to, const uint8_t *image);
+/* The same for a stream that never had entries, but has the groups and consumers of `image`, and those of
+ * their pending entries for which `wants` returns true. */
+typedef bool pending_filter(const uint8_t *image, const struct stream_group *g,
+                            const struct stream_pending *row);
+void stream_payload_put_groups(struct out *to, const uint8_t *image, pending_filter *wants);
 
 /* stream_payload_is() returns true if a payload contains a stream. stream_payload_read() reads the stream
  * into `w`, after writing_begin(). It returns false if the payload is broken, or if there is no memory. Then

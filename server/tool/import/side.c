@@ -160,6 +160,18 @@ void side_begin(struct side *side)
         side_end(side, "cannot connect", side->why);
 }
 
+void side_reconnect(struct side *side)
+{
+    int db = side->link->db;
+
+    side->lost = false;
+    if (!side_open(side))
+        side_end(side, "the connection broke", side->why);
+    if (side->has_restarted)
+        side_end(side, "the connection broke", "the server has restarted");
+    side_select(side, db);
+}
+
 void side_close(struct side *side)
 {
     while (side->links_len > 0)

@@ -56,6 +56,9 @@ void side_connect(struct side *side);
 void side_begin(struct side *side);
 /* Connects again. Returns false if that fails. */
 bool side_open(struct side *side);
+/* Connects again after a connection broke, and selects the same database. Ends the program if that fails, or
+ * if the server has restarted. */
+void side_reconnect(struct side *side);
 void side_close(struct side *side);
 /* Prints an error and ends the program. */
 void side_end(const struct side *side, const char *what, const char *why) __attribute__((noreturn));

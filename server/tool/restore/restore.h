@@ -1,7 +1,7 @@
 /* restore.h - `corral restore`: stores the keys of backups in a running node or cluster.
  *
- * The program applies a whole file to a store of its own first. So a damaged file changes nothing at the
- * node. Then it sends each key with RESTORE. */
+ * The program reads each file twice in batches (batches.h). The first time, it only checks it, so a damaged
+ * file changes nothing at the node. The second time, it sends the keys (upload.h). */
 #ifndef CORRAL_TOOL_RESTORE_H
 #define CORRAL_TOOL_RESTORE_H
 

@@ -1,0 +1,91 @@
+#!/usr/bin/env python3
+"""restore.py - the memory and the CPU time that `corral restore` needs for about 1 GB of keys.
+
+    bench/journal/restore.py [CASE]...   prints a row for each case, by default for all. It needs 3 GB and some minutes
+
+    BENCH_BIN           the folder with corrald and corral           (bin)
+    BENCH_DIR           a folder for the files                       (obj)
+    BENCH_PORT          the port to use                              (20000)
+    BENCH_MB            the size of the keys                         (1000)
+
+The file is a backup, except for `changed`. That is a journal in which each key has a second record, as if all keys
+had changed during a backup. The memory is the peak RSS of the tool."""
+import contextlib
+import os
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterable, Iterator
+
+os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../.."))
+BIN, PORT = os.path.abspath(os.environ.get("BENCH_BIN", "bin")), os.environ.get("BENCH_PORT", "20000")
+BYTES = int(os.environ.get("BENCH_MB", "1000")) * 10 ** 6
+PART = b'{"product": 4711, "name": "a thing in the cart", "price": "12.90", "currency": "EUR", "count": 1}, '
+
+
+def document() -> bytes:
+    """Returns 1,000 bytes of JSON."""
+    return b'{"token": "%s", "cart": [%s{}]}' % (os.urandom(42).hex().encode(), PART * 9)
+
+
+def sessions(count: int) -> Iterator[bytes]:
+    return (b"SET session:%d '%s'" % (i, document()) for i in range(count))
+
+
+def requests(case: str) -> Iterator[bytes]:
+    count = BYTES // 1000
+    if case == "small":
+        yield from (b"SET session:%d %084d" % (i, i) for i in range(count * 10))
+        return
+    jobs = {"queue-30": 30000, "queue-300": 300000}.get(case, 0) * count // 10 ** 6
+    yield from (b"LPUSH queue '%s'" % document() for _ in range(jobs))
+    yield from sessions(count - jobs)
+    if case == "changed":
+        yield from (b"EXPIRE session:%d 86400" % i for i in range(count))
+
+
+def send(lines: Iterable[bytes]) -> None:
+    with subprocess.Popen(["redis-cli", "-p", PORT, "--pipe", "--pipe-timeout", "0"], stdin=subprocess.PIPE,
+                          stdout=subprocess.DEVNULL) as pipe:
+        assert pipe.stdin is not None
+        pipe.stdin.writelines(line + b"\r\n" for line in lines)
+    if pipe.returncode != 0:
+        sys.exit("the node has refused a request")
+
+
+@contextlib.contextmanager
+def node(folder: str, *options: str) -> Iterator[None]:
+    with subprocess.Popen([BIN + "/corrald", "--bind", "127.0.0.1", "--port", PORT, "--memcache-port", "0", "--threads", "1",
+                           "--dir", folder, "--maxmemory", "4gb", "--keep", "*", "--pack", "no", *options],
+                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        try:
+            while process.poll() is None:
+                with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", int(PORT))):
+                    break
+                time.sleep(0.01)
+            yield
+        finally:
+            process.terminate()
+
+
+def measure(case: str) -> None:
+    journal = ["--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0"] * (case == "changed")
+    with tempfile.TemporaryDirectory(dir=os.path.abspath(os.environ.get("BENCH_DIR", "obj"))) as folder:
+        with node(folder, *journal):
+            send(requests(case))
+            send([b"PING" if journal else b"SAVE"])
+        os.mkdir(folder + "/new")
+        with node(folder + "/new"):
+            # GNU time starts the tool, because a child of this process would inherit its peak RSS.
+            done = subprocess.run(["time", "-f", "%M %U %S", BIN + "/corral", "-p", PORT, "restore",
+                                   folder + ("/journal.corral" if journal else "/backup.corral")],
+                                  capture_output=True, text=True, check=True)
+    peak_kb, user, system = map(float, done.stderr.split()[-3:])
+    print(f"| {case} | {int(done.stdout.split()[0]):,} | {peak_kb / 1024:.0f} MB | {user + system:.1f} s |", flush=True)
+
+
+print("| Case | Keys | Memory | CPU time |\n|---|---|---|---|")
+for name in sys.argv[1:] or ["sessions", "small", "changed", "queue-30", "queue-300"]:
+    measure(name)

@@ -1,0 +1,372 @@
+#include "server/tool/restore/batches.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+#include "server/journal/record_split.h"
+#include "server/tool/import/must.h"
+
+enum {
+    /* By default, a batch grows with a large file, so that the number of passes is limited. */
+    BATCH_BYTES_LEAST = 16 << 20,
+    BATCH_PART_OF_FILE = 64,
+    ITEM_BYTES = 64,     /* about what the store needs for an item beside its key and value */
+    RANGES = 1 << 16,    /* of hashes. A batch of changed keys consists of neighbouring ones */
+    FILTER_KEY_BITS = 4, /* bits that a key sets */
+};
+
+/* A Bloom filter in which all bits of a key are in one word. */
+struct filter {
+    uint64_t *words;
+    uint64_t len;
+};
+
+/* A section that is being read. */
+struct section {
+    struct batch_file *file;
+    const struct batch_visitor *visitor;
+    uint64_t begin, end; /* positions in the file. `end` is 0 during the first pass */
+    uint64_t batch_bytes, seed;
+    uint64_t bytes, key_records;
+    bool walks; /* a walk has begun and not ended */
+    struct out libraries;
+    struct filter seen, changed;
+    bool all_changed; /* there are too many bulk records to keep them in memory */
+    struct out bulk;  /* all bulk records */
+
+    struct replay *batch; /* NULL: it has no record yet */
+    uint64_t filled;      /* estimated bytes of the batch */
+    size_t bulk_passed;   /* bytes of `bulk` that are before the current record */
+    struct out time;      /* the last RECORD_TIME, for the next batch */
+    uint64_t range_bytes[RANGES];
+    unsigned first_range, end_range;
+};
+
+/* ---- passes ---- */
+
+typedef enum replay_status take_record(struct section *s, const struct record *record);
+
+static enum replay_status take_frame(struct section *s, struct slice frame, take_record *take)
+{
+    enum replay_status status = REPLAY_OK;
+    struct record record;
+
+    while (status == REPLAY_OK && frame.len > 0) {
+        if ((status = record_split(&frame, &record)) == REPLAY_OK)
+            status = take(s, &record);
+    }
+    return status;
+}
+
+/* A journal has frames for each start of its node, and continues behind them. */
+static bool ends_section(const struct file_frame *frame)
+{
+    return frame->kind != FILE_FRAME_RECORDS && frame->kind != FILE_FRAME_OPENED &&
+           frame->kind != FILE_FRAME_CLOSED;
+}
+
+/* The last frames of a journal may be torn. */
+static const char *reach_end(struct section *s, const struct frame_reader *reader,
+                             enum frame_file_status status)
+{
+    if (status != FRAME_FILE_END && (status != FRAME_FILE_TORN || reader->use != FRAME_FILE_JOURNAL))
+        return frame_file_status_text(status);
+    if (s->end != 0 || s->file->end != 0)
+        return "it has changed while it was read";
+    s->end = s->file->end = reader->at;
+    return NULL;
+}
+
+static const char *take_frames(struct section *s, struct frame_reader *reader, take_record *take)
+{
+    enum frame_file_status status = frame_reader_open(reader, s->file->fd);
+    const struct batch_visitor *v = s->visitor;
+    enum replay_status taken;
+    struct file_frame frame;
+
+    if (status != FRAME_FILE_OK)
+        return frame_file_status_text(status);
+    for (reader->at = s->begin; reader->at != s->end && reader->at != s->file->end;) {
+        if ((status = frame_reader_next(reader, &frame)) != FRAME_FILE_OK)
+            return reach_end(s, reader, status);
+        if (frame.kind == FILE_FRAME_RECORDS) {
+            if ((taken = take_frame(s, frame.bytes, take)) != REPLAY_OK)
+                return replay_status_text(taken);
+        } else if (s->end == 0 && v->other_frame != NULL && !v->other_frame(v->arg, &frame)) {
+            return frame_file_status_text(FRAME_FILE_DAMAGED);
+        } else if (ends_section(&frame)) {
+            break;
+        }
+    }
+    s->end = reader->at;
+    return NULL;
+}
+
+/* Calls `take` for each record of the section. Returns NULL, or why this has failed. */
+static const char *pass(struct section *s, take_record *take)
+{
+    struct frame_reader reader;
+    const char *why = take_frames(s, &reader, take);
+
+    frame_reader_free(&reader);
+    return why;
+}
+
+static bool is_bulk(const struct record *record)
+{
+    return record->kind == RECORD_FLUSH || record->kind == RECORD_SWAP || record->kind == RECORD_GROUPS;
+}
+
+static enum replay_status count(struct section *s, const struct record *record)
+{
+    s->bytes += record->bytes.len;
+    s->key_records += record->has_key;
+    if (record->kind == RECORD_BEGIN || record->kind == RECORD_END)
+        s->walks = record->kind == RECORD_BEGIN;
+    if (record->kind == RECORD_LIBRARIES) {
+        struct record_in in = {.rest = record->bytes};
+        struct slice all;
+
+        (void)record_number(&in);
+        all = record_text(&in);
+        out_clear(&s->libraries, 0);
+        out_append(&s->libraries, all.data, all.len);
+    }
+    return s->libraries.failed ? REPLAY_NO_SPACE : REPLAY_OK;
+}
+
+/* ---- finding the changed keys ---- */
+
+static uint64_t hash_of(const struct section *s, const struct record *record)
+{
+    return XXH3_64bits_withSeed(record->name.data, record->name.len, s->seed);
+}
+
+static struct filter filter_new(uint64_t keys, uint64_t bytes_most)
+{
+    uint64_t wanted = keys / 2, most = bytes_most / sizeof(uint64_t);
+    struct filter filter = {.len = 1 + (wanted < most ? wanted : most)};
+
+    filter.words = must_have(calloc(filter.len, sizeof *filter.words));
+    return filter;
+}
+
+/* Returns true if the filter has the key already, or seems to have it. */
+static bool filter_has(struct filter *filter, uint64_t hash, bool adds)
+{
+    uint64_t bits = 0, *word;
+    bool has;
+
+    for (unsigned i = 0; i < FILTER_KEY_BITS; i++, hash /= 64)
+        bits |= UINT64_C(1) << hash % 64;
+    word = &filter->words[hash % filter->len];
+    has = (*word & bits) == bits;
+    if (adds)
+        *word |= bits;
+    return has;
+}
+
+static enum replay_status mark_changed(struct section *s, const struct record *record)
+{
+    if (record->has_key) {
+        uint64_t hash = hash_of(s, record);
+
+        if (filter_has(&s->seen, hash, true) || record->kind != RECORD_PUT)
+            (void)filter_has(&s->changed, hash, true);
+    } else if (is_bulk(record) && !s->all_changed) {
+        out_append(&s->bulk, record->bytes.data, record->bytes.len);
+        s->all_changed = s->bulk.failed || s->bulk.len > s->batch_bytes / 16;
+    }
+    return REPLAY_OK;
+}
+
+static bool is_changed(struct section *s, uint64_t hash)
+{
+    return s->all_changed || filter_has(&s->changed, hash, false);
+}
+
+static const char *find_changed(struct section *s)
+{
+    uint64_t part = s->bytes / BATCH_PART_OF_FILE;
+    const char *why;
+
+    if ((s->batch_bytes = s->file->batch_bytes) == 0)
+        s->batch_bytes = part > BATCH_BYTES_LEAST ? part : BATCH_BYTES_LEAST;
+    s->seen = filter_new(s->key_records, s->batch_bytes); /* it is freed before the first batch */
+    s->changed = filter_new(s->key_records, s->batch_bytes / 4);
+    why = pass(s, mark_changed);
+    free(s->seen.words);
+    return why;
+}
+
+/* ---- a batch ---- */
+
+/* Returns about how much memory the record can need in a store. Steps lack the index of their members. */
+static uint64_t bytes_of(const struct record *record)
+{
+    return record->bytes.len * (record->kind == RECORD_STEPS ? 2 : 1) + ITEM_BYTES;
+}
+
+/* The store has no limit of its own, because it must take a key of any size. */
+static enum replay_status apply(struct section *s, const struct record *record)
+{
+    enum replay_status status;
+    uint64_t mismatches;
+
+    if (s->batch == NULL) {
+        s->batch =
+            replay_begin_apart((uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE), false);
+        if (s->batch == NULL || s->time.failed)
+            return REPLAY_NO_SPACE;
+        if ((status = replay_frame(s->batch, (struct slice){s->time.data, s->time.len})) != REPLAY_OK)
+            return status;
+    }
+    mismatches = replay_report(s->batch).mismatches;
+    status = replay_frame(s->batch, record->bytes);
+    if (replay_report(s->batch).mismatches != mismatches && s->visitor->mismatch != NULL)
+        s->visitor->mismatch(s->visitor->arg, record->name);
+    return status;
+}
+
+static void hand_out(struct section *s)
+{
+    if (s->batch != NULL && s->visitor->batch != NULL)
+        s->visitor->batch(s->visitor->arg, s->batch);
+    replay_end(&s->batch);
+    s->filled = 0;
+}
+
+/* ---- keys with one record ---- */
+
+static enum replay_status end_unchanged(struct section *s)
+{
+    enum replay_status status = REPLAY_OK;
+
+    if (s->batch != NULL && s->bulk_passed < s->bulk.len)
+        status = replay_frame(s->batch,
+                              (struct slice){s->bulk.data + s->bulk_passed, s->bulk.len - s->bulk_passed});
+    if (status == REPLAY_OK)
+        hand_out(s);
+    return status;
+}
+
+/* Also measures the ranges of changed keys. */
+static enum replay_status take_unchanged(struct section *s, const struct record *record)
+{
+    enum replay_status status;
+    uint64_t hash;
+
+    if (record->kind == RECORD_TIME) {
+        out_clear(&s->time, SIZE_MAX);
+        out_append(&s->time, record->bytes.data, record->bytes.len);
+    }
+    s->bulk_passed += is_bulk(record) ? record->bytes.len : 0;
+    if (!record->has_key)
+        return s->batch != NULL ? apply(s, record) : REPLAY_OK;
+    if (is_changed(s, hash = hash_of(s, record))) {
+        s->range_bytes[hash % RANGES] += bytes_of(record);
+        return REPLAY_OK;
+    }
+    if ((status = apply(s, record)) != REPLAY_OK)
+        return status;
+    s->filled += bytes_of(record);
+    return s->filled >= s->batch_bytes / 2 ? end_unchanged(s) : REPLAY_OK;
+}
+
+static const char *each_unchanged(struct section *s)
+{
+    enum replay_status status;
+    const char *why;
+
+    if ((why = pass(s, take_unchanged)) == NULL && (status = end_unchanged(s)) != REPLAY_OK)
+        why = replay_status_text(status);
+    out_clear(&s->time, 0);
+    return why;
+}
+
+/* ---- changed keys ---- */
+
+static enum replay_status take_changed(struct section *s, const struct record *record)
+{
+    if (record->has_key) {
+        uint64_t hash = hash_of(s, record);
+
+        if (hash % RANGES < s->first_range || hash % RANGES >= s->end_range || !is_changed(s, hash))
+            return REPLAY_OK;
+    }
+    return apply(s, record);
+}
+
+/* Chooses as many ranges as fit into a batch, but at least one that is not empty. */
+static void choose_ranges(struct section *s)
+{
+    uint64_t bytes = 0;
+
+    for (s->first_range = s->end_range; s->end_range < RANGES; s->end_range++) {
+        uint64_t more = s->range_bytes[s->end_range];
+
+        if (bytes > 0 && more > 0 && bytes + more > s->batch_bytes)
+            break;
+        bytes += more;
+    }
+}
+
+/* There is at least one pass. It also checks all records that have no key. */
+static const char *each_changed(struct section *s)
+{
+    const char *why = NULL;
+
+    while (why == NULL && s->end_range < RANGES) {
+        choose_ranges(s);
+        if ((why = pass(s, take_changed)) == NULL)
+            hand_out(s);
+    }
+    return why;
+}
+
+/* ---- sections ---- */
+
+static const char *read_section(struct section *s)
+{
+    const char *why = pass(s, count);
+
+    if (why != NULL || s->bytes == 0)
+        return why;
+    if (s->walks)
+        return "it is not complete";
+    if (s->visitor->libraries != NULL)
+        s->visitor->libraries(s->visitor->arg, (struct slice){s->libraries.data, s->libraries.len});
+    if ((why = find_changed(s)) != NULL || (why = each_unchanged(s)) != NULL)
+        return why;
+    return each_changed(s);
+}
+
+static void free_section(struct section *s)
+{
+    replay_end(&s->batch);
+    free(s->changed.words);
+    out_free(&s->libraries);
+    out_free(&s->bulk);
+    out_free(&s->time);
+    free(s);
+}
+
+const char *batches_each(struct batch_file *file, const struct batch_visitor *visitor)
+{
+    uint64_t at = FRAME_FILE_HEAD;
+    const char *why;
+
+    do {
+        struct section *s = must_have(calloc(1, sizeof *s));
+
+        s->file = file;
+        s->visitor = visitor;
+        s->begin = at;
+        s->seed = (uint64_t)clock_now_us();
+        why = read_section(s);
+        at = s->end;
+        free_section(s);
+    } while (why == NULL && at != file->end);
+    return why;
+}

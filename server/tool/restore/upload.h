@@ -1,0 +1,24 @@
+/* upload.h - sends the keys of batches (batches.h) and libraries to a node, and counts the results. */
+#ifndef CORRAL_TOOL_UPLOAD_H
+#define CORRAL_TOOL_UPLOAD_H
+
+#include "server/journal/replay.h"
+#include "server/tool/import/side.h"
+
+struct upload {
+    struct side side;
+    bool replaces;
+    bool only_counts; /* there is no node */
+    char *keep;       /* the node's option. NULL: it is not known */
+    bool lacks_db[STORE_DATABASES_MAX];
+    uint64_t keys, libraries; /* that were stored */
+    uint64_t existing, refused, unkept;
+};
+
+/* These functions end the program if the node cannot be reached. They print each key that it refuses. */
+void upload_connect(struct upload *upload, const struct node *node);
+void upload_libraries(struct upload *upload, struct slice libraries);
+void upload_batch(struct upload *upload, struct replay *batch);
+void upload_close(struct upload *upload);
+
+#endif

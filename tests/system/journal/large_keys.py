@@ -1,0 +1,159 @@
+#!/usr/bin/env python3
+"""large_keys.py - the clients of restore.bats.
+
+    make PORT MEMCACHE-PORT            stores a key of each type that is larger than 1 MB
+    compare PORT PORT                  fails unless clients see the same keys at both nodes
+    disturb PORT HOW CORRAL FILE       restores a list `queue` of 1000 jobs, and disturbs this half way
+    peak COMMAND...                    prints how many MB the command needs"""
+import binascii
+import os
+import select
+import signal
+import socket
+import subprocess
+import sys
+
+FAR = 4102444800  # the year 2100
+
+
+class Client:
+    def __init__(self, port):
+        self.socket = socket.create_connection(("127.0.0.1", int(port)), 120)
+        self.file = self.socket.makefile("rb")
+
+    def reply(self):
+        line = self.file.readline()
+        kind, rest = line[:1], line[1:-2]
+        assert kind not in b"-", line
+        if rest == b"-1" and kind in b"$*":
+            return None
+        if kind == b"$":
+            return self.file.read(int(rest) + 2)[:-2]
+        return [self.reply() for _ in range(int(rest))] if kind == b"*" else int(rest) if kind == b":" else rest
+
+    def many(self, requests):
+        texts = [[word if isinstance(word, bytes) else str(word).encode() for word in words] for words in requests]
+        self.socket.sendall(b"".join(b"*%d\r\n" % len(t) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in t) for t in texts))
+        return [self.reply() for _ in texts]
+
+    def __call__(self, *words):
+        return self.many([words])[0]
+
+
+def make(port, memcache_port):
+    ask, members = Client(port), [os.urandom(1000) for _ in range(1200)] + [b"", b"7", b"-12345678901"]
+    scores = ["-inf", "inf", 0.1, 1e300, -1 / 3, 2 ** 53]
+    for name in "list", "a{tag}b", "a{}b{", "k" * 32767:
+        ask("RPUSH", name, *members)
+    ask("SADD", "set", *members)
+    ask("ZADD", "sorted", *(word for i, member in enumerate(members) for word in (scores[i % len(scores)], member)))
+    ask("HSET", "hash", *(word for i, member in enumerate(members) for word in (i, member)))
+    ask("HEXPIREAT", "hash", FAR, "FIELDS", 400, *range(0, 1200, 3))
+    ask.many(("XADD", "stream", f"{i + 1}-{i % 3}", f"field{i // 7}", member, "n", i) for i, member in enumerate(members))
+    ask.many(request.split() for request in (
+        "XGROUP CREATE stream busy 0", "XGROUP CREATE stream new $", "XGROUP CREATECONSUMER stream new idle",
+        "XREADGROUP GROUP busy anna COUNT 30 STREAMS stream >", "XREADGROUP GROUP busy bob COUNT 30 STREAMS stream >",
+        "XACK stream busy 4-0", "XCLAIM stream busy carl 0 7-0 RETRYCOUNT 9 TIME 1000", "XNACK stream busy FAIL IDS 2 13-0 10-0",
+        "XDEL stream 16-0 1201-0", "XTRIM stream MINID 3", "XSETID stream 9999-1",
+        "BF.RESERVE bloom 0.001 700000", "BF.MADD bloom " + " ".join(map(str, range(0, 2000, 2)))))
+    with socket.create_connection(("127.0.0.1", int(memcache_port))) as memcache:
+        memcache.sendall(b"set string 7 0 1200001\r\n%s\r\n" % os.urandom(1200001))
+        assert memcache.recv(100) == b"STORED\r\n"
+    ask.many(("TAG", key, "red") for key in ("list", "string", "stream"))
+    ask.many(("EXPIREAT", key, FAR) for key in ("set", "string", "bloom"))
+
+
+def look_at_stream(ask, key):
+    info = ask("XINFO", "STREAM", key, "FULL", "COUNT", 0)
+    info = {name: value for name, value in zip(info[::2], info[1::2]) if not name.startswith(b"radix")}
+    for group in info[b"groups"]:
+        consumers = group[group.index(b"consumers") + 1]
+        consumers[:] = [(consumer[1], consumer[-1]) for consumer in consumers]  # without the time of their last request
+    return info
+
+
+def look(ask, key):
+    kind, expires = ask.many([("TYPE", key), ("EXPIRETIME", key)])
+    if kind == b"hash":
+        fields = sorted(ask("HKEYS", key))
+        times = ask("HEXPIRETIME", key, "FIELDS", len(fields), *fields)
+        value = fields, ask("HMGET", key, *fields), [round(time / 100) if time > 0 else time for time in times]
+    elif kind == b"set":
+        value = sorted(ask("SMEMBERS", key))
+    elif kind == b"stream":
+        value = look_at_stream(ask, key)
+    elif key == b"bloom":
+        value = ask("BF.INFO", key), ask("BF.MEXISTS", key, *range(2000))
+    else:
+        value = ask(*{b"string": ("CORRAL", "DUMP", key), b"list": ("LRANGE", key, 0, -1),
+                      b"zset": ("ZRANGE", key, 0, -1, "WITHSCORES")}[kind])
+    return kind, round(expires / 100) if expires > 0 else expires, value
+
+
+def compare(*ports):
+    first, second = map(Client, ports)
+    for db in range(4):
+        first("SELECT", db), second("SELECT", db)
+        keys = set(first("KEYS", "*"))
+        assert keys == set(second("KEYS", "*")), (db, sorted(keys ^ set(second("KEYS", "*")))[:9])
+        for key in keys:
+            assert look(first, key) == look(second, key), (db, key[:50])
+
+
+def relay(listener, port, tool, half_way):
+    """Passes the tool's connections on to the node. If half_way() returns true, the connection is cut."""
+    passed, others = 0, {}
+    while tool.poll() is None:
+        for ready in select.select([listener, *others], [], [], 0.01)[0]:
+            if ready is listener:
+                inner, outer = listener.accept()[0], socket.create_connection(("127.0.0.1", int(port)))
+                others = {inner: outer, outer: inner}
+                break
+            try:
+                data = ready.recv(65536)
+                before, passed = passed, passed + len(data)
+                if not data or (before < 500000 <= passed and half_way()):
+                    raise ConnectionError
+                others[ready].sendall(data)
+            except ConnectionError:
+                for end in others:
+                    end.close()
+                others = {}
+                break
+    assert passed >= 500000
+
+
+def disturb(port, how, corral, file):
+    ask, listener = Client(port), socket.create_server(("127.0.0.1", 0))
+    ask("FLUSHALL")
+    tool = subprocess.Popen([corral, "-p", str(listener.getsockname()[1]), "restore", file], stderr=subprocess.PIPE)
+
+    def half_way():
+        [temporary] = ask("KEYS", "*")
+        assert temporary != b"queue" and binascii.crc_hqx(temporary, 0) % 16384 == binascii.crc_hqx(b"queue", 0) % 16384
+        if how == "evict":
+            ask("DEL", temporary)
+        elif how == "create":
+            ask("RPUSH", "queue", "newer")
+        elif how in ("terminate", "kill"):
+            tool.send_signal(signal.SIGKILL if how == "kill" else signal.SIGTERM)
+        return how == "disconnect"
+
+    relay(listener, port, tool, half_way)
+    errors, keys = tool.stderr.read(), ask("KEYS", "*")
+    assert tool.returncode == {"none": 0, "terminate": -signal.SIGTERM, "kill": -signal.SIGKILL}.get(how, 1), (how, errors)
+    assert ask("LLEN", "queue") == {"none": 1000, "create": 1}.get(how, 0), how
+    assert (b'"queue"' in errors) == (how in ("evict", "disconnect")), (how, errors)
+    if how == "kill":
+        assert 0 < ask("TTL", *keys) <= 60
+    else:
+        assert set(keys) <= {b"queue"} and ask("TTL", "queue") < 0, (how, keys)
+
+
+def peak(*command):
+    _, status, usage = os.wait4(subprocess.Popen(command, stdout=subprocess.DEVNULL).pid, 0)
+    assert status == 0
+    print(usage.ru_maxrss >> 10)
+
+
+{"make": make, "compare": compare, "disturb": disturb, "peak": peak}[sys.argv[1]](*sys.argv[2:])
