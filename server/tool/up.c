@@ -30,7 +30,9 @@ const char up_usage[] =
     "The first node has the default ports, unless you set --port, --memcache-port, --cluster-port\n"
     "or --cluster-client-port. Each further node has the next higher ports. This is also true for\n"
     "--http-port, --tls-port, --memcache-tls-port, --sentinel-port and --sentinel-replica-port.\n"
-    "All other options apply to every node.\n"
+    "They add their port to the names in --dbfilename, --save-file, --unixsocket and\n"
+    "--memcache-unixsocket. So SAVE writes backup.corral, backup-6380.corral and so on, into the\n"
+    "current directory. All other options apply to every node.\n"
     "\n"
     "The folder has the configuration, the log and the state of each node. Without --dir, it is a\n"
     "new folder, which is removed at the end.\n";

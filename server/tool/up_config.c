@@ -52,6 +52,19 @@ static void write_word(FILE *file, const char *word)
     fputc('"', file);
 }
 
+/* Returns true for options that name a file which two nodes cannot share. */
+static bool is_own_file(const char *option, size_t len)
+{
+    static const char *const files[] = {"--save-file", "--dbfilename", "--unixsocket",
+                                        "--memcache-unixsocket"};
+
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+        if (strlen(files[i]) == len && memcmp(option, files[i], len) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Returns true for options that contain a port, because each node needs its own. */
 static bool is_port(const char *option, size_t len)
 {
@@ -76,10 +89,23 @@ static void write_value(FILE *file, const char *word, unsigned more)
         write_word(file, word);
 }
 
+/* Puts the port of the node in front of the extension: items.bin becomes items-6380.bin. */
+static void write_own_file(FILE *file, const char *path, int port)
+{
+    const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
+    const char *dot = strrchr(name, '.');
+    int stem = (int)(dot != NULL && dot > name ? (size_t)(dot - path) : strlen(path));
+    char own[PATH_MAX];
+
+    snprintf(own, sizeof own, "%.*s-%d%s", stem, path, port, path + stem);
+    write_word(file, name[0] != '\0' ? own : path);
+}
+
 /* Writes each option with its words as a line in the file of node `nth`. */
 static void write_more(const struct up *up, FILE *file, unsigned nth)
 {
     unsigned more = 0;
+    bool is_file = false;
 
     for (int i = 0; i < up->more_len; i++) {
         const char *word = up->more[i];
@@ -88,12 +114,16 @@ static void write_more(const struct up *up, FILE *file, unsigned nth)
             size_t name = strcspn(word, "=");
 
             more = is_port(word, name) ? nth : 0;
+            is_file = nth > 0 && is_own_file(word, name);
             fprintf(file, "\n%.*s", (int)name - 2, word + 2);
-            if (word[name] == '=')
-                write_value(file, word + name + 1, more);
-            continue;
+            if (word[name] != '=')
+                continue;
+            word += name + 1;
         }
-        write_value(file, word, more);
+        if (is_file)
+            write_own_file(file, word, up->port + (int)nth);
+        else
+            write_value(file, word, more);
     }
     fputc('\n', file);
 }
@@ -159,6 +189,8 @@ static bool write_config(const struct up *up, unsigned i, double opens)
     fprintf(file, "pidfile \"%s/node-%u.pid\"\ncluster-secret-file \"%s/secret\"\n", up->dir, i + 1, up->dir);
     /* all nodes are on this machine, so only users who could also read the secret can listen */
     fputs("cluster-links clear\n", file);
+    if (i > 0) /* the nodes share the current directory, in which the user's relative paths begin */
+        fprintf(file, "dbfilename backup-%d.corral\n", up->port + (int)i);
     if (up->is_new)
         fprintf(file, "cluster-opens %.3f\n", opens);
     write_more(up, file, i);

@@ -334,7 +334,8 @@ hurry()
     export REDISCLI_AUTH='sesame "x" \'
     ! grep -q -a -F libmicrohttpd.so "$CORRAL_BIN/corrald" || web=(--http-port "$(free_port 3)") # one HTTP port for each node
     "$CORRAL_BIN/corral" up 3 --requirepass="$REDISCLI_AUTH" --dir "$BATS_TEST_TMPDIR/up" --port "$port" --memcache-port "$(free_port 3)" \
-        --cluster-port "$(free_port 6)" --cluster-client-port "$(free_port 3)" --maxmemory 32mb "${web[@]}" >"$BATS_TEST_TMPDIR/out" 2>&1 3>&- &
+        --cluster-port "$(free_port 6)" --cluster-client-port "$(free_port 3)" --maxmemory 32mb "${web[@]}" \
+        --unixsocket "$BATS_TEST_TMPDIR/r.sock" >"$BATS_TEST_TMPDIR/out" 2>&1 3>&- &
     up=$!
     STARTED+=("$up")
     if ! PATIENCE_MS=150000 eventually grep -q 'Ctrl-C stops them all' "$BATS_TEST_TMPDIR/out"; then
@@ -344,6 +345,10 @@ hurry()
     PORTS=("$port" $((port + 1)) $((port + 2)))
     eventually together 3
     is 33554432 eval 'at 1 CONFIG GET maxmemory | tail -1'
+    is backup.corral eval 'at 0 CONFIG GET dbfilename | tail -1'
+    is "backup-${PORTS[2]}.corral" eval 'at 2 CONFIG GET dbfilename | tail -1'
+    [ -S "$BATS_TEST_TMPDIR/r.sock" ]
+    [ -S "$BATS_TEST_TMPDIR/r-${PORTS[1]}.sock" ]
     is "" find "$BATS_TEST_TMPDIR/up" '(' -name '*.conf' -o -name secret ')' -perm /077
     pids=$(cat "$BATS_TEST_TMPDIR"/up/node-*.pid)
     kill -INT "$up"
