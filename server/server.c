@@ -32,6 +32,7 @@
 #include "server/core/watch.h"
 #include "server/command/databases.h"
 #include "server/command/operator/max_age.h"
+#include "server/command/operator/backup_status.h"
 #include "server/command/operator/history.h"
 #include "server/command/operator/key_rules_sync.h"
 #include "server/command/operator/why.h"
@@ -324,12 +325,13 @@ static bool build(struct server *server, char *err, size_t err_len)
     return users_open(server, err, err_len) && open_memcache(server, err, err_len) &&
            certificates_open(server, err, err_len) && open_store(server, workers, err, err_len) &&
            (server->journal = journal_new(server, saved_put_libraries)) != NULL && backup_init(server) &&
-           open_gate(server, workers) && changes_init(server) && watches_init(server) &&
-           blocked_pops_init(server) && handover_init(server) && standby_init(server) &&
-           (server->aof = aof_new(server)) != NULL && (server->loans = loans_new()) != NULL &&
-           (server->borrowed = borrowed_new()) != NULL && (server->joint_keys = joint_keys_new()) != NULL &&
-           open_herd(server, err, err_len) && (server->tracking = tracking_new(server)) != NULL &&
-           open_pubsub(server) && (server->key_rules = key_rules_new(&server->options)) != NULL &&
+           backup_status_init(server) && open_gate(server, workers) && changes_init(server) &&
+           watches_init(server) && blocked_pops_init(server) && handover_init(server) &&
+           standby_init(server) && (server->aof = aof_new(server)) != NULL &&
+           (server->loans = loans_new()) != NULL && (server->borrowed = borrowed_new()) != NULL &&
+           (server->joint_keys = joint_keys_new()) != NULL && open_herd(server, err, err_len) &&
+           (server->tracking = tracking_new(server)) != NULL && open_pubsub(server) &&
+           (server->key_rules = key_rules_new(&server->options)) != NULL &&
            (server->rule_news = rule_news_new()) != NULL && (server->monitors = monitors_new()) != NULL &&
            (server->protection_news = protection_news_new(workers)) != NULL &&
            (server->registry = clients_new()) != NULL &&
@@ -379,6 +381,7 @@ void server_free(struct server **server)
         return;
     web_close(s);
     backup_free(s);
+    backup_status_free(s);
     copy_check_free(s);
     routes = atomic_load_explicit(&s->routes, memory_order_relaxed);
     listeners_close(s);
@@ -511,6 +514,7 @@ int server_run(struct server *server)
     for (unsigned i = 1; i <= running; i++)
         pthread_join(server->workers[i]->thread, NULL);
     backup_stop(server);
+    backup_status_stop(server);
     standby_stop(server);
     ok = (control_stop(server) || start_again_wanted()) && ok; /* after a restart, the vote is back */
     origins_stop(server, (int64_t)server->options.shutdown_timeout * 1000);
@@ -571,4 +575,5 @@ void server_tick(struct server *server, instant steady)
     history_tick(server, steady);
     protect_tick(server, steady);
     certificates_tick(server, steady);
+    backup_status_tick(server, steady);
 }

@@ -165,6 +165,7 @@ struct server {
     struct backup *backup;           /* journal/backup.h */
     struct copy_check *copy_check;   /* journal/copy_check.h */
     struct server_backups backups;
+    struct backup_times *backup_times;
     _Atomic uint64_t copy_checks; /* how often copy_check has found its copy equal */
     struct origins *origins;      /* servers from which missing keys are loaded; origin/origins.h */
     _Atomic unsigned modes;       /* enum server_mode */

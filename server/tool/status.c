@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "cluster/placement.h"
 #include "server/base/escape.h"
@@ -98,6 +99,16 @@ static void show_journal(const redisReply *info)
         printf("warning   writes of kept keys are refused: %s. Check the disk of the option dir\n", failure);
 }
 
+static void show_backup(const redisReply *info)
+{
+    time_t when = (time_t)figure(info, "backup_last_success_time");
+    char text[VALUE_MAX];
+    struct tm parts;
+
+    if (when > 0 && gmtime_r(&when, &parts) != NULL && strftime(text, sizeof text, "%F %T UTC", &parts) > 0)
+        printf("backup    last success at %s\n", text);
+}
+
 /* Says for each limit of max-age how old answers can be. */
 static void show_follows(const redisReply *info)
 {
@@ -124,12 +135,14 @@ static void show_advice(const char *title, const redisReply *info, const char *n
 static void show_findings(const redisReply *info)
 {
     show_journal(info);
+    show_backup(info);
     show_follows(info);
     show_advice("misses", info, "misses_advice");
     show_advice("herds", info, "herd_advice");
     show_advice("warning", info, "config_advice");
     show_advice("warning", info, "kept_loss_advice");
     show_advice("warning", info, "kept_advice");
+    show_advice("warning", info, "backup_advice");
     show_advice("warning", info, "clients_advice");
 }
 

@@ -8,6 +8,7 @@
 
 #include "config.h"
 #include "server/aof/aof.h"
+#include "server/command/operator/backup_status.h"
 #include "server/command/operator/max_age.h"
 #include "server/command/operator/why.h"
 #include "server/core/stats/slow_requests.h"
@@ -516,6 +517,22 @@ static void journal_file(struct server *server, struct out *to)
           (double)r.compaction_failures);
 }
 
+static void backups(struct server *server, struct out *to)
+{
+    struct backup_status s = backup_status_get(server);
+
+    gauge(to, "backup_failing", "1 if the last backup has failed, otherwise 0.", s.has_failed);
+    gauge(to, "backup_overdue", "1 if no backup has succeeded within backup-max-age, otherwise 0.",
+          s.is_overdue);
+    gauge(to, "backup_last_success_timestamp_seconds", "Unix time of the last backup, or 0 if none is known.",
+          (double)(s.succeeded.ms / 1000));
+    if (s.max_age_s == 0 || s.expected_since.ms == 0)
+        return;
+    gauge(to, "backup_max_age_seconds", "The option backup-max-age.", s.max_age_s);
+    gauge(to, "backup_expected_since_timestamp_seconds", "Unix time since which backup-max-age has been set.",
+          (double)(s.expected_since.ms / 1000));
+}
+
 static void protection(struct server *server, struct out *to)
 {
     struct protection p;
@@ -558,6 +575,7 @@ void metrics_write(struct server *server, struct out *to)
     certificate(server, to);
     memory(server, to);
     journal_file(server, to);
+    backups(server, to);
     protection(server, to);
     kept_losses(server, to);
     clients(server, to);

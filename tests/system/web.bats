@@ -34,7 +34,8 @@ scrape_everything()
     fi
     start_node --http-port "$HTTP_PORT" --cluster-enabled yes --cluster-port "$(free_port)" --cluster-link-port "$(free_port)" \
         --cluster-client-port "$(free_port)" --herd-protect 'a:*' --origin 'o:*' "redis://127.0.0.1:$(free_port)" \
-        --origin 'p:*' "redis://127.0.0.1:$(free_port)" --mrc-enabled yes --max-age "shop 10s product:" --standby yes "${tls[@]}"
+        --origin 'p:*' "redis://127.0.0.1:$(free_port)" --mrc-enabled yes --max-age "shop 10s product:" --standby yes \
+        --backup-max-age 3600 "${tls[@]}"
     is OK cli SET k v
     get /metrics >"$BATS_TEST_TMPDIR/metrics"
 }
@@ -125,7 +126,7 @@ END
     is "$(expiry_of early)" metric corral_tls_certificate_expiry_timestamp_seconds
 }
 
-@test "alerts fire for lost keys, kept memory, missing copies and a certificate that expires" {
+@test "alerts fire for lost keys, kept memory, missing copies, backups and a certificate that expires" {
     needs promtool
     promtool test rules "$CORRAL_ROOT/tests/system/web/alerts.yml"
 }

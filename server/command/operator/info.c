@@ -20,6 +20,7 @@
 #include "server/command/appearance.h"
 #include "server/command/handlers.h"
 #include "server/command/operator/corral_commands.h"
+#include "server/command/operator/backup_status.h"
 #include "server/command/operator/keep_advice.h"
 #include "server/command/operator/key_specs.h"
 #include "server/command/operator/history.h"
@@ -321,6 +322,17 @@ static void info_backups(struct info *info)
     line(info, "rdb_saves:%llu", (unsigned long long)b->count);
 }
 
+static void info_backup_status(struct info *info)
+{
+    struct backup_status status = backup_status_get(info->server);
+    char advice[BACKUP_ADVICE_MAX];
+
+    backup_status_advice(&status, advice);
+    number(info, "backup_last_success_time", (uint64_t)status.succeeded.ms / 1000);
+    number(info, "backup_overdue", status.is_overdue);
+    line(info, "backup_advice:%s", advice);
+}
+
 static void info_journal(struct info *info)
 {
     struct journal_stats f = journal_stats(info->server->journal);
@@ -377,6 +389,7 @@ static void info_persistence(struct info *info)
 {
     constants(info, "loading:0 async_loading:0");
     info_backups(info);
+    info_backup_status(info);
     info_aof(info);
     constants(info, "current_cow_peak:0 current_cow_size:0 current_cow_size_age:0 current_fork_perc:0.00 "
                     "current_save_keys_processed:0 current_save_keys_total:0 rdb_last_cow_size:0 "

@@ -18,6 +18,7 @@
 #include "server/core/protection.h"
 #include "server/core/state.h"
 #include "server/command/handlers.h"
+#include "server/command/operator/backup_status.h"
 #include "server/command/operator/history.h"
 #include "server/command/operator/keep_advice.h"
 #include "server/command/operator/key_rules_sync.h"
@@ -158,6 +159,16 @@ static void say_losses(struct exec *x, struct out *text)
         say(text, "\n! %s", advice);
 }
 
+static void say_backups(struct exec *x, struct out *text)
+{
+    struct backup_status status = backup_status_get(x->server);
+    char advice[BACKUP_ADVICE_MAX];
+
+    backup_status_advice(&status, advice);
+    if (advice[0] != '\0')
+        say(text, "\n! %s", advice);
+}
+
 /* The same advice as in `corral status`. `voters` is NULL if another node
  * asks, because its own is enough. */
 static void say_advice(struct exec *x, const struct cluster_voters *voters, struct out *text)
@@ -176,6 +187,7 @@ static void say_advice(struct exec *x, const struct cluster_voters *voters, stru
         if (key_rules_advice(x->server, i, about_rules))
             say(text, "\n! %s", about_rules);
     say_losses(x, text);
+    say_backups(x, text);
     keep_advice(x->store, x->now, about_kept);
     if (about_kept[0] != '\0')
         say(text, "\n! %s", about_kept);

@@ -38,3 +38,32 @@ tests:
           - {labels: '{alertname="CorralKeptKeysUnprotected", instance="a"}', value: 1}
           - {labels: '{alertname="CorralSecondCopiesMissing", instance="a"}', value: 1}
           - {labels: '{alertname="CorralCertificateExpiresSoon", instance="a"}', value: 1}
+  # Backups. Each job is a cache of its own.
+  - interval: 1m
+    input_series:
+      - {series: 'corral_backup_failing{job="failed"}', values: 1x30}
+      - {series: 'corral_backup_failing{job="retried"}', values: 0x20 1x10}
+      - {series: 'corral_backup_overdue{job="late"}', values: 1x30}
+      # The node loses its disk every ten minutes, so it never finds its backup overdue.
+      - {series: 'corral_backup_last_success_timestamp_seconds{job="forgetful"}', values: 0 60x9 0x20}
+      - {series: 'corral_backup_expected_since_timestamp_seconds{job="forgetful"}', values: 1x9 600x9 1200x10}
+      - {series: 'corral_backup_max_age_seconds{job="forgetful"}', values: 900x30}
+      - {series: 'corral_backup_last_success_timestamp_seconds{job="never"}', values: 0x30}
+      - {series: 'corral_backup_expected_since_timestamp_seconds{job="never"}', values: 1x9 600x9 1200x10}
+      - {series: 'corral_backup_max_age_seconds{job="never"}', values: 900x30}
+      - {series: 'corral_backup_last_success_timestamp_seconds{job="well"}', values: 0x9 600x9 1200x4 0x5}
+      - {series: 'corral_backup_expected_since_timestamp_seconds{job="well"}', values: 1x24 1500x5}
+      - {series: 'corral_backup_max_age_seconds{job="well"}', values: 900x30}
+      - {series: 'corral_backup_last_success_timestamp_seconds{job="new"}', values: 0x30}
+      - {series: 'corral_backup_expected_since_timestamp_seconds{job="new"}', values: _x20 1200x10}
+      - {series: 'corral_backup_max_age_seconds{job="new"}', values: _x20 900x10}
+      - {series: 'corral_backup_last_success_timestamp_seconds{job="unscheduled"}', values: 60x30}
+      - {series: 'corral_backup_overdue{job="unscheduled"}', values: 0x30}
+    promql_expr_test:
+      - expr: sum by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="CorralBackupFailed", job="failed"}', value: 1}
+          - {labels: '{alertname="CorralBackupOverdue", job="late"}', value: 1}
+          - {labels: '{alertname="CorralBackupOverdue", job="forgetful"}', value: 1}
+          - {labels: '{alertname="CorralBackupOverdue", job="never"}', value: 1}

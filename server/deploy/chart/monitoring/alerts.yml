@@ -50,6 +50,28 @@ groups:
           summary: "{{ $labels.instance }} refuses writes of kept keys, because it cannot write to its disk"
           runbook: "docs/TROUBLESHOOTING.md#corraljournalfailing"
           description: "The disk of appendonly is full or broken. corral status has the reason."
+      - alert: CorralBackupFailed
+        expr: corral_backup_failing > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of {{ $labels.instance }} has failed"
+          runbook: "docs/TROUBLESHOOTING.md#corralbackupfailed"
+          description: "The previous backup stays. The log of the node or of `corral backup` has the reason."
+      - alert: CorralBackupOverdue
+        # A node that has lost its disk knows no earlier backup, so the second part asks what Prometheus has seen.
+        expr: >
+          max by (job) (corral_backup_overdue) > 0
+          or time() - (
+            max by (job) (max_over_time(corral_backup_last_success_timestamp_seconds[15d])) > 0
+            or min by (job) (min_over_time(corral_backup_expected_since_timestamp_seconds[15d]))
+          ) > max by (job) (corral_backup_max_age_seconds)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No backup of {{ $labels.job }} has succeeded within backup-max-age"
+          runbook: "docs/TROUBLESHOOTING.md#corralbackupoverdue"
+          description: "Check the job that makes the backups."
       - alert: CorralKeptKeysLost
         expr: corral_kept_loss_reported > 0
         labels: {severity: critical}
