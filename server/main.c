@@ -17,6 +17,7 @@
 #include "server/check_config.h"
 #include "server/server.h"
 #include "server/store/eviction/policy.h"
+#include "server/working_dir.h"
 
 static int refuse(const char *why)
 {
@@ -54,26 +55,6 @@ static bool settle(const struct options *o, struct pidfile *pidfile, char *err, 
     return true;
 }
 
-/* Changes to the folder in which relative paths begin. A redis.conf names the folder of redis's data, which
- * Corral does not need. So the folder may be missing if no option contains a relative path. */
-static bool enter_folder(struct options *o, char *err, size_t err_len)
-{
-    const char *needed = options_relative_path(o);
-
-    if (o->dir[0] == '\0' || chdir(o->dir) == 0)
-        return true;
-    if (o->appendonly && o->accept_redis_conf) {
-        o->appendonly = false;
-        o->appendonly_ignored = "the node cannot go to the folder of the option dir";
-    }
-    if (needed == NULL && o->appendonly)
-        needed = "the path of appendonly's file";
-    if (needed == NULL)
-        return true;
-    snprintf(err, err_len, "cannot go to dir %.200s, where %s begins: %s", o->dir, needed, strerror(errno));
-    return false;
-}
-
 /* Returns the path for the note about a crash, from which the next start learns about it. The note is written
  * next to a file that the node writes anyway. */
 static const char *place_of_notes(const struct options *o)
@@ -89,7 +70,7 @@ static const char *place_of_notes(const struct options *o)
 /* Does everything that comes before the pid file. */
 static bool prepare(struct options *o, bool serves, char *err, size_t err_len)
 {
-    if (!run_as_find(o->user, err, err_len) || !enter_folder(o, err, err_len))
+    if (!run_as_find(o->user, err, err_len) || !working_dir_enter(o, err, err_len))
         return false;
     if (!log_open(o->logfile)) {
         snprintf(err, err_len, "cannot open logfile %.200s: %s", o->logfile, strerror(errno));
@@ -103,6 +84,7 @@ static bool prepare(struct options *o, bool serves, char *err, size_t err_len)
     if (o->file_has_secret)
         secret_file_look(o->file);
     options_log_redis(o);
+    working_dir_inspect(o);
     options_log_doubts(o, NULL);
     return true;
 }

@@ -130,6 +130,7 @@ spec:
       containers:
         - name: corral
           image: corral
+          workingDir: /var/lib/corral
           args:
             - --cluster-announce-ip=$(POD_IP)
           env:

@@ -30,6 +30,7 @@ struct backup {
     bool has_thread;
     /* While a backup runs, only its thread uses these. */
     char path[PATH_MAX];
+    char redis_path[PATH_MAX]; /* dbfilename, if it names a file of Redis; otherwise empty */
     struct journal_reader *reader;
     struct frame_writer file;
     uint64_t bytes;
@@ -140,6 +141,21 @@ static const char *why_not_replace(const char *path, bool may_be_unfinished)
                : "there is a file of this name that is no backup; set dbfilename to another name";
 }
 
+/* The backup avoids the name of Redis's file, but a script may still copy that file after SAVE. So it must
+ * not exist. Version 0.2.0 has written its backups there, and such a file is renamed. */
+static const char *vacate(const char *redis_path, const char *path)
+{
+    const char *why = why_not_replace(redis_path, false);
+    char aside[PATH_MAX + sizeof ".old"];
+
+    if (why != NULL || access(redis_path, F_OK) != 0)
+        return why;
+    snprintf(aside, sizeof aside, "%s%s", path, access(path, F_OK) == 0 ? ".old" : "");
+    if ((why = why_not_replace(aside, false)) != NULL)
+        return why;
+    return rename(redis_path, aside) == 0 ? NULL : strerror(errno);
+}
+
 static const char *why_not_begin(const char *path)
 {
     const char *why = why_not_replace(path, false);
@@ -182,7 +198,7 @@ static const char *write_file(struct backup *b)
     const char *why = why_not_begin(b->path);
     instant moment;
 
-    if (why != NULL)
+    if (why != NULL || (b->redis_path[0] != '\0' && (why = vacate(b->redis_path, b->path)) != NULL))
         return why;
     if (!frame_writer_create(&b->file, b->path, FRAME_FILE_BACKUP))
         return strerror(errno);
@@ -264,23 +280,25 @@ static bool is_name_of_other_file(const struct options *o, const char *name)
         if (belongs_to(name, file) || belongs_to(file, name))
             return true;
     }
-    return fnmatch("cluster-*.state*", name, 0) == 0; /* the default of cluster-config-file */
+    /* the default of cluster-config-file, and the file of backup_status.h */
+    return fnmatch("cluster-*.state*", name, 0) == 0 || fnmatch("backup-*.times*", name, 0) == 0;
 }
 
 /* Copies the path. Returns NULL, or the error. Without kept keys, a script would take an empty file for a
  * backup of the node. */
-static const char *read_options(struct server *server, char path[PATH_MAX])
+static const char *read_options(struct server *server, struct backup *b)
 {
     const struct options *o = &server->options;
     LOCKED(&server->options_lock);
 
     if (o->keep[0] == '\0')
         return "ERR nothing is saved now: a backup contains only the keys that the option keep names, for "
-               "example keep '*'";
-    if (o->dbfilename[0] == '\0' || is_name_of_other_file(o, without_folder(o->dbfilename)) ||
-        (size_t)snprintf(path, PATH_MAX, "%s", o->dbfilename) >= PATH_MAX)
+               "example keep 'session:*'. These keys are never evicted";
+    if (o->dbfilename[0] == '\0' || is_name_of_other_file(o, without_folder(o->dbfilename)))
         return "ERR nothing is saved now: dbfilename must be the name of a file, and differ from save-file "
                "and the other files of the node";
+    options_backup_path(o, b->path);
+    strcpy(b->redis_path, strcmp(b->path, o->dbfilename) != 0 ? o->dbfilename : "");
     return NULL;
 }
 
@@ -294,7 +312,7 @@ static bool start(struct exec *x, post_address saver)
 
     if (stats->began_ms != 0)
         return reply_error(x, "ERR Background save already in progress");
-    if ((error = read_options(x->server, b->path)) != NULL)
+    if ((error = read_options(x->server, b)) != NULL)
         return reply_error(x, "%s", error);
     if (b->has_thread)
         pthread_join(b->thread, NULL);

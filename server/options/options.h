@@ -22,6 +22,7 @@ enum {
     /* maximum length of a value as text, including its zero byte */
     OPTION_VALUE_MAX = 1024,
     OPTION_FILE_MAX = 4 * OPTION_VALUE_MAX + 8, /* maximum length in a file, with quotes and escapes */
+    OPTION_BACKUP_PATH_MAX = OPTION_VALUE_MAX + sizeof ".corral",
     OPTION_ERROR_MAX = 512
 };
 
@@ -75,6 +76,9 @@ struct options {
     char *file;   /* complete path of the configuration file; NULL: none */
     int replaces; /* --check-config: the process that has the ports until this node starts; 0: not known */
     bool file_has_secret;
+    /* The command says redis-server or names a redis.conf, or the node has found data of Redis. */
+    bool replaces_redis;
+    char redis_snapshot[256]; /* the name in dbfilename at the start, if it ends in .rdb */
     /* Why appendonly is off, although the configuration with accept-redis-conf has asked for it; or NULL. */
     const char *appendonly_ignored;
     bool min_replicas_ignored; /* the same has happened to min-replicas-to-write */
@@ -202,6 +206,12 @@ bool options_is_secret(const char *name);
 bool options_have_secret(const struct options *o);
 /* Returns the name of an option whose value is a relative path, or NULL if there is none. */
 const char *options_relative_path(const struct options *o);
+/* Returns true if Redis would read a file of this name with the same configuration, and so would refuse to
+ * start if it were in Corral's format. */
+bool options_name_redis_file(const struct options *o, const char *path);
+/* Writes where SAVE puts the backup. This is dbfilename, with ".corral" behind it if that names a file of
+ * Redis. */
+void options_backup_path(const struct options *o, char path[OPTION_BACKUP_PATH_MAX]);
 /* Returns why appendonly cannot be on with the other options, or NULL. */
 const char *options_against_appendonly(const struct options *o);
 /* Returns why min-replicas-to-write cannot have its value, or NULL. */

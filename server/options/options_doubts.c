@@ -129,12 +129,76 @@ static bool doubts_standby(const struct options *o, struct option_error *why)
 static bool doubts_policy(const struct options *o, struct option_error *why)
 {
     return options_given(o, "maxmemory-policy") == OPTION_DEFAULT && o->keep[0] == '\0' &&
-           (redis_options_given(o) || strstr(o->dbfilename, ".rdb") != NULL) &&
+           options_are_for_redis(o) &&
            say(why,
                "the configuration is one for redis, and names no policy. redis then evicts nothing, but "
                "Corral evicts any key, also queues and sessions. Name these in keep, or write "
                "maxmemory-policy noeviction. For a pure cache, write maxmemory-policy %s",
                o->maxmemory_policy);
+}
+
+static bool keeps_all(const struct options *o)
+{
+    struct slice text = slice_of(o->keep), word;
+
+    while (keep_word_next(&text, &word)) {
+        if (slice_is(word, "*"))
+            return true;
+    }
+    return false;
+}
+
+static bool doubts_eviction(const struct options *o, struct option_error *why)
+{
+    return keeps_all(o) && options_ask_for_eviction(o) &&
+           say(why,
+               "%s evicts nothing, because keep * keeps all keys. So a full node refuses writes. Name only "
+               "sessions and jobs in keep, or write maxmemory-policy noeviction if you want this",
+               o->maxmemory_policy);
+}
+
+static bool doubts_keep_memory(const struct options *o, struct option_error *why)
+{
+    return keeps_all(o) && options_are_for_redis(o) && options_given(o, "keep-memory") == OPTION_DEFAULT &&
+           say(why, "with keep *, the node refuses writes when half of maxmemory is used. Write keep-memory "
+                    "100%%");
+}
+
+static bool doubts_maxmemory(const struct options *o, struct option_error *why)
+{
+    return options_are_for_redis(o) && options_given(o, "maxmemory") == OPTION_DEFAULT &&
+           say(why, "the configuration is one for Redis, and sets no limit. Redis then has none, but Corral "
+                    "uses at most 1 GB. Write a size, or maxmemory 0 for all memory");
+}
+
+/* The nodes of a cluster hand their keys to each other when they restart. */
+static bool doubts_save_file(const struct options *o, struct option_error *why)
+{
+    if (options_name_redis_file(o, o->save_file))
+        return say(why,
+                   "this is the name of a file of Redis, which cannot start beside Corral's format. Choose "
+                   "another name, for example items");
+    return o->save_file[0] == '\0' && !o->appendonly && !o->cluster_enabled && options_are_for_redis(o) &&
+           redis_would_save(o) &&
+           say(why,
+               "Redis saves its keys by default, but this node loses all of them when it stops. Write "
+               "save-file items for planned restarts, or keep and appendonly yes for crashes, too. If you "
+               "need no persistence, write save ''");
+}
+
+static bool doubts_dbfilename(const struct options *o, struct option_error *why)
+{
+    return o->keep[0] != '\0' && options_name_redis_file(o, o->dbfilename) &&
+           say(why,
+               "backups go to %.80s.corral, because Redis would not start with Corral's format under the "
+               "name of its own file. Let your scripts copy that file, and write its name here",
+               o->dbfilename);
+}
+
+static bool doubts_backup_age(const struct options *o, struct option_error *why)
+{
+    return o->backup_max_age > 0 && o->keep[0] == '\0' &&
+           say(why, "no backup can succeed as long as the option keep names no keys");
 }
 
 static bool doubts_share(const struct options *o, const struct option_row *row, struct option_error *why)
@@ -169,6 +233,31 @@ static bool doubts_lines(const struct options *o, const struct option_row *row, 
                                lost);
 }
 
+static bool doubts_value(const struct options *o, const char *name, struct option_error *why)
+{
+    static const struct {
+        const char *name;
+        bool (*doubts)(const struct options *o, struct option_error *why);
+    } checks[] = {
+        {"keep", doubts_keep},
+        {"keep-memory", doubts_keep_memory},
+        {"maxmemory", doubts_maxmemory},
+        {"maxmemory-policy", doubts_policy},
+        {"maxmemory-policy", doubts_eviction},
+        {"cluster-databases", doubts_databases},
+        {"standby", doubts_standby},
+        {"save-file", doubts_save_file},
+        {"dbfilename", doubts_dbfilename},
+        {"backup-max-age", doubts_backup_age},
+    };
+
+    for (size_t i = 0; i < sizeof checks / sizeof *checks; i++) {
+        if (strcmp(checks[i].name, name) == 0 && checks[i].doubts(o, why))
+            return true;
+    }
+    return false;
+}
+
 bool options_doubt(const struct options *o, size_t i, char text[OPTION_DOUBT_MAX])
 {
     const struct option_row *row = &option_rows[i];
@@ -177,14 +266,18 @@ bool options_doubt(const struct options *o, size_t i, char text[OPTION_DOUBT_MAX
     if (option_is_redis(row))
         return false;
     if (!doubts_lines(o, row, &why) && !(row->kind == KIND_SHARE && doubts_share(o, row, &why)) &&
-        !(strcmp(row->name, "keep") == 0 && doubts_keep(o, &why)) &&
-        !(strcmp(row->name, "maxmemory-policy") == 0 && doubts_policy(o, &why)) &&
-        !(strcmp(row->name, "cluster-databases") == 0 && doubts_databases(o, &why)) &&
-        !(strcmp(row->name, "standby") == 0 && doubts_standby(o, &why)))
+        !doubts_value(o, row->name, &why))
         return false;
     snprintf(text, OPTION_DOUBT_MAX, "%.*s: %.*s", OPTION_NAME_MAX, row->name,
              OPTION_DOUBT_MAX - OPTION_NAME_MAX - 3, why.text);
     return true;
+}
+
+/* Returns true if a new value of `changed` can cause a doubt about `option`. */
+static bool concerns(const char *changed, const char *option)
+{
+    return strcmp(changed, option) == 0 ||
+           (strcmp(changed, "keep") == 0 && strcmp(option, "maxmemory-policy") == 0);
 }
 
 void options_log_doubts(const struct options *o, const char *name)
@@ -192,7 +285,7 @@ void options_log_doubts(const struct options *o, const char *name)
     char text[OPTION_DOUBT_MAX];
 
     for (size_t i = 0; i < options_count(); i++) {
-        if ((name == NULL || strcmp(name, options_name(i)) == 0) && options_doubt(o, i, text))
+        if ((name == NULL || concerns(name, options_name(i))) && options_doubt(o, i, text))
             log_event(LOG_LEVEL_WARNING, "option_doubtful", "option=%s advice=\"%s\"", options_name(i),
                       LOG_STRING(text));
     }

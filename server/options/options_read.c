@@ -3,6 +3,7 @@
  * what they promise. This is only checked at the end, because a later line may set accept-redis-conf or a
  * harmless value. */
 #include <errno.h>
+#include <fnmatch.h>
 #include <glob.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -173,6 +174,8 @@ static bool set_option(struct reading *r, const char *where, const char *const *
         return false;
     if (row == NULL && redis_option_of_module(r->o, words[0]))
         return true;
+    if (row == NULL && !r->in_arguments && memcached_flags_explain(where, words, count, r->err))
+        return false;
     if (row == NULL) {
         option_refuse_unknown(words[0], &why);
         option_say(r->err, "%s'%.60s': %s", where, words[0], why.text);
@@ -260,6 +263,7 @@ static bool check_min_replicas(struct reading *r)
 
 static bool finish(struct reading *r, bool good)
 {
+    options_note_redis_snapshot(r->o);
     good = good && check_promises(r) && check_appendonly(r) && check_min_replicas(r);
     for (size_t i = 0; i < OPTIONS_REDIS; i++)
         free(r->where[i]);
@@ -406,6 +410,13 @@ static void keep_path(struct options *o, FILE *in, const char *path)
     o->file = fstat(fileno(in), &st) == 0 && S_ISREG(st.st_mode) ? realpath(path, NULL) : NULL;
 }
 
+static bool is_named(const char *path, const char *pattern)
+{
+    const char *slash = strrchr(path, '/');
+
+    return fnmatch(pattern, slash != NULL ? slash + 1 : path, 0) == 0;
+}
+
 static bool read_path(struct reading *r, const char *path)
 {
     FILE *in;
@@ -413,6 +424,7 @@ static bool read_path(struct reading *r, const char *path)
 
     if (strcmp(path, "-") == 0)
         return read_file(r, stdin, "standard input");
+    r->o->replaces_redis |= is_named(path, "redis*.conf") || is_named(path, "valkey*.conf");
     if ((in = fopen(path, "re")) != NULL)
         keep_path(r->o, in, path);
     good = read_file(r, in, path);
@@ -493,10 +505,36 @@ static bool parse_option(struct reading *r, int argc, char *const *argv, int *i)
  * another program. So this word is ignored. */
 static bool is_other_server(const char *arg)
 {
-    const char *slash = strrchr(arg, '/');
-    const char *name = slash != NULL ? slash + 1 : arg;
+    return is_named(arg, "redis-server") || is_named(arg, "valkey-server");
+}
 
-    return strcmp(name, "redis-server") == 0 || strcmp(name, "valkey-server") == 0;
+/* Replaces the error if the rest of the command line has flags of memcached. */
+static enum options_verdict refuse_from(struct reading *r, int argc, char *const *argv, int i)
+{
+    (void)memcached_flags_explain("", (const char *const *)argv + i, (size_t)(argc - i), r->err);
+    return OPTIONS_WRONG;
+}
+
+/* Reads the words in front of the options. The image names its own file first, and the user's command
+ * follows, so there can be a second one. */
+static bool parse_files(struct reading *r, int argc, char *const *argv, int *i)
+{
+    for (unsigned files = 0; *i < argc && (argv[*i][0] != '-' || argv[*i][1] == '\0') && files < 2; ++*i) {
+        if (is_other_server(argv[*i])) {
+            r->o->replaces_redis = true;
+            continue;
+        }
+        files++;
+        if (read_path(r, argv[*i]))
+            continue;
+        if (is_named(argv[*i], "memcached")) {
+            option_say(r->err, "leave out the word 'memcached'. Corral serves its clients on memcache-port");
+            (void)memcached_flags_explain("leave out the word 'memcached'. ", (const char *const *)argv + *i,
+                                          (size_t)(argc - *i), r->err);
+        }
+        return false;
+    }
+    return true;
 }
 
 /* Returns what the argument asks for, for example the help text. OPTIONS_RUN means that the node should
@@ -546,15 +584,11 @@ static enum options_verdict parse_args(struct reading *r, int argc, char *const 
     enum options_verdict does = OPTIONS_RUN;
     int i = 1;
 
-    if (i < argc && is_other_server(argv[i]))
-        i++;
-    if (i < argc && (argv[i][0] != '-' || argv[i][1] == '\0')) {
-        if (!read_path(r, argv[i]))
-            return OPTIONS_WRONG;
-        i++;
-    }
+    if (!parse_files(r, argc, argv, &i))
+        return OPTIONS_WRONG;
     while (i < argc) {
         enum options_verdict verdict = asks_for(argv[i]);
+        int first = i;
 
         if (verdict != OPTIONS_RUN && verdict != OPTIONS_CHECK)
             return verdict;
@@ -562,7 +596,14 @@ static enum options_verdict parse_args(struct reading *r, int argc, char *const 
             does = verdict;
         r->in_arguments = verdict != OPTIONS_CHECK;
         if (!(verdict == OPTIONS_CHECK ? parse_check : parse_option)(r, argc, argv, &i))
-            return OPTIONS_WRONG;
+            return refuse_from(r, argc, argv, first);
+    }
+    if (r->o->port == r->o->memcache_port && options_given(r->o, "memcache-port") == OPTION_DEFAULT) {
+        option_say(r->err,
+                   "port %d is taken by memcache-port. For memcached's --port, write --memcache-port; "
+                   "--port is for Redis clients",
+                   r->o->port);
+        return OPTIONS_WRONG;
     }
     return does;
 }

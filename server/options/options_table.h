@@ -108,6 +108,13 @@ bool option_add_user(struct options *o, const char *const *words, size_t count, 
  * failure, with the reason in errno. */
 char *option_source_read(FILE *in, size_t *len);
 
+/* ---- memcached_flags.c ---- */
+
+/* Returns true if some of the words are flags of memcached. `err` then says what to write for each of them.
+ */
+bool memcached_flags_explain(const char *where, const char *const *words, size_t count,
+                             struct option_error *err);
+
 /* ---- redis_options.c ---- */
 
 static inline bool option_is_redis(const struct option_row *row)
@@ -127,8 +134,14 @@ bool redis_option_allowed(const struct options *o, const struct option_row *row,
 /* Like redis_option_allowed(), for CONFIG SET, where accept-redis-conf does not count. */
 bool redis_option_kept(const struct options *o, const struct option_row *row, const char *value,
                        struct option_error *err);
-/* Returns true if the configuration has an option that only redis has. */
-bool redis_options_given(const struct options *o);
+/* Returns true if the configuration was written for Redis, or if the node has found data of Redis. */
+bool options_are_for_redis(const struct options *o);
+/* Returns true if Redis would write snapshots with this configuration. It does unless there is `save ""`. */
+bool redis_would_save(const struct options *o);
+/* Returns true if the operator has chosen a policy that evicts keys. */
+bool options_ask_for_eviction(const struct options *o);
+/* Sets o->redis_snapshot. Call it when the configuration has been read. */
+void options_note_redis_snapshot(struct options *o);
 /* Returns true if redis accepts this number for an option. Corral may have a smaller range. */
 bool redis_option_in_range(const char *name, int64_t number);
 /* Returns why a line must not begin with this word, or NULL if it may. */

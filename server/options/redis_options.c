@@ -1,15 +1,11 @@
 /* redis_options.c - options of redis that have no effect in Corral: checks their values, and logs them. */
-#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <unistd.h>
 
 #include "server/base/check.h"
-#include "server/base/disk/frame_file.h"
-#include "server/base/escape.h"
 #include "server/base/log.h"
 #include "server/options/options_table.h"
 
@@ -115,16 +111,26 @@ bool redis_option_kept(const struct options *o, const struct option_row *row, co
     return false;
 }
 
+bool options_ask_for_eviction(const struct options *o)
+{
+    return options_given(o, "maxmemory-policy") != OPTION_DEFAULT &&
+           strcasecmp(o->maxmemory_policy, "noeviction") != 0;
+}
+
 const char *options_against_appendonly(const struct options *o)
 {
     if (o->cluster_enabled)
         return "appendonly is not for nodes of a cluster, because other nodes serve the keys of a crashed "
                "one. "
                "Use standby kept there";
+    if (o->keep[0] == '\0' && options_ask_for_eviction(o))
+        return "appendonly writes only kept keys, and the option keep names none. Kept keys are never "
+               "evicted, so name only sessions and jobs, for example keep db:1 session:*. For a pure cache, "
+               "write appendonly no and save-file items";
     if (o->keep[0] == '\0')
         return "appendonly writes only kept keys, and the option keep names none. Add the line keep db:1 for "
-               "a "
-               "database, or keep * for all keys";
+               "a database, or keep * for all keys, together with keep-memory 100%. Kept keys are never "
+               "evicted";
     return NULL;
 }
 
@@ -138,13 +144,22 @@ const char *options_against_min_replicas(const struct options *o)
     return NULL;
 }
 
-bool redis_options_given(const struct options *o)
+bool options_are_for_redis(const struct options *o)
 {
+    if (o->replaces_redis || strstr(o->dbfilename, ".rdb") != NULL)
+        return true;
     for (size_t i = OPTIONS_OWN; i < OPTION_ROWS; i++) {
         if (*(char **)option_field(o, &option_rows[i]) != NULL)
             return true;
     }
     return false;
+}
+
+bool redis_would_save(const struct options *o)
+{
+    const char *points = *(char **)option_field(o, option_row_find("save"));
+
+    return points == NULL || points[0] != '\0';
 }
 
 bool redis_option_in_range(const char *name, int64_t number)
@@ -201,6 +216,33 @@ bool redis_option_of_module(struct options *o, const char *name)
     return true;
 }
 
+/* ---- the files of Redis ---- */
+
+bool options_name_redis_file(const struct options *o, const char *path)
+{
+    const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
+    char journal[OPTION_VALUE_MAX], directory[OPTION_VALUE_MAX];
+
+    CHECK(options_get(o, "appendfilename", journal) && options_get(o, "appenddirname", directory));
+    return name[0] != '\0' && (strcmp(name, "dump.rdb") == 0 || strcmp(name, o->redis_snapshot) == 0 ||
+                               strcmp(name, journal) == 0 || strcmp(name, directory) == 0);
+}
+
+void options_note_redis_snapshot(struct options *o)
+{
+    const char *slash = strrchr(o->dbfilename, '/'), *dot = strrchr(o->dbfilename, '.');
+
+    if (dot != NULL && strcmp(dot, ".rdb") == 0)
+        snprintf(o->redis_snapshot, sizeof o->redis_snapshot, "%s",
+                 slash != NULL ? slash + 1 : o->dbfilename);
+}
+
+void options_backup_path(const struct options *o, char path[OPTION_BACKUP_PATH_MAX])
+{
+    snprintf(path, OPTION_BACKUP_PATH_MAX, "%s%s", o->dbfilename,
+             options_name_redis_file(o, o->dbfilename) ? ".corral" : "");
+}
+
 /* ---- the log ---- */
 
 const char *options_effect(const struct options *o, const char *name)
@@ -246,34 +288,6 @@ static void log_names(enum log_level level, const char *event, const struct name
     log_event(level, event, "options=%s%s: %s", names->text, more, remark);
 }
 
-/* Returns false if there is no such file, or if Corral has written it. */
-static bool is_foreign(const char *path)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    struct frame_reader reader;
-    bool is_ours;
-
-    if (fd < 0)
-        return access(path, F_OK) == 0;
-    is_ours = frame_reader_open(&reader, fd) == FRAME_FILE_OK;
-    frame_reader_free(&reader);
-    close(fd);
-    return !is_ours;
-}
-
-/* An operator who has kept the redis.conf may expect that the node reads the data of redis. */
-static void log_unread(const struct options *o, const char *option)
-{
-    char path[OPTION_VALUE_MAX];
-
-    CHECK(options_get(o, option, path));
-    if ((o->dir[0] != '\0' || options_given(o, option) != OPTION_DEFAULT) && is_foreign(path))
-        log_event(LOG_LEVEL_WARNING, "redis_file_ignored",
-                  "path=\"%s\": Corral does not read the files of redis. Start redis with it, and copy the "
-                  "keys with corral import",
-                  LOG_STRING(path));
-}
-
 void options_log_redis(const struct options *o)
 {
     struct names idle = {.len = 0}, promised = {.len = 0}, fitted = {.len = 0};
@@ -301,7 +315,4 @@ void options_log_redis(const struct options *o)
     log_names(LOG_LEVEL_NOTICE, "options_fitted", &fitted,
               "these values are out of range here, so the node uses the nearest possible ones; CONFIG GET "
               "shows them");
-    log_unread(o, "dbfilename");
-    log_unread(o, "appenddirname");
-    log_unread(o, "appendfilename");
 }

@@ -115,10 +115,14 @@ static const char *put_back_password(char **argv, const char *password)
  * node may have changed its folder since the start: see the option `dir`. */
 static const char *settle_paths(char **argv, const char *config)
 {
-    if (argv[0] != NULL && argv[1] != NULL && argv[1][0] != '-' && argv[1][0] != '/') {
-        if (config[0] != '/')
+    for (char **word = argv + 1; argv[0] != NULL && *word != NULL && (*word)[0] != '-'; word++) {
+        bool is_last = word[1] == NULL || word[1][0] == '-'; /* `config` is the last of the files */
+
+        if ((*word)[0] == '/' || strcmp(*word, "redis-server") == 0 || strcmp(*word, "valkey-server") == 0)
+            continue;
+        if (config[0] != '/' || !is_last)
             return "its configuration has a relative path";
-        argv[1] = (char *)config;
+        *word = (char *)config;
     }
     for (char **word = argv; *word != NULL; word++) {
         if (strcmp(*word, "--dir") == 0 && word[1] != NULL && word[1][0] != '/')

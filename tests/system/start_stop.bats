@@ -456,7 +456,7 @@ PY
 
 @test "a node warns if a redis.conf names no policy, and if it ignores the data of redis" {
     touch "$BATS_TEST_TMPDIR/dump.rdb"
-    start_node --dir "$BATS_TEST_TMPDIR" --dbfilename dump.rdb
+    start_node --dir "$BATS_TEST_TMPDIR" --dbfilename dump.rdb --maxmemory 64mb --save ""
     grep -q 'warning event=redis_file_ignored path="dump.rdb"' "$LOG"
     grep -q 'warning event=option_doubtful option=maxmemory-policy' "$LOG"
     cli INFO server | grep -q '^config_advice0:maxmemory-policy: '

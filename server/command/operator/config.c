@@ -1,5 +1,7 @@
 /* config.c - CONFIG: shows and changes the options of the node. */
+#include <limits.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "server/base/check.h"
 #include "server/base/escape.h"
@@ -42,9 +44,21 @@ static struct slice asked_as(const struct request *rq, size_t option)
     return (struct slice){0};
 }
 
+/* Writes the value that is in effect. Scripts join dir and dbfilename to find a backup. */
+static void get_value(const struct exec *x, const char *name, char value[PATH_MAX])
+{
+    CHECK(options_get(x->options, name, value));
+    if (strcmp(name, "maxmemory-policy") == 0 && store_keeps_db(x->store, x->db))
+        strcpy(value, "noeviction"); /* this is true for the client's database */
+    else if (strcmp(name, "dbfilename") == 0)
+        options_backup_path(x->options, value);
+    else if (strcmp(name, "dir") == 0 && getcwd(value, PATH_MAX) == NULL)
+        value[0] = '\0';
+}
+
 static void config_get(struct exec *x, struct request *rq)
 {
-    char value[OPTION_VALUE_MAX];
+    char value[PATH_MAX];
     size_t pairs = 0;
 
     for (size_t i = 0; i < options_count_all(); i++)
@@ -56,9 +70,7 @@ static void config_get(struct exec *x, struct request *rq)
 
         if (name.len == 0)
             continue;
-        CHECK(options_get(x->options, options_name(i), value));
-        if (strcmp(options_name(i), "maxmemory-policy") == 0 && store_keeps_db(x->store, x->db))
-            snprintf(value, sizeof value, "noeviction"); /* this is true for the client's database */
+        get_value(x, options_name(i), value);
         reply_bulk(x, name);
         reply_text(x, value);
     }

@@ -132,7 +132,8 @@ class Kubelet:
         self.processes[pod] = self.execute(pod, Path(program).name, *words)
 
     def execute(self, pod, program, *words):
-        return subprocess.Popen([*self.containers[pod], "/programs/" + program, *words],
+        return subprocess.Popen([*self.containers[pod], "env", "-C", self.container["workingDir"], "/programs/" + program,
+                                 *words],
                                 env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", **self.variables(pod)})
 
     def probe(self, pod, kind):

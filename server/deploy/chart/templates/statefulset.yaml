@@ -66,6 +66,7 @@ spec:
           {{- with .Values.image.pullPolicy }}
           imagePullPolicy: {{ . }}
           {{- end }}
+          workingDir: /var/lib/corral
           args:
             - --cluster-announce-ip=$(POD_IP)
             {{- if not $passwordIsFile }}

@@ -295,8 +295,8 @@ static void the_command_line_says_what_is_wrong(void **state)
     assert_int_equal(PARSE("--port", "1", "2"), OPTIONS_WRONG);
     assert_string_equal(
         err.text, "option 'port': takes one value, but 2 were given; put a value with spaces in quotes");
-    assert_int_equal(PARSE("-p", "1"), OPTIONS_WRONG);
-    assert_string_equal(err.text, "'-p' was not expected: options look like --port 6379; see corrald --help");
+    assert_int_equal(PARSE("-q", "1"), OPTIONS_WRONG);
+    assert_string_equal(err.text, "'-q' was not expected: options look like --port 6379; see corrald --help");
     assert_int_equal(PARSE("/no/such/file"), OPTIONS_WRONG);
     assert_string_equal(err.text,
                         "cannot read the configuration file '/no/such/file': No such file or directory");
@@ -614,10 +614,85 @@ static void values_that_are_surely_mistakes_are_explained(void **state)
     expect_lines("standby kept\nkeep a*\ncluster-enabled no\n", "standby", "kept", "not in a cluster");
 }
 
+static void traps_of_a_redis_configuration_are_explained(void **state)
+{
+#define SINGLE "cluster-enabled no\nmaxmemory 1gb\nrdbchecksum no\n"
+    (void)state;
+    expect_lines(SINGLE "maxmemory-policy volatile-lru\n", "save-file", "",
+                 "loses all of them when it stops");
+    expect_lines(SINGLE "maxmemory-policy volatile-lru\nsave 60 1\naccept-redis-conf yes\n", "save-file", "",
+                 "loses all of them when it stops");
+    expect_lines(SINGLE "maxmemory-policy volatile-lru\nsave ''\n", "save-file", "", NULL);
+    expect_lines(SINGLE "maxmemory-policy volatile-lru\nsave-file items\n", "save-file", "items", NULL);
+    expect_lines(SINGLE "keep db:1\nappendonly yes\n", "save-file", "", NULL);
+    expect_lines(SINGLE "keep *\nappendonly yes\n", "keep-memory", "50%", "Write keep-memory 100%");
+    expect_lines("rdbchecksum no\nmaxmemory-policy noeviction\n", "save-file", "", "at most 1 GB");
+    expect_lines("save-file /data/dump.rdb\n", "keep", "", "the name of a file of Redis");
+    expect_lines("keep *\nmaxmemory-policy allkeys-lru\n", "keep", "*", "allkeys-lru evicts nothing");
+    expect_lines("keep *\nmaxmemory-policy volatile-ttl\n", "keep", "*", "volatile-ttl evicts nothing");
+    expect_lines("keep *\nmaxmemory-policy noeviction\n", "keep", "*", NULL);
+    expect_lines("backup-max-age 60\n", "keep", "", "no backup can succeed");
+    expect_lines("cluster-enabled no\n", "save-file", "", NULL); /* nothing here is for Redis */
+    assert_int_equal(PARSE("--appendonly", "yes"), OPTIONS_WRONG);
+    assert_non_null(strstr(err.text, "keep * for all keys, together with keep-memory 100%"));
+    assert_int_equal(PARSE("--appendonly", "yes", "--maxmemory-policy", "allkeys-lru"), OPTIONS_WRONG);
+    assert_null(strstr(err.text, "keep *"));
+    assert_non_null(strstr(err.text, "save-file items. With accept-redis-conf, the node starts without it"));
+#undef SINGLE
+}
+
+/* The image names its own file first. /dev/null stands for both files. */
+static void the_command_of_a_redis_container_may_follow_a_file(void **state)
+{
+    (void)state;
+    assert_int_equal(PARSE("/dev/null", "/dev/null", "--port", "7000"), OPTIONS_RUN);
+    assert_false(o.replaces_redis);
+    assert_int_equal(PARSE("/dev/null", "redis-server", "--port", "7001"), OPTIONS_RUN);
+    assert_true(o.replaces_redis);
+    assert_int_equal(PARSE("/dev/null", "/usr/bin/valkey-server", "/dev/null", "--port", "7002"),
+                     OPTIONS_RUN);
+    expect_shown("port", "7002");
+    assert_int_equal(PARSE("/dev/null", "/dev/null", "/dev/null"), OPTIONS_WRONG);
+}
+
+static void expect_advice(enum options_verdict verdict, const char *advice)
+{
+    assert_int_equal(verdict, OPTIONS_WRONG);
+    if (strstr(err.text, advice) == NULL)
+        fail_msg("%s", err.text);
+}
+
+static void flags_of_memcached_get_our_options(void **state)
+{
+    (void)state;
+    expect_advice(
+        PARSE("-m", "256", "-c2048", "-I", "2M", "-t", "8", "-vv", "-U", "0"),
+        "For -m, write --maxmemory 256mb. For -c, write --maxclients 2048. For -I, write "
+        "--max-item-size 2mb. For -t, write --threads 8. For -vv, write --loglevel debug. Leave out -U");
+    expect_advice(PARSE("-p", "11212"), "--memcache-port 11212");
+    expect_advice(PARSE("-l", "::1", "-u", "cache"),
+                  "For -l, write --bind ADDRESS. For -u, write --user NAME");
+    expect_advice(PARSE("--memory-limit=128", "--threads=2", "--conn-limit", "9"),
+                  "For --memory-limit, write --maxmemory 128mb. For --conn-limit, write --maxclients 9.");
+    expect_advice(PARSE("--threads", "2", "-m", "64"), "--maxmemory 64mb");
+    expect_advice(PARSE("/dev/null", "memcached", "-m 32"), "'memcached'. Corral does not take the flags of "
+                                                            "memcached. For -m, write --maxmemory 32mb");
+    expect_advice(PARSE("memcached"), "leave out the word 'memcached'");
+    expect_advice(PARSE("-port", "1"), "'-port' was not expected");
+    expect_advice(PARSE("--maxmemry", "1", "--requirepass", "-m5"), "did you mean 'maxmemory'");
+    expect_advice(PARSE("--port=11211"), "write --memcache-port");
+    assert_int_equal(PARSE("--port=11211", "--memcache-port", "0", "--requirepass", "-m"), OPTIONS_RUN);
+    assert_false(load("-m 512\n"));
+    assert_non_null(strstr(err.text, ":1: Corral does not take the flags of memcached. For -m, write"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(defaults_are_the_documented_ones),
+        TEST(traps_of_a_redis_configuration_are_explained),
+        TEST(the_command_of_a_redis_container_may_follow_a_file),
+        TEST(flags_of_memcached_get_our_options),
         TEST(values_come_back_as_config_get_shows_them),
         TEST(sizes_know_both_kinds_of_units),
         TEST(bad_values_are_refused_and_change_nothing),
