@@ -11,6 +11,7 @@
 #include "server/nodes/handover/joint/joint_scan.h"
 #include "server/herd/herd.h"
 #include "server/herd/protect.h"
+#include "server/journal/backup.h"
 #include "server/nodes/inbound/inbound.h"
 #include "server/origin/origins.h"
 #include "server/push/events.h"
@@ -132,6 +133,12 @@ static void end_transaction(struct worker *w, struct session *s, enum ending end
     transaction_free(w->server, s);
 }
 
+static void end_backup(struct worker *w, struct session *s, enum ending ending)
+{
+    (void)ending;
+    backup_stream_leave(w->server, s);
+}
+
 static const struct session_part parts[] = {
     {"another-node", HOLDS_GATHER, gather_holds, end_gather},
     {"another-node", HOLDS_FORWARDS, NULL, end_calls},
@@ -140,6 +147,7 @@ static const struct session_part parts[] = {
     {"an-origin", HOLDS_WRITE, NULL, end_origin_write},
     {NULL, 0, NULL, end_script},
     {NULL, 0, NULL, end_push},
+    {NULL, 0, NULL, end_backup},
     {"an-element", HOLDS_POP, blocked_pops_holds, end_pop},
     {NULL, HOLDS_TRACE, trace_holds, end_trace},
     {NULL, HOLDS_JOINT, NULL, end_joint},

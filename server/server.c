@@ -570,6 +570,7 @@ void server_tick(struct server *server, instant steady)
     sample_rates(server, steady);
     memory_measure(server);
     saved_tick(server, steady);
+    backup_stream_tick(server, steady);
     changes_tick(server, steady);
     hot_keys_tick(server, steady);
     history_tick(server, steady);

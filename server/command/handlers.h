@@ -15,6 +15,8 @@ extern const struct command_family acl_family, client_family, cluster_family, co
     corral_family, debug_family, function_family, hotkeys_family, latency_family, memory_family,
     module_family, object_family, pubsub_family, script_family, slowlog_family, xgroup_family, xinfo_family;
 
+command_handler corral_backup; /* journal/backup_stream.c */
+
 /* Replies with the names of all commands in a category, for ACL CAT. */
 void reply_category(struct exec *x, struct slice category);
 

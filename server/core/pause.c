@@ -22,7 +22,8 @@ static void forget(struct server *server)
 {
     atomic_store_explicit(&server->pause.until_ms, 0, memory_order_relaxed);
     atomic_store_explicit(&server->pause.all, false, memory_order_relaxed);
-    atomic_fetch_and_explicit(&server->modes, ~(unsigned)SERVER_PAUSED, memory_order_relaxed);
+    if (atomic_load_explicit(&server->pause.kept_until_ms, memory_order_relaxed) == 0)
+        atomic_fetch_and_explicit(&server->modes, ~(unsigned)SERVER_PAUSED, memory_order_relaxed);
 }
 
 void pause_end(struct server *server)
@@ -46,6 +47,8 @@ static bool is_over(struct server *server, instant steady)
 
     if (is_before(steady, pause_until(server)))
         return false;
+    if (pause_until(server).ms == 0)
+        return true;
     LOCKED(&p->lock);
     if (!is_before(steady, pause_until(server)))
         forget(server);
@@ -78,4 +81,47 @@ bool pause_holds(struct exec *x, const struct command *command, const struct req
     if ((x->session->modes & SESSION_MONITOR) || is_over(x->server, x->steady))
         return false;
     return writes || atomic_load_explicit(&x->server->pause.all, memory_order_relaxed);
+}
+
+/* ---- kept keys ---- */
+
+void pause_kept_keys(struct server *server, instant until)
+{
+    struct server_pause *p = &server->pause;
+    LOCKED(&p->lock);
+
+    if (atomic_load_explicit(&p->kept_until_ms, memory_order_relaxed) == 0)
+        atomic_store_explicit(&p->kept_until_ms, until.ms, memory_order_relaxed);
+    atomic_fetch_or_explicit(&server->modes, SERVER_PAUSED, memory_order_relaxed);
+}
+
+void pause_kept_keys_end(struct server *server)
+{
+    struct server_pause *p = &server->pause;
+    bool was_on;
+
+    pthread_mutex_lock(&p->lock);
+    was_on = atomic_exchange_explicit(&p->kept_until_ms, 0, memory_order_relaxed) != 0;
+    if (pause_until(server).ms == 0)
+        forget(server);
+    pthread_mutex_unlock(&p->lock);
+    if (was_on)
+        post_everybody(server, WORKER_MSG_UNPAUSE);
+}
+
+bool pause_is_on_kept_keys(struct server *server, instant steady)
+{
+    int64_t until_ms = atomic_load_explicit(&server->pause.kept_until_ms, memory_order_relaxed);
+
+    if (until_ms != 0 && steady.ms >= until_ms)
+        pause_kept_keys_end(server);
+    return steady.ms < until_ms;
+}
+
+instant pause_next_end(const struct server *server)
+{
+    instant kept = {atomic_load_explicit(&server->pause.kept_until_ms, memory_order_relaxed)};
+    instant all = pause_until(server);
+
+    return kept.ms != 0 && (all.ms == 0 || is_before(kept, all)) ? kept : all;
 }

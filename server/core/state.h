@@ -119,7 +119,8 @@ struct server_baseline {
 struct server_pause {
     pthread_mutex_t lock;
     _Atomic int64_t until_ms;
-    _Atomic bool all; /* true: all requests wait; false: only writes */
+    _Atomic bool all;              /* true: all requests wait; false: only writes */
+    _Atomic int64_t kept_until_ms; /* see pause_kept_keys() */
 };
 
 /* What INFO shows of the backups; journal/backup.c changes it. */
@@ -129,6 +130,8 @@ struct server_backups {
     _Atomic int64_t saved_unix_ms;
     _Atomic uint64_t count;
     _Atomic bool has_failed;
+    /* Split transactions with kept keys, of which a backup must not have only a part: journal/backup_cut.h */
+    _Atomic uint64_t splits_begun, splits_ended;
 };
 
 struct server {

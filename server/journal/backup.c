@@ -1,47 +1,20 @@
 #include "server/journal/backup.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <fnmatch.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "server/aof/aof.h"
-#include "server/base/disk/frame_file.h"
 #include "server/base/escape.h"
+#include "server/base/gate.h"
 #include "server/command/handlers.h"
-#include "server/journal/core/journal.h"
+#include "server/journal/backup_file.h"
+#include "server/journal/backup_inside.h"
 #include "server/push/park.h"
 
-enum {
-    /* If the disk is slower than the clients, so many bytes of changes may wait, or this part of maxmemory.
-     */
-    BACKLOG_MOST = 256 << 20,
-    BACKLOG_PART = 8,
-    WHY_MAX = 200,
-};
-
-struct backup {
-    struct server *server;
-    pthread_mutex_t starting; /* held while a worker looks at `thread`, or starts it */
-    pthread_t thread;
-    bool has_thread;
-    /* While a backup runs, only its thread uses these. */
-    char path[PATH_MAX];
-    char redis_path[PATH_MAX]; /* dbfilename, if it names a file of Redis; otherwise empty */
-    struct journal_reader *reader;
-    struct frame_writer file;
-    uint64_t bytes;
-
-    /* Protects the other fields. The journal may be locked first, so do not call it with this lock. */
-    pthread_mutex_t lock;
-    pthread_cond_t woken;
-    bool has_news, must_stop;
-    post_address saver; /* the client whose SAVE waits. 0: none */
-    char why[WHY_MAX];  /* the last backup has failed; empty if it has not */
-};
+/* If the disk is slower than the clients, so many bytes of changes may wait, or this part of maxmemory. */
+enum { BACKLOG_MOST = 256 << 20, BACKLOG_PART = 8 };
 
 bool backup_init(struct server *server)
 {
@@ -79,11 +52,48 @@ void backup_free(struct server *server)
     if (b == NULL)
         return;
     backup_stop(server);
+    journal_unsubscribe(&b->stream.reader);
     pthread_cond_destroy(&b->woken);
     pthread_mutex_destroy(&b->lock);
     pthread_mutex_destroy(&b->starting);
     free(b);
     server->backup = NULL;
+}
+
+/* ---- for both kinds of backups ---- */
+
+/* Without kept keys, a script would take an empty file for a backup of the node. */
+const char *backup_refusal(struct server *server)
+{
+    LOCKED(&server->options_lock);
+
+    if (server->backups.began_ms != 0)
+        return "ERR Background save already in progress";
+    if (server->options.keep[0] == '\0')
+        return "ERR nothing is saved now: a backup contains only the keys that the option keep names, for "
+               "example keep 'session:*'. These keys are never evicted";
+    return NULL;
+}
+
+struct journal_reader *backup_subscribe(struct server *server, void (*wake)(void *arg))
+{
+    const struct journal_wish wish = {.walks = true,
+                                      .backlog_max = server_at_most(server, BACKLOG_MOST, BACKLOG_PART),
+                                      .wake = wake,
+                                      .arg = server->backup};
+
+    return journal_subscribe(server->journal, &wish);
+}
+
+void backup_note_result(struct server *server, int64_t unix_ms, int64_t took_ms)
+{
+    struct server_backups *stats = &server->backups;
+
+    if (unix_ms != 0)
+        stats->saved_unix_ms = unix_ms;
+    stats->took_ms = took_ms;
+    stats->has_failed = unix_ms == 0;
+    stats->count += unix_ms != 0;
 }
 
 /* ---- the thread ---- */
@@ -110,134 +120,97 @@ static bool wait_for_news(struct backup *b)
     return true;
 }
 
-/* The head of a file is written last, so it is still empty if a crash has interrupted the backup. */
-static bool lacks_head(int fd)
+/* Writes the next frame, and says whether it has ended the walk. Returns NULL, or why it has failed. */
+static const char *write_frame(struct backup *b, struct frame_writer *file, bool *ends_walk)
 {
-    static const uint8_t zeros[FRAME_FILE_HEAD];
-    uint8_t head[FRAME_FILE_HEAD];
-    ssize_t got = pread(fd, head, sizeof head, 0);
+    struct journal_frame *frame;
+    const char *why;
 
-    return got >= 0 && memcmp(head, zeros, (size_t)got) == 0;
-}
-
-/* Clients choose the name. And a redis.conf names the snapshot of redis here, which may be the only copy of
- * its keys. */
-static const char *why_not_replace(const char *path, bool may_be_unfinished)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
-    struct frame_reader reader;
-    bool is_backup;
-
-    if (fd < 0)
-        return errno == ENOENT ? NULL : strerror(errno);
-    is_backup = (frame_reader_open(&reader, fd) == FRAME_FILE_OK && reader.use == FRAME_FILE_BACKUP) ||
-                (may_be_unfinished && lacks_head(fd));
-    frame_reader_free(&reader);
-    close(fd);
-    if (is_backup)
-        return NULL;
-    return may_be_unfinished
-               ? "there is a file of this name with .new that is no backup; set dbfilename to another name"
-               : "there is a file of this name that is no backup; set dbfilename to another name";
-}
-
-/* The backup avoids the name of Redis's file, but a script may still copy that file after SAVE. So it must
- * not exist. Version 0.2.0 has written its backups there, and such a file is renamed. */
-static const char *vacate(const char *redis_path, const char *path)
-{
-    const char *why = why_not_replace(redis_path, false);
-    char aside[PATH_MAX + sizeof ".old"];
-
-    if (why != NULL || access(redis_path, F_OK) != 0)
-        return why;
-    snprintf(aside, sizeof aside, "%s%s", path, access(path, F_OK) == 0 ? ".old" : "");
-    if ((why = why_not_replace(aside, false)) != NULL)
-        return why;
-    return rename(redis_path, aside) == 0 ? NULL : strerror(errno);
-}
-
-static const char *why_not_begin(const char *path)
-{
-    const char *why = why_not_replace(path, false);
-    char beside[PATH_MAX + sizeof ".new"];
-
-    snprintf(beside, sizeof beside, "%s.new", path);
-    return why != NULL ? why : why_not_replace(beside, true);
-}
-
-/* Returns NULL when the walk has ended, or else why it has failed. */
-static const char *write_frames(struct backup *b)
-{
-    for (bool has_ended = false; !has_ended;) {
-        struct journal_frame *frame = journal_take(b->reader);
-        const char *why;
-
-        if (frame == NULL) {
-            if ((why = journal_failure(b->reader)) != NULL)
-                return why;
-            if (!wait_for_news(b))
-                return "the node stops";
-        } else if (frame_writer_append(&b->file, FILE_FRAME_RECORDS, frame->parts, frame->parts_len)) {
-            has_ended = frame->ends_walk;
-            journal_confirm(b->reader, &frame);
-        } else {
-            why = strerror(errno);
-            journal_reject(b->reader, &frame);
+    while ((frame = journal_take(b->reader)) == NULL) {
+        if ((why = journal_failure(b->reader)) != NULL)
             return why;
-        }
+        if (!wait_for_news(b))
+            return "the node stops";
     }
-    return NULL;
+    *ends_walk = frame->ends_walk;
+    if (frame_writer_append(file, FILE_FRAME_RECORDS, frame->parts, frame->parts_len)) {
+        journal_confirm(b->reader, &frame);
+        return NULL;
+    }
+    why = strerror(errno);
+    journal_reject(b->reader, &frame);
+    return why;
 }
 
-static const char *write_file(struct backup *b)
+/* A key leaves a node like an atomic request, so none does during the visit. A key that arrives meanwhile
+ * counts as being on its way. */
+static const char *write_part(struct backup *b, struct backup_file *file, int64_t *unix_ms)
 {
-    const struct journal_wish wish = {.walks = true,
-                                      .backlog_max = server_at_most(b->server, BACKLOG_MOST, BACKLOG_PART),
-                                      .wake = wake,
-                                      .arg = b};
-    const char *why = why_not_begin(b->path);
-    instant moment;
+    const char *why = NULL;
+    bool has_walked = false;
+    struct backup_cut cut;
+    size_t frames;
 
-    if (why != NULL || (b->redis_path[0] != '\0' && (why = vacate(b->redis_path, b->path)) != NULL))
+    while (why == NULL && !has_walked)
+        why = write_frame(b, &file->writer, &has_walked);
+    if (why != NULL)
         return why;
-    if (!frame_writer_create(&b->file, b->path, FRAME_FILE_BACKUP))
-        return strerror(errno);
-    b->reader = journal_subscribe(b->server->journal, &wish);
-    why = b->reader != NULL ? write_frames(b) : strerror(ENOMEM);
+    gate_visit(b->server->gate);
+    cut = backup_cut_take(b->server, b->reader);
+    frames = journal_seal(b->reader);
+    gate_depart(b->server->gate);
+    *unix_ms = (int64_t)cut.unix_ms;
+    for (; why == NULL && frames > 0; frames--)
+        why = write_frame(b, &file->writer, &has_walked);
+    if (why == NULL)
+        why = journal_failure(b->reader); /* a reader that has failed has no frames left */
+    return why != NULL ? why : backup_file_end_part(file, &cut);
+}
+
+static const char *write_file(struct backup *b, struct backup_file *file, int64_t *unix_ms)
+{
+    const char *why = backup_file_create(file, b->path, "set dbfilename to another name");
+
+    if (why != NULL || (b->redis_path[0] != '\0' && (why = backup_file_vacate(file, b->redis_path)) != NULL))
+        return why;
+    b->reader = backup_subscribe(b->server, wake);
+    why = b->reader != NULL ? write_part(b, file, unix_ms) : strerror(ENOMEM);
     journal_unsubscribe(&b->reader);
-    moment = clock_now();
+    return why != NULL ? why : backup_file_publish(file);
+}
+
+static void log_result(const struct backup_file *file, const char *why, int64_t ms)
+{
+    for (size_t i = 0; i < sizeof file->moved / sizeof *file->moved; i++) {
+        if (file->moved[i].reason != NULL)
+            log_event(LOG_LEVEL_WARNING, "backup_set_aside", "path=\"%s\" reason=\"%s\"",
+                      LOG_STRING(file->moved[i].path), file->moved[i].reason);
+    }
     if (why == NULL)
-        why = why_not_replace(b->path, false); /* such a file may have appeared meanwhile */
-    if (why == NULL && !frame_writer_publish(&b->file, b->path))
-        why = strerror(errno);
-    b->bytes = b->file.size;
-    frame_writer_close(&b->file);
-    if (why == NULL)
-        atomic_store(&b->server->backups.saved_unix_ms, moment.ms);
-    return why;
+        log_event(LOG_LEVEL_NOTICE, "backup_written", "path=\"%s\" bytes=%llu ms=%lld",
+                  LOG_STRING(file->path), (unsigned long long)file->writer.size, (long long)ms);
+    else
+        log_event(LOG_LEVEL_WARNING, "backup_failed", "path=\"%s\" reason=\"%s\"", LOG_STRING(file->path),
+                  why);
 }
 
 static void *run(void *arg)
 {
     struct backup *b = arg;
-    struct server_backups *stats = &b->server->backups;
+    struct backup_file file;
+    int64_t unix_ms = 0, ms;
     const char *why;
-    int64_t ms;
 
     pthread_setname_np(pthread_self(), "backup");
-    why = write_file(b);
-    ms = clock_steady().ms - stats->began_ms;
-    if (why == NULL)
-        log_event(LOG_LEVEL_NOTICE, "backup_written", "path=\"%s\" bytes=%llu ms=%lld", LOG_STRING(b->path),
-                  (unsigned long long)b->bytes, (long long)ms);
-    else
-        log_event(LOG_LEVEL_WARNING, "backup_failed", "path=\"%s\" reason=\"%s\"", LOG_STRING(b->path), why);
+    why = write_file(b, &file, &unix_ms);
+    ms = clock_steady().ms - b->server->backups.began_ms;
+    log_result(&file, why, ms);
+    frame_writer_close(&file.writer);
     LOCKED(&b->lock);
     snprintf(b->why, sizeof b->why, "%s", why != NULL ? why : "");
-    stats->took_ms = ms;
-    stats->has_failed = why != NULL;
-    stats->count += why == NULL;
-    stats->began_ms = 0;
+    backup_note_result(b->server, why == NULL ? unix_ms : 0, ms);
+    b->server->backups.began_ms = 0;
+    b->is_writing = false;
     if (b->saver != 0)
         post_to(b->server, WORKER_MSG_WAKE, NULL, 0, &b->saver, 1);
     return NULL;
@@ -284,22 +257,26 @@ static bool is_name_of_other_file(const struct options *o, const char *name)
     return fnmatch("cluster-*.state*", name, 0) == 0 || fnmatch("backup-*.times*", name, 0) == 0;
 }
 
-/* Copies the path. Returns NULL, or the error. Without kept keys, a script would take an empty file for a
- * backup of the node. */
+/* Copies the path. Returns NULL, or the error. */
 static const char *read_options(struct server *server, struct backup *b)
 {
     const struct options *o = &server->options;
     LOCKED(&server->options_lock);
 
-    if (o->keep[0] == '\0')
-        return "ERR nothing is saved now: a backup contains only the keys that the option keep names, for "
-               "example keep 'session:*'. These keys are never evicted";
     if (o->dbfilename[0] == '\0' || is_name_of_other_file(o, without_folder(o->dbfilename)))
         return "ERR nothing is saved now: dbfilename must be the name of a file, and differ from save-file "
                "and the other files of the node";
     options_backup_path(o, b->path);
     strcpy(b->redis_path, strcmp(b->path, o->dbfilename) != 0 ? o->dbfilename : "");
     return NULL;
+}
+
+static void note_writing(struct backup *b, bool is_writing, post_address saver)
+{
+    LOCKED(&b->lock);
+
+    b->is_writing = is_writing;
+    b->saver = saver != 0 ? saver : b->saver;
 }
 
 /* Returns false if it has replied with an error. */
@@ -310,20 +287,15 @@ static bool start(struct exec *x, post_address saver)
     const char *error;
     LOCKED(&b->starting);
 
-    if (stats->began_ms != 0)
-        return reply_error(x, "ERR Background save already in progress");
-    if ((error = read_options(x->server, b)) != NULL)
+    if ((error = backup_refusal(x->server)) != NULL || (error = read_options(x->server, b)) != NULL)
         return reply_error(x, "%s", error);
     if (b->has_thread)
         pthread_join(b->thread, NULL);
-    if (saver != 0) {
-        pthread_mutex_lock(&b->lock);
-        b->saver = saver;
-        pthread_mutex_unlock(&b->lock);
-    }
+    note_writing(b, true, saver);
     stats->began_ms = x->steady.ms;
     if ((b->has_thread = pthread_create(&b->thread, NULL, run, b) == 0))
         return true;
+    note_writing(b, false, 0);
     stats->began_ms = 0;
     return reply_error(x, "ERR nothing is saved now: the system allows no more threads");
 }
@@ -352,9 +324,9 @@ void cmd_save(struct exec *x, struct request *rq)
     if (!has_started(x) && !start(x, address_of(x->session)))
         return;
     LOCKED(&b->lock);
-    if (x->server->backups.began_ms == 0 && b->why[0] == '\0') {
+    if (!b->is_writing && b->why[0] == '\0') {
         reply_ok(x);
-    } else if (x->server->backups.began_ms == 0) {
+    } else if (!b->is_writing) {
         reply_error(x, "ERR the backup has failed: %s", b->why);
     } else if (exec_may_park(x) && !session_waits_no_more(x->session)) {
         exec_park(x, (span){0});

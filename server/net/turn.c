@@ -11,6 +11,7 @@
 #include "server/base/log.h"
 #include "server/core/blocked_pops.h"
 #include "server/core/hooks.h"
+#include "server/core/pause.h"
 #include "server/core/login/address_limit.h"
 #include "server/core/state.h"
 #include "server/net/group_io.h"
@@ -66,10 +67,13 @@ static bool is_soon_back(const struct conn *c)
 }
 
 /* Returns true if the request waits only as long as its client is there. GETLEASE has an answer at any time,
- * so it does not need this. */
-static bool needs_its_client(const struct session *s)
+ * so it does not need this. The short pause of a backup must not drop a request. */
+static bool needs_its_client(const struct conn *c)
 {
-    return s->parked == PARK_PAUSED || (s->waits_by_wish && !(s->holding & HOLDS_FILL));
+    const struct session *s = &c->session;
+
+    return (s->parked == PARK_PAUSED && pause_until(c->worker->server).ms != 0) ||
+           (s->waits_by_wish && !(s->holding & HOLDS_FILL));
 }
 
 static unsigned events_needed(const struct conn *c)
@@ -85,8 +89,7 @@ static unsigned events_needed(const struct conn *c)
         events |= LOOP_WRITE;
     /* While a request waits for long, the worker does not read from the socket. So it would not notice
      * otherwise that the client has disconnected. */
-    if (c->session.parked != PARK_NOT && !is_soon_back(c) &&
-        (!c->session.hung_up || needs_its_client(&c->session)))
+    if (c->session.parked != PARK_NOT && !is_soon_back(c) && (!c->session.hung_up || needs_its_client(c)))
         events |= LOOP_HANGUP;
     return events;
 }
@@ -506,7 +509,7 @@ static bool hang_up(struct conn *c)
     struct server *server = c->worker->server;
     uint32_t most = (uint32_t)option_live(c->worker->exec.options, maxclients) / HUNG_UP_PART;
 
-    if (needs_its_client(&c->session))
+    if (needs_its_client(c))
         return drop_waiting(c);
     if (c->session.hung_up)
         return true;

@@ -58,7 +58,7 @@ static bool begin_wait(struct conn *c)
 {
     struct worker *w = c->worker;
     struct session *s = &c->session;
-    instant until = s->parked == PARK_PAUSED ? pause_until(w->server) : wait_end(s);
+    instant until = s->parked == PARK_PAUSED ? pause_next_end(w->server) : wait_end(s);
 
     atomic_store_explicit(&s->waits, session_waits_for(s), memory_order_relaxed);
     if (is_shown(s)) {

@@ -239,8 +239,10 @@ static enum verdict hold_back(struct passage *p)
 {
     enum elsewhere elsewhere = stands(p);
 
-    if (elsewhere == ELSEWHERE_WAITS || elsewhere == ELSEWHERE_BEGUN ||
-        !pause_holds(p->x, p->e->command, &p->e->request))
+    if (elsewhere == ELSEWHERE_WAITS || elsewhere == ELSEWHERE_BEGUN)
+        return GO_ON;
+    if (!pause_holds(p->x, p->e->command, &p->e->request) &&
+        (elsewhere != ELSEWHERE_NOT || backup_admits(p->x, p->e->command, &p->e->request)))
         return GO_ON;
     p->x->session->parked = PARK_PAUSED;
     return DONE;

@@ -13,6 +13,7 @@
 #include "server/base/process/secret_file.h"
 #include "server/base/process/standard_streams.h"
 #include "server/base/process/version.h"
+#include "server/tool/backup_tool.h"
 #include "server/tool/config_tool.h"
 #include "server/tool/follow/follow.h"
 #include "server/tool/import/import.h"
@@ -46,7 +47,8 @@ static const char usage[] =
     "  flush              removes all keys, in a cluster from all nodes\n"
     "  journal check|cut <file> says whether the file of appendonly is damaged, or cuts the damage off\n"
     "  import <host:port> copies all keys from another server\n"
-    "  restore <file>     stores the keys of a backup that BGSAVE has written\n"
+    "  backup <file>      writes the kept keys of all nodes to a file\n"
+    "  restore <file>     stores the keys of a backup\n"
     "  follow <database>  deletes keys when their rows change in PostgreSQL, until Ctrl-C\n"
     "  pack-try <host:port> says how much memory the option pack would save at another server\n"
     "  record <host:port> writes the requests of a Corral, redis or memcached to a trace for corral-sim\n"
@@ -196,6 +198,7 @@ static const struct verb {
      restart_usage},
     {"import", 2, 3, do_import, false, "the address of the other server", "import redis://old-host:6379",
      import_usage},
+    {"backup", 2, 3, do_backup, false, "the name of a file", "backup backup.corral", backup_usage},
     {"restore", 2, INT_MAX, do_restore, false, "a file that BGSAVE has written", "restore backup.corral",
      restore_usage},
     {"follow", 2, INT_MAX, do_follow, false, "the address of a database",

@@ -84,6 +84,19 @@ bool frame_writer_create(struct frame_writer *w, const char *path, enum frame_fi
     return false;
 }
 
+bool frame_writer_create_unnamed(struct frame_writer *w, const struct frame_writer *near)
+{
+    char *name;
+
+    *w = (struct frame_writer){.fd = -1, .use = near->use, .compresses = near->compresses};
+    if (asprintf(&name, "%s.XXXXXX", near->beside) < 0)
+        return false;
+    if ((w->fd = mkostemp(name, O_CLOEXEC)) >= 0)
+        unlink(name);
+    free(name);
+    return w->fd >= 0;
+}
+
 static uint64_t hash_of(const struct iovec *parts, size_t n)
 {
     XXH3_state_t state;
@@ -197,6 +210,45 @@ bool frame_writer_append(struct frame_writer *w, enum file_frame_kind kind, cons
         return false;
     judge_ratio(w, len, w->size - before - FRAME_FILE_FRAME_HEAD);
     return true;
+}
+
+static bool read_at(int fd, uint8_t *to, size_t len, uint64_t at)
+{
+    errno = EIO; /* for a short read */
+    return pread(fd, to, len, (off_t)at) == (ssize_t)len;
+}
+
+/* The contents stay as they are, with their checksum. Only the heads depend on the file. */
+static bool copy_frames(struct frame_writer *w, const struct frame_writer *from, uint8_t *buffer)
+{
+    for (uint64_t at = 0; at < from->size;) {
+        uint64_t left;
+
+        if (!read_at(from->fd, buffer, FRAME_FILE_FRAME_HEAD, at))
+            return false;
+        left = number_get(buffer + FRAME_LEN, 8);
+        put_frame_head(w, buffer, buffer[FRAME_KIND], left, number_get(buffer + FRAME_HASH, 8));
+        for (size_t len = FRAME_FILE_FRAME_HEAD; len > 0; left -= len) {
+            if (!write_at(w->fd, &(struct iovec){buffer, len}, 1, &w->size))
+                return false;
+            at += len;
+            len = left < READ_AT_ONCE ? left : READ_AT_ONCE;
+            if (!read_at(from->fd, buffer, len, at))
+                return false;
+        }
+    }
+    return true;
+}
+
+bool frame_writer_copy(struct frame_writer *w, const struct frame_writer *from)
+{
+    uint8_t *buffer = malloc(READ_AT_ONCE);
+    bool is_copied = buffer != NULL && copy_frames(w, from, buffer);
+
+    free(buffer);
+    compressor_free(&w->compressor); /* the copied frames have begun another stream */
+    w->has_compressed |= from->has_compressed;
+    return is_copied;
 }
 
 bool frame_writer_sync(struct frame_writer *w)
@@ -429,7 +481,7 @@ static enum frame_file_status read_frame(struct frame_reader *r, struct file_fra
         frame->bytes = (struct slice){head + FRAME_FILE_FRAME_HEAD, len};
         if (number_get(head + FRAME_HASH, 8) != XXH3_64bits(frame->bytes.data, len))
             return torn_or_damaged(r);
-        if (frame->kind < FILE_FRAME_RECORDS || frame->kind > FILE_FRAME_CLOSED)
+        if (frame->kind < FILE_FRAME_RECORDS || frame->kind > FILE_FRAME_COVERAGE)
             return FRAME_FILE_NEWER;
         if (head[FRAME_KIND] & KIND_COMPRESSED)
             status = decompress(r, head[FRAME_KIND] & KIND_BEGINS_STREAM, &frame->bytes);

@@ -49,6 +49,7 @@ enum file_frame_kind {
     FILE_FRAME_RECORDS = 1, /* whole groups of the journal's records */
     FILE_FRAME_OPENED,      /* a process begins to append; contains the id of this start of the machine */
     FILE_FRAME_CLOSED,      /* the process has stopped, and all earlier frames are on the disk */
+    FILE_FRAME_COVERAGE,    /* ends one node's part of a backup; journal/backup_file.h */
 };
 
 /* ---- writing. Each function returns false on failure, with the reason in errno. ---- */
@@ -73,6 +74,11 @@ struct frame_writer {
 
 /* Creates PATH.new, which only this user can read. It replaces what a crash has left under that name. */
 bool frame_writer_create(struct frame_writer *writer, const char *path, enum frame_file_use use);
+/* Creates a file without a name, on the same disk as one that is not published yet. It is only for
+ * frame_writer_copy(). */
+bool frame_writer_create_unnamed(struct frame_writer *writer, const struct frame_writer *near);
+/* Appends all frames of such a file, without compressing them again. */
+bool frame_writer_copy(struct frame_writer *writer, const struct frame_writer *from);
 /* Appends one frame that consists of these parts. After a failure, only close the writer. */
 bool frame_writer_append(struct frame_writer *writer, enum file_frame_kind kind, const struct iovec *parts,
                          size_t parts_len);

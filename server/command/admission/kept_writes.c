@@ -4,6 +4,7 @@
 
 #include "server/aof/aof.h"
 #include "server/core/hooks.h"
+#include "server/core/pause.h"
 #include "server/core/protection.h"
 #include "server/core/scripts.h"
 #include "server/core/state.h"
@@ -35,6 +36,24 @@ static bool names_key(const struct exec *x, const struct command *command, const
 bool request_names_kept_key(const struct exec *x, const struct command *command, const struct request *rq)
 {
     return names_key(x, command, rq, is_kept);
+}
+
+/* A script may also use keys that it does not name. */
+static bool may_use_kept_key(const struct exec *x, const struct command *command, const struct request *rq)
+{
+    return command_is_script(command) ||
+           (!(command->flags & CMD_PUBSUB) && names_key(x, command, rq, is_kept));
+}
+
+bool transaction_may_use_kept_key(const struct exec *x)
+{
+    const struct transaction *t = x->session->transaction;
+
+    for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next) {
+        if (may_use_kept_key(x, q->command, &q->request))
+            return true;
+    }
+    return false;
 }
 
 static bool is_concerned(const struct exec *x, const struct command *c, const struct request *rq,
@@ -111,6 +130,23 @@ bool disk_admits(struct exec *x, const struct command *c, const struct request *
              room == AOF_BEHIND ? "the disk is too slow" : reason);
     refuse(x, rq, "MISCONF", text);
     return false;
+}
+
+/* ---- a backup ---- */
+
+/* Requests wait only at the node of their client, and only before they have begun. So the pause makes nothing
+ * time out. Reads wait, too, because they can move keys to the joint node. */
+bool backup_admits(struct exec *x, const struct command *c, const struct request *rq)
+{
+    const struct session *s = x->session;
+
+    if (!pause_is_on_kept_keys(x->server, x->steady) || c == NULL || x->asked != NULL ||
+        x->worker->finishing || s->outcome != PARK_FRESH ||
+        (s->holding & HOLDS_OF_REQUEST & ~(unsigned)HOLDS_FORWARDS))
+        return true;
+    if (!(s->modes & SESSION_MULTI))
+        return !may_use_kept_key(x, c, rq);
+    return c->asks != ASK_BY_QUEUE || !transaction_may_use_kept_key(x);
 }
 
 /* ---- the standby ---- */

@@ -15,6 +15,12 @@
 
 /* Returns true if one of the keys of the request is kept. */
 bool request_names_kept_key(const struct exec *x, const struct command *command, const struct request *rq);
+/* The same for the requests in the queue of a transaction. A script always counts. */
+bool transaction_may_use_kept_key(const struct exec *x);
+
+/* For the mode SERVER_PAUSED. Returns false if the request has to wait, because `corral backup` needs a
+ * moment in which no kept key changes or moves. `command` is NULL if it is unknown. */
+bool backup_admits(struct exec *x, const struct command *command, const struct request *rq);
 
 /* Returns true if the key in x->db counts for a request. */
 typedef bool key_counts(const struct exec *x, struct slice name);

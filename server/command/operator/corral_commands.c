@@ -171,13 +171,20 @@ static void corral_losses(struct exec *x, struct request *rq)
 }
 
 static const struct subcommand corral_subcommands[] = {
-    {"dump", "corral|dump", 3, corral_dump},       {"followed", "corral|followed", -3, corral_followed},
-    {"losses", "corral|losses", 3, corral_losses}, {"mrc", "corral|mrc", 2, corral_mrc},
-    {"names", "corral|names", 2, corral_names},    {"trace", "corral|trace", -3, corral_trace},
-    {"why", "corral|why", -2, corral_why},         {0},
+    {"backup", "corral|backup", -3, corral_backup},
+    {"dump", "corral|dump", 3, corral_dump},
+    {"followed", "corral|followed", -3, corral_followed},
+    {"losses", "corral|losses", 3, corral_losses},
+    {"mrc", "corral|mrc", 2, corral_mrc},
+    {"names", "corral|names", 2, corral_names},
+    {"trace", "corral|trace", -3, corral_trace},
+    {"why", "corral|why", -2, corral_why},
+    {0},
 };
 
 static const char *const corral_help[] = {
+    "BACKUP (BEGIN | READ | CUT <milliseconds> | RESUME | FINISH | DONE | FAILED <reason>)",
+    "    For corral backup: returns the kept keys of this node, and their changes.",
     "DUMP <key>",
     "    For corral import: returns the payload of DUMP, the flags of memcached, and the tags.",
     "FOLLOWED <name> [<ticket> FROM <lsn> TO <lsn> BY <id> [SYSTEM <id>]]",

@@ -88,7 +88,8 @@ static struct frame *frame_for(struct journal_reader *r, size_t bytes)
     enum { TIME_BYTES = 2 * (1 + 2 * RECORD_NUMBER_MAX) };
     struct frame *f = r->last;
 
-    if (f != NULL && !f->shown.ends_walk && out_pending(&f->out) + TIME_BYTES + bytes <= JOURNAL_FRAME_BYTES)
+    if (f != NULL && !f->shown.ends_walk && !f->is_sealed &&
+        out_pending(&f->out) + TIME_BYTES + bytes <= JOURNAL_FRAME_BYTES)
         return f;
     if ((f = calloc(1, sizeof *f)) == NULL)
         return NULL;
@@ -300,6 +301,7 @@ static void give_group(struct journal_reader *r, const struct journal_writer *w)
         return;
     f->group_bytes += bytes;
     r->group_bytes += bytes;
+    r->progress.groups++;
     if (is_too_far_behind(r))
         fail(r, "the keys change faster than their changes can be written");
     if (has_backlog(r) && r->group_bytes > journal_backlog(r->journal))
@@ -362,6 +364,7 @@ void journal_append_for(struct journal_reader *r, struct records *records, bool 
     if ((f = give(r, records, &no_records)) != NULL) {
         f->walk_bytes += bytes;
         r->walk_bytes += bytes;
+        r->progress.walked += r->walk == WALK_UNDER_WAY && !ends_walk;
         f->shown.ends_walk = ends_walk;
         r->walk = ends_walk || r->walk == WALK_NONE ? WALK_NONE : WALK_UNDER_WAY;
     }
@@ -517,4 +520,28 @@ void journal_reject(struct journal_reader *r, struct journal_frame **frame)
     *frame = NULL;
     LOCKED(&r->journal->lock);
     fail(r, "a frame could not be kept");
+}
+
+void journal_frame_put(const struct journal_frame *frame, struct out *out)
+{
+    copy_with_pins(out, &((const struct frame *)frame)->out);
+}
+
+size_t journal_seal(struct journal_reader *r)
+{
+    size_t frames = 0;
+    LOCKED(&r->journal->lock);
+
+    for (struct frame *f = r->first; f != NULL; f = f->next) {
+        f->is_sealed = true;
+        frames++;
+    }
+    return frames;
+}
+
+struct journal_progress journal_progress(struct journal_reader *r)
+{
+    LOCKED(&r->journal->lock);
+
+    return r->progress;
 }

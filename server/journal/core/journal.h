@@ -90,6 +90,16 @@ struct journal_frame *journal_take(struct journal_reader *reader);
 void journal_confirm(struct journal_reader *reader, struct journal_frame **frame);
 /* The same for a frame that the reader could not keep. The reader has failed afterwards. */
 void journal_reject(struct journal_reader *reader, struct journal_frame **frame);
+/* Appends the bytes of a frame to `out`. Large values are pinned, not copied. */
+void journal_frame_put(const struct journal_frame *frame, struct out *out);
+
+/* Ends the reader's last frame. Returns how many frames it has to take to get all groups so far. */
+size_t journal_seal(struct journal_reader *reader);
+struct journal_progress {
+    uint64_t groups; /* with records for this reader */
+    uint64_t walked; /* items */
+};
+struct journal_progress journal_progress(struct journal_reader *reader);
 
 /* ---- numbers ---- */
 

@@ -41,6 +41,7 @@ struct frame {
     struct iovec whole; /* the only part, if nothing is pinned */
     instant time;       /* of its last record */
     uint64_t group_bytes, walk_bytes;
+    bool is_sealed;
 };
 
 enum walk_state { WALK_NONE, WALK_WANTED, WALK_UNDER_WAY };
@@ -58,6 +59,7 @@ struct journal_reader {
     uint64_t memory_bytes, group_bytes, walk_bytes;
     enum walk_state walk;
     uint64_t cursor;
+    struct journal_progress progress;
 };
 
 struct journal {

@@ -68,6 +68,8 @@ bool handover_has_had(struct worker *worker, const struct key *key);
 /* Call it before a database of the store is flushed, or CHANGES_ALL_DATABASES. No more of its items are then
  * accepted from previous nodes, because they would appear again after the flush. */
 void handover_flush(struct server *server, int db);
+/* Returns true if this node may have items of granules that it does not serve. Any thread may call it. */
+bool handover_has_leftovers(const struct server *server);
 /* Continues the background work. Call it regularly. */
 void handover_tick(struct worker *worker);
 

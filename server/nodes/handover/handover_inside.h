@@ -91,7 +91,8 @@ struct handover {
      * keep-memory grows with them. Otherwise 0. */
     unsigned usual_share;
     int64_t stretched_until_ms;
-    unsigned granules, leftovers_len, closed_len, swept_len;
+    unsigned granules, closed_len, swept_len;
+    _Atomic unsigned leftovers_len; /* other threads read it */
 };
 
 /* Selects the databases of the clients, and the items that wait for an acknowledgement, but no granule yet.

@@ -293,3 +293,8 @@ bool handover_has_old_items(const struct server *server, unsigned granule)
 {
     return server->handover->closed[granule];
 }
+
+bool handover_has_leftovers(const struct server *server)
+{
+    return server->handover->leftovers_len > 0;
+}

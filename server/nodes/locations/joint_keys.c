@@ -84,6 +84,27 @@ uint64_t joint_keys_version(const struct joint_keys *j)
     return atomic_load_explicit(&j->version, memory_order_acquire);
 }
 
+struct joint_keys_sums joint_keys_sums(struct joint_keys *j,
+                                       bool (*counts)(void *arg, uint8_t db, struct slice name), void *arg)
+{
+    struct joint_keys_sums sums = {0};
+    LOCKED(&j->lock);
+
+    for (const struct away *a = j->away; a != NULL; a = a->hh.next) {
+        if (counts(arg, a->id[0], joint_keys_name_in(a->id, a->len)))
+            sums.away += XXH3_64bits(a->id, a->len);
+    }
+    for (const struct guest *g = j->guests; g != NULL; g = g->hh.next) {
+        if (!g->has_item || !counts(arg, g->id[0], joint_keys_name_in(g->id, g->len)))
+            continue;
+        if (g->state == GUEST_HERE)
+            sums.guests += XXH3_64bits(g->id, g->len);
+        else
+            sums.has_stale = true;
+    }
+    return sums;
+}
+
 uint64_t joint_keys_process(const struct joint_keys *j)
 {
     return j->process;

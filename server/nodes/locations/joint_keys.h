@@ -71,6 +71,15 @@ struct joint_keys_sizes {
 };
 struct joint_keys_sizes joint_keys_sizes(const struct joint_keys *joint_keys);
 
+/* Sums of the hashes of the keys that `counts` selects. If no key is on its way, `away` and `guests` add up
+ * to the same number over all nodes. */
+struct joint_keys_sums {
+    uint64_t away, guests;
+    bool has_stale; /* the store may have an item of a key that its home has given up */
+};
+struct joint_keys_sums joint_keys_sums(struct joint_keys *joint_keys,
+                                       bool (*counts)(void *arg, uint8_t db, struct slice name), void *arg);
+
 /* What a home says in each answer. */
 struct joint_keys_grant {
     uint64_t process; /* joint_keys_process() of the home */

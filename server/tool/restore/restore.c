@@ -12,6 +12,7 @@
 #include "server/nodes/loss/aside.h"
 #include "server/options/options_table.h"
 #include "server/tool/restore/batches.h"
+#include "server/tool/restore/coverage.h"
 #include "server/tool/restore/upload.h"
 
 const char restore_usage[] =
@@ -196,6 +197,7 @@ int do_restore(struct node *node, int argc, char **argv)
     }
     if (!r->upload.only_counts)
         upload_connect(&r->upload, node);
+    r->has_unread = !coverage_check(argc, argv);
     for (int i = 1; i < argc; i++) {
         if (argv[i][0] != '-')
             restore_file_or_directory(r, argv[i]);

@@ -9,6 +9,7 @@
 #include "server/base/log.h"
 #include "server/core/blocked_pops.h"
 #include "server/core/changes.h"
+#include "server/core/pause.h"
 #include "server/core/state.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
@@ -144,7 +145,8 @@ static void tidy_up(struct worker *w)
     }
     for (q = t.spared; q != NULL; q = next) {
         next = q->next;
-        send_spared(w, q, t.all);
+        if (!pause_is_on_kept_keys(w->server, w->steady)) /* a backup waits until no key moves */
+            send_spared(w, q, t.all);
         question_free(q);
     }
 }

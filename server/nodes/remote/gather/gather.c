@@ -50,6 +50,8 @@ void gather_end(struct session *s)
         return;
     s->gather = NULL;
     s->holding &= ~(unsigned)HOLDS_GATHER;
+    if (g->ended != NULL)
+        atomic_fetch_add(g->ended, 1);
     for (uint32_t i = 0; i < g->parts_len; i++)
         ask_release(g->parts[i]);
     free(g->parts);

@@ -41,9 +41,10 @@ struct gather {
     bool settles;    /* for invalidate_all.c: all nodes have executed it, and are being told so */
     /* the handler has already run for the keys on this node, perhaps without success */
     bool here_begun;
-    bool once;      /* no part may be executed twice */
-    bool is_split;  /* for split_transaction.c: this gather belongs to a transaction, ... */
-    bool is_cut_up; /* ... and several nodes, including this one, answer its current request */
+    bool once;               /* no part may be executed twice */
+    bool is_split;           /* for split_transaction.c: this gather belongs to a transaction, ... */
+    bool is_cut_up;          /* ... and several nodes, including this one, answer its current request */
+    _Atomic uint64_t *ended; /* a count that gather_end() raises, or NULL */
     uint32_t under_way;
     uint32_t failures; /* how many calls have ended without a reply */
     struct ask **parts;

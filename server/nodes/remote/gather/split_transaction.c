@@ -4,6 +4,7 @@
 
 #include "protocol/cut.h"
 #include "server/base/check.h"
+#include "server/command/admission/kept_writes.h"
 #include "server/core/post.h"
 #include "server/core/state.h"
 #include "server/core/transaction.h"
@@ -160,6 +161,10 @@ bool split_ready(struct exec *x)
         if ((g = gather_new(x, places, most_words)) == NULL)
             return false;
         g->is_split = g->once = true;
+        if (transaction_may_use_kept_key(x)) {
+            atomic_fetch_add(&x->server->backups.splits_begun, 1);
+            g->ended = &x->server->backups.splits_ended;
+        }
         script_text_in_queue(x->worker, t, false);
         counter_add(x->counters, gather_requests, 1);
     }

@@ -1,0 +1,260 @@
+#!/usr/bin/env bats
+# corral backup, and what protects the file of any backup. SAVE and corral restore are in journal.bats.
+
+setup()
+{
+    load helper
+    DIR=$BATS_TEST_TMPDIR
+    BACKUP=$DIR/backup.corral
+}
+
+teardown() { stop_all; }
+
+fill() # COUNT
+{
+    local i
+
+    for ((i = 0; i < $1; i++)); do echo "SET k:$i $i"; done | cli >/dev/null
+}
+
+has_keys() # COUNT FILE...
+{
+    is "$1 keys and 0 libraries of functions can be restored" corral restore --check "${@:2}"
+}
+
+crash_and_start() # [options]
+{
+    kill -KILL "$PID"
+    eventually gone "$PID"
+    start_node --dir "$DIR" --keep 'k:*' "$@"
+}
+
+# Starts a backup that waits for node 2, which is frozen. Sets $TOOL.
+begin_backup()
+{
+    freeze "${PIDS[2]}"
+    "$CORRAL_BIN/corral" -p "${PORTS[0]}" backup "$BACKUP" >"$DIR/said" 2>&1 3>&- &
+    TOOL=$!
+    STARTED+=("$TOOL")
+    eventually is 1 info_at 1 rdb_bgsave_in_progress
+}
+
+has_failed_with() # TEXT
+{
+    not ended "$TOOL"
+    grep "^corral: the backup has failed: .*$1" "$DIR/said"
+    cmp "$BACKUP" "$DIR/before"
+    [ ! -e "$BACKUP.new" ]
+    is err info_at 0 rdb_last_bgsave_status
+    is err info_at 1 rdb_last_bgsave_status
+    is 0 info_at 1 rdb_bgsave_in_progress
+}
+
+back_up_moving_jobs() # [options]
+{
+    local spare
+
+    wait_for_nodes
+    start_node --keep db:1 --self-check no
+    spare=$PORT
+    start_cluster 3 --keep db:1 "$@"
+    python3 "$BATS_TEST_DIRNAME/journal/moving_jobs.py" "${BACKUP_ROUNDS:-12}" "$CORRAL_BIN/corral" "$BACKUP" "$spare" "${PORTS[@]}"
+}
+
+@test "a backup of a cluster has each job once, while jobs move between nodes" {
+    back_up_moving_jobs
+}
+
+@test "a backup of a cluster has each job once, also with replicas and several threads" {
+    back_up_moving_jobs --standby kept --threads 2
+}
+
+@test "a backup of one node has its kept keys and functions, needs its password, and changes LASTSAVE" {
+    local CORRAL_PASSWORD=secret REDISCLI_AUTH=secret
+
+    start_node --keep 'k:*' --max-item-size 8mb --requirepass secret
+    run -1 corral backup "$BACKUP"
+    [[ $output == *NOAUTH* ]]
+    export CORRAL_PASSWORD REDISCLI_AUTH
+    fill 50
+    cli SET cached 1
+    head -c 3000000 /dev/urandom >"$DIR/large"
+    cli -x SET k:large <"$DIR/large"
+    cli FUNCTION LOAD $'#!lua name=lib\nredis.register_function("f", function() return 7 end)'
+    run -0 corral backup "$BACKUP"
+    [[ $output == "51 keys of 1 nodes were written to $BACKUP (2.9 MiB)" ]]
+    is 600 stat -c %a "$BACKUP"
+    cli INFO persistence | grep -q '^rdb_saves:1'
+    [ "$(cli LASTSAVE)" -ge "$(($(stat -c %Y "$BACKUP") - 60))" ]
+    cli FLUSHALL
+    cli FUNCTION FLUSH
+    is "51 keys and 1 libraries of functions were restored" corral restore "$BACKUP"
+    cli GET k:large | cmp -n 3000000 - "$DIR/large"
+    is 7 cli FCALL f 0
+}
+
+@test "a backup fails without keep, with a file of another kind, and with an older node" {
+    start_node
+    run -1 corral backup "$BACKUP"
+    [[ $output == *"only the keys that the option keep names"* ]]
+    is OK cli CONFIG SET keep 'k:*'
+    echo mine >"$BACKUP"
+    run -1 corral backup "$BACKUP"
+    [[ $output == *"is no backup"* ]]
+    is mine cat "$BACKUP"
+    run -1 corral backup "$DIR/missing/file"
+    is err info rdb_last_bgsave_status
+    corral backup "$DIR/other"
+    is ok info rdb_last_bgsave_status
+    needs redis-server # it knows CORRAL BACKUP no more than an older node does
+    choose_port REDIS_PORT
+    redis-server --bind 127.0.0.1 --port "$REDIS_PORT" --save '' >/dev/null 3>&- &
+    STARTED+=($!)
+    eventually redis-cli -p "$REDIS_PORT" PING
+    PORT=$REDIS_PORT run -1 corral backup "$DIR/other"
+    [[ $output == *"is of an older version"* ]]
+}
+
+@test "if the program or a node dies, the backup fails, and the previous file stays" {
+    start_cluster 3 --keep 'k:*' --dir "$DIR"
+    fill 100
+    corral backup "$BACKUP"
+    is 1 info_at 2 rdb_saves
+    cp "$BACKUP" "$DIR/before"
+    begin_backup
+    kill -KILL "$TOOL"
+    kill -CONT "${PIDS[2]}"
+    eventually is err info_at 1 rdb_last_bgsave_status
+    is 0 info_at 1 rdb_bgsave_in_progress
+    eventually corral backup "$BACKUP"
+    is ok info_at 1 rdb_last_bgsave_status
+    has_keys 100 "$BACKUP"
+    cp "$BACKUP" "$DIR/before"
+    begin_backup
+    kill -KILL "${PIDS[2]}"
+    has_failed_with "the node 127.0.0.1:${PORTS[2]} does not answer"
+}
+
+# bats test_tags=long
+@test "if a node joins, the backup fails" {
+    start_cluster 3 --keep 'k:*'
+    fill 100
+    corral backup "$BACKUP"
+    cp "$BACKUP" "$DIR/before"
+    begin_backup
+    freeze "$TOOL"
+    kill -CONT "${PIDS[2]}"
+    start_member 3 --keep 'k:*'
+    eventually together 4
+    kill -CONT "$TOOL"
+    has_failed_with "a node has joined"
+    corral backup "$BACKUP"
+    has_keys 100 "$BACKUP"
+}
+
+has_walked()
+{
+    { resp CORRAL BACKUP READ && resp CORRAL BACKUP CUT 0 && resp ECHO end; } >&"$FD"
+    [ -z "$(sed -n -u '/-ERR/p; /^end\r$/q' <&"$FD")" ]
+}
+
+# Connects as the program does, and reads up to the end of the walk. Sets $FD.
+read_walk()
+{
+    exec {FD}<>"/dev/tcp/127.0.0.1/$PORT"
+    resp CORRAL BACKUP BEGIN >&"$FD"
+    eventually has_walked
+}
+
+# bats test_tags=long
+@test "a program that stalls delays kept keys only for a moment, and its backup is given up" {
+    local writer
+
+    start_node --keep 'k:*' --dir "$DIR"
+    read_walk
+    resp CORRAL BACKUP CUT 1000 >&"$FD"
+    lines "$FD" 1
+    exec {writer}<>"/dev/tcp/127.0.0.1/$PORT"
+    resp SET k:a 1 >&"$writer"
+    exec {writer}>&- # a client need not wait for its reply
+    is OK cli SET cached 1
+    eventually is 1 cli GET k:a
+    cli SAVE | grep 'already in progress'
+    eventually is err info rdb_last_bgsave_status
+    is OK cli SAVE
+}
+
+@test "a node gives a backup up if the changes for it need too much memory" {
+    start_node --keep 'k:*' --maxmemory 32mb
+    read_walk
+    redis-benchmark -h 127.0.0.1 -p "$PORT" -c 1 -P 8 -n 200 -q SET k:a "$(printf %030000d 1)" >/dev/null
+    resp CORRAL BACKUP READ >&"$FD"
+    grep -aq -m 1 'the keys change faster' <&"$FD"
+    is err info rdb_last_bgsave_status
+}
+
+@test "after a crash, a full backup is set aside, and not replaced by an empty one" {
+    start_node --dir "$DIR" --keep 'k:*'
+    fill 100
+    is OK cli SAVE
+    corral backup "$DIR/remote"
+    crash_and_start
+    fill 3
+    is OK cli SAVE
+    grep 'warning event=backup_set_aside path="backup.corral.old-' "$LOG"
+    run -0 corral backup "$DIR/remote"
+    [[ $output == *"was set aside as $DIR/remote.old-"* ]]
+    cli FLUSHALL # without a restart, this is what the user wants
+    is OK cli SAVE
+    corral backup "$DIR/remote"
+    has_keys 0 "$BACKUP" "$DIR/remote"
+    has_keys 100 "$BACKUP".old-*
+    has_keys 100 "$DIR"/remote.old-*
+}
+
+@test "a backup of an earlier version is set aside, but not one that has about as many keys as the new one" {
+    start_node --dir "$DIR" --keep 'k:*'
+    cp "$BATS_TEST_DIRNAME/journal/backups/version-1.corral" "$BACKUP"
+    fill 100
+    is OK cli SAVE
+    cmp "$BATS_TEST_DIRNAME/journal/backups/version-1.corral" "$BACKUP".old-*
+    has_keys 3 "$BACKUP".old-*
+    crash_and_start
+    fill 95
+    is OK cli SAVE
+    has_keys 98 "$BACKUP"*
+}
+
+@test "nodes that share a directory keep one backup each, and restore warns if some are missing" {
+    local i
+
+    start_cluster 3 --keep 'k:*' --dir "$DIR"
+    fill 100
+    for i in 0 1 2 1; do is OK at "$i" SAVE; done
+    has_keys 100 "$DIR"/*.corral
+    for i in 0 1 2; do at "$i" BGSAVE; done
+    for i in 0 1 2; do eventually is 0 info_at "$i" rdb_bgsave_in_progress; done
+    set -- "$DIR"/backup*
+    [ $# = 3 ]
+    run -0 corral restore --check "$@"
+    [ "$output" = "100 keys and 0 libraries of functions can be restored" ]
+    run -0 corral restore --check "$1" "$2"
+    [[ $output == *"warning: the backup is incomplete: the files cover 2 nodes"* ]]
+}
+
+@test "restore fails if a key has moved to the joint node between the SAVEs of two nodes" {
+    local joint i
+
+    start_cluster 2 --keep 'k:*' --dir "$DIR"
+    joint=$(holder_of '') # the empty key is in slot 0
+    for ((i = 0; ; i++)); do [ "$(holder_of "k:$i")" = "$joint" ] || break; done
+    is OK cli SET "k:$i" "$(printf %0200000d 1)" # a large key stays at the joint node for long
+    is OK at "$joint" SAVE
+    is 0 cli COPY '' "k:$i"
+    is OK at $((1 - joint)) SAVE
+    run -1 corral restore --check "$DIR"/*.corral
+    [[ $output == *"warning: keys moved between the nodes"*"0 keys and"* ]]
+    is OK at "$joint" SAVE
+    run -0 corral restore --check "$DIR"/*.corral
+    [ "$output" = "1 keys and 0 libraries of functions can be restored" ]
+}
