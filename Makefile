@@ -29,9 +29,11 @@ DEPS_CLIENTS = python3-redis python3-pymemcache python3-pylibmc python3-django p
 # podman and the packages behind it are for tests/system/compose.bats.
 DEPS_TOOLS = clang clang-format cppcheck libclang-rt-14-dev debhelper \
              podman runc netavark aardvark-dns iptables docker-compose shellcheck shfmt flake8 mypy nodejs
-# These packages take 800 MB, for a dozen tests. prometheus contains promtool.
+# These packages take over 1.5 GB, for two dozen tests. prometheus contains promtool.
 ifeq ($(DEPS),all)
 DEPS_TOOLS += chromium lintian prometheus
+DEPS_CLIENTS += default-jdk-headless libspymemcached-java golang-go golang-github-gomodule-redigo-dev golang-gopkg-redis.v5-dev \
+                golang-github-fzambia-sentinel-dev golang-github-mna-redisc-dev golang-github-bradfitz-gomemcache-dev
 endif
 # If the other targets only build or run Corral, `deps` leaves out the tests. `run` gets the clients that README uses,
 # and `check` also gets cmocka.
