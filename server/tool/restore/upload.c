@@ -1,5 +1,6 @@
 #include "server/tool/restore/upload.h"
 
+#include <poll.h>
 #include <signal.h>
 
 #include "server/base/escape.h"
@@ -10,7 +11,15 @@
 #include "server/tool/import/must.h"
 #include "server/tool/restore/parts.h"
 
-enum { KEYS_AT_ONCE = 256, BYTES_AT_ONCE = 256 * 1024 };
+enum {
+    KEYS_AT_ONCE = 256,
+    BYTES_AT_ONCE = 256 * 1024,
+    /* Keys may fit only when the node has compressed the earlier ones, which it does in the background. So a
+     * key that gets OOM is sent again after pauses that double, for 2.5 s in all. */
+    PAUSE_FIRST_MS = 10,
+    PAUSE_LAST_MS = 1280,
+    VAIN_WAITS_MOST = 3, /* then the node is really full */
+};
 
 /* One database of a batch. */
 struct database {
@@ -20,6 +29,8 @@ struct database {
     struct out payload;
     struct slice sent[KEYS_AT_ONCE]; /* the keys whose replies are outstanding */
     size_t sent_len, sent_bytes;
+    bool may_wait;      /* keys that get OOM can be sent again */
+    struct out waiting; /* their names */
 };
 
 void upload_connect(struct upload *u, const struct node *node)
@@ -82,8 +93,17 @@ void upload_libraries(struct upload *u, struct slice all)
 
 /* ---- keys ---- */
 
+static bool is_oom(const char *error)
+{
+    return strncmp(error, "OOM ", 4) == 0;
+}
+
 static void note_refused(struct database *d, struct slice name, const char *why)
 {
+    if (d->may_wait && is_oom(why)) {
+        record_put_text(&d->waiting, name);
+        return;
+    }
     fprintf(stderr, "corral: the key \"%s\" was refused in database %u: %s\n", LOG_TEXT(name), d->number,
             LOG_STRING(why));
     d->upload->refused++;
@@ -133,7 +153,7 @@ static bool may_succeed_whole(const struct upload *u, const struct item *item, s
 {
     enum { REPLACED_BYTES_MOST = 8 << 20 }; /* this program and the node need three times as much */
 
-    if (strncmp(item->why, "OOM ", 4) == 0)
+    if (is_oom(item->why))
         return u->replaces && bytes <= REPLACED_BYTES_MOST;
     return strncmp(item->why, "NOPERM ", 7) == 0 || strncmp(item->why, "ERR unknown command", 19) == 0 ||
            strstr(item->why, "filter-max-bytes") != NULL;
@@ -162,7 +182,7 @@ static void send_large(struct database *d, struct exec *x, const struct key *key
         }
     } else if (result == PARTS_REFUSED) {
         note_refused(d, name, item->why);
-        if (u->replaces && strncmp(item->why, "OOM ", 4) == 0)
+        if (u->replaces && is_oom(item->why) && !d->may_wait)
             fprintf(stderr,
                     "corral: if the node has this key, it needs room for both values; delete it first\n");
     }
@@ -194,7 +214,7 @@ static bool read_item(struct exec *x, const struct key *key, uint8_t *tags, stru
     return exists;
 }
 
-static void send_key(struct database *d, struct slice name)
+static void send_key(struct database *d, struct slice name, bool is_first_try)
 {
     struct exec *x = replay_exec(d->batch, d->number);
     struct key key = store_key_in(x->store, x->db, name);
@@ -205,7 +225,8 @@ static void send_key(struct database *d, struct slice name)
 
     if (!read_item(x, &key, tags, &item, &bytes))
         return;
-    u->unkept += u->keep != NULL && !u->lacks_db[d->number] && !store_keeps(x->store, d->number, name);
+    if (is_first_try && u->keep != NULL && !u->lacks_db[d->number])
+        u->unkept += !store_keeps(x->store, d->number, name);
     if (u->only_counts) {
         u->keys++;
     } else if (u->lacks_db[d->number]) {
@@ -218,6 +239,35 @@ static void send_key(struct database *d, struct slice name)
         d->sent_bytes += name.len + item.payload.len;
         if (d->sent_len == KEYS_AT_ONCE || d->sent_bytes >= BYTES_AT_ONCE)
             receive_replies(d);
+    }
+}
+
+static void send_names(struct database *d, const struct out *names, bool is_first_try)
+{
+    if (names->failed)
+        must_have(NULL);
+    for (struct record_in in = {.rest = {names->data, names->len}}; in.rest.len > 0;)
+        send_key(d, record_text(&in), is_first_try);
+    receive_replies(d);
+}
+
+static void send_patiently(struct database *d, const struct out *names)
+{
+    struct upload *u = d->upload;
+
+    d->may_wait = u->vain_waits < VAIN_WAITS_MOST;
+    send_names(d, names, true);
+    for (int pause_ms = PAUSE_FIRST_MS; d->waiting.len > 0 || d->waiting.failed;) {
+        struct out again = d->waiting;
+        uint64_t keys = u->keys, refused = u->refused;
+
+        d->waiting = (struct out){0};
+        d->may_wait = pause_ms < PAUSE_LAST_MS;
+        poll(NULL, 0, pause_ms);
+        send_names(d, &again, false);
+        out_free(&again);
+        u->vain_waits += !d->may_wait && u->refused > refused;
+        pause_ms = u->keys > keys ? PAUSE_FIRST_MS : 2 * pause_ms;
     }
 }
 
@@ -238,11 +288,7 @@ static void send_database(struct database *d)
 
         out_clear(&names, BYTES_AT_ONCE);
         cursor = store_scan(x->store, x->db, cursor, KEYS_AT_ONCE, x->now, list_name, &names);
-        if (names.failed)
-            must_have(NULL);
-        for (struct record_in in = {.rest = {names.data, names.len}}; in.rest.len > 0;)
-            send_key(d, record_text(&in));
-        receive_replies(d);
+        send_patiently(d, &names);
     } while (cursor != 0);
     out_free(&names);
     out_free(&d->payload);
