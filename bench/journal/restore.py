@@ -9,7 +9,8 @@
     BENCH_MB            the size of the keys                         (1000)
 
 The file is a backup, except for `changed`. That is a journal in which each key has a second record, as if all keys
-had changed during a backup. The memory is the peak RSS of the tool."""
+had changed during a backup. `queue` has 30% of the bytes in one list.
+The memory is the peak RSS of the tool."""
 import contextlib
 import os
 import socket
@@ -39,7 +40,7 @@ def requests(case: str) -> Iterator[bytes]:
     if case == "small":
         yield from (b"SET session:%d %084d" % (i, i) for i in range(count * 10))
         return
-    jobs = {"queue-30": 30000, "queue-300": 300000}.get(case, 0) * count // 10 ** 6
+    jobs = count * 3 // 10 * (case == "queue")
     yield from (b"LPUSH queue '%s'" % document() for _ in range(jobs))
     yield from sessions(count - jobs)
     if case == "changed":
@@ -87,5 +88,5 @@ def measure(case: str) -> None:
 
 
 print("| Case | Keys | Memory | CPU time |\n|---|---|---|---|")
-for name in sys.argv[1:] or ["sessions", "small", "changed", "queue-30", "queue-300"]:
+for name in sys.argv[1:] or ["sessions", "small", "changed", "queue"]:
     measure(name)

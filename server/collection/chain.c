@@ -480,17 +480,21 @@ size_t chain_arrival_size(const uint8_t *from, size_t len)
     return size > PACKED_MAX ? size : PACKED_MAX + 8;
 }
 
-void chain_arrive(uint8_t *to, size_t size, const uint8_t *from)
+void chain_arrive(uint8_t *to, size_t size, const uint8_t *from, size_t len, struct spent_pages *spent)
 {
     struct slice elements;
     struct chain h;
     struct chunk c;
+    uint32_t some;
 
     memcpy(&h, from, sizeof h);
     make_empty(to, size);
     for (uint32_t at = h.first; at != 0; at = c.after) {
-        said_chunk(from, SIZE_MAX_OF_IMAGE, at, &c, &elements);
+        CHECK(said_chunk(from, len, at, &c, &elements));
+        /* If crafted chunks overlap, some of these bytes may be gone. */
+        CHECK(spent == NULL || (elements_are_valid(elements.data, elements.len, &some) && some == c.count));
         add_elements(to, elements.data, (uint32_t)elements.len, c.count);
+        heap_spend_checked(from, len, at, spent);
     }
     note_size(head_of(to));
 }

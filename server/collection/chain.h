@@ -79,7 +79,7 @@ size_t chain_pack(uint8_t *run, const uint8_t *image);
 
 /* Work like collection_arrival_size() and collection_arrive(). */
 size_t chain_arrival_size(const uint8_t *from, size_t len);
-void chain_arrive(uint8_t *to, size_t size, const uint8_t *from);
+void chain_arrive(uint8_t *to, size_t size, const uint8_t *from, size_t len, struct spent_pages *spent);
 
 void chain_check(const uint8_t *image);
 

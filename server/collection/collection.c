@@ -228,15 +228,21 @@ size_t collection_arrival_size(struct slice bytes)
 
 bool collection_arrive(uint8_t *to, size_t size, struct slice bytes, int64_t ahead)
 {
+    return collection_arrive_spending(to, size, bytes, ahead, NULL);
+}
+
+bool collection_arrive_spending(uint8_t *to, size_t size, struct slice bytes, int64_t ahead,
+                                struct spent_pages *spent)
+{
     if (is_stream(bytes.data)) {
-        stream_copy(to, size, bytes.data, bytes.len);
+        stream_copy(to, size, bytes.data, bytes.len, spent);
     } else if (bytes.len <= PACKED_MAX) {
         memcpy(to, bytes.data, bytes.len);
         moments_shift(to, bytes.len, (double)ahead);
     } else if (is_list(bytes.data)) {
-        chain_arrive(to, size, bytes.data);
+        chain_arrive(to, size, bytes.data, bytes.len, spent);
     } else {
-        return hashed_take_over(to, size, bytes.data, bytes.len, (double)ahead);
+        return hashed_take_over(to, size, bytes.data, bytes.len, (double)ahead, spent);
     }
     return true;
 }

@@ -120,5 +120,9 @@ const char *collection_encoding(const uint8_t *image);
  * milliseconds. */
 size_t collection_arrival_size(struct slice bytes);
 bool collection_arrive(uint8_t *to, size_t size, struct slice bytes, int64_t ahead);
+/* The same, and notes in `spent` (base/process/spent_pages.h) which of the bytes it has copied. */
+struct spent_pages;
+bool collection_arrive_spending(uint8_t *to, size_t size, struct slice bytes, int64_t ahead,
+                                struct spent_pages *spent);
 
 #endif

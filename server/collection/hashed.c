@@ -5,6 +5,7 @@
 #include <xxhash.h>
 
 #include "server/base/check.h"
+#include "server/base/process/spent_pages.h"
 #include "server/base/racy.h"
 #include "server/collection/entry.h"
 #include "server/collection/order.h"
@@ -719,15 +720,18 @@ size_t hashed_size_of(const uint8_t *from, size_t len)
     return size > PACKED_MAX ? size : PACKED_MAX + 8;
 }
 
-bool hashed_take_over(uint8_t *to, size_t size, const uint8_t *from, size_t len, double ahead)
+bool hashed_take_over(uint8_t *to, size_t size, const uint8_t *from, size_t len, double ahead,
+                      struct spent_pages *spent)
 {
+    uint32_t at = 0, copied = sizeof(struct hashed);
     struct said said;
-    uint32_t at = 0;
 
     hashed_make(to, size, from[0], from[1], hashed_seed(from));
-    while (next_said(from, len, &at, &said) > 0)
+    for (; next_said(from, len, &at, &said) > 0; copied = at) {
         if (set(to, said.member, said.value, said.moment + ahead, false) != HASHED_NEW)
             return false;
+        spent_pages_add(spent, (struct slice){from + copied, at - copied});
+    }
     return order_all(to);
 }
 

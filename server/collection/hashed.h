@@ -115,7 +115,8 @@ double hashed_next_due(const uint8_t *image, struct slice *member);
  * hashed_size_of() returns the length of the new image, which is rarely more than `len`, or 0 if the bytes
  * are invalid. `to` must have this size. The new image has the same seed, so a scan can go on. */
 size_t hashed_size_of(const uint8_t *from, size_t len);
-bool hashed_take_over(uint8_t *to, size_t size, const uint8_t *from, size_t len, double ahead);
+bool hashed_take_over(uint8_t *to, size_t size, const uint8_t *from, size_t len, double ahead,
+                      struct spent_pages *spent);
 
 void hashed_check(const uint8_t *image);
 

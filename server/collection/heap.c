@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/base/check.h"
+#include "server/base/process/spent_pages.h"
 
 enum {
     IN_USE = 1,
@@ -90,7 +91,7 @@ static void open_hole(uint8_t *image, struct heap *h, uint32_t hole, uint32_t si
 void heap_make(uint8_t *image, struct heap *h, uint32_t first, uint32_t size)
 {
     *h = (struct heap){.first = first, .size = size};
-    memset(image + first, 0, size - first);
+    spent_pages_zero(image + first, size - first);
     *word(image, size - HEAP_END) = IN_USE;
     link_hole(image, h, first, size - HEAP_END - first);
 }
@@ -302,6 +303,15 @@ bool heap_piece_checked(const uint8_t *image, size_t size, uint32_t piece, const
     *bytes = image + piece + HEAP_OVERHEAD;
     *len = has - HEAP_OVERHEAD;
     return true;
+}
+
+void heap_spend_checked(const uint8_t *image, size_t size, uint32_t piece, struct spent_pages *spent)
+{
+    const uint8_t *bytes;
+    uint32_t len;
+
+    if (spent != NULL && heap_piece_checked(image, size, piece, &bytes, &len))
+        spent_pages_add(spent, (struct slice){image + piece, HEAP_OVERHEAD + (size_t)len});
 }
 
 void heap_check(const uint8_t *image, const struct heap *h)

@@ -79,6 +79,9 @@ int heap_next_checked(const uint8_t *image, size_t size, uint32_t first, uint32_
 /* Finds the bytes of the piece at an offset in untrusted bytes. Returns false if there is no valid piece. */
 bool heap_piece_checked(const uint8_t *image, size_t size, uint32_t piece, const uint8_t **bytes,
                         uint32_t *len);
+/* Notes that the piece at this offset will not be read again. `spent` may be NULL. */
+struct spent_pages;
+void heap_spend_checked(const uint8_t *image, size_t size, uint32_t piece, struct spent_pages *spent);
 
 /* Stops the process if the heap is inconsistent. */
 void heap_check(const uint8_t *image, const struct heap *heap);

@@ -189,7 +189,7 @@ size_t stream_pack(uint8_t *run, const uint8_t *image)
     size_t len = stream_look(image)->heap.size, size = stream_copy_size(image, len);
 
     CHECK(size > 0 && size <= PACKED_MAX);
-    stream_copy(run, size, image, len);
+    stream_copy(run, size, image, len, NULL);
     return stream_cut(run);
 }
 

@@ -10,6 +10,7 @@ struct copy {
     size_t len;
     uint8_t *to; /* NULL in the first run */
     size_t size;
+    struct spent_pages *spent;
 };
 
 /* Allocates a piece in the copy. Returns false if a stream of this length cannot contain so much data. This
@@ -98,6 +99,7 @@ static bool copy_chunks(struct copy *c, const struct stream *s)
             return false;
         if (c->to != NULL)
             shelf_set(c->to, &to, i, piece);
+        heap_spend_checked(c->from, c->len, offset_at(table.data, i), c->spent);
         count += chunk.count;
     }
     if (c->to != NULL)
@@ -237,9 +239,9 @@ size_t stream_copy_size(const uint8_t *from, size_t len)
     return c.size > sizeof s + HEAP_END ? c.size : c.size + HEAP_PIECE_MIN;
 }
 
-void stream_copy(uint8_t *to, size_t size, const uint8_t *from, size_t len)
+void stream_copy(uint8_t *to, size_t size, const uint8_t *from, size_t len, struct spent_pages *spent)
 {
-    struct copy c = {.from = from, .len = len, .to = to};
+    struct copy c = {.from = from, .len = len, .to = to, .spent = spent};
     struct stream *copy = stream_head(to), s;
 
     memcpy(&s, from, sizeof s);

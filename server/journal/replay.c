@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "server/base/process/spent_pages.h"
 #include "server/collection/collection.h"
 #include "server/command/arguments.h"
 #include "server/command/databases.h"
@@ -37,6 +38,7 @@ struct replay {
     uint64_t untended_bytes;
     struct out out, libraries;
     struct replay_report report;
+    bool spends_frames;
 };
 
 /* ---- creating and freeing ---- */
@@ -152,6 +154,11 @@ static void give_back(struct replay *r)
     store_set_keep_max(r->x.store, option_share(o->keep_memory, r->memory));
     if (r->flush_at.ms != 0)
         atomic_store(&r->server->flush_at_ms, clock_steady().ms + (left_ms > 0 ? left_ms : 0));
+}
+
+void replay_spend_frames(struct replay *r)
+{
+    r->spends_frames = true;
 }
 
 void replay_end(struct replay **replay)
@@ -285,8 +292,18 @@ static void drop(struct replay *r, const struct key *key)
     store_edit_end(&e);
 }
 
-/* Checks a collection or filter, and builds it in a blob, which the caller unpins. */
-static enum applied build(const struct replay *r, struct store_value *v)
+/* Returns a blob that later steps can enlarge without a copy. The rest of its room is only addresses. */
+static struct blob *blob_with_room(size_t size)
+{
+    struct blob *empty = blob_new(0), *grown = empty != NULL ? blob_grow(empty, size, 2 * size) : NULL;
+
+    if (grown == NULL)
+        blob_unpin(&empty);
+    return grown;
+}
+
+/* Checks a value, and builds it in a blob, which the caller unpins. */
+static enum applied build(const struct replay *r, struct store_value *v, struct spent_pages *spent)
 {
     struct slice bytes = v->head;
     size_t size = v->state == ITEM_COLLECTION ? collection_arrival_size(bytes) : bytes.len;
@@ -294,14 +311,15 @@ static enum applied build(const struct replay *r, struct store_value *v)
 
     if (size == 0)
         return APPLIED_DAMAGED;
-    if ((v->backing = blob_new(size)) == NULL)
+    if ((v->backing = spent != NULL ? blob_with_room(size) : blob_new(size)) == NULL)
         return APPLIED_NO_SPACE;
     v->head = (struct slice){v->backing->data, size};
     if (v->state == ITEM_COLLECTION) {
-        is_valid = collection_arrive(v->backing->data, size, bytes, r->ahead_ms);
+        is_valid = collection_arrive_spending(v->backing->data, size, bytes, r->ahead_ms, spent);
     } else {
-        memcpy(v->backing->data, bytes.data, size);
-        is_valid = bloom_is_valid(v->backing->data, size) || quotient_is_valid(v->backing->data, size);
+        spent_pages_copy(spent, v->backing->data, bytes);
+        is_valid = v->state == ITEM_LIVE || bloom_is_valid(v->backing->data, size) ||
+                   quotient_is_valid(v->backing->data, size);
     }
     return is_valid ? APPLIED : APPLIED_DAMAGED;
 }
@@ -311,6 +329,7 @@ static enum applied put(struct replay *r, const struct key *key, bool is_kept, s
     enum applied result = APPLIED;
     struct store_tags tags;
     struct store_value v;
+    struct spent_pages *spent;
     struct store_edit e;
     uint64_t state;
 
@@ -324,7 +343,9 @@ static enum applied put(struct replay *r, const struct key *key, bool is_kept, s
         return APPLIED_DAMAGED;
     if (state != ITEM_LIVE && state != ITEM_COLLECTION && state != ITEM_FILTER)
         return APPLIED_UNKNOWN;
-    if (state == ITEM_LIVE || (result = build(r, &v)) == APPLIED) {
+    if ((spent = r->spends_frames ? spent_pages_new(v.head) : NULL) != NULL)
+        drop(r, key); /* the old value makes room */
+    if ((state == ITEM_LIVE && spent == NULL) || (result = build(r, &v, spent)) == APPLIED) {
         store_edit_begin(r->x.store, r->x.local, key, r->x.now, &e);
         if (e.cas != 0 || e.brief) /* the new item would inherit these */
             store_edit_drop_moved(&e);
@@ -332,6 +353,7 @@ static enum applied put(struct replay *r, const struct key *key, bool is_kept, s
         store_edit_end(&e);
     }
     blob_unpin(&v.backing);
+    spent_pages_free(&spent);
     return result;
 }
 

@@ -34,6 +34,9 @@ struct replay *replay_begin_replica(struct server *server, struct store_local *l
                                     const struct replay_replica *replica);
 /* The times in a replica are those of the writer's clock of items, plus `ms`. */
 void replay_set_ahead(struct replay *replay, int64_t ms);
+/* From now on, replay_frame() may destroy large values in its frame, which must come from malloc(). So they
+ * are not in memory twice. */
+void replay_spend_frames(struct replay *replay);
 void replay_end(struct replay **replay);
 
 enum replay_status {

@@ -137,3 +137,16 @@ push()
     seq 60000 | awk '{ printf "RPUSH list:%d 1234567\n", $1 % 300 }' | cli --pipe
     [ "$(large_keys peak "$CORRAL_BIN/corral" restore --check --batch=4mb "$JOURNAL")" -lt 30 ]
 }
+
+@test "a large key of 24 MB is not in the program's memory twice" {
+    local request
+
+    [ "$SLOW" = 1 ] || skip "a sanitizer needs memory itself"
+    start_source --pack no
+    for request in 'LPUSH key' 'HSET key %d' 'XADD key * job' 'APPEND key'; do
+        cli DEL key
+        large_keys repeat "$PORT" "$request"
+        is OK cli SAVE
+        [ "$(large_keys peak "$CORRAL_BIN/corral" restore --check "$BACKUP")" -lt 45 ]
+    done
+}

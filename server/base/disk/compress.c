@@ -6,6 +6,7 @@
 #include <zstd_errors.h>
 
 #include "server/base/library.h"
+#include "server/base/process/spent_pages.h"
 
 enum {
     LEVEL = 1,
@@ -138,19 +139,28 @@ void decompressor_restart(struct decompressor *d)
     (void)zstd.ZSTD_DCtx_reset(d->stream, ZSTD_reset_session_only);
 }
 
+/* realloc() could need the memory twice. */
 static bool grow(ZSTD_outBuffer *plain)
 {
     size_t size = plain->size < PLAIN_KEPT_BYTES ? PLAIN_KEPT_BYTES : 2 * plain->size;
-    void *more = realloc(plain->dst, size);
+    struct slice old = {plain->dst, plain->pos};
+    uint8_t *more = malloc(size);
+    struct spent_pages *spent;
 
-    if (more != NULL)
-        *plain = (ZSTD_outBuffer){more, size, plain->pos};
-    return more != NULL;
+    if (more == NULL)
+        return false;
+    spent = spent_pages_new(old);
+    spent_pages_copy(spent, more, old);
+    spent_pages_free(&spent);
+    free(plain->dst);
+    *plain = (ZSTD_outBuffer){more, size, plain->pos};
+    return true;
 }
 
-bool decompressor_run(struct decompressor *d, struct slice block, size_t most, struct slice *plain)
+static bool run(struct decompressor *d, struct slice block, size_t most, struct slice *plain,
+                struct spent_pages *spent)
 {
-    ZSTD_inBuffer in = {block.data, block.len, 0};
+    ZSTD_inBuffer in = {block.data, 0, 0};
 
     if (d->plain.size > PLAIN_KEPT_BYTES) {
         free(d->plain.dst);
@@ -158,16 +168,33 @@ bool decompressor_run(struct decompressor *d, struct slice block, size_t most, s
     }
     d->plain.pos = 0;
     do {
-        size_t result;
+        size_t before = in.pos, result;
 
         if (d->plain.pos == d->plain.size && !grow(&d->plain))
             return fail(ENOMEM);
+        in.size = block.len - before < PLAIN_KEPT_BYTES ? block.len : before + PLAIN_KEPT_BYTES;
         result = zstd.ZSTD_decompressStream(d->stream, &d->plain, &in);
         if (zstd.ZSTD_isError(result))
             return fail(zstd.ZSTD_getErrorCode(result) == ZSTD_error_memory_allocation ? ENOMEM : EBADMSG);
         if (d->plain.pos > most)
             return fail(EBADMSG);
-    } while (in.pos < in.size || d->plain.pos == d->plain.size);
+        if (spent != NULL)
+            spent_pages_add(spent, (struct slice){block.data + before, in.pos - before});
+    } while (in.pos < block.len || d->plain.pos == d->plain.size);
     *plain = (struct slice){d->plain.dst, d->plain.pos};
     return true;
+}
+
+bool decompressor_run(struct decompressor *d, struct slice block, size_t most, struct slice *plain)
+{
+    return run(d, block, most, plain, NULL);
+}
+
+bool decompressor_run_spending(struct decompressor *d, struct slice block, struct slice *plain)
+{
+    struct spent_pages *spent = spent_pages_new(block);
+    bool is_done = run(d, block, SIZE_MAX, plain, spent);
+
+    spent_pages_free(&spent);
+    return is_done;
 }

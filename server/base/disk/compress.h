@@ -44,5 +44,7 @@ void decompressor_restart(struct decompressor *decompressor);
  * damaged or has more than `most` plain bytes. */
 bool decompressor_run(struct decompressor *decompressor, struct slice block, size_t most,
                       struct slice *plain);
+/* The same without a limit. It may destroy a large block, as spent_pages.h describes. */
+bool decompressor_run_spending(struct decompressor *decompressor, struct slice block, struct slice *plain);
 
 #endif

@@ -12,6 +12,7 @@
 
 #include "server/base/check.h"
 #include "server/base/disk/compress.h"
+#include "server/base/process/spent_pages.h"
 #include "server/base/process/file_beside.h"
 
 /* It differs from that of a save-file in its first bytes, because a node removes such files. */
@@ -450,7 +451,9 @@ static enum frame_file_status decompress(struct frame_reader *r, bool begins, st
         return FRAME_FILE_FAILED;
     if (begins)
         decompressor_restart(r->decompressor);
-    if (!decompressor_run(r->decompressor, *bytes, SIZE_MAX, bytes))
+    if (bytes->len >= SPENT_BUFFER_LEAST)
+        r->buffer_len = 0; /* its bytes get lost */
+    if (!decompressor_run_spending(r->decompressor, *bytes, bytes))
         return errno == ENOMEM ? FRAME_FILE_FAILED : FRAME_FILE_DAMAGED;
     r->has_compressed = true;
     return FRAME_FILE_OK;

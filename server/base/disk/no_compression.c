@@ -51,3 +51,8 @@ bool decompressor_run(struct decompressor *decompressor, struct slice block, siz
     (void)decompressor, (void)block, (void)most, (void)plain;
     CHECK_UNREACHABLE();
 }
+
+bool decompressor_run_spending(struct decompressor *decompressor, struct slice block, struct slice *plain)
+{
+    return decompressor_run(decompressor, block, SIZE_MAX, plain);
+}

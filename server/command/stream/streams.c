@@ -62,7 +62,7 @@ static void make_anew(struct writing *w)
 
     if (copy == NULL)
         return;
-    stream_copy(copy->data, size, w->image, w->len);
+    stream_copy(copy->data, size, w->image, w->len, NULL);
     w->made = copy;
     w->image = copy->data;
     w->len = size;

@@ -219,6 +219,7 @@ static enum replay_status apply(struct section *s, const struct record *record)
             replay_begin_apart((uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE), false);
         if (s->batch == NULL || s->time.failed)
             return REPLAY_NO_SPACE;
+        replay_spend_frames(s->batch);
         if ((status = replay_frame(s->batch, (struct slice){s->time.data, s->time.len})) != REPLAY_OK)
             return status;
     }
@@ -234,6 +235,7 @@ static void hand_out(struct section *s)
     if (s->batch != NULL && s->visitor->batch != NULL)
         s->visitor->batch(s->visitor->arg, s->batch);
     replay_end(&s->batch);
+    blob_fade_now(SIZE_MAX); /* the next batch needs the memory */
     s->filled = 0;
 }
 

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """large_keys.py - the clients of restore.bats.
 
-    make PORT MEMCACHE-PORT            stores a key of each type that is larger than 1 MB
+    make PORT MEMCACHE-PORT            stores a key of each type with more than 1 MB, some with more than 4 MB
     compare PORT PORT                  fails unless clients see the same keys at both nodes
     disturb PORT HOW CORRAL FILE       restores a list `queue` of 1000 jobs, and disturbs this half way
+    repeat PORT REQUEST                sends the request with 24 MB of random values in all
     peak COMMAND...                    prints how many MB the command needs"""
 import binascii
 import os
@@ -41,12 +42,13 @@ class Client:
 
 
 def make(port, memcache_port):
-    ask, members = Client(port), [os.urandom(1000) for _ in range(1200)] + [b"", b"7", b"-12345678901"]
+    ask, members = Client(port), [os.urandom(4000) for _ in range(1200)] + [b"", b"7", b"-12345678901"]
     scores = ["-inf", "inf", 0.1, 1e300, -1 / 3, 2 ** 53]
-    for name in "list", "a{tag}b", "a{}b{", "k" * 32767:
-        ask("RPUSH", name, *members)
-    ask("SADD", "set", *members)
-    ask("ZADD", "sorted", *(word for i, member in enumerate(members) for word in (scores[i % len(scores)], member)))
+    ask("RPUSH", "list", *members)
+    for name in "a{tag}b", "a{}b{", "k" * 32767:
+        ask("RPUSH", name, *members[-300:])
+    ask("SADD", "set", *members[-300:])
+    ask("ZADD", "sorted", *(word for i, member in enumerate(members[-300:]) for word in (scores[i % len(scores)], member)))
     ask("HSET", "hash", *(word for i, member in enumerate(members) for word in (i, member)))
     ask("HEXPIREAT", "hash", FAR, "FIELDS", 400, *range(0, 1200, 3))
     ask.many(("XADD", "stream", f"{i + 1}-{i % 3}", f"field{i // 7}", member, "n", i) for i, member in enumerate(members))
@@ -57,7 +59,7 @@ def make(port, memcache_port):
         "XDEL stream 16-0 1201-0", "XTRIM stream MINID 3", "XSETID stream 9999-1",
         "BF.RESERVE bloom 0.001 700000", "BF.MADD bloom " + " ".join(map(str, range(0, 2000, 2)))))
     with socket.create_connection(("127.0.0.1", int(memcache_port))) as memcache:
-        memcache.sendall(b"set string 7 0 1200001\r\n%s\r\n" % os.urandom(1200001))
+        memcache.sendall(b"set string 7 0 4500001\r\n%s\r\n" % os.urandom(4500001))
         assert memcache.recv(100) == b"STORED\r\n"
     ask.many(("TAG", key, "red") for key in ("list", "string", "stream"))
     ask.many(("EXPIREAT", key, FAR) for key in ("set", "string", "bloom"))
@@ -150,10 +152,14 @@ def disturb(port, how, corral, file):
         assert set(keys) <= {b"queue"} and ask("TTL", "queue") < 0, (how, keys)
 
 
+def repeat(port, request):
+    Client(port).many((*request.replace("%d", str(i)).split(), os.urandom(20000)) for i in range(1200))
+
+
 def peak(*command):
     _, status, usage = os.wait4(subprocess.Popen(command, stdout=subprocess.DEVNULL).pid, 0)
     assert status == 0
     print(usage.ru_maxrss >> 10)
 
 
-{"make": make, "compare": compare, "disturb": disturb, "peak": peak}[sys.argv[1]](*sys.argv[2:])
+{"make": make, "compare": compare, "disturb": disturb, "repeat": repeat, "peak": peak}[sys.argv[1]](*sys.argv[2:])

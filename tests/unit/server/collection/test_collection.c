@@ -278,7 +278,7 @@ static void a_scan_goes_on_after_a_move(void **state)
     uint8_t *moved = malloc(size);
 
     (void)state;
-    assert_true(hashed_take_over(moved, size, s.image, len, 0));
+    assert_true(hashed_take_over(moved, size, s.image, len, 0, NULL));
     assert_int_equal(scan_two(s.image, moved), 2048);
     free(moved);
     free(s.image);
@@ -358,7 +358,7 @@ static void damaged_images_are_refused(void **state)
     size_t size = hashed_size_of(s.image, len);
     assert_true(size > 0);
     copy = (struct subject){.image = malloc(size), .len = size, .has_values = true};
-    assert_true(hashed_take_over(copy.image, size, s.image, len, 0));
+    assert_true(hashed_take_over(copy.image, size, s.image, len, 0, NULL));
     compare(&copy);
     free(copy.image);
     for (unsigned i = 0; i < 2000; i++) {
@@ -369,7 +369,7 @@ static void damaged_images_are_refused(void **state)
         size = hashed_size_of(s.image, len - 4 * roll(2));
         if (size > 0) {
             copy.image = malloc(size);
-            if (hashed_take_over(copy.image, size, s.image, len, 0))
+            if (hashed_take_over(copy.image, size, s.image, len, 0, NULL))
                 hashed_check(copy.image);
             free(copy.image);
         }

@@ -106,7 +106,7 @@ static void large_hashes_find_the_field_that_expires_next(void **state)
     /* The collection moves to another node, whose clock is five seconds ahead. */
     size = ((struct hashed *)(void *)image)->heap.size;
     assert_true(hashed_size_of(image, size) <= ROOM);
-    assert_true(hashed_take_over(other, hashed_size_of(image, size), image, size, 5000));
+    assert_true(hashed_take_over(other, hashed_size_of(image, size), image, size, 5000, NULL));
     for (uint32_t i = 0; i < NAMES; i++)
         model[i].moment += 5000;
     compare(other);

@@ -188,7 +188,7 @@ static void move_on(void)
     uint8_t *copy = malloc(ROOM);
 
     assert_in_range(size, sizeof(struct stream), len + 16);
-    stream_copy(copy, size, image, len);
+    stream_copy(copy, size, image, len, NULL);
     free(image);
     image = copy;
 }
@@ -356,7 +356,7 @@ static void damaged_images_are_refused_or_harmless(void **state)
             continue;
         }
         assert_true(size <= len + 1024);
-        stream_copy(copy, size, bytes, len);
+        stream_copy(copy, size, bytes, len, NULL);
         stream_check(copy);
     }
     assert_in_range(refused, 1000, 19000);
