@@ -3,6 +3,7 @@ rule_files: [../../../server/deploy/chart/monitoring/alerts.yml]
 tests:
   - interval: 1m
     input_series:
+      - {series: 'up{job="corral",instance="well"}', values: 1x20}
       - {series: 'corral_handover_lost_total{instance="a"}', values: 0x10 1x10}
       - {series: 'corral_joined_lost_total{instance="b"}', values: 0x10 1x10}
       - {series: 'corral_control_gifts_lost_total{instance="c"}', values: 0x10 1x10}
@@ -41,6 +42,7 @@ tests:
   # Backups. Each job is a cache of its own.
   - interval: 1m
     input_series:
+      - {series: 'up{job="corral"}', values: 1x30}
       - {series: 'corral_backup_failing{job="failed"}', values: 1x30}
       - {series: 'corral_backup_failing{job="retried"}', values: 0x20 1x10}
       - {series: 'corral_backup_overdue{job="late"}', values: 1x30}
@@ -67,3 +69,15 @@ tests:
           - {labels: '{alertname="CorralBackupOverdue", job="late"}', value: 1}
           - {labels: '{alertname="CorralBackupOverdue", job="forgetful"}', value: 1}
           - {labels: '{alertname="CorralBackupOverdue", job="never"}', value: 1}
+  # The only pod is evicted.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="corral",instance="evicted"}', values: 1x9 stale}
+    promql_expr_test:
+      - expr: sum by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples: []
+      - expr: sum by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 13m
+        exp_samples:
+          - {labels: '{alertname="CorralNodesAbsent"}', value: 1}

@@ -10,6 +10,15 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           runbook: "docs/TROUBLESHOOTING.md#corralnodedown"
           description: "In a cluster, the other nodes have taken over its keys, without their values."
+      - alert: CorralNodesAbsent
+        # A pod that does not run has no address, so it has no series `up`, not even one with 0.
+        expr: absent(up{job="corral"})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus finds no node"
+          runbook: "docs/TROUBLESHOOTING.md#corralnodesabsent"
+          description: "No pod runs, or the job has another name. No other alert can fire meanwhile."
       - alert: CorralKeysUnserved
         expr: max by (job) (corral_cluster_slots_unserved) > 0
         for: 30s
