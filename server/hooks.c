@@ -264,6 +264,7 @@ const struct hooks hooks = {
     .key_changed = herd_changed,
     .keys_flushed = herd_flushed,
     .key_event = events_changed,
+    .hidden_key_expired = standby_on_hidden_expiry,
     .before_flush = handover_flush,
     .after_flush = standby_flushed,
     .has_flushed = standby_has_flushed,

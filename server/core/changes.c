@@ -43,8 +43,11 @@ static void on_change(void *arg, void *by, uint8_t db, struct slice name, struct
     struct server *server = arg;
     struct changes *c = server->changes;
 
-    if (server_db_is_hidden(server, db))
+    if (server_db_is_hidden(server, db)) {
+        if (change.kind == CHANGE_EXPIRED && is_wanted(c, CHANGES_EVENTS))
+            hooks.hidden_key_expired(server, db, name);
         return;
+    }
     if (is_wanted(c, CHANGES_WATCH))
         watch_changed(server, db, name);
     if (is_wanted(c, CHANGES_TRACKING) && c->tracking_changed != NULL)

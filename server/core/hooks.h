@@ -138,6 +138,7 @@ struct hooks {
     void (*keys_flushed)(struct server *server, int db);
     void (*key_event)(struct server *server, struct exec *by, uint8_t db, struct slice name,
                       struct store_change change);
+    void (*hidden_key_expired)(struct server *server, uint8_t db, struct slice name);
 
     /* ---- command/ ---- */
     command_handler *trace; /* of CORRAL TRACE */

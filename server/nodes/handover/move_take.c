@@ -193,12 +193,25 @@ bool move_cut_item(struct worker *w, struct slice *bytes, instant written, enum 
     return true;
 }
 
+/* The donor has given the item away, and this node never stores it. So no store reports its expiry. */
+static void publish_expiry(struct worker *w, const struct wire_item *wire_item)
+{
+    struct key key = store_key_in(w->server->store, wire_item->db, wire_item->key);
+    struct store_peek peek;
+
+    if (store_look(w->server->store, w->exec.local, &key, w->now, false, &peek) == PEEK_MISS)
+        hooks.key_event(w->server, NULL, key.db, wire_item->key,
+                        (struct store_change){.kind = CHANGE_EXPIRED});
+}
+
 bool move_store_item(struct worker *w, const struct wire_item *wire_item, uint64_t settled,
                      const _Atomic bool *refused)
 {
     enum store_status status =
         wire_item_store(w->server->store, w->exec.local, wire_item, w->now, settled, refused);
 
+    if (wire_item_has_expired(wire_item) && (refused == NULL || !*refused))
+        publish_expiry(w, wire_item);
     if (status != STORE_OK) {
         losses_add_key(control_losses(w->server), wire_item->db, wire_item->key);
         wire_item_note_lost(w->server->store, wire_item, status, w->now, &w->log);

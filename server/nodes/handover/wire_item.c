@@ -217,6 +217,11 @@ static bool is_out_of_time(const struct wire_item *p)
     return p->timed && p->left_ms + (int64_t)p->grace_ms <= 0;
 }
 
+bool wire_item_has_expired(const struct wire_item *p)
+{
+    return is_out_of_time(p) && state_exists(p->state);
+}
+
 enum store_status wire_item_build(struct wire_item *p, instant now)
 {
     size_t size = p->state == ITEM_COLLECTION ? collection_arrival_size(p->value) : 0;

@@ -69,6 +69,8 @@ bool wire_item_of(struct store_edit *edit, struct wire_item *wire_item);
 /* Makes all times of the wire item count from a moment that is later by `passed`, which may be negative. The
  * item, its fields, its grace and its lease still end at the same moments. */
 void wire_item_age(struct wire_item *wire_item, span passed);
+/* Returns true if clients could read the item, and its time is over. It is not stored then. */
+bool wire_item_has_expired(const struct wire_item *wire_item);
 /* Builds a collection ahead, because this takes most of the time when it is stored. Returns
  * STORE_TOO_BIG if the collection is damaged. */
 enum store_status wire_item_build(struct wire_item *wire_item, instant now);

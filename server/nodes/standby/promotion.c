@@ -251,13 +251,28 @@ static bool take_from(struct worker *w, uint8_t db, const struct key *key, struc
     return found;
 }
 
+void standby_on_hidden_expiry(struct server *server, uint8_t db, struct slice name)
+{
+    unsigned owner = server->standby != NULL ? hidden_of(server)->owners[db] : HIDDEN_NOBODY;
+
+    if (owner >= HIDDEN_FIRST_REPLICA)
+        missed_expiries_note(&replica_of(server->standby->replicas, owner)->expiries,
+                             hidden_of(server)->clients[db], name);
+}
+
 /* Removes the item from the replica. Returns true if `carried` has it now; that may be NULL. A key that has
  * just become a kept one may be there twice. */
 static bool take_out(struct worker *w, unsigned owner, const struct key *key, struct carried *carried)
 {
     bool found = take_from(w, hidden_find(w->server, owner, key->db, true), key, carried);
 
-    return take_from(w, hidden_find(w->server, owner, key->db, false), key, found ? NULL : carried) || found;
+    found |= take_from(w, hidden_find(w->server, owner, key->db, false), key, found ? NULL : carried);
+    if (!found || !wire_item_has_expired(&carried->wire_item))
+        return found;
+    missed_expiries_publish(w, &replica_of(w->server->standby->replicas, owner)->expiries, key,
+                            after(w->now, (span){carried->wire_item.left_ms + carried->wire_item.grace_ms}));
+    wire_item_release(carried);
+    return false;
 }
 
 static bool is_guest(struct replicas *all, unsigned owner, const struct key *key)
@@ -466,6 +481,8 @@ static void end_search(struct worker *w, struct replica *e)
             continue;
         all->searched[g] = HIDDEN_NOBODY;
         all->is_brought[g] = true;
+        if (all->taken_over[g] & HAS_ITEMS)
+            missed_expiries_take_over(&e->expiries, g);
         control_brought(w->server->control, (uint16_t)g);
     }
     e->brings = false;

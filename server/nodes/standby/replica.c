@@ -261,6 +261,7 @@ static void free_replica(struct replicas *all, struct replica *e)
     hidden_release(all->server, e->owner);
     replay_end(&e->replay);
     notes_clear(e->notes);
+    missed_expiries_clear(&e->expiries);
     LOCKED(&all->lock);
     drops_forget(e);
     free(e->manifest);
@@ -473,10 +474,12 @@ static bool take_all(struct replicas *all, struct feed_conn *in)
     if (status == FEED_GOES_ON && e->unwanted_ms != 0 && m.kind != 0 &&
         m.time_ms + m.other_ms >= e->unwanted_ms)
         status = FEED_NO_ROOM;
-    if (status != FEED_GOES_ON)
+    if (status != FEED_GOES_ON) {
         make_void(e, status);
-    else if (m.kind != 0)
+    } else if (m.kind != 0) {
         drops_heard(e, m.time_ms + m.other_ms);
+        missed_expiries_heard(&e->expiries, m.time_ms + m.other_ms);
+    }
     return e->state == REPLICA_OPEN;
 }
 
@@ -696,8 +699,10 @@ struct replicas *replicas_new(struct server *server)
     pthread_mutex_init(&all->lock, NULL);
     all->server = server;
     all->source.ready = on_wake;
-    for (unsigned i = 0; i < HIDDEN_REPLICAS; i++)
+    for (unsigned i = 0; i < HIDDEN_REPLICAS; i++) {
         all->all[i] = (struct replica){.server = server, .owner = HIDDEN_FIRST_REPLICA + i};
+        missed_expiries_init(&all->all[i].expiries);
+    }
     if ((all->eventfd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) < 0 || (all->loop = loop_new()) == NULL ||
         !loop_add(all->loop, all->eventfd, LOOP_READ, &all->source) ||
         (all->local = store_local_new(server->store)) == NULL)
@@ -731,6 +736,7 @@ void replicas_free(struct replicas **replicas)
         drops_forget(e);
         replay_end(&e->replay);
         notes_free(&e->notes);
+        missed_expiries_free(&e->expiries);
         free(e->manifest);
     }
     store_local_free(&all->local);

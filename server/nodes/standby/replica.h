@@ -15,6 +15,7 @@
 #include "server/nodes/handover/hidden.h"
 #include "server/nodes/locations/move_notes.h"
 #include "server/nodes/standby/feed_wire.h"
+#include "server/nodes/standby/missed_expiries.h"
 #include "server/nodes/standby/standby.h"
 
 enum { REPLICA_LATE_MS = 3000, RECENT_DROPS = 32 };
@@ -40,6 +41,8 @@ struct replica {
     bool is_abandoned;  /* its holder has fenced it, and has begun a new full sync with this node */
     bool is_superseded; /* a later full sync is complete */
     int64_t spare_ms;   /* since when it stays only if there is room; see may_stay(). 0: it is needed */
+
+    struct missed_expiries expiries;
 
     /* ---- replica_aside.c ---- */
     struct {

@@ -108,6 +108,8 @@ void standby_tick(struct worker *w)
     if (w->routes.routes != NULL) {
         replication_tick(w);
         manifest_tick(w);
+        for (unsigned i = 0; i < HIDDEN_REPLICAS; i++)
+            missed_expiries_tick(w, &s->replicas->all[i].expiries);
     }
     routes_leave(&w->routes);
     protection_state_tick(w);

@@ -58,6 +58,8 @@ void standby_bring(struct worker *worker, const struct key *key);
 void standby_retain(struct worker *worker, const struct key *key);
 void standby_spoils_source(struct server *server, unsigned granule);
 void standby_on_no_room(struct server *server);
+/* An item of a hidden database has expired. Its shard is locked. */
+void standby_on_hidden_expiry(struct server *server, uint8_t db, struct slice name);
 void standby_on_missing_note(struct server *server, const struct key *key);
 void standby_protection(struct server *server, struct protection *out);
 unsigned standby_percent(struct server *server, const struct routes *routes);
