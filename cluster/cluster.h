@@ -303,6 +303,11 @@ struct cluster_voters {
 void cluster_voters(const struct cluster *, struct cluster_voters *);
 /* Returns true if a majority of the voters answers this node. */
 bool cluster_hears_voters(const struct cluster *);
+/* Returns true if a majority has answered questions that this node sent at this time or later. */
+bool cluster_heard_voters_since(const struct cluster *, int64_t at_us);
+/* Like cluster_hears_voters(), but also true if this node needs no leases, or the voters have just changed.
+ */
+bool cluster_has_quorum(const struct cluster *);
 /* Returns true if this node is the holder of some granule, but reaches no majority of the voters. It may have
  * lost them before its first lease. */
 bool cluster_is_stranded(const struct cluster *);

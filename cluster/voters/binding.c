@@ -48,6 +48,16 @@ bool cluster_hears_voters(const struct cluster *c)
     return leases_kept(c) && voters_are_enough(&c->leases->terms.sets, leases_answering(c));
 }
 
+bool cluster_heard_voters_since(const struct cluster *c, int64_t at_us)
+{
+    return leases_kept(c) && leases_most_have_answered(c, at_us);
+}
+
+bool cluster_has_quorum(const struct cluster *c)
+{
+    return leases_reach_most(c);
+}
+
 /* Returns true if the leases will continue without a gap: a majority of the voters has answered for so long
  * that they vouch, and their nodes still live. A voter that has left or was restarted does not count. It may
  * have made the present grants, but will make no others for a while. */

@@ -197,6 +197,8 @@ static const char *why_not_ready(struct server *server)
     control_status(server->control, &status);
     if (!status.learned)
         return "the node does not know the other nodes of its cluster yet\n";
+    if (!control_has_joined(server->control))
+        return "the node has not reached a majority of the voters since it started\n";
     if (!status.has_share)
         return "the node is getting its share of the keys\n";
     return awaits_protection(server, &status) ? "the kept keys of the node have no replica yet\n" : NULL;

@@ -256,6 +256,20 @@ END
     is "" at 0 GET k
 }
 
+@test "a node that has never reached a majority of the voters is not ready" {
+    local i
+
+    SEEDS=
+    for i in 0 1 2; do
+        CLUSTER_PORTS[i]=$(free_port)
+        SEEDS="$SEEDS 127.0.0.1:${CLUSTER_PORTS[i]}"
+    done
+    start_member 0 --http-port "$HTTP_PORT"
+    eventually is "the node has not reached a majority of the voters since it started" get /readyz
+    start_member 1
+    eventually is_ready
+}
+
 @test "after its start, a node is ready only when it has its share of the keys" {
     start_cluster 2
     fill() { [ "$(seq 600 | sed "s/.*/SET key& $(printf '%010000d' 0)/" | cli | grep -c OK)" = 600 ]; }

@@ -88,8 +88,12 @@ static void on_member(void *owner, enum member_event event, const struct record 
 
     publish_log_member(event, record);
     note_newcomer(c, event, record);
-    if (event == MEMBER_FAILED)
+    if (event == MEMBER_FAILED) {
+        const struct transport seam = real_transport_seam(c->transport);
+
         atomic_store_explicit(&c->failed_ms, now_ms(), memory_order_relaxed);
+        c->unconfirmed_us = seam.now_us(seam.ctx);
+    }
     if (event == MEMBER_REVIVED && c->server->standby != NULL && store_has_keep_rules(c->server->store))
         c->sweeps_from_ms = now_ms() + RETURN_MS;
     if (event == MEMBER_REMOVED)
@@ -419,9 +423,39 @@ static void open_worker_msgs(struct control *c)
     }
 }
 
+/* Voters may answer before the gossip has found them. */
+static bool has_met_voters(const struct control *c)
+{
+    struct cluster_voters v;
+
+    if (!cluster_hears_voters(c->cluster))
+        return false;
+    cluster_voters(c->cluster, &v);
+    return cluster_state(c->cluster)->view->member_count > 1 ||
+           (v.voters == 1 && v.voter[0].known && node_id_equals(&v.voter[0].node, &c->self));
+}
+
+/* A node that has joined has published its first real routes before, so that no thread takes it for the only
+ * one. */
+static void show_quorum(struct control *c)
+{
+    const struct cluster *cluster = c->cluster;
+
+    if (!c->has_joined) {
+        bool knows_cluster = (c->seed_count == 0 && c->state.peer_count == 0) ||
+                             (cluster_learned(cluster) && cluster_is_published(cluster));
+
+        c->has_joined = knows_cluster && (!cluster_is_bound(cluster) || has_met_voters(c));
+    }
+    c->has_quorum = c->has_joined && cluster_has_quorum(cluster);
+    if (c->unconfirmed_us != 0 && cluster_heard_voters_since(cluster, c->unconfirmed_us))
+        c->unconfirmed_us = 0;
+}
+
 /* Publishes the statistics for other threads, and logs changes of the promised consistency. */
 static void show(struct control *c, int64_t now)
 {
+    show_quorum(c);
     if (c->members_changed) {
         c->members_changed = false;
         mailbox_show_stats(c); /* first, so that INFO never counts a voter that it shows as gone */
@@ -746,6 +780,7 @@ bool control_start(struct server *server)
     if (c->seed_count > 0)
         seeds_look_up(c);
     mailbox_show_members(c);
+    show_quorum(c);
     c->running = pthread_create(&c->thread, NULL, run, c) == 0;
     return c->running;
 }

@@ -65,6 +65,14 @@ void control_leave(struct control *control);
 
 /* Returns true if a majority of the voters answers this node, or if the node needs no majority. */
 bool control_has_majority(struct control *control);
+/* Returns true once this process has known its cluster and has heard a quorum, or has needed none. Until
+ * then, it may be alone only because of a wrong secret or address. */
+bool control_has_joined(const struct control *control);
+/* Returns true if this node has joined, and still has a quorum. */
+bool control_has_quorum(const struct control *control);
+/* Returns true if a quorum has answered since this node last declared another one dead. Then it is not this
+ * node that is cut off. */
+bool control_has_confirmed_failures(const struct control *control);
 /* Returns true if a member was declared dead within this time. */
 bool control_saw_failure(const struct control *control, int64_t within_ms);
 
@@ -104,6 +112,7 @@ struct control_status {
     uint64_t letters_dropped;
     uint64_t placements;         /* how often routes were published */
     bool learned;                /* cluster_learned() */
+    bool is_unconnected;         /* it has given up waiting for its seeds, and has never joined */
     bool has_share;              /* see first_share.h */
     struct control_noted absent; /* dead, suspect, or have left */
     /* alive, but get no keys for a while, because they have failed too often */

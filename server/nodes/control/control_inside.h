@@ -116,6 +116,10 @@ struct control {
     _Atomic bool has_flushed;
     _Atomic bool draining;
     _Atomic int64_t failed_ms; /* when this node last declared another one dead; 0: never */
+    _Atomic bool has_joined, has_quorum;
+    /* When this node last declared another one dead, on the clock of the transport. 0: the voters have
+     * answered since. */
+    _Atomic int64_t unconfirmed_us;
     _Atomic uint64_t letters_dropped;
     struct control_status status;
     struct known_member *known; /* the members, for CLUSTER FORGET */

@@ -3,8 +3,8 @@
 #include "server/base/log.h"
 #include "server/nodes/control/routes.h"
 
-/* Without a majority of the voters, for example at the first start of a cluster, this node can wait for its
- * leases for any time. Then only the granules of other nodes count. */
+/* If this node has lost its quorum again, it can wait for its leases for any time. Then only the granules of
+ * other nodes count. */
 struct share_progress first_share_progress(const struct routes *r, bool has_majority, uint64_t taken)
 {
     struct share_progress p = {.taken = taken};

@@ -29,8 +29,7 @@ struct first_share {
 };
 
 struct share_progress first_share_progress(const struct routes *routes, bool has_majority, uint64_t taken);
-/* Call it regularly, from the moment at which the node knows its cluster. Returns true if the wait is over.
- */
+/* Call it regularly, from the moment at which the node has joined. Returns true if the wait is over. */
 bool first_share_look(struct first_share *share, struct share_progress now, int64_t now_ms);
 
 #endif

@@ -94,6 +94,21 @@ bool control_has_majority(struct control *c)
     return c->status.voters.binding != CLUSTER_BOUND || c->status.voters.enough;
 }
 
+bool control_has_joined(const struct control *c)
+{
+    return c->has_joined;
+}
+
+bool control_has_quorum(const struct control *c)
+{
+    return c->has_quorum;
+}
+
+bool control_has_confirmed_failures(const struct control *c)
+{
+    return c->unconfirmed_us == 0;
+}
+
 enum control_answer control_voters_lost(struct control *c)
 {
     return control_has_majority(c) ? CONTROL_SERVED : sent(c, &(struct notice){.kind = NOTICE_VOTERS_LOST});
@@ -279,7 +294,7 @@ static bool has_share(struct control *c)
     const struct routes *routes;
     struct counters counters;
 
-    if (c->first_share.is_over || !cluster_learned(c->cluster) ||
+    if (c->first_share.is_over || !cluster_learned(c->cluster) || !c->has_joined ||
         (routes = routes_pin_current(c->server)) == NULL)
         return c->first_share.is_over;
     server_counters(c->server, &counters);
@@ -302,6 +317,7 @@ void mailbox_show_stats(struct control *c)
     s->pulled_from = cluster_pulled_from(c->cluster);
     s->gone = cluster_gone(c->cluster);
     s->learned = cluster_learned(c->cluster);
+    s->is_unconnected = s->learned && !c->has_joined && membership_seeks(members);
     s->has_share = share;
     cluster_voters(c->cluster, &s->voters);
     name_troubled_voters(members, &s->voters);
