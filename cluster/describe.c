@@ -115,7 +115,24 @@ static void runs_free(struct runs *runs)
     free(runs->by_member);
 }
 
-static bool runs_init(struct runs *runs, const struct view *view)
+/* Returns the member to which clients should send requests, or NOBODY if none lives. A granule has no owner
+ * if all members stop or have weight 0. */
+static uint16_t member_for_clients(const struct view *view, unsigned granule)
+{
+    uint16_t member = view->holder[granule] != NOBODY ? view->holder[granule] : view->owner[granule];
+
+    for (uint16_t i = 0; member == NOBODY && i < view->member_count; i++)
+        member = view_lives(view, i) ? i : NOBODY;
+    return member;
+}
+
+static uint16_t holder_of(const struct view *view, unsigned granule)
+{
+    return view->holder[granule];
+}
+
+static bool runs_init(struct runs *runs, const struct view *view,
+                      uint16_t (*member_of)(const struct view *, unsigned granule))
 {
     size_t granules = view->rules.granules;
     unsigned slots = SLOTS / view->rules.granules;
@@ -129,11 +146,11 @@ static bool runs_init(struct runs *runs, const struct view *view)
         return false;
     }
     for (unsigned g = 0; g < granules; g++) {
-        uint16_t last = (uint16_t)((g + 1) * slots - 1), holder = view->holder[g];
+        uint16_t last = (uint16_t)((g + 1) * slots - 1), holder = member_of(view, g);
 
         if (holder == NOBODY)
             continue;
-        if (g > 0 && view->holder[g - 1] == holder) {
+        if (g > 0 && member_of(view, g - 1) == holder) {
             runs->all[runs->count - 1].last = last;
         } else {
             runs->all[runs->count++] = (struct run){(uint16_t)(g * slots), last, holder};
@@ -287,7 +304,8 @@ struct made {
     struct description description;
     /* [0] has addresses as endpoints; [1] has host names, and is empty if there are none. */
     struct pair slots[2], shards[2];
-    struct text nodes2, nodes3, memcache;
+    struct pair nodes, holders;
+    struct text memcache;
 };
 
 static struct slice slice_of_text(const struct text *text)
@@ -371,25 +389,36 @@ static bool made_places(struct made *made, const struct view *view, const struct
     return ok;
 }
 
+static bool made_nodes(struct pair *pair, const struct view *view, const struct runs *runs, uint16_t self)
+{
+    struct text lines = {0};
+
+    add_nodes(&lines, view, runs, self);
+    add_verbatim(&pair->resp2, &pair->resp3, &lines);
+    free(lines.data);
+    return !pair->resp2.failed && !pair->resp3.failed;
+}
+
 static bool made_all(struct made *made, const struct view *view, uint16_t self)
 {
-    struct text nodes = {0}, list = {0};
+    struct text list = {0};
     struct runs runs;
     bool ok;
 
-    if (!runs_init(&runs, view))
+    if (!runs_init(&runs, view, member_for_clients))
         return false;
-    ok = made_places(made, view, &runs);
-    add_nodes(&nodes, view, &runs, self);
-    add_verbatim(&made->nodes2, &made->nodes3, &nodes);
+    ok = made_places(made, view, &runs) && made_nodes(&made->nodes, view, &runs, self);
+    runs_free(&runs);
+    if (!ok || !runs_init(&runs, view, holder_of))
+        return false;
+    ok = made_nodes(&made->holders, view, &runs, self);
+    runs_free(&runs);
     add_memcache_nodes(&list, view);
     add_memcache(made, &list);
-    runs_free(&runs);
-    free(nodes.data);
     free(list.data);
-    made->description.nodes =
-        (struct describe_reply){slice_of_text(&made->nodes2), slice_of_text(&made->nodes3)};
-    return ok && !made->nodes2.failed && !made->nodes3.failed && !made->memcache.failed;
+    made->description.nodes = reply_of(&made->nodes);
+    made->description.holders = reply_of(&made->holders);
+    return ok && !made->memcache.failed;
 }
 
 const struct description *describe_new(const struct view *view, uint16_t self)
@@ -416,8 +445,10 @@ void describe_free(const struct description **description)
         free(made->shards[named].resp2.data);
         free(made->shards[named].resp3.data);
     }
-    free(made->nodes2.data);
-    free(made->nodes3.data);
+    free(made->nodes.resp2.data);
+    free(made->nodes.resp3.data);
+    free(made->holders.resp2.data);
+    free(made->holders.resp3.data);
     free(made->memcache.data);
     free(made);
 }

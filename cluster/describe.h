@@ -5,7 +5,11 @@
  * its address, and its host name is an attribute. Some clients compare the name with a certificate. For
  * them, the name is the endpoint, and the address is an attribute. A view knows nothing about the links
  * between nodes, so all times of pings and pongs and all replication offsets are 0. The configuration epoch
- * of each node is the epoch of the view. */
+ * of each node is the epoch of the view.
+ *
+ * The map of slots has no holes while any member lives, because some clients load it once during a failover,
+ * and then not for a long time. A slot that no node serves is listed under the node that will get it. That
+ * node lets requests wait, and forwards or redirects them if another one gets the slot first. */
 #ifndef CORRAL_DESCRIBE_H
 #define CORRAL_DESCRIBE_H
 
@@ -21,8 +25,9 @@ struct describe_reply {
 struct description {
     struct describe_reply slots, shards, nodes;
     struct describe_reply named_slots, named_shards; /* the same, but with host names as endpoints */
-    struct slice memcache_nodes;  /* "<version>\n<host>|<ip>|<port> ...\n": only the data block */
-    struct slice memcache_config; /* the complete reply to config get cluster, including END */
+    struct describe_reply holders; /* like `nodes`, but only with the slots that are served */
+    struct slice memcache_nodes;   /* "<version>\n<host>|<ip>|<port> ...\n": only the data block */
+    struct slice memcache_config;  /* the complete reply to config get cluster, including END */
 };
 
 /* Returns the version of a list for auto-discovery. `epoch` may also be a time in Unix seconds. Clients

@@ -156,6 +156,18 @@ static bool may_know(struct exec *x)
                        place.port);
 }
 
+/* A node that has never reached its cluster must not claim all slots. Clients would forget the other nodes.
+ * After an error, they ask the next one. */
+static bool may_claim_all(struct exec *x)
+{
+    struct control_status status = {.is_unconnected = false};
+
+    if (x->server->control != NULL && !control_has_joined(x->server->control))
+        control_status(x->server->control, &status);
+    return !status.is_unconnected ||
+           reply_error(x, "CLUSTERDOWN this node has not reached the other nodes of its cluster yet");
+}
+
 static void cluster_slots(struct exec *x, struct request *rq)
 {
     const struct routes *r = several(x);
@@ -165,7 +177,7 @@ static void cluster_slots(struct exec *x, struct request *rq)
         return;
     if (r != NULL)
         describe(x, options_prefer_names(x->options) ? &r->description->named_slots : &r->description->slots);
-    else
+    else if (may_claim_all(x))
         slots_of_one(x);
 }
 
@@ -179,7 +191,7 @@ static void cluster_shards(struct exec *x, struct request *rq)
     if (r != NULL)
         describe(x,
                  options_prefer_names(x->options) ? &r->description->named_shards : &r->description->shards);
-    else
+    else if (may_claim_all(x))
         shards_of_one(x);
 }
 
@@ -192,6 +204,18 @@ static void cluster_nodes(struct exec *x, struct request *rq)
         return;
     if (r != NULL)
         describe(x, &r->description->nodes);
+    else
+        nodes_of_one(x);
+}
+
+/* This subcommand exists only in Corral. Unlike clients, operators want to see slots without a node. */
+static void cluster_holders(struct exec *x, struct request *rq)
+{
+    const struct routes *r = several(x);
+
+    (void)rq;
+    if (r != NULL)
+        describe(x, &r->description->holders);
     else
         nodes_of_one(x);
 }
@@ -351,7 +375,8 @@ static void cluster_forget(struct exec *x, struct request *rq)
         rq->argv[2]);
 }
 
-/* This subcommand exists only in Corral. It does the same as SIGTERM, but also works from other machines. */
+/* This subcommand exists only in Corral, too. It does the same as SIGTERM, but also works from other
+ * machines. */
 static void cluster_drain_node(struct exec *x, struct request *rq)
 {
     (void)rq;
@@ -474,6 +499,7 @@ static const struct subcommand cluster_subcommands[] = {
     {"drain", "cluster|drain", 2, cluster_drain_node},
     {"forget", "cluster|forget", 3, cluster_forget},
     {"getkeysinslot", "cluster|getkeysinslot", 4, cluster_getkeysinslot},
+    {"holders", "cluster|holders", 2, cluster_holders},
     {"info", "cluster|info", 2, cluster_info},
     {"keyslot", "cluster|keyslot", 3, cluster_keyslot},
     {"links", "cluster|links", 2, cluster_links},
@@ -498,6 +524,8 @@ static const char *const cluster_help[] = {
     "    Removes a node that has failed or left.",
     "GETKEYSINSLOT <slot> <count>",
     "    Returns some of these keys. It has to search all keys.",
+    "HOLDERS",
+    "    Like NODES, but leaves out the slots that no node serves at the moment.",
     "INFO",
     "    Shows the state of the cluster.",
     "KEYSLOT <key>",

@@ -75,9 +75,13 @@ struct listed_members members_read(char *text, unsigned wanted)
 
 struct listed_members members_ask(struct node *node, unsigned wanted)
 {
-    redisReply *reply = ask(node, 2, (const char *[]){"CLUSTER", "NODES"});
-    struct listed_members members = members_read(reply->str, wanted);
+    char why[VALUE_MAX];
+    redisReply *reply = try_asking(node, 2, (const char *[]){"CLUSTER", "HOLDERS"}, why);
+    struct listed_members members;
 
+    if (reply == NULL) /* the node is older, or the user has no right to it */
+        reply = ask(node, 2, (const char *[]){"CLUSTER", "NODES"});
+    members = members_read(reply->str, wanted);
     freeReplyObject(reply);
     return members;
 }

@@ -40,7 +40,7 @@ def joint_node(node):
     """Returns the number of the node that has slot 0 according to this node, or None if it does not say."""
     try:
         with connect(node) as connection:
-            connection.sendall(b"CLUSTER NODES\r\n")
+            connection.sendall(b"CLUSTER HOLDERS\r\n")
             found = re.search(rb" 10\.9\.0\.(\d+):.* connected 0\b", connection.recv(1 << 16))
     except OSError:
         return None

@@ -6,6 +6,7 @@
 #include "server/core/hooks.h"
 #include "server/core/state.h"
 #include "server/core/transaction.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/remote/ask/key_places.h"
 
 bool redirect_tells(instant *told, instant created, instant changed, instant steady)
@@ -118,6 +119,23 @@ static bool may_pass_on(const struct exec *x, const struct command *command)
     return !in_multi(x) && !(command->flags & CMD_OF_SESSION) && !(x->session->modes & SESSION_TRACKING);
 }
 
+static struct plan plan_elsewhere(const struct exec *x, const struct entry *e, uint16_t holder)
+{
+    uint8_t room[COMMAND_KEY_ROOM];
+    struct plan plan = plan_at(holder);
+
+    plan.of_one_key = entry_key(x, e, room).data != NULL;
+    return plan;
+}
+
+static bool sends_client_to(struct exec *x, uint16_t holder)
+{
+    const struct routes *r = x->worker->routes.routes;
+
+    return redirect_tells(&x->session->moved, x->session->created, r->since, x->steady) &&
+           control_is_alive(x->server->control, &r->view->members[holder].id);
+}
+
 struct plan redirect_plan(struct exec *x, struct entry *e, bool was_sent)
 {
     const struct command *command = e->command;
@@ -135,11 +153,11 @@ struct plan redirect_plan(struct exec *x, struct entry *e, bool was_sent)
     take_home(x, command, rq, &place);
     if (is_here(&place) || (in_multi(x) && !(command->flags & CMD_NOT_QUEUED) && is_on_the_way(x, &place)))
         return (struct plan){.where = PLAN_HERE}; /* EXEC checks the keys again */
-    if (was_sent || (is_on_the_way(x, &place) && may_pass_on(x, command)))
-        return plan_at(place.holder);
+    if ((was_sent && may_pass_on(x, command)) || (is_on_the_way(x, &place) && !in_multi(x)))
+        return plan_elsewhere(x, e, place.holder);
     if (place.many_slots || place.holder == ROUTE_NOBODY || !may_pass_on(x, command) ||
-        redirect_tells(&x->session->moved, x->session->created, x->worker->routes.routes->since, x->steady))
+        sends_client_to(x, place.holder))
         return refuse(x, &place);
     counter_add(x->counters, redirect_passed_on, 1);
-    return plan_at(place.holder);
+    return plan_elsewhere(x, e, place.holder);
 }

@@ -5,8 +5,9 @@
  * address of the holder. There is only one database, and requests without keys concern only this node. If a
  * key in a transaction is on another node, the transaction fails. EXEC checks all keys again.
  *
- * If no node serves a slot for a moment, for example while the slot moves, requests wait for it, and EXEC
- * does too.
+ * If no node serves a slot for a moment, for example during a failover, requests wait for it, and EXEC does
+ * too. If this takes too long, a read of one cache key is a miss, like at the other ports. MOVED never names
+ * a node that is suspect, unless the request cannot be forwarded.
  *
  * There is one difference to redis: this port rarely returns MOVED. Most clients load the whole slot table
  * after a MOVED, and thousands of them would do this at the same time. If Corral does not return MOVED, it

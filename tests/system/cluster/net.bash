@@ -152,7 +152,7 @@ net_agree()
         [[ $SAID == *cluster_members_alive:$n$'\r'* ]] || return 1
     done
     for k in "$@"; do
-        net_ask "$k" CLUSTER NODES
+        net_ask "$k" CLUSTER HOLDERS
         seen=()
         while read -r _ address flags _ _ _ _ _ ranges; do
             [[ -z $address || $flags == *@(fail|noaddr)* ]] || seen+=("$address $ranges")

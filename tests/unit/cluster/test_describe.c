@@ -138,6 +138,39 @@ static void replies_contain_states_and_names(void **state)
     view_unpin(&view);
 }
 
+static void slots_without_a_holder_have_a_living_node(void **state)
+{
+    struct view_member members[] = {member_of(0x1b, 7000), member_of(0xaa, 7300)};
+    uint16_t holders[64];
+    struct view_parts parts = {.epoch = 12,
+                               .rules = {64, HEADROOM_DEFAULT},
+                               .members = members,
+                               .member_count = 2,
+                               .holders = holders};
+    enum view_fault fault;
+
+    (void)state;
+    for (unsigned g = 0; g < 64; g++)
+        holders[g] = g < 32 ? NOBODY : 1;
+    /* The second member is the owner. Then there is none, and the first one has failed. */
+    for (int has_owner = 1; has_owner >= 0; has_owner--) {
+        const struct view *view;
+        const struct description *d;
+
+        members[0].state = has_owner ? VIEW_LEAVING : VIEW_FAILED;
+        members[1].state = has_owner ? VIEW_ACTIVE : VIEW_LEAVING;
+        view = view_new(&parts, &fault);
+        assert_non_null(d = describe_new(view, 1));
+        says(d->slots.resp2,
+             "*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$9\r\n127.0.0.1\r\n:7301\r\n$40\r\n" ID_AA "\r\n*0\r\n");
+        assert_non_null(memmem(d->shards.resp2.data, d->shards.resp2.len, "*2\r\n:0\r\n:16383\r\n", 16));
+        assert_non_null(memmem(d->nodes.resp2.data, d->nodes.resp2.len, " 0-16383\n", 9));
+        assert_non_null(memmem(d->holders.resp2.data, d->holders.resp2.len, "connected 8192-16383\n", 21));
+        describe_free(&d);
+        view_unpin(&view);
+    }
+}
+
 /* The reply must contain each slot exactly once, in order, and with the node that holds it. */
 static void all_slots_are_listed(void **state)
 {
@@ -444,6 +477,7 @@ int main(void)
         cmocka_unit_test(a_single_node_has_all_slots),
         cmocka_unit_test(replies_contain_states_and_names),
         cmocka_unit_test(versions_rise_and_have_31_bits),
+        cmocka_unit_test(slots_without_a_holder_have_a_living_node),
         cmocka_unit_test(all_slots_are_listed),
         cmocka_unit_test_teardown(replies_match_those_of_a_redis_cluster, real_stop),
     };
