@@ -109,7 +109,8 @@ enum peer_knows {
     PEER_KNOWS_IN_ANSWER = 255,
     PEER_KNOWS_FLAGS = 1 << 8, /* all PEER_FLAGS */
     PEER_KNOWS_LOANS = 1 << 9,
-    PEER_KNOWS_JOINS = 1 << 10 /* the next feature takes the next bit */
+    PEER_KNOWS_JOINS = 1 << 10,
+    PEER_KNOWS_BALLOTS = 1 << 11 /* the next feature takes the next bit */
 };
 /* The features of this version. */
 enum {

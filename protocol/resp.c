@@ -109,7 +109,7 @@ read_word_count(struct resp_parser *parser, const struct resp_limits *limits, co
     }
     if (n > (int64_t)args_max)
         return broken(parser, "Protocol error: invalid multibulk length");
-    if (limits->stranger && n > RESP_STRANGER_ARGS_MAX)
+    if (limits->stranger && n > RESP_STRANGER_ARGS_MAX && n > limits->stranger_args_max)
         return broken(parser, "Protocol error: unauthenticated multibulk length");
     parser->words = n > 0 ? (uint32_t)n : 0;
     return PARSE_DONE;

@@ -20,10 +20,11 @@ enum {
 
 /* Shared by many connections. If a field is zero, the default above applies. */
 struct resp_limits {
-    size_t bulk_max;   /* bytes in one word: proto-max-bulk-len */
-    size_t bulk_keep;  /* a longer word is legal, but the node would not store it: PARSE_REFUSED */
-    uint32_t args_max; /* words in one request */
-    bool stranger;     /* the client has not authenticated yet, so the small limits apply */
+    size_t bulk_max;           /* bytes in one word: proto-max-bulk-len */
+    size_t bulk_keep;          /* a longer word is legal, but the node would not store it: PARSE_REFUSED */
+    uint32_t args_max;         /* words in one request */
+    bool stranger;             /* the client has not authenticated yet, so the small limits apply */
+    uint8_t stranger_args_max; /* if it is higher, it replaces RESP_STRANGER_ARGS_MAX */
 };
 
 /* Set all fields to zero before the first request. The parser keeps no pointer into the buffer, so the buffer

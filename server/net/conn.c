@@ -44,7 +44,10 @@ bool conn_open(struct conn *c, struct worker *w)
     c->session.authenticated = c->session.standing == STANDING_ITSELF ||
                                (c->session.dialect == DIALECT_MEMCACHE ? !memcache_auth_needed(w->server)
                                                                        : !server_password_set(w->server));
-    c->session.authenticated &= c->session.role != ROLE_SENTINEL;
+    if (c->session.role == ROLE_SENTINEL) {
+        c->session.authenticated = false;
+        c->session.knows_sentinel = !sentinel_password_set(w->server);
+    }
     if (!conn_is_link(c) && c->session.standing != STANDING_ITSELF)
         session_greet(w->server, &c->session);
     c->listens_to = LOOP_READ;

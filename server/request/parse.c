@@ -6,6 +6,7 @@
 #include "server/command/memcache/lines.h"
 #include "server/command/memcache/memcache.h"
 #include "server/nodes/control/routes.h"
+#include "server/sentinel/sentinel.h"
 
 enum {
     WORDS_FIRST = 1024,
@@ -151,7 +152,9 @@ static bool parse_some(struct worker *w, struct dispatch_input *in)
     /* A request that changes whether the client is logged in has a batch of its own. */
     const struct resp_limits limits = {.bulk_max = option_live(w->exec.options, proto_max_bulk_len),
                                        .bulk_keep = longest_kept(w, in),
-                                       .stranger = !in->session->authenticated};
+                                       .stranger = !in->session->authenticated,
+                                       .stranger_args_max =
+                                           in->session->knows_sentinel ? SENTINEL_WORDS_MAX : 0};
     bool resp = in->session->dialect == DIALECT_RESP;
 
     b->len = b->loaded = 0;

@@ -25,6 +25,7 @@ bool sentinel_open(struct server *server, char *err, size_t err_len)
     else
         CHECK(sodium_hex2bin(s->alone.id.bytes, NODE_ID_BYTES, server->run_id, NODE_ID_TEXT, NULL, NULL,
                              NULL) == 0);
+    s->election.own.generation = 1;
     pthread_mutex_init(&s->lock, NULL);
     server->sentinel = s;
     return true;
@@ -38,7 +39,7 @@ void sentinel_free(struct sentinel **sentinel)
     if (s == NULL)
         return;
     pthread_mutex_destroy(&s->lock);
-    free(s->nodes);
+    free(s->nodes.all);
     free(s);
 }
 
@@ -55,18 +56,28 @@ void sentinel_tick(struct worker *w)
 
 /* ---- requests ---- */
 
-/* Allows only the subcommands that concern nothing but the client's own connection. */
+static bool is_one_of(struct slice word, const char *const *names)
+{
+    while (*names != NULL && !slice_is(word, *names))
+        names++;
+    return *names != NULL;
+}
+
+/* Allows only the subcommands that concern nothing but the client's own connection. Some libraries set up
+ * all their connections in the same way. Their settings about keys and memory have no effect here. */
 static void client(struct exec *x, struct request *rq)
 {
-    static const char *const allowed[] = {"capa", "getname", "id", "info", "setinfo", "setname"};
+    static const char *const allowed[] = {"capa", "getname", "id", "info", "setinfo", "setname", NULL};
+    static const char *const ignored[] = {"caching", "no-evict", "no-touch", "tracking", NULL};
 
-    for (size_t i = 0; i < sizeof allowed / sizeof *allowed; i++) {
-        if (slice_is(rq->argv[1], allowed[i])) {
-            command_find(rq->argv[0])->handler(x, rq);
-            return;
-        }
-    }
-    reply_error(x, "ERR unknown subcommand '%.*s'. Try CLIENT HELP.", EXEC_QUOTED(rq->argv[1]));
+    if (is_one_of(rq->argv[1], allowed))
+        command_find(rq->argv[0])->handler(x, rq);
+    else if (!is_one_of(rq->argv[1], ignored))
+        reply_error(x, "ERR unknown subcommand '%.*s'. Try CLIENT HELP.", EXEC_QUOTED(rq->argv[1]));
+    else if (rq->argc < 3)
+        reply_syntax_error(x);
+    else
+        reply_ok(x);
 }
 
 static const struct sentinel_verb {

@@ -2,18 +2,8 @@
 #ifndef CORRAL_SENTINEL_INSIDE_H
 #define CORRAL_SENTINEL_INSIDE_H
 
-#include "server/options/announce.h"
+#include "server/sentinel/election.h"
 #include "server/sentinel/sentinel.h"
-
-struct sentinel_node {
-    struct node_id id;
-    uint64_t boots; /* each process of a node may have other ports */
-    char host[HOSTNAME_MAX + 1];
-    struct sentinel_ports ports; /* valid when the node has answered */
-    bool is_self, is_active;     /* not active: it is about to stop, or has weight 0 */
-    bool has_answered;
-    instant asks_again;
-};
 
 enum {
     SENTINEL_NEWS_KEPT = 16, /* a worker that has missed more sends only the latest messages */
@@ -21,14 +11,13 @@ enum {
 };
 
 struct sentinel {
-    struct sentinel_node alone; /* this node while there are no others; its host depends on the client */
-    pthread_mutex_t lock;       /* for all below. Only worker 0 changes them, except for `sent` */
-    /* The living nodes in the order of their ids. There are none without a cluster. */
-    struct sentinel_node *nodes;
-    size_t nodes_len;
+    struct sentinel_node alone;  /* this node while there are no others; its host depends on the client */
+    pthread_mutex_t lock;        /* for all below */
+    struct sentinel_nodes nodes; /* the living ones. There are none without a cluster */
     uint64_t followed;           /* the version of the routes from which they come */
-    struct sentinel_node master; /* a copy of the node that this one names */
-    instant doubts_since;        /* since when newer routes lack one of these nodes; ms 0: they do not */
+    struct election election;
+    bool names_master;
+    struct sentinel_node master; /* a copy of the node that this one names, or has named last */
     uint64_t switches;
     struct sentinel_news {
         const char *channel;
@@ -42,6 +31,11 @@ struct sentinel {
 
 /* Worker 0 calls this regularly in a cluster. */
 void sentinel_follow(struct worker *w, struct sentinel *s);
+
+/* Any thread may call it, in a cluster. */
+bool sentinel_has_quorum(const struct server *server);
+/* Returns true if all nodes should name the same master. */
+bool sentinel_is_common(const struct server *server);
 
 /* ---- sentinel_news.c ---- */
 

@@ -12,14 +12,14 @@
 #include "server/net/conn.h"
 #include "server/sentinel/sentinel_inside.h"
 
-enum { TOPICS_MAX = 16, TOPIC_BYTES = 62 };
+enum { TOPIC_BYTES = 62 };
 
 struct sentinel_topics {
     unsigned len;
     struct sentinel_topic {
         bool is_pattern;
         uint8_t len, bytes[TOPIC_BYTES];
-    } all[TOPICS_MAX];
+    } all[SENTINEL_TOPICS_MAX];
 };
 
 static struct slice name_of(const struct sentinel_topic *t)
@@ -67,7 +67,7 @@ static bool add(struct session *s, bool is_pattern, struct slice name)
     if (find(s->topics, is_pattern, &name) != NULL)
         return true;
     if ((s->topics == NULL && (s->topics = calloc(1, sizeof *s->topics)) == NULL) ||
-        s->topics->len == TOPICS_MAX || name.len > TOPIC_BYTES)
+        s->topics->len == SENTINEL_TOPICS_MAX || name.len > TOPIC_BYTES)
         return false;
     t = &s->topics->all[s->topics->len++];
     *t = (struct sentinel_topic){.is_pattern = is_pattern, .len = (uint8_t)name.len};
@@ -81,7 +81,7 @@ void sentinel_subscribe(struct exec *x, struct request *rq)
         if (add(x->session, is_for_patterns(rq), rq->argv[i]))
             confirm(x, is_for_patterns(rq) ? "psubscribe" : "subscribe", &rq->argv[i]);
         else
-            reply_error(x, "ERR sentinel-port allows %d subscriptions of %d bytes each", TOPICS_MAX,
+            reply_error(x, "ERR sentinel-port allows %d subscriptions of %d bytes each", SENTINEL_TOPICS_MAX,
                         TOPIC_BYTES);
     }
 }

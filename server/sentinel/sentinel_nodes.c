@@ -1,4 +1,4 @@
-/* sentinel_nodes.c - finds out the ports of the other nodes, chooses the master, and publishes changes.
+/* sentinel_nodes.c - follows the other nodes, exchanges ballots with them, and publishes changes.
  *
  * The records of the gossip have no room for more ports. So worker 0 sends NODES to each new process, which
  * all versions answer. */
@@ -7,9 +7,10 @@
 #include <stdlib.h>
 
 #include "server/base/log.h"
+#include "server/core/node_question.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
-#include "server/nodes/remote/link/call.h"
+#include "server/nodes/remote/link/link.h"
 #include "server/sentinel/sentinel_inside.h"
 
 enum {
@@ -19,21 +20,85 @@ enum {
     MASTER_COMMON = 1, /* of the option sentinel-master */
 };
 
-static struct sentinel_node *find(struct sentinel_node *nodes, size_t len, const struct node_id *id)
+/* The clock matters after a freeze, before the control thread has noticed it. */
+bool sentinel_has_quorum(const struct server *server)
 {
-    for (size_t i = 0; i < len; i++) {
-        if (node_id_equals(&nodes[i].id, id))
-            return &nodes[i];
-    }
-    return NULL;
+    const struct serving *serving = &server->serving;
+
+    return control_has_quorum(server->control) && !serving_is_cut_off(serving) &&
+           (!serving_is_strict(serving) || serving_left_ms(serving) > 0);
 }
 
-/* ---- asking for ports ---- */
+bool sentinel_is_common(const struct server *server)
+{
+    return server->options.sentinel_master == MASTER_COMMON;
+}
+
+/* ---- the master ---- */
+
+/* For `sentinel-master itself`. A node that stops names the next one in the list, so that the clients of
+ * several such nodes spread. */
+static const struct sentinel_node *self_or_next(struct server *server, const struct sentinel *s)
+{
+    const struct sentinel_node *self = sentinel_nodes_find(s->nodes, control_self(server->control));
+
+    if (self == NULL || !s->election.has_quorum)
+        return NULL;
+    for (size_t i = 1; i < s->nodes.len && control_drains(server->control); i++) {
+        const struct sentinel_node *node = &s->nodes.all[((size_t)(self - s->nodes.all) + i) % s->nodes.len];
+
+        if (node->is_active && node->has_answered && node->ports.master != 0)
+            return node;
+    }
+    return self;
+}
+
+static void publish_switch(struct server *server, struct sentinel *s, const struct sentinel_node *from)
+{
+    s->switches++;
+    sentinel_publish(s, "+switch-master", "%s %s %d %s %d", server->options.sentinel_name, from->host,
+                     from->ports.master, s->master.host, s->master.ports.master);
+    log_event(LOG_LEVEL_NOTICE, "sentinel_switch", "from=%s:%d to=%s:%d", from->host, from->ports.master,
+              s->master.host, s->master.ports.master);
+}
+
+/* A new process of the same node may have another address. */
+static void name_master(struct server *server, struct sentinel *s)
+{
+    const struct sentinel_node *chosen =
+        sentinel_is_common(server) ? election_master(&s->election, s->nodes) : self_or_next(server, s);
+    struct sentinel_node before = s->master;
+
+    s->names_master = chosen != NULL;
+    if (chosen == NULL)
+        return;
+    s->master = *chosen;
+    if (before.ports.master != 0 &&
+        (before.ports.master != chosen->ports.master || strcmp(before.host, chosen->host) != 0))
+        publish_switch(server, s, &before);
+}
+
+/* Some clients subscribe at all sentinels, so those of the lost node hear this even if their connections to
+ * it only hang. node-redis listens to +sdown, but not to +switch-master. */
+static void publish_loss(struct server *server, struct sentinel *s, const struct sentinel_node *gone)
+{
+    if (s->master.ports.master == 0)
+        return;
+    if (gone->ports.replica != 0 && gone->is_active)
+        sentinel_publish(s, "+sdown", "slave %s:%d %s %d @ %s %s %d", gone->host, gone->ports.replica,
+                         gone->host, gone->ports.replica, server->options.sentinel_name, s->master.host,
+                         s->master.ports.master);
+    if (gone->has_answered && gone->ports.master != 0 && !sentinel_is_common(server))
+        publish_switch(server, s, gone);
+}
+
+/* ---- asking other nodes ---- */
 
 struct asking {
     struct worker *worker;
     struct node_id id;
     uint64_t boots;
+    uint64_t generation; /* of the ballot that was sent; 0: the question is NODES */
 };
 
 /* Returns the number behind this text, or 0. */
@@ -56,50 +121,111 @@ static void read_ports(struct slice stats, struct sentinel_ports *ports)
                                          port_behind(stats, " replica_port=")};
 }
 
+/* Returns false if the question has to be repeated. */
+static bool take_answer(struct sentinel *s, struct sentinel_node *node, uint64_t generation,
+                        struct slice answer)
+{
+    struct master_ballot theirs;
+
+    if (generation == 0) {
+        node->has_answered = answer.len > 0 && answer.data[0] != '-';
+        if (node->has_answered)
+            read_ports(answer, &node->ports);
+        return node->has_answered;
+    }
+    if (!master_ballot_take(answer, &theirs))
+        return false;
+    node->told = generation;
+    election_hear(&s->election, node, &theirs);
+    return true;
+}
+
 static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
 {
     struct asking a = *(struct asking *)arg;
     struct sentinel *s = a.worker->server->sentinel;
     struct sentinel_node *node;
+    bool is_done;
 
     (void)call;
     free(arg);
     LOCKED(&s->lock);
-    if ((node = find(s->nodes, s->nodes_len, &a.id)) == NULL || node->boots != a.boots)
+    if ((node = sentinel_nodes_find(s->nodes, &a.id)) == NULL || node->boots != a.boots)
         return;
-    node->asks_again = after(a.worker->steady, (span){AGAIN_MS});
-    node->has_answered =
-        answer->end == CALL_ANSWERED && answer->bytes.len > 0 && answer->bytes.data[0] != '-';
-    if (node->has_answered)
-        read_ports(answer->bytes, &node->ports);
+    is_done = answer->end == CALL_ANSWERED && take_answer(s, node, a.generation, answer->bytes);
+    node->asks_again = after(a.worker->steady, (span){is_done ? 0 : AGAIN_MS});
+    name_master(a.worker->server, s);
 }
 
-static void ask(struct worker *w, uint16_t member, struct sentinel_node *node)
+/* Sends the ballot, or NODES if it is NULL. */
+static void ask(struct worker *w, uint16_t member, struct sentinel_node *node,
+                const struct master_ballot *ballot)
 {
     struct slice words[] = {slice_of("NODES")};
     struct asking *a = malloc(sizeof *a);
-    struct call_options o = {
-        .kind = PEER_REQUEST, .flags = PEER_LOCAL, .max_wait_ms = MAX_WAIT_MS, .done = on_answer, .arg = a};
+    struct call_options o = {.max_wait_ms = MAX_WAIT_MS, .done = on_answer, .arg = a};
+    uint8_t bytes[MASTER_BALLOT_BYTES];
+    struct call *call;
 
     if (a == NULL)
         return;
-    *a = (struct asking){w, node->id, node->boots};
-    if (call_begin(w, member, &(struct request){.argv = words, .argc = 1}, &o) != NULL)
+    *a = (struct asking){w, node->id, node->boots, ballot != NULL ? ballot->generation : 0};
+    if (ballot != NULL) {
+        o.kind = PEER_BALLOT;
+        master_ballot_put(bytes, ballot);
+        call = call_message(w, member, (struct slice){bytes, sizeof bytes}, &o);
+    } else {
+        o.kind = PEER_REQUEST;
+        o.flags = PEER_LOCAL;
+        call = call_begin(w, member, &(struct request){.argv = words, .argc = 1}, &o);
+    }
+    if (call != NULL)
         node->asks_again = (instant){INT64_MAX};
     else
         free(a);
 }
 
-static void ask_new_nodes(struct worker *w, struct sentinel *s, const struct view *view)
+static void send_ballot(struct worker *w, struct sentinel *s, uint16_t member, struct sentinel_node *node)
 {
-    for (struct sentinel_node *node = s->nodes; node < s->nodes + s->nodes_len; node++) {
-        uint16_t member = node->has_answered || is_before(w->steady, node->asks_again)
-                              ? NOBODY
-                              : view_find(view, &node->id);
+    const struct link *link = links_to(w->links, member);
 
-        if (view_lives(view, member))
-            ask(w, member, node);
+    node->is_old = link_is_up(link) && !link_takes(link, PEER_BALLOT);
+    if (link_is_up(link) && !node->is_old)
+        ask(w, member, node, &s->election.own);
+}
+
+static void ask_others(struct worker *w, struct sentinel *s, const struct view *view)
+{
+    for (size_t i = 0; i < s->nodes.len; i++) {
+        struct sentinel_node *node = &s->nodes.all[i];
+        bool lacks_ballot = sentinel_node_takes_ballots(node) && node->told != s->election.own.generation;
+        uint16_t member;
+
+        if ((node->has_answered && !lacks_ballot) || is_before(w->steady, node->asks_again) ||
+            !view_lives(view, member = view_find(view, &node->id)) ||
+            routes_boots(&view->members[member]) != node->boots)
+            continue;
+        if (node->has_answered)
+            send_ballot(w, s, member, node);
+        else
+            ask(w, member, node, NULL);
     }
+}
+
+enum peer_status sentinel_serve_ballot(struct worker *w, const struct node_question *q, struct out *out)
+{
+    struct sentinel *s = w->server->sentinel;
+    uint8_t bytes[MASTER_BALLOT_BYTES];
+    struct master_ballot theirs;
+
+    if (s == NULL || !master_ballot_take(q->body, &theirs))
+        return PEER_OVERLOADED;
+    LOCKED(&s->lock);
+    election_hear(&s->election, sentinel_nodes_find(s->nodes, q->from), &theirs);
+    name_master(w->server, s);
+    master_ballot_put(bytes, &s->election.own);
+    out_append(out, bytes, sizeof bytes);
+    return PEER_OK;
 }
 
 /* ---- the list of nodes ---- */
@@ -108,8 +234,8 @@ static struct sentinel_node node_of(const struct server *server, const struct ro
 {
     struct sentinel *s = server->sentinel;
     const struct view_member *m = &r->view->members[member];
-    const struct sentinel_node *known = find(s->nodes, s->nodes_len, &m->id);
-    struct sentinel_node node = {.id = m->id, .boots = m->incarnation >> 16, .is_self = member == r->self};
+    const struct sentinel_node *known = sentinel_nodes_find(s->nodes, &m->id);
+    struct sentinel_node node = {.id = m->id, .boots = routes_boots(m), .is_self = member == r->self};
 
     if (known != NULL && known->boots == node.boots)
         node = *known;
@@ -129,8 +255,8 @@ static struct sentinel_node node_of(const struct server *server, const struct ro
 
 static bool misses_a_node(const struct sentinel *s, const struct view *view)
 {
-    for (size_t i = 0; i < s->nodes_len; i++) {
-        if (!view_lives(view, view_find(view, &s->nodes[i].id)))
+    for (size_t i = 0; i < s->nodes.len; i++) {
+        if (!view_lives(view, view_find(view, &s->nodes.all[i].id)))
             return true;
     }
     return false;
@@ -146,118 +272,74 @@ static bool all_slots_are_served(const struct routes *r)
 }
 
 /* If other nodes seem to be gone, it may be this one that is cut off, and then it must not call their clients
- * to itself. The proof is that their slots are served again, because only a majority can allow this. If some
- * slots stay unserved, it is enough that this node has kept its majority for some time. */
-static bool may_believe(struct worker *w, struct sentinel *s, const struct routes *r)
+ * to itself. There are two proofs that it is not: the voters still answer, or the slots of these nodes are
+ * served again. The first one is quicker. But after a partition, the nodes find each other one by one, so it
+ * counts only if this node has had its quorum for some time. */
+static bool may_believe(struct worker *w, struct sentinel *s, const struct routes *r, bool has_quorum)
 {
     int64_t doubt_ms = DOUBT_LEASES * (int64_t)option_live(w->exec.options, cluster_lease_ms);
-    bool is_cut_off = serving_is_cut_off(&w->server->serving);
+    const struct election *e = &s->election;
 
-    if (!misses_a_node(s, r->view) || (!is_cut_off && all_slots_are_served(r))) {
-        s->doubts_since = (instant){0};
+    if (!misses_a_node(s, r->view))
         return true;
-    }
-    if (s->doubts_since.ms == 0 || is_cut_off || !control_has_majority(w->server->control))
-        s->doubts_since = w->steady;
-    if (since(w->steady, s->doubts_since).ms < doubt_ms)
-        return false;
-    s->doubts_since = (instant){0};
-    return true;
+    return has_quorum &&
+           (all_slots_are_served(r) || (e->has_quorum && since(w->steady, e->quorum_since).ms >= doubt_ms &&
+                                        control_has_confirmed_failures(w->server->control)));
 }
 
 /* Makes a new list. The caller must free the old one. Returns false if memory is short. */
 static bool list_nodes(struct server *server, struct sentinel *s, const struct routes *r)
 {
-    struct sentinel_node *nodes = calloc(r->view->member_count, sizeof *nodes);
-    size_t len = 0;
+    struct sentinel_nodes nodes = {calloc(r->view->member_count, sizeof *nodes.all), 0};
 
-    if (nodes == NULL)
+    if (nodes.all == NULL)
         return false;
     for (uint16_t i = 0; i < r->view->member_count; i++) {
         if (view_lives(r->view, i))
-            nodes[len++] = node_of(server, r, i);
+            nodes.all[nodes.len++] = node_of(server, r, i);
+    }
+    for (size_t i = 0; i < s->nodes.len; i++) {
+        const struct sentinel_node *now = sentinel_nodes_find(nodes, &s->nodes.all[i].id);
+
+        if (now == NULL || now->boots != s->nodes.all[i].boots)
+            election_note_gone(&s->election, &s->nodes.all[i]);
     }
     s->nodes = nodes;
-    s->nodes_len = len;
     s->followed = r->version;
+    s->election.own.boots = routes_boots(&r->view->members[r->self]);
     return true;
 }
 
-/* ---- the master ---- */
-
-/* Without `common`, a node that stops names the next one in the list, so that the clients of several such
- * nodes spread. */
-static const struct sentinel_node *choose(struct server *server, struct sentinel *s)
+static void follow(struct worker *w, struct sentinel *s, const struct routes *r, bool has_quorum)
 {
-    const struct sentinel_node *self = find(s->nodes, s->nodes_len, control_self(server->control));
-    bool is_common = server->options.sentinel_master == MASTER_COMMON,
-         stops = control_drains(server->control);
-    size_t first = self != NULL && !is_common ? (size_t)(self - s->nodes) : 0;
+    struct server *server = w->server;
+    struct election_state state = {.has_quorum = has_quorum,
+                                   .stops = control_drains(server->control),
+                                   .now = w->steady,
+                                   .lease = {option_live(w->exec.options, cluster_lease_ms)}};
+    LOCKED(&s->lock);
+    struct sentinel_nodes before = s->nodes;
+    bool is_new = r->self != NOBODY && r->version != s->followed && may_believe(w, s, r, has_quorum) &&
+                  list_nodes(server, s, r);
 
-    for (size_t i = 0; i < s->nodes_len && (is_common || stops); i++) {
-        const struct sentinel_node *node = &s->nodes[(first + i) % s->nodes_len];
-
-        if (node->is_active && node->has_answered && node->ports.master != 0 && !(node->is_self && stops))
-            return node;
+    state.is_list_stale = r->version != s->followed;
+    election_turn(&s->election, s->nodes, &state);
+    name_master(server, s);
+    for (size_t i = 0; is_new && i < before.len; i++) {
+        if (sentinel_nodes_find(s->nodes, &before.all[i].id) == NULL)
+            publish_loss(server, s, &before.all[i]);
     }
-    return self;
-}
-
-static void publish_switch(struct server *server, struct sentinel *s, const struct sentinel_node *from)
-{
-    s->switches++;
-    sentinel_publish(s, "+switch-master", "%s %s %d %s %d", server->options.sentinel_name, from->host,
-                     from->ports.master, s->master.host, s->master.ports.master);
-    log_event(LOG_LEVEL_NOTICE, "sentinel_switch", "from=%s:%d to=%s:%d", from->host, from->ports.master,
-              s->master.host, s->master.ports.master);
-}
-
-static void name_master(struct server *server, struct sentinel *s)
-{
-    const struct sentinel_node *chosen = choose(server, s);
-    struct sentinel_node before = s->master;
-
-    if (chosen == NULL)
-        return;
-    s->master = *chosen;
-    if (before.ports.master != 0 && !node_id_equals(&before.id, &chosen->id))
-        publish_switch(server, s, &before);
-}
-
-/* Some clients subscribe at all sentinels, so those of the lost node hear this even if their connections to
- * it only hang. node-redis listens to +sdown, but not to +switch-master. */
-static void publish_loss(struct server *server, struct sentinel *s, const struct sentinel_node *gone)
-{
-    if (gone->ports.replica != 0 && gone->is_active)
-        sentinel_publish(s, "+sdown", "slave %s:%d %s %d @ %s %s %d", gone->host, gone->ports.replica,
-                         gone->host, gone->ports.replica, server->options.sentinel_name, s->master.host,
-                         s->master.ports.master);
-    if (gone->has_answered && gone->ports.master != 0 && server->options.sentinel_master != MASTER_COMMON)
-        publish_switch(server, s, gone);
+    ask_others(w, s, r->view);
+    if (is_new)
+        free(before.all);
 }
 
 void sentinel_follow(struct worker *w, struct sentinel *s)
 {
-    struct server *server = w->server;
-    struct sentinel_node *before = s->nodes;
-    size_t before_len = s->nodes_len;
-    const struct routes *r;
-    bool is_new;
+    bool has_quorum = sentinel_has_quorum(w->server); /* first, so that the routes are not older */
 
-    routes_enter(server, &w->routes);
-    r = w->routes.routes;
-    is_new = r != NULL && r->self != NOBODY && r->version != s->followed && may_believe(w, s, r);
-    pthread_mutex_lock(&s->lock);
-    is_new = is_new && list_nodes(server, s, r);
-    name_master(server, s);
-    for (size_t i = 0; is_new && i < before_len; i++) {
-        if (find(s->nodes, s->nodes_len, &before[i].id) == NULL)
-            publish_loss(server, s, &before[i]);
-    }
-    if (r != NULL)
-        ask_new_nodes(w, s, r->view);
-    pthread_mutex_unlock(&s->lock);
+    routes_enter(w->server, &w->routes);
+    if (w->routes.routes != NULL)
+        follow(w, s, w->routes.routes, has_quorum);
     routes_leave(&w->routes);
-    if (is_new)
-        free(before);
 }

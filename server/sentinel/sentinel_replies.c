@@ -13,7 +13,8 @@ struct sight {
     const struct sentinel_node *nodes, *master;
     size_t len;
     struct place place;
-    bool is_cut_off, stops;
+    bool is_cut_off; /* it names no master */
+    bool stops;
 };
 
 static void look(struct exec *x, struct sight *v)
@@ -22,12 +23,12 @@ static void look(struct exec *x, struct sight *v)
     struct control *control = x->server->control;
 
     own_place(x, &v->place);
-    v->is_cut_off = control != NULL && serving_is_cut_off(&x->server->serving);
     v->stops = control != NULL && control_drains(control);
     pthread_mutex_lock(&s->lock);
-    v->nodes = s->nodes_len > 1 ? s->nodes : &s->alone;
-    v->master = s->nodes_len > 1 ? &s->master : &s->alone;
-    v->len = s->nodes_len > 1 ? s->nodes_len : 1;
+    v->is_cut_off = control != NULL && !(s->names_master && sentinel_has_quorum(x->server));
+    v->nodes = s->nodes.len > 1 ? s->nodes.all : &s->alone;
+    v->master = s->nodes.len > 1 && s->master.ports.master != 0 ? &s->master : &s->alone;
+    v->len = s->nodes.len > 1 ? s->nodes.len : 1;
 }
 
 static void look_away(struct sight *v)
@@ -111,7 +112,9 @@ static void reply_master(struct exec *x, const struct sight *v)
     field(&f, "info-refresh", "0");
     field(&f, "role-reported", "master");
     field(&f, "role-reported-time", "0");
-    field(&f, "config-epoch", "%llu", (unsigned long long)v->sentinel->switches);
+    field(&f, "config-epoch", "%llu",
+          (unsigned long long)(sentinel_is_common(x->server) ? v->sentinel->election.own.choice.epoch
+                                                             : v->sentinel->switches));
     field(&f, "num-slaves", "%zu", count(v, is_replica));
     field(&f, "num-other-sentinels", "%zu", count(v, is_other_sentinel));
     field(&f, "quorum", "1");
@@ -237,24 +240,68 @@ static void sentinels(struct exec *x, struct request *rq)
     list(x, rq, is_other_sentinel, reply_sentinel);
 }
 
+/* The voters decide instead of the sentinels. */
+static void check_quorum(struct exec *x, struct request *rq)
+{
+    char text[100];
+    struct sight v;
+    size_t usable;
+
+    look(x, &v);
+    usable = count(&v, is_other_sentinel) + 1;
+    look_away(&v);
+    snprintf(text, sizeof text, "OK %zu usable Sentinels. Quorum and failover authorization can be reached",
+             usable);
+    if (!is_known(x, rq))
+        refuse_name(x);
+    else if (x->server->control != NULL && !sentinel_has_quorum(x->server))
+        reply_error(x, "NOQUORUM 1 usable Sentinels. This node reaches no majority of the voters");
+    else
+        reply_simple(x, text);
+}
+
+static void own_id(struct exec *x, struct request *rq)
+{
+    char id[NODE_ID_TEXT + 1] = "";
+
+    (void)rq;
+    node_id_to_text(&x->server->sentinel->alone.id, id);
+    reply_text(x, id);
+}
+
+static void pending_scripts(struct exec *x, struct request *rq)
+{
+    (void)rq;
+    reply_array(x, 0);
+}
+
 void sentinel_command(struct exec *x, struct request *rq)
 {
     static const struct subcommand subcommands[] = {
+        {"ckquorum", "sentinel|ckquorum", 3, check_quorum},
         {"get-master-addr-by-name", "sentinel|get-master-addr-by-name", 3, master_address},
         {"master", "sentinel|master", 3, master},
         {"masters", "sentinel|masters", 2, masters},
+        {"myid", "sentinel|myid", 2, own_id},
+        {"pending-scripts", "sentinel|pending-scripts", 2, pending_scripts},
         {"replicas", "sentinel|replicas", 3, replicas},
         {"sentinels", "sentinel|sentinels", 3, sentinels},
         {"slaves", "sentinel|slaves", 3, replicas},
         {0},
     };
     static const char *const help[] = {
+        "CKQUORUM <name>",
+        "    Checks whether this node reaches a majority of the voters.",
         "GET-MASTER-ADDR-BY-NAME <name>",
         "    Returns the address and port of a node that serves all keys.",
         "MASTER <name>",
         "    Describes that node.",
         "MASTERS",
         "    Returns a list with the same description.",
+        "MYID",
+        "    Returns the id of this node.",
+        "PENDING-SCRIPTS",
+        "    Returns nothing, because a failover runs no scripts.",
         "REPLICAS <name>",
         "    Describes all nodes, with their sentinel-replica-port. SLAVES does the same.",
         "SENTINELS <name>",
@@ -280,7 +327,7 @@ static bool is_asked_for(const struct request *rq, const char *section)
 
 void sentinel_info(struct exec *x, struct request *rq)
 {
-    char text[2 * OPTION_VALUE_MAX + 512];
+    char text[2 * OPTION_VALUE_MAX + 768];
     struct sight v;
     int len = 0;
 
@@ -293,6 +340,8 @@ void sentinel_info(struct exec *x, struct request *rq)
     if (is_asked_for(rq, "sentinel"))
         len += snprintf(text + len, sizeof text - (size_t)len,
                         "%s# Sentinel\r\nsentinel_masters:1\r\nsentinel_tilt:0\r\n"
+                        "sentinel_tilt_since_seconds:-1\r\nsentinel_running_scripts:0\r\n"
+                        "sentinel_scripts_queue_length:0\r\nsentinel_simulate_failure_flags:0\r\n"
                         "master0:name=%s,status=%s,address=%s:%d,slaves=%zu,sentinels=%zu\r\n",
                         len > 0 ? "\r\n" : "", x->options->sentinel_name, v.is_cut_off ? "odown" : "ok",
                         host_of(&v, v.master), v.master->ports.master, count(&v, is_replica),

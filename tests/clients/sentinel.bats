@@ -43,7 +43,7 @@ three_nodes()
 
 knows_all()
 {
-    REDISCLI_AUTH=ask redis-cli -p "$1" INFO sentinel | grep -q 'slaves=3,sentinels=3'
+    REDISCLI_AUTH=ask redis-cli -p "$1" INFO sentinel | grep -q 'status=ok,.*slaves=3,sentinels=3'
 }
 
 # begin ROLE TAG SENTINEL_PORT...: starts the four clients. Their keys are in the slot of TAG.
@@ -96,16 +96,21 @@ finish()
 }
 
 @test "Sentinel clients go on within 3 s after their node was killed" {
-    local tag=0 longest
+    local tag=0 longest port master=0
 
     three_nodes
-    until [ "$(holder_of "$tag")" != 0 ]; do # the keys of the killed node are lost, which is another matter
+    port=$(REDISCLI_AUTH=ask redis-cli -p "${ASK_PORTS[0]}" SENTINEL get-master-addr-by-name shop | tail -n 1)
+    until [ "${PORTS[master]}" = "$port" ]; do
+        master=$((master + 1))
+        [ "$master" -lt 3 ]
+    done
+    until [ "$(holder_of "$tag")" != "$master" ]; do # the keys of the killed node are lost, which is another matter
         tag=$((tag + 1))
     done
     begin master "$tag" "${ASK_PORTS[@]}"
-    [ "$(at 0 CLIENT LIST | grep -c "laddr=127.0.0.1:${PORTS[0]} .*cmd=[gs]et")" = 4 ]
-    kill -KILL "${PIDS[0]}"
-    eventually gone "${PIDS[0]}"
+    [ "$(at "$master" CLIENT LIST | grep -c "laddr=127.0.0.1:$port .*cmd=[gs]et")" = 4 ]
+    kill -KILL "${PIDS[master]}"
+    eventually gone "${PIDS[master]}"
     finish
     longest=$(sed -n 's/^longest_ms=//p' "$DIR"/client.* | sort -n | tail -n 1)
     [ "$longest" -lt $((3000 * SLOW)) ]

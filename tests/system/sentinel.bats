@@ -73,6 +73,30 @@ ask()
     [ "$(timeout 20 cat <&"$socket" | tr -d '\r' | paste -s -d ' ')" = '*3 $12 punsubscribe $1 * :0 +OK' ]
 }
 
+@test "sentinel-port takes what libraries and exporters send, and tracks no keys" {
+    local words line
+
+    start --requirepass data
+    is '+OK +OK +OK' ask "CLIENT TRACKING ON OPTIN" "CLIENT NO-EVICT ON" "CLIENT NO-TOUCH ON"
+    [[ $(ask "SENTINEL CKQUORUM mymaster") == '+OK 1 usable Sentinels.'* ]]
+    is '-ERR No such master with that name *0' ask "SENTINEL CKQUORUM other" "SENTINEL PENDING-SCRIPTS"
+    is "\$40 $(REDISCLI_AUTH=data info run_id)" ask "SENTINEL MYID"
+
+    # Inline requests have no limit of words, so this one is an array.
+    mapfile -t words < <(seq 100 163)
+    words=("*65" "\$9" SUBSCRIBE "${words[@]/#/$'$3\r\n'}")
+    [[ $(ask "${words[@]}") == *' subscribe $3 163 :64' ]]
+
+    exec {socket}<>"/dev/tcp/127.0.0.1/$ASK_PORT"
+    printf 'HELLO 3\r\nCLIENT TRACKING ON BCAST\r\n' >&"$socket"
+    until [ "${line:-}" = $'+OK\r' ]; do
+        read -r -t 20 line <&"$socket"
+    done
+    REDISCLI_AUTH=data cli SET secret value
+    printf 'QUIT\r\n' >&"$socket"
+    is +OK eval "timeout 20 cat <&$socket | tr -d '\r'"
+}
+
 @test "a running node with sentinel-port passes the check of its own configuration" {
     start
     "$CORRAL_BIN/corrald" --port "$PORT" --memcache-port 0 --sentinel-port "$ASK_PORT" \

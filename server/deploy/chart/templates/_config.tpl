@@ -53,6 +53,8 @@ cluster-preferred-endpoint-type hostname
 {{- end }}
 {{- if .Values.sentinel.enabled }}
 sentinel-port 26379
+# One Service leads to all sentinels, so they must give the same answer.
+sentinel-master common
 sentinel-name {{ .Values.sentinel.name | quote }}
 {{- end }}
 {{- with .Values.config }}
