@@ -32,10 +32,10 @@ class Bystanders(Callers):
 
     def note_homes(self, asked):
         nodes, homes = self.weather.nodes, self.incidents[-1].homes
-        ranges = nodes.ask(asked, "CLUSTER", "SLOTS") or []
+        ranges = nodes.holders(asked)
         for key in KEYS:
             slot = binascii.crc_hqx(key.encode(), 0) % 16384
-            homes[key].update(nodes.node_at(node[0]) for first, last, node, *_ in ranges if first <= slot <= last)
+            homes[key].update(k for first, last, k in ranges if first <= slot <= last)
 
     def overwrite(self, k):
         """Tries to give all keys a new value at node K. If that fails, a key may have either value."""

@@ -18,6 +18,7 @@ from quitters import Quitters
 from resting import Resting
 from rules import Rules
 from scans import Scans
+from sentinels import Sentinels
 from sessions import Sessions
 from tracking import Tracking
 from values import Values
@@ -27,6 +28,6 @@ from writes import Writes
 
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
-    Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes, LastCopies)}
-# Only for the seeds about kept keys
-SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes", "last_copies"]
+    Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes, LastCopies, Sentinels)}
+# Only for the seeds about kept keys, or with an option of their own
+SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes", "last_copies", "sentinels"]

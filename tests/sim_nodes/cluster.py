@@ -12,7 +12,8 @@ import subprocess
 
 import disk
 import world
-from machine import ADDRESS, connect
+from machine import ADDRESS, connect, now
+from sentinel_history import Life
 from workload import Client, Gone, PORT
 
 MEMCACHE_PORT = 11211
@@ -35,6 +36,7 @@ class Cluster:
         self.processes = {}    # of each node that runs: its number in the world, and the real process
         self.stopping = set()  # the nodes that have got SIGTERM
         self.exits = []        # the node and the exit code of each process that has ended, and whether it was told to
+        self.lives = []        # each process that was started
         self.has_replaced = False
         self.model = None      # its process
         ctypes.CDLL(None).personality(NO_RANDOM_ADDRESSES)
@@ -78,6 +80,15 @@ class Cluster:
             with contextlib.suppress(FileNotFoundError):
                 os.remove(self.vote_file(k) + ending)
         self.processes[k] = self.launch(k, self.options(k))
+        self.lives.append(Life(k, now()))
+
+    def life_of(self, k):
+        """Returns the index of the latest process of node K in `lives`."""
+        return max(at for at, life in enumerate(self.lives) if life.node == k)
+
+    def end_life(self, k):
+        life = self.lives[self.life_of(k)]
+        self.lives[self.life_of(k)] = life._replace(end=min(life.end, now()))
 
     def start_model(self):
         """Starts a single node that no step touches, and returns its address."""
@@ -123,11 +134,13 @@ class Cluster:
     def stop(self, k):
         if k in self.serving():
             self.stopping.add(k)
+            self.end_life(k)
             self.signal(k, signal.SIGTERM)
 
     def kill(self, k):
         if k in self.running():
             number, process = self.processes.pop(k)
+            self.end_life(k)
             self.stopping.discard(k)
             process.send_signal(KILL)
             process.wait()
@@ -195,10 +208,18 @@ class Cluster:
     def standby_of(self, k):
         return self.node_at(self.protection(k).get("heir", ""))
 
+    def ranges_in(self, text):
+        """Returns the first slot, the last slot and the node of each range in a reply like that of CLUSTER NODES."""
+        return [(int(span.partition("-")[0]), int(span.rpartition("-")[2]), self.node_at(words[1]))
+                for words in map(str.split, text.splitlines()) for span in words[8:]]
+
+    def holders(self, asked):
+        """Returns the ranges that are served now, as far as this node knows."""
+        return self.ranges_in(self.ask(asked, "CLUSTER", "HOLDERS") or "")
+
     def joint_node(self, asked=None):
         """Returns the node of slot 0, or None if the node that is asked knows none."""
-        slots = self.ask(asked or self.serving()[0], "CLUSTER", "SLOTS") or []
-        return next((self.node_at(node[0]) for first, _, node, *_ in slots if first == 0), None)
+        return next((k for first, _, k in self.holders(asked or self.serving()[0]) if first == 0), None)
 
     def have_met(self):
         """Returns true if all nodes are members of one cluster that serves. Keys may still be moving."""

@@ -15,7 +15,7 @@ import story
 from clients import WORKLOADS
 from cluster import MEMCACHE_PORT
 from connection import Connection
-from machine import ADDRESS, now, sleep
+from machine import now, sleep
 from plan import Plan
 from workload import PORT, Gone
 
@@ -104,7 +104,8 @@ class Scene:
 
     def keys_of(self, k, prefix="key:"):
         """Yields keys that node K serves now."""
-        slots = [range(first, last + 1) for first, last, node, *_ in self.ask(k, "CLUSTER", "SLOTS") if node[0] == ADDRESS % k]
+        slots = [range(first, last + 1) for first, last, node in self.nodes.ranges_in(self.ask(k, "CLUSTER", "HOLDERS"))
+                 if node == k]
         assert slots, "node %d serves no keys" % k
         for key in (prefix + str(n) for n in itertools.count()):
             if any(binascii.crc_hqx(key.encode(), 0) % 16384 in some for some in slots):

@@ -1,6 +1,7 @@
 """standby_plan.py - the plan of every fourth seed: a cluster with `keep` and `standby`, whose nodes crash."""
 import illness_steps  # noqa: F401
 import locks
+import sentinels
 import sessions
 import steps
 from loss_plan import LossPlan, is_about_losses
@@ -16,9 +17,10 @@ MORE_STEPS = ["crash_in_move"] * 3 + ["crash_of_joint_node", "flapping_network",
 
 
 def plan_of(seed):
-    if is_about_losses(seed):
-        return LossPlan(seed)
-    return StandbyPlan(seed) if is_about_standbys(seed) else VoterPlan(seed) if is_about_voters(seed) else Plan(seed)
+    kinds = (is_about_losses, LossPlan), (is_about_standbys, StandbyPlan), (is_about_voters, VoterPlan)
+    plan = next((kind for is_about, kind in kinds if is_about(seed)), Plan)(seed)
+    sentinels.switch_on(plan, may_add_step=type(plan) is Plan)
+    return plan
 
 
 def is_about_standbys(seed):

@@ -119,7 +119,7 @@ def crashed(w, k):
     """The kept keys must survive, whatever node K says."""
     how, reason = w.random.choice(WAYS), look(w, VICTIM, k)
     w.say("  node %d %s (%s)" % (k, how, reason))
-    with trouble(w, *[w.delays] * (how != "is killed")), failed(w, k, how):
+    with trouble(w, w.crashes if how == "is killed" else w.delays), failed(w, k, how):
         yield
 
 

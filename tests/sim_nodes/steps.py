@@ -59,6 +59,7 @@ class Weather:
         # Parts of `faulty` that must not lose keys which seldom change (resting_history.py):
         self.outages, self.covered_crashes = [], []
         self.survived = []    # the parts of `faulty` that lose no kept key, thanks to appendonly or a standby
+        self.crashes = []     # the parts of `faulty` in which nodes were only killed
         self.power_cuts = []  # their moments
         self.restarts = []  # the moments at which a single node was started again
         self.failing_syncs = []
@@ -332,7 +333,8 @@ def change_secret(w):
 @step(FAULTS)
 def kill(w):
     some = w.some(w.random.choice([1, 1, 1, 3]))
-    w.fault("nodes %s are dead" % some, lambda: [w.nodes.kill(k) for k in some], lambda: [w.start(k) for k in some], w.faulty)
+    w.fault("nodes %s are dead" % some, lambda: [w.nodes.kill(k) for k in some], lambda: [w.start(k) for k in some], w.faulty,
+            w.crashes)
 
 
 @step(FAULTS)

@@ -17,6 +17,7 @@ import page_history  # noqa: E402
 import protection_history  # noqa: E402
 import resting_history  # noqa: E402
 import rule_history  # noqa: E402
+import sentinel_history  # noqa: E402
 import session_history  # noqa: E402
 import value_history  # noqa: E402
 import watch_history  # noqa: E402
@@ -421,6 +422,44 @@ class LastCopies(Judge):
         self.finds("a loss of kept keys was not reported", self.check(miss(9), crashed=[1, 2], signs={"warning"}))
         self.finds("a loss was reported, but no key is lost", self.check(op(GET, 9, 1)))
         self.finds(None, self.check(op(GET, 9, 1), signs=set()))
+
+
+class Sentinels(Judge):
+    LIVES = [sentinel_history.Life(k, 0) for k in (1, 2, 3)]
+    RETURNED = [sentinel_history.Life(1, 0, 20), *LIVES[1:], sentinel_history.Life(1, 40)]
+
+    def check(self, *answers, lives=LIVES, faulty=(), unreachable=(), is_common=True, last=()):
+        """Each answer has a time, the node that was asked, and its master."""
+        def operations(some):
+            return [Operation("MASTER", "MASTER", named, time, time, OK, k, k - 1) for time, k, named in some]
+        return sentinel_history.check(operations(answers), operations(last), lives, faulty, unreachable, is_common)
+
+    def test_all_name_one_running_master(self):
+        self.finds(None, self.check((10, 1, 2), (10.1, 2, 2)))
+        self.finds("the nodes name different masters", self.check((10, 1, 1), (10.1, 2, 2)))
+        self.finds(None, self.check((10, 1, 1), (10.1, 2, 2), faulty=[(9, 11)]))
+        self.finds("the master does not run", self.check((30, 2, 1), lives=self.RETURNED))
+        self.finds("a node does not name itself", self.check((10, 1, 2), is_common=False))
+
+    def test_only_a_fault_excuses_no_master(self):
+        self.finds("a healthy node names no master", self.check((10, 1, None)))
+        self.finds(None, self.check((10, 1, None), faulty=[(1, 2)]))
+        self.finds("a healthy node names no master", self.check(last=[(10, 1, None)], faulty=[(1, 20)]))
+
+    def test_the_master_does_not_move_back(self):
+        failover = (19, 2, 1), (21, 2, 3), (40, 2, 3)
+        self.finds(None, self.check(*failover, lives=self.RETURNED))
+        self.finds("the master has moved without a reason", self.check(*failover, (41, 2, 1), lives=self.RETURNED))
+        self.finds(None, self.check(*failover, (41, 2, 1), lives=self.RETURNED, unreachable=[(39, 42)]))
+
+    def test_a_lonely_node_names_none(self):
+        lives = [sentinel_history.Life(1, 0, lonely_until=3)]
+        self.finds(None, self.check((2, 1, None), (5, 1, 1), lives=lives))
+        self.finds("a node that has never joined names a master", self.check((2, 1, 1), lives=lives))
+
+    def test_the_map_is_whole(self):
+        self.finds(None, sentinel_history.holes([op("SLOTS", 1, 16384)]))
+        self.finds("the map of slots has a hole", sentinel_history.holes([op("SLOTS", 1, 16368)]))
 
 
 class Protection(Judge):

@@ -31,7 +31,7 @@ def play(s):
             client = s.client(k)
             client("SELECT", 1)
             assert client.error("FLUSHDB").startswith("CLUSTERDOWN")
-        ranges = s.ask(1, "CLUSTER", "SLOTS") + s.ask(2, "CLUSTER", "SLOTS")
+        ranges = s.nodes.holders(1) + s.nodes.holders(2)
         transferred = [key for key in flushes.KEYS if has_node(ranges, key)]
         sleep(14)
     s.until_agreed(1, 2, 3)

@@ -2,7 +2,7 @@
 from machine import sleep
 from scenarios.common.sentinels import SENTINEL_PORT, listener, master, place, sentinel, switch, until_known
 
-SETUP = {"options": {"sentinel-port": SENTINEL_PORT}}
+SETUP = {"options": {"sentinel-port": SENTINEL_PORT, "sentinel-master": "itself"}}
 
 
 def play(s):

@@ -1,7 +1,7 @@
 """Each node names itself as master, and sends its subscribers to a living node after a freeze and before a planned stop."""
 from scenarios.common.sentinels import SENTINEL_PORT, listed, listener, master, place, switch, until_known
 
-SETUP = {"workers": 2, "options": {"sentinel-port": SENTINEL_PORT}}
+SETUP = {"workers": 2, "options": {"sentinel-port": SENTINEL_PORT, "sentinel-master": "itself"}}
 
 
 def play(s):

@@ -1,8 +1,7 @@
 """What the scenarios of sentinel-port share."""
 from machine import ADDRESS
+from sentinels import SENTINEL_PORT
 from workload import PORT
-
-SENTINEL_PORT = 26379
 
 
 def place(k, port=PORT):
@@ -18,6 +17,11 @@ def sentinel(s, k, *words, port=SENTINEL_PORT):
 
 def master(s, k):
     return sentinel(s, k, "get-master-addr-by-name")
+
+
+def agreed_master(s, *some):
+    """Waits until these nodes name the same one of them, and returns it."""
+    return s.until(lambda: next((k for k in some if all(master(s, other) == place(k) for other in some)), None), 5)
 
 
 def listed(s, k, what):
