@@ -126,6 +126,7 @@ static void follow_self(struct election *e, const struct election_state *state)
     e->own.is_fit = fit;
     if (state->has_quorum == e->has_quorum)
         return;
+    e->has_lost_quorum |= e->has_quorum;
     e->has_quorum = state->has_quorum;
     e->quorum_since = state->now;
     e->quorum_generation = e->own.generation;

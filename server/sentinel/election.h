@@ -69,7 +69,7 @@ static inline bool sentinel_node_takes_ballots(const struct sentinel_node *node)
 
 struct election {
     struct master_ballot own;
-    bool has_quorum;
+    bool has_quorum, has_lost_quorum; /* now; at any time before */
     instant quorum_since;
     uint64_t quorum_generation; /* of `own` at that time */
     bool is_current;            /* see rule 3 */

@@ -21,6 +21,7 @@ struct sentinel {
     uint64_t switches;
     struct sentinel_news {
         const char *channel;
+        bool is_after_exit; /* the former master has closed the connections of its clients */
         char text[SENTINEL_NEWS_MAX];
     } news[SENTINEL_NEWS_KEPT];
     uint64_t published;
@@ -39,8 +40,8 @@ bool sentinel_is_common(const struct server *server);
 
 /* ---- sentinel_news.c ---- */
 
-/* The caller must hold the lock. */
-void sentinel_publish(struct sentinel *s, const char *channel, const char *format, ...)
+/* The caller must hold the lock. Returns the message. */
+struct sentinel_news *sentinel_publish(struct sentinel *s, const char *channel, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Sends new messages to the subscribers of this worker. */
 void sentinel_deliver(struct worker *w, struct sentinel *s);

@@ -114,20 +114,30 @@ void sentinel_unsubscribe(struct exec *x, struct request *rq)
 
 /* ---- messages ---- */
 
-void sentinel_publish(struct sentinel *s, const char *channel, const char *format, ...)
+struct sentinel_news *sentinel_publish(struct sentinel *s, const char *channel, const char *format, ...)
 {
     struct sentinel_news *news = &s->news[s->published++ % SENTINEL_NEWS_KEPT];
     va_list args;
 
     news->channel = channel;
+    news->is_after_exit = false;
     va_start(args, format);
     vsnprintf(news->text, sizeof news->text, format, args);
     va_end(args);
+    return news;
 }
 
 static void put_word(struct out *out, struct slice word)
 {
     out_commit(out, resp_put_bulk(out_room(out, RESP_BULK_MAX(word.len)), word));
+}
+
+/* ioredis gives up for good if +switch-master arrives while it asks for the master. If it has lost its
+ * connection, it asks again and again anyway, and needs no message. */
+static bool would_harm(const struct session *s, const struct sentinel_news *news)
+{
+    return news->is_after_exit && s->lib_name != NULL &&
+           (strncmp(s->lib_name, "ioredis", 7) == 0 || strncmp(s->lib_name, "iovalkey", 8) == 0);
 }
 
 static void tell(struct conn *c, const struct sentinel_topic *t, const struct sentinel_news *news)
@@ -136,7 +146,7 @@ static void tell(struct conn *c, const struct sentinel_topic *t, const struct se
     struct out *out;
 
     if (!(t->is_pattern ? glob_matches(name_of(t), channel) : slice_equals(name_of(t), channel)) ||
-        (out = conn_push_buffer(c)) == NULL)
+        would_harm(&c->session, news) || (out = conn_push_buffer(c)) == NULL)
         return;
     out_commit(out, resp_put_push(out_room(out, RESP_HEADER_MAX), c->session.resp, t->is_pattern ? 4 : 3));
     put_word(out, slice_of(t->is_pattern ? "pmessage" : "message"));

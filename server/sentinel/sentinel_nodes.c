@@ -34,6 +34,11 @@ bool sentinel_is_common(const struct server *server)
     return server->options.sentinel_master == MASTER_COMMON;
 }
 
+static int64_t doubt_ms(struct server *server)
+{
+    return DOUBT_LEASES * (int64_t)option_live(&server->options, cluster_lease_ms);
+}
+
 /* ---- the master ---- */
 
 /* For `sentinel-master itself`. A node that stops names the next one in the list, so that the clients of
@@ -55,9 +60,12 @@ static const struct sentinel_node *self_or_next(struct server *server, const str
 
 static void publish_switch(struct server *server, struct sentinel *s, const struct sentinel_node *from)
 {
+    struct sentinel_news *news =
+        sentinel_publish(s, "+switch-master", "%s %s %d %s %d", server->options.sentinel_name, from->host,
+                         from->ports.master, s->master.host, s->master.ports.master);
+
+    news->is_after_exit = control_saw_refusal(server->control, &from->id, doubt_ms(server));
     s->switches++;
-    sentinel_publish(s, "+switch-master", "%s %s %d %s %d", server->options.sentinel_name, from->host,
-                     from->ports.master, s->master.host, s->master.ports.master);
     log_event(LOG_LEVEL_NOTICE, "sentinel_switch", "from=%s:%d to=%s:%d", from->host, from->ports.master,
               s->master.host, s->master.ports.master);
 }
@@ -277,14 +285,14 @@ static bool all_slots_are_served(const struct routes *r)
  * counts only if this node has had its quorum for some time. */
 static bool may_believe(struct worker *w, struct sentinel *s, const struct routes *r, bool has_quorum)
 {
-    int64_t doubt_ms = DOUBT_LEASES * (int64_t)option_live(w->exec.options, cluster_lease_ms);
     const struct election *e = &s->election;
+    bool is_steady =
+        e->has_quorum && (!e->has_lost_quorum || since(w->steady, e->quorum_since).ms >= doubt_ms(w->server));
 
     if (!misses_a_node(s, r->view))
         return true;
     return has_quorum &&
-           (all_slots_are_served(r) || (e->has_quorum && since(w->steady, e->quorum_since).ms >= doubt_ms &&
-                                        control_has_confirmed_failures(w->server->control)));
+           (all_slots_are_served(r) || (is_steady && control_has_confirmed_failures(w->server->control)));
 }
 
 /* Makes a new list. The caller must free the old one. Returns false if memory is short. */

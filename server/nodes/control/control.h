@@ -81,6 +81,8 @@ bool control_saw_failure(const struct control *control, int64_t within_ms);
  * them wait. */
 void control_vouch(struct control *control, const struct node_id *id);
 void control_link_refused(struct control *control, const struct node_id *id);
+/* Returns true if the last such report was about this node, and came within this time. */
+bool control_saw_refusal(struct control *control, const struct node_id *id, int64_t within_ms);
 /* Returns true if the node is a member and is not suspect, so it answers probes. */
 bool control_is_alive(struct control *control, const struct node_id *id);
 /* Reports that the workers have pulled all items of the granule from its source; see cluster.h. */

@@ -111,6 +111,8 @@ struct control {
     int eventfd;
     struct notice notices[NOTICES_MAX];
     size_t notice_count;
+    struct node_id refused; /* the last node that has closed or refused a data link, and when; 0: none */
+    int64_t refused_ms;
     _Atomic uint64_t pulled[GRANULES_MAX / 64];
     _Atomic uint64_t brought[GRANULES_MAX / 64]; /* the same for control_brought() */
     _Atomic bool has_flushed;

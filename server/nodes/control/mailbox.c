@@ -171,6 +171,17 @@ void control_vouch(struct control *c, const struct node_id *id)
 void control_link_refused(struct control *c, const struct node_id *id)
 {
     mailbox_put(c, &(struct notice){.kind = NOTICE_LINK_REFUSED, .id = *id});
+    LOCKED(&c->lock);
+    c->refused = *id;
+    c->refused_ms = clock_ticks_ms();
+}
+
+bool control_saw_refusal(struct control *c, const struct node_id *id, int64_t within_ms)
+{
+    LOCKED(&c->lock);
+
+    return c->refused_ms != 0 && node_id_equals(&c->refused, id) &&
+           clock_ticks_ms() - c->refused_ms < within_ms;
 }
 
 bool control_is_alive(struct control *c, const struct node_id *id)

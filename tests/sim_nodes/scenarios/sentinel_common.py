@@ -21,13 +21,13 @@ def play(s):
     first = agreed_master(s, 1, 2, 3)
     others = [k for k in (1, 2, 3) if k != first]
     listeners = {k: listener(s, k) for k in others}
-    sleep(6)
-    with s.within(1.5):  # the slots take longer
+    ioredis = listener(s, others[0], "ioredis")
+    with s.within(1):  # the slots take longer
         s.nodes.kill(first)
         switches = [switch(one) for one in listeners.values()]
     second = agreed_master(s, *others)
     assert switches == [(place(first), place(second))] * 2
-    returns(s, first, second, listeners.values())
+    returns(s, first, second, [*listeners.values(), ioredis])  # it is reconnecting, and must not be disturbed
 
     listeners[first] = listener(s, first)
     with s.within(0.5):

@@ -11,7 +11,7 @@ def play(s):
     for fault in (lambda k: s.cut([k])), s.frozen:
         old = agreed_master(s, 1, 2, 3)
         others = [k for k in (1, 2, 3) if k != old]
-        at_old, at_other = listener(s, old), listener(s, others[0])
+        at_old, at_other = listener(s, old), listener(s, others[0], "ioredis")
         with fault(old):
             with s.within(3):
                 before, after = switch(at_other)

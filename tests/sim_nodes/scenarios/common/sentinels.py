@@ -33,8 +33,9 @@ def until_known(s, sentinels):
     s.until(lambda: all(len(listed(s, k, "replicas")) == len(sentinels) for k in sentinels))
 
 
-def listener(s, k):
+def listener(s, k, library="any"):
     client = s.client(k, SENTINEL_PORT)
+    assert client("CLIENT", "SETINFO", "LIB-NAME", library) == "OK"
     assert client("SUBSCRIBE", "+switch-master") == ["subscribe", "+switch-master", 1]
     return client
 
