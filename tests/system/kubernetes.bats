@@ -8,6 +8,7 @@ setup()
     CHART=$CORRAL_ROOT/server/deploy/chart
     EVERYTHING=(-f "$BATS_TEST_DIRNAME/kubernetes/everything.yaml")
     SINGLE=(--set 'replicas=1,appendonly=true,persistence.enabled=true,keep={job:*}')
+    BACKUPS=backup.enabled=true,backup.volume.persistentVolumeClaim.claimName=archive
     # helm and kubectl must not find a real cluster of the person who runs the tests.
     export KUBECONFIG=$BATS_TEST_TMPDIR/kubeconfig HOME=$BATS_TEST_TMPDIR
     unset KUBERNETES_SERVICE_HOST "${!HELM_@}"
@@ -75,7 +76,7 @@ spec:
 END
 }
 
-# Starts etcd, an API server and the controller of StatefulSets. The namespace shop allows only restricted pods.
+# Starts etcd, an API server and the controllers of StatefulSets and Jobs. The namespace shop allows only restricted pods.
 start_control_plane()
 {
     local port token=$RANDOM$RANDOM$RANDOM$RANDOM
@@ -102,7 +103,7 @@ END
     eventually curl -sf --noproxy '*' --cacert certificates/apiserver.crt -H "Authorization: Bearer $token" \
         "https://127.0.0.1:$((port + 2))/readyz"
     in_background kube-controller-manager --kubeconfig "$KUBECONFIG" --secure-port 0 --leader-elect=false \
-        --controllers statefulset,serviceaccount
+        --controllers statefulset,job,serviceaccount
     kubectl create namespace shop
     kubectl label namespace shop pod-security.kubernetes.io/enforce=restricted
     define_kind cert-manager.io Certificate
@@ -137,6 +138,13 @@ was_refused() # APP
     eventually was_refused lax-corral
     has_pods lax-corral 0
 
+    # The pods of the jobs are restricted, too, and no Service sends clients to them.
+    for task in backup restore; do
+        kubectl create job --warnings-as-errors --from="cronjob/cache-corral-$task" "$task-now"
+    done
+    eventually has_pods cache-corral-backup 2
+    has_pods cache-corral 3
+
     # A pod gets the zone of its machine.
     kubectl create -f - <<<'{"apiVersion": "v1", "kind": "Node",
         "metadata": {"name": "machine", "labels": {"topology.kubernetes.io/zone": "asia-northeast1-a"}}}'
@@ -158,7 +166,7 @@ was_refused() # APP
 }
 
 # bats test_tags=long
-@test "the pods of the chart serve all kinds of clients with TLS, and keep their keys when they are replaced" {
+@test "the pods of the chart serve all kinds of clients with TLS, keep their keys when they are replaced, and have backups" {
     wants helm
     render "${EVERYTHING[@]}" >objects.yaml
     run_pods everything objects.yaml
@@ -166,7 +174,8 @@ was_refused() # APP
 
 @test "the chart can admit clients without TLS, and demand certificates from the others" {
     wants helm
-    render --set replicas=1,tls.enabled=true,tls.issuer.name=ours,tls.allowPlain=true,tls.authClients=true >objects.yaml
+    render --set replicas=1,tls.enabled=true,tls.issuer.name=ours,tls.allowPlain=true,tls.authClients=true \
+        --set "keep={a*},$BACKUPS" >objects.yaml
     run_pods optional_tls objects.yaml
 }
 
@@ -204,7 +213,7 @@ END
     while IFS='|' read -r values reason; do
         run -1 render --set "$values"
         [[ $output == *"$reason"* ]] || { echo "$values: $output"; false; }
-    done <<'END'
+    done <<END
 replicas=2|two nodes stop serving
 replica=5|replica
 appendonly=true,persistence.enabled=true,keep={a*}|appendonly needs replicas: 1
@@ -214,6 +223,10 @@ tls.enabled=true|needs either
 tls.secret=mine|tls.enabled is false
 tls.enabled=true,tls.secret=mine,fullnameOverride=a-name-of-thirty-characters-ab|is too long
 monitoring.alerts=true|needs monitoring.serviceMonitor
+$BACKUPS|backup.enabled needs keep
+backup.enabled=true,keep={a*}|backup.volume must outlive
+$BACKUPS,keep={a*},password.secret=mine,password.key=a.conf|Set backup.password.secret
+$BACKUPS,keep={a*},backup.schedule=0 3 * * 0|raise backup.maxAgeSeconds
 END
 }
 

@@ -47,6 +47,35 @@ persistence:
   size: 8Gi
   storageClass: ""
 
+# A CronJob that writes the kept keys of all nodes into one file. This needs keep.
+backup:
+  enabled: false
+  schedule: "17 3 * * *"
+  # For example Europe/Berlin. If empty, the time zone of the control plane.
+  timeZone: ""
+  # After this time without a successful backup, `corral status` and an alert warn. Choose a little more than the
+  # longest gap in the schedule.
+  maxAgeSeconds: 93600
+  # A volume of yours, which only this release uses, for example {persistentVolumeClaim: {claimName: corral-backups}}.
+  # It needs room for history + 2 backups.
+  volume: {}
+  # How many backups stay on the volume.
+  history: 7
+  # The file that the restore job reads.
+  restoreFile: latest.corral
+  # The jobs log in with `password` above, unless you name another Secret. You must if its key ends in .conf.
+  user: ""
+  password:
+    secret: ""
+    key: password
+  # Further options of the program corral, for example ["--insecure"].
+  extraArgs: []
+  # The jobs also need three times the memory of your largest key.
+  resources:
+    requests: {cpu: 200m, memory: 128Mi}
+  podLabels: {}
+  podAnnotations: {}
+
 zones:
   # Spreads the pods over the zones, and tells each node its zone. The second needs Kubernetes 1.35.
   enabled: false

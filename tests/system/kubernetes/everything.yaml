@@ -4,6 +4,7 @@ standby: kept
 config: |
   maxclients 777
 persistence: {enabled: true, storageClass: fast}
+backup: {enabled: true, history: 2, timeZone: Asia/Tokyo, volume: {persistentVolumeClaim: {claimName: archive}}}
 zones: {enabled: true}
 tls:
   enabled: true

@@ -1,4 +1,5 @@
-"""Runs the pods of a rendered StatefulSet, as far as a test needs it. It must run as root, in namespaces of its own.
+"""Runs the pods of a rendered StatefulSet and of its CronJobs, as far as a test needs it. It must run as root, in
+namespaces of its own.
 
 Each pod gets its own network, a read-only root, its volumes, its variables, its user, and the image's command.
 """
@@ -13,6 +14,7 @@ from pathlib import Path
 import yaml
 
 NAMESPACE = "shop"
+PATH = "/programs:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 def sh(script):
@@ -77,41 +79,43 @@ class Kubelet:
             return {item["path"]: data[item["key"]] for item in secret["items"]} if "items" in secret else data
         return {}
 
-    def volume(self, pod, name):
+    def volume(self, spec, pod, name):
         claims = [claim["metadata"]["name"] for claim in self.set["spec"].get("volumeClaimTemplates", [])]
-        source = {} if name in claims else next(one for one in self.spec["volumes"] if one["name"] == name)
+        source = {} if name in claims else next(one for one in spec["volumes"] if one["name"] == name)
+        if "persistentVolumeClaim" in source:
+            claims, pod = [name], source["persistentVolumeClaim"]["claimName"]
         folder = self.folder / (f"{name}-{pod}" if name in claims else f"{name}-start{self.starts}")
         folder.mkdir(exist_ok=True)
-        os.chown(folder, 0, self.spec["securityContext"]["fsGroup"])
+        os.chown(folder, 0, spec["securityContext"]["fsGroup"])
         folder.chmod(0o2775 if name in claims else 0o2777 if "emptyDir" in source else 0o2755)
         for file, text in self.files_of(source).items():
             (folder / file).write_text(text)
             (folder / file).chmod((source.get("projected") or source.get("secret") or {}).get("defaultMode", 0o644))
         return folder
 
-    def variables(self, pod):
-        fields = {"status.podIP": self.addresses[pod], "metadata.name": f"{self.name}-{pod}",
+    def variables(self, container, pod):
+        fields = {"status.podIP": self.addresses.get(pod), "metadata.name": f"{self.name}-{pod}",
                   "metadata.labels['topology.kubernetes.io/zone']": "asia-northeast1-" + "abc"[pod % 3]}
-        sources = {one["name"]: one["valueFrom"] for one in self.container["env"]}
+        sources = {one["name"]: one["valueFrom"] for one in container["env"]}
         return {name: fields[source["fieldRef"]["fieldPath"]] if "fieldRef" in source
                 else self.secrets[source["secretKeyRef"]["name"]][source["secretKeyRef"]["key"]]
                 for name, source in sources.items()}
 
-    def start(self, pod):
-        """As in Kubernetes, each new pod has a new address."""
+    def create(self, spec, pod):
+        """Returns the address of a new pod, and the words that run a program in it."""
+        container, = spec["containers"]
         self.starts += 1
         net, root = f"pod{self.starts}", self.folder / f"root{self.starts}"
-        self.addresses[pod] = f"10.9.0.{self.starts}"
-        self.write_hosts()
+        address, ids = f"10.9.0.{self.starts}", spec["securityContext"]
         sh(f"""ip netns add {net}
                ip link add {net} master pods up type veth peer name eth0 netns {net}
-               ip -n {net} address add {self.addresses[pod]}/24 dev eth0
+               ip -n {net} address add {address}/24 dev eth0
                ip -n {net} link set eth0 up
                ip -n {net} link set lo up""")
         mounts = {"/usr": "/usr", "/dev": "/dev", "/proc": "/proc", "/etc/hosts": self.hosts,
                   "/programs": os.environ["CORRAL_BIN"]}
-        for mount in self.container["volumeMounts"]:
-            mounts[mount["mountPath"]] = self.volume(pod, mount["name"]) / mount.get("subPath", "")
+        for mount in container["volumeMounts"]:
+            mounts[mount["mountPath"]] = self.volume(spec, pod, mount["name"]) / mount.get("subPath", "")
         for target, source in mounts.items():
             place = root / target[1:]
             place.parent.mkdir(parents=True, exist_ok=True)
@@ -120,21 +124,32 @@ class Kubelet:
         for link in ("lib", "lib64"):
             (root / link).symlink_to("usr/" + link)
         (root / "etc/nsswitch.conf").write_text("hosts: files\n")
+        # The root belongs to root, so the pod's user can write only to volumes.
+        return address, ["ip", "netns", "exec", net, "chroot", f"--userspec={ids['runAsUser']}:{ids['runAsGroup']}",
+                         f"--groups={ids['fsGroup']}", root, "env", "-C", container["workingDir"]]
 
+    def start(self, pod):
+        """As in Kubernetes, each new pod has a new address."""
+        self.addresses[pod], self.containers[pod] = self.create(self.spec, pod)
+        self.write_hosts()
         containerfile = Path(os.environ["CORRAL_ROOT"], "server/deploy/Containerfile").read_text()
         program, *words = yaml.safe_load(re.search(r"^ENTRYPOINT (.*)", containerfile, re.M)[1])
-        variables, ids = self.variables(pod), self.spec["securityContext"]
+        variables = self.variables(self.container, pod)
         words += [re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], word) for word in self.container["args"]]
         words += ["--maxmemory", "64mb", "--threads", "1"]  # in place of the container's limits
-        # The root belongs to root, so the pod's user can write only to volumes.
-        self.containers[pod] = ["ip", "netns", "exec", net, "chroot", f"--userspec={ids['runAsUser']}:{ids['runAsGroup']}",
-                                f"--groups={ids['fsGroup']}", root]
         self.processes[pod] = self.execute(pod, Path(program).name, *words)
 
     def execute(self, pod, program, *words):
-        return subprocess.Popen([*self.containers[pod], "env", "-C", self.container["workingDir"], "/programs/" + program,
-                                 *words],
-                                env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", **self.variables(pod)})
+        return subprocess.Popen([*self.containers[pod], program, *words],
+                                env={"PATH": PATH, **self.variables(self.container, pod)})
+
+    def run_job(self, name):
+        """Does what `kubectl create job --from=cronjob/NAME` does, and returns the exit code."""
+        spec = self.find("CronJob", name)["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+        container, = spec["containers"]
+        _, inside = self.create(spec, 0)
+        return subprocess.run([*inside, *container["command"], *container["args"]], timeout=120,
+                              env={"PATH": PATH, **self.variables(container, 0)}).returncode
 
     def probe(self, pod, kind):
         request = self.container[kind]["httpGet"]

@@ -94,6 +94,27 @@ def everything():
     k.start_all()
     eventually(has_all)
 
+    # The volume has room for two dated backups, and is full.
+    volume = k.folder / "backups-archive"
+    volume.mkdir()
+    for name in ("backup-20010101-000000.corral", "backup-20020101-000000.corral", "mine.corral"):
+        (volume / name).touch()
+    eventually(lambda: k.run_job(k.name + "-backup") == 0)
+    older, dated, *others = sorted(file.name for file in volume.iterdir())
+    assert (older, others) == ("backup-20020101-000000.corral", ["latest.corral", "mine.corral"])
+    assert (volume / dated).read_bytes() == (volume / "latest.corral").read_bytes()
+    for pod in k.pods:
+        assert client(k.host(pod), **tls).info("persistence")["backup_last_success_time"] > 0
+    assert client(service, **tls).config_get("backup-max-age") == {"backup-max-age": "93600"}
+    assert client(service, **tls).flushall()
+    assert k.run_job(k.name + "-restore") == 0
+    assert has_all()
+
+    # A job that fails removes no backup.
+    k.secrets["mine"]["word"] = "wrong"
+    assert k.run_job(k.name + "-backup") != 0
+    assert len(list(volume.iterdir())) == 4
+
 
 def optional_tls():
     password = k.secrets[k.name + "-auth"]["password"]
@@ -103,6 +124,7 @@ def optional_tls():
     assert client(service, password).ping()
     assert client(service, password, ssl_certfile=trusted, ssl_keyfile=str(k.folder / "tls.key"), **tls).ping()
     assert refuses(client(service, password, **tls).ping, (redis.ConnectionError, ssl.SSLError))
+    assert k.run_job(k.name + "-backup") == 0
 
 
 def single():

@@ -31,6 +31,9 @@ appendonly yes
 appendfsync {{ . }}
 {{- end }}
 {{- end }}
+{{- if include "corral.hasBackups" . }}
+backup-max-age {{ int .Values.backup.maxAgeSeconds }}
+{{- end }}
 {{- if $tls.enabled }}
 {{- if $tls.allowPlain }}
 # While there is a port for TLS, the usual ports accept clients with and without it.

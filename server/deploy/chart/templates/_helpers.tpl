@@ -19,6 +19,11 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if gt (int .Values.replicas) 1 }}yes{{ end -}}
 {{- end -}}
 
+{{/* Empty without backups. After `helm upgrade --reuse-values` of an older release, there is no value `backup`. */}}
+{{- define "corral.hasBackups" -}}
+{{- if (.Values.backup).enabled }}yes{{ end -}}
+{{- end -}}
+
 {{/* The Secret that the chart makes. Its name differs from that of the other objects, which a Secret of yours may have. */}}
 {{- define "corral.ownSecret" -}}
 {{ include "corral.name" . }}-auth
@@ -54,6 +59,29 @@ replica: 26479
 {{- end -}}
 {{- end -}}
 
+{{- define "corral.checkBackups" -}}
+{{- $backup := .Values.backup }}
+{{- if not $backup.schedule }}
+{{- fail "backup lacks its defaults. Upgrade with --reset-then-reuse-values instead of --reuse-values" }}
+{{- end }}
+{{- if not (or .Values.keep (regexMatch "(?m)^ *(keep|include) " .Values.config) (hasSuffix ".conf" .Values.password.key)) }}
+{{- fail "backup.enabled needs keep, because a backup has only kept keys" }}
+{{- end }}
+{{- if or (not $backup.volume) (hasKey $backup.volume "emptyDir") (hasKey $backup.volume "ephemeral") }}
+{{- fail "backup.volume must outlive the job, for example backup.volume.persistentVolumeClaim.claimName=corral-backups" }}
+{{- end }}
+{{- if and (hasSuffix ".conf" .Values.password.key) (not $backup.password.secret) }}
+{{- fail "the jobs cannot take their password from a .conf. Set backup.password.secret" }}
+{{- end }}
+{{- $isDaily := regexMatch "^(@(hourly|daily|midnight)|[^ ]+ +[^ ]+( +[*?]){3})$" (trim $backup.schedule) }}
+{{- if and (not $isDaily) (le (int $backup.maxAgeSeconds) 93600) }}
+{{- fail "backup.schedule leaves out days, so raise backup.maxAgeSeconds above its longest gap" }}
+{{- end }}
+{{- if gt (len (include "corral.name" .)) 44 }}
+{{- fail "the names of the backup jobs are too long. Set a shorter fullnameOverride" }}
+{{- end }}
+{{- end -}}
+
 {{/* Refuses values with which the pods would not start, or would not do what the values say. */}}
 {{- define "corral.check" -}}
 {{- $name := include "corral.name" . }}
@@ -81,6 +109,9 @@ replica: 26479
 {{- $host := printf "%s-%d.%s" $name (sub .Values.replicas 1) (include "corral.podDomain" .) }}
 {{- if or (gt (len $name) 52) (and .Values.tls.enabled (gt (len $host) 63)) }}
 {{- fail (printf "the name %s is too long. Set a shorter fullnameOverride" $host) }}
+{{- end }}
+{{- if include "corral.hasBackups" . }}
+{{- include "corral.checkBackups" . }}
 {{- end }}
 {{- if and .Values.monitoring.alerts (not .Values.monitoring.serviceMonitor) }}
 {{- fail "monitoring.alerts needs monitoring.serviceMonitor" }}

@@ -19,6 +19,15 @@ spec:
         {{- range include "corral.clientPorts" . | fromYaml }}
         - port: {{ . }}
         {{- end }}
+    {{- if include "corral.hasBackups" . }}
+    - from:
+        - podSelector:
+            matchLabels: {app: {{ include "corral.name" . }}-backup}
+      ports:
+        {{- range include "corral.clientPorts" . | fromYaml }}
+        - port: {{ . }}
+        {{- end }}
+    {{- end }}
     {{- with .Values.networkPolicy.monitors }}
     - from: {{- toYaml . | nindent 8 }}
       ports:
