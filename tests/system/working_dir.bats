@@ -131,3 +131,19 @@ start_as_service() # [options]
     STARTED+=("$(cat pid)")
     is 1 cli GET k
 }
+
+@test "a node of a cluster keeps its id beside the nodes.conf of Redis, or in one that it has already written" {
+    start_cluster 1 --cluster-config-file nodes.conf
+    id=$(at 0 CLUSTER MYID)
+    stop_node "${PIDS[0]}"
+    [ ! -e nodes.conf ]
+    echo "$(printf %040d 7) :0@0 myself,master - 0 0 0 connected" | tee before >nodes.conf
+    start_member 0 --cluster-config-file nodes.conf
+    is "$id" at 0 CLUSTER MYID
+    stop_node "${PIDS[0]}"
+    cmp nodes.conf before
+    mv nodes.conf.corral nodes.conf
+    start_member 0 --cluster-config-file nodes.conf
+    is "$id" at 0 CLUSTER MYID
+    [ ! -e nodes.conf.corral ]
+}

@@ -1,9 +1,12 @@
 /* node_identity.c - the id of this node, its number of starts, and the addresses that the state file keeps.
  */
+#include <errno.h>
+#include <fnmatch.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "server/nodes/control/control_inside.h"
 
@@ -42,6 +45,25 @@ uint64_t self_frames_begin_at(const struct control *c)
     return now > boots ? now : boots;
 }
 
+/* A redis.conf names nodes.conf or nodes-6379.conf, and Redis does not start if that file has another format.
+ * Returns false if an earlier version has already written it, because the node needs its id and its votes. */
+static bool belongs_to_redis(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    char line[NODE_ID_TEXT + 1] = "", votes[PATH_MAX];
+    FILE *file;
+
+    snprintf(votes, sizeof votes, "%s.votes", path);
+    if (fnmatch("nodes*.conf", slash != NULL ? slash + 1 : path, 0) != 0 || access(votes, F_OK) == 0)
+        return false;
+    if ((file = fopen(path, "re")) == NULL)
+        return errno == ENOENT;
+    if (fgets(line, sizeof line, file) == NULL)
+        line[0] = '\0';
+    fclose(file);
+    return line[strspn(line, "0123456789abcdef")] == '\0'; /* each line of Redis begins with an id */
+}
+
 /* systemd names the folder in which a service may keep its files. */
 static void find_path(struct control *c)
 {
@@ -49,7 +71,8 @@ static void find_path(struct control *c)
     int len = folder != NULL ? (int)strcspn(folder, ":") : 0;
 
     if (chosen[0] != '\0')
-        snprintf(c->state_path, sizeof c->state_path, "%s", chosen);
+        snprintf(c->state_path, sizeof c->state_path, "%s%s", chosen,
+                 belongs_to_redis(chosen) ? ".corral" : "");
     else if (len > 0)
         snprintf(c->state_path, sizeof c->state_path, "%.*s/cluster-%d.state", len, folder,
                  c->place.told.port);
