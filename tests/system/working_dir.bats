@@ -122,14 +122,16 @@ start_as_service() # [options]
     not grep save-file <(corral status)
 }
 
+# A node that changes its user cannot start itself again, so the tool does it.
 @test "corral restart finds the configuration of a command that begins with redis-server" {
-    echo 'save-file items' >redis.conf
+    [ "$(id -u)" = 0 ] || skip "only root can start a node that changes its user"
+    printf '%s\n' 'maxclients 77' 'dir /' >redis.conf
     NODE_FILE=(redis-server redis.conf)
-    start_node --pidfile "$HERE/pid"
-    is OK cli SET k 1
+    start_node --user nobody
     corral restart --all
-    STARTED+=("$(cat pid)")
-    is 1 cli GET k
+    STARTED+=("$(info process_id)")
+    [ "${STARTED[-1]}" != "$PID" ]
+    is 77 option maxclients
 }
 
 @test "a node of a cluster keeps its id beside the nodes.conf of Redis, or in one that it has already written" {
