@@ -3,6 +3,7 @@
 #include "server/tool/backup_tool.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -451,6 +452,12 @@ int do_backup(struct node *node, int argc, char **argv)
     if (path == NULL) {
         fprintf(stderr,
                 "corral: backup needs the name of a file, for example: corral backup backup.corral\n");
+        return 1;
+    }
+    if (fnmatch("*.rdb", path, 0) == 0 || fnmatch("*.aof", path, 0) == 0) {
+        fprintf(stderr,
+                "corral: backup: Redis would take this file for its own, and refuse to start. Choose a "
+                "name that ends in .corral\n");
         return 1;
     }
     signal(SIGPIPE, SIG_IGN);

@@ -93,6 +93,8 @@ start_as_service() # [options]
         is "$name.corral" option dbfilename
         corral restore --check "$(option dir)/$(option dbfilename)" | grep '^1 keys'
         corral status | grep "^warning   dbfilename: backups go to $name.corral"
+        run -1 corral backup "$name"
+        [[ $output == *"ends in .corral" ]]
         # Version 0.2.0 has written its backups under this name.
         mv "$name.corral" "$name"
         is OK cli SAVE
