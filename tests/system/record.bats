@@ -127,6 +127,18 @@ delete last@2 0 0' rows
     is 3 fact nodes
 }
 
+@test "the reads that near copies answer are counted, too" {
+    start_cluster 2
+    at 0 SET hot v
+    start_recording "127.0.0.1:$PORT"
+    printf 'GET hot\r\n%.0s' {1..3000} >reads
+    for node in 0 1; do at "$node" --pipe <reads; done
+    [ "$({ at 0 INFO && at 1 INFO; } | grep -c '^cluster_near_hits:[1-9]')" = 1 ]
+    at 0 DEL hot
+    stop_recording delete
+    is 6000 fact reads
+}
+
 @test "keys that are only read are looked up once, and the server counts no misses for that" {
     start_node
     cli SET old "$(printf '%05000d' 1)" EX 1000

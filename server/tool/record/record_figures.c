@@ -55,7 +55,7 @@ static void read_info(const redisReply *info, struct record_figures *f)
 
     *f = (struct record_figures){.hits = figure(info, "keyspace_hits"),
                                  .misses = figure(info, "keyspace_misses"),
-                                 .near_hits = figure(info, "near_hits"),
+                                 .near_hits = figure(info, "cluster_near_hits"),
                                  .commands = figure(info, "total_commands_processed"),
                                  .cpu_seconds = figure(info, "used_cpu_user") + figure(info, "used_cpu_sys"),
                                  .evicted = figure(info, "evicted_keys"),
