@@ -127,6 +127,9 @@ struct command {
      * queues. */
     bool consumes;
     bool leases; /* its reply may contain a lease */
+    /* It adds to a list, stream or sorted set. Other clients may take this as a sign that the client's
+     * earlier writes are done; see request/round.h. */
+    bool pushes;
     enum command_asks asks;
     enum command_writes writes;
     /* Returns the flags for these arguments. */

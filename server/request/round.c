@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
+#include "server/herd/places.h"
 #include "server/herd/protect.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
@@ -17,6 +18,7 @@ enum { BUNDLED_BYTES = 4096 /* a longer request is sent by itself, because the s
 struct step {
     uint64_t hash;           /* of its key */
     uint16_t node;           /* that served the key at this moment */
+    bool is_open_write;      /* it is a write, and may not have been executed yet */
     struct forward *forward; /* NULL unless the request is for another node and has no reply yet */
 };
 
@@ -35,7 +37,8 @@ struct round {
      * a bundle. `own` gets them in the end. */
     size_t mark;
     struct ask *own;
-    bool runs; /* see rule 3 */
+    struct ask *deferred; /* shared by the deferred requests */
+    bool runs;            /* see rule 3 */
 };
 
 /* Properties of all requests with the same command and the same number of words. Most pipelines consist of
@@ -45,6 +48,7 @@ struct kind {
     bool again;   /* the next such request is like this one, and its key is e->key */
     bool quick;   /* they may be bundled */
     bool repeats; /* they may be executed twice */
+    bool pushes;  /* see rule 4 */
     bool blocks;  /* they may wait for an element, unlike GETLEASE (WRITES_TIME), which waits like GET */
 };
 
@@ -73,10 +77,23 @@ static inline const struct step *last_with_key(const struct round *r, const stru
     return NULL;
 }
 
-static inline void add_step(struct round *r, const struct key *key, uint16_t node)
+static inline void add_step(struct round *r, const struct key *key, uint16_t node, const struct kind *kind)
 {
-    r->steps[r->steps_len++] = (struct step){key->hash, node, NULL};
+    r->steps[r->steps_len++] = (struct step){key->hash, node, kind->flags & CMD_WRITE, NULL};
     r->hashes |= (uint64_t)1 << key->hash % 64;
+}
+
+/* Returns true if the request of the last step could be executed before an earlier write of another key. The
+ * writes in `bundle` do not count; it may be NULL. */
+static bool may_overtake_write(const struct round *r, const struct ask *bundle)
+{
+    const struct step *last = &r->steps[r->steps_len - 1];
+
+    for (const struct step *s = r->steps; s < last; s++) {
+        if (s->is_open_write && s->hash != last->hash && (s->forward == NULL || s->forward->ask != bundle))
+            return true;
+    }
+    return false;
 }
 
 /* ---- replies of this node ---- */
@@ -119,10 +136,15 @@ static bool run_here(struct round *r, struct entry *e, const struct kind *kind)
     if (!kind->quick || !(kind->flags & (kind->flags & CMD_WRITE ? CMD_REPEATS : CMD_LASTS)) ||
         x->turn_bytes == 0 || ((e->command->flags & CMD_SHOWS) && e->command->writes == WRITES_TIME))
         return false;
+    if (kind->pushes && may_overtake_write(r, NULL))
+        return false;
     at = begin_own(x->out);
     x->first_key = e->key;
     x->backing = NULL;
-    return end_own(r, e, at, pins, stages_run_at_once(x, e, r->modes));
+    if (!end_own(r, e, at, pins, stages_run_at_once(x, e, r->modes)))
+        return false;
+    r->steps[r->steps_len - 1].is_open_write = false;
+    return true;
 }
 
 static bool give_copy(struct round *r, const struct entry *e, struct slice copy, const struct near_read *read)
@@ -181,6 +203,11 @@ static bool takes_bundles(const struct exec *x, uint16_t node)
                       x->session->dialect == DIALECT_RESP ? PEER_KNOWS_BUNDLES : PEER_KNOWS_TEXT_BUNDLES);
 }
 
+static bool fits_bundle(const struct exec *x, const struct entry *e, const struct kind *kind)
+{
+    return kind->quick && x->session->modes == 0 && e->end - e->begin <= BUNDLED_BYTES;
+}
+
 static bool is_sent(const struct round *r, const struct forward *f)
 {
     return f < &r->x->session->queue->of[r->sent];
@@ -199,7 +226,7 @@ static bool send_alone(struct round *r, struct forward *f, const struct entry *e
 {
     f->nth = 0;
     send_bundles(r); /* the node gets the requests in their order */
-    if (before == NULL || may_be_followed(before))
+    if ((before == NULL || may_be_followed(before)) && !(e->command->pushes && may_overtake_write(r, NULL)))
         forward_send(r->x, f, e, key, before != NULL ? PEER_FOLLOWS : 0);
     return f->ask->state == ASK_SENT;
 }
@@ -222,8 +249,8 @@ static bool send(struct round *r, const struct entry *e, const struct key *key, 
         return false;
     if (!kind->quick || read->ticket != 0 || protect_on(x))
         notes = forward_prepare(x, e, key, read);
-    bundled = kind->quick && !follows && x->session->modes == 0 && e->end - e->begin <= BUNDLED_BYTES &&
-              (notes == NULL || !notes->has_miss) && (a != NULL || takes_bundles(x, node));
+    bundled = fits_bundle(x, e, kind) && !follows && (notes == NULL || !notes->has_miss) &&
+              (a != NULL || takes_bundles(x, node));
     if (bundled && a != NULL) {
         a->users++;
         a->repeats &= kind->repeats;
@@ -250,6 +277,40 @@ static bool send(struct round *r, const struct entry *e, const struct key *key, 
     return true;
 }
 
+/* Returns true if the request of the last step has to be deferred. */
+static inline bool has_to_wait(const struct round *r, const struct entry *e, const struct kind *kind,
+                               const struct forward *before)
+{
+    uint16_t node = r->steps[r->steps_len - 1].node;
+
+    if (before != NULL && before->is_deferred)
+        return true;
+    return kind->pushes && may_overtake_write(r, fits_bundle(r->x, e, kind) ? bundle_for(r, node) : NULL);
+}
+
+/* Reserves a place in the queue for the request of the last step. Returns false if the round has to end
+ * before it. */
+static bool defer(struct round *r, const struct entry *e, const struct kind *kind, struct forward *before)
+{
+    struct step *step = &r->steps[r->steps_len - 1];
+    struct forward *f;
+
+    if (!fits_bundle(r->x, e, kind))
+        return false;
+    CHECK(r->x->session->queue != NULL); /* the first request of a round has nothing to wait for */
+    if (r->deferred != NULL)
+        r->deferred->users++;
+    else if ((r->deferred = queue_ask(r->x)) != NULL)
+        r->deferred->node = ROUTE_NOBODY;
+    if ((f = step->forward = add(r, e, r->deferred)) == NULL)
+        return false;
+    f->is_deferred = true;
+    f->writes = kind->flags & CMD_WRITE;
+    if (before != NULL)
+        before->next_of_key = (uint8_t)(f - before);
+    return true;
+}
+
 /* ---- the round ---- */
 
 /* Returns the key of a request that may be handled before its turn. Otherwise, the key has no data. */
@@ -269,6 +330,7 @@ static inline struct key examine(const struct exec *x, const struct entry *e, st
     key = entry_key(x, e, room);
     kind->flags = command_flags(c, &e->request);
     kind->blocks = (kind->flags & CMD_BLOCKING) && c->writes != WRITES_TIME;
+    kind->pushes = c->pushes;
     kind->repeats = forward_repeats(x, kind->flags);
     kind->quick =
         (kind->flags & (CMD_FAST | CMD_BRIEF)) && !(c->flags & CMD_BLOCKING) && key.data == e->key.data;
@@ -303,7 +365,7 @@ static bool look_through(struct round *r, struct entry *e)
         /* Another worker may have moved the key to the joint node or back. */
         if ((last = last_with_key(r, &key)) != NULL && last->node != node)
             break;
-        add_step(r, &key, node);
+        add_step(r, &key, node, &kind);
         if (node == ROUTE_HERE) {
             r->runs = r->runs && run_here(r, e, &kind);
             if (kind.blocks)
@@ -311,6 +373,11 @@ static bool look_through(struct round *r, struct entry *e)
             continue;
         }
         before = last != NULL ? last->forward : NULL;
+        if (has_to_wait(r, e, &kind, before)) {
+            if (!defer(r, e, &kind, before))
+                break;
+            continue;
+        }
         if (kind.flags & CMD_LASTS)
             copy = near_find(x, e, &key, node, &read);
         if (copy.data != NULL && e == first)
@@ -344,7 +411,7 @@ bool round_run(struct exec *x, struct entry *e, unsigned modes)
     r.bundles_len = r.steps_len = r.sent = 0;
     r.hashes = 0;
     r.mark = out_mark(x->out);
-    r.own = NULL;
+    r.own = r.deferred = NULL;
     r.runs =
         modes == SERVER_CLUSTER && x->server->standby == NULL && s->outcome == PARK_FRESH && !protect_on(x);
     if (look_through(&r, e))
@@ -359,4 +426,83 @@ bool round_run(struct exec *x, struct entry *e, unsigned modes)
     x->first_key = first_key;
     session_doing(s, doing);
     return false;
+}
+
+/* ---- deferred requests ---- */
+
+/* Such a request cannot be bundled; see struct forward_notes. */
+static bool may_need_miss_notes(struct exec *x, const struct entry *e)
+{
+    return protect_on(x) && ((e->command->flags & CMD_ASKS_LATE) ||
+                             misses_find(x->session, e->key.hash, places_owner(x)) != NULL);
+}
+
+/* Finds the deferred requests for the node of `e` that need not wait any longer, because all other requests
+ * before them have their replies. Sets r->entries for them, and returns their number. */
+static unsigned find_ready(struct round *r, struct entry *e, uint16_t node)
+{
+    const struct session *s = r->x->session;
+    const struct queue *q = s->queue;
+    unsigned n = 0;
+
+    for (unsigned i = q->at; i < q->len && e < r->end && q->of[i].ends == queue_place(s, e->end); i++, e++) {
+        const struct forward *f = &q->of[i];
+
+        if (!f->is_deferred && !queue_has_reply(f))
+            break;
+        if (!f->is_deferred)
+            continue;
+        if (e->key.data == NULL || key_holder(r->x->worker, &e->key, entry_slot(e)) != node ||
+            may_need_miss_notes(r->x, e))
+            break;
+        r->entries[i] = e;
+        n++;
+    }
+    return n;
+}
+
+/* Puts the first `n` deferred requests into the bundle. */
+static void fill_bundle(struct round *r, struct ask *bundle, unsigned n)
+{
+    struct exec *x = r->x;
+    struct queue *q = x->session->queue;
+
+    bundle->users = 0;
+    bundle->repeats = true;
+    for (struct forward *f = &q->of[q->at]; bundle->users < n; f++) {
+        const struct entry *e = r->entries[f - q->of];
+
+        if (!f->is_deferred)
+            continue;
+        ask_release(f->ask);
+        f->ask = bundle;
+        f->nth = ++bundle->users;
+        f->is_deferred = false;
+        bundle->repeats &= forward_repeats(x, command_flags(e->command, &e->request));
+        if (f->writes && x->server->standby != NULL)
+            protection_news_note_write(x, bundle->node);
+    }
+}
+
+void round_resume(struct exec *x, struct entry *e)
+{
+    struct session *s = x->session;
+    const struct batch *b = x->worker->batch;
+    struct round r = {.x = x, .end = b->entries + b->len, .sent = s->queue->at};
+    uint16_t node = ROUTE_NOBODY;
+    struct ask *bundle;
+    unsigned n;
+
+    if (queue_first(s)->ends != queue_place(s, e->end))
+        return;
+    if (e->key.data != NULL && queue_is_plain(x, 0))
+        node = key_holder(x->worker, &e->key, entry_slot(e));
+    if (node >= ROUTE_HERE || detour_to(x->worker, node, 0) != node || !takes_bundles(x, node) ||
+        (n = find_ready(&r, e, node)) < 2 || (bundle = queue_ask(x)) == NULL) {
+        queue_pop(s);
+        return;
+    }
+    bundle->node = node;
+    fill_bundle(&r, bundle, n);
+    send_bundle(&r, bundle);
 }

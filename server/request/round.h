@@ -16,7 +16,12 @@
  * moved in between. Only quick requests are bundled, and none in memcached's binary protocol.
  * 3. This node executes only quick requests that no stage concerns, and only until it has to leave one for
  *    its turn. With standby copies, it executes none, because a reply may then depend on a change that other
- *    nodes must be told first (net/withheld.h). */
+ *    nodes must be told first (net/withheld.h).
+ * 4. A push to a list, stream or sorted set is executed after the client's earlier writes, because a worker
+ *    that gets the id of a job expects its data to exist. If these writes are in the bundle of the push, the
+ *    other node keeps this order. Otherwise the push is *deferred*, and so are later requests for its key.
+ * The round goes on with other keys. At the turn of the first deferred request, those that need not wait any
+ *    longer leave in one bundle. PUBLISH has no key, so rule 1 gives it the same order. */
 #ifndef CORRAL_ROUND_H
 #define CORRAL_ROUND_H
 
@@ -26,5 +31,8 @@
  * has the key, the request may be the first one in the queue afterwards. Returns true if a near copy has
  * answered it instead. `modes` is what stages_modes() has returned. */
 bool round_run(struct exec *x, struct entry *e, unsigned modes);
+/* Call it when the first request of the client's queue was deferred. If `e` is that request, it is under way
+ * afterwards, or has left the queue. */
+void round_resume(struct exec *x, struct entry *e);
 
 #endif

@@ -532,6 +532,10 @@ void stages_run(struct exec *x, struct entry *e, unsigned modes)
 {
     const struct forward *f = queue_first(x->session);
 
+    if (f != NULL && f->is_deferred) {
+        round_resume(x, e);
+        f = queue_first(x->session);
+    }
     modes = stages_modes(x, modes);
     /* a request that was sent to another node has its reply there, even if its key is here now */
     if ((f == NULL || f->ends > queue_place(x->session, e->end)) && stages_run_here(x, e, modes))

@@ -14,6 +14,7 @@ from last_copies import LastCopies
 from locks import Locks
 from news import News
 from protection import Protection
+from pushes import Pushes
 from quitters import Quitters
 from resting import Resting
 from rules import Rules
@@ -28,6 +29,7 @@ from writes import Writes
 
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
-    Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes, LastCopies, Sentinels)}
+    Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes, LastCopies, Sentinels,
+    Pushes)}
 # Only for the seeds about kept keys, or with an option of their own
 SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes", "last_copies", "sentinels"]

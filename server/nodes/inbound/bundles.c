@@ -8,6 +8,13 @@ enum {
         256 * 1024 /* if the replies have more bytes than this, the remaining requests are left out */
 };
 
+/* A request stays behind those for the same key, and a push also behind all writes. */
+static bool must_follow(const struct entry *e, const struct entry *earlier)
+{
+    return e->key.hash == earlier->key.hash ||
+           (e->command->pushes && earlier->command != NULL && (earlier->command->flags & CMD_WRITE));
+}
+
 /* Returns true if this request must not overtake another one of its client. `first` is the first one that was
  * left out. */
 static bool has_others_before(const struct worker *w, const struct inbound *h, unsigned first, unsigned i)
@@ -15,7 +22,7 @@ static bool has_others_before(const struct worker *w, const struct inbound *h, u
     const struct batch *b = w->batch;
     unsigned k = first;
 
-    while (k < i && (b->asked[k].status != PEER_ALONE || b->entries[k].key.hash != b->entries[i].key.hash))
+    while (k < i && (b->asked[k].status != PEER_ALONE || !must_follow(&b->entries[i], &b->entries[k])))
         k++;
     return k < i || inbound_has_line(&w->exec, h, &b->asked[i], &b->entries[i]);
 }

@@ -189,6 +189,20 @@ static inline enum call_end reply_to(const struct forward *f, struct slice *repl
     return part.data[0] == PEER_OK ? CALL_ANSWERED : call_end_of(part.data[0]);
 }
 
+bool queue_has_reply(const struct forward *f)
+{
+    const struct ask *a = f->ask;
+    struct slice left = a->left, part = {0};
+
+    if (a->state != ASK_ANSWERED)
+        return false;
+    for (unsigned nth = a->parts; nth < f->nth; nth++) {
+        if (!peer_next_part(&left, &part) || part.len == 0)
+            return false;
+    }
+    return part.len == 0 || part.data[0] == PEER_OK;
+}
+
 /* The request has ended without a reply. From now on, it has an ask of its own, unless memory is short. */
 static void leave_bundle(struct exec *x, struct forward *f, enum call_end end)
 {
@@ -215,6 +229,10 @@ struct forward *queue_find(struct exec *x, const struct entry *e)
 
     if (f == NULL || f->ask->state == ASK_SENT)
         return f;
+    if (f->is_deferred) {
+        queue_pop(x->session);
+        return NULL;
+    }
     end = f->ask->state == ASK_ANSWERED ? reply_to(f, &reply) : f->ask->end;
     if (f->nth != 0 && end != CALL_ANSWERED) {
         leave_bundle(x, f, end);

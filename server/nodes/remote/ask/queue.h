@@ -34,6 +34,8 @@ struct forward {
      * one may change the key. */
     uint8_t next_of_key;
     bool writes;
+    /* It was not sent, and only has its place reserved (rule 4 of request/round.h). Its ask is never used. */
+    bool is_deferred;
 };
 
 struct queue {
@@ -98,8 +100,10 @@ struct forward *queue_add_first(struct exec *x, const struct entry *e);
 /* ---- replies ---- */
 
 /* Returns the place of the client's next request, or NULL if it is not in the queue. If the request was in
- * a bundle and got no reply, it gets an ask of its own. */
+ * a bundle and got no reply, it gets an ask of its own. If it was deferred, it leaves the queue. */
 struct forward *queue_find(struct exec *x, const struct entry *e);
+/* Returns true if the reply to this request has arrived. It need not be the first one. */
+bool queue_has_reply(const struct forward *f);
 /* If the reply to the first request has arrived, appends it to the output, removes the request, and returns
  * true. */
 bool queue_give(struct exec *x);

@@ -1,0 +1,58 @@
+"""A pipeline stores the data of jobs and pushes their ids. No id is visible while a node delays the write of its data."""
+from machine import sleep
+from scenarios.common.near import borrow
+
+JOBS = 8
+PUSHES = [(lambda queue, job: ["RPUSH", queue, job], lambda queue: ["LLEN", queue]),
+          (lambda queue, job: ["ZADD", queue, 1, job], lambda queue: ["ZCARD", queue]),
+          (lambda queue, job: ["XADD", queue, "*", "job", job], lambda queue: ["XLEN", queue]),
+          (lambda queue, job: ["RPUSH", queue, job.ljust(5000)], lambda queue: ["LLEN", queue])]  # too long for a bundle
+
+
+def push_behind_paused_node(s, name, queue_node, push, length):
+    """The first job is at node 3, which is not paused. The client is at node 1."""
+    queue, client = s.key_of(queue_node, name), s.client(1)
+    jobs = [s.key_of(3, name + "job:"), *s.some_keys_of(2, JOBS - 1, name + "job:")]
+    assert s.ask(2, "CLIENT", "PAUSE", 10000, "WRITE") == "OK"
+    client.send(*(words for job in jobs for words in (["HSET", job, "data", 1], push(queue, job))), length(queue))
+    sleep(0.2)
+    assert s.ask(queue_node, *length(queue)) == 1
+    assert s.ask(2, "CLIENT", "UNPAUSE") == "OK"
+    assert [client.receive() for _ in range(2 * JOBS + 1)][-1] == JOBS
+
+
+def publish_behind_paused_node(s):
+    subscriber, client, key = s.client(1), s.client(1), s.key_of(2, "news:")
+    subscriber("SUBSCRIBE", "news")
+    assert s.ask(2, "CLIENT", "PAUSE", 200, "WRITE") == "OK"
+    client.send(["SET", key, "new"], ["PUBLISH", "news", key])
+    subscriber.receive()
+    assert s.ask(2, "GET", key) == "new"
+
+
+def push_behind_write_at_the_same_node(s):
+    """Both are in one bundle. The write has to wait until the near copies of its key have ended."""
+    job, queue, client = s.key_of(2, "same:job:"), s.key_of(2, "same:queue:"), s.client(1)
+    s.ask(1, "SET", job, "old")
+    borrow(s, 3, job)
+    with s.routes([(2, 3)], latency=0.05):
+        client.send(["SET", job, "new"], ["RPUSH", queue, job])
+        s.until(lambda: s.ask(2, "LLEN", queue) == 1, look=0.001)
+        assert s.ask(2, "GET", job) == "new"
+
+
+def many_jobs_share_round_trips(s):
+    queue, jobs = s.key_of(2, "bulk:"), ["bulk:job:%d" % n for n in range(160)]
+    with s.routes([(1, 2), (1, 3)], latency=0.01), s.within(len(jobs) / 4 * 0.01):
+        replies = s.pipeline(1, (words for job in jobs for words in (["HSET", job, "data", 1], ["RPUSH", queue, job])))
+    assert replies[1::2] == list(range(1, len(jobs) + 1))
+    assert s.ask(2, "LRANGE", queue, 0, -1) == jobs
+
+
+def play(s):
+    for number, (push, length) in enumerate(PUSHES):
+        for queue_node in 1, 3:
+            push_behind_paused_node(s, "%d:%d:" % (number, queue_node), queue_node, push, length)
+    publish_behind_paused_node(s)
+    push_behind_write_at_the_same_node(s)
+    many_jobs_share_round_trips(s)
