@@ -22,7 +22,7 @@ OPTIONS = {
     "pack": (0.2, ["yes", "no"]),
     "near-copies": (0.1, [0, 2]),
     "herd-protect": (0.15, ["no"]),
-    "cluster-transactions": (0.2, ["together"]),
+    "cluster-transactions": (0.2, ["together", "split"]),
     "cluster-handover-rate": (0.3, ["64kb", "1mb"]),
     "cluster-link-buffer": (0.1, ["64kb"]),
     "cluster-calls-max": (0.05, [16]),

@@ -1,6 +1,8 @@
 /* plan_transaction.c - decides which nodes execute a transaction. If one node has all its keys, that node
  * executes it without interruption, as this one would do. */
+#include "server/command/admission/kept_writes.h"
 #include "server/core/hooks.h"
+#include "server/herd/protect.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
@@ -59,22 +61,83 @@ static const char *refusal(struct exec *x, const struct transaction *t, const st
     return NULL;
 }
 
-enum { SPLIT, REFUSE, TOGETHER }; /* in the order in which the option cluster-transactions lists them */
+/* In the order in which the option cluster-transactions lists them. */
+enum { SPLIT_CACHE, SPLIT, REFUSE, TOGETHER };
 
 bool transactions_may_join(const struct exec *x)
 {
     return option_live(x->options, cluster_transactions) != REFUSE;
 }
 
-/* Returns true if the transaction only reads, replaces or deletes whole values, as applications do when they
- * fill a cache. Each node then does its part, which takes less than half of the time. */
-static bool fills_cache(const struct transaction *t)
+/* Returns true if the transaction only reads, replaces or deletes whole values. */
+static bool uses_whole_values(const struct transaction *t)
 {
     for (const struct queued *q = t->first; q != NULL; q = q->next) {
         if ((command_flags(q->command, &q->request) & CMD_WRITE) && q->command->writes == WRITES_OTHER)
             return false;
     }
     return true;
+}
+
+/* Returns true if this SET has an option that sets a TTL. */
+static bool sets_ttl(const struct queued *q)
+{
+    for (uint32_t i = 3; i < q->request.argc; i++) {
+        struct slice word = q->request.argv[i];
+
+        if (slice_is(word, "ex") || slice_is(word, "px") || slice_is(word, "exat") || slice_is(word, "pxat"))
+            return true;
+    }
+    return false;
+}
+
+/* Returns true if the transaction reads nothing, and stores values only with a TTL. Libraries fill a cache
+ * this way, and use MULTI only to send many commands at once. Some send SET, and then EXPIRE. */
+static bool fills_cache(const struct transaction *t)
+{
+    bool lacks_ttl = false, adds_ttl = false;
+
+    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+        if (command_flags(q->command, &q->request) & (CMD_READONLY | CMD_SHOWS))
+            return false;
+        lacks_ttl |= q->command->writes == WRITES_VALUE && !sets_ttl(q);
+        adds_ttl |= q->command->writes == WRITES_TIME;
+    }
+    return !lacks_ttl || adds_ttl;
+}
+
+static bool names_kept_key(const struct exec *x, const struct transaction *t)
+{
+    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+        if (request_names_kept_key(x, q->command, &q->request))
+            return true;
+    }
+    return false;
+}
+
+static bool names_key_with_rule(const struct exec *x, const struct transaction *t)
+{
+    for (const struct queued *q = t->first; protect_on(x) && q != NULL; q = q->next) {
+        struct key_words keys = command_keys(q->command, &q->request);
+
+        for (uint32_t k = 0; k < keys_count(keys); k++) {
+            if (protect_has_rule(x, q->request.argv[keys_word(keys, k)]))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Returns true if each node should execute its part, although the joint node could execute the whole. This
+ * takes less time and spreads the load, but other clients may see one part before another. A key with a rule
+ * of herd-protect has to stay at its node, because only that one recognises a stale set. */
+static bool prefers_split(const struct exec *x, const struct transaction *t)
+{
+    int how = option_live(x->options, cluster_transactions);
+
+    if (how == TOGETHER || !uses_whole_values(t))
+        return false;
+    return how == SPLIT || (!names_kept_key(x, t) && (fills_cache(t) || names_key_with_rule(x, t)));
 }
 
 static bool may_be_split(struct exec *x, const struct transaction *t)
@@ -89,10 +152,9 @@ static bool may_be_joint(struct exec *x, const struct transaction *t, const stru
                          uint16_t *node)
 {
     unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed);
-    int how = option_live(x->options, cluster_transactions);
 
     if (x->asked == NULL && place->many_holders &&
-        (how == REFUSE || (how == SPLIT && fills_cache(t) && may_be_split(x, t))))
+        (!transactions_may_join(x) || (prefers_split(x, t) && may_be_split(x, t))))
         return false;
     return (place->many_holders || place->joint_keys) && !(modes & SERVER_ORIGINS) && all_about_keys(t) &&
            hooks.joint_node(x->worker, node);

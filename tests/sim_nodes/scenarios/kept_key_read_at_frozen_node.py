@@ -2,7 +2,8 @@
 from dialects import Error, read_resp
 from scenarios.common import kept_reads
 
-SETUP = {"options": {"keep": "kept:*", "cluster-lease-ms": 30000}}  # no other node takes over
+SETUP = {"options": {"keep": "kept:*", "cluster-transactions": "split",
+                     "cluster-lease-ms": 30000}}  # no other node takes over
 
 
 def play(s):
