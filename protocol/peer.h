@@ -19,7 +19,7 @@
  *   TRANSACTION  for each part: 4 length   the body of a REQUEST
  *   BUNDLE       the same
  *   ANSWER       1 status, then the reply in the form that the client gets. After PEER_NOT_MINE, one more
- *                byte says why the node is cut off (enum cut_off); old nodes ignore it. With PEER_OK_READS,
+ *                byte (PEER_CUT_OFF) says that this may last; old nodes ignore it. With PEER_OK_READS,
  *                a list follows the reply. For each key: 4 length   name. At the end: 4 length of the list
  *   ANSWER to a BUNDLE   1 status, then for each request: 4 length   1 status   the reply
  *   HELLO        4 version   16 cluster   20 node id   32 nonce
@@ -144,7 +144,10 @@ enum peer_marks {
     PEER_FOLLOWS = 1,
     PEER_WANTS_READS = 2, /* the asking node understands PEER_OK_READS; also in a TRANSACTION */
     PEER_PART = 4,        /* the client's request has more keys, at other nodes */
+    PEER_NO_BUDGET = 8,   /* the client has waited long enough for unavailable keys; also in a TRANSACTION */
 };
+
+enum { PEER_CUT_OFF = 1 /* see ANSWER. Any other value means the same */ };
 
 enum peer_status {
     PEER_OK,

@@ -270,6 +270,7 @@ const struct hooks hooks = {
     .has_flushed = standby_has_flushed,
     .before_drop = standby_drops,
     .after_drop = standby_dropped,
+    .is_replicated = standby_replicates,
     .bring_copy = standby_bring,
     .retain_copy = standby_retain,
     .spoils_source = standby_spoils_source,

@@ -50,6 +50,23 @@ static void ping(struct membership *m, uint32_t member, const struct node_id *id
     send_one(m, &message, to_be_told(m, member), to);
 }
 
+int64_t membership_ping(struct membership *m, const struct node_id *id)
+{
+    uint32_t member = m->started ? roster_find(m->roster, id) : NO_MEMBER;
+    int64_t now = member_now(m);
+    struct roster_member *r;
+
+    if (member == NO_MEMBER || member == SELF)
+        return 0;
+    r = roster_at(m->roster, member);
+    /* After a break, the last ping may just have been lost, or this node was frozen itself. */
+    if (r->unanswered_us == 0 || now - r->pinged_us > m->options.probe_period_us)
+        r->unanswered_us = now;
+    r->pinged_us = now;
+    ping(m, member, id, &r->record.address, ++m->seq);
+    return now - r->unanswered_us;
+}
+
 /* ---- starting a probe ----------------------------------------------------- */
 
 static uint32_t common_divisor(uint32_t a, uint32_t b)
@@ -340,8 +357,11 @@ void probe_acked(struct membership *m, const struct message_sender *from, const 
 {
     struct probe *p = &m->probe;
     bool direct = node_id_equals(&from->id, &p->id);
+    uint32_t sender = roster_find(m->roster, &from->id);
 
-    note_vitals(m, direct ? roster_find(m->roster, &from->id) : NO_MEMBER, &ack->vitals);
+    if (sender != NO_MEMBER)
+        roster_at(m->roster, sender)->unanswered_us = 0;
+    note_vitals(m, direct ? sender : NO_MEMBER, &ack->vitals);
     if (!is_current(m) || p->seq != ack->seq) {
         relay_answer(m, from, ack);
         return;

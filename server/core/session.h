@@ -14,6 +14,7 @@
 
 #include "server/base/clock.h"
 #include "server/core/out.h"
+#include "server/core/wait_budget.h"
 #include "server/core/waiters.h"
 
 enum dialect { DIALECT_RESP, DIALECT_MEMCACHE, DIALECT_PEER };
@@ -231,11 +232,7 @@ struct session {
     } unconfirmed;
     struct queue *queue; /* requests that other nodes execute; remote/ask/queue.h */
     size_t asks_bytes;   /* the memory of all its questions to other nodes, with their replies */
-    /* For ask_is_in_vain(): `bytes_in` when a request last waited in vain, and until when new ones do not
-     * wait. */
-    uint64_t vain_bytes;
-    instant vain_until;
-    bool waits_not;              /* otherwise, new requests also wait before `vain_until` */
+    struct wait_budget budget;
     uint64_t refused;            /* with ENDS_REFUSED: where the request ends, counted like `position` */
     struct slow_job *slow_job;   /* with HOLDS_SLOW_JOB */
     struct session *next, *prev; /* links of the registry; only clients.c uses them */

@@ -150,6 +150,15 @@ static bool may_go_on(struct conn *c)
     return !c->paused;
 }
 
+/* Call it before the last replies are sent, because the client may answer them with its next request. */
+static void __attribute__((noinline)) refill_if_drained(struct conn *c)
+{
+    int unread = 0;
+
+    if (!wire_has_more(c) && (ioctl(c->session.fd, FIONREAD, &unread) != 0 || unread == 0))
+        wait_budget_refill(&c->session.budget);
+}
+
 /* Answers the received requests, and moves `in` to the bytes behind them. */
 static enum dispatch_status answer(struct conn *c, struct dispatch_input *in)
 {
@@ -171,6 +180,8 @@ static enum dispatch_status answer(struct conn *c, struct dispatch_input *in)
         c->worker->out.failed = true;
     in->data += in->consumed;
     in->len -= in->consumed;
+    if (__builtin_expect(!wait_budget_is_full(&c->session.budget), 0) && in->len == 0 && !c->is_request)
+        refill_if_drained(c);
     return status;
 }
 

@@ -7,6 +7,7 @@
 #include "server/herd/protect.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/ask/protection_news.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
@@ -163,16 +164,23 @@ static void send_bundle(struct round *r, struct ask *bundle)
     const struct request *requests[BATCH];
     struct call_options o = ask_options(r->x, bundle, PEER_BUNDLE);
     unsigned n = 0, last = 0;
+    bool writes = false, is_patient = false;
 
     _Static_assert((int)BATCH <= (int)PEER_BUNDLE_MOST, "a node takes and remembers no more requests");
     for (unsigned i = r->sent; n < bundle->users; i++) {
         if (q->of[i].ask == bundle) {
             requests[n++] = &r->entries[last = i]->request;
             r->x->session->forwarded_lease |= r->entries[i]->command->leases;
+            writes |= q->of[i].writes;
+            is_patient = is_patient ||
+                         (q->of[i].writes &&
+                          outage_patience(r->x, CMD_WRITE, key_slice(&r->entries[i]->key)) == PATIENCE_FULL);
         }
     }
     CHECK(last < q->len);
     if (n > 1) {
+        if (!is_patient) /* a read of a kept key is sent again, and goes on waiting */
+            outage_limit_call(r->x, bundle, bundle->node, writes, bundle->deadline, &o);
         ask_sent(r->x, bundle, bundle->node, call_bundle(r->x->worker, bundle->node, requests, n, &o));
         return;
     }

@@ -213,8 +213,9 @@ PORTS=() MC_PORTS=() CLUSTER_PORTS=() LINK_PORTS=() CLIENT_PORTS=() PIDS=() LOGS
 # cluster-lease-ms of the nodes. This is the default, except with a sanitizer.
 LEASE_MS=$((SLOW == 1 ? 2000 : 6000))
 
-# cluster-forward-timeout and cluster-hold-ms of the nodes. These are the defaults.
-ANSWER_MS=2000 HOLD_MS=400
+# cluster-forward-timeout and cluster-hold-ms of the nodes. The second one is longer than its default, because a node
+# on a busy machine may freeze for a second, and its keys must not miss then.
+ANSWER_MS=2000 HOLD_MS=1500
 
 # For tests that need the replies of other nodes. They wait for a frozen node, because otherwise a read would be a
 # miss.

@@ -397,6 +397,7 @@ static void open_worker_msg(struct control *c, const struct notice *notice)
     case NOTICE_LEAVE: leave(c); return;
     case NOTICE_VOUCH: membership_vouch(cluster_membership(c->cluster), &notice->id); return;
     case NOTICE_LINK_REFUSED: membership_link_refused(cluster_membership(c->cluster), &notice->id); return;
+    case NOTICE_PING: mailbox_ping(c, &notice->id); return;
     case NOTICE_VOTERS_LOST: cluster_voters_are_lost(c->cluster); return;
     case NOTICE_STOP: c->stop = true; return;
     }

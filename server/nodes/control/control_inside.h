@@ -23,6 +23,7 @@ enum notice_kind {
     NOTICE_LEAVE,
     NOTICE_VOUCH,
     NOTICE_LINK_REFUSED,
+    NOTICE_PING,
     NOTICE_VOTERS_LOST,
     NOTICE_STOP
 };
@@ -42,6 +43,8 @@ enum {
 struct known_member {
     struct node_id id;
     uint8_t state; /* enum member_state */
+    /* For control_ping(): when a worker last asked for a ping, and the result of the last one. */
+    int64_t ping_asked_ms, pinged_ms, unanswered_ms;
 };
 
 struct control {
@@ -139,6 +142,8 @@ bool control_may_find_others(const struct control *control);
 bool mailbox_put(struct control *control, const struct notice *notice);
 /* Takes all messages out and returns how many there were. */
 size_t mailbox_take(struct control *control, struct notice notices[NOTICES_MAX]);
+/* Sends the ping that a worker has asked for, and publishes the result. */
+void mailbox_ping(struct control *control, const struct node_id *id);
 /* These two publish the members and the statistics for other threads. */
 void mailbox_show_members(struct control *control);
 void mailbox_show_stats(struct control *control);

@@ -24,7 +24,7 @@ void mailbox_close(struct control *c)
 
 static bool is_evidence(enum notice_kind kind)
 {
-    return kind == NOTICE_VOUCH || kind == NOTICE_LINK_REFUSED;
+    return kind == NOTICE_VOUCH || kind == NOTICE_LINK_REFUSED || kind == NOTICE_PING;
 }
 
 bool mailbox_put(struct control *c, const struct notice *notice)
@@ -184,14 +184,55 @@ bool control_saw_refusal(struct control *c, const struct node_id *id, int64_t wi
            clock_ticks_ms() - c->refused_ms < within_ms;
 }
 
+/* The caller has the lock. Returns NULL if the node is no member. */
+static struct known_member *find_known(const struct control *c, const struct node_id *id)
+{
+    for (size_t i = 0; i < c->known_count; i++) {
+        if (node_id_equals(&c->known[i].id, id))
+            return &c->known[i];
+    }
+    return NULL;
+}
+
 bool control_is_alive(struct control *c, const struct node_id *id)
 {
-    size_t i = 0;
+    const struct known_member *known;
     LOCKED(&c->lock);
 
-    while (i < c->known_count && !node_id_equals(&c->known[i].id, id))
-        i++;
-    return i < c->known_count && c->known[i].state == MEMBER_ALIVE;
+    return (known = find_known(c, id)) != NULL && known->state == MEMBER_ALIVE;
+}
+
+/* All workers share the pings for a node. */
+int64_t control_ping(struct control *c, const struct node_id *id)
+{
+    enum { OUTDATED_MS = 4 * CONTROL_PING_MS };
+    int64_t now = clock_steady().ms, unanswered_ms = 0;
+    struct known_member *known;
+    bool is_due = false;
+
+    pthread_mutex_lock(&c->lock);
+    if ((known = find_known(c, id)) != NULL) {
+        if ((is_due = now - known->ping_asked_ms >= CONTROL_PING_MS / 2))
+            known->ping_asked_ms = now;
+        if (now - known->pinged_ms < OUTDATED_MS)
+            unanswered_ms = known->unanswered_ms;
+    }
+    pthread_mutex_unlock(&c->lock);
+    if (is_due)
+        mailbox_put(c, &(struct notice){.kind = NOTICE_PING, .id = *id});
+    return unanswered_ms;
+}
+
+void mailbox_ping(struct control *c, const struct node_id *id)
+{
+    int64_t unanswered_us = membership_ping(cluster_membership(c->cluster), id);
+    struct known_member *known;
+    LOCKED(&c->lock);
+
+    if ((known = find_known(c, id)) == NULL)
+        return;
+    known->pinged_ms = clock_steady().ms;
+    known->unanswered_ms = unanswered_us / 1000;
 }
 
 /* There may be thousands of these messages at once, and none may be lost. So each granule has a bit
@@ -287,7 +328,7 @@ void mailbox_show_members(struct control *c)
     cursor = 0;
     for (size_t i = 0; known != NULL && i < count; i++) {
         r = membership_next(members, &cursor);
-        known[i] = (struct known_member){r->id, r->state};
+        known[i] = (struct known_member){.id = r->id, .state = r->state};
     }
     LOCKED(&c->lock);
     memcpy(c->status.members, seen.members, sizeof seen.members);

@@ -76,6 +76,31 @@ static void count_changes(const struct routes *before, struct routes *r)
         r->unserved_since = before->unserved_since;
 }
 
+/* Asks the membership, because the news of a new holder may arrive before this node declares the old one
+ * dead. */
+static bool has_failed(const struct control *c, const struct view_member *was)
+{
+    const struct record *now = membership_find(cluster_membership(c->cluster), &was->id, NULL);
+
+    return now != NULL && (now->state == MEMBER_SUSPECT || now->state == MEMBER_DEAD ||
+                           now->incarnation >> 16 != routes_boots(was));
+}
+
+static void note_failovers(const struct control *c, const struct routes *before, struct routes *r)
+{
+    if (before == NULL)
+        return;
+    r->failed_at = before->failed_at;
+    for (unsigned g = 0; g < r->view->rules.granules; g++) {
+        uint16_t was = before->view->holder[g];
+
+        if (was == NOBODY || is_with_the_same(before->view, r->view, g))
+            r->failed_over[g] = before->failed_over[g];
+        else if ((r->failed_over[g] = has_failed(c, &before->view->members[was])))
+            r->failed_at = clock_steady();
+    }
+}
+
 static struct routes *make_routes(const struct cluster_state *state)
 {
     struct routes *r = routes_new(state->view, state->self);
@@ -190,6 +215,7 @@ static void put_in_place(struct control *c, const struct routes *before, struct 
     if (before != NULL && before->view->epoch == r->view->epoch)
         r->since = before->since;
     count_changes(before, r);
+    note_failovers(c, before, r);
     hooks.before_routes(c->server, before, r);
     if (c->server->standby != NULL)
         (void)publish_manifest(c);
@@ -263,6 +289,7 @@ bool publish_let_go(void *owner, bool *granules)
     if (c->before_closing == NULL)
         c->before_closing = routes_pin_current(c->server);
     count_changes(c->before_closing, r);
+    note_failovers(c, c->before_closing, r);
     r->since = c->before_closing->since;
     hooks.before_routes(c->server, c->before_closing, r);
     routes_close(r, granules);

@@ -33,7 +33,7 @@ struct routes *routes_new(const struct view *view, uint16_t self)
     r->version = 0;
     r->view = view_pin(view);
     r->since = clock_steady();
-    r->unserved_since = (instant){0};
+    r->unserved_since = r->failed_at = (instant){0};
     r->self = self;
     r->all_slots = r->pulls = false;
     r->description = NULL;
@@ -42,6 +42,7 @@ struct routes *routes_new(const struct view *view, uint16_t self)
         r->holders[granule] = ROUTE_NOBODY;
         r->source[granule] = NOBODY;
         r->losses[granule] = 0;
+        r->failed_over[granule] = false;
         r->items[granule] = r->generation[granule] = r->moved[granule] = 0;
     }
     return r;

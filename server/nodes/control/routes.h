@@ -22,6 +22,7 @@ struct routes {
     const struct view *view; /* this table has a pin */
     instant since;           /* when this node began to use the epoch of the view */
     instant unserved_since;  /* since when some granule has had no holder in the view; 0: all have one */
+    instant failed_at;       /* when a granule last lost its holder by a failure */
     uint16_t self;           /* index in view->members */
     bool all_slots;          /* this node serves all slots. For keys, ask routes_all_here() */
     bool pulls;              /* at least one granule has a source */
@@ -41,6 +42,8 @@ struct routes {
     /* how often each granule has got another holder, as far as this node has seen */
     uint32_t moved[GRANULES_MAX];
     uint16_t losses[GRANULES_MAX]; /* like in cluster_state */
+    /* The present holder, if there is one, has got the granule because the previous one failed. */
+    bool failed_over[GRANULES_MAX];
 };
 
 /* Publishes the table and takes over the caller's pin. Waits until all workers use it, but not for long,
@@ -66,6 +69,16 @@ void routes_leave(struct routes_user *user);
 static inline bool routes_are_void(const struct server *server, const struct routes_user *user)
 {
     return serving_is_over(&server->serving, user->term);
+}
+
+/* Returns true if some granule has had no holder for longer than a request waits. A node with a majority may
+ * still lack some leases, for example while it waits for an absent voter. A move takes much less time. */
+static inline bool routes_are_long_unserved(const struct worker *w)
+{
+    instant begin = w->routes.routes->unserved_since;
+
+    return begin.ms != 0 &&
+           since(w->steady, begin).ms >= option_live(w->exec.options, cluster_forward_timeout);
 }
 
 /* Writes the address of a node for redis clients, for example "10.0.0.1:6379". */

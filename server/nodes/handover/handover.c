@@ -410,17 +410,33 @@ static void take_one(struct exec *x, const struct key *key, uint64_t id, uint16_
         not_sent(t);
 }
 
-/* The standby of a failed donor offers its items within 1.5 leases. The longer wait for the donor itself must
- * not hold up the cache. */
-static bool is_donor_overdue(struct exec *x, const struct key *key)
+static bool is_unreachable(struct worker *w, uint16_t member)
 {
-    int64_t absent_ms = clock_ticks_ms() - x->server->handover->awaited_ms[granule_of_key(x->worker, key)];
+    const struct routes *r = w->routes.routes;
 
-    if (absent_ms < (int64_t)x->server->options.cluster_lease_ms * 3 / 2)
+    return member != r->self && (link_is_bad(links_find(w->links, member)) ||
+                                 !control_is_alive(w->server->control, &r->view->members[member].id));
+}
+
+/* Returns true if the request does not wait any longer for a donor that has failed or cannot be reached.
+ * The standby of a failed donor offers its items within 1.5 leases. The longer wait for the donor itself must
+ * not hold up the cache. */
+static bool is_donor_overdue(struct exec *x, const struct key *key, uint16_t source, bool reads)
+{
+    bool is_kept = store_keeps(x->store, key->db, key_slice(key));
+    instant began = wait_budget_began(x);
+    int64_t absent_ms;
+
+    if (source != SOURCE_AWAITED && !is_unreachable(x->worker, source))
         return false;
-    return !store_keeps(x->store, key->db, key_slice(key)) ||
-           (exec_outcome(x) == PARK_WOKEN && since(x->steady, x->session->parked_first).ms >=
-                                                 option_live(x->options, cluster_forward_timeout));
+    if (reads && !is_kept && !wait_budget_allows(x, began, (span){option_live(x->options, cluster_hold_ms)}))
+        return true;
+    if (source != SOURCE_AWAITED)
+        return wait_budget_is_spent(x);
+    absent_ms = clock_ticks_ms() - x->server->handover->awaited_ms[granule_of_key(x->worker, key)];
+    return absent_ms >= (int64_t)x->server->options.cluster_lease_ms * 3 / 2 &&
+           (!is_kept ||
+            !wait_budget_allows(x, began, (span){option_live(x->options, cluster_forward_timeout)}));
 }
 
 /* A write that has timed out gives up the old value, unless that may be an unevictable item. Only the source
@@ -463,7 +479,9 @@ enum handover_key handover_look_for(struct exec *x, struct slice name, bool read
         return HANDOVER_HERE;
     if (move_lacks_room(x->worker, key.hash))
         return HANDOVER_NO_ROOM;
-    is_late = is_late || (source == SOURCE_AWAITED && is_donor_overdue(x, &key));
+    is_late = is_late || is_donor_overdue(x, &key, source, reads);
+    if (is_late && (source == SOURCE_AWAITED || is_unreachable(x->worker, source)))
+        wait_budget_charge(x, wait_budget_began(x));
     if (!exec_may_park(x) || is_late)
         return stop_waiting(x, &key, id, reads, is_late);
     if (source == SOURCE_AWAITED)

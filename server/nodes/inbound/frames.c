@@ -26,6 +26,7 @@
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/ask/script_text.h"
 #include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/remote/link/link.h"
 #include "server/net/memory.h"
 #include "server/push/park.h"
 #include "server/push/push.h"
@@ -372,25 +373,19 @@ static bool needs_joint_node(struct exec *x, const struct entry *e)
     return place.joint_keys;
 }
 
-/* Returns true if granules have had no holder for longer than a request waits. A node with a majority may
- * still lack some leases, for example while it waits for an absent voter. A move takes much less time. */
-static bool has_long_unserved(const struct worker *w)
+static bool lacks_joint_node(struct worker *w)
 {
-    instant begin = w->routes.routes->unserved_since;
-    span max_wait = {option_live(w->exec.options, cluster_forward_timeout)};
+    uint16_t node = w->routes.routes->holders[0];
 
-    return begin.ms != 0 && !is_before(w->steady, after(begin, max_wait));
+    return node < ROUTE_HERE && link_is_bad(links_find(w->links, node));
 }
 
 /* Without this, the other node would think that the key is moving, and go on asking. */
 static void put_cut_off(struct worker *w, const struct entry *e, struct out *out)
 {
-    if (serving_is_cut_off(&w->server->serving))
-        out_append(out, &(uint8_t){CUT_OFF_FROM_VOTERS}, 1);
-    else if (joint_is_out_of_reach(w) && needs_joint_node(&w->exec, e))
-        out_append(out, &(uint8_t){CUT_OFF_FROM_JOINT}, 1);
-    else if (has_long_unserved(w))
-        out_append(out, &(uint8_t){CUT_OFF_FROM_VOTERS}, 1);
+    if (serving_is_cut_off(&w->server->serving) || routes_are_long_unserved(w) ||
+        (lacks_joint_node(w) && needs_joint_node(&w->exec, e)))
+        out_append(out, &(uint8_t){PEER_CUT_OFF}, 1);
 }
 
 /* Executes one frame for x->session and writes the answer, or nothing if the request has to wait. Returns

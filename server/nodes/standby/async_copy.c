@@ -128,7 +128,7 @@ void async_copy_free(struct async_copy **async_copy)
 
 /* ---- one step ---- */
 
-static bool is_named(const struct server *server, struct slice name)
+bool standby_replicates(const struct server *server, struct slice name)
 {
     struct slice words = slice_of(server->options.standby), word;
     bool named = false;
@@ -156,7 +156,7 @@ static void choose(void *arg, const struct scan_item *item)
     struct step *s = arg;
 
     if (!is_worth_a_copy(s->worker, item->state, item->expires) || !is_own(s->worker, item->db, item->key) ||
-        !is_named(s->worker->server, item->key))
+        !standby_replicates(s->worker->server, item->key))
         return;
     s->tally.all++;
     if (item->copied && !s->copies_all)

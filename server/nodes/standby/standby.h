@@ -54,6 +54,7 @@ void standby_flushed(struct server *server, int db, bool is_local);
 bool standby_has_flushed(struct server *server, unsigned db, unsigned granule, enum transfer_role role);
 bool standby_drops(struct server *server, const struct group_drop *drop);
 void standby_dropped(struct server *server, const struct group_drop *drop);
+bool standby_replicates(const struct server *server, struct slice name);
 void standby_bring(struct worker *worker, const struct key *key);
 void standby_retain(struct worker *worker, const struct key *key);
 void standby_spoils_source(struct server *server, unsigned granule);

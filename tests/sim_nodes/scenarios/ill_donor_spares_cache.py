@@ -30,7 +30,12 @@ def play(s):
                 assert client("SET", key, "new", "PX", 100) == "OK"
         with s.within(4):
             assert s.error_of(1, "GET", "kept:{%s}" % kept[0]).startswith("CLUSTERDOWN")
-        sleep(15)  # until nothing is left of the new values
+        for k in 1, 2:  # a pipeline waits once, at whichever node its keys are
+            with s.within(4):
+                client = s.client(k)
+                client.send(*[["GET", "kept:{%s}" % key] for key in kept[:40]])
+                assert all(client.error().startswith("CLUSTERDOWN") for _ in range(40))
+        sleep(11)  # until nothing is left of the new values
         for k in 1, 2, 3:
             s.configure(k, "maxmemory", "64mb")
             s.configure(k, "cluster-handover-rate", "64mb")

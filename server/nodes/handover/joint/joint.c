@@ -127,18 +127,16 @@ static void note_move(void *arg, struct slice name)
 
 struct homes {
     struct worker *worker;
-    bool some_out_of_reach, some_missing, some_refuse;
+    bool some_out_of_reach, some_missing, some_silent;
 };
 
 static void note_home(void *arg, struct slice name)
 {
     struct homes *h = arg;
     uint16_t holder = routes_holder(h->worker->routes.routes, slot_of_key(name));
-    const struct link *l =
-        holder < ROUTE_HERE && h->worker->links != NULL ? links_find(h->worker->links, holder) : NULL;
 
     h->some_out_of_reach |= is_out_of_reach(h->worker, holder);
-    h->some_refuse |= l != NULL && is_before(h->worker->steady, l->refuses_guests_until);
+    h->some_silent |= holder < ROUTE_HERE && link_is_bad(links_find(h->worker->links, holder));
     h->some_missing |= holder == ROUTE_NOBODY;
 }
 
@@ -150,27 +148,20 @@ static struct homes homes_of(struct exec *x, const struct command *c, const stru
     return homes;
 }
 
-/* Returns true if some key has been unavailable for as long as a request waits, or cannot come at all.
- * While all nodes stop, none takes over the keys of one that has gone, and one that is about to go fetches no
- * keys. */
-bool joint_is_hopeless(struct exec *x, const struct command *c, const struct request *rq)
+/* Returns how long a request waits that is unlikely to get its keys, or 0 ms if it gets the usual time. It
+ * still has time for one attempt to connect, unless its client has no budget for a node that is known to be
+ * unavailable. While all nodes stop, none takes over the keys of one that has gone, and one that is about to
+ * go fetches no keys. */
+span joint_short_wait(struct exec *x, const struct command *c, const struct request *rq)
 {
     struct homes homes = homes_of(x, c, rq);
 
-    if (ask_all_nodes_stop(x) && (homes.some_missing || joint_keys_is_shut(x->server->joint_keys)))
-        return true;
-    return homes.some_out_of_reach ||
-           ((homes.some_missing || homes.some_refuse) &&
-            is_before(x->session->parked_first, x->worker->links->joint->homeless_until));
-}
-
-/* Does not use x->steady, because the last attempt of a script may have taken long. */
-void joint_waited_in_vain(struct exec *x, const struct command *c, const struct request *rq)
-{
-    struct homes homes = homes_of(x, c, rq);
-
-    if (homes.some_missing || homes.some_refuse)
-        x->worker->links->joint->homeless_until = after(clock_steady(), (span){JOINT_CONNECT_MS});
+    if (wait_budget_is_spent(x))
+        return (span){homes.some_missing || homes.some_silent ? JOINT_LOOK_MS : JOINT_CONNECT_MS};
+    if (homes.some_out_of_reach ||
+        (ask_all_nodes_stop(x) && (homes.some_missing || joint_keys_is_shut(x->server->joint_keys))))
+        return (span){JOINT_CONNECT_MS};
+    return (span){0};
 }
 
 /* After a failure, a move may be stuck for many leases, because its holder still waits for the failed node as
@@ -190,8 +181,7 @@ static int64_t max_wait_for_moves_ms(const struct exec *x)
 
 /* Returns how long the request may wait in all. A home keeps the keys of a granule that is about to move,
  * and several such moves may follow each other. So the time begins again while a key waits for a move, and
- * when the request returns from another node. In a hopeless case, the request waits only for one attempt to
- * connect. Otherwise, each request of a pipeline would wait for the whole time. */
+ * when the request returns from another node. */
 static span max_wait_of(struct exec *x, const struct command *c, const struct request *rq)
 {
     const struct session *s = x->session;
@@ -200,8 +190,8 @@ static span max_wait_of(struct exec *x, const struct command *c, const struct re
 
     if (s->outcome != PARK_WOKEN)
         return (span){usual};
-    if (joint_is_hopeless(x, c, rq))
-        return (span){JOINT_CONNECT_MS};
+    if ((ms = joint_short_wait(x, c, rq).ms) != 0)
+        return (span){ms};
     if (moves.routes->view->moving > 0 && control_has_majority(x->server->control)) {
         moves.some =
             x->server->notes != NULL && is_moving(moves.routes->view, 0); /* its guests go home first */
@@ -226,7 +216,7 @@ static void joint_wait(struct exec *x, const struct command *c, const struct req
         return;
     }
     if (x->session->outcome != PARK_FRESH && !wait_is_wanted(c, rq))
-        joint_waited_in_vain(x, c, rq);
+        wait_budget_charge(x, x->session->parked_first);
     refuse_request(x, rq, "CLUSTERDOWN",
                    refuse_undone(x, "a node that has keys of the request does not answer; nothing was done"));
 }
@@ -330,11 +320,8 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
     struct joint_keys_grant grant;
     bool valid = cut_grant(&bytes, &grant);
     uint16_t home = view_find(r->view, &q->to);
-    struct link *l;
     uint8_t db;
 
-    if (answer->end == CALL_NOT_MINE && home != NOBODY && (l = links_find(w->links, home)) != NULL)
-        l->refuses_guests_until = after(w->steady, (span){JOINT_CONNECT_MS});
     /* The home may have died while it retained the item. Its standby will then ask this host. */
     if (q->host != 0 && (answer->end == CALL_LOST || answer->end == CALL_BUSY))
         joint_keys_host_stays(j, w->ticks_ms + HOST_STAYS_LEASES * w->exec.options->cluster_lease_ms);

@@ -18,9 +18,6 @@
 
 /* The state of this module in each worker. */
 struct joint_state {
-    /* For joint.c: a request has just waited in vain for a key that no node serves, or that its home refuses.
-     * Those that begin before this time do not wait for such keys. */
-    instant homeless_until;
     instant moves_began; /* for joint_script.c: since when scripts wait for moving slots; ms 0: they do not */
     bool scripts_ask_all; /* some script has asked all nodes when it could not start again */
     /* The current request, and joint_keys_version() when its keys were found here. */
@@ -130,10 +127,7 @@ bool joint_is_connecting(struct worker *w, int64_t most_ms);
 /* Returns false while this worker connects to some node, or one of its links is about to be replaced. */
 bool joint_has_links(struct worker *w);
 bool joint_has_time(const struct exec *x);
-bool joint_is_hopeless(struct exec *x, const struct command *c, const struct request *rq);
-/* Call it when a request gives up. If one of its keys has no node, or a home that refuses it, the next such
- * requests give up sooner. */
-void joint_waited_in_vain(struct exec *x, const struct command *c, const struct request *rq);
+span joint_short_wait(struct exec *x, const struct command *c, const struct request *rq);
 /* A running script cannot get a key whose slot is changing its node. So a late script
  * (locations/joint_keys.h) does not begin while slots move. Returns true if the request waits for this
  * reason. */

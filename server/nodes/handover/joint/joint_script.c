@@ -267,13 +267,14 @@ static bool bring_at_last(struct exec *x, const struct command *c, const struct 
     return false;
 }
 
-/* In a hopeless case, a script waits only for one attempt to connect. Otherwise, each script of a pipeline
- * would wait for the whole time. */
 static bool has_waited_enough(struct exec *x, const struct command *c, const struct request *rq)
 {
-    return session_waits_no_more(x->session) ||
-           (exec_outcome(x) == PARK_WOKEN &&
-            since(x->steady, x->session->parked_first).ms >= JOINT_CONNECT_MS && joint_is_hopeless(x, c, rq));
+    span most;
+
+    if (exec_outcome(x) != PARK_WOKEN)
+        return session_waits_no_more(x->session);
+    most = joint_short_wait(x, c, rq);
+    return most.ms != 0 && since(x->steady, x->session->parked_first).ms >= most.ms;
 }
 
 enum joint_bring joint_bring(struct exec *x, const struct command *c, const struct request *rq, bool restarts)
@@ -290,7 +291,7 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
     if (restarts && has_waited_enough(x, c, rq)) {
         if (bring_at_last(x, c, rq))
             return JOINT_BROUGHT;
-        joint_waited_in_vain(x, c, rq);
+        wait_budget_charge(x, x->session->parked_first);
         return JOINT_FAILED;
     }
     /* If the script has written something, it cannot move to the joint node, so this node gets the key. */

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "protocol/memcache_binary.h"
 #include "server/base/check.h"
 #include "server/core/hooks.h"
 #include "server/net/conn.h"
@@ -9,8 +10,6 @@
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/link/link.h"
 
-/* A request that is received within this time after a reply may belong to the same pipeline. */
-enum { PIPELINE_MS = 10 };
 /* The pause before a question is sent again doubles with each attempt. New routes end it. */
 enum { PAUSE_FIRST_MS = 5, PAUSE_MOST_MS = 100 };
 
@@ -87,6 +86,17 @@ void ask_again(struct ask *a)
 
 /* ---- the call ---- */
 
+/* If the time of another node's request is over, it has waited here, and that node still waits for it. */
+instant ask_deadline(const struct exec *x)
+{
+    const struct peer_header *h = x->asked != NULL ? &x->asked->header : NULL;
+    span own = {option_live(x->options, cluster_forward_timeout)}, left = own;
+
+    if (h != NULL)
+        left = h->flags & PEER_BY_CLOCK ? peer_clock_left(h->time_ms, x->steady) : (span){h->time_ms};
+    return after(x->steady, left.ms > 0 && left.ms < own.ms ? left : own);
+}
+
 void ask_later(struct ask *a, instant steady)
 {
     int64_t ms = (int64_t)PAUSE_FIRST_MS << (a->tries < 6 ? a->tries : 6);
@@ -101,59 +111,20 @@ bool ask_all_nodes_stop(const struct exec *x)
     return control_drains(x->server->control) && x->worker->routes.routes->view->owner[0] == NOBODY;
 }
 
-/* Returns true if nothing has come from the client since one of its requests has waited in vain. */
-static bool is_in_same_pipeline(const struct session *s)
+static bool begins_with(struct slice reply, const char *text)
 {
-    uint64_t received = atomic_load_explicit(&s->bytes_in, memory_order_relaxed);
-
-    return received > 0 && received == s->vain_bytes;
+    return reply.len >= strlen(text) && memcmp(reply.data, text, strlen(text)) == 0;
 }
 
-/* A refusal on a detour does not tell why, and another detour might work. So it counts only for requests that
- * have waited, and a client that tries again gets the whole time. */
-bool ask_is_turned_down(const struct exec *x, const struct ask *a)
+/* Returns true for the error with which another node ends the wait for an unavailable key. */
+static bool says_unavailable(const struct session *s, struct slice reply)
 {
-    if (a->state != ASK_OPEN || !a->through)
-        return a->state == ASK_OPEN && a->cut_off;
-    return a->end == CALL_NOT_MINE && (!is_before(x->steady, a->deadline) || is_in_same_pipeline(x->session));
-}
+    enum { STATUS_AT = 6 };
 
-bool ask_ended_in_vain(const struct exec *x, const struct ask *a)
-{
-    return a->state == ASK_OPEN && (a->through || a->cut_off) && a->end != CALL_NOT_MINE &&
-           !is_before(x->steady, a->deadline);
-}
-
-void ask_waited_in_vain(const struct exec *x, instant deadline)
-{
-    struct session *s = x->session;
-    span max_wait = {option_live(x->options, cluster_forward_timeout)};
-
-    /* A request that is received directly afterwards has either waited in the socket, or is the client's next
-     * attempt. With a majority, its key will probably be served soon. So it may wait, but only once in a row.
-     */
-    if (!is_before(x->steady, deadline))
-        s->waits_not =
-            !control_has_majority(x->server->control) || is_before(deadline, after(s->vain_until, max_wait));
-    s->vain_bytes = atomic_load_explicit(&s->bytes_in, memory_order_relaxed);
-    s->vain_until = after(x->steady, (span){PIPELINE_MS});
-}
-
-/* A node that has had no keys cannot tell a lost majority from a cluster that is just starting. So a request
- * waits until its deadline. But those behind it in the pipeline have waited, too, and wait no longer. */
-bool ask_is_in_vain(const struct exec *x, instant deadline, bool is_unserved)
-{
-    const struct session *s = x->session;
-    bool is_behind = is_in_same_pipeline(s) || (s->waits_not && is_before(x->steady, s->vain_until));
-
-    if (serving_is_cut_off(&x->server->serving))
-        return true;
-    if (is_before(x->steady, deadline) && !is_behind)
-        return false;
-    if (!is_unserved && control_has_majority(x->server->control))
-        return false;
-    ask_waited_in_vain(x, deadline);
-    return true;
+    if (s->binary)
+        return reply.len >= BINARY_HEADER && reply.data[STATUS_AT] == 0 &&
+               reply.data[STATUS_AT + 1] == BINARY_INTERNAL;
+    return begins_with(reply, s->dialect == DIALECT_RESP ? "-CLUSTERDOWN" : "SERVER_ERROR");
 }
 
 static void on_done(void *arg, struct call *call, const struct call_answer *answer)
@@ -161,10 +132,15 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
     struct ask *a = arg;
     struct conn *c = conn_of(a->session);
     const struct worker *w = c->worker;
+    struct wait_budget *budget = &a->session->budget;
+    span timeout = {option_live(w->exec.options, cluster_forward_timeout)};
 
     CHECK(a->state == ASK_SENT && a->call == call);
+    if ((a->waits_there || !wait_budget_is_full(budget)) && answer->end == CALL_ANSWERED &&
+        says_unavailable(a->session, answer->bytes))
+        wait_budget_charge_at(budget, call->began, w->steady, timeout);
     if (a->waits_there && !a->cut_off && !call_was_doubted(call, answer))
-        a->deadline = after(w->steady, (span){option_live(w->exec.options, cluster_forward_timeout)});
+        a->deadline = after(w->steady, timeout);
     a->waits_there = false;
     a->hurried = call->hurried;
     a->call = NULL;
@@ -175,8 +151,6 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
         tracked_take_reads(a->session, answer->reads);
     if (a->end == CALL_NOT_MINE) /* the last attempt may time out, which says nothing new */
         a->cut_off = answer->bytes.len > 0;
-    if (a->end == CALL_NOT_MINE && a->cut_off && answer->bytes.data[0] == CUT_OFF_FROM_JOINT)
-        a->deadline = w->steady; /* this has lasted for longer than a request waits */
     if (a->state == ASK_OPEN && a->end != CALL_ALONE)
         ask_later(a, w->steady);
     if (a->reply.len >= ASK_LARGE_BYTES)
@@ -213,6 +187,8 @@ struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_k
                              .told = on_told,
                              .arg = a};
 
+    if (x->asked != NULL || !wait_budget_is_full(&s->budget))
+        o.marks = wait_budget_is_spent(x) ? PEER_NO_BUDGET : 0;
     if (x->asked != NULL) {
         o.hops = (uint8_t)((x->asked->header.flags & PEER_HOPS) + 1);
         o.asker = x->asked->asker;

@@ -8,6 +8,7 @@
 
 #include "server/core/out.h"
 #include "server/nodes/remote/link/call.h"
+#include "server/options/options.h"
 
 enum ask_state {
     ASK_OPEN, /* not sent yet, or the call has ended without a reply: `end` says why */
@@ -17,12 +18,6 @@ enum ask_state {
 };
 
 enum { ASK_LARGE_BYTES = 16 * 1024 /* from this size on, a reply is not copied */ };
-
-/* The byte behind PEER_NOT_MINE. Older nodes take each value for the first one. */
-enum cut_off {
-    CUT_OFF_FROM_VOTERS = 1, /* the node gets no serving leases, or has long seen granules without one */
-    CUT_OFF_FROM_JOINT       /* it cannot reach the joint node, which has some of its keys */
-};
 
 struct ask {
     struct session *session;
@@ -41,7 +36,7 @@ struct ask {
     uint16_t tries;   /* how often it has failed */
     bool repeats;     /* it may be executed twice */
     bool lost;        /* a node may have executed it, although no reply has arrived */
-    bool cut_off;     /* the other node has not executed it, and has named an enum cut_off */
+    bool cut_off;     /* the other node has not executed it, and has added PEER_CUT_OFF */
     bool waits_there; /* it has to wait at the other node, perhaps for a long time */
     bool hurried;     /* this node has asked the other one not to wait any longer */
     bool through;     /* it was sent by a detour (link/detour.h) */
@@ -68,16 +63,13 @@ void ask_sent(const struct exec *x, struct ask *ask, uint16_t node, struct call 
 void ask_later(struct ask *ask, instant steady);
 /* Returns true if all nodes of the cluster are stopping, so no node will take over the keys of another. */
 bool ask_all_nodes_stop(const struct exec *x);
-/* Returns true if the last attempt was refused for a reason that may last, such as a lack of leases. */
-bool ask_is_turned_down(const struct exec *x, const struct ask *ask);
-/* Returns true if the time has run out during an attempt that would probably have been turned down, too. */
-bool ask_ended_in_vain(const struct exec *x, const struct ask *ask);
-/* Returns true if a request should not wait until some node serves its key, because this node gets no
- * majority of the voters, or because the client has waited long enough. `deadline` is that of the request.
- * Set `is_unserved` if the routes have no node for its key, or if that node has turned it down. */
-bool ask_is_in_vain(const struct exec *x, instant deadline, bool is_unserved);
-/* Tells ask_is_in_vain() that a request was given up, and that the rest of its pipeline has waited, too. */
-void ask_waited_in_vain(const struct exec *x, instant deadline);
+/* Returns the deadline of a request that begins now. One of another node gets only the time that is left. */
+instant ask_deadline(const struct exec *x);
+/* Returns when the wait began that ends at this deadline. */
+static inline instant ask_wait_began(const struct options *o, instant deadline)
+{
+    return after(deadline, (span){-option_live(o, cluster_forward_timeout)});
+}
 
 /* Answers the ask with a copy of these bytes. Returns false if memory is short. */
 bool ask_answer(struct ask *ask, struct slice reply);

@@ -12,6 +12,7 @@
 #include "server/net/conn.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/ask/protection_news.h"
 #include "server/nodes/remote/ask/script_text.h"
 #include "server/nodes/remote/ask/tracked.h"
@@ -31,6 +32,15 @@ static bool is_transaction(const struct entry *e)
 static uint32_t flags_of(const struct entry *e)
 {
     return is_transaction(e) ? CMD_WRITE : command_flags(e->command, &e->request);
+}
+
+/* Only a request with one key can be answered with a miss. */
+static enum patience patience_of(const struct exec *x, const struct forward *f, const struct entry *e,
+                                 const struct key *key)
+{
+    if (!f->of_one_key || key->data == NULL)
+        return PATIENCE_FULL;
+    return outage_patience(x, flags_of(e), key_slice(key));
 }
 
 /* ---- sending ---- */
@@ -109,6 +119,8 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
     o.doubt_ms = doubt_ms;
     o.marks |= marks;
     o.probes = !blocks;
+    if (patience_of(x, f, e, key) != PATIENCE_FULL)
+        outage_limit_call(x, a, node, flags_of(e) & CMD_WRITE, a->deadline, &o);
     if (a->through && !f->of_one_key)
         o.hops = HOPS_BY_ANOTHER;
     if (f->notes != NULL && f->notes->has_miss)
@@ -230,8 +242,8 @@ static enum forward_verdict fail(struct exec *x, const struct entry *e)
                        : a->lost || f->nth != 0 ? OUTCOME_UNKNOWN
                                                 : NOT_REACHED;
 
-    if (ask_ended_in_vain(x, a))
-        ask_waited_in_vain(x, a->deadline);
+    if (!too_long && !timed_out && !hurried)
+        wait_budget_charge(x, ask_wait_began(x->options, a->deadline));
     queue_pop(x->session);
     if (too_long && x->asked != NULL)
         return hand_back(x, PEER_TOO_LONG);
@@ -304,18 +316,26 @@ static bool is_worth_waiting(const struct exec *x, const struct ask *a, uint16_t
             (!(a->cut_off && node == a->node) && control_has_majority(x->server->control)));
 }
 
+/* Returns true if the request's node is unavailable, and the request has waited long enough for it. */
+static bool is_given_up(const struct exec *x, const struct forward *f, const struct entry *e,
+                        const struct key *key, uint16_t node, instant *end)
+{
+    const struct ask *a = f->ask;
+    enum outage outage = outage_of(x, node, a, f->of_one_key ? key_slice(key) : (struct slice){0});
+
+    if (outage == OUTAGE_NONE)
+        return false;
+    *end = outage_end(x, outage, patience_of(x, f, e, key), a->deadline);
+    return !is_before(x->steady, *end) && (a->tries > 0 || !outage_allows_attempt(x, outage, node));
+}
+
 /* Returns true if the request should not wait any longer, because its node could not be reached for a long
  * time, or because its time is over. If the other node works, the request may wait longer, because that node
  * is busy or has no room for more requests. */
 static bool is_over(struct exec *x, struct ask *a, uint16_t node)
 {
     struct links *links = x->worker->links;
-    bool is_unserved = node == ROUTE_NOBODY || (ask_is_turned_down(x, a) && (a->through || node == a->node));
 
-    if (node == ROUTE_NOBODY && ask_all_nodes_stop(x))
-        return true;
-    if ((is_unserved || a->end == CALL_NOT_MINE) && ask_is_in_vain(x, a->deadline, is_unserved))
-        return true;
     if (!is_before(x->steady, a->deadline)) {
         if (!is_worth_waiting(x, a, node))
             return true;
@@ -356,9 +376,12 @@ static bool send_or_pause(struct exec *x, struct forward *f, const struct entry 
     uint64_t version = x->worker->routes.routes->version;
     struct ask *a = f->ask;
     uint16_t node = plan->node;
+    instant end = {0};
 
     if (node != ROUTE_NOBODY && x->asked == NULL && !is_transaction(e))
         node = detour_to(x->worker, node, a->tries);
+    if (is_given_up(x, f, e, key, plan->node, &end))
+        return false;
     a->through = node != plan->node;
     if (is_over(x, a, plan->node))
         return false;
@@ -369,6 +392,8 @@ static bool send_or_pause(struct exec *x, struct forward *f, const struct entry 
         a->repeats = forward_repeats(x, flags_of(e));
         send(x, f, e, key, node, doubt_of(x, f), 0);
     }
+    if (a->state == ASK_OPEN && is_before(x->steady, end) && is_before(end, a->look))
+        a->look = end;
     return true;
 }
 

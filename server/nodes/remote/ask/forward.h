@@ -8,7 +8,8 @@
  * 2. Requests for the same key are executed in their order. They go to the same node over the same link, and
  *    if that node does not execute one of them, it does not execute the later ones (request/round.h).
  * 3. No request waits longer than `cluster-forward-timeout`, unless the other node reports that the request
- *    has to wait there (PEER_PARKED), or the other node lives but is busy.
+ *    has to wait there (PEER_PARKED), or the other node lives but is busy. If the node is unavailable, many
+ *    requests wait less (outage.h).
  * 4. If a request did not reach the other node, or may be executed twice, it gets a new plan and is sent
  *    again, until its time is over. But a request whose reply was lost is not sent again if a later one of
  *    the client may have changed its key.

@@ -35,17 +35,10 @@ static void on_changed(struct ask *a)
         conn_wake_later(c, PARK_WOKEN);
 }
 
-/* A request of another node gets only the time that is left of its deadline. If its time is over, it has
- * waited here, and the other node still waits for it. */
 struct ask *queue_ask(const struct exec *x)
 {
-    const struct peer_header *h = x->asked != NULL ? &x->asked->header : NULL;
-    span own = {option_live(x->options, cluster_forward_timeout)}, left = own;
-    struct ask *a;
+    struct ask *a = ask_new(x->session, ask_deadline(x), on_changed);
 
-    if (h != NULL)
-        left = h->flags & PEER_BY_CLOCK ? peer_clock_left(h->time_ms, x->steady) : (span){h->time_ms};
-    a = ask_new(x->session, after(x->steady, left.ms > 0 && left.ms < own.ms ? left : own), on_changed);
     if (a != NULL)
         a->began = x->steady;
     return a;

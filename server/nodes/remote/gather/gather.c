@@ -8,6 +8,7 @@
 #include "server/core/state.h"
 #include "server/net/conn.h"
 #include "server/push/park.h"
+#include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/ask/remote_misses.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
@@ -33,6 +34,7 @@ struct gather *gather_new(struct exec *x, uint32_t keys, uint32_t words)
     g->words.argv_max = words;
     g->deadline = after(x->steady, (span){option_live(x->options, cluster_forward_timeout)});
     g->last = after(g->deadline, (span){option_live(x->options, cluster_busy_timeout)});
+    g->outage_deadline = ask_deadline(x);
     g->limit = x->out->limit;
     g->keys = keys;
     for (uint32_t i = 0; i < keys; i++)
@@ -129,10 +131,10 @@ static void set_time(struct worker *w, struct gather *g, const struct ask *p)
 
     if (gather_is_busy(g))
         g->deadline = w->steady;
-    else if (p->through && p->end == CALL_LOST)
+    else if ((p->through || g->is_hasty) && p->end == CALL_LOST)
         return;
     else if (is_before(g->deadline, p->deadline))
-        g->deadline = p->deadline;
+        g->outage_deadline = g->deadline = p->deadline;
     else if (p->end == CALL_REFUSED && is_before(w->steady, g->last) && member != NOBODY &&
              links_work(w->links, member))
         g->deadline = after(w->steady, (span){option_live(w->exec.options, cluster_forward_timeout)});
@@ -208,6 +210,12 @@ static uint16_t whom_to_ask(const struct exec *x, const struct ask *p)
     return view_find(routes->view, &p->to);
 }
 
+/* An attempt over a bad link takes its whole time, which a client without a budget does not have. */
+static bool is_worth_asking(const struct exec *x, uint16_t node)
+{
+    return !link_is_bad(links_to(x->worker->links, node)) || !wait_budget_is_spent(x);
+}
+
 static void mark_asked(struct exec *x, struct ask *p, uint16_t node, struct call *call)
 {
     struct gather *g = gather_of(x);
@@ -230,11 +238,15 @@ void gather_ask(struct exec *x, struct ask *p, const struct request *rq, uint8_t
         return;
     if (x->asked == NULL && !(flags & PEER_LOCAL))
         by = detour_to(x->worker, to, g->failures);
+    if (!is_worth_asking(x, by))
+        return;
     p->through = by != to;
     options = options_of(x, p, PEER_REQUEST);
     p->link = links_serial(x->worker->links, by);
     options.flags |= flags | (g->stores ? remote_misses_flag(x, rq, g->first_key, g->step, by) : 0);
     options.marks |= PEER_PART;
+    if (g->is_hasty && !(g->writes && g->failures > 0))
+        outage_limit_call(x, p, by, g->writes, g->outage_deadline, &options);
     if (p->through)
         options.hops = HOPS_BY_ANOTHER;
     mark_asked(x, p, by, call_begin(x->worker, by, rq, &options));
@@ -245,7 +257,7 @@ void gather_ask_body(struct exec *x, struct ask *p, struct slice body)
     struct call_options options = options_of(x, p, PEER_TRANSACTION);
     uint16_t to = whom_to_ask(x, p);
 
-    if (to == NOBODY)
+    if (to == NOBODY || !is_worth_asking(x, to))
         return;
     options.flags |= remote_misses_flag_queue(x, to);
     mark_asked(x, p, to, call_message(x->worker, to, body, &options));
@@ -281,23 +293,45 @@ static bool has_unserved(const struct routes *r)
     return g < r->view->rules.granules;
 }
 
-/* Ignores parts that were sent by older routes. */
-static bool has_part(const struct exec *x, const struct gather *g,
-                     bool (*fits)(const struct exec *, const struct ask *))
+/* Returns the worst outage that may be the reason for a missing reply. */
+static enum outage outage_of_parts(const struct exec *x, const struct gather *g)
 {
-    for (uint32_t i = 0; i < g->parts_len; i++)
-        if (g->parts[i]->version == x->worker->routes.routes->version && fits(x, g->parts[i]))
+    const struct routes *r = x->worker->routes.routes;
+    enum outage worst = has_unserved(r) ? OUTAGE_GAP : OUTAGE_NONE;
+
+    for (uint32_t i = 0; i < g->parts_len; i++) {
+        const struct ask *p = g->parts[i];
+        uint16_t node = view_find(r->view, &p->to);
+        enum outage outage;
+
+        if (p->state == ASK_OPEN && node != r->self && view_lives(r->view, node) &&
+            (outage = outage_of(x, node, p->version == r->version ? p : NULL, (struct slice){0})) > worst)
+            worst = outage;
+    }
+    return worst;
+}
+
+/* Returns true if a node may still execute a part whose call has ended. */
+static bool has_lost_part(const struct gather *g)
+{
+    for (uint32_t i = 0; i < g->parts_len; i++) {
+        if (g->parts[i]->state == ASK_OPEN && g->parts[i]->lost)
             return true;
+    }
     return false;
 }
 
 /* Returns true if a missing reply will not come any more, or not in time. */
 static bool is_hopeless(const struct exec *x, const struct gather *g)
 {
-    bool is_unserved = has_unserved(x->worker->routes.routes) || has_part(x, g, ask_is_turned_down);
+    enum outage outage;
 
-    return g->over || g->abandoned || ask_is_in_vain(x, g->deadline, is_unserved) ||
-           !is_before(x->steady, g->deadline) || ask_all_nodes_stop(x);
+    if (g->over || g->abandoned || !is_before(x->steady, g->deadline) || ask_all_nodes_stop(x) ||
+        serving_is_cut_off(&x->server->serving))
+        return true;
+    return wait_budget_is_charged(x) && !has_lost_part(g) &&
+           (outage = outage_of_parts(x, g)) != OUTAGE_NONE &&
+           !is_before(x->steady, outage_end(x, outage, PATIENCE_FULL, g->deadline));
 }
 
 /* Returns true if a part may only wait at its node until the client sends another request. */
@@ -315,8 +349,8 @@ bool gather_waits(struct exec *x, struct gather *g, bool open)
     instant look = {0};
 
     if (g->under_way == 0 && (!open || is_hopeless(x, g))) {
-        if (!is_before(x->steady, g->deadline) && has_part(x, g, ask_ended_in_vain))
-            ask_waited_in_vain(x, g->deadline);
+        if (!g->over && !g->abandoned && (open || (g->once && has_lost_part(g))))
+            wait_budget_charge(x, ask_wait_began(x->options, g->deadline));
         return false;
     }
     if (g->under_way == 0)

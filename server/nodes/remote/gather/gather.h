@@ -9,7 +9,8 @@
  * Rules:
  * 1. A part whose reply was lost is asked again, unless `once` is set.
  * 2. After `cluster-forward-timeout`, nothing is asked again. The missing replies are lost, and the caller
- *    returns an error unless a node was only busy.
+ *    returns an error unless a node was only busy. During an outage, the client's wait budget may end this
+ *    time earlier (ask/outage.h).
  * 3. A gather always waits for calls that are under way, because every call ends by itself. This may take
  *    longer if the request has to wait at the other node, for example for a lease. After
  *    CLIENT UNBLOCK, and if this node stops, the other node has to reply at once.
@@ -27,6 +28,9 @@ struct gather {
     /* the end of the waiting time. It moves while an asked node is busy or lets the request wait */
     instant deadline;
     instant last; /* the latest end if a node is busy */
+    /* With `is_hasty`: the deadline from which outage.h counts. At a third node, it is that of the client's
+     * node. */
+    instant outage_deadline;
     /* earliest time to repeat requests without a reply. With newer routes than `version`, they are repeated
      * at once */
     instant again;
@@ -52,7 +56,9 @@ struct gather {
     struct request words; /* room for the words of the request that one part needs */
     uint8_t text[20];     /* a number as text, used as a word of the request */
     /* For several_nodes.c and everywhere.c. */
-    bool lost;                   /* for some keys, no node has replied */
+    bool lost;     /* for some keys, no node has replied */
+    bool is_hasty; /* no key has PATIENCE_FULL */
+    bool writes;
     bool is_cut_off;             /* ... because the joint node is out of reach */
     bool plain;                  /* the session remembers the misses of this request: remote_misses.h */
     bool stores;                 /* it may fill keys that the session has missed */

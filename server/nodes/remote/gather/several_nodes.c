@@ -10,6 +10,7 @@
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/ask/remote_misses.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/gather/gather.h"
@@ -48,13 +49,35 @@ void several_nodes_write(const struct gather *g, const struct command *command, 
     }
 }
 
-/* Returns true if the present holder of the key has said that asking again is useless. */
-static bool is_given_up(const struct exec *x, const struct gather *g, uint16_t from, struct slice key)
+static bool is_hasty(const struct exec *x, const struct command *command, const struct request *rq)
 {
-    const struct ask *p = from < g->parts_len ? g->parts[from] : NULL;
+    struct key_words keys = command_keys(command, rq);
+    uint32_t flags = command_flags(command, rq);
 
-    return p != NULL && p->state == ASK_OPEN && p->cut_off && !is_before(x->steady, p->deadline) &&
-           keys_holder(x->worker, x->db, key) == view_find(x->worker->routes.routes->view, &p->to);
+    /* EXISTS and TOUCH reply with an error if a key has no reply */
+    if (command->asks != ASK_HOLDERS_LIST && command->asks != ASK_HOLDERS_HITS)
+        return false;
+    for (uint32_t k = 0; k < keys_count(keys); k++) {
+        if (outage_patience(x, flags, rq->argv[keys_word(keys, k)]) == PATIENCE_FULL)
+            return false;
+    }
+    return true;
+}
+
+/* Returns true if the key becomes a miss, because its node is unavailable. The other keys are still asked
+ * for, also if they were in the same part. */
+static bool is_given_up(const struct exec *x, const struct gather *g, uint16_t from, struct slice key,
+                        uint16_t holder)
+{
+    enum outage outage;
+
+    if (!g->is_hasty || holder == ROUTE_HERE ||
+        (outage = outage_of(x, holder, from < g->parts_len ? g->parts[from] : NULL, key)) == OUTAGE_NONE)
+        return false;
+    if (is_before(x->steady, outage_end(x, outage, outage_patience(x, g->writes ? CMD_WRITE : 0, key),
+                                        g->outage_deadline)))
+        return false;
+    return g->failures > 0 || !outage_allows_attempt(x, outage, holder);
 }
 
 /* Returns true if another node asks for keys that this one cannot get back from the joint node. */
@@ -79,12 +102,18 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
     x->session->forwarded_lease |= command->leases;
     for (uint32_t k = 0; k < g->keys; k++) {
         struct slice key = rq->argv[keys_word(keys, k)];
+        uint16_t holder;
 
-        if (gather_is_settled(g, g->from[k]) || is_given_up(x, g, g->from[k], key))
+        if (gather_is_settled(g, g->from[k]))
             continue;
         if (round > 0)
             hooks.joint_doubt(x, key);
-        g->from[k] = gather_from(x, g, round, keys_holder(x->worker, x->db, key));
+        if (is_given_up(x, g, g->from[k], key, holder = keys_holder(x->worker, x->db, key))) {
+            if (g->from[k] == FROM_HERE) /* the key has left this node meanwhile */
+                g->from[k] = FROM_OPEN;
+            continue;
+        }
+        g->from[k] = gather_from(x, g, round, holder);
         g->insists |= protect_on(x) && protect_has_rule(x, key);
         g->may_block_itself |= g->insists && remote_misses_may_block_itself(x, key);
         open |= g->from[k] == FROM_OPEN;
@@ -372,6 +401,8 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
         g->stores = command->asks == ASK_HOLDERS_OK;
         g->first_key = keys.first;
         g->step = keys.step;
+        g->is_hasty = is_hasty(x, command, *rq);
+        g->writes = command_flags(command, *rq) & CMD_WRITE;
         g->once = must_not_repeat(x, command, *rq);
         counter_add(x->counters, gather_requests, 1);
     }
@@ -380,6 +411,8 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
     if (gather_waits(x, g, open && !g->is_cut_off) || gather_is_too_long(x, g))
         return false;
     g->lost = several_nodes_begin(g, g->keys, command->asks == ASK_HOLDERS_LIST);
+    if (g->lost && !g->abandoned)
+        wait_budget_charge(x, ask_wait_began(x->options, g->deadline));
     if ((shows || !(command->flags & CMD_WRITE)) && is_refused(x, g, keys, *rq))
         return false;
     if (g->lost)

@@ -7,6 +7,7 @@
 #include "server/base/check.h"
 #include "server/base/log.h"
 #include "server/core/state.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/link/link_inside.h"
@@ -466,6 +467,51 @@ static bool is_lost(struct link *l, struct call *c, instant now)
     return false;
 }
 
+/* Returns true if the call ends because of its `silence_ms`. The node must have been silent for half of the
+ * call's time, so a few lost pings do not end a long wait for a busy node. */
+static bool is_silent(struct link *l, const struct call *c, instant now)
+{
+    int64_t half_ms = since(now, c->began).ms / 2, quiet_ms = now.ms - l->heard_ms, unanswered_ms;
+
+    if (c->silence_ms == 0 || c->parked)
+        return false;
+    if (c->through)
+        return !is_before(now, c->quits);
+    if (quiet_ms < CONTROL_PING_MS)
+        return false;
+    unanswered_ms = control_ping(l->links->worker->server->control, &l->node);
+    if (is_before(now, c->quits) || quiet_ms < half_ms || unanswered_ms < half_ms || unanswered_ms == 0)
+        return false;
+    if (l->silent_since_ms == 0)
+        l->silent_since_ms = c->began.ms;
+    return true;
+}
+
+/* Makes sure that is_silent() is called in time. */
+static void look_for_silence(struct call *c, instant now)
+{
+    instant next = after(now, (span){CONTROL_PING_MS}),
+            first = after(c->began, (span){c->silence_ms / FIRST_LOOK});
+
+    if (c->silence_ms == 0 || c->parked)
+        return;
+    if (is_before(next, first))
+        next = first;
+    if (is_before(now, c->quits) && is_before(c->quits, next))
+        next = c->quits;
+    if (is_before(next, c->deadline))
+        c->deadline = next;
+}
+
+/* Returns true if the call has failed. Otherwise, sets when to look at it again. */
+static bool has_failed(struct link *l, struct call *c, instant now)
+{
+    if (is_silent(l, c, now) || is_lost(l, c, now))
+        return true;
+    look_for_silence(c, now);
+    return false;
+}
+
 /* Ends a call that has timed out. */
 static void expire(struct link *l, struct call *c, instant now)
 {
@@ -517,7 +563,7 @@ void calls_expire(struct link *l)
         }
         if (c->deadline.ms == 0)
             continue;
-        if (is_before(now, c->deadline) || !is_lost(l, c, now)) {
+        if (is_before(now, c->deadline) || !has_failed(l, c, now)) {
             if (nearest.ms == 0 || is_before(c->deadline, nearest))
                 nearest = c->deadline;
             continue;
@@ -676,6 +722,11 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
     c->doubt = deadline;
     c->last = last;
     c->busy_until = (instant){0};
+    c->silence_ms = o->silence_ms;
+    c->quits = after(w->steady, (span){o->silence_ms});
+    if (o->writes && is_before(c->quits, deadline))
+        c->quits = deadline;
+    look_for_silence(c, w->steady);
     c->link = l;
     DL_APPEND(l->calls, c);
     ring_at(l, c->deadline);

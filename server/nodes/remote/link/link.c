@@ -21,7 +21,7 @@
 
 enum {
     GREETING_MS = 1000, /* for the whole handshake, unless the other node is busy */
-    LOOK_MS = 100,      /* during a longer handshake: between two checks whether the other node lives */
+    LOOK_MS = 100,      /* a machine that lives acknowledges data within this time */
     RETRY_FIRST_MS = 20,
     RETRY_MOST_MS = 1000,
     VOUCH_MS = 100,
@@ -306,7 +306,7 @@ void link_connect(struct link *l, const struct view_member *member)
     l->incarnation = member->incarnation;
     l->connects = w->steady;
     if (!loop_add(w->loop, l->fd, LOOP_WRITE, &l->source) ||
-        !timers_set(&w->timers, &l->timer, after(l->connects, (span){GREETING_MS})))
+        !timers_set(&w->timers, &l->timer, after(l->connects, (span){2 * CONTROL_PING_MS})))
         fail(l, "out of memory");
 }
 
@@ -464,14 +464,14 @@ static bool greeted(struct link *l, const struct peer_header *h, struct slice bo
     return l->handshake.seals ? seal(l) : send_proof(l);
 }
 
-/* Returns true if the handshake may take longer because the other node is busy. */
+/* Returns true if the handshake has time left, or may take longer because the other node is busy. */
 static bool is_waited_for(struct link *l)
 {
     const struct worker *w = l->links->worker;
     instant last =
         after(l->connects, (span){GREETING_MS + option_live(w->exec.options, cluster_busy_timeout)});
 
-    return is_before(w->steady, last) && link_works(l);
+    return since(w->steady, l->connects).ms < GREETING_MS || (is_before(w->steady, last) && link_works(l));
 }
 
 /* Some calls have taken too long, or the link could not be opened in time. */
@@ -485,7 +485,8 @@ static void on_timer(struct timer *timer)
     }
     calls_expire(l);
     if (l->state != LINK_UP)
-        timers_set(&l->links->worker->timers, &l->timer, after(l->links->worker->steady, (span){LOOK_MS}));
+        timers_set(&l->links->worker->timers, &l->timer,
+                   after(l->links->worker->steady, (span){CONTROL_PING_MS}));
 }
 
 /* ---- receiving ---- */

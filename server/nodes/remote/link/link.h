@@ -62,15 +62,17 @@ struct call {
     instant last; /* after this time, the call is lost in any case */
     /* the node is busy, and the call waits for it until then; ms 0: the node was not found busy */
     instant busy_until;
-    bool dated;     /* the caller may need to know when the answer was written */
-    bool parked;    /* the request waits at the other node */
-    bool yields;    /* the request must not wait any longer when its client sends another one */
-    bool hurried;   /* the other node was told that the request must not wait any longer */
-    bool forgotten; /* the answer is not needed any more */
-    bool abandoned; /* it has ended, and is in link->abandoned */
-    bool through;   /* the other node has to forward the request */
-    bool stays;     /* waits for its answer even if the other node is declared dead */
-    bool probes;    /* see struct call_options */
+    uint32_t silence_ms; /* see struct call_options */
+    instant quits;       /* with `silence_ms`: from this time on, the call ends if the node is silent */
+    bool dated;          /* the caller may need to know when the answer was written */
+    bool parked;         /* the request waits at the other node */
+    bool yields;         /* the request must not wait any longer when its client sends another one */
+    bool hurried;        /* the other node was told that the request must not wait any longer */
+    bool forgotten;      /* the answer is not needed any more */
+    bool abandoned;      /* it has ended, and is in link->abandoned */
+    bool through;        /* the other node has to forward the request */
+    bool stays;          /* waits for its answer even if the other node is declared dead */
+    bool probes;         /* see struct call_options */
     void (*done)(void *arg, struct call *call, const struct call_answer *answer);
     void (*told)(void *arg, uint32_t ms);
     void *arg;
@@ -138,15 +140,13 @@ struct link {
     instant connects;     /* when the node began to connect */
     instant retry_at;     /* earliest time for the next attempt to connect, in the state LINK_DOWN */
     unsigned retry_ms;
-    /* For joint.c: the node has just refused a question about guests, and is likely to do so until then. */
-    instant refuses_guests_until;
     int64_t down_since_ms; /* in ticks of the worker; 0: the link is up, or was never tried */
     int64_t vouched_ms;    /* when the membership was last told that the node lives, in ticks */
     int64_t heard_ms;      /* when something last arrived on this link, in ticks */
     int64_t looked_ms;     /* when link_works() last looked, in ticks */
     int64_t probed_ms;     /* when it was last probed for a waiting request, in ticks */
     bool works;            /* what link_works() found then */
-    /* The link is up, but a call timed out, and nothing has arrived since the call began at this time,
+    /* The link is not down, but a call timed out, and nothing has arrived since the call began at this time,
      * in ticks. 0: the link is not silent. */
     int64_t silent_since_ms;
     /* For tracked.c. */
@@ -176,6 +176,14 @@ static inline bool link_takes(const struct link *link, enum peer_kind kind)
 static inline bool link_is_up(const struct link *link)
 {
     return link != NULL && link->state == LINK_UP;
+}
+
+/* Returns true if the last attempt to connect has failed, or if a call has timed out and nothing has arrived
+ * since. `link` may be NULL. */
+static inline bool link_is_bad(const struct link *link)
+{
+    return link != NULL &&
+           (link->silent_since_ms != 0 || (link->state != LINK_UP && link->down_since_ms != 0));
 }
 
 /* All links of one worker. */

@@ -1,0 +1,127 @@
+#include "server/nodes/remote/ask/outage.h"
+
+#include "cluster/slot.h"
+#include "server/base/check.h"
+#include "server/core/hooks.h"
+#include "server/herd/protect.h"
+#include "server/nodes/control/control.h"
+#include "server/nodes/remote/link/detour.h"
+#include "server/nodes/remote/link/link.h"
+
+enum {
+    SILENCE_LEAST_MS = 200, /* a shorter silence is normal, because TCP sends a lost packet again only then */
+    FAILOVER_LEASES = 2     /* after this time, the successor of a failed node should have its leases */
+};
+
+enum patience outage_patience(const struct exec *x, uint32_t flags, struct slice name)
+{
+    if ((flags & CMD_BLOCKING) || ((flags & CMD_WRITE) && x->session->dialect != DIALECT_MEMCACHE) ||
+        store_keeps(x->store, x->db, name))
+        return PATIENCE_FULL;
+    if ((flags & CMD_WRITE) || (x->server->standby != NULL && hooks.is_replicated(x->server, name)) ||
+        (protect_on(x) && protect_has_rule(x, name)))
+        return PATIENCE_HOLD;
+    return PATIENCE_NONE;
+}
+
+/* ---- what is known about the node ---- */
+
+/* Returns true if the key's last holder has failed, and its successor does not serve the key yet. The routes
+ * name another node as the holder before that node has its serving lease. */
+static bool fails_over(const struct exec *x, struct slice name)
+{
+    const struct routes *r = x->worker->routes.routes;
+    unsigned g;
+
+    if (name.data == NULL || !r->failed_over[g = routes_granule(r, slot_of_key(name))])
+        return false;
+    return r->view->holder[g] == NOBODY ||
+           since(x->steady, r->failed_at).ms < FAILOVER_LEASES * (int64_t)x->options->cluster_lease_ms;
+}
+
+static bool may_take_detour(const struct exec *x, uint16_t node)
+{
+    return x->asked == NULL && detour_to(x->worker, node, 0) != node;
+}
+
+/* A closed port proves nothing if a third node may still get through, or if the node has stopped as planned
+ * and this one has not got the new routes yet. */
+static enum outage outage_of_link(const struct exec *x, uint16_t node, const struct link *l)
+{
+    if (x->worker->routes.routes->view->members[node].state == VIEW_LEAVING)
+        return OUTAGE_SUSPECTED;
+    if (!control_is_alive(x->server->control, &l->node) ||
+        (l->state == LINK_DOWN && l->port_was_closed && !may_take_detour(x, node)))
+        return OUTAGE_CERTAIN;
+    return OUTAGE_SUSPECTED;
+}
+
+enum outage outage_of(const struct exec *x, uint16_t node, const struct ask *last, struct slice name)
+{
+    bool was_asked = last != NULL && last->state == ASK_OPEN && (last->through || last->node == node);
+    bool is_refused = was_asked && last->end == CALL_NOT_MINE;
+    const struct link *l;
+
+    if ((node == ROUTE_NOBODY || is_refused) && serving_is_cut_off(&x->server->serving))
+        return OUTAGE_HERE;
+    if (node == ROUTE_NOBODY && ask_all_nodes_stop(x))
+        return OUTAGE_HERE;
+    if ((node == ROUTE_NOBODY || is_refused) && fails_over(x, name))
+        return OUTAGE_CERTAIN;
+    if (node == ROUTE_NOBODY)
+        return routes_are_long_unserved(x->worker) ? OUTAGE_SUSPECTED : OUTAGE_GAP;
+    if (link_is_bad(l = links_to(x->worker->links, node)))
+        return outage_of_link(x, node, l);
+    /* The other node may have passed the request on to a third one that does not answer. */
+    if ((was_asked && (last->cut_off || last->end == CALL_LOST)) ||
+        (is_refused && !control_has_majority(x->server->control)))
+        return OUTAGE_SUSPECTED;
+    return OUTAGE_NONE;
+}
+
+/* ---- how long a request waits ---- */
+
+instant outage_end(const struct exec *x, enum outage outage, enum patience patience, instant deadline)
+{
+    span limit = {option_live(x->options, cluster_forward_timeout)};
+    int64_t hold_ms = option_live(x->options, cluster_hold_ms);
+
+    CHECK(outage != OUTAGE_NONE);
+    if (outage == OUTAGE_HERE || (outage == OUTAGE_CERTAIN && patience == PATIENCE_NONE))
+        return x->steady;
+    if (outage != OUTAGE_GAP && patience != PATIENCE_FULL && hold_ms < limit.ms)
+        limit.ms = hold_ms;
+    return wait_budget_end(x, ask_wait_began(x->options, deadline), limit);
+}
+
+/* An attempt over a bad link would take its whole time, so only the first request of a pipeline gets one.
+ * For a forwarded request, the asking node decides. */
+bool outage_allows_attempt(const struct exec *x, enum outage outage, uint16_t node)
+{
+    return outage == OUTAGE_SUSPECTED && node != ROUTE_NOBODY && x->asked == NULL &&
+           (may_take_detour(x, node) || !wait_budget_is_charged(x));
+}
+
+/* A read spends half of the time on the direct link, so that it can still take a detour. A write must not be
+ * executed after its error, so it gets a short deadline. If a busy node refuses it as late, it is sent again
+ * with the usual one. */
+void outage_limit_call(const struct exec *x, const struct ask *a, uint16_t node, bool writes,
+                       instant deadline, struct call_options *o)
+{
+    int64_t ms = option_live(x->options, cluster_hold_ms), left_ms;
+
+    if (ms < SILENCE_LEAST_MS)
+        ms = SILENCE_LEAST_MS;
+    if (writes) {
+        if (a->end != CALL_REFUSED) {
+            o->silence_ms = (uint32_t)ms;
+            o->doubt_ms = o->doubt_ms != 0 && o->doubt_ms < ms ? o->doubt_ms : (uint32_t)ms;
+            o->writes = true;
+        }
+    } else if (a->through || link_is_bad(links_to(x->worker->links, node))) {
+        left_ms = ms - since(x->steady, ask_wait_began(x->options, deadline)).ms;
+        o->silence_ms = (uint32_t)(left_ms > 0 && left_ms < ms ? left_ms : ms);
+    } else {
+        o->silence_ms = (uint32_t)(ms / 2);
+    }
+}

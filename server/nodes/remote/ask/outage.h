@@ -1,0 +1,51 @@
+/* outage.h - finds out whether the node of a key is unavailable, and how long a request waits for it then.
+ *
+ * A cache client would rather get a miss than wait. Many give up a server that has not answered for half a
+ * second, so a healthy node must not keep them waiting for a failed one.
+ *
+ *                     PATIENCE_FULL             PATIENCE_HOLD      PATIENCE_NONE
+ *   OUTAGE_GAP        cluster-forward-timeout   the same           the same
+ *   OUTAGE_SUSPECTED  cluster-forward-timeout   cluster-hold-ms    cluster-hold-ms
+ *   OUTAGE_CERTAIN    cluster-forward-timeout   cluster-hold-ms    no wait
+ *   OUTAGE_HERE       no wait                   no wait            no wait
+ *
+ * The client's budget (core/wait_budget.h) shortens all these times. A busy node is no outage. */
+#ifndef CORRAL_OUTAGE_H
+#define CORRAL_OUTAGE_H
+
+#include "server/nodes/remote/ask/ask.h"
+
+/* From the mildest to the worst. */
+enum outage {
+    OUTAGE_NONE,
+    OUTAGE_GAP,       /* no node serves the key at this moment, usually because it is moving */
+    OUTAGE_SUSPECTED, /* the link to its node is broken or silent, or that node has no serving lease */
+    OUTAGE_CERTAIN,   /* its node has ended or answers nobody, and no successor serves the key yet */
+    OUTAGE_HERE       /* this node has lost the majority, or all nodes stop */
+};
+
+enum patience {
+    PATIENCE_FULL, /* for kept keys, blocking commands, and writes of Redis clients */
+    /* For memcached's writes of cache keys, and for reads of cache keys that have a replica or a rule of
+     * herd-protect. The successor has the value of such a key, or lets only one client load it. */
+    PATIENCE_HOLD,
+    PATIENCE_NONE /* for other reads of cache keys */
+};
+
+/* Returns the patience of a request with these flags for this key in x->db. */
+enum patience outage_patience(const struct exec *x, uint32_t flags, struct slice name);
+
+/* `node` serves the key by the routes: a member or ROUTE_NOBODY. `last` is the last attempt, or NULL. `name`
+ * has no data if the request has no single key. */
+enum outage outage_of(const struct exec *x, uint16_t node, const struct ask *last, struct slice name);
+/* Returns when a request with this deadline gives up. `outage` must not be OUTAGE_NONE. */
+instant outage_end(const struct exec *x, enum outage outage, enum patience patience, instant deadline);
+/* Returns true if a request that has no time left, and was not sent yet, should still be sent once. */
+bool outage_allows_attempt(const struct exec *x, enum outage outage, uint16_t node);
+
+/* For a request without PATIENCE_FULL: changes the options so that a call to `node` ends within
+ * cluster-hold-ms if the node is frozen or its machine has vanished. */
+void outage_limit_call(const struct exec *x, const struct ask *ask, uint16_t node, bool writes,
+                       instant deadline, struct call_options *options);
+
+#endif
