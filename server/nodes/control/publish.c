@@ -74,6 +74,10 @@ static void count_changes(const struct routes *before, struct routes *r)
     }
     if (before != NULL && before->unserved_since.ms != 0 && r->unserved_since.ms != 0)
         r->unserved_since = before->unserved_since;
+    if (r->view->moving > (before != NULL ? before->view->moving : 0))
+        r->moving_since = clock_steady();
+    else if (before != NULL)
+        r->moving_since = before->moving_since;
 }
 
 /* Asks the membership, because the news of a new holder may arrive before this node declares the old one

@@ -22,6 +22,7 @@ struct routes {
     const struct view *view; /* this table has a pin */
     instant since;           /* when this node began to use the epoch of the view */
     instant unserved_since;  /* since when some granule has had no holder in the view; 0: all have one */
+    instant moving_since;    /* when the number of moving granules last rose; ms 0: never */
     instant failed_at;       /* when a granule last lost its holder by a failure */
     uint16_t self;           /* index in view->members */
     bool all_slots;          /* this node serves all slots. For keys, ask routes_all_here() */

@@ -52,9 +52,7 @@ struct handover {
     struct unpacker *unpacker;
     struct retention *retention; /* these two exist only with the option standby */
     struct hidden *hidden;
-    _Atomic unsigned noted_backs;          /* questions for noted keys that are under way */
-    _Atomic int64_t script_first_until_ms; /* see joint_script_has_priority() */
-    _Atomic int64_t brings_none_until_ms;  /* see bring_at_last() in joint_script.c */
+    _Atomic unsigned noted_backs; /* questions for noted keys that are under way */
     struct round *rounds;
     uint64_t bytes_ahead; /* how many bytes arrived too early for cluster-handover-rate; only for worker 0 */
     int64_t refilled_ms;

@@ -120,14 +120,14 @@ bool joint_keys_is_closed(const struct joint_keys *j, unsigned granule, instant 
     return now.ms < atomic_load(&j->closed_until_ms[granule]);
 }
 
-void joint_keys_flush_waits(struct joint_keys *j, enum joint_keys_flush where, instant until)
+void joint_keys_give_priority(struct joint_keys *j, enum joint_keys_waiter waiter, instant until)
 {
-    atomic_store(&j->flush_until_ms[where], until.ms);
+    atomic_store(&j->priority_until_ms[waiter], until.ms);
 }
 
-bool joint_keys_is_flushing(const struct joint_keys *j, enum joint_keys_flush where, instant now)
+bool joint_keys_has_priority(const struct joint_keys *j, enum joint_keys_waiter waiter, instant now)
 {
-    return now.ms < atomic_load(&j->flush_until_ms[where]);
+    return now.ms < atomic_load(&j->priority_until_ms[waiter]);
 }
 
 void joint_keys_shut(struct joint_keys *j)

@@ -48,11 +48,17 @@ uint64_t joint_keys_process(const struct joint_keys *joint_keys);
 void joint_keys_close(struct joint_keys *joint_keys, unsigned granule, instant until);
 bool joint_keys_is_closed(const struct joint_keys *joint_keys, unsigned granule, instant now);
 
-/* A flush waits for keys to go home: one at this node, or one at the home of some guests. */
-enum joint_keys_flush { FLUSH_HERE, FLUSH_ELSEWHERE, JOINT_KEYS_FLUSHES };
-/* Notes such a flush. joint_keys_is_flushing() returns true for it until `until`. */
-void joint_keys_flush_waits(struct joint_keys *joint_keys, enum joint_keys_flush where, instant until);
-bool joint_keys_is_flushing(const struct joint_keys *joint_keys, enum joint_keys_flush where, instant now);
+/* Requests that would starve if keys went on moving to the joint node and back. */
+enum joint_keys_waiter {
+    WAITER_FLUSH_HERE,      /* a flush at this node waits for its keys to come home */
+    WAITER_FLUSH_ELSEWHERE, /* the same at the home of some guests */
+    WAITER_SCRIPT,          /* a late script waits until no guest is leaving */
+    JOINT_KEYS_WAITERS
+};
+/* Gives such a request priority. joint_keys_has_priority() returns true for it until `until`, so a request
+ * that still waits has to call this again. */
+void joint_keys_give_priority(struct joint_keys *joint_keys, enum joint_keys_waiter waiter, instant until);
+bool joint_keys_has_priority(const struct joint_keys *joint_keys, enum joint_keys_waiter waiter, instant now);
 
 /* The node is about to stop. From now on, no key leaves for the joint node, and none is asked for. */
 void joint_keys_shut(struct joint_keys *joint_keys);
@@ -205,6 +211,10 @@ enum guest_state joint_keys_needs(struct joint_keys *joint_keys, uint8_t db, str
  * must ask then, and call joint_keys_heard(). */
 bool joint_keys_should_renew(struct joint_keys *joint_keys, const struct node_id *home,
                              const struct clock_sample *now);
+/* A circuit breaker for each home. A script that waits for a key stops the whole node. So after it has waited
+ * for a home without success, scripts that have a choice do not wait for this home before `until`. */
+void joint_keys_open_breaker(struct joint_keys *joint_keys, const struct node_id *home, instant until);
+bool joint_keys_breaker_is_open(struct joint_keys *joint_keys, const struct node_id *home, instant now);
 /* Notes that this node asks the home for a key. Returns false if it already has, or if there is no memory.
  * `routes` is the version of the routes that name this home. */
 bool joint_keys_asks(struct joint_keys *joint_keys, uint8_t db, struct slice name, const struct node_id *home,

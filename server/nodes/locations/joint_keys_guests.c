@@ -49,6 +49,23 @@ static struct home *home_of(struct joint_keys *j, const struct node_id *id)
     return h;
 }
 
+void joint_keys_open_breaker(struct joint_keys *j, const struct node_id *home, instant until)
+{
+    struct home *h;
+    LOCKED(&j->lock);
+
+    if ((h = home_of(j, home)) != NULL)
+        h->breaker_closes = until;
+}
+
+bool joint_keys_breaker_is_open(struct joint_keys *j, const struct node_id *home, instant now)
+{
+    const struct home *h;
+    LOCKED(&j->lock);
+
+    return (h = home_of(j, home)) != NULL && is_before(now, h->breaker_closes);
+}
+
 static bool is_granted(const struct home *h, const struct clock_sample *now)
 {
     for (enum serving_clock c = 0; c < SERVING_CLOCKS; c++) {

@@ -47,6 +47,7 @@ struct home {
     int64_t until_us[SERVING_CLOCKS], half_us; /* half_us, heard_us, ask_at_us: by SERVING_TICKS */
     int64_t heard_us;                          /* when the last question that got an answer was sent */
     int64_t ask_at_us;                         /* do not ask for a new grant before this time */
+    instant breaker_closes;                    /* see joint_keys_open_breaker() */
     bool lists;                                /* see struct joint_keys_grant */
 };
 
@@ -75,7 +76,7 @@ struct joint_keys {
     _Atomic uint32_t in_slot[SLOTS];
     _Atomic uint64_t version, returns;
     _Atomic int64_t closed_until_ms[GRANULES_MAX];
-    _Atomic int64_t flush_until_ms[JOINT_KEYS_FLUSHES];
+    _Atomic int64_t priority_until_ms[JOINT_KEYS_WAITERS];
     _Atomic bool some_scripts;
     _Atomic uint64_t scripts[SCRIPTS], late_scripts[SCRIPTS];
     pthread_mutex_t lock;

@@ -151,7 +151,8 @@ void hosting_give_back(struct worker *w, const struct node_question *q, uint64_t
         struct key key = store_key_in(w->server->store, db, name);
 
         joint_begin_alone(w, &key);
-        if (!knows || joint_is_busy(w) || joint_script_has_priority(w) || q->terms == NULL ||
+        if (!knows || joint_is_busy(w) ||
+            joint_keys_has_priority(w->server->joint_keys, WAITER_SCRIPT, w->steady) || q->terms == NULL ||
             !q->terms->retains)
             move_give_no_item(q, out, TAKEN_LATER);
         else

@@ -148,10 +148,9 @@ static struct homes homes_of(struct exec *x, const struct command *c, const stru
     return homes;
 }
 
-/* Returns how long a request waits that is unlikely to get its keys, or 0 ms if it gets the usual time. It
- * still has time for one attempt to connect, unless its client has no budget for a node that is known to be
- * unavailable. While all nodes stop, none takes over the keys of one that has gone, and one that is about to
- * go fetches no keys. */
+/* The request still has time for one attempt to connect, unless its client has no budget for a node that is
+ * known to be unavailable. While all nodes stop, none takes over the keys of one that has gone, and one that
+ * is about to go fetches no keys. */
 span joint_short_wait(struct exec *x, const struct command *c, const struct request *rq)
 {
     struct homes homes = homes_of(x, c, rq);
@@ -467,7 +466,7 @@ bool joint_may_run(struct exec *x, const struct command *c, const struct request
         return true;
     if (!empties(c) || joint_keys_sizes(j).away == 0)
         return true;
-    joint_keys_flush_waits(j, FLUSH_HERE, after(x->steady, (span){JOINT_FLUSH_MS}));
+    joint_keys_give_priority(j, WAITER_FLUSH_HERE, after(x->steady, (span){JOINT_FLUSH_MS}));
     joint_keys_want_all_back(j, joint_any_key, NULL);
     joint_call_back(x->worker);
     joint_wait(x, c, rq);
@@ -517,7 +516,7 @@ bool joint_still_here(struct exec *x)
 
     if (links == NULL || links->joint->placed.command == NULL || x->worker->routes.routes == NULL)
         return true;
-    if (joint_script_lets_items_go(x, links->joint->placed.command, links->joint->placed.request))
+    if (joint_script_waits(x, links->joint->placed.command, links->joint->placed.request))
         return false;
     if (joint_keys_version(j) == links->joint->placed.version && joint_keys_sizes(j).guests == 0)
         return true;

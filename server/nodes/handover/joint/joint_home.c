@@ -214,7 +214,7 @@ static void call_back(struct worker *w, bool is_noted)
         if (q == NULL)
             return;
         options.urge = urge_to_return(w);
-        options.is_awaited = joint_keys_is_flushing(w->server->joint_keys, FLUSH_HERE, w->steady);
+        options.is_awaited = joint_keys_has_priority(w->server->joint_keys, WAITER_FLUSH_HERE, w->steady);
         *under_way += is_noted;
         if (question_send(q, options) != 0)
             continue;
@@ -329,7 +329,7 @@ static uint32_t grant_ms(const struct worker *w)
 static bool is_held_for_flush(const struct worker *w, const struct node_question *q)
 {
     return !(q->header->flags & PEER_AWAITED) &&
-           joint_keys_is_flushing(w->server->joint_keys, FLUSH_HERE, w->steady);
+           joint_keys_has_priority(w->server->joint_keys, WAITER_FLUSH_HERE, w->steady);
 }
 
 /* Returns true if the key may leave now. The caller is alone with it. */
@@ -450,8 +450,8 @@ enum peer_status joint_serve_back(struct worker *w, const struct node_question *
     if (!joint_cut_number(&body, JOINT_PROCESS_BYTES, &process))
         return PEER_NOT_MINE;
     if (q->header->flags & PEER_AWAITED) /* so that no script takes more keys meanwhile */
-        joint_keys_flush_waits(w->server->joint_keys, FLUSH_ELSEWHERE,
-                               after(w->steady, (span){JOINT_FLUSH_MS}));
+        joint_keys_give_priority(w->server->joint_keys, WAITER_FLUSH_ELSEWHERE,
+                                 after(w->steady, (span){JOINT_FLUSH_MS}));
     if (is_host(process) && w->server->notes != NULL) {
         hosting_give_back(w, q, process, body, out);
         return PEER_OK;

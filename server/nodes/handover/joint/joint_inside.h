@@ -18,7 +18,6 @@
 
 /* The state of this module in each worker. */
 struct joint_state {
-    instant moves_began; /* for joint_script.c: since when scripts wait for moving slots; ms 0: they do not */
     bool scripts_ask_all; /* some script has asked all nodes when it could not start again */
     /* The current request, and joint_keys_version() when its keys were found here. */
     struct {
@@ -26,7 +25,6 @@ struct joint_state {
         const struct request *request;
         uint64_t version;
     } placed;
-    int64_t renews_none_until_ms; /* see joint_keeps_declared() */
 };
 
 enum {
@@ -106,8 +104,6 @@ struct search joint_look_for_all(struct exec *x, const struct command *c, const 
 uint64_t joint_ask(struct question *q, enum move_urge urge);
 /* Asks a home for a longer grant, if it ends soon. */
 void joint_renew(struct worker *w, uint16_t home, const struct clock_sample *now);
-/* Returns true if the current request may wait until this worker has connected to a node for the first time.
- */
 
 /* ---- joint_home.c ---- */
 
@@ -127,15 +123,10 @@ bool joint_is_connecting(struct worker *w, int64_t most_ms);
 /* Returns false while this worker connects to some node, or one of its links is about to be replaced. */
 bool joint_has_links(struct worker *w);
 bool joint_has_time(const struct exec *x);
+/* Returns how long a request waits that is unlikely to get its keys, or 0 ms if it gets the usual time. */
 span joint_short_wait(struct exec *x, const struct command *c, const struct request *rq);
-/* A running script cannot get a key whose slot is changing its node. So a late script
- * (locations/joint_keys.h) does not begin while slots move. Returns true if the request waits for this
- * reason. */
+/* A late script (locations/joint_keys.h) does not begin while it could not get its keys. Returns true if the
+ * request waits for this reason. Call it before the gate, and again when the request has become alone. */
 bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq);
-/* Nor can it get a key from an answer that waits for the standby, because no worker would send that answer.
- * Call this when the request has become alone. Returns true if it waits for this reason. */
-bool joint_script_lets_items_go(struct exec *x, const struct command *c, const struct request *rq);
-/* Returns true if such a script has waited for a while, so no more guests should leave before it has run. */
-bool joint_script_has_priority(const struct worker *w);
 
 #endif

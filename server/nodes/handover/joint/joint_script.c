@@ -1,6 +1,7 @@
 /* joint_script.c - brings keys that a script, or SORT, has not declared. */
 #include <time.h>
 
+#include "cluster/slot.h"
 #include "server/core/state.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
@@ -15,10 +16,11 @@
  * (remote/ask/near.h), it cannot return the copy meanwhile, so the other node waits until the loan is over.
  */
 enum { BRING_MS = 300 };
-/* Slots usually change their node within MOVES_WAIT_MS. If it takes longer, scripts wait only once in
- * MOVES_AGAIN_MS. */
-enum { MOVES_WAIT_MS = 2500, MOVES_AGAIN_MS = 15 * 1000 };
-enum { PRIORITY_MS = 10 /* see joint_script_has_priority() */ };
+enum { MOVES_MS = 2500 /* slots usually change their node within this time */ };
+enum { PRIORITY_MS = 10 /* after this time, no more guests leave until the waiting script has run */ };
+enum {
+    REST_ATTEMPTS = 10 /* after the last attempt for a script, a breaker is open for so many times as long */
+};
 enum { STATUS_AGE_MS = 100 /* how old the result of control_status() may be */ };
 
 static int64_t bring_ms(const struct exec *x)
@@ -32,31 +34,51 @@ static int64_t bring_ms(const struct exec *x)
 struct bringing {
     struct exec *x;
     int64_t until_ms;
-    bool answers; /* false: a node has not answered */
+    bool answers;    /* false: a key cannot come in time */
+    uint16_t silent; /* the member that has not answered, or NOBODY */
+    span rest;       /* for open_breaker() */
 };
 
-static void await_move(struct bringing *b, uint64_t move)
+static uint16_t home_of(const struct exec *x, struct slice name)
 {
-    b->answers = b->answers && move != 0 && move_await(b->x->worker, move, b->until_ms - clock_ticks_ms());
+    return routes_holder(x->worker->routes.routes, slot_of_key(name));
 }
 
-/* Another request may have asked for the key already, or this node may be taking it back. */
+static void await_move(struct bringing *b, uint64_t move, uint16_t member)
+{
+    if (!b->answers || (move != 0 && move_await(b->x->worker, move, b->until_ms - clock_ticks_ms())))
+        return;
+    b->answers = false;
+    b->silent = member;
+}
+
+/* Another request may have asked for the key already, or this node may be taking it back. A key without a
+ * home cannot come, because the routes do not change while the script runs. */
 static void await_key(void *arg, struct slice name)
 {
     struct bringing *b = arg;
     struct key key = store_key_in(b->x->store, b->x->db, name);
     uint64_t move = move_that_brings(b->x->worker, PEER_JOIN, &key);
 
-    if (move != 0 || (move = move_that_brings(b->x->worker, PEER_BACK, &key)) != 0)
-        await_move(b, move);
+    if (home_of(b->x, name) == ROUTE_NOBODY)
+        b->answers = false;
+    else if (move != 0 || (move = move_that_brings(b->x->worker, PEER_BACK, &key)) != 0)
+        await_move(b, move, home_of(b->x, name));
 }
 
-static bool bring_now(struct exec *x, const struct command *c, const struct request *rq)
+static struct bringing begin_bringing(struct exec *x)
+{
+    return (struct bringing){
+        .x = x, .until_ms = clock_ticks_ms() + bring_ms(x), .answers = true, .silent = NOBODY};
+}
+
+/* Waits for the keys while the script runs. */
+static bool bring(struct bringing *b, const struct command *c, const struct request *rq)
 {
     static const struct timespec pause = {.tv_nsec = 200 * 1000};
-    struct bringing b = {x, clock_ticks_ms() + bring_ms(x), true};
+    struct exec *x = b->x;
 
-    for (unsigned round = 0; b.answers && clock_ticks_ms() < b.until_ms; round++) {
+    for (unsigned round = 0; b->answers && clock_ticks_ms() < b->until_ms; round++) {
         struct search s = {.x = x, .all = true, .now = true};
         struct question *next;
 
@@ -64,16 +86,76 @@ static bool bring_now(struct exec *x, const struct command *c, const struct requ
             nanosleep(&pause, NULL);
         keys_each(x, c, rq, joint_look_for, &s);
         for (struct question *q = s.questions; q != NULL; q = next) {
+            uint16_t member = q->member;
+
             next = q->next;
-            await_move(&b, joint_ask(q, URGE_UTMOST));
+            await_move(b, joint_ask(q, URGE_UTMOST), member);
         }
         if (s.all)
             return true;
         joint_call_back(x->worker);
-        keys_each(x, c, rq, await_key, &b);
+        keys_each(x, c, rq, await_key, b);
     }
     return false;
 }
+
+static bool bring_now(struct exec *x, const struct command *c, const struct request *rq)
+{
+    struct bringing b = begin_bringing(x);
+
+    return bring(&b, c, rq);
+}
+
+/* ---- the circuit breakers ---- */
+
+/* Returns the node whose breaker counts for a key, or NULL if the key is here or has no home. For a key of
+ * this node that an earlier joint node still has, it is this node. */
+static const struct node_id *breaker_of(const struct exec *x, struct slice name)
+{
+    const struct routes *r = x->worker->routes.routes;
+    uint16_t home = home_of(x, name);
+
+    if (home == ROUTE_NOBODY || keys_holder(x->worker, x->db, name) == ROUTE_HERE)
+        return NULL;
+    return &r->view->members[home == ROUTE_HERE ? r->self : home].id;
+}
+
+static void check_breaker(void *arg, struct slice name)
+{
+    struct bringing *b = arg;
+    const struct node_id *id = breaker_of(b->x, name);
+
+    if (id != NULL && joint_keys_breaker_is_open(b->x->server->joint_keys, id, clock_steady()))
+        b->answers = false;
+}
+
+/* If one node was silent, the answers of the others were not awaited, so these are not to blame. */
+static void open_breaker(void *arg, struct slice name)
+{
+    struct bringing *b = arg;
+    const struct node_id *id = breaker_of(b->x, name);
+
+    if (id != NULL && (b->silent != NOBODY ? home_of(b->x, name) == b->silent : b->answers))
+        joint_keys_open_breaker(b->x->server->joint_keys, id, after(clock_steady(), b->rest));
+}
+
+/* Like bring_now(), for a script that loses no write if its keys do not come. If the attempt fails, the home
+ * is left alone for `rest`. */
+static bool try_to_bring(struct exec *x, const struct command *c, const struct request *rq, span rest)
+{
+    struct bringing b = begin_bringing(x);
+
+    keys_each(x, c, rq, check_breaker, &b);
+    if (!b.answers)
+        return false;
+    if (bring(&b, c, rq))
+        return true;
+    b.rest = rest;
+    keys_each(x, c, rq, open_breaker, &b);
+    return false;
+}
+
+/* ---- scripts that need other nodes ---- */
 
 static void check_guest(void *arg, struct slice name)
 {
@@ -96,11 +178,8 @@ static bool are_guests(struct exec *x, const struct command *c, const struct req
  * does not wait for a silent home with each call. */
 bool joint_keeps_declared(struct exec *x, const struct command *c, const struct request *rq)
 {
-    struct links *links = x->worker->links;
-
-    if (clock_ticks_ms() >= links->joint->renews_none_until_ms && are_guests(x, c, rq) &&
-        !bring_now(x, c, rq))
-        links->joint->renews_none_until_ms = clock_ticks_ms() + option_live(x->options, cluster_lease_ms);
+    if (are_guests(x, c, rq))
+        (void)try_to_bring(x, c, rq, (span){option_live(x->options, cluster_lease_ms)});
     return are_guests(x, c, rq);
 }
 
@@ -210,61 +289,54 @@ static bool is_late_script(const struct exec *x, const struct command *c, const 
            joint_keys_is_late_script(x->server->joint_keys, rq->argv[1]);
 }
 
-bool joint_script_lets_items_go(struct exec *x, const struct command *c, const struct request *rq)
-{
-    bool waits;
+/* Why a late script could not get an undeclared key if it began now. */
+enum blocker {
+    BLOCKER_NONE,
+    BLOCKER_MOVES,  /* slots are changing their node */
+    BLOCKER_LINK,   /* a link is being replaced */
+    BLOCKER_FLUSH,  /* a home takes its keys back for a flush */
+    BLOCKER_STANDBY /* an answer with keys waits for the standby, and no worker would send it */
+};
 
-    if (x->server->withheld_moves == 0 || !is_late_script(x, c, rq) || !joint_has_time(x))
-        return false;
-    if (exec_outcome(x) != PARK_FRESH && since(x->steady, x->session->parked_first).ms >= PRIORITY_MS)
-        x->server->handover->script_first_until_ms = x->steady.ms + PRIORITY_MS;
-    x->alone = false; /* so that the request may wait */
-    waits = exec_park_early(x, (span){option_live(x->options, cluster_forward_timeout)},
-                            after(x->steady, (span){JOINT_LOOK_MS}), "another-node");
-    x->alone = true;
-    return waits && x->session->parked != PARK_NOT;
+/* A move that takes longer than usual may be stuck, so it blocks scripts only in its beginning. */
+static enum blocker script_blocker(const struct exec *x)
+{
+    const struct routes *r = x->worker->routes.routes;
+
+    if (r->moving_since.ms != 0 && since(x->steady, r->moving_since).ms < MOVES_MS &&
+        (r->view->moving > 0 || gives_items(x)))
+        return BLOCKER_MOVES;
+    if (x->worker->links->ending > 0)
+        return BLOCKER_LINK;
+    if (joint_keys_has_priority(x->server->joint_keys, WAITER_FLUSH_ELSEWHERE, x->steady))
+        return BLOCKER_FLUSH;
+    /* Other workers can withhold more answers until the script is alone. */
+    return x->alone && x->server->withheld_moves > 0 ? BLOCKER_STANDBY : BLOCKER_NONE;
 }
 
-bool joint_script_has_priority(const struct worker *w)
-{
-    return w->steady.ms < w->server->handover->script_first_until_ms;
-}
-
+/* When its time is over, the script begins anyway, because it may not need such a key. Moves are no fault,
+ * and block scripts only for a moment, so they do not charge the client's budget. */
 bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq)
 {
-    instant *began = &x->worker->links->joint->moves_began;
-    span most = {MOVES_WAIT_MS + option_live(x->options, cluster_forward_timeout)};
-    bool slots_move = x->worker->routes.routes->view->moving > 0;
+    int64_t timeout_ms = option_live(x->options, cluster_forward_timeout);
+    instant began = wait_budget_began(x);
+    bool was_alone = x->alone, waits;
+    enum blocker blocker;
 
-    if ((x->worker->links->ending > 0 ||
-         joint_keys_is_flushing(x->server->joint_keys, FLUSH_ELSEWHERE, x->steady)) &&
-        is_late_script(x, c, rq) && joint_has_time(x))
-        return exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node");
-    if (!slots_move && began->ms != 0 && (since(x->steady, *began).ms >= MOVES_WAIT_MS || !gives_items(x)))
-        *began = (instant){0};
-    if (!slots_move && began->ms == 0)
+    if (!is_late_script(x, c, rq) || (blocker = script_blocker(x)) == BLOCKER_NONE)
         return false;
-    if (!is_late_script(x, c, rq))
+    if (!wait_budget_allows(x, began, (span){blocker == BLOCKER_MOVES ? MOVES_MS : timeout_ms / 2})) {
+        if (blocker != BLOCKER_MOVES && exec_outcome(x) != PARK_FRESH)
+            wait_budget_charge(x, after(x->steady, (span){-timeout_ms / 2}));
         return false;
-    if (began->ms == 0 || since(x->steady, *began).ms > MOVES_AGAIN_MS)
-        *began = x->steady;
-    return since(x->steady, *began).ms < MOVES_WAIT_MS &&
-           exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node");
-}
-
-/* Makes the last attempt for a script that has written nothing and has timed out. An attempt stops the whole
- * node. So after one has failed, such scripts fail at once for a while. */
-static bool bring_at_last(struct exec *x, const struct command *c, const struct request *rq)
-{
-    enum { REST = 10 /* times as long as an attempt */ };
-    struct handover *h = x->server->handover;
-
-    if (clock_ticks_ms() < h->brings_none_until_ms)
-        return false;
-    if (bring_now(x, c, rq))
-        return true;
-    h->brings_none_until_ms = clock_ticks_ms() + REST * bring_ms(x);
-    return false;
+    }
+    if (blocker == BLOCKER_STANDBY && since(x->steady, began).ms >= PRIORITY_MS)
+        joint_keys_give_priority(x->server->joint_keys, WAITER_SCRIPT, after(x->steady, (span){PRIORITY_MS}));
+    x->alone = false; /* so that the request may wait */
+    waits = exec_park_early(x, (span){MOVES_MS + timeout_ms}, after(x->steady, (span){JOINT_LOOK_MS}),
+                            "another-node");
+    x->alone = was_alone;
+    return waits && x->session->parked != PARK_NOT;
 }
 
 static bool has_waited_enough(struct exec *x, const struct command *c, const struct request *rq)
@@ -289,7 +361,7 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
         return go_to_joint_node(x, restarts);
     counter_add(x->counters, joint_undeclared, 1);
     if (restarts && has_waited_enough(x, c, rq)) {
-        if (bring_at_last(x, c, rq))
+        if (try_to_bring(x, c, rq, (span){REST_ATTEMPTS * bring_ms(x)}))
             return JOINT_BROUGHT;
         wait_budget_charge(x, x->session->parked_first);
         return JOINT_FAILED;
