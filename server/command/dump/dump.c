@@ -9,8 +9,11 @@
 #include "server/command/dump/stream_payload.h"
 #include "server/command/handlers.h"
 #include "server/command/value.h"
+#include "server/core/state.h"
 #include "server/filter/bloom.h"
 #include "server/filter/quotient.h"
+#include "server/store/eviction/moved.h"
+#include "server/store/packing/repack.h"
 
 /* ---- DUMP ---- */
 
@@ -493,6 +496,9 @@ void cmd_restore(struct exec *x, struct request *rq)
     }
     if (!read_time(x, rq->argv[2], &r))
         return;
+    if (x->worker != NULL && store_has_both_kinds(x->store) &&
+        store_train_for_kept(x->store, store_keep_max(x->store)))
+        x->worker->has_dictionary = true;
     if (build(&r, rq->argv[3]))
         store(&r);
     writing_forget(&r.w);

@@ -5,6 +5,7 @@
 #include "server/store/edit_inside.h"
 #include "server/store/eviction/policy_change.h"
 #include "server/store/packing/packing.h"
+#include "server/store/packing/training.h"
 
 /* ---- copy, convert, swap ---- */
 
@@ -257,6 +258,16 @@ bool store_pack(struct store_local *local, instant now, unsigned budget_us)
     r->left_plain = 0;
     r->debt = 0;
     return false;
+}
+
+void store_fit_kept(struct store_local *local, instant now, uint64_t limit)
+{
+    enum { STEP_US = 1000 };
+
+    if (!store_train_for_kept(local->store, limit))
+        return;
+    while (training_keep_is_short(local->store, limit) && store_pack(local, now, STEP_US))
+        ;
 }
 
 /* ---- thawing ---- */

@@ -19,6 +19,13 @@ enum store_pack_need store_pack_need(const struct store_local *local);
  * new dictionaries. */
 bool store_pack(struct store_local *local, instant now, unsigned budget_us);
 
+/* keep-memory counts packed bytes. So keys that are loaded or restored may fit only if they are packed, and
+ * they come faster than the thread for dictionaries notices this. If the kept items use nearly all of
+ * `limit`, the first function makes a dictionary at once, unless there is one. It returns store_packs(). The
+ * second one also packs them. The caller must have no open edit. */
+bool store_train_for_kept(struct store *store, uint64_t limit);
+void store_fit_kept(struct store_local *local, instant now, uint64_t limit);
+
 /* Makes the values plain that the worker's reads have chosen since the last call, and evicts items for them.
  * `goes_on` says whether the next reads choose more. Items that are never evicted stay packed. */
 void store_thaw(struct store_local *local, instant now, bool goes_on);

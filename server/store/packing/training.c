@@ -8,6 +8,7 @@
 #include "server/store/prefix_sizes.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/packing/packing.h"
+#include "server/store/packing/repack.h"
 
 enum {
     GROWN = 4,           /* how many times more items make it worth training again */
@@ -31,6 +32,7 @@ struct trainer {
     double share;               /* size of the sample with them, compared with plain values */
     int64_t made_ms, looked_ms; /* when they were made, and when the last sample was taken */
     uint64_t items;             /* in the store at that time */
+    _Atomic int64_t hurries_ms; /* store_train_for_kept() does no round before this time */
 };
 
 /* ---- the workers ---- */
@@ -360,6 +362,7 @@ static bool replace(struct store *store, struct trainer *t, struct sample *sampl
 struct load {
     uint64_t items, weight, capacity;
     bool is_enough; /* packing them would save more memory than it needs */
+    bool keep_is_short;
 };
 
 /* Packing needs memory for the dictionary, for the packers, and for a buffer in each shard. If it makes
@@ -373,9 +376,14 @@ static bool is_enough(const struct store *store, uint64_t weight)
                                   DICTIONARY_BYTES);
 }
 
-static struct load load_of(struct store *store)
+bool training_keep_is_short(const struct store *store, uint64_t limit)
 {
-    struct load load = {0};
+    return atomic_load_explicit(&store->kept.weight, memory_order_relaxed) > limit / 100 * NEARLY_FULL;
+}
+
+static struct load load_of(struct store *store, bool keep_is_short)
+{
+    struct load load = {.keep_is_short = keep_is_short};
 
     for (uint32_t i = 0; i < store->shards_len; i++) {
         const struct shard *s = &store->shards[i];
@@ -384,7 +392,8 @@ static struct load load_of(struct store *store)
         load.weight += s->weight;
         load.capacity += s->capacity;
     }
-    load.is_enough = is_enough(store, load.weight);
+    /* The memory for packing does not count for keep-memory. */
+    load.is_enough = is_enough(store, keep_is_short ? load.capacity : load.weight);
     return load;
 }
 
@@ -394,7 +403,7 @@ static bool prepare(struct store *store, struct trainer *t, const struct load *l
     bool ready;
     LOCKED(&store->training.lock);
     enum store_packing mode = store->training.mode;
-    bool is_time = t->current.common != NULL || store->training.is_early ||
+    bool is_time = t->current.common != NULL || store->training.is_early || load->keep_is_short ||
                    load->weight > load->capacity / 100 * NEARLY_FULL;
 
     /* Until all values are packed with the current dictionaries, these are not replaced. */
@@ -404,7 +413,7 @@ static bool prepare(struct store *store, struct trainer *t, const struct load *l
     return ready;
 }
 
-bool store_train(struct store *store, bool replaces)
+static bool do_round(struct store *store, bool replaces, bool keep_is_short)
 {
     struct trainer *t = store->training.trainer;
     struct sample *sample = NULL;
@@ -413,7 +422,7 @@ bool store_train(struct store *store, bool replaces)
     if (t == NULL)
         return false;
     LOCKED(&t->rounds);
-    struct load load = load_of(store);
+    struct load load = load_of(store, keep_is_short);
     int64_t now = clock_ticks_ms();
     bool grown = load.items >= t->items * GROWN;
     if (prepare(store, t, &load) &&
@@ -432,7 +441,32 @@ bool store_train(struct store *store, bool replaces)
         sample_free(&sample);
     }
     packer_free(&t->packer);
+    if (adopted && keep_is_short) { /* so that store_packs() tells the workers at once */
+        pthread_mutex_lock(&store->training.lock);
+        (void)tidy(store, t);
+        pthread_mutex_unlock(&store->training.lock);
+    }
     return adopted;
+}
+
+bool store_train(struct store *store, bool replaces)
+{
+    return do_round(store, replaces,
+                    store_has_both_kinds(store) && training_keep_is_short(store, store_keep_max(store)));
+}
+
+bool store_train_for_kept(struct store *store, uint64_t limit)
+{
+    struct trainer *t = store->training.trainer;
+    int64_t now;
+
+    if (t == NULL || store_packs(store) || !training_keep_is_short(store, limit))
+        return store_packs(store);
+    if ((now = clock_ticks_ms()) >= t->hurries_ms) {
+        (void)do_round(store, false, true);
+        t->hurries_ms = now + ROUND_MS;
+    }
+    return store_packs(store);
 }
 
 static void *run(void *arg)

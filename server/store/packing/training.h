@@ -21,4 +21,7 @@ void training_destroy(struct store *store); /* call this before the shards are d
 bool training_add(struct store_local *local);
 void training_remove(struct store_local *local);
 
+/* Returns true if the kept items use nearly all of `limit`. */
+bool training_keep_is_short(const struct store *store, uint64_t limit);
+
 #endif
