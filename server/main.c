@@ -15,6 +15,7 @@
 #include "server/base/process/standard_streams.h"
 #include "server/options/options_doubts.h"
 #include "server/check_config.h"
+#include "server/journal/aof_load.h"
 #include "server/server.h"
 #include "server/store/eviction/policy.h"
 #include "server/working_dir.h"
@@ -93,14 +94,19 @@ static int check(struct options *o)
 {
     char err[OPTION_ERROR_MAX];
     struct server *server;
+    size_t maxmemory = o->maxmemory; /* the check may have to do with less */
+    bool ok;
 
     if (!prepare(o, false, err, sizeof err) || !check_config_prepare(o, err, sizeof err))
         return refuse(err);
     if ((server = server_new(o)) == NULL)
         return 1;
+    ok = aof_check(server, o->maxmemory == maxmemory || maxmemory == 0 ? server_memory_limit(&server->options)
+                                                                       : maxmemory);
     server_free(&server);
-    puts("a node can start with this configuration");
-    return 0;
+    if (ok)
+        puts("a node can start with this configuration");
+    return ok ? 0 : 1;
 }
 
 static int run(struct options *o)

@@ -571,6 +571,7 @@ void server_tick(struct server *server, instant steady)
     memory_measure(server);
     saved_tick(server, steady);
     backup_stream_tick(server, steady);
+    aof_tick(server->aof);
     changes_tick(server, steady);
     hot_keys_tick(server, steady);
     history_tick(server, steady);

@@ -5,10 +5,12 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/random.h>
 #include <unistd.h>
 
 #include "server/aof/aof_inside.h"
 #include "server/base/check.h"
+#include "server/base/disk/set_aside.h"
 #include "server/base/process/file_beside.h"
 
 enum {
@@ -28,6 +30,8 @@ struct aof *aof_new(struct server *server)
                       .fd = -1,
                       .retired.fd = -1,
                       .report.last_compaction_ms = -1};
+    if (getrandom(&a->process, sizeof a->process, 0) != sizeof a->process)
+        a->process = (uint64_t)clock_now_us();
     pthread_mutex_init(&a->lock, NULL);
     pthread_condattr_init(&clock);
     pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
@@ -56,6 +60,7 @@ void aof_free(struct aof **aof)
 /* ---- which process owns the file ---- */
 
 static const char serves[] = "serves", closed[] = "closed";
+enum { KEPT_BYTES_AT = 18 }; /* the second line of the lock file has them, in KB */
 
 /* If the disk is full, another process takes this one for stopping, and waits in vain. */
 static void tell(const struct aof *a, const char *what)
@@ -67,6 +72,27 @@ static void tell(const struct aof *a, const char *what)
         (void)!pwrite(a->claim.fd, text, (size_t)len, 0);
 }
 
+void aof_tell_kept_bytes(const struct aof *a, uint64_t bytes)
+{
+    char text[PIDFILE_TEXT];
+    int len = snprintf(text, sizeof text, "%11llu\n", (unsigned long long)bytes / 1024);
+
+    (void)!pwrite(a->claim.fd, text, (size_t)len, KEPT_BYTES_AT);
+}
+
+enum pidfile_taken aof_ask_owner(long *process, uint64_t *kept_bytes)
+{
+    char text[PIDFILE_TEXT] = "";
+    struct pidfile claim;
+    enum pidfile_taken taken = pidfile_try(&claim, AOF_LOCK_PATH, text);
+
+    if (taken == PIDFILE_OURS)
+        pidfile_remove(&claim);
+    *process = strtol(text, NULL, 10);
+    *kept_bytes = strlen(text) > KEPT_BYTES_AT ? strtoull(text + KEPT_BYTES_AT, NULL, 10) * 1024 : 0;
+    return taken;
+}
+
 enum pidfile_taken aof_claim(struct aof *a, long *process, bool *stops)
 {
     char text[PIDFILE_TEXT] = "";
@@ -76,6 +102,8 @@ enum pidfile_taken aof_claim(struct aof *a, long *process, bool *stops)
     *process = strtol(text, NULL, 10);
     *stops = strstr(text, closed) != NULL;
     tell(a, serves);
+    if (taken == PIDFILE_OURS && strlen(text) > KEPT_BYTES_AT) /* left by a crash */
+        aof_tell_kept_bytes(a, 0);
     return taken;
 }
 
@@ -92,7 +120,7 @@ void aof_release(struct aof *a)
 
 void aof_put_aside(const char *why)
 {
-    if (rename(AOF_PATH, AOF_OLD_PATH) == 0 && file_sync_folder(AOF_PATH))
+    if (file_set_aside(AOF_PATH, AOF_OLD_PATH, false))
         log_event(LOG_LEVEL_WARNING, "journal_put_aside",
                   "path=" AOF_OLD_PATH " reason=\"%s\": no start will read it", why);
     else if (errno != ENOENT)
@@ -172,7 +200,14 @@ static void resume(struct aof *a, const struct frame_reader *read)
     }
     a->fd = f->writer.fd;
     a->written = a->synced = (struct aof_mark){0, f->writer.size};
-    a->report.base_size = read->published;
+    a->report.base_size = a->kept_bytes_most = read->published;
+}
+
+static uint64_t kept_bytes(const struct aof *a)
+{
+    uint64_t hidden;
+
+    return store_kept_bytes(a->server->store, &hidden);
 }
 
 bool aof_start(struct aof *a, enum aof_start start, const struct frame_reader *read)
@@ -182,6 +217,8 @@ bool aof_start(struct aof *a, enum aof_start start, const struct frame_reader *r
     journal_bind(a->file.reader, true);
     LOCKED(&a->lock);
     a->is_on = true;
+    a->compresses = read->has_compressed;
+    a->kept_bytes = kept_bytes(a);
     a->holds_all_writes = start == AOF_RENEW_FIRST;
     if (start == AOF_APPEND)
         resume(a, read);
@@ -220,6 +257,30 @@ bool aof_has_kept_keys(struct aof *a)
 {
     LOCKED(&a->lock);
     return a->has_kept_keys;
+}
+
+void aof_tick(struct aof *a)
+{
+    enum { TOLD_PART = 64, TOLD_LEAST = 256 * 1024 };
+    uint64_t told, change;
+    int64_t ahead_ms;
+
+    if (!option_live(&a->server->options, appendonly))
+        return;
+    ahead_ms = aof_note_ahead_ms();
+    LOCKED(&a->lock);
+    a->kept_bytes = kept_bytes(a);
+    if (a->kept_bytes > a->kept_bytes_most)
+        a->kept_bytes_most = a->kept_bytes;
+    told = a->kept_bytes_told;
+    change = a->kept_bytes > told ? a->kept_bytes - told : told - a->kept_bytes;
+    if (change > told / TOLD_PART + TOLD_LEAST)
+        a->kept_bytes_told = a->kept_bytes;
+    if (a->kept_bytes_told != told || ahead_ms != a->ahead_ms)
+        aof_wake(&a->appender);
+    a->ahead_ms = ahead_ms;
+    if (a->compaction == COMPACTION_NONE && aof_needs_compaction(a) && aof_now_ms() >= a->compaction_retry_ms)
+        aof_wake(&a->keeper);
 }
 
 /* ---- faults and syncs ---- */

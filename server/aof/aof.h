@@ -8,6 +8,8 @@
  * 3. After a failed write or sync, nothing is committed until a new file is complete.
  * 4. A new file is another reader, with a walk. It replaces the old file when it has all that this one has.
  * 5. A file that does not get the changes any more is renamed first, so that no start finds its old values.
+ * 6. The file is about as large as the memory of its keys. So it is compressed once the store packs values,
+ *    or once the disk is short of room. Until then, compression would only take CPU time from the clients.
  *
  * journal/aof_load.c reads the file at the start. Any thread may call these functions, unless a comment says
  * otherwise. */
@@ -15,7 +17,6 @@
 #define CORRAL_AOF_H
 
 #include "server/base/disk/frame_file.h"
-#include "server/base/machine.h"
 #include "server/base/process/pidfile.h"
 #include "server/core/exec.h"
 
@@ -40,14 +41,11 @@ void aof_free(struct aof **aof);
  * is true if that process will release it soon. */
 enum pidfile_taken aof_claim(struct aof *aof, long *process, bool *stops);
 void aof_release(struct aof *aof);
+/* Like aof_claim(), but it leaves the file unlocked. After PIDFILE_THEIRS, *kept_bytes is about how much
+ * memory the kept keys of that process take, or 0 if it does not say. */
+enum pidfile_taken aof_ask_owner(long *process, uint64_t *kept_bytes);
 /* Renames the file to AOF_OLD_PATH, if there is one, and logs this. It must be claimed. */
 void aof_put_aside(const char *why);
-
-/* What the process that wrote last has said about itself. This is the contents of FILE_FRAME_OPENED. */
-struct aof_writer_note {
-    uint8_t is_lazy; /* it has committed groups before they were synced */
-    char boot[MACHINE_BOOT_ID];
-};
 
 enum aof_start {
     AOF_APPEND, /* the file has exactly the kept keys */
@@ -56,8 +54,8 @@ enum aof_start {
      * it is replaced. */
     AOF_RENEW_FIRST,
 };
-/* Starts the threads, before any worker runs. With AOF_APPEND, `read` has read all frames of the file, and
- * this function takes over its descriptor. Returns false if threads or memory are short. */
+/* Starts the threads, before any worker runs. `read` has read all frames of the file, if there is one. With
+ * AOF_APPEND, this function takes over its descriptor. Returns false if threads or memory are short. */
 bool aof_start(struct aof *aof, enum aof_start start, const struct frame_reader *read);
 /* The node takes no more clients, so its successor may wait for the file. */
 void aof_announce_stop(struct aof *aof);
@@ -66,6 +64,9 @@ void aof_announce_stop(struct aof *aof);
 bool aof_stop(struct aof *aof);
 /* Returns true if the next start will find the kept keys and the libraries in the file. */
 bool aof_has_kept_keys(struct aof *aof);
+
+/* Worker 0 calls this regularly. */
+void aof_tick(struct aof *aof);
 
 /* ---- for operators ---- */
 

@@ -7,6 +7,7 @@
 
 #include "server/aof/aof_inside.h"
 #include "server/base/check.h"
+#include "server/store/eviction/moved.h"
 
 enum {
     FRAMES_AT_ONCE = 8,
@@ -23,11 +24,20 @@ static bool is_lazy(const struct aof *a)
 /* The note is synced, because it must be there after a power cut. */
 bool aof_file_note(const struct aof *a, struct aof_file *f)
 {
-    struct aof_writer_note note = {.is_lazy = f->is_lazy = is_lazy(a)};
+    uint8_t bytes[AOF_NOTE_BYTES];
 
-    machine_boot_id(note.boot);
-    return frame_writer_append(&f->writer, FILE_FRAME_OPENED, &(struct iovec){&note, sizeof note}, 1) &&
+    f->note = aof_note_now(a->process, is_lazy(a));
+    aof_note_put(&f->note, bytes);
+    return frame_writer_append(&f->writer, FILE_FRAME_OPENED, &(struct iovec){bytes, sizeof bytes}, 1) &&
            (f->writer.beside != NULL || frame_writer_sync(&f->writer));
+}
+
+bool aof_file_append(struct aof *a, struct aof_file *f, const struct journal_frame *frame)
+{
+    if (!a->compresses && store_packs(a->server->store))
+        a->compresses = true;
+    f->writer.compresses = a->compresses;
+    return frame_writer_append(&f->writer, FILE_FRAME_RECORDS, frame->parts, frame->parts_len);
 }
 
 void aof_file_close(struct aof_file *f)
@@ -46,16 +56,50 @@ static void fail(struct aof *a, const char *step, const char *reason)
 
 /* ---- space ---- */
 
-/* A failed fallocate() keeps the blocks that it has got, and a new file would need them. So look first. */
-static int allocate(int fd, uint64_t from, uint64_t to)
+/* Returns UINT64_MAX if the file system does not say. */
+static uint64_t free_bytes(int fd)
 {
     struct statvfs disk;
 
-    if (fstatvfs(fd, &disk) == 0 && disk.f_blocks > 0 && (uint64_t)disk.f_bavail * disk.f_frsize < to - from)
+    return fstatvfs(fd, &disk) == 0 && disk.f_blocks > 0 ? (uint64_t)disk.f_bavail * disk.f_frsize
+                                                         : UINT64_MAX;
+}
+
+/* A new file takes about as much as the keys, and both files get the changes meanwhile. */
+static void note_room(struct aof *a, uint64_t room)
+{
+    LOCKED(&a->lock);
+
+    a->is_tight = room < a->kept_bytes + a->kept_bytes / 4 + journal_backlog_max(a->server->journal);
+    if (a->is_tight)
+        a->compresses = true;
+}
+
+/* A failed fallocate() keeps the blocks that it has got, and a new file would need them. So look first. */
+static int allocate(struct aof *a, uint64_t from, uint64_t to)
+{
+    int fd = a->file.writer.fd;
+    uint64_t room = free_bytes(fd);
+
+    note_room(a, room > to - from ? room - (to - from) : 0);
+    if (room < to - from)
         return ENOSPC;
     if (fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)from, (off_t)(to - from)) == 0 || errno == EOPNOTSUPP)
         return 0;
+    a->compresses = true; /* for example, a quota is used up */
     return errno;
+}
+
+/* While writes are refused, the reserved space is of more use for a new file. */
+static void release_reserve(struct aof *a)
+{
+    struct frame_writer *w = &a->file.writer;
+
+    if (a->reserved == w->size || aof_report(a).compaction_failures == 0 ||
+        journal_backlog(a->server->journal) > 0 || ftruncate(w->fd, (off_t)w->size) != 0)
+        return;
+    a->reserved = w->size;
+    w->padded = 0;
 }
 
 /* Reserves room for all that may wait for the file, and a little more, so that this is seldom needed. */
@@ -67,10 +111,12 @@ static void reserve(struct aof *a)
 
     if (a->reserved < size)
         a->reserved = size;
-    if (a->reserved < size + ahead && (error = allocate(a->file.writer.fd, a->reserved, end)) == 0)
+    if (a->reserved < size + ahead && (error = allocate(a, a->reserved, end)) == 0)
         a->reserved = end;
-    if (error == 0 && !a->file.is_lazy)
+    if (error == 0 && !a->file.note.is_lazy)
         frame_writer_pad(&a->file.writer);
+    if (error != 0 && a->full[0] != '\0')
+        release_reserve(a);
     if ((error != 0) == (a->full[0] != '\0')) /* only this thread changes `full` */
         return;
     if (error != 0)
@@ -146,12 +192,13 @@ static bool secure(struct aof *a, bool syncs)
 
 /* ---- appending ---- */
 
-/* If appendfsync has changed, the next start must know that a power cut may have lost something. */
-static bool note_laziness(struct aof *a)
+/* If appendfsync has changed, the next start must know that a power cut may have lost something. It must also
+ * know if the wall clock was set. */
+static bool renew_note(struct aof *a)
 {
     int error;
 
-    if (a->file.is_lazy == is_lazy(a))
+    if (a->file.note.is_lazy == is_lazy(a) && a->file.note.ahead_ms == aof_note_ahead_ms())
         return true;
     pthread_mutex_lock(&a->lock);
     begin_sync(a);
@@ -172,12 +219,14 @@ static bool append_some(struct aof *a)
     struct aof_file *f = &a->file;
     const char *failure;
     unsigned n = 0;
-    bool ok = note_laziness(a);
+    bool ok = renew_note(a);
 
+    if (ok && !(ok = frame_writer_mark(&f->writer, false)))
+        fail(a, "write", strerror(errno));
     while (ok && n < FRAMES_AT_ONCE && (frames[n] = journal_take(f->reader)) != NULL) {
         const struct journal_frame *frame = frames[n++];
 
-        if ((ok = frame_writer_append(&f->writer, FILE_FRAME_RECORDS, frame->parts, frame->parts_len)))
+        if ((ok = aof_file_append(a, f, frame)))
             f->last = frame->last;
         else
             fail(a, "write", strerror(errno));
@@ -186,7 +235,7 @@ static bool append_some(struct aof *a)
         fail(a, "record", failure);
     if (n == 0)
         return false;
-    ok = ok && secure(a, !f->is_lazy);
+    ok = ok && secure(a, !f->note.is_lazy);
     for (unsigned i = 0; i < n; i++)
         (ok ? journal_confirm : journal_reject)(f->reader, &frames[i]);
     aof_wake_clients(a);
@@ -205,7 +254,7 @@ static const char *publish(struct aof *a)
     const char *failure;
 
     while (next->last < last && (frame = journal_take(next->reader)) != NULL) {
-        if (!aof_file_fill(next, frame))
+        if (!aof_file_fill(a, next, frame))
             return strerror(errno);
     }
     if ((failure = journal_failure(next->reader)) != NULL)
@@ -223,6 +272,8 @@ static const char *publish(struct aof *a)
 static void exchange(struct aof *a, struct aof_file file)
 {
     struct aof_file old = a->file;
+    /* The new file may need the blocks of the old one for its reserve. Then these are freed at once. */
+    bool has_room = free_bytes(file.writer.fd) / 2 > journal_backlog_max(a->server->journal);
 
     a->file = file;
     a->reserved = 0;
@@ -234,13 +285,15 @@ static void exchange(struct aof *a, struct aof_file file)
     begin_sync(a);
     if (a->broken[0] != '\0' && file.reader != NULL)
         log_event(LOG_LEVEL_NOTICE, "journal_recovered", "path=" AOF_PATH);
-    if (a->retired.fd < 0) {
+    if (a->retired.fd < 0 && has_room) {
         a->retired = old.writer;
         old.writer = (struct frame_writer){.fd = -1};
     }
     a->fd = file.writer.fd;
     a->written = a->synced = (struct aof_mark){file.last, file.writer.size};
     a->report.base_size = file.writer.size;
+    a->kept_bytes_most = a->kept_bytes;
+    a->is_tight = false;
     a->unsynced_ms = 0;
     a->has_kept_keys = file.reader != NULL;
     a->is_syncing = a->holds_all_writes = false;
@@ -270,11 +323,13 @@ static void finish(struct aof *a)
 {
     struct frame_writer *w = &a->file.writer;
 
+    (void)clock_compare();
     while (append_some(a))
         ;
     if (!secure(a, true))
         return;
-    if (frame_writer_append(w, FILE_FRAME_CLOSED, NULL, 0))
+    if (aof_file_note(a, &a->file) && frame_writer_mark(w, true) &&
+        frame_writer_append(w, FILE_FRAME_CLOSED, NULL, 0))
         (void)secure(a, true);
     (void)!ftruncate(w->fd, (off_t)w->size); /* frees the padding and the reserved space */
 }
@@ -291,6 +346,7 @@ static void switch_off(struct aof *a, bool is_usable)
 
 struct duties {
     bool is_on, stops, is_usable, has_new_file, has_failed;
+    uint64_t kept_bytes;
 };
 
 static struct duties wait_for_duties(struct aof *a, bool has_more)
@@ -305,20 +361,22 @@ static struct duties wait_for_duties(struct aof *a, bool has_more)
                            .stops = a->stops,
                            .is_usable = a->fd >= 0,
                            .has_new_file = a->compaction == COMPACTION_READY,
-                           .has_failed = a->broken[0] != '\0'};
+                           .has_failed = a->broken[0] != '\0',
+                           .kept_bytes = a->kept_bytes_told};
 }
 
 /* Without a sync, a round is so short that it has few changes, and the threads spend their time on waking
  * each other. So if many clients write, let some more changes gather. A single client is never delayed. */
 static void gather(struct aof *a)
 {
-    if (a->file.is_lazy && atomic_exchange_explicit(&a->is_crowded, false, memory_order_relaxed))
+    if (a->file.note.is_lazy && atomic_exchange_explicit(&a->is_crowded, false, memory_order_relaxed))
         usleep(GATHER_US);
 }
 
 void *aof_run_appender(void *arg)
 {
     struct aof *a = arg;
+    uint64_t kept_bytes = 0;
     bool has_more = true;
 
     pthread_setname_np(pthread_self(), "aof-appender");
@@ -326,6 +384,8 @@ void *aof_run_appender(void *arg)
         struct duties d = wait_for_duties(a, has_more);
 
         has_more = true;
+        if (d.kept_bytes != kept_bytes)
+            aof_tell_kept_bytes(a, kept_bytes = d.kept_bytes);
         if (d.has_new_file && d.is_on) {
             take_new_file(a);
         } else if (d.has_new_file) {

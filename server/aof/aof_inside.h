@@ -9,14 +9,15 @@
 #define CORRAL_AOF_INSIDE_H
 
 #include "server/aof/aof.h"
+#include "server/aof/aof_note.h"
 #include "server/core/state.h"
 #include "server/journal/core/journal.h"
 
 struct aof_file {
     struct frame_writer writer;
     struct journal_reader *reader;
-    uint64_t last; /* the last group that was written */
-    bool is_lazy;  /* as its last struct aof_writer_note says */
+    uint64_t last;               /* the last group that was written */
+    struct aof_writer_note note; /* its last one */
 };
 
 enum compaction {
@@ -34,6 +35,8 @@ struct aof_thread {
 struct aof {
     struct server *server;
     struct pidfile claim;
+    uint64_t process;        /* for its notes */
+    _Atomic bool compresses; /* once it is set, it stays so, and the next start learns it from the file */
     _Atomic bool is_crowded; /* many clients of one worker have waited since the appender last looked */
     /* Only for the appender. If the reader has no open file, it only keeps groups from being committed. */
     struct aof_file file;
@@ -46,6 +49,10 @@ struct aof {
     bool has_kept_keys, holds_all_writes;
     char broken[AOF_REASON_MAX]; /* why nothing is committed any more, or empty */
     char full[AOF_REASON_MAX];   /* why no space is reserved, or empty */
+    bool is_tight;               /* the disk will soon have no room for a new file */
+    /* The memory of the kept keys: now, at most since the file was new, and as the lock file says. */
+    uint64_t kept_bytes, kept_bytes_most, kept_bytes_told;
+    int64_t ahead_ms; /* aof_note_ahead_ms() at the last tick */
 
     int fd;          /* of `file`; -1: there is none that can be used */
     bool is_syncing; /* only one thread syncs at a time, because only one would get an error */
@@ -82,6 +89,8 @@ static inline int64_t aof_now_ms(void)
 {
     return clock_steady().ms;
 }
+/* Writes it into the lock file, for aof_ask_owner(). */
+void aof_tell_kept_bytes(const struct aof *aof, uint64_t bytes);
 struct journal_reader *aof_subscribe(struct aof *aof, bool walks);
 /* Wakes the workers whose replies wait, and the clients of aof_wake_later(). */
 void aof_wake_clients(struct aof *aof);
@@ -92,9 +101,11 @@ void *aof_run_appender(void *aof);
 void *aof_run_keeper(void *aof);
 /* Appends a struct aof_writer_note. */
 bool aof_file_note(const struct aof *aof, struct aof_file *file);
+/* Appends a frame of records. Returns false on failure, with the reason in errno. */
+bool aof_file_append(struct aof *aof, struct aof_file *file, const struct journal_frame *frame);
 /* Writes the frame to a file that has no name yet, and frees it. Returns false on failure, with the reason in
  * errno. */
-bool aof_file_fill(struct aof_file *file, struct journal_frame *frame);
+bool aof_file_fill(struct aof *aof, struct aof_file *file, struct journal_frame *frame);
 void aof_file_close(struct aof_file *file);
 /* Returns true if a new file should be written. The caller holds the lock. */
 bool aof_needs_compaction(const struct aof *aof);

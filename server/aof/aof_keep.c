@@ -10,6 +10,7 @@ enum {
     PIECE_BYTES = 4 << 20,
     RETRY_FIRST_MS = 250,
     RETRY_DOUBLINGS = 5,
+    TIGHT_GROWTH_PART = 8,
 };
 
 /* ---- lazy syncs ---- */
@@ -43,23 +44,37 @@ static void sync_lazily(struct aof *a)
 
 /* ---- compaction ---- */
 
+/* A new file must be begun while it still fits beside the old one. If that has failed, further attempts would
+ * only fill the disk for a moment. */
+static bool needs_room(const struct aof *a, uint64_t growth, bool has_shrunk)
+{
+    if (a->full[0] != '\0')
+        return growth >= JOURNAL_FRAME_BYTES || has_shrunk;
+    return a->is_tight && a->report.compaction_failures == 0 &&
+           (has_shrunk ||
+            (growth >= JOURNAL_FRAME_BYTES && growth >= a->report.base_size / TIGHT_GROWTH_PART));
+}
+
 bool aof_needs_compaction(const struct aof *a)
 {
     const struct options *o = &a->server->options;
     int percent = option_live(o, auto_aof_rewrite_percentage);
-    uint64_t size = a->written.size, base = a->report.base_size;
-    bool has_grown = percent > 0 && size > base && (double)(size - base) * 100 >= (double)base * percent;
+    uint64_t size = a->written.size, base = a->report.base_size, growth = size > base ? size - base : 0;
+    bool has_grown = growth > 0 && (double)growth * 100 >= (double)base * percent;
+    /* Keys were deleted, have expired, or were packed. */
+    bool has_shrunk =
+        a->kept_bytes < a->kept_bytes_most / 2 && size > 2 * a->kept_bytes + JOURNAL_FRAME_BYTES;
 
-    /* If the disk is full, a small file frees room, too. */
-    return a->is_on && (a->wants_compaction || a->fd < 0 ||
-                        (has_grown && (size >= option_live(o, auto_aof_rewrite_min_size) ||
-                                       (a->full[0] != '\0' && size - base >= JOURNAL_FRAME_BYTES))));
+    if (!a->is_on || a->wants_compaction || a->fd < 0)
+        return a->is_on;
+    return percent > 0 && (((has_grown || has_shrunk) && size >= option_live(o, auto_aof_rewrite_min_size)) ||
+                           needs_room(a, growth, has_shrunk));
 }
 
-bool aof_file_fill(struct aof_file *f, struct journal_frame *frame)
+bool aof_file_fill(struct aof *a, struct aof_file *f, struct journal_frame *frame)
 {
     struct frame_writer *w = &f->writer;
-    bool ok = frame_writer_append(w, FILE_FRAME_RECORDS, frame->parts, frame->parts_len);
+    bool ok = aof_file_append(a, f, frame);
     int error = errno;
 
     f->last = frame->last;
@@ -102,7 +117,8 @@ void aof_end_compaction(struct aof *a, const char *failure)
 
 static void begin_compaction(struct aof *a)
 {
-    if (!frame_writer_create(&a->next.writer, AOF_PATH, FRAME_FILE_JOURNAL))
+    if (!frame_writer_create(&a->next.writer, AOF_PATH, FRAME_FILE_JOURNAL) ||
+        !frame_writer_add_mark(&a->next.writer))
         aof_end_compaction(a, strerror(errno));
     else if ((a->next.reader = aof_subscribe(a, true)) == NULL)
         aof_end_compaction(a, "out of memory");
@@ -127,7 +143,7 @@ static bool compact_some(struct aof *a, bool *has_walked)
     bool has_caught_up = frame == NULL || frame->bytes < JOURNAL_FRAME_BYTES;
 
     *has_walked = *has_walked || (frame != NULL && frame->ends_walk);
-    if (frame != NULL && !aof_file_fill(&a->next, frame))
+    if (frame != NULL && !aof_file_fill(a, &a->next, frame))
         failure = strerror(errno);
     if (failure != NULL)
         aof_end_compaction(a, failure);

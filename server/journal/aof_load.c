@@ -3,24 +3,30 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "server/aof/aof.h"
+#include "server/aof/aof_note.h"
 #include "server/base/check.h"
+#include "server/base/disk/set_aside.h"
 #include "server/base/process/file_beside.h"
+#include "server/base/process/run_as.h"
 #include "server/base/process/supervisor.h"
 #include "server/core/stats/statistics.h"
 #include "server/command/databases.h"
+#include "server/command/operator/max_age.h"
 #include "server/journal/core/journal.h"
+#include "server/journal/file_clocks.h"
 #include "server/journal/replay.h"
 #include "server/save/saved.h"
+#include "server/store/eviction/overdraft.h"
 
 enum {
     LOOK_US = 10 * 1000,
     WALK_LOOK_US = 200,
     /* A process that was killed may have closed its ports a moment before it releases the file. */
     DYING_MS = 500,
+    CHECK_MS = 20 * 1000, /* 'corral restart' waits a minute for the check */
 };
 
 /* Returns false. */
@@ -33,6 +39,8 @@ static bool refuse(const struct server *server, const char *reason, const char *
 }
 
 /* ---- the lock ---- */
+
+static const char own_dir[] = "give each node its own dir, in which it may create files";
 
 static enum pidfile_taken claim(struct server *server, long *process)
 {
@@ -55,7 +63,6 @@ static enum pidfile_taken claim(struct server *server, long *process)
  * would leave a file with old values behind. */
 static bool claim_or_go_without(struct server *server)
 {
-    static const char advice[] = "give each node its own dir, in which it may create files";
     char reason[AOF_REASON_MAX];
     long process;
     enum pidfile_taken taken = claim(server, &process);
@@ -68,8 +75,8 @@ static bool claim_or_go_without(struct server *server)
         snprintf(reason, sizeof reason, "%s", strerror(errno));
     if (!server->options.accept_redis_conf || stop_signals_are_pending() ||
         (taken == PIDFILE_FAILED && access(AOF_PATH, F_OK) == 0))
-        return refuse(server, reason, advice);
-    log_event(LOG_LEVEL_WARNING, "appendonly_ignored", "reason=\"%s\": %s", reason, advice);
+        return refuse(server, reason, own_dir);
+    log_event(LOG_LEVEL_WARNING, "appendonly_ignored", "reason=\"%s\": %s", reason, own_dir);
     server->options.appendonly = false;
     return true;
 }
@@ -84,6 +91,11 @@ struct loading {
     bool is_closed;
     int fd; /* of the file, or -1 */
     bool has_started, has_refused;
+    bool has_borrowed; /* the store may exceed maxmemory, or has done so, for an earlier peak of the keys */
+    bool lacks_memory; /* the last attempt has ended for this reason */
+    /* For aof_check(): */
+    bool keeps_nothing;
+    int64_t until_ms; /* 0: no limit */
 };
 
 static const char *advice_for(enum replay_status status)
@@ -113,8 +125,9 @@ static bool judge_end(const struct loading *l, enum frame_file_status status)
                   (unsigned long long)f->at, (unsigned long long)(f->size - f->at));
         return true;
     case FRAME_FILE_DAMAGED:
-        snprintf(reason, sizeof reason, "it is damaged at byte %llu of %llu", (unsigned long long)f->at,
-                 (unsigned long long)f->size);
+        snprintf(reason, sizeof reason, "it is %s at byte %llu of %llu",
+                 f->size < f->marked ? "cut off" : "damaged", (unsigned long long)f->at,
+                 (unsigned long long)(f->size < f->marked ? f->marked : f->size));
         return refuse(l->server, reason,
                       f->at >= f->published && f->at > 0 ? "'corral journal cut " AOF_PATH
                                                            "' drops all changes from there on"
@@ -130,7 +143,22 @@ static bool judge_end(const struct loading *l, enum frame_file_status status)
     CHECK_UNREACHABLE();
 }
 
-static bool read_frames(struct loading *l, struct replay *replay, int fd)
+/* Returns how much memory the store may use while it is loaded. */
+static uint64_t memory_for_peak(void)
+{
+    struct machine_memory memory = server_look_at_memory();
+
+    return machine_memory_for_cache(&memory);
+}
+
+static bool refuse_records(struct loading *l, enum replay_status status)
+{
+    l->lacks_memory = status == REPLAY_NO_SPACE && !l->has_borrowed &&
+                      memory_for_peak() > server_memory_limit(&l->server->options);
+    return !l->lacks_memory && refuse(l->server, replay_status_text(status), advice_for(status));
+}
+
+static bool read_frames(struct loading *l, struct replay *replay, struct file_clocks *clocks, int fd)
 {
     enum frame_file_status status = frame_reader_open(&l->file, fd);
     enum replay_status applied;
@@ -140,13 +168,24 @@ static bool read_frames(struct loading *l, struct replay *replay, int fd)
         return refuse(l->server, "it is a backup", "move it away, and give it to 'corral restore'");
     while (status == FRAME_FILE_OK && (status = frame_reader_next(&l->file, &frame)) == FRAME_FILE_OK) {
         l->is_closed = frame.kind == FILE_FRAME_CLOSED;
-        if (frame.kind == FILE_FRAME_OPENED && frame.bytes.len >= sizeof l->note)
-            memcpy(&l->note, frame.bytes.data, sizeof l->note);
+        if (frame.kind == FILE_FRAME_OPENED)
+            (void)aof_note_take(frame.bytes, &l->note);
+        file_clocks_apply(clocks, l->file.at, replay);
         if (frame.kind == FILE_FRAME_RECORDS && (applied = replay_frame(replay, frame.bytes)) != REPLAY_OK)
-            return refuse(l->server, replay_status_text(applied), advice_for(applied));
-        supervisor_ask_for_time();
+            return refuse_records(l, applied);
+        if (l->until_ms == 0) {
+            supervisor_ask_for_time();
+        } else if (clock_ticks_ms() > l->until_ms) {
+            printf("only the first %llu of %llu bytes of " AOF_PATH " were checked\n",
+                   (unsigned long long)l->file.at, (unsigned long long)l->file.size);
+            return true;
+        }
     }
     l->report = replay_report(replay);
+    /* A running node may overwrite its padding while it is read. Then later frames make this look damaged. */
+    if (l->keeps_nothing && status == FRAME_FILE_DAMAGED && l->file.at >= l->file.published &&
+        l->file.at >= l->file.marked && l->file.at > 0 && l->file.size - l->file.at <= FRAME_FILE_PADDING)
+        status = FRAME_FILE_END;
     return judge_end(l, status) &&
            (!l->report.walks || refuse(l->server, "keys are missing in it", advice_for(REPLAY_DAMAGED)));
 }
@@ -175,32 +214,78 @@ static void log_result(const struct loading *l, int64_t began_ms)
                   "changes of kept keys may be lost");
 }
 
-static bool read_file(struct loading *l, int fd)
+static bool replay_file(struct loading *l, int fd)
 {
     struct worker *w = l->server->workers[0];
-    int64_t began_ms = clock_ticks_ms();
+    struct file_clocks clocks;
     struct replay *replay;
     bool ok;
 
     worker_look_at_clock(w);
-    if ((replay = replay_begin(&w->exec)) == NULL)
+    if (!file_clocks_read(&clocks, fd) || (replay = replay_begin(&w->exec)) == NULL) {
+        file_clocks_free(&clocks);
         return refuse(l->server, "out of memory", "free some");
-    ok = read_frames(l, replay, fd);
+    }
+    if (l->keeps_nothing)
+        replay_keep_nothing(replay);
+    if ((ok = read_frames(l, replay, &clocks, fd)))
+        replay_settle(replay);
     replay_end(&replay);
     frame_reader_free(&l->file);
-    if (ok)
+    file_clocks_free(&clocks);
+    return ok;
+}
+
+/* A running node may use its overdraft, too. */
+static bool fits(const struct server *server, uint64_t kept_bytes, uint64_t memory)
+{
+    char advice[AOF_REASON_MAX];
+
+    snprintf(advice, sizeof advice, "raise maxmemory to more than %llumb",
+             (unsigned long long)(kept_bytes >> 20) + 1);
+    return kept_bytes <= memory + store_overdraft_bytes(server->store) ||
+           refuse(server, replay_status_text(REPLAY_NO_SPACE), advice);
+}
+
+/* The file has the history of the keys, and maxmemory may have been higher then. Only the end must fit. A
+ * record cannot be repeated, so all begins again. */
+static bool replay_with_more_memory(struct loading *l, int fd)
+{
+    struct server *server = l->server;
+    uint64_t memory = server_memory_limit(&server->options), hidden;
+    bool ok;
+
+    store_flush(server->store);
+    atomic_store(&server->flush_at_ms, 0);
+    pthread_mutex_lock(&server->options_lock);
+    for (unsigned i = 0; i < STORE_DATABASES_MAX; i++)
+        server->databases[i] = (uint8_t)i;
+    ok = databases_keep(server) == NULL && follow_apply(server) == NULL;
+    pthread_mutex_unlock(&server->options_lock);
+    if (!ok)
+        return refuse(server, "out of memory", "free some");
+    l->has_borrowed = true;
+    (void)store_set_memory_max(server->store, memory_for_peak());
+    ok = replay_file(l, fd);
+    (void)store_set_memory_max(server->store, memory);
+    return ok && fits(server, store_kept_bytes(server->store, &hidden), memory);
+}
+
+static bool read_file(struct loading *l, int fd)
+{
+    int64_t began_ms = clock_ticks_ms();
+    bool ok = replay_file(l, fd) || (l->lacks_memory && replay_with_more_memory(l, fd));
+
+    if (ok && l->until_ms == 0)
         log_result(l, began_ms);
     return ok;
 }
 
 static enum saved_journal ask_save_file(struct server *server)
 {
-    struct stat file;
-
-    if (stat(AOF_PATH, &file) != 0)
+    if (access(AOF_PATH, F_OK) != 0 || server->options.save_file[0] == '\0' || !saved_claim(server))
         return SAVED_SAYS_NOTHING;
-    return saved_ask_about_journal(server,
-                                   (int64_t)file.st_mtim.tv_sec * 1000 + file.st_mtim.tv_nsec / 1000000);
+    return saved_ask_about_journal(server, AOF_PATH);
 }
 
 /* Returns false if the node must not start. */
@@ -270,6 +355,51 @@ static bool start(void *arg, bool has_brought_kept)
     return !l->has_refused;
 }
 
+struct counting {
+    const struct store *store;
+    uint64_t unkept;
+};
+
+static void count_item(void *arg, const struct scan_item *item)
+{
+    struct counting *c = arg;
+
+    c->unkept += !store_keeps(c->store, item->db, item->key);
+}
+
+static uint64_t count_unkept(struct server *server)
+{
+    enum { STEP = 4096 };
+    struct counting c = {.store = server->store};
+    struct store_stats stats;
+    uint64_t cursor = 0;
+
+    do
+        cursor = store_scan(server->store, STORE_ALL_DATABASES, cursor, STEP, clock_items(), count_item, &c);
+    while (cursor != 0);
+    store_stats(server->store, &stats);
+    return c.unkept + stats.evicted;
+}
+
+/* The new file will lack the keys that the option keep no longer names, and the option may be a mistake.
+ * Returns false if the node must not start. */
+static bool preserve_unkept(const struct loading *l)
+{
+    uint64_t unkept;
+
+    if (!l->report.has_unkept || (unkept = count_unkept(l->server)) == 0)
+        return true;
+    if (!file_set_aside(AOF_PATH, AOF_OLD_PATH, true))
+        return refuse(l->server, strerror(errno),
+                      "it has keys that keep no longer names, and cannot be set aside as " AOF_OLD_PATH);
+    log_event(LOG_LEVEL_WARNING, "journal_put_aside",
+              "path=" AOF_OLD_PATH
+              " keys=%llu reason=\"keep no longer names these keys\": if this is a mistake, "
+              "correct keep, and give the file to 'corral restore'",
+              (unsigned long long)unkept);
+    return true;
+}
+
 bool aof_load(struct server *server)
 {
     struct loading l = {.server = server, .fd = -1};
@@ -283,11 +413,78 @@ bool aof_load(struct server *server)
         aof_put_aside("the save-file has newer keys");
     if (!open_and_read(&l))
         return false;
+    if (!preserve_unkept(&l)) {
+        close(l.fd);
+        return false;
+    }
     if (saved_read(server, start, &l) && (l.has_started || start(&l, false))) {
+        if (l.has_borrowed)
+            (void)aof_compact(server->aof);
         server_flush_if_due(server, clock_steady()); /* before it can hit the keys of the first clients */
         return true;
     }
     (void)aof_stop(server->aof);
-    return !l.has_refused && refuse(server, "the save-file cannot be removed",
+    return !l.has_refused && refuse(server, "the save-file cannot be read or removed",
                                     "check the disk, and let the node write to its folder");
+}
+
+/* ---- --check-config ---- */
+
+static bool may_create_files(void)
+{
+    bool may;
+
+    run_as_user();
+    may = faccessat(AT_FDCWD, ".", W_OK | X_OK, AT_EACCESS) == 0;
+    run_as_root();
+    return may;
+}
+
+/* Returns false if the node could not start. Sets *is_used if a node runs with the file. */
+static bool check_owner(struct server *server, uint64_t memory, bool *is_used)
+{
+    const struct options *o = &server->options;
+    char reason[AOF_REASON_MAX];
+    uint64_t kept_bytes;
+    long process;
+    enum pidfile_taken taken = aof_ask_owner(&process, &kept_bytes);
+
+    *is_used = taken == PIDFILE_THEIRS;
+    if (taken == PIDFILE_FAILED || !may_create_files()) {
+        snprintf(reason, sizeof reason, "%s", strerror(errno));
+        return (o->accept_redis_conf && access(AOF_PATH, F_OK) != 0) || refuse(server, reason, own_dir);
+    }
+    snprintf(reason, sizeof reason, "process %ld has it", process);
+    if (*is_used && o->replaces != 0 && process != o->replaces)
+        return o->accept_redis_conf || refuse(server, reason, own_dir);
+    return !*is_used || fits(server, kept_bytes, memory);
+}
+
+bool aof_check(struct server *server, uint64_t memory)
+{
+    struct loading l = {.server = server, .fd = -1, .until_ms = clock_ticks_ms() + CHECK_MS};
+    const char *why = saved_why_unusable(server);
+    bool is_used, ok;
+
+    if (why != NULL) {
+        log_event(LOG_LEVEL_WARNING, "items_not_read", "path=%s reason=\"%s\"", server->options.save_file,
+                  why);
+        return false;
+    }
+    if (!server->options.appendonly)
+        return true;
+    if (!check_owner(server, memory, &is_used))
+        return false;
+    /* Beside a running node, there may be no memory for a second copy of its keys. */
+    l.keeps_nothing = is_used || memory != server_memory_limit(&server->options);
+    if (!is_used && saved_ask_about_journal(server, AOF_PATH) == SAVED_REPLACES_JOURNAL)
+        return true;
+    if (!l.keeps_nothing)
+        (void)store_set_packing(server->store, (enum store_packing)server->options.pack, &why);
+    run_as_user();
+    ok = open_and_read(&l);
+    run_as_root();
+    if (ok && l.fd >= 0)
+        close(l.fd);
+    return ok;
 }

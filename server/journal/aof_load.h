@@ -8,5 +8,8 @@
  * Returns false after logging why the node must not start, because it would lose kept keys. The save-file
  * must not be written then. */
 bool aof_load(struct server *server);
+/* For --check-config. Returns false after logging why aof_load() would fail. It changes no file, and a node
+ * may be running with them. `memory` is the limit that the real start would have. */
+bool aof_check(struct server *server, uint64_t memory);
 
 #endif

@@ -11,6 +11,7 @@
 #include "server/filter/quotient.h"
 #include "server/journal/replay_inside.h"
 #include "server/save/saved.h"
+#include "server/store/eviction/moved.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/packing/repack.h"
 
@@ -28,7 +29,8 @@ struct replay {
     _Atomic uint8_t *databases, own_databases[STORE_DATABASES_MAX];
     unsigned databases_len;
     uint64_t memory;
-    bool is_own;
+    bool is_own, keeps_nothing;
+    struct replay_clock clock;
     struct replay_replica replica; /* `database` is NULL for all other replays */
     enum overdraft overdraft;      /* of the worker, before the replay */
     instant time;                  /* of the current record, on this process's clock of items */
@@ -143,6 +145,16 @@ void replay_set_ahead(struct replay *r, int64_t ms)
     r->ahead_ms = ms;
 }
 
+void replay_set_clock(struct replay *r, struct replay_clock clock)
+{
+    r->clock = clock;
+}
+
+void replay_keep_nothing(struct replay *r)
+{
+    r->keeps_nothing = true;
+}
+
 /* A flush that is due is left to worker 0, because the journal has to record it. */
 static void give_back(struct replay *r)
 {
@@ -198,6 +210,14 @@ static void set_time(struct replay *r, instant time)
         r->x.now.ms = time.ms > r->behind_ms ? time.ms - r->behind_ms : 1;
 }
 
+/* Returns the limit that lift_limits() has removed. It does not apply with noeviction. */
+static uint64_t kept_limit(const struct replay *r)
+{
+    uint64_t most = option_share(r->server->options.keep_memory, r->memory);
+
+    return store_has_both_kinds(r->x.store) && most < r->memory ? most : r->memory;
+}
+
 static void tend(struct replay *r)
 {
     struct store_stats stats;
@@ -211,14 +231,25 @@ static void tend(struct replay *r)
         return;
     /* The keys may fit only if they are packed. */
     (void)store_train(r->x.store, false);
+    store_fit_kept(r->x.local, r->x.now, kept_limit(r));
     (void)store_pack(r->x.local, r->x.now, TEND_US);
+}
+
+void replay_settle(struct replay *r)
+{
+    uint64_t hidden;
+
+    r->x.now = clock_items();
+    while (store_kept_bytes(r->x.store, &hidden) > kept_limit(r) && tick(r))
+        ;
+    store_fit_kept(r->x.local, r->x.now, kept_limit(r));
 }
 
 /* ---- parts of records ---- */
 
 static enum replay_status take_time(struct replay *r, struct record_in *in)
 {
-    int64_t written = (int64_t)record_at_most(in, REPLAY_TIME_MAX), ahead = record_signed(in);
+    int64_t written = (int64_t)record_at_most(in, REPLAY_TIME_MAX), ahead = record_signed(in), ms;
 
     if (written == 0 || ahead > REPLAY_TIME_MAX || ahead <= -written)
         return REPLAY_DAMAGED;
@@ -226,7 +257,8 @@ static enum replay_status take_time(struct replay *r, struct record_in *in)
         set_time(r, (instant){written + r->ahead_ms});
         return r->time.ms > 0 ? REPLAY_OK : REPLAY_DAMAGED;
     }
-    set_time(r, (instant){r->is_own ? written : clock_from_unix((instant){written + ahead}).ms});
+    ms = r->is_own || r->clock.ignores_wall ? written : clock_from_unix((instant){written + ahead}).ms;
+    set_time(r, (instant){ms + r->clock.shift_ms > 0 ? ms + r->clock.shift_ms : 1});
     r->ahead_ms = r->time.ms - written;
     return REPLAY_OK;
 }
@@ -467,6 +499,8 @@ static enum replay_status change_key(struct replay *r, enum record_kind kind, st
     } else {
         result = kind == RECORD_HEAD ? change_head(r, &key, in) : replay_steps(&r->x, &key, r->time, in);
     }
+    if (r->keeps_nothing)
+        drop(r, &key);
     switch (result) {
     case APPLIED: break;
     case APPLIED_MISMATCH: note_mismatch(r, &key); break;

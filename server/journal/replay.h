@@ -37,6 +37,16 @@ void replay_set_ahead(struct replay *replay, int64_t ms);
 /* From now on, replay_frame() may destroy large values in its frame, which must come from malloc(). So they
  * are not in memory twice. */
 void replay_spend_frames(struct replay *replay);
+/* How the times of the next frames are converted. Without this call, their Unix time is used. */
+struct replay_clock {
+    bool ignores_wall; /* the writer's clock of items is used instead */
+    int64_t shift_ms;  /* this is added */
+};
+void replay_set_clock(struct replay *replay, struct replay_clock clock);
+/* From now on, each key is dropped after its record. So the frames are checked with little memory. */
+void replay_keep_nothing(struct replay *replay);
+/* Call it after the last frame. If the keys need it, this packs them and removes the expired ones. */
+void replay_settle(struct replay *replay);
 void replay_end(struct replay **replay);
 
 enum replay_status {

@@ -12,6 +12,10 @@
  * 5. If a node starts while the previous process still writes, it waits. If another process has saved its
  *    items while this node served, that file is removed, because its values may be older.
  * 6. With appendonly, the kept keys and the libraries are not in this file. It is read after the journal's.
+ * 7. The kept keys are written first. If the disk is too small, the file has as many items as fit.
+ * 8. A file whose kept keys were not all loaded is not removed, but set aside as FILE.old.
+ * 9. The chunks are compressed if the items are packed in memory, or if the disk may be too small. Version
+ *    0.2.0 removes such a file. So if it has kept keys, it also has the name FILE.spare.
  *
  * The file begins with a head. Then follow chunks of wire items (wire_item.h), each with its own checksum.
  * The file can only be read on the same kind of machine. Items that were read since they were written are in
@@ -20,25 +24,34 @@
 #ifndef CORRAL_SAVED_H
 #define CORRAL_SAVED_H
 
+#include <limits.h>
+
 #include "server/core/libraries.h"
 #include "server/core/state.h"
+
+#define SAVED_ASIDE ".old"
+#define SAVED_SPARE ".spare"
+enum { SAVED_NAME_MAX = PATH_MAX + 8 };
 
 /* With appendonly, this is called after the items were read, and before the file is removed. `has_kept`: they
  * have changed kept keys or libraries. Returns false if the file must stay, because the node will not start.
  */
 typedef bool saved_secure(void *arg, bool has_kept);
-/* Reads the file and logs the result. Call it before any worker runs. `secure` may be NULL. Otherwise,
- * returns false if the file is still there, so that the node must not start. */
+/* Reads the file and logs the result. Call it before any worker runs. `secure` may be NULL. Returns false if
+ * the node must not start: because of saved_why_unusable(), or because there is a `secure`, and the file is
+ * still there. */
 bool saved_read(struct server *server, saved_secure *secure, void *arg);
-/* What the file says about the journal's file, which was changed last at `journal_unix_ms`. */
+/* Returns NULL, or why the file keeps this program from starting. */
+const char *saved_why_unusable(const struct server *server);
+/* What the file says about the journal's file. */
 enum saved_journal {
     SAVED_SAYS_NOTHING,
     SAVED_NEEDS_JOURNAL,   /* the kept keys were left out, because they are there */
     SAVED_REPLACES_JOURNAL /* a later process has served without it, for example an older version */
 };
-enum saved_journal saved_ask_about_journal(struct server *server, int64_t journal_unix_ms);
+enum saved_journal saved_ask_about_journal(const struct server *server, const char *journal_path);
 /* Writes the file. Call it after all workers have ended. A signal to stop ends the writing. Returns false if
- * the items are lost because the file could not be written. */
+ * items are lost because the file could not be written, or not all of it. */
 bool saved_write(struct server *server);
 
 /* ---- which process owns the file ---- */
@@ -53,16 +66,17 @@ void saved_close(struct server *server);
 void saved_release(struct server *server);
 /* Worker 0 calls this regularly, because another process may have released the file. */
 void saved_tick(struct server *server, instant steady);
-/* Removes a file that this node must not use any more. Returns false if there is no file, or if it belongs
- * to another program. */
-bool saved_discard(const char *path);
+/* Removes a file that this node must not use any more, or sets it aside. Returns false if there is no file,
+ * or if it belongs to another program. */
+bool saved_discard(const struct server *server);
+/* Writes the name of the save-file with this ending. */
+void saved_name(const struct server *server, const char *ending, char name[SAVED_NAME_MAX]);
 
 /* ---- the file ---- */
 
-/* The last byte is the version. That of a cluster is different, because older versions would use the items
- * without asking the voters. */
-#define SAVED_MAGIC         "corral\x1a\x01"
-#define SAVED_MAGIC_CLUSTER "corral\x1a\x02"
+/* The next byte is the version: 1, or 3 with compressed chunks. That of a cluster is one more, because older
+ * versions would use the items without asking the voters. tests/system/restart has files that must open. */
+#define SAVED_MAGIC "corral\x1a"
 enum { SAVED_MAGIC_OURS = 7 };
 
 struct saved_head {
@@ -76,6 +90,23 @@ struct saved_head {
     char boot[MACHINE_BOOT_ID + 4]; /* the id of this start of the machine */
     int64_t flush_ms;               /* database 0 is to be flushed after this time; 0: never */
 };
+static inline char saved_version(bool is_of_cluster, bool is_compressed)
+{
+    return (char)(1 + is_of_cluster + 2 * is_compressed);
+}
+static inline bool saved_is_known(const struct saved_head *head)
+{
+    return head->magic[SAVED_MAGIC_OURS] >= 1 && head->magic[SAVED_MAGIC_OURS] <= saved_version(true, true);
+}
+static inline bool saved_is_of_cluster(const struct saved_head *head)
+{
+    return head->magic[SAVED_MAGIC_OURS] % 2 == 0;
+}
+static inline bool saved_is_compressed(const struct saved_head *head)
+{
+    return saved_is_known(head) && head->magic[SAVED_MAGIC_OURS] >= saved_version(false, true);
+}
+
 struct saved_chunk {
     uint64_t hash; /* of the bytes in this chunk */
     uint64_t bytes;
@@ -84,7 +115,8 @@ struct saved_chunk {
 };
 /* In the order in which they are read. SAVED_CLUSTER is struct cluster_kept. It is the first chunk of the
  * file if the node was in a cluster, and is read before all others. In the same place, the empty chunk
- * SAVED_JOURNAL stands for SAVED_NEEDS_JOURNAL. */
+ * SAVED_JOURNAL stands for SAVED_NEEDS_JOURNAL. SAVED_SUMMARY follows them, except in the files of 0.2.0,
+ * which ignores it. */
 enum saved_kind {
     SAVED_UNUSED,
     SAVED_USED,
@@ -92,7 +124,16 @@ enum saved_kind {
     SAVED_REPORTS,
     SAVED_KINDS,
     SAVED_CLUSTER = 16,
-    SAVED_JOURNAL
+    SAVED_JOURNAL,
+    SAVED_SUMMARY,
+    SAVED_COMPRESSED =
+        256 /* added to the kind: the bytes are a stream of base/disk/compress.h with one block */
+};
+/* Here, all unevictable items (store/eviction/moved.h) count as kept. */
+struct saved_summary {
+    uint64_t plain_bytes; /* of all items */
+    uint64_t kept_end;    /* the items before this place in the file are the kept ones */
+    uint64_t kept, kept_left_out;
 };
 
 /* Writes the current time to the head, by both clocks. */

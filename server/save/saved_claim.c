@@ -34,7 +34,7 @@ static void discard(const struct server *server)
 {
     const char *path = server->options.save_file;
 
-    if (saved_discard(path))
+    if (saved_discard(server))
         log_event(LOG_LEVEL_WARNING, "items_not_read",
                   "path=%s reason=\"the keys have been served since then, so its values may be old\"", path);
 }

@@ -9,6 +9,8 @@
 #include <xxhash.h>
 
 #include "cluster/slot.h"
+#include "server/base/disk/compress.h"
+#include "server/base/disk/set_aside.h"
 #include "server/base/lock.h"
 #include "server/base/log.h"
 #include "server/base/process/file_beside.h"
@@ -19,52 +21,38 @@
 #include "server/nodes/handover/last_report.h"
 #include "server/nodes/handover/wire_item.h"
 #include "server/nodes/loss/losses.h"
-#include "server/save/saved.h"
+#include "server/save/saved_chunks.h"
 #include "server/store/eviction/moved.h"
+#include "server/store/eviction/overdraft.h"
 #include "server/store/packing/repack.h"
 
-enum { TOGETHER = 16, TEND_US = 5000 };
+enum { TOGETHER = 16, TEND_US = 5000, CLOCKS_DIFFER_MS = 60 * 1000 /* those of two machines */ };
 
 struct reading {
     struct server *server;
     int fd;
     struct saved_head head;
-    struct cluster_kept *kept;  /* NULL: the node was not in a cluster */
+    struct saved_summary summary; /* zeros if the file has none */
+    uint64_t keep_max;            /* keep-memory, which refuses no key of the file */
+    struct cluster_kept *kept;    /* NULL: the node was not in a cluster */
     instant written;            /* when the times in the file were taken, by this process's clock of items */
     _Atomic uint64_t kept_lost; /* unevictable items (store/eviction/moved.h) that could not be stored */
-    _Atomic bool has_kept;      /* see saved_secure */
+    _Atomic uint64_t unkept;    /* items that were kept, and are a part of the cache now */
+    _Atomic uint64_t without_database;
+    _Atomic bool has_kept; /* see saved_secure */
     /* Used by all threads, while they hold the lock. */
     pthread_mutex_t lock;
     uint64_t at;
     unsigned kind; /* enum saved_kind: first all chunks of one kind are read, then those of the next */
-    uint64_t items;
+    uint64_t items, kept_items; /* stored ones; the second counts those that the summary calls kept */
 };
 
 struct reader {
     struct reading *reading;
     struct worker *worker; /* it uses this worker's part of the store */
     pthread_t thread;
-    uint8_t *data;
-    size_t cap;
+    struct saved_fetcher fetcher;
 };
-
-static bool read_at(int fd, void *to, size_t len, uint64_t at)
-{
-    uint8_t *next = to;
-
-    while (len > 0) {
-        ssize_t got = pread(fd, next, len, (off_t)at);
-
-        if (got <= 0 && !(got < 0 && errno == EINTR))
-            return false;
-        if (got > 0) {
-            next += got;
-            len -= (size_t)got;
-            at += (uint64_t)got;
-        }
-    }
-    return true;
-}
 
 /* ---- chunks ---- */
 
@@ -82,7 +70,7 @@ static bool next_chunk(struct reading *r, struct saved_chunk *chunk, uint64_t *a
             r->at = sizeof r->head;
             continue;
         }
-        if (left < sizeof *chunk || !read_at(r->fd, chunk, sizeof *chunk, r->at) ||
+        if (left < sizeof *chunk || !saved_read_at(r->fd, chunk, sizeof *chunk, r->at) ||
             chunk->bytes > left - sizeof *chunk) {
             r->at = r->head.bytes; /* if a chunk is damaged, the following ones cannot be found */
             r->kind = SAVED_KINDS;
@@ -90,23 +78,9 @@ static bool next_chunk(struct reading *r, struct saved_chunk *chunk, uint64_t *a
         }
         *at = r->at + sizeof *chunk;
         r->at = *at + chunk->bytes;
-        found = chunk->kind == r->kind;
+        found = (chunk->kind & ~(unsigned)SAVED_COMPRESSED) == r->kind;
     }
     return found;
-}
-
-static bool fetch(struct reader *me, const struct saved_chunk *chunk, uint64_t at)
-{
-    if (chunk->bytes > me->cap) {
-        uint8_t *more = realloc(me->data, chunk->bytes);
-
-        if (more == NULL)
-            return false;
-        me->data = more;
-        me->cap = chunk->bytes;
-    }
-    return read_at(me->reading->fd, me->data, chunk->bytes, at) &&
-           XXH3_64bits(me->data, chunk->bytes) == chunk->hash;
 }
 
 /* Reads the next few wire items, and prefetches the memory that the store needs for them. */
@@ -121,33 +95,46 @@ static unsigned take_some(struct store *store, struct slice *bytes, struct wire_
     return n;
 }
 
+/* Returns true if the item is in the store now. `was_kept`: when the file was written. */
+static bool store_item(struct reader *me, struct wire_item *p, bool was_kept)
+{
+    struct reading *r = me->reading;
+    struct server *server = r->server;
+    enum store_status status;
+
+    if (p->db >= server->options.databases) {
+        r->without_database++;
+        r->kept_lost += !was_kept && store_is_unevictable(server->store, p->db, p->key, p->timed);
+        return false;
+    }
+    status = wire_item_store(server->store, me->worker->exec.local, p, me->worker->now, 0, NULL);
+    if (server->options.appendonly && store_keeps(server->store, p->db, p->key))
+        r->has_kept = true;
+    if (status == STORE_OK) {
+        if (was_kept && !store_is_unevictable(server->store, p->db, p->key, p->timed))
+            r->unkept++;
+        return true;
+    }
+    r->kept_lost += !was_kept && store_is_unevictable(server->store, p->db, p->key, p->timed);
+    losses_add_key(control_losses(server), p->db, p->key);
+    wire_item_note_lost(server->store, p, status, me->worker->now, &me->worker->log);
+    return false;
+}
+
 /* Stores all items of a chunk. Their times to live have gone on while the node was stopped, and while it
  * read the earlier chunks. */
-static uint32_t store_chunk(struct reader *me, const struct saved_chunk *chunk)
+static uint32_t store_chunk(struct reader *me, unsigned kind, struct slice bytes, bool was_kept)
 {
-    struct server *server = me->reading->server;
-    struct slice bytes = {me->data, chunk->bytes};
     struct wire_item some[TOGETHER];
-    enum store_status status;
     uint32_t stored = 0;
-    uint8_t rank = chunk->kind == SAVED_USED ? RANK_FETCHED | 1 : 0; /* the file does not count the hits */
+    uint8_t rank = kind == SAVED_USED ? RANK_FETCHED | 1 : 0; /* the file does not count the hits */
 
     worker_look_at_clock(me->worker);
-    for (unsigned n; (n = take_some(server->store, &bytes, some)) > 0;) {
+    for (unsigned n; (n = take_some(me->reading->server->store, &bytes, some)) > 0;) {
         for (struct wire_item *p = some; p < some + n; p++) {
-            if (p->db >= server->options.databases)
-                continue;
             wire_item_age(p, since(me->worker->now, me->reading->written));
             p->trip = (struct wire_item_trip){.handed = true, .rank = rank};
-            status = wire_item_store(server->store, me->worker->exec.local, p, me->worker->now, 0, NULL);
-            stored += status == STORE_OK;
-            if (server->options.appendonly && store_keeps(server->store, p->db, p->key))
-                me->reading->has_kept = true;
-            if (status == STORE_OK)
-                continue;
-            me->reading->kept_lost += store_is_unevictable(server->store, p->db, p->key, p->timed);
-            losses_add_key(control_losses(server), p->db, p->key);
-            wire_item_note_lost(server->store, p, status, me->worker->now, &me->worker->log);
+            stored += store_item(me, p, was_kept);
         }
     }
     return stored;
@@ -162,8 +149,8 @@ static void *read_chunks(void *arg)
     uint64_t at;
 
     while (next_chunk(r, &chunk, &at)) {
-        bool valid = fetch(me, &chunk, at);
-        struct slice text = {me->data, chunk.bytes};
+        struct slice text;
+        bool valid = saved_fetch(&me->fetcher, r->fd, &chunk, at, &text), was_kept = at < r->summary.kept_end;
         uint32_t stored = 0;
 
         if (chunk.kind == SAVED_LIBRARIES)
@@ -173,18 +160,20 @@ static void *read_chunks(void *arg)
         else if (valid && chunk.kind == SAVED_REPORTS)
             last_report_take(r->server, text, since(clock_items(), r->written));
         else if (valid)
-            stored = store_chunk(me, &chunk);
+            stored = store_chunk(me, chunk.kind & ~(unsigned)SAVED_COMPRESSED, text, was_kept);
         pthread_mutex_lock(&r->lock);
         r->items += stored;
+        r->kept_items += was_kept ? stored : 0;
         pthread_mutex_unlock(&r->lock);
         /* Otherwise, the last items would push out the first ones before these are packed. */
         (void)store_train(r->server->store, false);
         (void)store_tick(r->server->store, me->worker->index, me->worker->now, TEND_US);
+        store_fit_kept(me->worker->exec.local, me->worker->now, r->keep_max);
         (void)store_pack(me->worker->exec.local, me->worker->now, TEND_US);
         if (me->worker->index == 0)
             supervisor_ask_for_time();
     }
-    free(me->data);
+    saved_fetcher_free(&me->fetcher);
     return NULL;
 }
 
@@ -208,8 +197,8 @@ static void read_all(struct reading *r)
 
 /* ---- the whole file ---- */
 
-/* A machine without a battery for its clock starts with a time that is long ago. But no process can have run
- * since before the machine was started. */
+/* A machine without a battery for its clock starts with a time that is long ago. Then its uptime is the best
+ * guess. Otherwise the uptime says nothing, because the disk may have moved to another machine. */
 int64_t saved_away_ms(const struct saved_head *then, const struct saved_head *now)
 {
     int64_t by_wall = now->unix_ms - then->unix_ms;
@@ -217,14 +206,7 @@ int64_t saved_away_ms(const struct saved_head *then, const struct saved_head *no
     if (now->boot[0] != '\0' && memcmp(now->boot, then->boot, sizeof now->boot) == 0 &&
         now->up_ms >= then->up_ms)
         return now->up_ms - then->up_ms;
-    return by_wall > now->up_ms ? by_wall : now->up_ms;
-}
-
-/* Returns true if Corral has written the file. */
-static bool read_head(int fd, struct saved_head *head, struct stat *file)
-{
-    return fstat(fd, file) == 0 && S_ISREG(file->st_mode) && read_at(fd, head, sizeof *head, 0) &&
-           memcmp(head->magic, SAVED_MAGIC, SAVED_MAGIC_OURS) == 0;
+    return by_wall >= 0 ? by_wall : by_wall > -CLOCKS_DIFFER_MS ? 0 : now->up_ms;
 }
 
 /* Reads the part about the cluster. Returns false if it is damaged. */
@@ -232,10 +214,10 @@ static bool read_cluster(struct reading *r)
 {
     struct saved_chunk chunk;
 
-    return read_at(r->fd, &chunk, sizeof chunk, sizeof r->head) && chunk.kind == SAVED_CLUSTER &&
+    return saved_read_at(r->fd, &chunk, sizeof chunk, sizeof r->head) && chunk.kind == SAVED_CLUSTER &&
            chunk.bytes >= cluster_kept_bytes(0) && chunk.bytes <= cluster_kept_bytes(SLOTS) &&
            (r->kept = malloc(chunk.bytes)) != NULL &&
-           read_at(r->fd, r->kept, chunk.bytes, sizeof r->head + sizeof chunk) &&
+           saved_read_at(r->fd, r->kept, chunk.bytes, sizeof r->head + sizeof chunk) &&
            XXH3_64bits(r->kept, chunk.bytes) == chunk.hash && r->kept->granules == GRANULES_DEFAULT &&
            cluster_kept_bytes(GRANULES_DEFAULT) == chunk.bytes;
 }
@@ -243,35 +225,91 @@ static bool read_cluster(struct reading *r)
 /* Returns why the file must not be used, or NULL if it may be used. */
 static const char *judge(struct reading *r, const struct stat *file)
 {
-    bool cluster = memcmp(r->head.magic, SAVED_MAGIC_CLUSTER, sizeof r->head.magic) == 0;
+    bool cluster = saved_is_of_cluster(&r->head);
 
-    if (!cluster && memcmp(r->head.magic, SAVED_MAGIC, sizeof r->head.magic) != 0)
+    if (!saved_is_known(&r->head))
         return "another version has written it";
     if (cluster != (r->server->control != NULL && !control_is_lone(r->server->control)))
         return "other nodes may have served the keys meanwhile";
-    if (r->head.hash != saved_head_hash(&r->head) || r->head.bytes != (uint64_t)file->st_size ||
-        (cluster && !read_cluster(r)))
+    if (!saved_is_whole(&r->head, file) || (cluster && !read_cluster(r)))
         return "it is damaged";
     return NULL;
 }
 
-/* Removes the file, and makes sure that it does not appear again after a power failure. */
-static bool remove_file(const char *path)
+/* ---- removing the file ---- */
+
+void saved_name(const struct server *server, const char *ending, char name[SAVED_NAME_MAX])
 {
+    snprintf(name, SAVED_NAME_MAX, "%s%s", server->options.save_file, ending);
+}
+
+static bool set_aside(const struct server *server, const char *path, const char *why)
+{
+    char aside[SAVED_NAME_MAX];
+
+    saved_name(server, SAVED_ASIDE, aside);
+    if (!file_set_aside(path, aside, false))
+        return false;
+    log_event(LOG_LEVEL_WARNING, "items_put_aside",
+              "path=%s reason=\"%s\": no start will read it. Delete it if you do not need its keys", aside,
+              why);
+    return true;
+}
+
+/* The spare name alone is left if a version that cannot read the file has removed it. */
+static void drop_spare(const struct server *server)
+{
+    char spare[SAVED_NAME_MAX];
+    struct saved_head head;
+    struct stat file;
+    int fd;
+
+    saved_name(server, SAVED_SPARE, spare);
+    if ((fd = open(spare, O_RDONLY | O_CLOEXEC | O_NONBLOCK)) < 0)
+        return;
+    if (file_is_same(spare, server->options.save_file))
+        unlink(spare);
+    else if (saved_read_head(fd, &head, &file))
+        (void)set_aside(server, spare, "the save-file was removed, but this version has not read it");
+    close(fd);
+}
+
+/* Makes sure that the file does not appear again after a power failure. `why_aside` is NULL if it has no kept
+ * keys that are needed. */
+static bool remove_file(const struct server *server, const char *why_aside)
+{
+    const char *path = server->options.save_file;
+
+    drop_spare(server);
+    if (why_aside != NULL)
+        return set_aside(server, path, why_aside);
     return (unlink(path) == 0 || errno == ENOENT) && file_sync_folder(path);
 }
 
-bool saved_discard(const char *path)
+/* Without a summary, the options are the only hint. */
+static bool may_have_kept(const struct server *server, int fd, const struct saved_head *head)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    struct saved_summary summary;
+
+    if (!saved_is_known(head))
+        return true;
+    return saved_read_summary(fd, &summary) ? summary.kept > 0 : store_may_be_full(server->store);
+}
+
+bool saved_discard(const struct server *server)
+{
+    int fd = open(server->options.save_file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     struct saved_head head;
     struct stat file;
-    bool ours = fd >= 0 && read_head(fd, &head, &file);
+    bool ours = fd >= 0 && saved_read_head(fd, &head, &file),
+         has_kept = ours && may_have_kept(server, fd, &head);
 
     if (fd >= 0)
         close(fd);
-    return ours && remove_file(path);
+    return ours && remove_file(server, has_kept ? "its keys have been served since it was written" : NULL);
 }
+
+/* ---- reading ---- */
 
 /* From now on, the voters decide which items this node may serve. The others are dropped. */
 static void ask_voters(struct reading *r)
@@ -300,24 +338,52 @@ static void read_items(struct reading *r, const char *path)
     struct saved_head now;
     const char *why;
     /* If the values need more than half of the memory, packing must begin before it is full. */
+    uint64_t plain_bytes = saved_read_summary(r->fd, &r->summary) ? r->summary.plain_bytes : r->head.bytes;
     bool packs =
-        server->options.pack == PACK_WHEN_FULL && r->head.bytes > server_memory_limit(&server->options) / 2;
+        server->options.pack == PACK_WHEN_FULL && plain_bytes > server_memory_limit(&server->options) / 2;
+    uint64_t keep_max = store_keep_max(server->store);
 
     saved_look_at_clock(&now);
     away_ms = saved_away_ms(&r->head, &now);
     r->written = after(items_now, (span){-away_ms});
     if (packs)
         (void)store_set_packing(server->store, PACK_ALWAYS, &why);
+    r->keep_max = store_has_both_kinds(server->store) ? keep_max : UINT64_MAX;
+    store_set_keep_max(server->store, UINT64_MAX / 4);
     read_all(r);
+    store_set_keep_max(server->store, keep_max);
+    r->kept_lost += r->summary.kept - r->kept_items;
     if (packs)
         (void)store_set_packing(server->store, PACK_WHEN_FULL, &why);
     take_up_flush(r);
     if (r->items > 0 && store_followed(server->store) != NULL)
         followed_stop_asking(store_followed(server->store)); /* other nodes know nothing about these items */
-    log_event(r->items == r->head.items ? LOG_LEVEL_NOTICE : LOG_LEVEL_WARNING, "items_read",
-              "path=%s items=%llu of=%llu away_ms=%lld ms=%lld kept_lost=%llu", path,
-              (unsigned long long)r->items, (unsigned long long)r->head.items, (long long)away_ms,
-              (long long)(clock_ticks_ms() - began), (unsigned long long)r->kept_lost);
+    log_event(
+        r->items == r->head.items && r->summary.kept_left_out == 0 ? LOG_LEVEL_NOTICE : LOG_LEVEL_WARNING,
+        "items_read", "path=%s items=%llu of=%llu away_ms=%lld ms=%lld kept_lost=%llu", path,
+        (unsigned long long)r->items, (unsigned long long)r->head.items, (long long)away_ms,
+        (long long)(clock_ticks_ms() - began), (unsigned long long)(r->kept_lost + r->summary.kept_left_out));
+    if (r->unkept > 0)
+        log_event(LOG_LEVEL_WARNING, "items_no_longer_kept",
+                  "path=%s keys=%llu: with the present keep and maxmemory-policy, they may be evicted", path,
+                  (unsigned long long)r->unkept);
+}
+
+/* Returns NULL if the file has no kept keys that the store lacks. */
+static const char *why_set_aside(const struct reading *r)
+{
+    struct store_stats stats;
+
+    store_stats(r->server->store, &stats);
+    if (r->without_database > 0)
+        return "it has keys of databases beyond the option databases";
+    if (r->kept_lost > 0)
+        return "kept keys are damaged, or do not fit into maxmemory";
+    if (r->unkept > 0 && stats.evicted > 0)
+        return "keys that are no longer kept may have been evicted";
+    if (r->summary.kept_end == 0 && r->items < r->head.items && store_may_be_full(r->server->store))
+        return "some items were not loaded";
+    return NULL;
 }
 
 static bool read_file(struct server *server, saved_secure *secure, void *arg)
@@ -332,7 +398,7 @@ static bool read_file(struct server *server, saved_secure *secure, void *arg)
             log_event(LOG_LEVEL_WARNING, "items_not_read", "path=%s reason=\"%s\"", path, strerror(errno));
         return true;
     }
-    if (!read_head(r.fd, &r.head, &file)) {
+    if (!saved_read_head(r.fd, &r.head, &file)) {
         why = "it is another program's: choose another name";
     } else {
         if ((why = judge(&r, &file)) == NULL)
@@ -341,7 +407,9 @@ static bool read_file(struct server *server, saved_secure *secure, void *arg)
          * not used, because its values would be too old later. */
         if (secure != NULL && !secure(arg, r.has_kept)) {
             ok = false;
-        } else if (!remove_file(path)) {
+        } else if (!remove_file(server, why == NULL                            ? why_set_aside(&r)
+                                        : may_have_kept(server, r.fd, &r.head) ? why
+                                                                               : NULL)) {
             ok = secure == NULL;
             why = "it cannot be removed, and would be read again after a crash";
             store_flush(server->store);
@@ -356,34 +424,55 @@ static bool read_file(struct server *server, saved_secure *secure, void *arg)
     return ok;
 }
 
-enum saved_journal saved_ask_about_journal(struct server *server, int64_t journal_unix_ms)
+enum saved_journal saved_ask_about_journal(const struct server *server, const char *journal_path)
 {
-    const char *path = server->options.save_file;
+    int fd = open(server->options.save_file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     enum saved_journal says = SAVED_SAYS_NOTHING;
     struct saved_chunk chunk;
     struct saved_head head;
     struct stat file;
-    int fd;
 
-    if (path[0] == '\0' || !saved_claim(server) || (fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)) < 0)
+    if (fd < 0)
         return says;
-    if (read_head(fd, &head, &file) && head.hash == saved_head_hash(&head) &&
-        head.bytes == (uint64_t)file.st_size) {
-        if (read_at(fd, &chunk, sizeof chunk, sizeof head) && chunk.kind == SAVED_JOURNAL)
+    if (saved_read_head(fd, &head, &file) && saved_is_whole(&head, &file) && stat(journal_path, &file) == 0) {
+        if (saved_read_at(fd, &chunk, sizeof chunk, sizeof head) && chunk.kind == SAVED_JOURNAL)
             says = SAVED_NEEDS_JOURNAL;
-        else if (head.unix_ms > journal_unix_ms)
+        else if (head.unix_ms > (int64_t)file.st_mtim.tv_sec * 1000 + file.st_mtim.tv_nsec / 1000000)
             says = SAVED_REPLACES_JOURNAL;
     }
     close(fd);
     return says;
 }
 
+const char *saved_why_unusable(const struct server *server)
+{
+    int fd = open(server->options.save_file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    struct saved_head head;
+    struct stat file;
+    bool is_compressed = fd >= 0 && saved_read_head(fd, &head, &file) && saved_is_compressed(&head);
+
+    if (fd >= 0)
+        close(fd);
+    return is_compressed ? compress_missing() : NULL;
+}
+
 bool saved_read(struct server *server, saved_secure *secure, void *arg)
 {
+    const char *why;
+
     if (server->options.save_file[0] == '\0')
         return true;
-    if (saved_claim(server) && !read_file(server, secure, arg))
-        return false;
+    if (saved_claim(server)) {
+        if ((why = saved_why_unusable(server)) != NULL) {
+            log_event(LOG_LEVEL_WARNING, "items_not_read",
+                      "path=%s reason=\"%s\": the node does not start. To start empty, move the file away",
+                      server->options.save_file, why);
+            return false;
+        }
+        if (!read_file(server, secure, arg))
+            return false;
+        drop_spare(server);
+    }
     saved_open(server);
     return true;
 }

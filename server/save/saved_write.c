@@ -7,12 +7,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
+#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include "cluster/slot.h"
 #include "server/aof/aof.h"
+#include "server/base/disk/compress.h"
 #include "server/base/log.h"
+#include "server/base/process/file_beside.h"
 #include "server/base/process/supervisor.h"
 #include "server/collection/collection.h"
 #include "server/collection/hashed.h"
@@ -22,10 +26,16 @@
 #include "server/nodes/handover/wire_item.h"
 #include "server/save/saved.h"
 #include "server/store/eviction/keep_watch.h"
+#include "server/store/eviction/moved.h"
+#include "server/store/eviction/overdraft.h"
 
 enum {
     CHUNK_BYTES = 1 << 20, /* a single large item may make a chunk longer */
     LOOK = 4096,           /* number of items between two checks for signals */
+    SYNC_BYTES = 256 << 20,
+    /* The cache leaves so much of the disk, or this part of its room, to the other files of the node. */
+    SPARED_BYTES = 16 << 20,
+    SPARED_PART = 16,
 };
 
 void saved_look_at_clock(struct saved_head *head)
@@ -39,13 +49,6 @@ void saved_look_at_clock(struct saved_head *head)
     head->unix_ms = clock_now().ms;
 }
 
-uint64_t saved_head_hash(const struct saved_head *head)
-{
-    const size_t begin = offsetof(struct saved_head, bytes);
-
-    return XXH3_64bits((const char *)head + begin, sizeof *head - begin);
-}
-
 /* ---- chunks ---- */
 
 struct pile {
@@ -53,6 +56,9 @@ struct pile {
     size_t len, cap;
     uint32_t items;
 };
+
+/* Which items a scan of the store writes. */
+enum pass { PASS_KEPT, PASS_CACHE, PASS_USED_CACHE, PASS_UNUSED_CACHE };
 
 struct writing {
     struct server *server;
@@ -63,37 +69,112 @@ struct writing {
     struct cluster_kept *kept; /* NULL: there are no other nodes */
     bool has_journal;          /* the journal's file has the kept keys and the libraries */
     instant now, steady;
-    uint64_t left_out; /* number of items for which there was no memory */
+    struct compressor *compressor; /* NULL: the chunks are plain */
+    enum pass pass;
+    bool is_tight, is_full; /* the disk may be too small, or has turned out to be */
+    uint64_t cache_end;     /* the cache does not make the file longer than this */
+    uint64_t synced;
+    struct saved_summary summary;
+    uint64_t summary_at;
+    uint64_t left_out; /* number of items for which there was no room */
+    const char *why_left_out, *why_not_synced;
     /* For each database of the store: the number by which clients know it; -1: clients do not use it. */
     int16_t database[STORE_DATABASES_MAX];
 };
 
-static bool put_out(struct writing *w, const void *data, size_t len)
+/* Returns false on failure, with the reason in errno. */
+static bool write_at(const struct writing *w, const void *data, size_t len, uint64_t at)
 {
-    const uint8_t *at = data;
+    const uint8_t *next = data;
 
-    while (len > 0 && w->why == NULL) {
-        ssize_t wrote = write(w->fd, at, len);
+    while (len > 0) {
+        ssize_t wrote = pwrite(w->fd, next, len, (off_t)at);
 
         if (wrote < 0 && errno != EINTR)
-            w->why = strerror(errno);
+            return false;
         if (wrote > 0) {
-            at += wrote;
+            next += wrote;
             len -= (size_t)wrote;
-            w->head.bytes += (uint64_t)wrote;
+            at += (uint64_t)wrote;
         }
     }
+    return true;
+}
+
+static bool put_out(struct writing *w, const void *data, size_t len)
+{
+    if (w->why == NULL && !write_at(w, data, len, w->head.bytes))
+        w->why = strerror(errno);
+    w->head.bytes += len;
     return w->why == NULL;
 }
 
+/* These two write the contents of a chunk, and fill in its size and hash. */
+static bool write_plain(const struct writing *w, const struct pile *h, struct saved_chunk *chunk)
+{
+    chunk->hash = XXH3_64bits(h->data, h->len);
+    chunk->bytes = h->len;
+    return write_at(w, h->data, h->len, w->head.bytes + sizeof *chunk);
+}
+
+static bool write_compressed(const struct writing *w, const struct pile *h, struct saved_chunk *chunk)
+{
+    struct compressor_input input = {.parts = &(struct iovec){h->data, h->len}, .parts_len = 1};
+    struct slice piece;
+    XXH3_state_t hash;
+
+    XXH3_64bits_reset(&hash);
+    compressor_restart(w->compressor);
+    for (; !input.is_done; chunk->bytes += piece.len) {
+        if (!compressor_next(w->compressor, &input, &piece) ||
+            !write_at(w, piece.data, piece.len, w->head.bytes + sizeof *chunk + chunk->bytes))
+            return false;
+        XXH3_64bits_update(&hash, piece.data, piece.len);
+    }
+    chunk->hash = XXH3_64bits_digest(&hash);
+    chunk->kind |= SAVED_COMPRESSED;
+    return true;
+}
+
+/* Returns false on failure, with the reason in errno. */
+static bool write_chunk(struct writing *w, const struct pile *h, enum saved_kind kind)
+{
+    struct saved_chunk chunk = {.items = h->items, .kind = kind};
+
+    if (!(w->compressor != NULL ? write_compressed : write_plain)(w, h, &chunk) ||
+        !write_at(w, &chunk, sizeof chunk, w->head.bytes))
+        return false;
+    errno = ENOSPC;
+    if (w->pass != PASS_KEPT && w->head.bytes + sizeof chunk + chunk.bytes > w->cache_end)
+        return false;
+    w->head.bytes += sizeof chunk + chunk.bytes;
+    return true;
+}
+
+/* After a failure, further kept keys are still tried, because a smaller chunk may fit. */
 static void put_chunk(struct writing *w, enum saved_kind kind)
 {
     struct pile *h = &w->piles[kind];
-    struct saved_chunk chunk = {XXH3_64bits(h->data, h->len), h->len, h->items, kind};
 
-    if (h->len > 0 && put_out(w, &chunk, sizeof chunk) && put_out(w, h->data, h->len))
+    if (h->len == 0 || w->why != NULL)
+        return;
+    if (write_chunk(w, h, kind)) {
         w->head.items += h->items;
+        w->summary.plain_bytes += h->len;
+    } else {
+        w->why_left_out = strerror(errno);
+        w->left_out += h->items;
+        w->is_full = true;
+        if (ftruncate(w->fd, (off_t)w->head.bytes) != 0)
+            w->why = strerror(errno);
+    }
     h->len = h->items = 0;
+    /* One sync at the end could take longer than a supervisor waits without a message. */
+    if (w->head.bytes - w->synced >= SYNC_BYTES) {
+        w->synced = w->head.bytes;
+        if (fdatasync(w->fd) != 0)
+            w->why_not_synced = strerror(errno);
+    }
 }
 
 static struct wire_item wire_item_of_item(const struct writing *w, const struct scan_item *item)
@@ -143,6 +224,13 @@ static bool is_in_journal(const struct writing *w, const struct scan_item *item)
     return w->has_journal && !store_has_moves(store) && store_keeps(store, item->db, item->key);
 }
 
+static bool is_in_pass(const struct writing *w, const struct scan_item *item)
+{
+    if (store_is_unevictable(w->server->store, item->db, item->key, item->expires.ms != 0))
+        return w->pass == PASS_KEPT;
+    return w->pass == PASS_CACHE || w->pass == (item->fetched ? PASS_USED_CACHE : PASS_UNUSED_CACHE);
+}
+
 /* Called while a shard is locked. No other thread needs the shard any more. */
 static void save_item(void *arg, const struct scan_item *item)
 {
@@ -151,8 +239,13 @@ static void save_item(void *arg, const struct scan_item *item)
     struct wire_item p;
     size_t size;
 
-    if (w->why != NULL || w->database[item->db] < 0 || !is_ours(w, item->key) || is_in_journal(w, item))
+    if (w->why != NULL || w->database[item->db] < 0 || !is_in_pass(w, item) || !is_ours(w, item->key) ||
+        is_in_journal(w, item))
         return;
+    if (w->is_full && w->pass != PASS_KEPT) {
+        w->left_out++;
+        return;
+    }
     p = wire_item_of_item(w, item);
     if (p.timed && p.left_ms + (int64_t)p.grace_ms <= 0)
         return;
@@ -164,6 +257,7 @@ static void save_item(void *arg, const struct scan_item *item)
         uint8_t *more = realloc(h->data, cap);
 
         if (more == NULL) {
+            w->why_left_out = strerror(ENOMEM);
             w->left_out++;
             return;
         }
@@ -191,11 +285,12 @@ static bool told_not_to_wait(struct server *server)
 
 static const char told_to_stop[] = "a signal to stop at once";
 
-static void save_items(struct writing *w)
+static void scan(struct writing *w, enum pass pass)
 {
     static const instant long_ago = {0}; /* includes expired items, because they may be in their grace */
     uint64_t cursor = 0;
 
+    w->pass = pass;
     do {
         cursor = store_scan(w->server->store, STORE_ALL_DATABASES, cursor, LOOK, long_ago, save_item, w);
         if (told_not_to_wait(w->server))
@@ -204,6 +299,41 @@ static void save_items(struct writing *w)
     } while (cursor != 0 && w->why == NULL);
     put_chunk(w, SAVED_UNUSED);
     put_chunk(w, SAVED_USED);
+}
+
+static void save_items(struct writing *w)
+{
+    const struct store *store = w->server->store;
+
+    if (store_may_be_full(store))
+        scan(w, PASS_KEPT);
+    w->summary = (struct saved_summary){w->summary.plain_bytes, w->head.bytes, w->head.items, w->left_out};
+    if (w->why != NULL || (store_may_be_full(store) && !store_has_both_kinds(store)))
+        return;
+    scan(w, w->is_tight ? PASS_USED_CACHE : PASS_CACHE);
+    if (w->is_tight && w->why == NULL)
+        scan(w, PASS_UNUSED_CACHE);
+    if (w->why == told_to_stop && w->summary.kept > 0) { /* there is no reason to lose those, too */
+        w->why_left_out = told_to_stop;
+        w->why = NULL;
+    }
+}
+
+/* Decides whether the file is compressed. */
+static void look_at_disk(struct writing *w)
+{
+    uint64_t plain, room = UINT64_MAX;
+    struct store_stats stats;
+    struct statvfs disk;
+
+    store_stats(w->server->store, &stats);
+    plain = stats.value_bytes + stats.packed_plain_bytes - stats.packed_bytes;
+    if (fstatvfs(w->fd, &disk) == 0 && disk.f_blocks > 0)
+        room = (uint64_t)(geteuid() == 0 ? disk.f_bfree : disk.f_bavail) * disk.f_frsize;
+    w->cache_end = room - (room / SPARED_PART < SPARED_BYTES ? room / SPARED_PART : SPARED_BYTES);
+    w->is_tight = room / 2 < plain;
+    if (w->is_tight || plain > stats.value_bytes + stats.value_bytes / 8)
+        w->compressor = compressor_new();
 }
 
 static void save_cluster(struct writing *w)
@@ -238,6 +368,7 @@ static void begin(struct writing *w)
     memset(w->database, -1, sizeof w->database);
     for (int i = 0; i < server->options.databases; i++)
         w->database[server_db(server, i)] = (int16_t)i;
+    look_at_disk(w);
     saved_look_at_clock(&w->head);
     w->now = clock_items();
     w->steady = clock_steady();
@@ -245,19 +376,39 @@ static void begin(struct writing *w)
         w->head.flush_ms = flush_at > w->steady.ms ? flush_at - w->steady.ms : 1;
 }
 
-/* Writes the head, which contains only zeros until all other bytes are written. */
+struct summary_chunk {
+    struct saved_chunk chunk;
+    struct saved_summary summary;
+};
+
+/* Writes the summary and the head, which contain only zeros until all other bytes are written. */
 static void end(struct writing *w, const char *beside, const char *path)
 {
-    memcpy(w->head.magic, w->kept != NULL ? SAVED_MAGIC_CLUSTER : SAVED_MAGIC, sizeof w->head.magic);
+    struct summary_chunk summary = {
+        {XXH3_64bits(&w->summary, sizeof w->summary), sizeof w->summary, 0, SAVED_SUMMARY}, w->summary};
+    char spare[SAVED_NAME_MAX];
+
+    memcpy(w->head.magic, SAVED_MAGIC, SAVED_MAGIC_OURS);
+    w->head.magic[SAVED_MAGIC_OURS] = saved_version(w->kept != NULL, w->compressor != NULL);
     w->head.hash = saved_head_hash(&w->head);
-    if (w->why == NULL && pwrite(w->fd, &w->head, sizeof w->head, 0) != sizeof w->head)
+    if (w->why == NULL &&
+        (!write_at(w, &summary, sizeof summary, w->summary_at) || !write_at(w, &w->head, sizeof w->head, 0)))
         w->why = strerror(errno);
+    if (w->why == NULL && fdatasync(w->fd) != 0)
+        w->why_not_synced = strerror(errno);
     if (close(w->fd) != 0 && w->why == NULL)
         w->why = strerror(errno);
     if (w->why == NULL && rename(beside, path) != 0)
         w->why = strerror(errno);
-    if (w->why != NULL)
+    if (w->why != NULL) {
         unlink(beside);
+        return;
+    }
+    saved_name(w->server, SAVED_SPARE, spare);
+    if (w->compressor != NULL && w->summary.kept > 0)
+        (void)!link(path, spare);
+    if (!file_sync_folder(path))
+        w->why_not_synced = strerror(errno);
 }
 
 static bool write_to(struct writing *w, const char *path)
@@ -273,6 +424,7 @@ static bool write_to(struct writing *w, const char *path)
         w->why = strerror(ENAMETOOLONG);
         return false;
     }
+    signal(SIGXFSZ, SIG_IGN); /* a file that exceeds ulimit -f is treated like a full disk */
     unlink(beside);
     if ((w->fd = open(beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)) < 0) {
         w->why = strerror(errno);
@@ -284,15 +436,36 @@ static bool write_to(struct writing *w, const char *path)
             save_cluster(w);
         if (w->has_journal)
             put_out(w, &(struct saved_chunk){.kind = SAVED_JOURNAL}, sizeof(struct saved_chunk));
-        else
+        w->summary_at = w->head.bytes;
+        put_out(w, &(struct summary_chunk){0}, sizeof(struct summary_chunk));
+        if (!w->has_journal)
             save_text(w, SAVED_LIBRARIES, saved_put_libraries);
         save_text(w, SAVED_REPORTS, last_report_put);
         save_items(w);
     }
     end(w, beside, path);
+    compressor_free(&w->compressor);
     free(w->piles[0].data);
     free(w->piles[1].data);
     return w->why == NULL;
+}
+
+/* Returns false if items may be lost although the file was written. */
+static bool log_saved(const struct writing *w, const char *path, int64_t began_ms)
+{
+    log_event(w->left_out == 0 ? LOG_LEVEL_NOTICE : LOG_LEVEL_WARNING, "items_saved",
+              "path=%s items=%llu bytes=%llu left_out=%llu ms=%lld kept=%llu kept_left_out=%llu", path,
+              (unsigned long long)w->head.items, (unsigned long long)w->head.bytes,
+              (unsigned long long)w->left_out, (long long)(clock_ticks_ms() - began_ms),
+              (unsigned long long)w->summary.kept, (unsigned long long)w->summary.kept_left_out);
+    if (w->why_left_out != NULL)
+        log_event(LOG_LEVEL_WARNING, "items_not_saved", "path=%s reason=\"%s\": the file lacks %s", path,
+                  w->why_left_out, w->summary.kept_left_out > 0 ? "kept keys" : "a part of the cache");
+    if (w->why_not_synced != NULL)
+        log_event(LOG_LEVEL_WARNING, "items_not_saved",
+                  "path=%s reason=\"%s\": the file may not be on the disk", path, w->why_not_synced);
+    return w->why_not_synced == NULL && w->summary.kept_left_out == 0 &&
+           (w->why_left_out == NULL || w->why_left_out == told_to_stop);
 }
 
 bool saved_write(struct server *server)
@@ -308,7 +481,7 @@ bool saved_write(struct server *server)
         log_event(LOG_LEVEL_WARNING, "items_not_saved", "path=%s reason=\"a running node uses it\"", path);
         return false;
     }
-    (void)saved_discard(path); /* the file is older than what this node has served */
+    (void)saved_discard(server); /* the file is older than what this node has served */
     if (atomic_load(&server->saves_not))
         w.why = "SHUTDOWN NOSAVE";
     else if (server->control != NULL && !control_is_lone(server->control) &&
@@ -320,10 +493,7 @@ bool saved_write(struct server *server)
         log_event(has_failed ? LOG_LEVEL_WARNING : LOG_LEVEL_NOTICE, "items_not_saved",
                   "path=%s reason=\"%s\"", path, w.why);
     else
-        log_event(w.left_out == 0 ? LOG_LEVEL_NOTICE : LOG_LEVEL_WARNING, "items_saved",
-                  "path=%s items=%llu bytes=%llu left_out=%llu ms=%lld", path,
-                  (unsigned long long)w.head.items, (unsigned long long)w.head.bytes,
-                  (unsigned long long)w.left_out, (long long)(clock_ticks_ms() - began));
+        has_failed = !log_saved(&w, path, began);
     free(w.kept);
     saved_release(server);
     return !has_failed;

@@ -191,8 +191,8 @@ static const struct verb {
     {"keygen", 1, 2, do_keygen, false, NULL, "keygen cluster.key",
      "usage: corral keygen [file]\n\n"
      "Makes a key for the option cluster-secret-file. Without a file, it prints the key.\n"},
-    {"journal", 3, 3, do_journal, false, "'check' or 'cut', and a file", "journal check journal.corral",
-     journal_usage},
+    {"journal", 3, 3, do_journal, false, "'check', 'cut' or 'decompress', and a file",
+     "journal check journal.corral", journal_usage},
     {"up", 2, INT_MAX, do_up, false, "a number of nodes from 1 to 32", "up 3", up_usage},
     {"restart", 2, INT_MAX, do_restart, false, "--all, or a node as 'corral nodes' shows it", "restart --all",
      restart_usage},

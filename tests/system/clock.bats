@@ -109,3 +109,21 @@ near() { [ "$1" -ge $(($2 - 60)) ] && [ "$1" -le "$2" ]; }
     eventually together 2
     is 0 info_at 0 cluster_refused_replayed
 }
+
+@test "a restart with appendonly changes no key after the clock was set" {
+    options=(--keep '*' --appendonly yes --dir "$BATS_TEST_TMPDIR")
+    start_steppable "${options[@]}"
+    is OK cli SET untouched 1 EX 3600
+    for step in 7200 -7200; do
+        inline 'SET renewed 1 EX 3600' 'SET persisted 1 EX 3600' 'SET lock 1 PX 1'
+        set_clock "$step"
+        eventually grep -q "event=clock_set step_ms=${step%%[0-9]*}[0-9]" "$LOG"
+        is $':1\n:1\n+OK' inline 'EXPIRE renewed 3600' 'PERSIST persisted'
+        stop_node
+        start_steppable "${options[@]}"
+        is 3 cli EXISTS renewed persisted untouched
+        is 0 cli EXISTS lock
+        ttl=$(cli TTL untouched)
+        ((ttl > 3300 && ttl <= 3600))
+    done
+}

@@ -30,6 +30,14 @@ teardown() { stop_all; }
     cli EVAL 'return 1' 0 | grep lua-bitop-dev
     refused --pack yes
     [[ $output == *libzstd-dev* ]]
+    cp "$BATS_TEST_DIRNAME/journal/files/compressed.corral" "$BATS_TEST_TMPDIR/journal.corral"
+    cp "$BATS_TEST_DIRNAME/restart/items.version3" "$BATS_TEST_TMPDIR/items"
+    for option in --appendonly=yes --save-file=items; do
+        refused --port "$(free_port)" --memcache-port 0 --dir "$BATS_TEST_TMPDIR" --keep '*' "$option"
+        [[ $status = 1 && $output == *"it is compressed, and this program was built without zstd"* ]]
+        cmp "$BATS_TEST_DIRNAME/restart/items.version3" "$BATS_TEST_TMPDIR/items"
+        [ "$option" != --appendonly=yes ] || rm "$BATS_TEST_TMPDIR/journal.corral"
+    done
     refused --http-port "$(free_port)"
     [[ $output == *libmicrohttpd-dev* ]]
 }

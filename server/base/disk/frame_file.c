@@ -20,7 +20,7 @@ static const char magic[8] = {'C', 'O', 'R', 'R', 'A', 'L', 'J', 0x1a};
 
 enum { HEAD_VERSION = 8, HEAD_USE = 12, HEAD_ID = 16, HEAD_PUBLISHED = 24, HEAD_CHECK = 32 };
 enum { FRAME_KIND = 7, FRAME_LEN = 8, FRAME_SYNCED = 16, FRAME_HASH = 24 };
-enum { PARTS_AT_ONCE = 64, READ_AT_ONCE = 256 * 1024, PADDING = 128 * 1024 };
+enum { PARTS_AT_ONCE = 64, READ_AT_ONCE = 256 * 1024 };
 enum { KIND_COMPRESSED = 128, KIND_BEGINS_STREAM = 64, KIND_MASK = 63 };
 enum { MARK_BYTES = 8, MARK_STEP_PART = 64, MARK_STEP_LEAST = 4096, MARK_STEP_MOST = 1 << 20 };
 enum {
@@ -291,10 +291,10 @@ bool frame_writer_mark(struct frame_writer *w, bool exactly)
 
 void frame_writer_pad(struct frame_writer *w)
 {
-    if (w->padded >= w->size + PADDING / 8)
+    if (w->padded >= w->size + FRAME_FILE_PADDING / 8)
         return;
-    w->padded = w->size + PADDING;
-    (void)!fallocate(w->fd, 0, (off_t)w->size, PADDING);
+    w->padded = w->size + FRAME_FILE_PADDING;
+    (void)!fallocate(w->fd, 0, (off_t)w->size, FRAME_FILE_PADDING);
 }
 
 bool frame_writer_publish(struct frame_writer *w, const char *path)

@@ -28,7 +28,7 @@
  *   8  how many bytes of the file were synced when this frame was written
  *   8  XXH3 of the contents
  *
- * FILE_FRAME_OPENED has a struct aof_writer_note (aof/aof.h). FILE_FRAME_CLOSED has no contents.
+ * FILE_FRAME_OPENED has a struct aof_writer_note (aof/aof_note.h). FILE_FRAME_CLOSED has no contents.
  *
  * Frames cannot show that the end of the file was cut off. So the first frame may be a *mark*, which is
  * overwritten as the file grows. It has 8 bytes: a size that was synced. Its kind is FILE_FRAME_OPENED,
@@ -42,7 +42,12 @@
 
 /* Raise the version when older programs would misread a frame or a record. Then add a file to
  * tests/system/journal/files, which all later versions must open. */
-enum { FRAME_FILE_VERSION = 2, FRAME_FILE_HEAD = 40, FRAME_FILE_FRAME_HEAD = 32 };
+enum {
+    FRAME_FILE_VERSION = 2,
+    FRAME_FILE_HEAD = 40,
+    FRAME_FILE_FRAME_HEAD = 32,
+    FRAME_FILE_PADDING = 128 * 1024
+};
 
 enum frame_file_use { FRAME_FILE_JOURNAL = 1, FRAME_FILE_BACKUP };
 enum file_frame_kind {

@@ -43,7 +43,7 @@ config: ""
 # this only when you install the release.
 persistence:
   enabled: false
-  # At least the memory limit, and three times that with appendonly.
+  # At least the memory limit. With appendonly, add three times keep-memory and 140 MB. Packed values stay compressed.
   size: 8Gi
   storageClass: ""
 

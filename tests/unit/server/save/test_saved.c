@@ -30,6 +30,10 @@ static void test_the_time_away_is_never_negative(void **state)
     now = at("second", 990 * MINUTE, 2 * MINUTE);
     assert_int_equal(saved_away_ms(&then, &now),
                      2 * MINUTE); /* the machine has no time from the network yet */
+    now = at("other machine", 1003 * MINUTE, 30000 * MINUTE);
+    assert_int_equal(saved_away_ms(&then, &now), 3 * MINUTE);
+    now = at("other machine", 1000 * MINUTE - 500, 30000 * MINUTE);
+    assert_int_equal(saved_away_ms(&then, &now), 0);
     now = at("", 1004 * MINUTE, 2 * MINUTE);
     assert_int_equal(saved_away_ms(&then, &now), 4 * MINUTE);
 }

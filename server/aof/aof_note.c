@@ -1,0 +1,94 @@
+#include "server/aof/aof_note.h"
+
+#include <stdlib.h>
+#include <time.h>
+
+#include "server/base/clock.h"
+
+enum {
+    CLOCK_AT = 1 + MACHINE_BOOT_ID,
+    ROUNDING_MS = 20, /* two clocks cannot be read at the same moment */
+};
+#define TIME_MOST (INT64_C(1) << 50) /* so that sums cannot overflow */
+
+int64_t aof_note_ahead_ms(void)
+{
+    instant now = clock_items();
+
+    return since(clock_to_unix(now), now).ms;
+}
+
+struct aof_writer_note aof_note_now(uint64_t process, bool is_lazy)
+{
+    struct aof_writer_note note = {.is_lazy = is_lazy, .has_clock = true, .process = process};
+    struct timespec up;
+
+    machine_boot_id(note.boot);
+    note.ahead_ms = aof_note_ahead_ms();
+    /* If the thread is paused between two readings, they are of no use. */
+    do {
+        note.now_ms = clock_items().ms;
+        clock_gettime(CLOCK_BOOTTIME, &up);
+    } while (clock_items().ms - note.now_ms > ROUNDING_MS / 4);
+    note.up_ms = (int64_t)up.tv_sec * 1000 + up.tv_nsec / 1000000;
+    return note;
+}
+
+void aof_note_put(const struct aof_writer_note *note, uint8_t bytes[AOF_NOTE_BYTES])
+{
+    uint8_t *at = bytes + CLOCK_AT;
+
+    bytes[0] = note->is_lazy;
+    memcpy(bytes + 1, note->boot, sizeof note->boot);
+    at = number_put(at, note->process, 8);
+    at = number_put(at, (uint64_t)note->now_ms, 8);
+    at = number_put(at, (uint64_t)note->up_ms, 8);
+    number_put(at, (uint64_t)note->ahead_ms, 8);
+}
+
+static bool take_time(const uint8_t *at, int64_t *ms)
+{
+    *ms = (int64_t)number_get(at, 8);
+    return *ms > -TIME_MOST && *ms < TIME_MOST;
+}
+
+bool aof_note_take(struct slice bytes, struct aof_writer_note *note)
+{
+    const uint8_t *at;
+
+    if (bytes.len < CLOCK_AT)
+        return false;
+    *note = (struct aof_writer_note){.is_lazy = bytes.data[0] != 0};
+    memcpy(note->boot, bytes.data + 1, sizeof note->boot);
+    if (bytes.len < AOF_NOTE_BYTES)
+        return true;
+    at = bytes.data + CLOCK_AT;
+    note->process = number_get(at, 8);
+    note->has_clock = take_time(at + 8, &note->now_ms) && take_time(at + 16, &note->up_ms) &&
+                      take_time(at + 24, &note->ahead_ms);
+    return true;
+}
+
+static bool is_same_boot(const struct aof_writer_note *earlier, const struct aof_writer_note *later)
+{
+    return later->boot[0] != '\0' && memcmp(earlier->boot, later->boot, sizeof later->boot) == 0 &&
+           later->up_ms >= earlier->up_ms;
+}
+
+int64_t aof_note_shift_ms(const struct aof_writer_note *earlier, const struct aof_writer_note *later)
+{
+    int64_t by_wall, by_uptime, without_pause;
+
+    if (!earlier->has_clock)
+        return 0;
+    if (!later->has_clock)
+        return earlier->ahead_ms;
+    if (earlier->process == later->process)
+        return 0;
+    by_wall = earlier->ahead_ms - later->ahead_ms;
+    without_pause = later->now_ms - earlier->now_ms;
+    if (!is_same_boot(earlier, later)) /* a machine without a battery for its clock starts in the past */
+        return by_wall < without_pause ? by_wall : without_pause;
+    by_uptime = without_pause - (later->up_ms - earlier->up_ms);
+    return llabs(by_uptime - by_wall) <= ROUNDING_MS ? by_wall : by_uptime;
+}

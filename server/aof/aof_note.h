@@ -1,0 +1,41 @@
+/* aof_note.h - what a process says about itself in the journal's file, in a FILE_FRAME_OPENED.
+ *
+ * It writes a note before it appends, when appendfsync changes, when the wall clock is set, and when it
+ * stops. A new file has its first note behind the frames of the compaction.
+ *
+ * Records have the times of the writer's clock of items (base/clock.h), which ignores that the wall clock is
+ * set. The notes say how the clock of one process relates to that of the next. So a replay sees the same
+ * order and the same distances as the writers did.
+ *
+ *   1   0 for `appendfsync always`, otherwise 1
+ *   36  the boot id. Version 0.2.0 ends here
+ *   8   each: `process`, `now_ms`, `up_ms` and `ahead_ms`, little-endian */
+#ifndef CORRAL_AOF_NOTE_H
+#define CORRAL_AOF_NOTE_H
+
+#include "protocol/bytes.h"
+#include "server/base/machine.h"
+
+struct aof_writer_note {
+    bool is_lazy; /* it has committed groups before they were synced */
+    char boot[MACHINE_BOOT_ID];
+    bool has_clock;   /* the other fields are known */
+    uint64_t process; /* a random number */
+    int64_t now_ms;   /* its clock of items */
+    int64_t up_ms;    /* the time since the machine was started */
+    int64_t ahead_ms; /* how far Unix time is ahead of `now_ms` */
+};
+enum { AOF_NOTE_BYTES = 1 + MACHINE_BOOT_ID + 4 * 8 };
+
+/* Returns the note of this process. */
+struct aof_writer_note aof_note_now(uint64_t process, bool is_lazy);
+/* Returns the `ahead_ms` that such a note would have. */
+int64_t aof_note_ahead_ms(void);
+void aof_note_put(const struct aof_writer_note *note, uint8_t bytes[AOF_NOTE_BYTES]);
+/* Returns false if these bytes are no note. */
+bool aof_note_take(struct slice bytes, struct aof_writer_note *note);
+/* Returns what must be added to the times of one writer to get those of the next. A writer without
+ * `has_clock` has Unix times. */
+int64_t aof_note_shift_ms(const struct aof_writer_note *earlier, const struct aof_writer_note *later);
+
+#endif
