@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """recording.py - what it costs to record the changes of kept keys, and to write a backup.
 
-    bench/journal/recording.py [records] [instructions] [backup]   prints these tables, by default all, in three minutes
+    bench/journal/recording.py [records] [instructions] [backup] [files]   prints these tables, by default all, in five minutes
 
     BENCH_CORRALD       the server to measure                                           (bin/corrald)
     BENCH_BEFORE        a corrald without the journal, for the instructions             (none)
+    BENCH_EARLIER       an earlier corrald with the journal, for the files              (none)
     BENCH_REDIS         the folder with redis-server                                    (that of PATH)
     BENCH_DIR           a folder on the disk to measure                                 (obj)
     BENCH_PORT          the first of four ports                                         (20000)
@@ -14,9 +15,12 @@ records:      bytes and CPU time of a command on a collection of 100,000 members
               turns in a random order, and the table has the medians. With a file, this includes its thread.
 instructions: of requests for keys that are not kept, in pipelines of 16. Needs valgrind. The node's background
               work is counted, too, so two runs differ by up to 1 %.
-backup:       how long single GET and SET requests take before BGSAVE and during it."""
+backup:       how long single GET and SET requests take before BGSAVE and during it.
+files:        their sizes, for sessions of 1 KB of JSON that all differ, and what overwriting a session costs, in pipelines
+              of 100. The instructions are those of the worker alone, and need valgrind."""
 import contextlib
 import glob
+import json
 import os
 import random
 import socket
@@ -233,6 +237,83 @@ def backup() -> None:
                 [*measure_backup("Corral", CORRAL + memory + ["--keep-memory", "90%"]), *measure_backup("redis", REDIS)])
 
 
-for table in records, instructions, backup:
+# ---- files ----
+
+def session(number: int) -> bytes:
+    cart = [{"article": dice.randrange(10 ** 5), "quantity": dice.randint(1, 3), "price": dice.randrange(9999),
+             "currency": "EUR", "state": dice.choice(["in stock", "ordered", "sold out"])} for _ in range(10)]
+    value = {"user": dice.randrange(10 ** 7), "csrf": "%032x" % dice.getrandbits(128), "cart": cart}
+    return encode("SET", "k:%d" % number, json.dumps(value), "EX", 9999)
+
+
+def field(server: Server, name: str) -> int:
+    return int(server.ask("INFO", "all").decode().split("\n%s:" % name)[1].split()[0])
+
+
+def fill(server: Server, requests: list[bytes], packs: bool) -> None:
+    server.send(requests)
+    while packs and field(server, "packed_items") < len(requests):
+        time.sleep(0.1)
+
+
+def sizes(server: Server, requests: list[bytes]) -> list[str]:
+    """Returns the memory, and compares these with it: the appended bytes, a compacted journal, a backup and a save-file."""
+    memory, before = field(server, "kept_bytes"), field(server, "aof_current_size")
+    server.send(requests[:1000], 1)
+    found = [(field(server, "aof_current_size") - before) * len(requests) // 1000]
+    server.ask("BGREWRITEAOF")
+    while field(server, "aof_rewrite_in_progress"):
+        time.sleep(0.02)
+    found.append(field(server, "aof_current_size"))
+    server.ask("SAVE")
+    server.ask("CONFIG", "SET", "appendonly", "no")
+    while os.path.exists(server.folder + "/journal.corral"):
+        time.sleep(0.02)
+    server.process.terminate()
+    server.process.wait()
+    found += [os.path.getsize(os.path.join(server.folder, name)) for name in ("backup.corral", "items")]
+    return ["%.1f" % (memory / 1e6), *["%.2f" % (size / memory) for size in found]]
+
+
+def worker_instructions(command: list[str], requests: list[bytes]) -> str:
+    valgrind = ["valgrind", "--tool=callgrind", "--separate-threads=yes", "--callgrind-out-file={folder}/counts"]
+    with running([*valgrind, *command, "--hz", "1", "--io-uring", "no", "--maxmemory", "64mb"]) as server:
+        server.send(requests)
+        subprocess.run(["callgrind_control", "-z", str(server.process.pid)], capture_output=True, check=True)
+        server.send(requests)
+        subprocess.run(["callgrind_control", "-d", str(server.process.pid)], capture_output=True, check=True)
+        with open(server.folder + "/counts.1-01") as dump:
+            return "%.0f" % (next(int(line.split()[1]) for line in dump if line.startswith("summary:")) / len(requests))
+
+
+def file_rows(packs: bool, requests: list[bytes]) -> Iterator[list[str]]:
+    programs = {"now": CORRAL[0], **({"earlier": os.environ["BENCH_EARLIER"]} if "BENCH_EARLIER" in os.environ else {})}
+    commands = [[program, *OPTIONS, *WITH_FILE, "--pack", "yes" if packs else "no", "--save-file", "items"]
+                for program in programs.values()]
+    with contextlib.ExitStack() as stack:
+        servers = [stack.enter_context(running(command, i)) for i, command in enumerate(commands)]
+        times: dict[Server, list[float]] = {server: [] for server in servers}
+        for server in servers:
+            fill(server, requests, packs)
+        for first in range(0, len(requests), 2000):
+            for server in dice.sample(servers, len(servers)):
+                began = server.cpu_ns()
+                server.send(requests[first:first + 2000])
+                while packs and field(server, "packed_items") < len(requests):
+                    time.sleep(0.02)
+                times[server].append((server.cpu_ns() - began) / 2000 / 1000)
+        rows = [[name, "yes" if packs else "no", *sizes(server, requests), "%.1f" % statistics.median(times[server])]
+                for name, server in zip(programs, servers)]
+    for row, command in zip(rows, commands):
+        yield [*row, "" if packs else worker_instructions(command, requests[:6000])]  # packing depends on spare time
+
+
+def files() -> None:
+    requests = [session(number) for number in range(40000)]
+    print_table(["Build", "Packed", "Memory, MB", "Single appends", "Compacted journal", "Backup", "Save-file",
+                 "CPU time, us", "Instructions"], (row for packs in (False, True) for row in file_rows(packs, requests)))
+
+
+for table in records, instructions, backup, files:
     if table.__name__ in sys.argv or len(sys.argv) == 1:
         table()
