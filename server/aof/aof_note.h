@@ -1,7 +1,7 @@
 /* aof_note.h - what a process says about itself in the journal's file, in a FILE_FRAME_OPENED.
  *
- * It writes a note before it appends, when appendfsync changes, when the wall clock is set, and when it
- * stops. A new file has its first note behind the frames of the compaction.
+ * The process writes a note before it appends, when appendfsync changes, when the wall clock is set, and when
+ * it stops. A new file has its first note behind the frames of the compaction.
  *
  * Records have the times of the writer's clock of items (base/clock.h), which ignores that the wall clock is
  * set. The notes say how the clock of one process relates to that of the next. So a replay sees the same

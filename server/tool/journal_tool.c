@@ -25,8 +25,8 @@ const char journal_usage[] =
     "cut removes the damaged place of a journal and all changes behind it, so that the node starts\n"
     "again. The kept keys go back to one earlier moment. The removed bytes are saved as <file>.cut.\n"
     "\n"
-    "decompress rewrites a journal, a backup or a save-file so that version 0.2.0, or a build without\n"
-    "zstd, can read it. The disk needs room for the plain file.\n";
+    "decompress rewrites a journal or a save-file so that version 0.2.0 can read it. A build without\n"
+    "zstd needs this for backups, too. The disk needs room for the plain file.\n";
 
 /* Returns the exit code. */
 static int complain(const char *path, const char *why)

@@ -52,7 +52,7 @@ enum {
 enum frame_file_use { FRAME_FILE_JOURNAL = 1, FRAME_FILE_BACKUP };
 enum file_frame_kind {
     FILE_FRAME_RECORDS = 1, /* whole groups of the journal's records */
-    FILE_FRAME_OPENED,      /* a process begins to append; contains the id of this start of the machine */
+    FILE_FRAME_OPENED,      /* a note of the process that appends */
     FILE_FRAME_CLOSED,      /* the process has stopped, and all earlier frames are on the disk */
     FILE_FRAME_COVERAGE,    /* ends one node's part of a backup; journal/backup_file.h */
 };

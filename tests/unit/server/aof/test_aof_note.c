@@ -12,7 +12,11 @@ enum { MINUTE = 60 * 1000 };
 /* The note goes through its bytes. The times are minutes. */
 static struct aof_writer_note note(uint64_t process, char boot, int64_t now, int64_t up, int64_t ahead)
 {
-    struct aof_writer_note taken, put = {.boot = {boot}, .process = process, .now_ms = now * MINUTE, .up_ms = up * MINUTE, .ahead_ms = ahead * MINUTE};
+    struct aof_writer_note taken, put = {.boot = {boot},
+                                         .process = process,
+                                         .now_ms = now * MINUTE,
+                                         .up_ms = up * MINUTE,
+                                         .ahead_ms = ahead * MINUTE};
     uint8_t bytes[AOF_NOTE_BYTES];
 
     aof_note_put(&put, bytes);
@@ -34,8 +38,8 @@ static void test_a_set_clock_changes_no_distance(void **state)
     assert_int_equal(shift(set, note(2, 'a', 1131, 61, 0)), 120 * MINUTE);
     assert_int_equal(shift(set, note(2, 'b', 1135, 1, 0)), 120 * MINUTE);
     assert_int_equal(shift(first, note(2, 'a', 881, 51, 0)), -120 * MINUTE); /* set while no node ran */
-    assert_int_equal(shift(first, note(2, 'b', 1005, 90000, 0)), 0); /* on another machine */
-    assert_int_equal(shift(first, note(2, 'b', 2, 1, 0)), -998 * MINUTE); /* it has no time yet */
+    assert_int_equal(shift(first, note(2, 'b', 1005, 90000, 0)), 0);         /* on another machine */
+    assert_int_equal(shift(first, note(2, 'b', 2, 1, 0)), -998 * MINUTE);    /* it has no time yet */
     rounded = note(2, 'a', 1001, 51, 0);
     rounded.up_ms++;
     assert_int_equal(shift(first, rounded), 0);
