@@ -35,7 +35,7 @@ scrape_everything()
     start_node --http-port "$HTTP_PORT" --cluster-enabled yes --cluster-port "$(free_port)" --cluster-link-port "$(free_port)" \
         --cluster-client-port "$(free_port)" --herd-protect 'a:*' --origin 'o:*' "redis://127.0.0.1:$(free_port)" \
         --origin 'p:*' "redis://127.0.0.1:$(free_port)" --mrc-enabled yes --max-age "shop 10s product:" --standby yes \
-        --backup-max-age 3600 "${tls[@]}"
+        --backup-max-age 3600 --dir "$BATS_TEST_TMPDIR" "${tls[@]}"
     is OK cli SET k v
     get /metrics >"$BATS_TEST_TMPDIR/metrics"
 }
