@@ -69,6 +69,32 @@ back_up_moving_jobs() # [options]
     back_up_moving_jobs --standby kept --threads 2
 }
 
+@test "a backup of a cluster works with TLS, and for a user with the rights that the manual names" {
+    local i tls=(--tls --cacert "$DIR/node.pem")
+
+    needs openssl
+    grep -q -a -F libssl.so.3 "$CORRAL_BIN/corrald" || skip "built without OpenSSL"
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=node -addext subjectAltName=IP:127.0.0.1 \
+        -keyout "$DIR/node.key" -out "$DIR/node.pem" 2>/dev/null
+    choose_port 'CLUSTER_PORTS[0]'
+    for i in 0 1; do
+        SEEDS=127.0.0.1:${CLUSTER_PORTS[0]} start_member "$i" --keep 'k:*' --tls-port "$(free_port)" \
+            --tls-cert-file "$DIR/node.pem" --tls-key-file "$DIR/node.key" --tls-auth-clients no
+    done
+    use 0
+    eventually together 2
+    fill 100
+    for i in 0 1; do
+        is OK at "$i" ACL SETUSER saver on '>secret' '+corral|backup' '+corral|names' '+cluster|nodes'
+        is OK at "$i" ACL SETUSER reader on '>secret' '~*' +@all -@admin
+    done
+    corral "${tls[@]}" --user saver -a secret backup "$BACKUP"
+    has_keys 100 "$BACKUP"
+    is 1 info_at 1 tls_handshakes
+    run -1 corral "${tls[@]}" --user reader -a secret backup "$BACKUP"
+    [[ $output == *NOPERM* ]]
+}
+
 @test "a backup of one node has its kept keys and functions, needs its password, and changes LASTSAVE" {
     local CORRAL_PASSWORD=secret REDISCLI_AUTH=secret
 
@@ -164,6 +190,26 @@ read_walk()
     exec {FD}<>"/dev/tcp/127.0.0.1/$PORT"
     resp CORRAL BACKUP BEGIN >&"$FD"
     eventually has_walked
+}
+
+waits_for_pause() # COMMAND...
+{
+    local began=${EPOCHREALTIME/[.,]/}
+
+    { resp CORRAL BACKUP CUT 200 && resp ECHO end; } >&"$FD"
+    sed -n -u '/^end\r$/q' <&"$FD"
+    cli "$@"
+    [ $((${EPOCHREALTIME/[.,]/} - began)) -ge 150000 ]
+}
+
+@test "the pause of a backup delays each kind of request that can change or move a kept key" {
+    start_node --keep 'k:*'
+    read_walk
+    waits_for_pause SET k:a 1
+    waits_for_pause SUNION other k:b
+    waits_for_pause EVAL 'return 1' 0
+    waits_for_pause INVALIDATE TAG page
+    waits_for_pause FLUSHDB
 }
 
 # bats test_tags=long

@@ -38,11 +38,12 @@ bool request_names_kept_key(const struct exec *x, const struct command *command,
     return names_key(x, command, rq, is_kept);
 }
 
-/* A script may also use keys that it does not name. */
+/* Scripts, flushes and drops of groups also use keys that they do not name. */
 static bool may_use_kept_key(const struct exec *x, const struct command *command, const struct request *rq)
 {
-    return command_is_script(command) ||
-           (!(command->flags & CMD_PUBSUB) && names_key(x, command, rq, is_kept));
+    if (command_is_script(command) || (command_asks_all(command) && (command_flags(command, rq) & CMD_WRITE)))
+        return true;
+    return !(command->flags & CMD_PUBSUB) && names_key(x, command, rq, is_kept);
 }
 
 bool transaction_may_use_kept_key(const struct exec *x)
