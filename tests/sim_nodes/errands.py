@@ -6,13 +6,14 @@ import hashlib
 
 import machine
 from caller import Callers
-from dialects import read_resp, resp
+from dialects import Error, read_resp, resp
 from job_history import is_upset
 from workload import PORT
 
 KEYS = ["errand:%d" % n for n in range(8)]
 CLUSTER_CLIENT_PORT = PORT + 10000
 PAUSE = 0.2  # seconds at most between two requests
+BACKUP_PAUSE = 3  # seconds at most between two backups
 SCRIPT = "return {redis.call('EXISTS', KEYS[1], KEYS[2]), #redis.call('KEYS', 'errand:*'), redis.call('DBSIZE')}"
 SHA = hashlib.sha1(SCRIPT.encode()).hexdigest()
 LIBRARY = "#!lua name=errands\nredis.register_function('count', function(keys) return redis.call('EXISTS', keys[1]) end)"
@@ -51,6 +52,7 @@ class Errands(Callers):
         self.run(self.visit, self.caller().dice, CLUSTER_CLIENT_PORT, REDIRECTED, PAUSE)
         self.run(self.visit, self.caller().dice, PORT, ["MONITOR"], PAUSE, 10)
         self.run(self.visit, self.caller().dice, PORT, ["PSUBSCRIBE errands __key*__:errand:*"], 5)
+        self.run(self.back_up, self.caller().dice)
 
     def play(self, call):
         while not self.over.wait(call.dice.uniform(0, PAUSE)):
@@ -66,6 +68,21 @@ class Errands(Callers):
                 file = socket.makefile("rb")
                 while machine.now() < limit:
                     read_resp(file)
+
+    def back_up(self, dice):
+        """Does at one node what `corral backup` does, so that its walk and its pause meet the other clients. It may
+        stall during the pause, and disconnect at any step."""
+        while not self.over.wait(dice.uniform(0, BACKUP_PAUSE)):
+            with contextlib.suppress(OSError), machine.connect((dice.choice(self.hosts), PORT), 5) as socket:
+                file = socket.makefile("rb")
+                steps = ["BEGIN", "READ", "CUT 20", "CUT 0", "RESUME", "READ", "CUT 20", "FINISH", "READ", "DONE"]
+                while steps and dice.random() > 0.02:
+                    socket.sendall(resp("CORRAL", "BACKUP", *steps[0].split()))
+                    if isinstance(reply := read_resp(file), Error):
+                        break
+                    if steps[0] != "READ" or reply[0] != b"0":  # the walk has ended
+                        steps.pop(0)
+                    machine.sleep(dice.choice([0, 0.002, 0.03]))
 
     def violations(self, upsets):
         """A running script or transaction cannot wait for a link that is replaced at this moment (docs/CLUSTER.md)."""
