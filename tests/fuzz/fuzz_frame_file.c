@@ -12,7 +12,7 @@ static enum frame_file_status read_all(struct frame_reader *r, int fd, const uin
     struct file_frame frame;
 
     while (status == FRAME_FILE_OK && (status = frame_reader_next(r, &frame)) == FRAME_FILE_OK) {
-        HOLDS(r->at <= r->size && frame.kind >= FILE_FRAME_RECORDS && frame.kind <= FILE_FRAME_CLOSED);
+        HOLDS(r->at <= r->size && frame.kind >= FILE_FRAME_RECORDS && frame.kind <= FILE_FRAME_COVERAGE);
         HOLDS(r->has_compressed ||
               memcmp(frame.bytes.data, in + r->at - frame.bytes.len, frame.bytes.len) == 0);
     }

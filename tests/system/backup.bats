@@ -62,7 +62,7 @@ back_up_moving_jobs() # [options]
 }
 
 @test "a backup of a cluster has each job once, while jobs move between nodes" {
-    back_up_moving_jobs
+    back_up_moving_jobs --cluster-transactions split
 }
 
 @test "a backup of a cluster has each job once, also with replicas and several threads" {

@@ -157,7 +157,7 @@ static void test_what_a_later_version_writes_is_refused(void **state)
 
     assert_true(frame_writer_create(&w, path, FRAME_FILE_BACKUP));
     append_text(&w, texts[0]);
-    assert_true(frame_writer_append(&w, (enum file_frame_kind)(FILE_FRAME_CLOSED + 1), NULL, 0));
+    assert_true(frame_writer_append(&w, (enum file_frame_kind)(FILE_FRAME_COVERAGE + 1), NULL, 0));
     assert_true(frame_writer_publish(&w, path));
     frame_writer_close(&w);
     read_whole(&s);
