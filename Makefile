@@ -11,7 +11,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: all deps run check test test-long test-size sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction bench-workloads bench-predict placement \
+.PHONY: all deps run check test test-long test-size test-drill sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction bench-workloads bench-predict placement \
         test-faults test-upgrade bench-failover lab docs install \
         deb dist manifest test-bats clean help FORCE
 
@@ -405,6 +405,9 @@ test-faults: all ## test that crashes and bad networks of real nodes lose no kep
 
 test-upgrade: all ## test a rolling upgrade from the programs in BEFORE=DIRECTORY, the way back, and a second upgrade
 	@CORRAL_BIN="$(CURDIR)/$(BIN)" tests/real_nodes/upgrade "$(BEFORE)"
+
+test-drill: all ## back up busy nodes, kill them, restore, and compare with a model: SEEDS=100, SEED=N for the first one
+	@CORRAL_BIN="$(CURDIR)/$(BIN)" tests/drill/drill $(or $(SEED),$$(date +%s)) $(or $(SEEDS),100)
 
 LONG ?= 20
 
