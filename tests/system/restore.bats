@@ -65,6 +65,16 @@ push()
     is 501 cli DBSIZE
 }
 
+@test "a large key is restored if it fits only when the node compresses its other keys" {
+    start_source
+    push queue 2000
+    is OK cli SAVE
+    start_target --keep-memory 4mb
+    seq 3000 | awk '{ printf "SET session:%d %01000d\n", $1, $1 }' | cli --pipe | grep -q 'errors: 0'
+    corral restore "$BACKUP"
+    is 2000 cli LLEN queue
+}
+
 @test "no client sees a part of a key, also if the restore is disturbed" {
     local disturbance
 

@@ -391,9 +391,11 @@ static struct load load_of(struct store *store, bool keep_is_short)
         load.items += s->index.items;
         load.weight += s->weight;
         load.capacity += s->capacity;
+        /* A large value can be refused while the other items use much less than the limit. */
+        load.keep_is_short |= s->stats.refused_kept > 0;
     }
     /* The memory for packing does not count for keep-memory. */
-    load.is_enough = is_enough(store, keep_is_short ? load.capacity : load.weight);
+    load.is_enough = is_enough(store, load.keep_is_short ? load.capacity : load.weight);
     return load;
 }
 
