@@ -118,6 +118,7 @@ void backup_coverage_add(struct backup_coverage *c, const struct backup_cut *cut
     c->flags |= cut->flags;
     c->keys += cut->keys;
     c->history += cut->process + cut->losses;
+    c->losses = cut->losses > c->losses ? cut->losses : c->losses;
     c->imbalance += cut->away - cut->guests;
     for (size_t i = 0; i < sizeof c->has_slot; i++) {
         c->has_overlap |= (c->has_slot[i] & cut->slots[i]) != 0;

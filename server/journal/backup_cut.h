@@ -57,6 +57,7 @@ struct backup_coverage {
     uint64_t flags; /* of any part */
     uint64_t keys;
     uint64_t history;   /* differs if a node has restarted, or if keys were lost */
+    uint64_t losses;    /* the highest of any part */
     uint64_t imbalance; /* 0: each key that was away from its home is in one other part */
     unsigned slots;     /* of at least one part */
     bool has_overlap;   /* several parts have the same slot */

@@ -198,11 +198,13 @@ static void name_for_old(const char *path, char name[PATH_MAX])
     while (access(name, F_OK) == 0 && ++i);
 }
 
-static bool may_be_last_copy(const struct backup_file *earlier, const struct backup_file *f)
+/* Returns NULL, or why the earlier backup may have the last copy of keys. The number of keys need not show
+ * a loss, because a node has only a small part of a large cluster, and clients write new keys. */
+static const char *why_last_copy(const struct backup_coverage *earlier, const struct backup_coverage *now)
 {
-    uint64_t keys = earlier->coverage.keys;
-
-    return earlier->coverage.history != f->coverage.history && f->coverage.keys < keys - keys / SHRINKS_BY;
+    if (earlier->history != now->history && now->keys < earlier->keys - earlier->keys / SHRINKS_BY)
+        return "it has more keys than the new one, and a node has restarted or lost keys since";
+    return earlier->keys > 0 && now->losses > earlier->losses ? "the cluster has lost keys since" : NULL;
 }
 
 static bool move(const char *from, struct backup_moved *to, const char *reason)
@@ -225,11 +227,9 @@ const char *backup_file_vacate(struct backup_file *f, const char *redis_path)
 
 static const char *replace(struct backup_file *f)
 {
-    static const char shrinks[] =
-        "it has more keys than the new one, and a node has restarted or lost keys since";
     struct backup_moved *other = &f->moved[0], *own = &f->moved[1];
     const char *why = why_not_replace(f, f->path, false); /* such a file may have appeared meanwhile */
-    const char *previous = f->path;
+    const char *previous = f->path, *reason;
     bool has_previous, is_ready = true;
     struct backup_file earlier;
     char own_name[PATH_MAX];
@@ -251,9 +251,9 @@ static const char *replace(struct backup_file *f)
         name_for_owner(f->path, f->owner, own_name);
         has_previous = read_earlier(previous = own_name, &earlier) && strcmp(earlier.owner, f->owner) == 0;
     }
-    if (is_ready && has_previous && may_be_last_copy(&earlier, f)) {
+    if (is_ready && has_previous && (reason = why_last_copy(&earlier.coverage, &f->coverage)) != NULL) {
         name_for_old(previous, own->path);
-        is_ready = move(previous, own, shrinks);
+        is_ready = move(previous, own, reason);
     }
     if (is_ready && frame_writer_publish(&f->writer, f->path)) {
         if (has_previous && previous != f->path && own->reason == NULL)

@@ -258,6 +258,18 @@ waits_for_pause() # COMMAND...
     has_keys 100 "$DIR"/remote.old-*
 }
 
+@test "after a cluster has lost a node's keys, the backup is set aside, however many keys the new one has" {
+    start_cluster 3 --keep 'k:*'
+    fill 100
+    corral backup "$BACKUP"
+    kill -KILL "${PIDS[2]}"
+    eventually together 2
+    eventually not is 0 info kept_slots_lost
+    seq -f 'SET k:later:%g x' 100 | cli --pipe
+    eventually corral backup "$BACKUP" # it fails while the nodes still learn of the loss
+    has_keys 100 "$BACKUP".old-*
+}
+
 @test "a backup of an earlier version is set aside, but not one that has about as many keys as the new one" {
     start_node --dir "$DIR" --keep 'k:*'
     cp "$BATS_TEST_DIRNAME/journal/backups/version-1.corral" "$BACKUP"
