@@ -75,6 +75,15 @@ push()
     is 2000 cli LLEN queue
 }
 
+@test "--replace overwrites a key that takes more than half of keep-memory" {
+    start_source --keep-memory 16mb --pack no
+    push queue 10000
+    is OK cli SAVE
+    cli LPOP queue
+    corral restore --replace "$BACKUP"
+    is 10000 cli LLEN queue
+}
+
 @test "no client sees a part of a key, also if the restore is disturbed" {
     local disturbance
 

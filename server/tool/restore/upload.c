@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include "server/base/escape.h"
+#include "server/base/machine.h"
 #include "server/command/collection/access.h"
 #include "server/command/dump/dump.h"
 #include "server/journal/core/record.h"
@@ -151,10 +152,11 @@ static void send_whole(struct database *d, struct exec *x, const struct key *key
  * new value together. */
 static bool may_succeed_whole(const struct upload *u, const struct item *item, size_t bytes)
 {
-    enum { REPLACED_BYTES_MOST = 8 << 20 }; /* this program and the node need three times as much */
+    /* This program and the node need three times as much, and they may be in the same container. */
+    enum { SMALL_BYTES = 8 << 20, PART_OF_MEMORY = 32 };
 
     if (is_oom(item->why))
-        return u->replaces && bytes <= REPLACED_BYTES_MOST;
+        return u->replaces && (bytes <= SMALL_BYTES || bytes <= machine_memory("").bytes / PART_OF_MEMORY);
     return strncmp(item->why, "NOPERM ", 7) == 0 || strncmp(item->why, "ERR unknown command", 19) == 0 ||
            strstr(item->why, "filter-max-bytes") != NULL;
 }
