@@ -17,8 +17,8 @@
 
 const char restore_usage[] =
     "usage: corral restore <file>... [--replace] [--check] [--kind=K] [--batch=SIZE]\n\n"
-    "Stores the keys and the functions of a backup that BGSAVE or SAVE has written. Keys that have expired\n"
-    "since then are left out. For a cluster, name the files of all its nodes.\n\n"
+    "Stores the keys and the functions of a backup or a journal. Keys that have expired since then are left\n"
+    "out. If the nodes of a cluster have written their own files with BGSAVE or SAVE, name all of them.\n\n"
     "For a directory in which a node has set lost keys aside, it reads all these files. If\n"
     "several have the same key, the node's own copy wins over a replica, and then the latest file.\n\n"
     "  --replace     also overwrites keys and libraries that the node has already\n"
