@@ -168,7 +168,8 @@ void handover_recall(struct server *server, const uint32_t *items, unsigned gran
 {
     struct handover *h = server->handover;
 
-    h->granules = h->leftovers_len = granules;
+    h->leftovers_len = granules;
+    h->granules = granules;
     for (unsigned g = 0; g < granules; g++) {
         h->leftovers[g] = true;
         h->items[g] = items[g];

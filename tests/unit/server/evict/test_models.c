@@ -538,7 +538,7 @@ static unsigned adaptive_loses(struct model *m, unsigned key)
         l->round++;
     }
     l->round_left--;
-    return rank < 0 ? (unsigned)(1 - rank) : (l->round + hash_of(key)) % rounds[rank] == 0;
+    return rank < 0 ? (unsigned)(1 - rank) : (unsigned)((l->round + hash_of(key)) % rounds[rank] == 0);
 }
 static unsigned adaptive_victim(struct model *m)
 {
