@@ -61,6 +61,8 @@ struct backup_cut backup_cut_take(struct server *server, struct journal_reader *
                              .changes = journal_progress(reader).groups + begun};
     struct store_stats stats;
 
+    if (server->control == NULL && !server->options.appendonly)
+        cut.flags |= CUT_VOLATILE;
     name_node(&server->options, cut.node);
     store_stats(server->store, &stats);
     cut.keys = stats.kept - stats.kept_hidden;

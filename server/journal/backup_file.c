@@ -204,6 +204,8 @@ static const char *why_last_copy(const struct backup_coverage *earlier, const st
 {
     if (earlier->history != now->history && now->keys < earlier->keys - earlier->keys / SHRINKS_BY)
         return "it has more keys than the new one, and a node has restarted or lost keys since";
+    if (earlier->history != now->history && earlier->keys > 0 && (earlier->flags & CUT_VOLATILE))
+        return "the node has restarted since, and had no appendonly";
     return earlier->keys > 0 && now->losses > earlier->losses ? "the cluster has lost keys since" : NULL;
 }
 

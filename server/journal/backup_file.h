@@ -8,7 +8,8 @@
  * 1. The given name is always that of the latest backup. If the previous one has another owner, it gets a
  * name with that owner in it. So each owner has one backup in the directory.
  * 2. The owner's previous backup is set aside as NAME.old-TIME if the cluster has lost keys since, or if
- * nodes have restarted and the new one has clearly fewer keys. So is a backup that does not name its owner.
+ * nodes have restarted and the new one has clearly fewer keys, or if a single node without appendonly has
+ * restarted. So is a backup that does not name its owner.
  * 3. No file is replaced that is no backup. */
 #ifndef CORRAL_JOURNAL_BACKUP_FILE_H
 #define CORRAL_JOURNAL_BACKUP_FILE_H

@@ -270,15 +270,25 @@ waits_for_pause() # COMMAND...
     has_keys 100 "$BACKUP".old-*
 }
 
-@test "a backup of an earlier version is set aside, but not one that has about as many keys as the new one" {
+@test "after a crash without appendonly, the backup is set aside although clients have created as many keys again" {
     start_node --dir "$DIR" --keep 'k:*'
+    fill 100
+    is OK cli SAVE
+    crash_and_start
+    fill 101
+    is OK cli SAVE
+    has_keys 100 "$BACKUP".old-*
+}
+
+@test "a backup of an earlier version is set aside, but not one from before a restart that has kept the keys" {
+    start_node --dir "$DIR" --keep 'k:*' --appendonly yes
     cp "$BATS_TEST_DIRNAME/journal/backups/version-1.corral" "$BACKUP"
     fill 100
     is OK cli SAVE
     cmp "$BATS_TEST_DIRNAME/journal/backups/version-1.corral" "$BACKUP".old-*
     has_keys 3 "$BACKUP".old-*
-    crash_and_start
-    fill 95
+    crash_and_start --appendonly yes
+    is 5 cli DEL k:{1..5}
     is OK cli SAVE
     has_keys 98 "$BACKUP"*
 }
