@@ -91,8 +91,9 @@ class Model:
 
     # ---- strings and collections ----
 
-    def on_set(self, reply, name, value, _=None, moment=None):
-        self.put(name, State(value, moment, self.state(name) and self.state(name).tag))
+    def on_set(self, reply, name, value, *words):
+        options = pairs(words)
+        self.put(name, State(value, options.get("EXAT"), options.get("TAGS") or (self.state(name) and self.state(name).tag)))
 
     def on_append(self, reply, name, more):
         self.change(name, self.value(name) + more)

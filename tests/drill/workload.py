@@ -8,7 +8,7 @@ from nodes import Error
 KEEP, DATABASES = "session:* db:1 db:2 db:3", range(4)
 TYPES = b"string", b"hash", b"list", b"set", b"zset", b"stream", b"bloom", b"quotient"
 TAGS = b"red", b"green", b"blue"
-QUEUES, JOBS, TOKENS, KEYS_OF_A_TYPE = 8, 120, 4, 4
+QUEUES, JOBS, TOKENS, KEYS_OF_A_TYPE, USERS = 8, 120, 4, 4, 500
 LARGE_BYTES = 600 * 1000  # `corral restore` sends such a key in parts
 FAR = 4102444000  # the year 2099
 LIBRARY = """#!lua name=jobs
@@ -102,7 +102,10 @@ class Workload:
 
     def new_session(self):
         return ("SET", b"session:%d" % self.unique(), self.document(self.rng.randrange(8, 24)),
-                *["EXAT", self.moment()] * (self.rng.random() < 0.7))
+                *["EXAT", self.moment()] * (self.rng.random() < 0.7), "TAGS", self.user())
+
+    def user(self):
+        return b"user%d" % self.rng.randrange(USERS)
 
     def fill_cache(self, size):
         """Stores pages that cannot be compressed. They are not in the model."""
@@ -149,7 +152,8 @@ class Workload:
         rng = self.rng
         old, renewed, changed = (self.sessions.pop(rng.randrange(len(self.sessions))) for _ in range(3))
         new = self.new_session()
-        self.send(0, [("DEL", old), new, ("EXPIREAT", renewed, self.moment()), ("SET", changed, self.document(8))])
+        self.send(0, [("DEL", old), new, ("EXPIREAT", renewed, self.moment()), ("SET", changed, self.document(8)),
+                      ("INVALIDATE", "TAG", self.user())])
         self.sessions += [new[1], renewed, changed]
 
     def move_jobs(self):
