@@ -8,6 +8,7 @@ from fates import Fates
 from giants import Giants
 from groups import Groups
 from herds import Herds
+from impatient import Impatient
 from jobs import Jobs
 from key_scans import KeyScans
 from last_copies import LastCopies
@@ -30,6 +31,7 @@ from writes import Writes
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
     Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes, LastCopies, Sentinels,
-    Pushes)}
-# Only for the seeds about kept keys, or with an option of their own
-SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes", "last_copies", "sentinels"]
+    Pushes, Impatient)}
+# Only for the seeds about kept keys, or with an option or a step of their own
+SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes", "last_copies", "sentinels",
+           "impatient"]

@@ -30,6 +30,7 @@ OPTIONS = {
     "notify-keyspace-events": (0.1, ["KEA"]),
 }
 KEPT = "plain:* {near}* far* pair:* value:* whole:* fate:kept:* resting:* watched:* listed:* giant:* quit:*"
+LONE_FAULTS = 0.6  # the share of the suitable seeds that end with the step `lone_fault`
 ARBITERS = 0.15  # the share of the larger clusters in which a voter has the weight 0
 # With appendonly: the clients whose keys are all kept
 JOURNAL_CLIENTS = ["values", "counters", "wholes", "resting", "watches", "giants"]
@@ -78,6 +79,7 @@ class Plan:
         if self.nodes == 1 and self.happens(0.7):
             self.choose_journal()
         self.choose_arbiter(3)
+        self.choose_lone_fault()
 
     def happens(self, share):
         return self.random.random() < share
@@ -129,6 +131,16 @@ class Plan:
         """An arbiter is one of the first voters, and has the weight 0."""
         dice = random.Random("arbiter: %d" % self.seed)
         self.arbiter = dice.randint(1, 3) if dice.random() < ARBITERS and self.nodes >= nodes_needed else None
+
+    def choose_lone_fault(self):
+        dice = random.Random("lone fault: %d" % self.seed)
+        if self.nodes >= 3 and self.state_files and self.has_faults and dice.random() < LONE_FAULTS:
+            self.clients.append("impatient")
+            self.steps.append(self.steps[-1]._replace(number=len(self.steps) + 1, kind="lone_fault", dice=dice.random()))
+
+    def delays_cache(self):
+        """Returns true if a failed node may hold up requests for the cache keys of other nodes (README.md)."""
+        return self.options.get("standby") == "yes" or "cluster-calls-max" in self.options
 
     def sizes_of(self, k):
         return {**self.sizes.get(k, {}), **({"weight": 0} if k == self.arbiter else {})}

@@ -63,6 +63,7 @@ class Weather:
         self.power_cuts = []  # their moments
         self.restarts = []  # the moments at which a single node was started again
         self.failing_syncs = []
+        self.survivors, self.lone_faults = [], []  # of the step `lone_fault`: the nodes that notice it now, and its times
         self.has_replaced = False  # a node has come back without its state file
         self.looks, self.away = [], set()  # for standby_steps.py: what nodes have said about their protection, and its victims
         self.declares_keys = False         # no undeclared keys now
@@ -493,6 +494,29 @@ def change_routes(w, what, routes, *lists, **how):
 
 def between(some, others):
     return [route for one, other in itertools.product(some, others) if one != other for route in [(one, other), (other, one)]]
+
+
+@step(DRILLS)
+def lone_fault(w):
+    """One node fails while nothing else is wrong. Or its link to another one does, and so no failover ends the wait."""
+    w.calm_down()
+    sleep(AFTERMATH / 2)
+    if len(w.nodes.serving()) < 3:
+        return
+    k, how = w.one(), w.random.choice(["is killed", "is frozen", "is cut off", "loses one link"])
+    others = {"is cut off": w.nodes.places, "loses one link": [w.other_than(k)]}.get(how, [])
+    w.say("  node %d %s" % (k, how))
+    with w.during(w.faulty, *[w.delays] * (how == "is frozen")), w.during(w.lone_faults, aftermath=0):
+        change_routes_by(1, between([k], others), cuts=1)
+        if how == "is killed":
+            w.nodes.kill(k)
+        set_frozen(w, k, how == "is frozen")
+        w.survivors = [other for other in others or w.nodes.serving() if other != k and other in w.nodes.serving()]
+        sleep(7 if how == "loses one link" else 3)
+        w.survivors = []
+        change_routes_by(-1, between([k], others), cuts=1)
+        set_frozen(w, k, -(how == "is frozen"))
+        w.start(k)
 
 
 @step(FAULTS)

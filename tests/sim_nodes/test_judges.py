@@ -20,6 +20,7 @@ import rule_history  # noqa: E402
 import sentinel_history  # noqa: E402
 import session_history  # noqa: E402
 import value_history  # noqa: E402
+import wait_history  # noqa: E402
 import watch_history  # noqa: E402
 import whole_history  # noqa: E402
 import write_history  # noqa: E402
@@ -123,6 +124,23 @@ class Values(Judge):
         self.finds("a request took too long", value_history.slow([op(GET, 1, length=11)], []))
         self.finds(None, value_history.slow([op(GET, 1, length=11)], [(5, 6)]))
         self.finds(None, value_history.slow([op(GET, 1, length=3)], []))
+
+
+class Waits(Judge):
+    CACHE, PIPELINE = "a healthy node kept a cache client waiting", "the requests of a pipeline waited one after the other"
+
+    def test_a_cache_client_waits_for_half_a_second_at_most(self):
+        for kind in GET, SET:
+            self.finds(self.CACHE, wait_history.check([op(kind, 1, length=0.6)], [(0, 9)], False))
+            self.finds(None, wait_history.check([op(kind, 1, length=0.45)], [(0, 9)], False))
+        self.finds(None, wait_history.check([op(GET, 1, length=2)], [(0, 9)], True))
+
+    def test_only_the_time_of_the_fault_counts(self):
+        self.finds(None, wait_history.check([op(GET, 1, length=2)], [(0, 1.2), (2, 9)], False))
+
+    def test_a_pipeline_waits_once(self):
+        self.finds(self.PIPELINE, wait_history.check([op(wait_history.PIPELINE, 1, length=6)], [(0, 9)], True))
+        self.finds(None, wait_history.check([op(wait_history.PIPELINE, 1, length=2.5)], [(0, 9)], False))
 
 
 class Wholes(Judge):
