@@ -126,6 +126,7 @@ bool link_answers_now(struct link *l, const struct call *call, int64_t most_ms)
 
     if (l->state != LINK_UP || l->ends || !begin(l))
         return false;
+    l->kept.seen = 0; /* the answer may have arrived while the script waited for another one */
     group_io_send(l->links->worker->group_io); /* other clients must not wait for this */
     while (left > 0 && send_some(l) && receive_some(l) && !(is = answered(l, id))) {
         struct pollfd fd = {.fd = l->fd,
