@@ -9,6 +9,7 @@
 #include "server/options/event_classes.h"
 #include "server/push/event_interest.h"
 #include "server/push/pubsub.h"
+#include "server/store/prompt_expiry.h"
 
 enum { HEAD_MAX = 24 }; /* "__keyspace@255__:" */
 
@@ -22,6 +23,7 @@ void events_apply(struct server *server)
     bool wanted = (classes_of(server) & (EVENTS_BY_KEY | EVENTS_BY_NAME)) != 0;
     bool was = (atomic_load(&server->modes) & SERVER_EVENTS) != 0;
 
+    store_set_prompt_expiry(server->store, wanted && (classes_of(server) & EVENTS_EXPIRED) != 0);
     if (wanted && !was) {
         /* Set this first, so that each change belongs to a command. */
         atomic_fetch_or(&server->modes, SERVER_EVENTS);

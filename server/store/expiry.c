@@ -16,6 +16,7 @@
 
 #include "server/base/gate.h"
 #include "server/store/dropped.h"
+#include "server/store/prompt_expiry.h"
 
 enum { GAP_MIN_MS = 250, GAP_MAX_MS = 8000, WORTH_FRACTION = 32, BATCH = 32 };
 
@@ -52,6 +53,7 @@ static void finish(struct shard *s)
         if ((uint64_t)w->freed * WORTH_FRACTION < w->seen)
             gap = g->visit_gap_ms * 2u < GAP_MAX_MS ? g->visit_gap_ms * 2u : GAP_MAX_MS;
         gap = gap < GAP_MIN_MS ? GAP_MIN_MS : gap;
+        gap = s->expires_promptly && gap > PROMPT_EXPIRY_MS ? PROMPT_EXPIRY_MS : gap;
         g->visit_gap_ms = (uint16_t)gap;
         if (visit < s->now.ms + gap)
             visit = s->now.ms + gap;

@@ -244,6 +244,7 @@ struct shard {
     struct compaction compaction;
     struct shard_keep keep;
     struct expiry_walk walk;
+    bool expires_promptly; /* see prompt_expiry.h */
     struct overdue_names overdue;
     struct policy_change policy_change;
     struct shard_packing packing;

@@ -12,6 +12,7 @@
 #include "server/store/eviction/sampling.h"
 #include "server/store/packing/packing.h"
 #include "server/store/packing/training.h"
+#include "server/store/prompt_expiry.h"
 
 enum {
     MIB = 1 << 20,
@@ -501,6 +502,12 @@ void store_observe(struct store *store, const struct store_observer *observer)
     /* This takes each lock, so it waits for threads that are changing something. */
     for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;)
         s->observer = observer;
+}
+
+void store_set_prompt_expiry(struct store *store, bool on)
+{
+    for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;)
+        s->expires_promptly = on;
 }
 
 bool store_unobserve(struct store *store, bool (*wanted)(void *arg), void *arg)

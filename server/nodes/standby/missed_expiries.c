@@ -9,9 +9,10 @@
 #include "server/core/hooks.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/standby/replica.h"
+#include "server/store/prompt_expiry.h"
 
 enum {
-    HOLDER_LAG_MS = 200, /* a holder needs so long to notice an expiry, and to send its event */
+    HOLDER_LAG_MS = 2 * PROMPT_EXPIRY_MS, /* for a holder to notice an expiry, and to send its event */
     NAMES_BYTES_MAX = 2 << 20,
 };
 

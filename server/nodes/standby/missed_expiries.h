@@ -1,8 +1,8 @@
 /* missed_expiries.h - publishes `expired` for keys that have expired between a crash and the failover.
  *
  * The holder publishes this event, and does not tell its standby. So the standby assumes that the holder has
- * published it for all keys that had expired by its last message. For later keys, the standby does it when
- * it takes them over. Around the moment of a crash, an event may therefore come twice.
+ * published it for all keys that had expired a second before its last message. For later keys, the standby
+ * does it when it takes them over. Around the moment of a crash, an event may therefore come twice.
  *
  * If the failover takes longer than REPLICA_LATE_MS, the items also expire in the replica. Their names are
  * then kept in a list. */
