@@ -28,7 +28,7 @@ func address(variable string) string { return "127.0.0.1:" + os.Getenv(variable)
 func same(what string, got, wanted interface{}) {
 	if !reflect.DeepEqual(got, wanted) {
 		failed = true
-		fmt.Printf("%s: %s: got %.200v, wanted %.200v\n", part, what, got, wanted)
+		fmt.Printf("%s: %s: got %.200s, wanted %.200s\n", part, what, fmt.Sprint(got), fmt.Sprint(wanted))
 	}
 }
 
