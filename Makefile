@@ -12,7 +12,7 @@ endif
 .DELETE_ON_ERROR:
 .SUFFIXES:
 .PHONY: all deps run check test test-long test-size test-drill sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction bench-workloads bench-predict placement \
-        test-faults test-upgrade bench-failover lab docs install \
+        test-faults test-upgrade bench-failover bench-clients lab docs install \
         deb dist manifest test-bats clean help FORCE
 
 DEPS_BUILD = gcc libc6-dev make pkg-config libjemalloc-dev libxxhash-dev libhiredis-dev libcurl4-openssl-dev \
@@ -21,7 +21,7 @@ DEPS_BUILD = gcc libc6-dev make pkg-config libjemalloc-dev libxxhash-dev libhire
 DEPS_TEST  = libcmocka-dev bats redis-server redis-tools memcached libmemcached-tools zstd \
              netcat-openbsd iproute2 nftables python3 python3-yaml man-db curl openssl postgresql
 # The client libraries for tests/clients. The tests install those from npm. Packages that a release does not have are skipped.
-DEPS_CLIENTS = python3-redis python3-pymemcache python3-pylibmc python3-django python3-django-redis python3-limits python3-dogpile.cache \
+DEPS_CLIENTS = python3-redis python3-pymemcache python3-pylibmc python3-memcache python3-django python3-django-redis python3-limits python3-dogpile.cache \
                python3-celery python3-rq python3-channels-redis python3-tooz ruby-sidekiq \
                php-cli php-redis php-memcached php-illuminate-cache php-illuminate-redis php-symfony-cache \
                ruby ruby-redis ruby-dalli ruby-activesupport \
@@ -29,9 +29,9 @@ DEPS_CLIENTS = python3-redis python3-pymemcache python3-pylibmc python3-django p
 # podman and the packages behind it are for tests/system/compose.bats.
 DEPS_TOOLS = clang clang-format cppcheck libclang-rt-14-dev debhelper \
              podman runc netavark aardvark-dns iptables docker-compose shellcheck shfmt flake8 mypy nodejs
-# These packages take over 1.5 GB, for two dozen tests. prometheus contains promtool.
+# These packages take over 1.5 GB, for two dozen tests. prometheus contains promtool. haproxy is for `make bench-clients`.
 ifeq ($(DEPS),all)
-DEPS_TOOLS += chromium lintian prometheus
+DEPS_TOOLS += chromium lintian prometheus haproxy
 DEPS_CLIENTS += default-jdk-headless libspymemcached-java golang-go golang-github-gomodule-redigo-dev golang-gopkg-redis.v5-dev \
                 golang-github-fzambia-sentinel-dev golang-github-mna-redisc-dev golang-github-bradfitz-gomemcache-dev
 endif
@@ -101,7 +101,7 @@ deps: ## install what you need to build and test Corral (Debian and Ubuntu). `ma
 	[ -n "$$needed" ] || exit 0; \
 	held=; \
 	if [ -d /run/systemd/system ]; then \
-	    for service in redis-server memcached postgresql prometheus prometheus-redis-exporter; do \
+	    for service in redis-server memcached postgresql prometheus prometheus-redis-exporter haproxy; do \
 	        case " $$needed" in *" $$service "*) held="$$held $$service" ;; esac; \
 	    done; \
 	fi; \
@@ -499,6 +499,9 @@ bench-cluster: all ## measure a cluster of real nodes, and compare it with serf 
 
 bench-failover: all ## compare the time of a failover with that of the programs in BEFORE=DIRECTORY
 	@CORRAL_BIN="$(CURDIR)/$(BIN)" tests/real_nodes/failover "$(BEFORE)" $(TRIALS)
+
+bench-clients: all ## measure what real client libraries notice of a crash, a freeze and a rolling restart. Writes obj/reports/clients.md
+	@CORRAL_BIN="$(CURDIR)/$(BIN)" tests/real_nodes/libraries $(ONLY)
 
 bench-eviction: all $(OBJ)/fast_clock.so ## compare the hit ratios of Corral, redis and memcached. Writes obj/reports/eviction.md
 	@BENCH_FAST_CLOCK=$(OBJ)/fast_clock.so bench/eviction.sh $(TRACES)

@@ -29,6 +29,7 @@ def isolate():
                               sys.executable, *sys.argv])
     os.environ["PATH"] += ":/usr/sbin:/sbin"
     run("mount", "-t", "tmpfs", "none", "/run")
+    run("ip", "link", "set", "lo", "up")
     run("ip", "link", "add", "name", "switch", "up", "type", "bridge")
     run("ip", "address", "add", ADDRESS % 254 + "/24", "dev", "switch")
     for k in range(1, MACHINES + 1):
@@ -57,8 +58,8 @@ class Error(str):
 
 
 class Connection:
-    def __init__(self, k, timeout):
-        self.k, self.timeout, self.socket, self.file = k, timeout, None, None
+    def __init__(self, k, timeout, port=PORT):
+        self.k, self.port, self.timeout, self.socket, self.file = k, port, timeout, None, None
 
     def read(self):
         line = self.file.readline().decode()
@@ -78,7 +79,7 @@ class Connection:
         replies = []
         try:
             if self.socket is None:
-                self.socket = socket.create_connection((ADDRESS % self.k, PORT), self.timeout)
+                self.socket = socket.create_connection((ADDRESS % self.k, self.port), self.timeout)
                 self.file = self.socket.makefile("rb")
             self.socket.sendall("".join("*%d\r\n" % len(words) + "".join("$%d\r\n%s\r\n" % (len(word), word) for word in words)
                                         for words in requests).encode())
