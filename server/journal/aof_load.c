@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -430,12 +431,14 @@ bool aof_load(struct server *server)
 
 /* ---- --check-config ---- */
 
-static bool may_create_files(void)
+static bool may_create_beside(const char *path)
 {
+    char copy[PATH_MAX];
     bool may;
 
+    snprintf(copy, sizeof copy, "%s", path);
     run_as_user();
-    may = faccessat(AT_FDCWD, ".", W_OK | X_OK, AT_EACCESS) == 0;
+    may = faccessat(AT_FDCWD, dirname(copy), W_OK | X_OK, AT_EACCESS) == 0;
     run_as_root();
     return may;
 }
@@ -450,7 +453,7 @@ static bool check_owner(struct server *server, uint64_t memory, bool *is_used)
     enum pidfile_taken taken = aof_ask_owner(&process, &kept_bytes);
 
     *is_used = taken == PIDFILE_THEIRS;
-    if (taken == PIDFILE_FAILED || !may_create_files()) {
+    if (taken == PIDFILE_FAILED || !may_create_beside(AOF_PATH)) {
         snprintf(reason, sizeof reason, "%s", strerror(errno));
         return (o->accept_redis_conf && access(AOF_PATH, F_OK) != 0) || refuse(server, reason, own_dir);
     }
@@ -475,6 +478,8 @@ bool aof_check(struct server *server, uint64_t memory)
         return true;
     if (!check_owner(server, memory, &is_used))
         return false;
+    if (access(server->options.save_file, F_OK) == 0 && !may_create_beside(server->options.save_file))
+        return refuse(server, "the save-file cannot be removed", "let the node write to its folder");
     /* Beside a running node, there may be no memory for a second copy of its keys. */
     l.keeps_nothing = is_used || memory != server_memory_limit(&server->options);
     if (!is_used && saved_ask_about_journal(server, AOF_PATH) == SAVED_REPLACES_JOURNAL)

@@ -190,6 +190,8 @@ check_config() # [options]
     check_config
     [[ $status = 1 && $output == *"it is damaged"* ]]
     is "$before" cksum "$DIR"/*
+    check_config --save-file /proc/self/status
+    [[ $status = 1 && $output == *"the save-file cannot be removed"* ]]
     check_config --dir /proc
     [[ $status = 1 && $output == *"in which it may create files"* ]]
 }
