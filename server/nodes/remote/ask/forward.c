@@ -326,6 +326,9 @@ static bool is_given_up(const struct exec *x, const struct forward *f, const str
     if (outage == OUTAGE_NONE)
         return false;
     *end = outage_end(x, outage, patience_of(x, f, e, key), a->deadline);
+    /* At the request's own deadline, is_over() decides, because the node may turn out to be only busy. */
+    if (outage == OUTAGE_SUSPECTED && end->ms == a->deadline.ms)
+        return false;
     return !is_before(x->steady, *end) && (a->tries > 0 || !outage_allows_attempt(x, outage, node));
 }
 
