@@ -264,7 +264,7 @@ wrong_values()
     local command
 
     "$CORRAL_BIN/corral" --help | sed -n 's/^  \([a-z][a-z-]*\) .*/\1/p' | sort -u >"$BATS_TEST_TMPDIR/commands"
-    is 24 grep -c . "$BATS_TEST_TMPDIR/commands"
+    is 25 grep -c . "$BATS_TEST_TMPDIR/commands"
     while read -r command; do
         run "$CORRAL_BIN/corral" "$command" --help
         [ "$status" -eq 0 ]
@@ -272,7 +272,7 @@ wrong_values()
     done <"$BATS_TEST_TMPDIR/commands"
 
     # None of these reaches a node.
-    for command in ring drain join forget voters import 'import --follow' up 'up 33' config 'config get' 'config set hz' restart restore 'restore --replace' pack-try record protect 'protect no' 'protect a;b'; do
+    for command in ring drain join forget voters import 'import --follow' up 'up 33' config 'config get' 'config set hz' restart backup restore 'restore --replace' pack-try record protect 'protect no' 'protect a;b'; do
         # shellcheck disable=SC2086
         run "$CORRAL_BIN/corral" -p 1 $command
         [ "$status" -eq 1 ]
