@@ -525,6 +525,40 @@ with_writers() # SOURCE_PORTS [OPTIONS]
     is 2 info groups_dropped
 }
 
+@test "a cluster of Corral that does not serve all its slots is no source" {
+    local new=$PORT i
+
+    SEEDS=
+    for i in 0 1 2; do
+        choose_port "CLUSTER_PORTS[$i]"
+        SEEDS="$SEEDS 127.0.0.1:${CLUSTER_PORTS[i]}"
+    done
+    start_member 0
+    OLD=$PORT PORT=$new
+    run corral import "127.0.0.1:$OLD"
+    [ "$status" = 1 ]
+    [[ $output == *"no node serves some slots of its cluster"* ]]
+}
+
+@test "the import fails if a node of a Corral cluster leaves meanwhile" {
+    local new=$PORT import status=0
+
+    start_cluster 2 --cluster-forward-timeout 60000 --cluster-hold-ms 60000
+    OLD=$PORT PORT=$new
+    eventually is OK old SET key 1
+    is OK cli CLIENT PAUSE 60000 WRITE
+    "$CORRAL_BIN/corral" -p "$PORT" import "127.0.0.1:$OLD" >"$BATS_TEST_TMPDIR/import.log" 2>&1 3>&- &
+    import=$!
+    STARTED+=("$import")
+    eventually is 1 info blocked_clients
+    kill "${PIDS[1]}"
+    wait "${PIDS[1]}"
+    is OK cli CLIENT UNPAUSE
+    wait "$import" || status=$?
+    [ "$status" = 1 ]
+    grep -q 'keys may be missing' "$BATS_TEST_TMPDIR/import.log"
+}
+
 @test "all masters of a redis cluster are copied, unless slots are moving" {
     start_old_cluster --rename-command CONFIG '' --notify-keyspace-events AE
     is OK redis-cli -p "${MASTERS[0]}" SET b 1

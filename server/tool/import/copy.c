@@ -185,6 +185,7 @@ static bool walk(struct pair *pair, struct side *of, mirror_fn *each)
         if (!walk_link(pair, of, &of->links[i], each))
             return false;
     masters_check(of);
+    side_check_slots(of, pair->known != NULL);
     return !of->lost;
 }
 

@@ -308,6 +308,7 @@ int do_import(struct node *node, int argc, char **argv)
         return WRONG_ARGUMENTS;
     if (!source_read(argv[1], &p->source))
         return 1;
+    p->source.is_source = true;
     p->here.only_db = p->source.only_db;
     p->here.node = *node;
     signal(SIGPIPE, SIG_IGN);

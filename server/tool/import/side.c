@@ -15,6 +15,8 @@
 
 enum { MAX_WAIT_MS = 30 * 1000 }; /* a server may need long for a large value or a script */
 
+static const char LACKS_SLOTS[] = "no node serves some slots of its cluster";
+
 void side_end(const struct side *side, const char *what, const char *why)
 {
     fprintf(stderr, "corral: %s: %s: %s\n", side->name, what, LOG_STRING(why));
@@ -83,6 +85,9 @@ static bool read_info(struct side *side, bool *is_cluster)
     field(info, "role", value);
     side->is_replica = strcmp(value, "slave") == 0 || strcmp(value, "replica") == 0;
     side->wants_valkey_hash = figure(info, "valkey_version") >= 9;
+    field(info, "cluster_state", value);
+    side->lacks_slots = side->is_source && side->is_corral && strcmp(value, "fail") == 0;
+    field(info, "cluster_epoch", side->epoch);
     *is_cluster = !side->is_corral && figure(info, "cluster_enabled") > 0;
     freeReplyObject(info);
     return true;
@@ -129,7 +134,25 @@ bool side_open(struct side *side)
     side->has_extras = side->is_corral && has_extras(side);
     side_read_clock(side);
     masters_check(side);
+    if (side->lacks_slots)
+        side_lose(side, LACKS_SLOTS);
     return !side->lost;
+}
+
+void side_check_slots(struct side *side, bool may_retry)
+{
+    char before[VALUE_MAX];
+    const char *why;
+    bool is_cluster;
+
+    memcpy(before, side->epoch, sizeof before);
+    if (!side->is_source || !side->is_corral || before[0] == '\0' || !read_info(side, &is_cluster) ||
+        (!side->lacks_slots && strcmp(before, side->epoch) == 0))
+        return;
+    why = side->lacks_slots ? LACKS_SLOTS : "the nodes or slots of its cluster have changed";
+    if (!may_retry)
+        side_end(side, "keys may be missing, so import again when the cluster is stable", why);
+    side_lose(side, why);
 }
 
 void side_connect(struct side *side)
@@ -154,6 +177,8 @@ void side_begin(struct side *side)
                      ? "the connection broke (if the server accepts only TLS, write rediss://)"
                      : "the connection broke",
                  side->why);
+    if (side->lacks_slots)
+        side_end(side, LACKS_SLOTS, "start the nodes that corral status names, and import again");
     if (is_cluster)
         masters_find(side);
     if (!side_open(side))

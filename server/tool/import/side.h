@@ -30,6 +30,7 @@ struct side {
     struct node node; /* the address that the user has given */
     int only_db;      /* -1: all databases */
     enum known_side which;
+    bool is_source; /* of an import, so it has to serve all its slots */
     struct side_link *links;
     size_t links_len;
     struct side_link *link; /* the one that side_send() and side_receive() use */
@@ -40,7 +41,9 @@ struct side {
     bool wants_valkey_hash; /* see valkey_hash.h */
     bool is_named;          /* the connections have the name side_client_name() */
     bool has_restarted;
-    int64_t ahead_ms; /* its clock is at most so far ahead of ours */
+    bool lacks_slots;      /* it is a cluster of Corral, and no node serves some of the slots */
+    char epoch[VALUE_MAX]; /* of such a cluster */
+    int64_t ahead_ms;      /* its clock is at most so far ahead of ours */
     /* Used by key_events.c. */
     struct listener *listeners;
     size_t listeners_len;
@@ -59,6 +62,10 @@ bool side_open(struct side *side);
 /* Connects again after a connection broke, and selects the same database. Ends the program if that fails, or
  * if the server has restarted. */
 void side_reconnect(struct side *side);
+/* Ends the program, or loses the connection if `may_retry`, unless the source has all its slots at the nodes
+ * where they were at the last call, or when it was opened. Otherwise, a scan may have missed keys. Only
+ * concerns Corral clusters. */
+void side_check_slots(struct side *side, bool may_retry);
 void side_close(struct side *side);
 /* Prints an error and ends the program. */
 void side_end(const struct side *side, const char *what, const char *why) __attribute__((noreturn));
