@@ -6,6 +6,7 @@
 #include "protocol/cut.h"
 #include "server/nodes/handover/move_inside.h"
 #include "server/nodes/inbound/inbound_inside.h"
+#include "server/sentinel/election.h"
 #include "tests/fuzz/whole_node.h"
 
 enum { CALLS_MAX = 64 };
@@ -71,6 +72,7 @@ static void check_bundle(struct slice requests, struct slice results)
 
 static void check_answer(struct worker *w, const struct sent_call *call, struct slice answer)
 {
+    struct master_ballot ballot;
     struct lend_answer loan;
     struct slice reply;
 
@@ -78,6 +80,7 @@ static void check_answer(struct worker *w, const struct sent_call *call, struct 
     case PEER_TAKE: check_take(w, call->body, answer); break;
     case PEER_BATCH: check_page(answer); break;
     case PEER_BUNDLE: check_bundle(call->body, answer); break;
+    case PEER_BALLOT: HOLDS(master_ballot_take(answer, &ballot)); break;
     case PEER_WATCH: HOLDS(answer.len == 4); break;
     case PEER_MOVE: HOLDS(call->body.len < MOVE_HEAD || answer.len >= MOVE_ANSWER_HEAD); break;
     case PEER_LEND:
@@ -138,6 +141,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
     struct node n = node_start(in[0]);
     struct channel link = node_link_in(&n);
 
+    if (in[0] & SETUP_SENTINEL)
+        node_tick(&n); /* so that it knows the sender of a ballot */
     while (id < CALLS_MAX && !link.is_closed && next_step(&input, &step)) {
         struct peer_header h = {.kind = step.kind,
                                 .dialect = step.argument & 3,

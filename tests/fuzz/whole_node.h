@@ -33,10 +33,13 @@
 
 /* The bits of the first byte of an input. */
 enum node_setup {
-    SETUP_JOINT = 1,   /* the node is the joint node */
-    SETUP_PULLS = 2,   /* the items of its slots are still at the other node */
-    SETUP_STANDBY = 4, /* it has the option standby */
+    SETUP_JOINT = 1,    /* the node is the joint node */
+    SETUP_PULLS = 2,    /* the items of its slots are still at the other node */
+    SETUP_STANDBY = 4,  /* it has the option standby */
+    SETUP_SENTINEL = 8, /* it has a sentinel-port and a quorum */
 };
+
+enum { PORTS = 6 };
 
 struct node {
     struct server *server;
@@ -76,7 +79,7 @@ static inline int listen_on_free_port(uint16_t *port)
 }
 
 /* Returns NULL if another process has taken one of the ports. */
-static inline struct server *make_server(const uint16_t ports[4], unsigned setup)
+static inline struct server *make_server(const uint16_t ports[PORTS], unsigned setup)
 {
     char line[512], *argv[64], *rest = line;
     struct option_error error;
@@ -87,8 +90,10 @@ static inline struct server *make_server(const uint16_t ports[4], unsigned setup
              "corrald --bind 127.0.0.1 --port %u --cluster-port %u --cluster-link-port %u "
              "--cluster-client-port %u --memcache-port 0 --cluster-enabled yes --cluster-links clear "
              "--threads 1 --io-uring no --maxmemory 16mb --max-item-size 64kb --maxclients 16 "
-             "--client-output-buffer-limit normal,1mb,0,0 --self-check yes --keep a* --standby %s",
-             ports[0], ports[1], ports[2], ports[3], setup & SETUP_STANDBY ? "kept" : "no");
+             "--client-output-buffer-limit normal,1mb,0,0 --self-check yes --keep a* --standby %s "
+             "--sentinel-port %u --sentinel-replica-port %u",
+             ports[0], ports[1], ports[2], ports[3], setup & SETUP_STANDBY ? "kept" : "no",
+             setup & SETUP_SENTINEL ? ports[4] : 0, setup & SETUP_SENTINEL ? ports[5] : 0);
     while (rest != NULL)
         argv[argc++] = strsep(&rest, " ");
     for (int i = 0; i < argc; i++)
@@ -160,7 +165,7 @@ static inline void node_tick(struct node *n)
 
 static inline struct node node_start(unsigned setup)
 {
-    static uint16_t ports[4];
+    static uint16_t ports[PORTS];
     struct node n = {0};
     sigset_t signals;
 
@@ -170,7 +175,7 @@ static inline struct node node_start(unsigned setup)
     pthread_sigmask(SIG_SETMASK, NULL, &signals);
     for (unsigned tries = 0; ports[0] == 0 || (n.server = make_server(ports, setup)) == NULL; tries++) {
         HOLDS(tries < 10);
-        for (unsigned i = 0; i < 4; i++)
+        for (unsigned i = 0; i < PORTS; i++)
             close(listen_on_free_port(&ports[i]));
     }
     pthread_sigmask(SIG_SETMASK, &signals, NULL); /* the node has blocked those that stop the fuzzer */
@@ -178,6 +183,7 @@ static inline struct node node_start(unsigned setup)
     n.worker->next_tick_ms = INT64_MAX;
     n.server->modes |= SERVER_CLUSTER;
     n.server->serving.strict = true;
+    n.server->control->has_quorum = setup & SETUP_SENTINEL;
     serving_extend(&n.server->serving, 3600 * INT64_C(1000000));
     HOLDS(standby_start(n.server));
     post_set_me(n.worker);
