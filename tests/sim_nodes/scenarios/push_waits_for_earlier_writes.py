@@ -1,4 +1,6 @@
 """A pipeline stores the data of jobs and pushes their ids. No id is visible while a node delays the write of its data."""
+import hashlib
+
 from machine import sleep
 from scenarios.common.near import borrow
 
@@ -21,13 +23,29 @@ def push_behind_paused_node(s, name, queue_node, push, length):
     assert [client.receive() for _ in range(2 * JOBS + 1)][-1] == JOBS
 
 
-def publish_behind_paused_node(s):
-    subscriber, client, key = s.client(1), s.client(1), s.key_of(2, "news:")
-    subscriber("SUBSCRIBE", "news")
+def publish_behind_paused_node(s, subscribe, publish, in_transaction):
+    """The transaction only fills the cache, so it is split."""
+    prefix = "news:%s:%d:" % (publish, in_transaction)
+    subscriber, client, key, old = s.client(1), s.client(1), s.key_of(2, prefix), s.key_of(3, prefix)
+    requests = [["DEL", old], ["SETEX", key, 60, "new"], [publish, prefix, key]]
+    s.ask(1, "SET", old, "old")
+    subscriber(subscribe, prefix)
     assert s.ask(2, "CLIENT", "PAUSE", 200, "WRITE") == "OK"
-    client.send(["SET", key, "new"], ["PUBLISH", "news", key])
+    client.send(*([["MULTI"], *requests, ["EXEC"]] if in_transaction else requests))
     subscriber.receive()
-    assert s.ask(2, "GET", key) == "new"
+    assert [s.ask(2, "GET", key), s.ask(3, "GET", old)] == ["new", None]
+
+
+def push_behind_unknown_script(s):
+    """Node 2 does not know the script, so its first answer does not mean that it has written the data."""
+    script, client = "return redis.call('HSET', KEYS[1], 'data', 1)", s.client(1)
+    (first, second), queue = s.some_keys_of(2, 2, "script:job:"), s.key_of(3, "script:queue:")
+    s.ask(1, "EVAL", script, 1, s.key_of(1, "script:"))
+    with s.routes([(1, 2)], latency=0.05):
+        client.send(["HSET", first, "data", 1], ["RPUSH", queue, first],
+                    ["EVALSHA", hashlib.sha1(script.encode()).hexdigest(), 1, second], ["RPUSH", queue, second])
+        s.until(lambda: s.ask(3, "LLEN", queue) == 2, look=0.001)
+        assert s.ask(2, "EXISTS", second) == 1
 
 
 def push_behind_write_at_the_same_node(s):
@@ -53,6 +71,9 @@ def play(s):
     for number, (push, length) in enumerate(PUSHES):
         for queue_node in 1, 3:
             push_behind_paused_node(s, "%d:%d:" % (number, queue_node), queue_node, push, length)
-    publish_behind_paused_node(s)
     push_behind_write_at_the_same_node(s)
     many_jobs_share_round_trips(s)
+    push_behind_unknown_script(s)
+    for in_transaction in False, True:
+        publish_behind_paused_node(s, "SUBSCRIBE", "PUBLISH", in_transaction)
+        publish_behind_paused_node(s, "SSUBSCRIBE", "SPUBLISH", in_transaction)

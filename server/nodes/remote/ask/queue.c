@@ -189,6 +189,8 @@ bool queue_has_reply(const struct forward *f)
 
     if (a->state != ASK_ANSWERED)
         return false;
+    if (f->nth == 0)
+        return reply_to(f, &part) == CALL_ANSWERED;
     for (unsigned nth = a->parts; nth < f->nth; nth++) {
         if (!peer_next_part(&left, &part) || part.len == 0)
             return false;
