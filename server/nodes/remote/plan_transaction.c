@@ -1,5 +1,7 @@
 /* plan_transaction.c - decides which nodes execute a transaction. If one node has all its keys, that node
  * executes it without interruption, as this one would do. */
+#include <string.h>
+
 #include "server/command/admission/kept_writes.h"
 #include "server/core/hooks.h"
 #include "server/herd/protect.h"
@@ -91,19 +93,33 @@ static bool sets_ttl(const struct queued *q)
     return false;
 }
 
+/* Returns the first EXPIRE of this key, or one of its relatives, from `q` on. Returns NULL if there is none.
+ */
+static const struct queued *find_expire(const struct queued *q, struct slice key)
+{
+    while (q != NULL && !(q->command->writes == WRITES_TIME && strstr(q->command->name, "expire") != NULL &&
+                          slice_equals(q->request.argv[1], key)))
+        q = q->next;
+    return q;
+}
+
 /* Returns true if the transaction reads nothing, and stores values only with a TTL. Libraries fill a cache
- * this way, and use MULTI only to send many commands at once. Some send SET, and then EXPIRE. */
+ * this way, and use MULTI only to send many commands at once. Some send SET, and then EXPIRE for the same
+ * keys in the same order. */
 static bool fills_cache(const struct transaction *t)
 {
-    bool lacks_ttl = false, adds_ttl = false;
+    const struct queued *expire = t->first; /* the search goes on here, so it takes linear time */
 
     for (const struct queued *q = t->first; q != NULL; q = q->next) {
         if (command_flags(q->command, &q->request) & (CMD_READONLY | CMD_SHOWS))
             return false;
-        lacks_ttl |= q->command->writes == WRITES_VALUE && !sets_ttl(q);
-        adds_ttl |= q->command->writes == WRITES_TIME;
+        if (expire == q)
+            expire = q->next;
+        if (q->command->writes == WRITES_VALUE && !sets_ttl(q) &&
+            (expire = find_expire(expire, q->request.argv[1])) == NULL)
+            return false;
     }
-    return !lacks_ttl || adds_ttl;
+    return true;
 }
 
 static bool names_kept_key(const struct exec *x, const struct transaction *t)

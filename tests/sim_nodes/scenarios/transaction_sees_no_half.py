@@ -40,8 +40,18 @@ def fills_stay_at_their_nodes(s):
     assert s.total("cluster_joined_keys_taken") == moved
 
 
+def lasting_values_come_together(s):
+    """Each transaction changes a TTL, but leaves a value without one."""
+    for prefix, last in ("one:", ["EXPIRE", 60]), ("none:", ["PERSIST"]):
+        keys, moved = [s.key_of(k, prefix) for k in (1, 2, 3)], s.total("cluster_joined_keys_taken")
+        s.store(1, keys, "old")
+        execute(s.client(1), *(["SET", key, "value"] for key in keys), [last[0], keys[0], *last[1:]])
+        assert s.total("cluster_joined_keys_taken") > moved, prefix
+
+
 def play(s):
     fills_stay_at_their_nodes(s)
+    lasting_values_come_together(s)
     read_beside_writer(s, "counter:", lambda key, _: ["INCR", key])
     read_beside_writer(s, "value:", lambda key, number: ["SET", key, number])
     read_beside_writer(s, "kept:", lambda key, number: ["SETEX", key, 60, number])
