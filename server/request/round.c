@@ -172,9 +172,8 @@ static void send_bundle(struct round *r, struct ask *bundle)
             requests[n++] = &r->entries[last = i]->request;
             r->x->session->forwarded_lease |= r->entries[i]->command->leases;
             writes |= q->of[i].writes;
-            is_patient = is_patient ||
-                         (q->of[i].writes &&
-                          outage_patience(r->x, CMD_WRITE, key_slice(&r->entries[i]->key)) == PATIENCE_FULL);
+            if (q->of[i].writes && !is_patient)
+                is_patient = outage_patience_of(r->x, r->entries[i], &r->entries[i]->key) == PATIENCE_FULL;
         }
     }
     CHECK(last < q->len);

@@ -40,7 +40,7 @@ static enum patience patience_of(const struct exec *x, const struct forward *f, 
 {
     if (!f->of_one_key || key->data == NULL)
         return PATIENCE_FULL;
-    return outage_patience(x, flags_of(e), key_slice(key));
+    return outage_patience_of(x, e, key);
 }
 
 /* ---- sending ---- */

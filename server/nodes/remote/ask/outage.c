@@ -1,6 +1,7 @@
 #include "server/nodes/remote/ask/outage.h"
 
 #include "cluster/slot.h"
+#include "protocol/memcache_text.h"
 #include "server/base/check.h"
 #include "server/core/hooks.h"
 #include "server/herd/protect.h"
@@ -22,6 +23,14 @@ enum patience outage_patience(const struct exec *x, uint32_t flags, struct slice
         (protect_on(x) && protect_has_rule(x, name)))
         return PATIENCE_HOLD;
     return PATIENCE_NONE;
+}
+
+/* With noreply, the client would not learn that its delete has failed, and the old value would stay. */
+enum patience outage_patience_of(const struct exec *x, const struct entry *e, const struct key *key)
+{
+    if (e->command->writes == WRITES_DELETE && !x->session->binary && memcache_noreply(&e->request))
+        return PATIENCE_FULL;
+    return outage_patience(x, command_flags(e->command, &e->request), key_slice(key));
 }
 
 /* ---- what is known about the node ---- */

@@ -13,6 +13,7 @@
 #ifndef CORRAL_OUTAGE_H
 #define CORRAL_OUTAGE_H
 
+#include "server/core/batch.h"
 #include "server/nodes/remote/ask/ask.h"
 
 /* From the mildest to the worst. */
@@ -25,7 +26,7 @@ enum outage {
 };
 
 enum patience {
-    PATIENCE_FULL, /* for kept keys, blocking commands, and writes of Redis clients */
+    PATIENCE_FULL, /* for kept keys, blocking commands, writes of Redis clients, and deletes with noreply */
     /* For memcached's writes of cache keys, and for reads of cache keys that have a replica or a rule of
      * herd-protect. The successor has the value of such a key, or lets only one client load it. */
     PATIENCE_HOLD,
@@ -34,6 +35,8 @@ enum patience {
 
 /* Returns the patience of a request with these flags for this key in x->db. */
 enum patience outage_patience(const struct exec *x, uint32_t flags, struct slice name);
+/* The same for a request with one key. It also recognises a delete with noreply. */
+enum patience outage_patience_of(const struct exec *x, const struct entry *e, const struct key *key);
 
 /* `node` serves the key by the routes: a member or ROUTE_NOBODY. `last` is the last attempt, or NULL. `name`
  * has no data if the request has no single key. */

@@ -1,0 +1,20 @@
+"""A node freezes for less than a failover takes. A client does not learn that its `delete` with `noreply` has failed, so the
+delete has to wait for the node. Otherwise, the old value would stay."""
+from machine import sleep
+from scenarios.common import outages
+
+SCHEDULES = 1
+
+
+def play(s):
+    s.until_voting()
+    alone, *bundled, other = keys = s.some_keys_of(2, 4)
+    s.store(1, keys, "old")
+    clients = [s.memcached_client(1) for _ in range(2)]
+    with s.frozen(2):
+        clients[0].write("delete %s noreply" % alone)
+        clients[1].write("\r\n".join("delete %s noreply" % key for key in bundled))
+        sleep(0.7)
+    for client in clients:
+        assert outages.memcached_get(client, other) == ["old"]
+    assert s.read(2, keys) == [None, None, None, "old"]
