@@ -173,7 +173,7 @@ static void send_bundle(struct round *r, struct ask *bundle)
             r->x->session->forwarded_lease |= r->entries[i]->command->leases;
             writes |= q->of[i].writes;
             if (q->of[i].writes && !is_patient)
-                is_patient = outage_patience_of(r->x, r->entries[i], &r->entries[i]->key) == PATIENCE_FULL;
+                is_patient = outage_max_wait_of(r->x, r->entries[i], &r->entries[i]->key) == MAX_WAIT_FULL;
         }
     }
     CHECK(last < q->len);

@@ -35,12 +35,12 @@ static uint32_t flags_of(const struct entry *e)
 }
 
 /* Only a request with one key can be answered with a miss. */
-static enum patience patience_of(const struct exec *x, const struct forward *f, const struct entry *e,
+static enum max_wait max_wait_of(const struct exec *x, const struct forward *f, const struct entry *e,
                                  const struct key *key)
 {
     if (!f->of_one_key || key->data == NULL)
-        return PATIENCE_FULL;
-    return outage_patience_of(x, e, key);
+        return MAX_WAIT_FULL;
+    return outage_max_wait_of(x, e, key);
 }
 
 /* ---- sending ---- */
@@ -119,7 +119,7 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
     o.doubt_ms = doubt_ms;
     o.marks |= marks;
     o.probes = !blocks;
-    if (patience_of(x, f, e, key) != PATIENCE_FULL)
+    if (max_wait_of(x, f, e, key) != MAX_WAIT_FULL)
         outage_limit_call(x, a, node, flags_of(e) & CMD_WRITE, a->deadline, &o);
     if (a->through && !f->of_one_key)
         o.hops = HOPS_BY_ANOTHER;
@@ -325,7 +325,7 @@ static bool is_given_up(const struct exec *x, const struct forward *f, const str
 
     if (outage == OUTAGE_NONE)
         return false;
-    *end = outage_end(x, outage, patience_of(x, f, e, key), a->deadline);
+    *end = outage_end(x, outage, max_wait_of(x, f, e, key), a->deadline);
     /* At the request's own deadline, is_over() decides, because the node may turn out to be only busy. */
     if (outage == OUTAGE_SUSPECTED && end->ms == a->deadline.ms)
         return false;

@@ -14,23 +14,23 @@ enum {
     FAILOVER_LEASES = 2     /* after this time, the successor of a failed node should have its leases */
 };
 
-enum patience outage_patience(const struct exec *x, uint32_t flags, struct slice name)
+enum max_wait outage_max_wait(const struct exec *x, uint32_t flags, struct slice name)
 {
     if ((flags & CMD_BLOCKING) || ((flags & CMD_WRITE) && x->session->dialect != DIALECT_MEMCACHE) ||
         store_keeps(x->store, x->db, name))
-        return PATIENCE_FULL;
+        return MAX_WAIT_FULL;
     if ((flags & CMD_WRITE) || (x->server->standby != NULL && hooks.is_replicated(x->server, name)) ||
         (protect_on(x) && protect_has_rule(x, name)))
-        return PATIENCE_HOLD;
-    return PATIENCE_NONE;
+        return MAX_WAIT_HOLD;
+    return MAX_WAIT_NONE;
 }
 
 /* With noreply, the client would not learn that its delete has failed, and the old value would stay. */
-enum patience outage_patience_of(const struct exec *x, const struct entry *e, const struct key *key)
+enum max_wait outage_max_wait_of(const struct exec *x, const struct entry *e, const struct key *key)
 {
     if (e->command->writes == WRITES_DELETE && !x->session->binary && memcache_noreply(&e->request))
-        return PATIENCE_FULL;
-    return outage_patience(x, command_flags(e->command, &e->request), key_slice(key));
+        return MAX_WAIT_FULL;
+    return outage_max_wait(x, command_flags(e->command, &e->request), key_slice(key));
 }
 
 /* ---- what is known about the node ---- */
@@ -90,15 +90,15 @@ enum outage outage_of(const struct exec *x, uint16_t node, const struct ask *las
 
 /* ---- how long a request waits ---- */
 
-instant outage_end(const struct exec *x, enum outage outage, enum patience patience, instant deadline)
+instant outage_end(const struct exec *x, enum outage outage, enum max_wait max_wait, instant deadline)
 {
     span limit = {option_live(x->options, cluster_forward_timeout)};
     int64_t hold_ms = option_live(x->options, cluster_hold_ms);
 
     CHECK(outage != OUTAGE_NONE);
-    if (outage == OUTAGE_HERE || (outage == OUTAGE_CERTAIN && patience == PATIENCE_NONE))
+    if (outage == OUTAGE_HERE || (outage == OUTAGE_CERTAIN && max_wait == MAX_WAIT_NONE))
         return x->steady;
-    if (outage != OUTAGE_GAP && patience != PATIENCE_FULL && hold_ms < limit.ms)
+    if (outage != OUTAGE_GAP && max_wait != MAX_WAIT_FULL && hold_ms < limit.ms)
         limit.ms = hold_ms;
     return wait_budget_end(x, ask_wait_began(x->options, deadline), limit);
 }

@@ -3,7 +3,7 @@
  * A cache client would rather get a miss than wait. Many give up a server that has not answered for half a
  * second, so a healthy node must not keep them waiting for a failed one.
  *
- *                     PATIENCE_FULL             PATIENCE_HOLD      PATIENCE_NONE
+ *                     MAX_WAIT_FULL             MAX_WAIT_HOLD      MAX_WAIT_NONE
  *   OUTAGE_GAP        cluster-forward-timeout   the same           the same
  *   OUTAGE_SUSPECTED  cluster-forward-timeout   cluster-hold-ms    cluster-hold-ms
  *   OUTAGE_CERTAIN    cluster-forward-timeout   cluster-hold-ms    no wait
@@ -25,28 +25,28 @@ enum outage {
     OUTAGE_HERE       /* this node has lost the majority, or all nodes stop */
 };
 
-enum patience {
-    PATIENCE_FULL, /* for kept keys, blocking commands, writes of Redis clients, and deletes with noreply */
+enum max_wait {
+    MAX_WAIT_FULL, /* for kept keys, blocking commands, writes of Redis clients, and deletes with noreply */
     /* For memcached's writes of cache keys, and for reads of cache keys that have a replica or a rule of
      * herd-protect. The successor has the value of such a key, or lets only one client load it. */
-    PATIENCE_HOLD,
-    PATIENCE_NONE /* for other reads of cache keys */
+    MAX_WAIT_HOLD,
+    MAX_WAIT_NONE /* for other reads of cache keys */
 };
 
-/* Returns the patience of a request with these flags for this key in x->db. */
-enum patience outage_patience(const struct exec *x, uint32_t flags, struct slice name);
+/* Returns the max wait of a request with these flags for this key in x->db. */
+enum max_wait outage_max_wait(const struct exec *x, uint32_t flags, struct slice name);
 /* The same for a request with one key. It also recognises a delete with noreply. */
-enum patience outage_patience_of(const struct exec *x, const struct entry *e, const struct key *key);
+enum max_wait outage_max_wait_of(const struct exec *x, const struct entry *e, const struct key *key);
 
 /* `node` serves the key by the routes: a member or ROUTE_NOBODY. `last` is the last attempt, or NULL. `name`
  * has no data if the request has no single key. */
 enum outage outage_of(const struct exec *x, uint16_t node, const struct ask *last, struct slice name);
 /* Returns when a request with this deadline gives up. `outage` must not be OUTAGE_NONE. */
-instant outage_end(const struct exec *x, enum outage outage, enum patience patience, instant deadline);
+instant outage_end(const struct exec *x, enum outage outage, enum max_wait max_wait, instant deadline);
 /* Returns true if a request that has no time left, and was not sent yet, should still be sent once. */
 bool outage_allows_attempt(const struct exec *x, enum outage outage, uint16_t node);
 
-/* For a request without PATIENCE_FULL: changes the options so that a call to `node` ends within
+/* For a request without MAX_WAIT_FULL: changes the options so that a call to `node` ends within
  * cluster-hold-ms if the node is frozen or its machine has vanished. */
 void outage_limit_call(const struct exec *x, const struct ask *ask, uint16_t node, bool writes,
                        instant deadline, struct call_options *options);

@@ -331,7 +331,7 @@ static bool is_hopeless(const struct exec *x, const struct gather *g)
         return true;
     return wait_budget_is_charged(x) && !has_lost_part(g) &&
            (outage = outage_of_parts(x, g)) != OUTAGE_NONE &&
-           !is_before(x->steady, outage_end(x, outage, PATIENCE_FULL, g->deadline));
+           !is_before(x->steady, outage_end(x, outage, MAX_WAIT_FULL, g->deadline));
 }
 
 /* Returns true if a part may only wait at its node until the client sends another request. */

@@ -57,7 +57,7 @@ struct gather {
     uint8_t text[20];     /* a number as text, used as a word of the request */
     /* For several_nodes.c and everywhere.c. */
     bool lost;     /* for some keys, no node has replied */
-    bool is_hasty; /* no key has PATIENCE_FULL */
+    bool is_hasty; /* no key has MAX_WAIT_FULL */
     bool writes;
     bool is_cut_off;             /* ... because the joint node is out of reach */
     bool plain;                  /* the session remembers the misses of this request: remote_misses.h */

@@ -58,7 +58,7 @@ static bool is_hasty(const struct exec *x, const struct command *command, const 
     if (command->asks != ASK_HOLDERS_LIST && command->asks != ASK_HOLDERS_HITS)
         return false;
     for (uint32_t k = 0; k < keys_count(keys); k++) {
-        if (outage_patience(x, flags, rq->argv[keys_word(keys, k)]) == PATIENCE_FULL)
+        if (outage_max_wait(x, flags, rq->argv[keys_word(keys, k)]) == MAX_WAIT_FULL)
             return false;
     }
     return true;
@@ -74,7 +74,7 @@ static bool is_given_up(const struct exec *x, const struct gather *g, uint16_t f
     if (!g->is_hasty || holder == ROUTE_HERE ||
         (outage = outage_of(x, holder, from < g->parts_len ? g->parts[from] : NULL, key)) == OUTAGE_NONE)
         return false;
-    if (is_before(x->steady, outage_end(x, outage, outage_patience(x, g->writes ? CMD_WRITE : 0, key),
+    if (is_before(x->steady, outage_end(x, outage, outage_max_wait(x, g->writes ? CMD_WRITE : 0, key),
                                         g->outage_deadline)))
         return false;
     return g->failures > 0 || !outage_allows_attempt(x, outage, holder);
