@@ -6,6 +6,20 @@ from scenarios.common import outages
 SCHEDULES = 1
 
 
+def replaced_values_do_not_stay(s):
+    """A `set` with `noreply` does not delay the client's next read for so long. It is followed by a delete instead."""
+    *keys, other = s.some_keys_of(2, 4, "page:")
+    s.store(1, [*keys, other], "old")
+    client, own = s.memcached_client(1), s.key_of(1)
+    with s.frozen(2):
+        with s.within(0.5):
+            client.write(*("set %s 0 0 3 noreply\r\nnew" % key for key in keys))
+            assert outages.memcached_get(client, own) == [None]
+        sleep(0.3)
+    s.until(lambda: outages.memcached_get(client, other) == ["old"])
+    assert "old" not in s.read(2, keys)
+
+
 def play(s):
     s.until_voting()
     alone, *bundled, other = keys = s.some_keys_of(2, 4)
@@ -18,3 +32,4 @@ def play(s):
     for client in clients:
         assert outages.memcached_get(client, other) == ["old"]
     assert s.read(2, keys) == [None, None, None, "old"]
+    replaced_values_do_not_stay(s)

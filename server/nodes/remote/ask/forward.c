@@ -214,6 +214,13 @@ static enum forward_verdict give_up_read(struct exec *x, const struct entry *e)
     return answer_as_miss(x);
 }
 
+/* Returns true for a `set` of a cache key whose client would not learn of a failure. */
+static bool is_quiet_set(const struct exec *x, const struct entry *e)
+{
+    return (e->command->flags & CMD_QUIET) && e->command->writes == WRITES_VALUE && !x->session->binary &&
+           memcache_noreply(&e->request) && !request_names_kept_key(x, e->command, &e->request);
+}
+
 /* Answers a request without a reply of the other node. If that node is only busy, or if this node stops, the
  * key must not be reported as missing. */
 static enum forward_verdict give_up(struct exec *x, const struct entry *e, bool of_one_key, enum failure why)
@@ -226,6 +233,8 @@ static enum forward_verdict give_up(struct exec *x, const struct entry *e, bool 
         return give_up_read(x, e);
     counter_add(x->counters, forward_writes_failed, !reads);
     counter_add(x->counters, gather_lost, !of_one_key);
+    if (of_one_key && is_quiet_set(x, e))
+        forward_refused(x, e); /* the node may only be frozen, and would go on serving the old value */
     tell_failure(x, &e->request, why);
     return FORWARD_DONE;
 }
