@@ -91,7 +91,7 @@ there() { is 1 cli HGET h a; }
 }
 
 @test "ZREMRANGEBYRANK works and releases memory when no memory is left" {
-    start_node --maxmemory 16mb --maxmemory-policy noeviction
+    start_node --maxmemory 16mb --maxmemory-policy noeviction --pack no
     seq 20000 | awk '{ print "ZADD z", $1, "member:" $1 }' | cli --pipe >/dev/null
     before=$(cli MEMORY USAGE z)
     seq 40000 | awk '{ printf "SET k%d %0500d\n", $1, $1 }' | cli --pipe 2>&1 | grep -m 1 OOM
