@@ -121,7 +121,8 @@ tags_apart()
 @test "a full node refuses its share of a split transaction, and does not overdraw for it" {
     local i
 
-    start_cluster 2 "${KEEPS[@]}" --keep-memory 1mb --cluster-forward-timeout 60000 --cluster-hold-ms 60000
+    start_cluster 2 "${KEEPS[@]}" --keep-memory 1mb --cluster-forward-timeout 60000 --cluster-hold-ms 60000 \
+        --cluster-transactions split
     tags_apart
     is OK cli SET "${TAGS[0]}" old
     overdraw "${TAGS[0]}:large"
