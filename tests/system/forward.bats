@@ -299,14 +299,15 @@ packet()
     a=$(((busy + 1) % 3)) b=$(((busy + 2) % 3))
     at "$a" MSET {busy}name Ann {busy}count 1
     at "$a" SADD {busy}set $(seq 20000)
-    is OK at "$a" CONFIG SET cluster-forward-timeout 50
-    is OK at "$b" CONFIG SET cluster-forward-timeout 50
+    # The timeout must be well above the 40 ms for which TCP may delay the ACK that shows that the node is busy.
+    is OK at "$a" CONFIG SET cluster-forward-timeout 100
+    is OK at "$b" CONFIG SET cluster-forward-timeout 100
     # Sends one long command, and short ones behind it.
     ask()
     {
         is OK at "$busy" SET {busy}count 1
         long=$(figure_at "$a" cluster_call_busy)
-        at "$a" SINTERCARD 200 $(yes {busy}set | head -200) >"$BATS_TEST_TMPDIR/members" 3>&- &
+        at "$a" SINTERCARD 400 $(yes {busy}set | head -400) >"$BATS_TEST_TMPDIR/members" 3>&- &
         client=$!
         eventually eval '[ "$(figure_at "$a" cluster_call_busy)" -gt "$long" ] || gone "$client"'
         is Ann at "$b" GET {busy}name && is 2 at "$b" INCR {busy}count && is Ann at "$b" MGET {busy}name &&
@@ -314,14 +315,14 @@ packet()
     }
     while is 0 figure_at "$b" cluster_call_busy; do
         doubts=$(cat "${LOGS[@]}" | grep -c event=member_suspected || true)
-        # On a very busy machine, the 50 ms may pass before the request is sent, and nodes may declare each other
+        # On a very busy machine, the 100 ms may pass before the request is sent, and nodes may declare each other
         # dead.
         ask || grep -q 'nothing was done' "$BATS_TEST_TMPDIR/members" ||
             [ "$(cat "${LOGS[@]}" | grep -c event=member_suspected)" -gt "$doubts" ]
     done
     # After cluster-busy-timeout, the client gets an error and not a miss.
     at "$a" CONFIG SET cluster-busy-timeout 0
-    is_too_busy() { [[ $(at "$a" SINTERCARD 200 $(yes {busy}set | head -200)) == *"CLUSTERDOWN"*"busy"* ]]; }
+    is_too_busy() { [[ $(at "$a" SINTERCARD 400 $(yes {busy}set | head -400)) == *"CLUSTERDOWN"*"busy"* ]]; }
     eventually is_too_busy
     [ "$(figure_at "$a" cluster_call_too_busy)" -gt 0 ]
 }
