@@ -168,7 +168,8 @@ delete last@2 0 0' rows
 @test "a recording says how well the values pack" {
     start_redis
     write() { seq "$1" "$2" | awk '{ printf "SET k%d \"", $1; for (i = 0; i < 20; i++) printf "{price: %d, currency: EUR}", $1 + i; print "\"" }' | cli; }
-    is_estimated() { write $((next += 100)) $((next + 99)) && grep -q ',set,.*[0-9]$' trace.csv; }
+    # One row is no proof, because the last one may be incomplete and end with a digit, too.
+    is_estimated() { write $((next += 100)) $((next + 99)) && [ "$(grep -c ',set,.*[0-9]$' trace.csv)" -ge 50 ]; }
     start_recording "127.0.0.1:$PORT"
     write 1 1500 >/dev/null
     next=2000
