@@ -153,6 +153,8 @@ class Test:
             return all("cluster_members_alive:%d\r" % len(self.nodes) in (text := node.ask("INFO", "cluster")) and
                        "cluster_state:ok" in text for node in self.nodes)
         eventually(others_have_taken_over)
+        # Unlike a read, a write waits until the successor also has its serving leases.
+        eventually(lambda: set(self.client.all([("PERSIST", key) for key in self.keys("lost")])) == {"0"})
         self.look(("lost", self.missing("lost")))
 
     def evict(self):
