@@ -19,7 +19,7 @@ teardown() { stop_all; }
     # Else the nodes' key would follow from the password, which scenes set.
     (umask 077 && "$CORRAL_BIN/corral" keygen >"$BATS_TEST_TMPDIR/secret")
     start_cluster 3 --cluster-drain-timeout 0 --max-item-size 64kb --cluster-secret-file "$BATS_TEST_TMPDIR/secret" \
-        --cluster-forward-timeout 60000 --cluster-hold-ms 60000
+        --cluster-forward-timeout 60000 --cluster-hold-ms 60000 --cluster-transactions split
     origin=$(free_port)
     for i in 0 1 2; do
         members+=("${PORTS[i]},${MC_PORTS[i]},${CLIENT_PORTS[i]}")
