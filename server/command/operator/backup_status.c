@@ -91,7 +91,7 @@ static void *update_file(void *arg)
                   "write to dir",
                   b->path, strerror(errno));
     b->has_warned = !good;
-    b->retry_at = good ? (instant){0} : after(clock_steady(), (span){RETRY_MS});
+    b->retry_at.ms = good ? 0 : clock_steady().ms + RETRY_MS;
     b->is_writing = false;
     return NULL;
 }
