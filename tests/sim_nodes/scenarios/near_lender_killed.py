@@ -9,4 +9,5 @@ def play(s):
     borrow(s, 2, key)
     s.nodes.kill(1)
     s.until(lambda: s.nodes.ask(3, "SET", key, 11) == "OK")
-    assert s.ask(2, "GET", key) == "11"
+    with s.within(0.5):  # reads miss until node 2 knows the successor, too
+        assert s.until(lambda: s.ask(2, "GET", key)) == "11"
