@@ -65,6 +65,7 @@ struct sentinel_node *sentinel_nodes_find(struct sentinel_nodes nodes, const str
 {
     for (size_t i = 0; i < nodes.len; i++) {
         if (node_id_equals(&nodes.all[i].id, id))
+            // cppcheck-suppress returnDanglingLifetime ; the caller owns the array
             return &nodes.all[i];
     }
     return NULL;
@@ -110,9 +111,11 @@ static const struct sentinel_node *first_candidate(const struct election *e, str
         if (!is_candidate(e, &nodes.all[i]))
             continue;
         if (!node_id_equals(&nodes.all[i].id, &e->own.choice.id))
+            // cppcheck-suppress returnDanglingLifetime ; the caller owns the array
             return &nodes.all[i];
         former = &nodes.all[i];
     }
+    // cppcheck-suppress returnDanglingLifetime ; the caller owns the array
     return former;
 }
 
@@ -196,6 +199,7 @@ const struct sentinel_node *election_master(const struct election *e, struct sen
     if (!e->is_current)
         return NULL;
     if (nodes.len == 1)
+        // cppcheck-suppress returnDanglingLifetime ; the caller owns the array
         return &nodes.all[0];
     if ((master = master_of_old_nodes(e, nodes)) == NULL)
         master = find_chosen(e, nodes);

@@ -267,7 +267,7 @@ static bool take_out(struct worker *w, unsigned owner, const struct key *key, st
     bool found = take_from(w, hidden_find(w->server, owner, key->db, true), key, carried);
 
     found |= take_from(w, hidden_find(w->server, owner, key->db, false), key, found ? NULL : carried);
-    if (!found || !wire_item_has_expired(&carried->wire_item))
+    if (carried == NULL || !found || !wire_item_has_expired(&carried->wire_item))
         return found;
     missed_expiries_publish(w, &replica_of(w->server->standby->replicas, owner)->expiries, key,
                             after(w->now, (span){carried->wire_item.left_ms + carried->wire_item.grace_ms}));
