@@ -54,10 +54,11 @@ static bool may_take_detour(const struct exec *x, uint16_t node)
 }
 
 /* A closed port proves nothing if a third node may still get through, or if the node has stopped as planned
- * and this one has not got the new routes yet. */
+ * and this one has not got the new routes yet. A reset makes the node suspect at once, but may have come from
+ * a firewall or a proxy, so the next attempt to connect decides. */
 static enum outage outage_of_link(const struct exec *x, uint16_t node, const struct link *l)
 {
-    if (x->worker->routes.routes->view->members[node].state == VIEW_LEAVING)
+    if (x->worker->routes.routes->view->members[node].state == VIEW_LEAVING || l->was_reset)
         return OUTAGE_SUSPECTED;
     if (!control_is_alive(x->server->control, &l->node) ||
         (l->state == LINK_DOWN && l->port_was_closed && !may_take_detour(x, node)))
@@ -111,26 +112,39 @@ bool outage_allows_attempt(const struct exec *x, enum outage outage, uint16_t no
            (may_take_detour(x, node) || !wait_budget_is_charged(x));
 }
 
-/* A read spends half of the time on the direct link, so that it can still take a detour. A write must not be
- * executed after its error, so it gets a short deadline. If a busy node refuses it as late, it is sent again
- * with the usual one. */
+static int64_t silence_most_ms(const struct exec *x)
+{
+    int64_t ms = option_live(x->options, cluster_hold_ms);
+
+    return ms > SILENCE_LEAST_MS ? ms : SILENCE_LEAST_MS;
+}
+
+/* All attempts over bad links and detours share the time. A read spends half of it on the direct link, so
+ * that it can still take a detour. A write must not be executed after its error, so it gets a short deadline.
+ * If a busy node refuses it as late, it is sent again with the usual one. */
 void outage_limit_call(const struct exec *x, const struct ask *a, uint16_t node, bool writes,
                        instant deadline, struct call_options *o)
 {
-    int64_t ms = option_live(x->options, cluster_hold_ms), left_ms;
+    int64_t ms = silence_most_ms(x), left_ms;
 
-    if (ms < SILENCE_LEAST_MS)
-        ms = SILENCE_LEAST_MS;
-    if (writes) {
-        if (a->end != CALL_REFUSED) {
-            o->silence_ms = (uint32_t)ms;
-            o->doubt_ms = o->doubt_ms != 0 && o->doubt_ms < ms ? o->doubt_ms : (uint32_t)ms;
-            o->writes = true;
-        }
-    } else if (a->through || link_is_bad(links_to(x->worker->links, node))) {
+    if (writes && a->end == CALL_REFUSED)
+        return;
+    if (a->through || link_is_bad(links_to(x->worker->links, node))) {
         left_ms = ms - since(x->steady, ask_wait_began(x->options, deadline)).ms;
-        o->silence_ms = (uint32_t)(left_ms > 0 && left_ms < ms ? left_ms : ms);
-    } else {
-        o->silence_ms = (uint32_t)(ms / 2);
+        ms = left_ms > 0 && left_ms < ms ? left_ms : ms;
+    } else if (!writes) {
+        ms /= 2;
     }
+    o->silence_ms = (uint32_t)ms;
+    if (writes) {
+        o->doubt_ms = o->doubt_ms != 0 && o->doubt_ms < ms ? o->doubt_ms : (uint32_t)ms;
+        o->writes = true;
+    }
+}
+
+/* Many such scripts may follow each other, so only the first one waits for long. */
+uint32_t outage_silence_in_script(const struct exec *x, uint16_t node)
+{
+    return link_is_bad(links_find(x->worker->links, node)) ? 2 * CONTROL_PING_MS
+                                                           : (uint32_t)(silence_most_ms(x) / 2);
 }

@@ -50,5 +50,7 @@ bool outage_allows_attempt(const struct exec *x, enum outage outage, uint16_t no
  * cluster-hold-ms if the node is frozen or its machine has vanished. */
 void outage_limit_call(const struct exec *x, const struct ask *ask, uint16_t node, bool writes,
                        instant deadline, struct call_options *options);
+/* Returns the `silence_ms` for a question of a script, during which this node serves no other request. */
+uint32_t outage_silence_in_script(const struct exec *x, uint16_t node);
 
 #endif

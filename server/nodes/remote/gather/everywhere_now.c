@@ -7,6 +7,7 @@
 #include "server/core/state.h"
 #include "server/command/run.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/link/link_now.h"
 
@@ -110,6 +111,7 @@ static bool ask(struct exec *x, uint16_t member, enum everywhere_kind kind, cons
                              .db = (uint8_t)x->session->db,
                              .flags = PEER_LOCAL,
                              .max_wait_ms = MAX_WAIT_MS,
+                             .silence_ms = outage_silence_in_script(x, member),
                              .done = on_answer,
                              .arg = &asked};
     struct link *l = links_to(x->worker->links, member);

@@ -467,9 +467,9 @@ static bool is_lost(struct link *l, struct call *c, instant now)
     return false;
 }
 
-/* Returns true if the call ends because of its `silence_ms`. The node must have been silent for half of the
- * call's time, so a few lost pings do not end a long wait for a busy node. */
-static bool is_silent(struct link *l, const struct call *c, instant now)
+/* The node must have been silent for half of the call's time, so a few lost pings do not end a long wait for
+ * a busy node. */
+bool call_is_silent(struct link *l, const struct call *c, instant now)
 {
     int64_t half_ms = since(now, c->began).ms / 2, quiet_ms = now.ms - l->heard_ms, unanswered_ms;
 
@@ -487,7 +487,7 @@ static bool is_silent(struct link *l, const struct call *c, instant now)
     return true;
 }
 
-/* Makes sure that is_silent() is called in time. */
+/* Makes sure that call_is_silent() is called in time. */
 static void look_for_silence(struct call *c, instant now)
 {
     instant next = after(now, (span){CONTROL_PING_MS}),
@@ -506,7 +506,7 @@ static void look_for_silence(struct call *c, instant now)
 /* Returns true if the call has failed. Otherwise, sets when to look at it again. */
 static bool has_failed(struct link *l, struct call *c, instant now)
 {
-    if (is_silent(l, c, now) || is_lost(l, c, now))
+    if (call_is_silent(l, c, now) || is_lost(l, c, now))
         return true;
     look_for_silence(c, now);
     return false;

@@ -23,7 +23,7 @@ enum {
     GREETING_MS = 1000, /* for the whole handshake, unless the other node is busy */
     LOOK_MS = 100,      /* a machine that lives acknowledges data within this time */
     RETRY_FIRST_MS = 20,
-    RETRY_MOST_MS = 1000,
+    RETRY_MOST_MS = 500,
     VOUCH_MS = 100,
     LOST_LEAST_MS = 1000,  /* a lost packet is normal, and TCP sends it again */
     TURN_BYTES = 1 << 20,  /* bytes to read before it is the turn of other connections */
@@ -88,6 +88,9 @@ static void fail(struct link *l, const char *why)
 {
     struct worker *w = l->links->worker;
     bool was_up = l->state == LINK_UP;
+    /* A timeout may mean that a cable is cut, and does not prove that the process has ended. */
+    bool was_reset = was_up && strcmp(why, strerror(ETIMEDOUT)) != 0;
+    bool port_was_closed = strcmp(why, strerror(ECONNREFUSED)) == 0;
     char name[NODE_ID_TEXT];
 
     node_id_to_text(&l->node, name);
@@ -98,17 +101,17 @@ static void fail(struct link *l, const char *why)
             log_event(LOG_LEVEL_NOTICE, "link_lost", "node=%.*s worker=%u calls=%s reason=\"%s\"",
                       NODE_ID_TEXT, name, w->index, l->calls != NULL ? "some" : "none", why);
     }
-    /* A timeout may mean that a cable is cut, and does not prove that the process has ended. */
-    if ((was_up && strcmp(why, strerror(ETIMEDOUT)) != 0) || strcmp(why, strerror(ECONNREFUSED)) == 0)
+    if (was_reset || port_was_closed)
         control_link_refused(w->server->control, &l->node);
     link_take_down(l);
-    l->port_was_closed = strcmp(why, strerror(ECONNREFUSED)) == 0;
-    if (l->port_was_closed)
+    l->was_reset = was_reset;
+    l->port_was_closed = port_was_closed;
+    if (port_was_closed)
         calls_process_ended(l);
     l->retry_ms = l->retry_ms == 0 ? RETRY_FIRST_MS : 2 * l->retry_ms;
     if (l->retry_ms > RETRY_MOST_MS)
         l->retry_ms = RETRY_MOST_MS;
-    l->retry_at = after(w->steady, (span){l->retry_ms});
+    l->retry_at = after(was_up ? w->steady : l->connects, (span){l->retry_ms});
 }
 
 static void refuse(struct link *l, enum handshake_fault fault)
@@ -295,6 +298,7 @@ void link_connect(struct link *l, const struct view_member *member)
     struct sockaddr_storage to;
     socklen_t len = address_of_member(member, &to);
 
+    l->connects = w->steady;
     if (!open_socket(l, &to, len)) {
         fail(l, strerror(errno));
         return;
@@ -304,7 +308,6 @@ void link_connect(struct link *l, const struct view_member *member)
     l->listens_to = LOOP_WRITE;
     l->state = LINK_CONNECTING;
     l->incarnation = member->incarnation;
-    l->connects = w->steady;
     if (!loop_add(w->loop, l->fd, LOOP_WRITE, &l->source) ||
         !timers_set(&w->timers, &l->timer, after(l->connects, (span){2 * CONTROL_PING_MS})))
         fail(l, "out of memory");
@@ -373,6 +376,7 @@ static void on_up(struct link *l)
 
     l->state = LINK_UP;
     l->met = true;
+    l->was_reset = false;
     l->links->old += !link_knows(l, PEER_KNOWS_FLAGS);
     l->retry_ms = 0;
     l->down_since_ms = 0;
@@ -464,13 +468,17 @@ static bool greeted(struct link *l, const struct peer_header *h, struct slice bo
     return l->handshake.seals ? seal(l) : send_proof(l);
 }
 
-/* Returns true if the handshake has time left, or may take longer because the other node is busy. */
+/* Returns true if the handshake has time left, or may take longer because the other node is busy. TCP would
+ * send a lost SYN again only after a second, so a link that has already failed begins a new attempt sooner.
+ */
 static bool is_waited_for(struct link *l)
 {
     const struct worker *w = l->links->worker;
     instant last =
         after(l->connects, (span){GREETING_MS + option_live(w->exec.options, cluster_busy_timeout)});
 
+    if (l->state == LINK_CONNECTING && l->down_since_ms != 0)
+        return since(w->steady, l->connects).ms < RETRY_MOST_MS;
     return since(w->steady, l->connects).ms < GREETING_MS || (is_before(w->steady, last) && link_works(l));
 }
 

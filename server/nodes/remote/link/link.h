@@ -7,7 +7,7 @@
  *
  * Rules:
  * 1. If a connection fails, the next attempt is made when a request needs the link, but not before 20 ms have
- *    passed. This pause doubles with each failure, up to one second. New routes end it.
+ *    passed. The time between two attempts doubles with each failure, up to 500 ms. New routes end it.
  * 2. When a link ends, calls of which no byte was sent end as CALL_UNSENT, all others as CALL_LOST.
  * 3. A link has one timer for all its calls. It fires at the earliest deadline, and then all calls are
  *    checked.
@@ -134,6 +134,7 @@ struct link {
     size_t overfilled;    /* bytes that were queued although the buffer was full; see call_options */
     bool has_hung_up;     /* the other node has closed this connection, so it reads no more frames */
     bool port_was_closed; /* that is why the link has failed last */
+    bool was_reset;       /* it was up and has broken, and no attempt to connect has ended since */
     bool had_error;       /* a script has got an error from this connection; link_now.c */
     struct timer timer;   /* for the calls; during the handshake, for the handshake */
     instant greeted;      /* when HELLO was sent */
@@ -317,6 +318,8 @@ void calls_end_strays(struct links *links);
 bool calls_part(struct link *link, uint64_t sent, bool has_left);
 /* The timer has fired: ends the calls that have timed out, and sets the timer for the next deadline. */
 void calls_expire(struct link *link);
+/* Returns true if the call should end because of its `silence_ms`. Call it every CONTROL_PING_MS. */
+bool call_is_silent(struct link *link, const struct call *call, instant now);
 void calls_end_unsent(struct links *links);
 
 #endif

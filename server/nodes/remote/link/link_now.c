@@ -6,6 +6,7 @@
 
 #include "server/core/state.h"
 #include "server/net/group_io.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/remote/link/link_wire.h"
 
 enum { ROOM = 64 * 1024 };
@@ -132,7 +133,9 @@ bool link_answers_now(struct link *l, const struct call *call, int64_t most_ms)
         struct pollfd fd = {.fd = l->fd,
                             .events = (short)(POLLIN | (l->out.sent < l->out.len ? POLLOUT : 0))};
 
-        (void)poll(&fd, 1, (int)left);
+        if (call_is_silent(l, call, clock_steady()))
+            break;
+        (void)poll(&fd, 1, call->silence_ms != 0 && left > CONTROL_PING_MS ? CONTROL_PING_MS : (int)left);
         left = until - clock_ticks_ms();
     }
     link_touch(l); /* so that the kept bytes are handled in the next turn */
