@@ -568,8 +568,9 @@ SYSCONFDIR := $(if $(shell [ -w /etc ] || [ -w /etc/corral ] || echo no),$(PREFI
 endif
 SHARE = $(DESTDIR)$(PREFIX)/share
 # The manual keeps its folders, so that its links work.
-MANUAL = README.md CONTRIBUTING.md $(shell find docs -type f ! -name '*.sh') $(shell find bench cluster server tests -name '*.md' ! -path '*/node_modules/*')
-DEPLOY = compose.yaml kubernetes.yaml Containerfile $(shell cd server/deploy && find chart -type f)
+MANUAL = README.md CONTRIBUTING.md ARCHITECTURE.md $(shell find docs -type f ! -name '*.sh') \
+    $(shell find bench cluster server tests \( -name '*.md' -o -name '*.svg' \) ! -path '*/node_modules/*' ! -path 'server/deploy/*')
+DEPLOY = README.md compose.yaml kubernetes.yaml Containerfile $(shell cd server/deploy && find chart -type f)
 # copy_files FROM,TO,PATHS
 copy_files = tar -C $(1) -c --mode=u=rw,go=r $(3) | (umask 022 && tar -C $(2) -x --no-same-owner)
 

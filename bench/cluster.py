@@ -664,7 +664,7 @@ def hot(folder):
     say("%d nodes with one worker each get the same number of reads of one key, from 50 clients each. The value has 100 bytes. "
         "The times are processor time, divided by the number of all reads. The last column says how many times as many "
         "reads the cluster can answer as a single node, if each node has its own core. *Copies* are the "
-        "[copies of hot keys](../docs/CLUSTER.md#copies-of-hot-keys)." % nodes)
+        "[copies of hot keys](../cluster/OPERATING.md#copies-of-hot-keys)." % nodes)
     say()
     say("| copies | pipeline | single node, ns | the node with the key, ns | the busiest node, ns | times as many reads |")
     say("|---|---|---|---|---|---|")
@@ -712,7 +712,7 @@ def copies(folder):
     say("## Changes of keys that have a second copy")
     say()
     say("50 clients set each of %d keys once, through one node of three. The times are the processor time of all nodes for a "
-        "SET, as medians of five runs. With `standby yes`, each key has [a second copy](../docs/CLUSTER.md#a-second-copy-of-each-key) "
+        "SET, as medians of five runs. With `standby yes`, each key has [a second copy](../docs/DURABILITY.md#replicas-of-cache-keys) "
         "before that." % keys)
     say()
     say("| pipeline | `standby no`, us | `standby yes`, us |")

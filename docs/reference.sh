@@ -51,15 +51,18 @@ options()
     cat <<'EOF'
 # Options
 
-[Set the options](OPERATIONS.md#starting-by-hand) of `corrald` in a file, on the command line, or with `CONFIG SET`. Those marked *Restart* are read only at startup. See also [what happens at a limit](OPERATIONS.md#limits).
+[Set the options](INSTALL.md#configure-a-node) of `corrald` in a file, on the command line, or with `CONFIG SET`. Those marked *Restart* are read only at startup. See also [what happens at a limit](GUARANTEES.md#limits-for-clients).
 
-Sizes can end in `k`, `m`, `g` and `t` (powers of 1000), or in `kb`, `mb`, `gb` and `tb` (powers of 1024). `1.5GiB` works, too. `make docs` writes this page from `server/options/options.def`.
+Sizes can end in `k`, `m`, `g` and `t` (powers of 1000), or in `kb`, `mb`, `gb` and `tb` (powers of 1024). `1.5GiB` works, too.
+
+<!-- `make docs` writes this page from server/options/options.def. -->
 EOF
     rows server/options/options.def | awk -F'\t' '
     BEGIN {
-        more["TLS"] = "TLS.md"; more["Memory"] = "OPERATIONS.md#memory"; more["Scripts"] = "SCRIPTS.md"
-        more["Publish, subscribe, tracking"] = "PUSH.md"; more["Herds"] = "HERDS.md"
-        more["Monitoring"] = "MONITORING.md"; more["Cluster"] = "CLUSTER.md"; more["Origins"] = "ORIGINS.md"
+        more["TLS"] = "SECURITY.md#tls"; more["Memory"] = "MEMORY.md"; more["Scripts"] = "REDIS.md#scripts-and-functions"
+        more["Publish, subscribe, tracking"] = "REDIS.md#pubsub-keyspace-events-and-tracking"
+        more["Stampedes"] = "STAMPEDES.md"; more["Sentinel clients"] = "CLIENTS.md#sentinel"
+        more["Monitoring"] = "TROUBLESHOOTING.md"; more["Cluster"] = "CLUSTER.md"; more["Origins"] = "ORIGINS.md"
         more["Filters"] = "FILTERS.md"
     }
     function title(text)
@@ -129,11 +132,13 @@ EOF
 counters()
 {
     cat <<'EOF'
-# Counters
+# Metrics
 
-`INFO everything` and memcached's `stats` show these counters, and `CONFIG RESETSTAT` resets them. [MONITORING](MONITORING.md) says which to watch.
+`INFO everything` and memcached's `stats` show these counters, and `CONFIG RESETSTAT` resets them. [Monitor and troubleshoot](TROUBLESHOOTING.md) says which to watch.
 
-In Prometheus they are `corral_NAME_total`, without the prefixes `total_` and `cluster_`. memcached counters get the prefix `mc_`, and `rejected_connections` becomes `connections_rejected`. `make docs` writes this page from `server/metrics/counters.def`.
+In Prometheus they are `corral_NAME_total`, without the prefixes `total_` and `cluster_`. memcached counters get the prefix `mc_`, and `rejected_connections` becomes `connections_rejected`. Some totals also appear as a gauge. For `rate()`, use the counter: `corral_control_NAME_total` instead of `corral_cluster_NAME`, and `corral_origin_rule_NAME_total` or `corral_follow_rule_NAME_total` instead of the gauges without `rule`.
+
+<!-- `make docs` writes this page from server/metrics/counters.def and docs/reference.sh. -->
 EOF
     rows server/metrics/counters.def | awk -F'\t' '
     BEGIN { redis["connections_rejected"] = "rejected_connections" }
@@ -163,7 +168,7 @@ EOF
 
 ## Lost kept keys
 
-`INFO persistence` has these fields about [lost kept keys](CLUSTER.md#when-kept-keys-are-lost). `CONFIG RESETSTAT` does not change them.
+`INFO persistence` has these fields about [lost kept keys](DURABILITY.md#recover-lost-keys). `CONFIG RESETSTAT` does not change them.
 
 Field | Metric | Meaning
 ---|---|---
@@ -174,6 +179,53 @@ Field | Metric | Meaning
 `kept_loss_reported` | `corral_kept_loss_reported` | 1 from a loss until `corral losses --clear`, which sends `CORRAL LOSSES CLEAR` to the nodes
 `kept_loss_advice0` and so on | | The lines of the report
 
+## Fields about backups
+
+Field | Metric | Meaning
+---|---|---
+`rdb_last_bgsave_status` | `corral_backup_failing` | Whether the last backup since the node's start has failed
+`backup_overdue` | `corral_backup_overdue` | No backup has succeeded within `backup-max-age`. Until the first one, the time counts from when you set the option
+`backup_last_success_time` | `corral_backup_last_success_timestamp_seconds` | Unix time of the last backup, or 0 if none is known. Unlike `LASTSAVE`, it is never the time of the start
+
+## Fields about memory and kept keys
+
+Field | Meaning
+---|---
+`used_memory` | The RSS of the process
+`allocator_rss_bytes` | Memory that will go back to the system soon
+`store_memory` | The memory of the store: `store_segments`, `store_index`, `store_policy` and `store_blobs` (large values)
+`used_memory_heap` | The memory of connections and buffers. `maxmemory` limits the sum of this and `store_memory`
+`store_live` | The size of all items. Eviction begins at `store_capacity`
+`client_memory` | Buffers and unread replies of clients, at most `client_memory_max`
+`hung_up_clients` | Clients that have disconnected while a request still waits
+`kept_keys`, `kept_bytes` | Kept keys and their memory, at most `kept_bytes_max`. Both include replicas, whose number is `kept_replica_keys`
+`kept_refused` | Writes that `keep-memory` has refused
+`kept_protected` | Whether the kept keys have [a valid replica](GUARANTEES.md#when-a-node-has-no-valid-replica). `kept_unprotected_reason` says why not, and `kept_protected_changed_seconds_ago` for how long
+`journal_groups`, `journal_bytes` | Recorded changes of kept keys, and their size
+`journal_large_rewrites` | How often a collection or filter of 64 KB or more was recorded as a whole, for example after `SUNIONSTORE`
+
+## Fields of INFO herd
+
+Field | Meaning
+---|---
+`parked_now` | Requests that are waiting for a value
+`turned_away` | `TRYAGAIN` errors because of `fetches` in a rule
+`herd_negatives` | Keys that are known to be absent
+`herd_negatives_refused` | Absent keys that were not cached because of `herd-negative-max-items`
+`herd_prefixes_stopped` | Kinds of keys for which no read waits
+
+## Fields of INFO eviction
+
+Field | Meaning
+---|---
+`eviction_policy` | The policy in use. `auto_why` explains the choice
+`auto_best` | The policy with the fewest misses lately
+`auto_adaptive`, `auto_s3fifo` ... | One policy's estimated hit ratio, with its `error`
+`auto_epochs` | How often the policies were compared
+`auto_switches` | How often the policy was changed
+`auto_shards_to_change` | Shards that still have the old policy
+`eviction_handing_over` | Items that still have the old policy
+
 ## Fields of INFO cluster
 
 memcached's `stats cluster` shows them without `cluster_`.
@@ -181,16 +233,16 @@ memcached's `stats cluster` shows them without `cluster_`.
 Field | Meaning
 ---|---
 `cluster_state` | `ok`, or `fail` if some slots are unserved
-`cluster_consistency` | The current [guarantee](CLUSTER.md#what-is-promised)
+`cluster_consistency` | The current [guarantee](GUARANTEES.md#what-corral-promises)
 `cluster_advice` | What to do if something is wrong
 `cluster_seats` | Number of [voters](CLUSTER.md#voters), both old and new during a change
 `cluster_seats_answering` | Reachable voters
 `cluster_seat0` ... | A voter's state: `answers`, `silent` (perhaps just started), `absent`, `other-seeds` or `disk-fails`
 `cluster_seats_vouching` | Voters that confirm that this node's values are current. Before stopping another node, wait until this equals `cluster_seats` everywhere, as `corral restart` does. Otherwise, keys are lost
 `cluster_vote_needed` | 1 if the others have no quorum without this node, and it cannot hand over its vote
-`cluster_vote_syncs` | Writes and removals of the [vote file](CLUSTER.md#the-vote-file). It does not rise in a calm cluster
+`cluster_vote_syncs` | Writes and removals of the [vote file](../cluster/OPERATING.md#the-vote-file). It does not rise in a calm cluster
 `cluster_votes_restored` | Granules whose votes the node read from that file at its start: 1024 if a voter remembers all
-`cluster_disks_bad` | Nodes known to have a [full or broken disk](CLUSTER.md#full-disks)
+`cluster_disks_bad` | Nodes known to have a [full or broken disk](../cluster/OPERATING.md#full-disks)
 `cluster_disks_failing` | Those that cannot write their `cluster-config-file` at all, or have tried for 10 s to sync their vote file
 `cluster_disk_advice` | Names one of these disks
 `cluster_zone_advice` | Names a zone that has [a majority of the voters](CLUSTER.md#voters), although the zones would allow better
@@ -201,9 +253,9 @@ Field | Meaning
 `cluster_granules_pulling` | Granules whose keys are still arriving
 `cluster_granules_moving` | Granules in the whole cluster that await rebalancing
 `cluster_granules_pulled_from` | Granules that other nodes are still pulling from this one
-`cluster_joined_away` | Keys lent to the [joint node](CLUSTER.md#several-keys)
+`cluster_joined_away` | Keys lent to the [joint node](CLUSTER.md#requests-with-several-keys)
 `cluster_joined_guests` | Keys borrowed as the joint node
-`cluster_standby_percent` | Percentage of keys with [a replica](CLUSTER.md#a-second-copy-of-each-key). For kept keys, [rely on `kept_protected`](CLUSTER.md#replicas) instead. A dead node's keys have none until failover. After a burst of writes, the figure may be too high, but it stays below 100 until the node has counted all keys again. 0 while any node is suspected, or if a crash would leave too few vouching voters
+`cluster_standby_percent` | Percentage of keys with [a replica](DURABILITY.md#replicas-of-cache-keys). For kept keys, [rely on `kept_protected`](DURABILITY.md#replicas) instead. A dead node's keys have none until failover. After a burst of writes, the figure may be too high, but it stays below 100 until the node has counted all keys again. 0 while any node is suspected, or if a crash would leave too few vouching voters
 `cluster_health` | 0 to 7. Above 0, this node may be too overloaded to hear the others
 `cluster_stalls` | Times that this node froze briefly
 `cluster_refutations` | Times that it refuted a report of its death

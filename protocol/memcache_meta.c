@@ -88,7 +88,7 @@ static bool decode_flag(struct slice word, uint8_t *key_room, struct meta_reques
     case 'q': out->quiet = true; break;
     case 'I': out->invalidate = true; break;
     case 'x': out->empty_value = true; break;
-    /* for proxies between client and server. Corral also uses the labels as tags: docs/GROUPS.md */
+    /* for proxies between client and server. Corral also uses the labels as tags: docs/INVALIDATION.md */
     case 'L': out->labels = token; break;
     case 'P': /* for proxies. Corral ignores it, and it is never an error */
     case 'k': /* flags without a token: out->flags already contains them */

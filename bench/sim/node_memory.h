@@ -1,5 +1,5 @@
 /* node_memory.h - converts between the option maxmemory and the items that fit into it
- * (docs/OPERATIONS.md#memory). */
+ * (docs/MEMORY.md#how-much-memory-a-node-takes). */
 #ifndef CORRAL_BENCH_SIM_NODE_MEMORY_H
 #define CORRAL_BENCH_SIM_NODE_MEMORY_H
 

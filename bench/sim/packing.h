@@ -1,4 +1,4 @@
-/* packing.h - decides which part of its size each item takes in the simulation (docs/PACKING.md).
+/* packing.h - decides which part of its size each item takes in the simulation (docs/MEMORY.md).
  *
  * A recording has an estimate for each value. A node may pack better, because it has several dictionaries, or
  * worse, because it is busy. So all estimates are raised to the power that makes the items in the simulated

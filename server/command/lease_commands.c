@@ -1,8 +1,8 @@
 /* lease_commands.c - GETLEASE, SETLEASE and INVALIDATE: the lease commands of RESP.
  *
- * herd/lease.h describes the states of a lease, and docs/LEASES.md explains the commands to clients. If a key
- * has a fresh value, GETLEASE reads it without a lock, like GET. Otherwise, it opens an edit and writes the
- * reply before the edit ends. So the state of the lease and the value in the reply belong together. */
+ * herd/lease.h describes the states of a lease, and docs/STAMPEDES.md explains the commands to clients. If a
+ * key has a fresh value, GETLEASE reads it without a lock, like GET. Otherwise, it opens an edit and writes
+ * the reply before the edit ends. So the state of the lease and the value in the reply belong together. */
 #include "server/command/arguments.h"
 #include "server/command/handlers.h"
 #include "server/command/value.h"

@@ -7,7 +7,7 @@
 #
 # Clients connect to corral:6379 or corral:11211. Every node answers for every key.
 #
-# `make manifest` writes this file from the Helm chart, which can do more: see docs/KUBERNETES.md.
+# `make manifest` writes this file from the Helm chart, which can do more: see docs/INSTALL.md.
 ---
 # When you drain machines, only one node stops at a time, so that it can hand over its keys.
 apiVersion: policy/v1

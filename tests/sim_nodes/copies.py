@@ -41,7 +41,7 @@ class Copies(Callers):
             self.history += [o._replace(value=rows[o.key], begin=begin) for o in fills]
 
     def follow(self, call):
-        """Takes the steps of docs/FOLLOW.md for other databases."""
+        """Takes the steps of server/tool/follow/README.md for other databases."""
         nodes, first, done = self.weather.nodes, 0, 0
         while not self.over.wait(call.dice.uniform(0, PAUSE)):
             tickets = {k: nodes.ask(k, "CORRAL", "FOLLOWED", "rows") for k in nodes.running()}

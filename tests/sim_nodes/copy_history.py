@@ -4,7 +4,7 @@
 * FILL: a client has read this version at the begin of the operation, and has stored it.
 * GET: a client has found this version in the cache.
 
-The promise only holds for values that are stored within half of the limit (docs/FOLLOW.md)."""
+The promise only holds for values that are stored within half of the limit (docs/INVALIDATION.md)."""
 from history import GET, OK, REFUSED, Violation
 
 COMMIT, FILL = "COMMIT", "FILL"

@@ -115,7 +115,7 @@ class LimitedScript(Script):
 
 
 class Undeclared(Resp2):
-    """Other requests may overtake such a script (docs/SCRIPTS.md)."""
+    """Other requests may overtake such a script (server/command/README.md)."""
     keeps_order = False
 
     def words(self, kind, key, value):

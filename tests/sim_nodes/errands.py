@@ -85,7 +85,7 @@ class Errands(Callers):
                     machine.sleep(dice.choice([0, 0.002, 0.03]))
 
     def violations(self, upsets):
-        """A running script or transaction cannot wait for a link that is replaced at this moment (docs/CLUSTER.md)."""
+        """A running script or transaction cannot wait for a link that is replaced at this moment (cluster/OPERATING.md)."""
         def is_excused(o, text):
             asks_all = "; KEYS " in o.kind or "; EVAL " in o.kind
             return asks_all and "CLUSTERDOWN" in text and is_upset(self.weather.new_links, o.begin, o.end)

@@ -43,7 +43,7 @@ class KeyScans(Callers):
             call("EVAL", "listed:*", ["EVAL", TOUCH, 6, *call.dice.sample(KEYS, 6)])
 
     def wrong(self, upsets):
-        """While slots move, a scan may leave out their keys (docs/REDIS.md)."""
+        """While slots move, a scan may leave out their keys (docs/GUARANTEES.md)."""
         unsure = upsets + self.weather.moves
         return [violation for begin, stored, calls in self.scans
                 for violation in check_members(calls, set() if is_upset(unsure, begin, calls[-1].end) else stored, set(KEYS))]

@@ -58,6 +58,6 @@ class News(Callers):
 
     def wrong(self, _):
         unsure = self.weather.faulty + self.weather.moves
-        if "cluster-calls-max" in self.plan.options:  # messages beyond this limit are lost (docs/PUSH.md)
+        if "cluster-calls-max" in self.plan.options:  # messages beyond this limit are lost (server/push/README.md)
             unsure = [(0, math.inf)]
         return [violation for stay in self.stays for violation in check(self.sent, stay, unsure)]

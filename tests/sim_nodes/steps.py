@@ -113,7 +113,7 @@ class Weather:
 
     @contextlib.contextmanager
     def during(self, *lists, aftermath=None):
-        """New voters and absent standbys can delay the recovery by almost three leases (docs/CLUSTER.md)."""
+        """New voters and absent standbys can delay the recovery by almost three leases (cluster/OPERATING.md)."""
         if aftermath is None:
             aftermath = max(AFTERMATH, 3 * self.lease)
         time = [now(), math.inf]
@@ -316,7 +316,7 @@ def rest(w):
 
 @step(DRILLS)
 def change_secret(w):
-    """Takes the three steps of docs/CLUSTER.md. Each node must have read the file before the next one."""
+    """Takes the three steps of docs/SECURITY.md. Each node must have read the file before the next one."""
     w.await_faults()
     old, new = w.nodes.secrets[0], w.nodes.secrets[0] + 1
     for secrets in [old, new], [new, old], [new]:

@@ -86,7 +86,7 @@ def serves(nodes, k):
 
 
 def refused_starts(nodes, weather):
-    """With appendonly, a node does not start if a broken disk keeps it from removing its save-file (docs/JOURNAL.md)."""
+    """With appendonly, a node does not start if a broken disk keeps it from removing its save-file (server/journal/README.md)."""
     if not weather.failing_syncs:
         return 0
     with open(nodes.log(1)) as log:

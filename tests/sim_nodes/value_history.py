@@ -6,7 +6,7 @@ from history import DEL, GET, MISS, OK, REFUSED, SET, UNKNOWN, Violation, end_of
 from job_history import is_upset
 
 GROUP = "group"  # the value of a DEL that has dropped a group of keys
-LATE = 15        # seconds after such a drop in which a SET may be taken for a late fill (docs/HERDS.md)
+LATE = 15        # seconds after such a drop in which a SET may be taken for a late fill (docs/STAMPEDES.md)
 SLOW = 10        # seconds that a pipeline may take while no node is frozen or busy
 
 

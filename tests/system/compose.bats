@@ -153,8 +153,8 @@ is_cached() # KEY VALUE
     eventually has_all
 }
 
-@test "a single node of OPERATIONS.md has all its keys after down and up, and after an upgrade" {
-    sed -n '/^```yaml/,/^```$/{ /^```/d; p }' "$CORRAL_ROOT/docs/OPERATIONS.md" >"$PROJECT/compose.yaml"
+@test "a single node of INSTALL.md has all its keys after down and up, and after an upgrade" {
+    sed -n '/^```yaml/,/^```$/{ /^```$/q; /^```/d; p }' "$CORRAL_ROOT/docs/INSTALL.md" >"$PROJECT/compose.yaml"
     printf '%s\n' 'services: {cache: {ports: ["6379:6379", "11211:11211"]}}' >"$PROJECT/compose.override.yaml"
     PASSWORD=secret
     compose up -d

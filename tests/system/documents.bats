@@ -6,6 +6,8 @@ setup()
 {
     load helper
     cd "$CORRAL_ROOT" || return 1
+    # the manual, and the pages beside the code that have its details
+    PAGES=(*.md docs/*.md server/*/*.md server/*/*/*.md cluster/OPERATING.md bench/sim/README.md tests/clients/README.md)
 }
 teardown() { stop_all; }
 
@@ -75,7 +77,7 @@ hyphened()
 @test "all options that a page names exist" {
     hyphened -r --exclude='*.md' '[a-z][a-z0-9]*(-[a-z0-9]+)+' server cluster protocol bench tests Makefile configure \
         >"$BATS_TEST_TMPDIR/sources"
-    hyphened '`(--)?[a-z][a-z0-9]*(-[a-z0-9]+)+[` ]' *.md docs/*.md >"$BATS_TEST_TMPDIR/pages"
+    hyphened '`(--)?[a-z][a-z0-9]*(-[a-z0-9]+)+[` ]' "${PAGES[@]}" >"$BATS_TEST_TMPDIR/pages"
     missing "$BATS_TEST_TMPDIR/pages" "$BATS_TEST_TMPDIR/sources" "named, but not there"
     [ "$(wc -l <"$BATS_TEST_TMPDIR/pages")" -gt 150 ]
 }
@@ -107,7 +109,7 @@ hyphened()
 @test "ARCHITECTURE.md names every folder" {
     lost=
     for folder in server/*/ server/nodes/*/; do
-        grep -q -F -- "\`${folder#server/}\`" docs/ARCHITECTURE.md || lost+=" $folder"
+        grep -q -F -- "\`${folder#server/}\`" ARCHITECTURE.md || lost+=" $folder"
     done
     is "" echo "${lost:-}"
 }
@@ -132,43 +134,68 @@ plays()
 }
 
 @test "this file plays the commands of every page" {
-    for page in $(grep -l -x -E '```(sh|console|memcached|python)' *.md docs/*.md); do
+    for page in $(awk '/^```(sh|console|memcached|python)$/ && previous !~ /^<!-- not run: / { print FILENAME } { previous = $0 }' \
+        "${PAGES[@]}" | sort -u); do
         grep -q -F "{ plays $page; }" "$BATS_TEST_FILENAME" || lost="$lost $page"
     done
     # A block without a language would be ignored.
     lost+=$(awk '/^```/ { fences[FILENAME] += $0 == "```" ? 1 : -1 } END { for (page in fences) if (fences[page]) print " " page ":kind" }' \
-        *.md docs/*.md)
+        "${PAGES[@]}")
+    # A note behind the language would show in an editor or a viewer.
+    lost+=$(grep -l -E '^```[a-z]+ ' "${PAGES[@]}" || true)
     is "" echo "${lost:-}"
+}
+
+# If this fails, say each thing once, or move details to a page beside the code. Do not compress the sentences.
+@test "the manual has at most 25,000 words, without its generated tables" {
+    words=$(awk 'FILENAME ~ /(OPTIONS|COUNTERS)\.md$/ && /\|/ { next } { words += NF } END { print words }' docs/*.md)
+    echo "$words words"
+    [ "$words" -le 25000 ]
+    [ "$words" -gt 10000 ]
+}
+
+@test "the table of contents has every page" {
+    for page in docs/*.md; do
+        grep -q -F "](${page#docs/})" docs/README.md || lost+=" ${page#docs/}"
+    done
+    is " FOLLOW.md KUBERNETES.md README.md" echo "$lost" # version 0.2.0 names the first two, which now only lead on
+}
+
+@test "each page that the programs, the alerts and the chart name exists, and so does its heading" {
+    grep -rIohE --exclude='*.md' 'docs/[A-Z-]+\.md(#[a-z0-9-]+)?' server cluster protocol bench | sort -u >"$BATS_TEST_TMPDIR/named"
+    while IFS='#' read -r page heading; do
+        [ -e "$page" ] || lost+=" $page"
+        [ -z "$heading" ] || grep -qixE "#+ ${heading//-/[ -]}" "$page" || lost+=" $page#$heading"
+    done <"$BATS_TEST_TMPDIR/named"
+    is "" echo "${lost:-}"
+    [ "$(wc -l <"$BATS_TEST_TMPDIR/named")" -gt 20 ]
 }
 
 # Its stampede has the default time limits.
 # bats test_tags=alone
 @test "the commands of README.md do what it says" { plays README.md; }
-@test "the commands of docs/ARCHITECTURE.md do what it says" { plays docs/ARCHITECTURE.md; }
-@test "the commands of docs/BACKUPS.md do what it says" { plays docs/BACKUPS.md; }
-@test "the commands of docs/BENCHMARKS.md do what it says" { plays docs/BENCHMARKS.md; }
+@test "the commands of ARCHITECTURE.md do what it says" { plays ARCHITECTURE.md; }
+@test "the commands of bench/sim/README.md do what it says" { plays bench/sim/README.md; }
 @test "the commands of docs/CLIENTS.md do what it says" { plays docs/CLIENTS.md; }
 @test "the commands of docs/CLUSTER.md do what it says" { plays docs/CLUSTER.md; }
-@test "the commands of docs/DATABASE.md do what it says" { plays docs/DATABASE.md; }
-@test "the commands of docs/EVICTION.md do what it says" { plays docs/EVICTION.md; }
+@test "the commands of docs/DURABILITY.md do what it says" { plays docs/DURABILITY.md; }
 @test "the commands of docs/FILTERS.md do what it says" { plays docs/FILTERS.md; }
-@test "the commands of docs/FOLLOW.md do what it says" { plays docs/FOLLOW.md; }
-@test "the commands of docs/GROUPS.md do what it says" { plays docs/GROUPS.md; }
-@test "the commands of docs/HERDS.md do what it says" { plays docs/HERDS.md; }
-@test "the commands of docs/JOURNAL.md do what it says" { plays docs/JOURNAL.md; }
-@test "the commands of docs/KEEP.md do what it says" { plays docs/KEEP.md; }
-@test "the commands of docs/LEASES.md do what it says" { plays docs/LEASES.md; }
+@test "the commands of docs/INSTALL.md do what it says" { plays docs/INSTALL.md; }
+@test "the commands of docs/INVALIDATION.md do what it says" { plays docs/INVALIDATION.md; }
 @test "the commands of docs/MEMCACHED.md do what it says" { plays docs/MEMCACHED.md; }
-@test "the commands of docs/MONITORING.md do what it says" { plays docs/MONITORING.md; }
+@test "the commands of docs/MEMORY.md do what it says" { plays docs/MEMORY.md; }
 @test "the commands of docs/MOVING.md do what it says" { plays docs/MOVING.md; }
-@test "the commands of docs/OPERATIONS.md do what it says" { plays docs/OPERATIONS.md; }
 @test "the commands of docs/ORIGINS.md do what it says" { plays docs/ORIGINS.md; }
-@test "the commands of docs/PUSH.md do what it says" { plays docs/PUSH.md; }
-@test "the commands of docs/SCRIPTS.md do what it says" { plays docs/SCRIPTS.md; }
-@test "the commands of docs/SENTINEL.md do what it says" { plays docs/SENTINEL.md; }
-@test "the commands of docs/TLS.md do what it says" { plays docs/TLS.md; }
+@test "the commands of docs/REDIS.md do what it says" { plays docs/REDIS.md; }
+@test "the commands of docs/SECURITY.md do what it says" { plays docs/SECURITY.md; }
+@test "the commands of docs/STAMPEDES.md do what it says" { plays docs/STAMPEDES.md; }
 @test "the commands of docs/TRACES.md do what it says" { plays docs/TRACES.md; }
-@test "the commands of docs/USERS.md do what it says" { plays docs/USERS.md; }
+@test "the commands of docs/TROUBLESHOOTING.md do what it says" { plays docs/TROUBLESHOOTING.md; }
+@test "the commands of docs/TUTORIAL.md do what it says" { plays docs/TUTORIAL.md; }
+@test "the commands of server/herd/README.md do what it says" { plays server/herd/README.md; }
+@test "the commands of server/journal/README.md do what it says" { plays server/journal/README.md; }
+@test "the commands of server/metrics/README.md do what it says" { plays server/metrics/README.md; }
+@test "the commands of tests/clients/README.md do what it says" { plays tests/clients/README.md; }
 
 @test "all links between pages work" {
     # There are hundreds of links, so a single awk reads all pages. It checks the headings, and bash then checks the files.
@@ -194,7 +221,7 @@ plays()
                 while (sub(/[^\/.]+\/\.\.\//, "", target));
                 print target ~ /#/ && !(target in headings) ? "nowhere" : target, page ":" link
             }
-        }' *.md docs/*.md cluster/*.md server/*/*.md tests/*/*.md bench/*.md bench/*/*.md >"$BATS_TEST_TMPDIR/links"
+        }' *.md docs/*.md docs/adapters/*.md cluster/*.md server/*/*.md server/*/*/*.md tests/*/*.md bench/*.md bench/*/*.md >"$BATS_TEST_TMPDIR/links"
     while read -r target link; do
         [ -e "${target%%#*}" ] || lost="$lost $link"
     done <"$BATS_TEST_TMPDIR/links"

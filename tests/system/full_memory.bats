@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # If memory is full and nothing can be evicted, a request is refused before its first write, or may exceed the limit by
-# the overdraft. Only a request that needs more than the overdraft stops half way (docs/KEEP.md#when-memory-is-full).
+# the overdraft. Only a request that needs more than the overdraft stops half way (docs/MEMORY.md#when-nothing-can-be-evicted).
 
 setup() { load helper; }
 teardown() { stop_all; }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# All nodes of a cluster have the same rules about keys, or say that they differ (docs/CLUSTER.md#rules-about-keys).
+# All nodes of a cluster have the same rules about keys, or say that they differ (cluster/OPERATING.md#rules-about-keys).
 
 setup()
 {

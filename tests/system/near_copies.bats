@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Copies of hot keys at nodes that do not serve these keys (docs/CLUSTER.md#copies-of-hot-keys).
+# Copies of hot keys at nodes that do not serve these keys (cluster/OPERATING.md#copies-of-hot-keys).
 
 setup() { load helper; }
 teardown() { stop_all; }

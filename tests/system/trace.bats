@@ -69,7 +69,7 @@ waits()
     local documented shown=' ' stage
 
     # try_local_first and ask_origins share a row of the table.
-    documented=$(sed -n '/^| Stage |/,/^$/s/^| \(`[^|]*\) |.*/\1/p' "$CORRAL_ROOT/docs/ARCHITECTURE.md" | tr -d '`,' | xargs)
+    documented=$(sed -n '/^| Stage |/,/^$/s/^| \(`[^|]*\) |.*/\1/p' "$CORRAL_ROOT/ARCHITECTURE.md" | tr -d '`,' | xargs)
     [[ $documented == "check_user "*" ask_origins" ]]
     is OK cli ACL SETUSER bob on nopass '~*' +@all -@dangerous
     for i in 0 1; do

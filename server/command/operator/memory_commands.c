@@ -1,4 +1,4 @@
-/* memory_commands.c - MEMORY: shows how the memory is used. docs/ARCHITECTURE.md explains the layout. */
+/* memory_commands.c - MEMORY: shows how the memory is used. ARCHITECTURE.md explains the layout. */
 #include "server/command/operator/keep_advice.h"
 #include "server/net/memory.h"
 #include "server/net/overload.h"
@@ -130,7 +130,7 @@ static void memory_stats(struct exec *x, struct request *rq)
 enum {
     FULL_PERCENT = 95,
     HEAP_PERCENT = 25,
-    /* how much memory a process may use beyond maxmemory; docs/OPERATIONS.md promises this limit */
+    /* how much memory a process may use beyond maxmemory; docs/MEMORY.md promises this limit */
     ABOVE_BYTES = 40 << 20,
 };
 

@@ -112,12 +112,12 @@ static uint32_t read_set_option(const struct request *rq, uint32_t i, struct val
         options->get = true;
         return 1;
     }
-    if (slice_is(word, "grace") && has_more) { /* not in redis; see LEASES.md */
+    if (slice_is(word, "grace") && has_more) { /* not in redis; see docs/STAMPEDES.md */
         options->has_grace = true;
         options->grace = rq->argv[i + 1];
         return 2;
     }
-    if (is_tag_word(word)) { /* not in redis; see GROUPS.md */
+    if (is_tag_word(word)) { /* not in redis; see docs/INVALIDATION.md */
         options->tags = i + 1;
         return rq->argc - i;
     }

@@ -1,4 +1,4 @@
-/* slow_requests.h - finds slow requests, and other work that delays requests; see docs/MONITORING.md. */
+/* slow_requests.h - finds slow requests, and other work that delays requests; see docs/TROUBLESHOOTING.md. */
 #ifndef CORRAL_SLOW_REQUESTS_H
 #define CORRAL_SLOW_REQUESTS_H
 

@@ -1,4 +1,4 @@
-# docs/KUBERNETES.md explains the chart.
+# README.md explains the chart.
 
 image:
   # Build server/deploy/Containerfile, and push the image to your registry.

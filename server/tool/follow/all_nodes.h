@@ -22,7 +22,7 @@ void nodes_turn(void);
 /* Writes what to wait for before the next turn, at most NODES_POLLED connections. Returns their number. */
 nfds_t nodes_polled(struct pollfd *fds);
 
-/* ---- tickets: see docs/FOLLOW.md ---- */
+/* ---- tickets: see server/tool/follow/README.md ---- */
 
 /* Call this for each new connection to the database. The *source* of the deletes is a hash of `system` and of
  * the rules. A node drops the keys when the source of the reports changes. Forgets the other commands. */

@@ -278,7 +278,7 @@ static void advise_identity(struct check *c, const PGresult *leaves, bool has_pa
                 c->out,
                 "PostgreSQL would refuse every UPDATE because a publication has only some of the columns");
         fprintf(c->out, ". Let the rule use only the columns of a primary key that is not deferrable, or see "
-                        "docs/FOLLOW.md\n");
+                        "docs/INVALIDATION.md\n");
         return;
     }
     for (int i = 0; i < pq.ntuples(leaves); i++) {
@@ -309,8 +309,8 @@ static bool check_leaf(struct check *c, const PGresult *found, const PGresult *l
                 leaf);
     } else if (has(leaves, i, LEAF_UNPUBLISHED) && pq.serverVersion(c->conn) >= VERSION_GENERATED) {
         fprintf(c->out,
-                "The replica identity of %s contains the generated column %s. %s. See docs/FOLLOW.md\n", leaf,
-                pq.getvalue(leaves, i, LEAF_UNPUBLISHED), harm);
+                "The replica identity of %s contains the generated column %s. %s. See docs/INVALIDATION.md\n",
+                leaf, pq.getvalue(leaves, i, LEAF_UNPUBLISHED), harm);
     } else if (needs_identity(leaves, i)) {
         if (is_true(leaves, i, LEAF_HAS_IDENTITY) || (has_key && has(leaves, i, LEAF_LACKS)))
             fprintf(c->out, "The log does not say which %s a row of %s had before a change",

@@ -1,5 +1,5 @@
 <?php
-// The example of docs/LEASES.md in PHP, over phpredis.
+// The example of docs/STAMPEDES.md in PHP, over phpredis.
 
 require __DIR__ . '/check.php';
 needs('redis');

@@ -1,4 +1,4 @@
-"""The example of docs/LEASES.md: many clients read a missing key, and one of them loads it."""
+"""The example of docs/STAMPEDES.md: many clients read a missing key, and one of them loads it."""
 
 import threading
 import time

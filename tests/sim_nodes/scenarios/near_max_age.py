@@ -8,7 +8,7 @@ def play(s):
     key = s.key_of(1, "hot")
 
     def is_shown_without_limit():
-        for k in (1, 2):  # no change is missing (docs/FOLLOW.md)
+        for k in (1, 2):  # no change is missing (docs/INVALIDATION.md)
             s.ask(k, "CORRAL", "FOLLOWED", "shop", s.ask(k, "CORRAL", "FOLLOWED", "shop")[1], "FROM", "0/1", "TO", "0/1")
         s.store(1, [key], "old")
         return s.ask(1, "TTL", key) == -1
