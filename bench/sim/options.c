@@ -34,7 +34,7 @@ static const char help[] =
     "  --warm-up SHARE   do not count this share of the trace, in which the empty cache fills (50%. With\n"
     "                    --workload or --sizes, 0%, unless the trace is from 'corral record')\n"
     "  --by bytes|objects  whether sizes count bytes or keys (bytes if the trace has sizes)\n"
-    "  --out DIR         write report.html, report.csv, report.json and pictures into this folder\n"
+    "  --out DIR         write report.html, report.csv, report.json and pictures into this directory\n"
     "  --format NAME     keys csv tr lis twitter oracle ibm msr weblog json recording monitor watch\n"
     "                    (detected)\n"
     "  --columns LIST    the columns of a table, for example time,key,-,size. They can be time key\n"

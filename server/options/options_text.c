@@ -174,12 +174,12 @@ void options_print_help(FILE *out)
           "       corrald [file] [--name value]... --check-config\n"
           "       corrald --help | --version | --man | --sample-config\n"
           "\n"
-          "Runs a Corral cache node for redis and memcached clients. Each line of the file has\n"
+          "Runs a Corral cache node for Redis and memcached clients. Each line of the file has\n"
           "the form 'name value'. If the file is '-', corrald reads standard input. Options on\n"
           "the command line replace those of the file. Sizes can end in k, m, g or t (powers of\n"
           "1000), or in kb, mb, gb or tb (powers of 1024). The defaults are in brackets.\n"
           "\n"
-          "With --check-config, corrald says whether a node could start with these options, and ends\n"
+          "With --check-config, corrald says whether a node could start with these options, and exits\n"
           "with 0 or 1. A node that runs already is not disturbed.\n"
           "\n"
           "Common options:\n",
@@ -214,7 +214,7 @@ void options_print_man(FILE *out)
 {
     fprintf(out, ".TH CORRALD 8 \"\" \"Corral %s\" \"System administration\"\n", CORRAL_VERSION);
     fputs(".SH NAME\n"
-          "corrald \\- a cache node for redis and memcached clients\n"
+          "corrald \\- a cache node for Redis and memcached clients\n"
           ".SH SYNOPSIS\n"
           ".B corrald\n"
           "[\\fIfile\\fR] [\\fB\\-\\-\\fIname value\\fR]...\n"
@@ -250,7 +250,7 @@ void options_print_man(FILE *out)
           "With\n"
           ".BR \\-\\-check\\-config ,\n"
           "corrald reads all options and the files that they name, and tries the ports. It says\n"
-          "whether a node could start, and ends with 0 or 1. A node that runs already is not\n"
+          "whether a node could start, and exits with 0 or 1. A node that runs already is not\n"
           "disturbed.\n"
           ".SH OPTIONS\n",
           out);

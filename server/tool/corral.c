@@ -43,15 +43,15 @@ static const char usage[] =
     "  ping               exits with 0 if the node answers, otherwise with 1\n"
     "  config get <glob>  shows options and their values\n"
     "  config set [--all] <option> <value> changes an option at this node, or at all nodes\n"
-    "  protect <glob>     says that these keys are copies of something, in a cluster to all nodes\n"
+    "  protect <glob>     protects these keys from cache stampedes and stale sets, at all nodes\n"
     "  flush              removes all keys, in a cluster from all nodes\n"
-    "  journal check|cut <file> says whether the file of appendonly is damaged, or cuts the damage off\n"
+    "  journal check|cut <file> checks the journal (AOF) for damage, or cuts the damage off\n"
     "  import <host:port> copies all keys from another server\n"
     "  backup <file>      writes the kept keys of all nodes to a file\n"
     "  restore <file>     stores the keys of a backup\n"
     "  follow <database>  deletes keys when their rows change in PostgreSQL, until Ctrl-C\n"
-    "  pack-try <host:port> says how much memory the option pack would save at another server\n"
-    "  record <host:port> writes the requests of a Corral, redis or memcached to a trace for corral-sim\n"
+    "  pack-try <host:port> estimates how much memory compression would save at another server\n"
+    "  record <host:port> writes the requests of a Corral, Redis or memcached to a trace for corral-sim\n"
     "\n"
     "Commands for a cluster:\n"
     "  nodes              lists the nodes, and how many slots each of them has\n"
@@ -180,7 +180,7 @@ static const struct verb {
      "Moves the keys of a node to the others, and then stops it. The node is an address:port, or the\n"
      "first digits of its id.\n\n"
      "If the other nodes are full, the command says how much of the cache they will evict. If they have\n"
-     "no room for the kept keys, it stops the node only with --force. If kept keys were lost, it ends\n"
+     "no room for the kept keys, it stops the node only with --force. If kept keys were lost, it exits\n"
      "with 1.\n"},
     {"forget", 2, 2, do_forget, true, "the whole id of a node, as 'corral nodes' shows it",
      "forget 07c37dfeb235213a872192d90877d0cd55635b91",

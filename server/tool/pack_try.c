@@ -12,7 +12,7 @@ const char pack_try_usage[] =
     "usage: corral pack-try [redis://[user:password@]]host:port\n"
     "       corral pack-try memcached://host:port\n"
     "\n"
-    "Reads up to 4000 random keys of a running redis, valkey, memcached or Corral, and says how much\n"
+    "Reads up to 4000 random keys of a running Redis, Valkey, memcached or Corral, and says how much\n"
     "memory they would take in Corral with the option pack. It changes nothing on that server.\n";
 
 /* Prints what the node would do with these values. */

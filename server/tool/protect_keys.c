@@ -12,11 +12,10 @@
 const char protect_usage[] =
     "usage: corral protect <glob>\n"
     "\n"
-    "Says that these keys are copies, for example of database rows. Then only one client loads a missing "
-    "key,\n"
-    "and a value is refused if its key was deleted while the client was loading it. The command adds a rule "
-    "to\n"
-    "the option herd-protect on all nodes of the cluster, and writes their configuration files.\n";
+    "Protects these keys from cache stampedes and stale sets: only one client loads a missing key, and\n"
+    "its value is refused if the key was deleted meanwhile. Use it only for copies, for example of\n"
+    "database rows. The command adds a rule to the option herd-protect on all nodes of the cluster, and\n"
+    "writes their configuration files.\n";
 
 /* Returns true if one of the rules has exactly this pattern. */
 static bool is_named(const char *rules, const char *glob)

@@ -28,7 +28,7 @@ const char restart_usage[] =
     "stop. If a node does not come back, the command ends and leaves the other nodes as they are.\n"
     "\n"
     "If the other nodes are full, the command says how much of the cache they will evict. If kept\n"
-    "keys would be lost, it restarts the node only with --force. If some were lost, it ends with 1.\n"
+    "keys would be lost, it restarts the node only with --force. If some were lost, it exits with 1.\n"
     "With standby, it waits before and after each node until all kept keys have their replica.\n"
     "\n"
     "A node keeps its command line, its limits (ulimit), its priority and its user. If systemd\n"

@@ -23,7 +23,7 @@ enum {
 #define NAME "127.0.0.1:%d"
 
 const char up_usage[] =
-    "usage: corral up <nodes> [--dir <folder>] [--<option> <value>]...\n"
+    "usage: corral up <nodes> [--dir <directory>] [--<option> <value>]...\n"
     "\n"
     "Runs a cluster with this number of nodes on this machine, until Ctrl-C.\n"
     "\n"
@@ -34,8 +34,8 @@ const char up_usage[] =
     "--memcache-unixsocket. So SAVE writes backup.corral, backup-6380.corral and so on, into the\n"
     "current directory. All other options apply to every node.\n"
     "\n"
-    "The folder has the configuration, the log and the state of each node. Without --dir, it is a\n"
-    "new folder, which is removed at the end.\n";
+    "The directory has the configuration, the log and the state of each node. Without --dir, it is a\n"
+    "new directory, which is removed at the end.\n";
 
 /* ---- starting ---- */
 

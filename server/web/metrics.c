@@ -146,13 +146,13 @@ static void memory(struct server *server, struct out *to)
     gauge(to, "kept_bytes", "Memory of the kept keys (option keep).", (double)s.kept_bytes);
     gauge(to, "kept_limit_bytes", "How much memory the kept keys may use (option keep-memory).",
           (double)store_keep_max(server->store));
-    gauge(to, "items_packed", "Number of keys whose values are packed.", (double)s.packed);
-    gauge(to, "packed_saved_bytes", "Memory that packing saves.",
+    gauge(to, "items_packed", "Number of keys whose values are compressed.", (double)s.packed);
+    gauge(to, "packed_saved_bytes", "Memory that compression saves.",
           (double)(s.packed_plain_bytes - s.packed_bytes));
     gauge(to, "packed_backlog_bytes", "Memory with values that wait until a worker has time to pack them.",
           (double)s.pack_backlog_bytes);
     head(to, "packed_thawed_items_total", "counter",
-         "Packed values that were made plain again, because a worker was saturated.");
+         "Values that were decompressed again, because a worker was saturated.");
     say(to, "corral_packed_thawed_items_total %llu\n", (unsigned long long)s.thawed);
     head(to, "sampled_misses_total", "counter",
          "Misses of one key in 64, by the reason why the key is gone.");
@@ -543,7 +543,7 @@ static void protection(struct server *server, struct out *to)
     gauge(to, "kept_protected", "1 if a crash of this node would lose no change of a kept key, otherwise 0.",
           p.gap == GAP_NONE);
     head(to, "kept_unprotected_seconds", "gauge",
-         "For how long the kept keys have been unprotected. The label is the present reason, or none.");
+         "For how long the kept keys have had no valid replica. The label is the present reason, or none.");
     say(to, "corral_kept_unprotected_seconds{reason=\"%s\"} %.3f\n", protection_word(p.gap),
         p.gap == GAP_NONE ? 0 : (double)protection_age_ms(&p, clock_steady()) / 1000);
 }

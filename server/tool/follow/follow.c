@@ -27,7 +27,7 @@ const char follow_usage[] =
     "    --rule 'products: product:{id} tag:category-{category_id} on page:'\n"
     "\n"
     "When the row 17 changes, this deletes the key product:17, and all keys with the tag category-3.\n"
-    "Behind `on` is the beginning of the keys that have this tag.\n"
+    "`on` names the prefix that all keys with this tag share.\n"
     "At times, all keys that begin with product: or page: are deleted. If the option keep names some of\n"
     "them, the command refuses to start without --delete-kept. --db is the database of the nodes that has\n"
     "the keys, as in SELECT.\n"

@@ -20,8 +20,8 @@ enum { CONNECT_MS = 60 * 1000, RETRY_US = 200 * 1000, CHECK_MS = 1000, POLL_MS =
 const char import_usage[] =
     "usage: corral import [redis://][[user]:password@]host[:port][/database] [--follow]\n"
     "\n"
-    "Copies all keys of that server, or of one database, to the node, with their times to live,\n"
-    "and the libraries of FUNCTION LOAD. For a redis cluster, name any of its nodes.\n"
+    "Copies all keys of that server, or of one database, to the node, with their TTLs,\n"
+    "and the libraries of FUNCTION LOAD. For a Redis Cluster, name any of its nodes.\n"
     "Keys that the node has already stay as they are. Clients can use both servers meanwhile.\n"
     "Write rediss:// for TLS, and unix:///path for a Unix socket. The exit code is 1 if the node\n"
     "has refused some keys or libraries, or has evicted keys meanwhile.\n"

@@ -20,7 +20,7 @@ const char record_usage[] =
     "usage: corral record [redis://[user:password@]]host:port [option]...\n"
     "       corral record memcached://host:port [option]...\n"
     "\n"
-    "Writes the reads, writes and deletes of a running Corral, redis or memcached to a trace for\n"
+    "Writes the reads, writes and deletes of a running Corral, Redis or memcached to a trace for\n"
     "corral-sim, with sizes and TTLs, but without values. In a cluster, it records all nodes.\n"
     "\n"
     "It uses MONITOR or memcached's watch, which cost the server CPU time, and reports this cost. It\n"

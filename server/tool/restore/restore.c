@@ -26,7 +26,7 @@ const char restore_usage[] =
     "  --kind=K      reads only the files of this kind from a directory: own, unconfirmed or replica\n"
     "  --batch=SIZE  holds about so many bytes of keys in memory: 16mb, or 1/64 of a file above 1 GB.\n"
     "                More is faster if many keys changed while the file was written\n\n"
-    "The command ends with 1 if a file is damaged, or if a key was not stored.\n";
+    "The command exits with 1 if a file is damaged, or if a key was not stored.\n";
 
 struct restoring {
     struct upload upload;
