@@ -67,6 +67,17 @@ missing()
     [ "$(wc -l <"$BATS_TEST_TMPDIR/page")" -gt 100 ]
 }
 
+@test "the charts show the figures of the tables in bench/" {
+    needs python3
+    bench/charts.py --check
+    # The check must notice a new figure.
+    cp -r bench/charts.py bench/charts bench/*.md "$BATS_TEST_TMPDIR"
+    sed -i '/^| films, JSON /s/| [0-9]* |/| 12345 |/2' "$BATS_TEST_TMPDIR/MEMORY.md"
+    run "$BATS_TEST_TMPDIR/charts.py" --check
+    [ "$status" -eq 1 ]
+    [[ $output == *"memory.svg differs"* ]]
+}
+
 # Prints all words with a hyphen, such as names of options and tools. All of them also stand in the sources, even those
 # of other programs.
 hyphened()
