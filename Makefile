@@ -522,7 +522,7 @@ lab: $(BIN)/corral-sim ## compare eviction policies on synthetic workloads, or o
 
 docs: ## write docs/OPTIONS.md and docs/COUNTERS.md from the source code, and the charts from the tables in bench/
 	@docs/reference.sh options >docs/OPTIONS.md && docs/reference.sh counters >docs/COUNTERS.md
-	@bench/charts.py
+	@bench/charts/draw.py
 
 # ---- lint -------------------------------------------------------------
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""charts.py - draws the headline results in bench/charts/ from the tables of the pages in bench/.
+"""draw.py - draws the charts in this directory from the tables of the pages in bench/.
 
-    bench/charts.py            writes the charts. `make docs` runs this
-    bench/charts.py --check    exits with 1 if a chart differs from its table
+    bench/charts/draw.py            writes the charts. `make docs` runs this
+    bench/charts/draw.py --check    exits with 1 if a chart differs from its table
 
 A figure is written down only in its table, so a chart cannot show anything else."""
 import re
@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from html import escape
 from pathlib import Path
 
-BENCH = Path(__file__).resolve().parent
+BENCH = Path(__file__).resolve().parents[1]
 # Corral is blue. The other servers differ in brightness, so that the charts also work without colours.
 COLOURS = {"Corral": "#0b62c4", "Redis": "#c8551b", "memcached": "#b4b9c0"}
 LABELS, PANEL, VALUES, BAR, GAP, MARGIN = 215, 300, 62, 15, 13, 16  # pixels
@@ -39,7 +39,7 @@ def table(page: str, first_head: str) -> list[Row]:
     """Returns the first table of the page whose first column has this head. An empty first cell repeats the one above."""
     found = re.search(rf"^\| {re.escape(first_head)} \|.*\n(?:\|.*\n)+", (BENCH / page).read_text(), re.MULTILINE)
     if found is None:
-        sys.exit(f"bench/{page} has no table that begins with '{first_head}'. Adapt bench/charts.py")
+        sys.exit(f"bench/{page} has no table that begins with '{first_head}'. Adapt bench/charts/draw.py")
     heads, _, *lines = [[cell.strip(" *") for cell in line[1:-1].split("|")] for line in found[0].splitlines()]
     for above, line in zip(lines, lines[1:]):
         line[0] = line[0] or above[0]
@@ -55,7 +55,7 @@ def cell(row: Row, head: str) -> str:
     for name, text in row.items():
         if name.lower().startswith(head.lower()):
             return text
-    sys.exit(f"the row '{label(row)}' has no column '{head}'. Adapt bench/charts.py")
+    sys.exit(f"the row '{label(row)}' has no column '{head}'. Adapt bench/charts/draw.py")
 
 
 def numbers(rows: list[Row], heads: list[str]) -> list[list[float]]:
@@ -121,7 +121,7 @@ def draw(chart: Chart) -> str:
     for i, name in enumerate(chart.labels):
         parts.append(text(left - 10, top + step * i + (step - GAP) / 2 + 3, name, ' text-anchor="end"'))
     for column, panel in enumerate(chart.panels):
-        x, scale = left + room * column, (room - VALUES) / max(map(max, panel.groups))
+        x, scale = left + room * column, (room - VALUES) / max(max(group) for group in panel.groups)
         parts.append(text(x, top - 10, panel.title, ' font-weight="bold"'))
         for i, group in enumerate(panel.groups):
             for k, (server, value) in enumerate(zip(chart.servers, group)):
