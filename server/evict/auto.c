@@ -16,8 +16,9 @@ static const struct evict_type *const candidates[AUTO_CANDIDATES] = {
  * Each change loses the knowledge of the old policy, such as ghosts, frequencies and protected items.
  * This causes about as many misses as a fifth of the items. So changing too early is bad. For example, if
  * auto changed as soon as another policy would have saved misses for a tenth of the items, it would have
- * 13 % more misses than the best policy on orm_busy, and 16 % more on cloudphysics. All measurements are
- * in bench/EVICTION.md. */
+ * 13 % more misses than the best policy on orm_busy, and 16 % more on cloudphysics. A margin of 5 %
+ * causes 4 % more on orm_busy, and beginning with s3fifo 1 to 3 % more on most traces. bench/EVICTION.md
+ * has the results of these rules. */
 enum { EPOCH_TURNS = 4, EPOCH_READS_MIN = 256, CONFIRM_EPOCHS = 2, REST_EPOCHS = 2 };
 #define KEEP   .9
 #define MARGIN .08

@@ -17,7 +17,7 @@ BIN = Path(__file__).resolve().parents[3] / "bin"
 WIDTH = 1120
 RATES = [2600, 3000, 3600, 4200, 4000, 3300, 2900, 3200, 3800, 4100]  # requests per second, each for one minute
 CLUSTER = "corral up 3 --http-port 8080 --maxmemory 64mb --threads 1 --herd-protect page:*"
-STAMPEDES = "corral-load herd --key-prefix page: --clients 150 --think-ms 300 --keys 12 --ttl 10 --seconds 3600"
+STAMPEDES = "corral-load herd --key-prefix page: --clients 150 --think-ms 300 --keys 12 --update-rate 2 --seconds 3600"
 READERS = ("corral-load --key-prefix product: --keys 200000 --distribution zipf:1.1 --value-size 4000 --values random "
            "--ratio 1:0 --fill --connections 32")
 

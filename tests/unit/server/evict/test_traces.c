@@ -5,7 +5,7 @@
  * files.
  *
  *   CORRAL_TRACES=dir test_traces            compares
- *   CORRAL_TRACES=dir test_traces --speed    prints the tables of bench/EVICTION.md
+ *   CORRAL_TRACES=dir test_traces --speed    prints the miss ratios, and the CPU time of each policy
  *
  * Every weight is 1 unless a test says otherwise. The cache sizes are 1 % and 10 % of the different keys. */
 #include "tests/unit/support/traces.h"
