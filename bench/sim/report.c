@@ -150,6 +150,13 @@ FILE *report_file_create(const char *dir, const char *name)
     char path[4096];
     FILE *f;
 
+    /* If a parent cannot be made, the last mkdir() fails, too, and reports it. */
+    snprintf(path, sizeof(path), "%s", dir);
+    for (char *slash = strchr(path, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        (void)mkdir(path, 0777);
+        *slash = '/';
+    }
     if (mkdir(dir, 0777) != 0 && errno != EEXIST) {
         fprintf(stderr, "corral-sim: %s: %s\n", dir, strerror(errno));
         return NULL;

@@ -758,3 +758,11 @@ near()
         awk -F, '{ most = $1 == "adaptive" ? $3 / 200 : 20 }
             NR > 1 && ($3 - $4 > most || $4 - $3 > most) { print; bad = 1 } END { exit bad }'
 }
+
+@test "--out makes the parents of its directory, so the README's command works outside a checkout" {
+    printf '%s\n' a b a >keys.txt
+    sim keys.txt --policies lru --out obj/lab >/dev/null
+    [ -s obj/lab/report.html ]
+    run sim keys.txt --policies lru --out keys.txt/below/lab
+    [ "$status" -eq 1 ]
+}
