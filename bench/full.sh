@@ -27,9 +27,10 @@ signal_contenders() { # STOP|CONT
 
 start_full() {
     start_corral corral pinned --threads 1 --maxmemory "${FULL_MB}mb"
+    start_corral corral_epoll pinned --threads 1 --maxmemory "${FULL_MB}mb" --io-uring no
     start_corral corral_plain pinned --threads 1 --maxmemory "${FULL_MB}mb" --pack no
     start_redis --maxmemory "${FULL_MB}mb" --maxmemory-policy allkeys-lru
-    CONTENDERS='corral corral_plain redis'
+    CONTENDERS='corral corral_epoll corral_plain redis'
     for peer in $(peers_taking mb); do
         open_peer "$peer" "$peer" pinned 1 "$FULL_MB" "$ALL_PROTOCOLS"
         CONTENDERS="$CONTENDERS ${PEER_WAYS%% *}"

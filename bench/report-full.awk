@@ -1,9 +1,11 @@
 # report-full.awk - the tables of the experiment "full" (full.sh). It uses the samples and functions of report.awk.
 #
-# The first column is Corral, the second one Corral with `pack no`, and all others are its peers. The variables redis,
-# valkey and memcached are their versions. The title of a row with a fixed rate ends with "requests/s".
+# The first column is Corral, the second one Corral without io_uring, the third one Corral with `pack no`, and all others
+# are its peers. The variables redis, valkey and memcached are their versions. The title of a row with a fixed rate ends
+# with "requests/s".
 
 END {
+    FIRST_PEER = 4
     label["corral"] = "Corral"
     label["corral_plain"] = "Corral, `pack no`"
     label["redis"] = "redis " redis
@@ -58,10 +60,10 @@ function cells(row, figure,    j, text, cell) {
     return text
 }
 
-# Returns the ratio to the peer with which Corral compares worst.
-function ratio_to_best(row,    j, ratio, worst) {
-    for (j = 3; j <= column_count; j++)
-        if ((ratio = paired_ratio(row, "corral/" column[j])) > worst)
+# Returns the ratio to the peer with which this node compares worst.
+function ratio_to_best(row, node,    j, ratio, worst) {
+    for (j = FIRST_PEER; j <= column_count; j++)
+        if ((ratio = paired_ratio(row, node "/" column[j])) > worst)
             worst = ratio
     return worst
 }
@@ -70,11 +72,11 @@ function print_saturated(    i) {
     if (count_rows(0) == 0)
         return
     print "**Saturated:** 50 clients always have requests waiting.\n"
-    print_head("CPU time per request, us", " Corral / best other server | Corral / `pack no` |")
+    print_head("CPU time per request, us", " Corral / best other server | the same without io_uring | Corral / `pack no` |")
     for (i = 1; i <= row_count; i++)
         if (!has_rate(title[i]))
-            printf "| %s |%s %.2f | %.2f |\n", title[i], cells(title[i], "cpu"), ratio_to_best(title[i]),
-                paired_ratio(title[i], "corral/corral_plain")
+            printf "| %s |%s %.2f | %.2f | %.2f |\n", title[i], cells(title[i], "cpu"), ratio_to_best(title[i], "corral"),
+                ratio_to_best(title[i], "corral_epoll"), paired_ratio(title[i], "corral/corral_plain")
     print ""
 }
 
@@ -93,18 +95,18 @@ function print_ordinary(    i) {
     print ""
 }
 
-# Returns Corral's figure, divided by that of a peer. The figure is cpu, p50, p99 or misses.
-function ratio_to(row, peer, figure,    theirs) {
+# Returns the node's figure, divided by that of a peer. The figure is cpu, p50, p99 or misses.
+function ratio_to(row, node, peer, figure,    theirs) {
     theirs = figure == "misses" ? 1 - hit_ratio(row, peer) : median(row, peer, figure)
     if (theirs <= 0)
         return "-"
-    return sprintf("%.2f", (figure == "misses" ? 1 - hit_ratio(row, "corral") : median(row, "corral", figure)) / theirs)
+    return sprintf("%.2f", (figure == "misses" ? 1 - hit_ratio(row, node) : median(row, node, figure)) / theirs)
 }
 
-function summary_row(row, text, figure,    j, line) {
+function summary_row(row, text, figure, node,    j, line) {
     line = "| " row " | " text " |"
-    for (j = 3; j <= column_count; j++)
-        line = line " " ratio_to(row, column[j], figure) " |"
+    for (j = FIRST_PEER; j <= column_count; j++)
+        line = line " " ratio_to(row, node != "" ? node : "corral", column[j], figure) " |"
     print line
 }
 
@@ -112,13 +114,14 @@ function summary_row(row, text, figure,    j, line) {
 function print_summary(    i, j, head) {
     print "**As ratios:** the figure of Corral, divided by that of each other server.\n"
     head = "| Load | Figure |"
-    for (j = 3; j <= column_count; j++)
+    for (j = FIRST_PEER; j <= column_count; j++)
         head = head " " name_of(column[j]) " |"
     print head
     gsub(/[^|]+/, "---", head)
     print head
     for (i = 1; i <= row_count; i++) {
         summary_row(title[i], "CPU time", "cpu")
+        summary_row(title[i], "CPU time without io_uring", "cpu", "corral_epoll")
         if (!has_rate(title[i]))
             continue
         summary_row(title[i], "misses", "misses")

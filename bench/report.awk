@@ -16,6 +16,7 @@ BEGIN {
     label["corral_text"] = "Corral text"
     label["corral_meta"] = "Corral meta"
     label["corral_unix"] = "Corral"
+    label["corral_epoll"] = "Corral, `io-uring no`"
     label["paused"] = "Corral with pauses"
     label["three"] = "three nodes"
 }

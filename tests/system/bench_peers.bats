@@ -76,8 +76,8 @@ column() # TITLE
     ! sanitized || skip "the sanitizer takes most of such a small memory"
     BENCH_VALUES=json-10k BENCH_LOADS=single BENCH_MEMORY=16 bench full
     [ "$status" -eq 0 ]
-    [[ $output =~ "| Corral | Corral, \`pack no\` | redis "[0-9.]+" | ".*"memcached "[0-9.]+" |" ]]
-    [[ $output =~ "| JSON, 10 KB: reads |"(" "[0-9]+\.[0-9]+" |"){6} ]]
+    [[ $output =~ "| Corral | Corral, \`io-uring no\` | Corral, \`pack no\` | redis "[0-9.]+" | ".*"memcached "[0-9.]+" |" ]]
+    [[ $output =~ "| JSON, 10 KB: reads |"(" "[0-9]+\.[0-9]+" |"){8} ]]
     [[ $output =~ "| JSON, 10 KB: reads | CPU time |"(" "[0-9]+\.[0-9]+" |"){2} ]]
 }
 
