@@ -52,7 +52,9 @@ static bool has_blanks(const char *text)
 /* If the pattern exists already, only adds to what it allows. */
 static enum rule_error patterns_add(struct patterns *p, const char *text, unsigned allows)
 {
+    size_t literal = strcspn(text, "*?[\\");
     struct pattern *more;
+    char *copy;
 
     if (has_blanks(text))
         return RULE_SYNTAX;
@@ -65,9 +67,12 @@ static enum rule_error patterns_add(struct patterns *p, const char *text, unsign
     if ((more = realloc(p->rows, (p->len + 1) * sizeof *more)) == NULL)
         return RULE_NO_MEMORY;
     p->rows = more;
-    if ((more[p->len].text = strdup(text)) == NULL)
+    if ((copy = strdup(text)) == NULL)
         return RULE_NO_MEMORY;
-    more[p->len++].allows = allows;
+    more[p->len] = (struct pattern){.text = copy, .allows = allows};
+    if (strcmp(text + literal, "*") == 0)
+        more[p->len].prefix = (struct slice){(const uint8_t *)copy, literal};
+    p->len++;
     return RULE_GOOD;
 }
 
@@ -359,12 +364,19 @@ static bool ends_open(const char *pattern)
     return false;
 }
 
-static bool allows_key(const struct selector *s, const struct request_word *key)
+static inline bool matches(const struct pattern *pattern, struct slice name)
+{
+    if (pattern->prefix.data == NULL)
+        return glob_matches(slice_of(pattern->text), name);
+    return slice_begins_with(name, pattern->prefix);
+}
+
+static inline bool allows_key(const struct selector *s, const struct request_word *key)
 {
     for (unsigned i = 0; i < s->keys.len; i++) {
         const struct pattern *row = &s->keys.rows[i];
 
-        if ((row->allows & key->use) == key->use && glob_matches(slice_of(row->text), key->name) &&
+        if ((row->allows & key->use) == key->use && matches(row, key->name) &&
             (!key->is_prefix || ends_open(row->text)))
             return true;
     }
@@ -400,6 +412,11 @@ enum access selector_check(const struct selector *s, const struct request_rights
             return ACCESS_NO_CHANNEL;
     }
     return ACCESS_GIVEN;
+}
+
+bool selector_allows_key_command(const struct selector *s, unsigned row, struct slice key, unsigned use)
+{
+    return has_bit(s, row) && (s->all_keys || allows_key(s, &(struct request_word){.name = key, .use = use}));
 }
 
 bool selector_reads_all(const struct selector *s)

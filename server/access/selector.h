@@ -29,6 +29,9 @@ enum key_use { KEY_READ = 1, KEY_WRITE = 2 };
 struct pattern {
     char *text;      /* a pattern for names, without spaces */
     unsigned allows; /* enum key_use; 0 for channels */
+    /* Most patterns are a prefix and a star, like "user:*". Then this is the prefix; otherwise data is NULL.
+     */
+    struct slice prefix;
 };
 struct patterns {
     struct pattern *rows;
@@ -73,6 +76,8 @@ struct request_rights {
 enum access { ACCESS_GIVEN, ACCESS_NO_COMMAND, ACCESS_NO_KEY, ACCESS_NO_CHANNEL };
 /* *word is the position of the refused word in the request, or 0 for the command. */
 enum access selector_check(const struct selector *s, const struct request_rights *request, uint32_t *word);
+/* Returns true if the selector allows the command of this row with any arguments, and this use of the key. */
+bool selector_allows_key_command(const struct selector *s, unsigned row, struct slice key, unsigned use);
 /* Returns true if the selector allows everything. */
 static inline bool selector_is_everything(const struct selector *s)
 {

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
+#include "server/command/users/permit.h"
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
 #include "server/nodes/remote/ask/forward.h"
@@ -212,7 +213,8 @@ static bool takes_bundles(const struct exec *x, uint16_t node)
 
 static bool fits_bundle(const struct exec *x, const struct entry *e, const struct kind *kind)
 {
-    return kind->quick && x->session->modes == 0 && e->end - e->begin <= BUNDLED_BYTES;
+    return kind->quick && (x->session->modes & ~(unsigned)SESSION_LIMITED) == 0 &&
+           e->end - e->begin <= BUNDLED_BYTES;
 }
 
 static bool is_sent(const struct round *r, const struct forward *f)
@@ -369,6 +371,9 @@ static bool look_through(struct round *r, struct entry *e)
         }
         if (node == ROUTE_NOBODY || (node == ROUTE_HERE && e == first))
             break;
+        /* The request leaves before its turn, so it does not pass check_user. */
+        if ((r->modes & SESSION_LIMITED) && !permit_at_once(x, e->command, &e->request))
+            break;
         /* Another worker may have moved the key to the joint node or back. */
         if ((last = last_with_key(r, &key)) != NULL && last->node != node)
             break;
@@ -409,7 +414,7 @@ bool round_run(struct exec *x, struct entry *e, unsigned modes)
     /* A request that has waited for an element (HOLDS_POP) may have got it already. If its key has left this
      * node since then, another node would take a second element, which no client would get. */
     if (x->asked != NULL || e + 1 >= b->entries + b->len || routes_all_here(x->server, routes) ||
-        !queue_is_plain(x, 0) || (s->holding & (HOLDS_GATHER | HOLDS_JOINT | HOLDS_POP)) ||
+        !queue_is_plain_if_permitted(x, 0) || (s->holding & (HOLDS_GATHER | HOLDS_JOINT | HOLDS_POP)) ||
         session_waits_no_more(s))
         return false;
     r.x = x;

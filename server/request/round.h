@@ -7,7 +7,8 @@
  *
  * Rules:
  * 1. Only requests with one key are handled before their turn. The first other request ends the round,
- *    because it could change the meaning of those behind it. So does a request that may wait for an element.
+ *    because it could change the meaning of those behind it. So does a request that may wait for an element,
+ *    and one for which the rights of the user are not obvious (permit_at_once()).
  * 2. Requests for the same key keep their order, although the other node may not execute one of them at once,
  *    for example because the key is just moving. That node then leaves out the later ones, too, and they are
  *    sent again, each at its turn. It can do this within a bundle, and for requests that are sent by

@@ -436,9 +436,9 @@ static inline __attribute__((always_inline)) bool is_simply_here(const struct ex
     const struct routes *routes = x->worker->routes.routes;
     unsigned slot;
 
-    if (modes != SERVER_CLUSTER || (x->session->holding & ~(unsigned)HOLDS_FORWARDS) != 0 ||
-        x->session->redirects || routes == NULL || routes->pulls || e->key.data == NULL ||
-        e->key.db != x->db || e->command->row_with != NULL || (e->command->flags & CMD_NOT_QUEUED) ||
+    if (modes != SERVER_CLUSTER || (x->session->holding & ~(unsigned)HOLDS_FORWARDS) != 0 || routes == NULL ||
+        routes->pulls || e->key.data == NULL || e->key.db != x->db || e->command->row_with != NULL ||
+        e->command->refused_in_cluster != NULL || (e->command->flags & CMD_NOT_QUEUED) ||
         !command_is_of_one_key(e->command, &e->request))
         return false;
     slot = entry_slot(e);
@@ -528,6 +528,18 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
     e->request = p.whole;
 }
 
+/* Most requests of a user with limits need no stage but a quick check_user. Returns false for all others. */
+static bool run_permitted(struct exec *x, struct entry *e, unsigned modes)
+{
+    if ((modes & ~(unsigned)SERVER_CLUSTER) != SESSION_LIMITED || e->command == NULL ||
+        !permit_at_once(x, e->command, &e->request))
+        return false;
+    if (modes & SERVER_CLUSTER)
+        return stages_run_here(x, e, SERVER_CLUSTER);
+    command_run(x, e->command, &e->request);
+    return true;
+}
+
 void stages_run(struct exec *x, struct entry *e, unsigned modes)
 {
     const struct forward *f = queue_first(x->session);
@@ -538,7 +550,8 @@ void stages_run(struct exec *x, struct entry *e, unsigned modes)
     }
     modes = stages_modes(x, modes);
     /* a request that was sent to another node has its reply there, even if its key is here now */
-    if ((f == NULL || f->ends > queue_place(x->session, e->end)) && stages_run_here(x, e, modes))
+    if ((f == NULL || f->ends > queue_place(x->session, e->end)) &&
+        (modes & SESSION_LIMITED ? run_permitted(x, e, modes) : stages_run_here(x, e, modes)))
         return;
     if (f == NULL && (modes & SERVER_CLUSTER) && round_run(x, e, modes))
         return;

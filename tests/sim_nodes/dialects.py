@@ -109,9 +109,14 @@ class NewScript(Script):
         return [read_resp(file) for _ in range(2)][-1]
 
 
+class Limited(Resp2):
+    """The rights of the user are checked before a request of a pipeline leaves for another node."""
+    greeting = [resp("ACL", "SETUSER", "app", "on", "nopass", "~value:*", "~other", "+@all"), resp("AUTH", "app", "")]
+
+
 class LimitedScript(Script):
     """The node that executes the script has to check the rights of the user."""
-    greeting = [resp("ACL", "SETUSER", "app", "on", "nopass", "~value:*", "~other", "+@all"), resp("AUTH", "app", "")]
+    greeting = Limited.greeting
 
 
 class Undeclared(Resp2):
@@ -207,6 +212,6 @@ class Binary(Dialect):
 
 DIALECTS = {"resp2": Resp2(), "resp3": Resp3(), "script": Script(), "joint": Script("other"), "multi": Transaction(),
             "sha": NewScript(), "limited": LimitedScript("other"), "undeclared": Undeclared(), "multi sha": ScriptInTransaction(),
-            "several": Several(), "multi several": SeveralInTransaction(),
+            "user": Limited(), "several": Several(), "multi several": SeveralInTransaction(),
             "text": Text(), "text several": SeveralInText(), "meta": Meta(), "binary": Binary()}
 MIXED = ["resp2", "resp2", "resp2", "script", "joint", "sha", "multi", "several"]  # these can share a connection

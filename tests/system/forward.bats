@@ -76,6 +76,34 @@ key_at()
     diff "$BATS_TEST_TMPDIR/wanted" "$BATS_TEST_TMPDIR/got"
 }
 
+has_sent_to_nodes() { [ "$(figure_at 0 cluster_link_output_bytes)" -gt "$1" ]; }
+
+@test "the pipeline of a user with limits leaves for another node at once, as far as the user has the rights" {
+    local key value before client n
+
+    start_three --cluster-forward-timeout 60000
+    key=$(key_at 1)
+    printf -v value %03000d 0
+    eventually is OK at 0 ACL SETUSER web on nopass "~a:*" +@all
+    eventually is OK at 0 SET "a:{$key}" first
+    is OK at 1 CLIENT PAUSE 600000 WRITE
+    before=$(figure_at 0 cluster_link_output_bytes)
+    {
+        resp AUTH web any
+        for n in {1..10}; do resp SET "a:{$key}$n" "$value"; done
+        resp SET "b:{$key}" forbidden
+        resp GET "a:{$key}"
+        resp QUIT
+    } >"$BATS_TEST_TMPDIR/requests"
+    exec {client}<>"/dev/tcp/127.0.0.1/${PORTS[0]}"
+    cat "$BATS_TEST_TMPDIR/requests" >&"$client"
+    eventually has_sent_to_nodes $((before + 25000))
+    is OK at 1 CLIENT UNPAUSE
+    is $'11 +OK\n1 -NOPERM No permissions to access a key\n1 $5\n1 first\n1 +OK' \
+        sed 's/^ *//' <(tr -d '\r' <&"$client" | uniq -c)
+    is 0 at 1 EXISTS "b:{$key}"
+}
+
 @test "an invalidation does not overtake the replies that wait for another node" {
     local mine id line lines=()
 

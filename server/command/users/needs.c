@@ -24,8 +24,9 @@ struct places {
 
 static struct {
     struct catalogue_row rows[CATALOGUE_MAX];
-    struct places *places; /* for each row; NULL: the tables do not exist yet */
-    int *numbers;          /* for each command: the number of its row */
+    struct places *places;     /* for each row; NULL: the tables do not exist yet */
+    int *numbers;              /* for each command: the number of its row */
+    struct usual_needs *usual; /* for each command */
     struct catalogue catalogue;
 } tables;
 
@@ -181,18 +182,35 @@ static void add_foreign(void)
     }
 }
 
+/* Takes the strictest use that use_at() may find. */
+static struct usual_needs find_usual(const struct command *c, int row)
+{
+    const struct places *places = &tables.places[row];
+    struct usual_needs usual = {row, c->flags & CMD_WRITE ? KEY_READ | KEY_WRITE : KEY_READ};
+
+    /* SORT may read keys that are not among its arguments. */
+    if (c->family != NULL || c->row_with != NULL || c->asks == ASK_ALL_AGREED ||
+        strncmp(c->name, "sort", 4) == 0)
+        usual.row = -1;
+    for (unsigned i = 0; i < places->len; i++)
+        usual.use |= places->rows[i].varies ? KEY_READ | KEY_WRITE : places->rows[i].use;
+    return usual;
+}
+
 const struct catalogue *needs_catalogue(void)
 {
     if (tables.numbers != NULL)
         return &tables.catalogue;
     tables.places = calloc(CATALOGUE_MAX, sizeof *tables.places);
     tables.numbers = calloc(command_count(), sizeof *tables.numbers);
-    if (tables.places == NULL || tables.numbers == NULL)
+    tables.usual = calloc(command_count(), sizeof *tables.usual);
+    if (tables.places == NULL || tables.numbers == NULL || tables.usual == NULL)
         return NULL;
     tables.catalogue.rows = tables.rows;
     for (size_t i = 0; i < command_count(); i++) {
         tables.numbers[i] = (int)tables.catalogue.len;
         add_command(command_at(i));
+        tables.usual[i] = find_usual(command_at(i), tables.numbers[i]);
     }
     add_foreign();
     return &tables.catalogue;
@@ -245,18 +263,38 @@ static const char *rights_of_line(const struct command *c, const struct request 
     return row != NULL && row->rights != NULL ? row->rights : "shutdown";
 }
 
+/* Like catalogue_find(), for a constant string. A search through all rows would take many times as long as
+ * the request, so each thread remembers its results. */
+static int row_of_constant(const char *name)
+{
+    enum { PLACES = 31 };
+    static _Thread_local struct known_row {
+        const char *name;
+        int row;
+    } known[PLACES];
+    struct known_row *k = &known[(uintptr_t)name % PLACES];
+
+    if (k->name != name)
+        *k = (struct known_row){name, catalogue_find(&tables.catalogue, slice_of(name))};
+    CHECK(k->row >= 0);
+    return k->row;
+}
+
 static int find_row(const struct command *c, const struct request *rq)
 {
     const char *name;
-    int row;
 
     if (!(c->flags & CMD_MEMCACHED))
         return row_with(tables.numbers[command_number(c)], rq);
-    if ((name = rights_of_line(c, rq))[0] == '\0')
-        return -1;
-    row = catalogue_find(&tables.catalogue, slice_of(name));
-    CHECK(row >= 0);
-    return row;
+    name = rights_of_line(c, rq);
+    return name[0] != '\0' ? row_of_constant(name) : -1;
+}
+
+struct usual_needs needs_usually(const struct command *c, const struct request *rq)
+{
+    if ((c->flags & CMD_MEMCACHED) || !command_is_of_one_key(c, rq))
+        return (struct usual_needs){.row = -1};
+    return tables.usual[command_number(c)];
 }
 
 /* ---- finding keys and channels ---- */

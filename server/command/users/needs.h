@@ -13,6 +13,13 @@
  * which is never freed. */
 const struct catalogue *needs_catalogue(void);
 
+/* The rights that are enough for a request with one key, whatever its other arguments are. */
+struct usual_needs {
+    int row;      /* of the command in the catalogue; -1: only needs_find() knows what it needs */
+    unsigned use; /* of the key: enum key_use */
+};
+struct usual_needs needs_usually(const struct command *command, const struct request *rq);
+
 enum { NEEDS_FEW = 8 };
 struct needs {
     struct request_rights rights;

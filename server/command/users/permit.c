@@ -135,6 +135,19 @@ static const struct rights *rights_of(const struct exec *x)
     return x->session->user->rights;
 }
 
+bool permit_at_once(const struct exec *x, const struct command *command, const struct request *rq)
+{
+    const struct rights *rights = rights_of(x);
+    struct usual_needs needs = needs_usually(command, rq);
+
+    for (unsigned i = 0; needs.row >= 0 && rights != NULL && i < rights->selectors_len; i++) {
+        if (selector_allows_key_command(&rights->selectors[i], (unsigned)needs.row,
+                                        rq->argv[command->first_key], needs.use))
+            return true;
+    }
+    return false;
+}
+
 bool permit(struct exec *x, const struct command *command, const struct request *rq)
 {
     struct finding f;

@@ -345,10 +345,12 @@ static void wait_now(struct exec *x, const struct command *c, const struct reque
 
 bool lend_script_writes(struct exec *x, const struct command *c, const struct request *rq, bool restarts)
 {
-    struct loans_due due = {.len = 0};
+    if (!loans_some(x->server->loans))
+        return true;
+    struct loans_due due = {.len = 0}; /* not earlier, because this clears 3 KB */
     bool was = x->restarts, waits;
 
-    if (!loans_some(x->server->loans) || !is_lent(x, c, rq, &due))
+    if (!is_lent(x, c, rq, &due))
         return true;
     x->restarts = restarts;
     if ((waits = wait_for(x, &due)))

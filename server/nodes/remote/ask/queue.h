@@ -58,15 +58,21 @@ static inline struct forward *queue_first(const struct session *s)
     return s->queue != NULL ? &s->queue->of[s->queue->at] : NULL;
 }
 
-/* Returns true if no mode of the session or the server changes how requests are executed or answered. */
-static inline bool queue_is_plain(const struct exec *x, unsigned more_modes)
+/* Like queue_is_plain(), for a caller that checks the rights of the user itself. */
+static inline bool queue_is_plain_if_permitted(const struct exec *x, unsigned more_modes)
 {
     const struct session *s = x->session;
     unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed);
 
     return s->replies == REPLY_ON && s->authenticated && !s->redirects &&
-           (s->modes & ~(unsigned)SESSION_NO_TOUCH) == 0 &&
+           (s->modes & ~(unsigned)(SESSION_NO_TOUCH | SESSION_LIMITED)) == 0 &&
            !(modes & (SERVER_PAUSED | SERVER_USERS | SERVER_BUSY | more_modes));
+}
+
+/* Returns true if no mode of the session or the server changes how requests are executed or answered. */
+static inline bool queue_is_plain(const struct exec *x, unsigned more_modes)
+{
+    return !(x->session->modes & SESSION_LIMITED) && queue_is_plain_if_permitted(x, more_modes);
 }
 
 /* Returns true if the request must not wait for an event at another node any longer, because of its timeout,

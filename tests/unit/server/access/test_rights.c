@@ -154,6 +154,18 @@ static void commands_and_categories_follow_their_order(void **state)
     assert_int_equal(ask(SELECT, "0", NULL, 0), ACCESS_NO_COMMAND);
 }
 
+static void only_a_star_behind_plain_bytes_means_a_prefix(void **state)
+{
+    (void)state;
+    assert_true(change("+@all ~a:* ~b?* ~[cd]* ~e\\* ~f*g* ~h"));
+    for (const char *const *key = (const char *[]){"a:", "a:1", "b1", "d", "e*", "f1g", "h", NULL}; *key;
+         key++)
+        assert_int_equal(ask(GET, "", *key, KEY_READ), ACCESS_GIVEN);
+    for (const char *const *key = (const char *[]){"", "a", "A:1", "b", "[cd]", "e", "e\\1", "f", "h1", NULL};
+         *key; key++)
+        assert_int_equal(ask(GET, "", *key, KEY_READ), ACCESS_NO_KEY);
+}
+
 static void keys_are_read_and_written_by_their_patterns(void **state)
 {
     (void)state;
@@ -269,6 +281,7 @@ int main(void)
         TEST(somebody_new_may_do_nothing),
         TEST(text_is_as_redis_writes_it),
         TEST(commands_and_categories_follow_their_order),
+        TEST(only_a_star_behind_plain_bytes_means_a_prefix),
         TEST(keys_are_read_and_written_by_their_patterns),
         TEST(one_selector_must_let_all_of_it_through),
         TEST(channels_match_and_patterns_are_compared),
