@@ -66,7 +66,7 @@ static inline size_t all_held(const struct conn *c, size_t *blobs)
     *blobs = request + reply;
     replies += c->withheld != NULL ? withheld_bytes(c) : 0;
     return (c->tls != NULL ? tls_holds(c->tls) : 0) + c->rest_len + request + replies + reply +
-           c->session.misses_bytes + c->session.asks_bytes +
+           c->socket.bytes + c->session.misses_bytes + c->session.asks_bytes +
            (c->session.holding != 0 ? parts_hold(&c->session, blobs) : 0);
 }
 
@@ -114,6 +114,10 @@ void conn_account(struct conn *c)
     bool lets_go;
     size_t blob, owned = all_held(c, &blob), client_memory;
 
+    if (atomic_load_explicit(&c->session.bytes_out, memory_order_relaxed) - c->socket.sent >=
+            SOCKET_CHECK_BYTES &&
+        c->socket.check_ms == 0)
+        socket_memory_watch(c);
     if (owned == 0 && c->client_memory.class == 0 && c->begun_ms == 0)
         return; /* uses no memory, which is the usual case */
     client_memory = conn_is_spared(c) ? owned != 0 : owned + all_values_held(c);
