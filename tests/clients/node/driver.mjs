@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 
 const AVOID_MS = 10000; // how long a memcached client avoids a server that has failed
-const FAILOVER_MS = 2000; // a new client is of no use earlier
+const FAILOVER_MS = 1750; // a new client is of no use earlier
 const [, , library, mode, timeoutMs, ...addresses] = process.argv;
 const timeout = Number(timeoutMs);
 const nodes = addresses.map((address) => address.split(':')).map(([host, port]) => ({ host, port: Number(port) }));
@@ -57,12 +57,17 @@ async function ioredis() {
 async function nodeRedis() {
   const { createClient, createCluster, createSentinel } = await import('redis');
   const socket = { reconnectStrategy: soon };
+  if (mode === 'cluster') {
+    // The timeout makes it leave a frozen node, and the pings keep idle connections from timing out.
+    return createCluster({
+      rootNodes: nodes.map((node) => ({ socket: node })),
+      defaults: { socket: { ...socket, socketTimeout: timeout, connectTimeout: timeout }, pingInterval: timeout / 2 },
+      topologyRefreshOnReconnectionAttemptStrategy: 100,
+    }).on('error', ignore).connect();
+  }
   const open = {
     plain: () => createClient({ socket: { ...nodes[0], ...socket } }),
     sentinel: () => createSentinel({ name: 'mymaster', sentinelRootNodes: [...nodes] }),
-    cluster: () => createCluster({
-      rootNodes: nodes.map((node) => ({ socket: node })), defaults: { socket }, topologyRefreshOnReconnectionAttemptStrategy: 100,
-    }),
   }[mode];
   return withDeadline(FAILOVER_MS, () => {
     const client = open().on('error', ignore);
