@@ -196,7 +196,7 @@ Field | Meaning
 `store_memory` | The memory of the store: `store_segments`, `store_index`, `store_policy` and `store_blobs` (large values)
 `used_memory_heap` | The memory of connections and buffers. `maxmemory` limits the sum of this and `store_memory`
 `store_live` | The size of all items. Eviction begins at `store_capacity`
-`client_memory` | Buffers and unread replies of clients, at most `client_memory_max`
+`client_memory` | Buffers and unread replies of clients, also in their sockets, at most `client_memory_max`
 `hung_up_clients` | Clients that have disconnected while a request still waits
 `kept_keys`, `kept_bytes` | Kept keys and their memory, at most `kept_bytes_max`. Both include replicas, whose number is `kept_replica_keys`
 `kept_refused` | Writes that `keep-memory` has refused

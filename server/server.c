@@ -192,6 +192,29 @@ static void fit_maxmemory(struct options *o)
     o->maxmemory = most;
 }
 
+/* A busy thread needs up to a megabyte for its buffers, and the items get that much less. */
+static unsigned fit_threads(const struct options *o)
+{
+    enum { MEMORY_FOR_THREAD = 16 << 20, TOO_LITTLE_FOR_THREAD = 4 << 20 };
+    uint64_t memory = server_memory_limit(o),
+             fit = memory > MEMORY_FOR_THREAD ? memory / MEMORY_FOR_THREAD : 1;
+    unsigned cores;
+
+    if (o->threads > 0) {
+        if ((uint64_t)o->threads - 1 > memory / TOO_LITTLE_FOR_THREAD)
+            log_event(LOG_LEVEL_WARNING, "threads_too_many",
+                      "threads=%d maxmemory=%llu: each thread needs up to 1 MB, so fewer keys fit. Lower "
+                      "threads, or raise maxmemory",
+                      o->threads, (unsigned long long)memory);
+        return (unsigned)o->threads;
+    }
+    if ((cores = machine_cores("")) <= fit)
+        return cores;
+    log_event(LOG_LEVEL_NOTICE, "threads_lowered", "from=%u to=%u: one thread for each 16 MB of maxmemory",
+              cores, (unsigned)fit);
+    return (unsigned)fit;
+}
+
 static void make_run_id(char run_id[41])
 {
     uint8_t rng[20];
@@ -315,11 +338,12 @@ static bool open_pubsub(struct server *server)
 
 static bool build(struct server *server, char *err, size_t err_len)
 {
-    unsigned workers = server->options.threads > 0 ? (unsigned)server->options.threads : machine_cores("");
+    unsigned workers;
 
     snprintf(err, err_len, "out of memory or file descriptors");
-    fit_maxclients(&server->options, workers);
     fit_maxmemory(&server->options);
+    workers = fit_threads(&server->options);
+    fit_maxclients(&server->options, workers);
     for (unsigned i = 0; i < STORE_DATABASES_MAX; i++)
         atomic_init(&server->databases[i], (uint8_t)i);
     return users_open(server, err, err_len) && open_memcache(server, err, err_len) &&

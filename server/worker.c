@@ -266,6 +266,7 @@ static void close_overdue(struct worker *w)
             continue;
         }
         counter_add(&w->counters, client_request_timeout_closed, !conn_is_link(c));
+        socket_memory_discard(c);
         if (conn_is_link(c))
             conn_log_stalled_link(c);
         else if (worker_may_log(w))
@@ -329,6 +330,7 @@ static void worker_tick(struct worker *w)
         close_overdue(w);
         batch_trim(w->batch);
     }
+    socket_memory_tick(w);
     moving_tick(w);
     sentinel_tick(w);
     move_tick(w);

@@ -71,6 +71,7 @@ struct overload {
     _Atomic int64_t buffers; /* bytes in the buffers of all connections */
     _Atomic int64_t blobs;   /* the part of `buffers` that is in blobs */
     _Atomic int64_t links;   /* the part of `buffers` that belongs to links of other nodes */
+    _Atomic int64_t sockets; /* the part of `buffers` that is in the kernel; net/socket_memory.h */
     /* Bytes of values that left the store while a reply still needs them; updated by overload_measure(). */
     _Atomic uint64_t strays;
 };
@@ -219,7 +220,8 @@ struct server {
     _Atomic uint64_t memory_peak;
     /* Resident memory outside the store, for example connections and buffers; measured by worker 0. */
     _Atomic uint64_t heap_bytes;
-    _Atomic uint64_t other_bytes; /* the memory outside the store, as last reported to the store */
+    _Atomic uint64_t other_bytes;   /* the memory outside the store, as last reported to the store */
+    _Atomic uint64_t touched_bytes; /* of the workers' buffers; see memory_use_buffer() */
     /* Bytes that are about to become values in the store; see memory_becomes_value(). */
     _Atomic uint64_t becoming_values;
     int64_t next_tick_ms; /* when worker 0 calls server_tick() again */
@@ -293,7 +295,8 @@ struct worker {
     uint8_t *input;      /* the input buffer of WORKER_INPUT_BYTES, shared by all connections */
     /* The shared buffer for data that is read in advance, LOOP_GROUP * WORKER_STAGE_BYTES. */
     uint8_t *stage;
-    struct out out; /* the shared buffer for replies */
+    uint32_t stage_used[LOOP_GROUP]; /* for each connection's part of it; see memory_use_buffer() */
+    struct out out;                  /* the shared buffer for replies */
     /* net/group_io.h; NULL: each connection reads and sends with its own system calls. */
     struct group_io *group_io;
     struct conn *conns;   /* all connections of this worker */
@@ -301,7 +304,8 @@ struct worker {
     struct conn *shaking; /* connections whose TLS handshake can continue; net/handshakes.h */
     /* Connections that got data outside their own turn, which must still be sent. */
     struct conn *touched;
-    struct conn *holding; /* connections with replies that must not be sent yet; net/withheld.h */
+    struct conn *holding;   /* connections with replies that must not be sent yet; net/withheld.h */
+    struct conn *unchecked; /* connections whose sockets may hold replies; net/socket_memory.h */
     /* Clients that may get messages without a request, by client id; push/push.h */
     struct push *pushes;
     struct push *left; /* of closed connections whose subscriptions are not cancelled yet */

@@ -116,6 +116,7 @@ static void leave_worker(struct conn *c)
     withheld_drop(c);
     request_ends(w, &c->session, ENDS_CLOSED);
     client_memory_set(&w->memories, &c->client_memory, 0);
+    socket_memory_forget(c);
     if (c->owned > 0)
         overload_add(c, -(int64_t)c->owned, -(int64_t)c->owned_blob);
     if (c->is_request) {

@@ -17,6 +17,7 @@
 #include "server/core/out.h"
 #include "server/core/session.h"
 #include "server/net/backlog.h"
+#include "server/net/socket_memory.h"
 
 struct worker;
 struct address_count;
@@ -57,6 +58,7 @@ struct conn {
     bool lingering;
     struct client_memory client_memory;
     struct backlog backlog;
+    struct socket_memory socket;
     size_t owned, owned_blob; /* bytes of buffers at the last conn_account(); the part of them in `big` */
     /* When the unfinished request began, or was last seen to make progress, in ticks; 0: there is none. And
      * what session.bytes_in was then. */

@@ -72,6 +72,7 @@ static void check_socket(const struct conn *c)
     CHECK(!c->lingering || (c->finishing && out_pending(&c->pending) == 0));
     CHECK(!(c->paused && (c->listens_to & LOOP_READ)) || c->lingering || c->asked_all);
     CHECK(c->inbound == NULL || c->peer == NULL);
+    CHECK(c->socket.bytes == 0 || c->socket.check_ms != 0); /* or they would count for ever */
 }
 
 void conn_check(const struct conn *c)

@@ -7,6 +7,7 @@
 
 #include "server/core/state.h"
 #include "server/net/conn.h"
+#include "server/net/memory.h"
 #include "server/net/sending.h"
 #include "server/net/turn.h"
 #include "server/net/uring.h"
@@ -40,6 +41,7 @@ struct group_io {
     bool open;       /* replies may wait for those of other connections */
     uint8_t *copies; /* of the replies */
     size_t copied;   /* bytes */
+    uint32_t used;   /* of `copies`; see memory_use_buffer() */
     /* The first `lent` buffers contain replies that wait. The others are free */
     struct {
         uint8_t *data;
@@ -111,6 +113,7 @@ static const uint8_t *take_reply(struct group_io *io, struct out *out)
     if (!is_lent(out)) {
         data = memcpy(io->copies + io->copied, data, out->len);
         io->copied += out->len;
+        memory_use_buffer(io->worker->server, &io->used, io->copied);
         return data;
     }
     out->data = io->buffers[io->lent].data;

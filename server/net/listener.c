@@ -64,27 +64,38 @@ static void deal(struct listener *l, struct conn *c)
         worker_adopt(l->server->workers[l->next_worker++ % l->server->workers_len], c);
 }
 
-static void describe(const struct sockaddr_storage *from, char *text, size_t len)
+/* With inet_ntop() and snprintf(), two such addresses would need half of the instructions of a connection. */
+static void describe_ipv4(const struct sockaddr_in *in, char text[ADDRESS_MAX])
+{
+    const uint8_t *ip = (const uint8_t *)&in->sin_addr;
+    uint8_t *to = (uint8_t *)text;
+
+    for (unsigned i = 0; i < 4; i++) {
+        to += u64_to_text(to, ip[i]);
+        *to++ = i < 3 ? '.' : ':';
+    }
+    to[u64_to_text(to, ntohs(in->sin_port))] = '\0';
+}
+
+static void describe(const struct sockaddr_storage *from, char text[ADDRESS_MAX])
 {
     char ip[INET6_ADDRSTRLEN] = "?";
 
     if (from->ss_family == AF_INET) {
-        const struct sockaddr_in *in = (const struct sockaddr_in *)from;
-        inet_ntop(AF_INET, &in->sin_addr, ip, sizeof ip);
-        snprintf(text, len, "%s:%u", ip, ntohs(in->sin_port));
+        describe_ipv4((const struct sockaddr_in *)from, text);
     } else if (from->ss_family == AF_INET6) {
         const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)from;
         inet_ntop(AF_INET6, &in6->sin6_addr, ip, sizeof ip);
-        snprintf(text, len, "[%s]:%u", ip, ntohs(in6->sin6_port));
+        snprintf(text, ADDRESS_MAX, "[%s]:%u", ip, ntohs(in6->sin6_port));
     } else {
-        snprintf(text, len, "?:0");
+        snprintf(text, ADDRESS_MAX, "?:0");
     }
 }
 
 static void addresses(const struct listener *l, int fd, const struct sockaddr_storage *peer,
                       char remote[ADDRESS_MAX], char local[ADDRESS_MAX])
 {
-    struct sockaddr_storage own = {0};
+    struct sockaddr_storage own = l->own;
     socklen_t len = sizeof own;
 
     if (l->family == AF_UNIX) {
@@ -92,9 +103,10 @@ static void addresses(const struct listener *l, int fd, const struct sockaddr_st
         snprintf(local, ADDRESS_MAX, "%s:0", l->path);
         return;
     }
-    getsockname(fd, (struct sockaddr *)&own, &len);
-    describe(peer, remote, ADDRESS_MAX);
-    describe(&own, local, ADDRESS_MAX);
+    if (own.ss_family == AF_UNSPEC)
+        getsockname(fd, (struct sockaddr *)&own, &len);
+    describe(peer, remote);
+    describe(&own, local);
 }
 
 /* Why a connection is refused, in the words of each protocol. */
@@ -361,7 +373,7 @@ void listeners_look(struct server *server)
             getsockname(l->fd, (struct sockaddr *)&own, &len) != 0 || address_is_local(&own) ||
             (l->dialect == DIALECT_MEMCACHE && server->memcache_auth != NULL))
             continue;
-        describe(&own, address, sizeof address);
+        describe(&own, address);
         log_event(LOG_LEVEL_WARNING, "open_to_all",
                   "addr=%s protocol=%s: protected-mode is off and there is no password, so everybody who can "
                   "reach this port may do anything",

@@ -2,6 +2,8 @@
 #ifndef CORRAL_LISTENER_INSIDE_H
 #define CORRAL_LISTENER_INSIDE_H
 
+#include <sys/socket.h>
+
 #include "server/core/state.h"
 
 struct listener {
@@ -13,6 +15,7 @@ struct listener {
     bool only_tls;
     enum role role;
     int family;
+    struct sockaddr_storage own; /* where all its clients connect; AF_UNSPEC: it has several addresses */
     bool paused;
     int64_t resume_ms, next_log_ms;
     char *path;              /* of a Unix socket; its file is removed at the end */

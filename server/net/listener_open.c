@@ -11,6 +11,7 @@
 #include "server/base/log.h"
 #include "server/net/listener.h"
 #include "server/net/listener_inside.h"
+#include "server/net/socket_memory.h"
 #include "server/net/unix_socket.h"
 #include "server/options/announce.h"
 #include "server/options/bind.h"
@@ -112,6 +113,13 @@ static void explain_tcp(char *err, size_t err_len, const char *host, const struc
                  strerror(why));
 }
 
+static bool is_wildcard(const struct sockaddr_storage *at)
+{
+    if (at->ss_family == AF_INET)
+        return ((const struct sockaddr_in *)at)->sin_addr.s_addr == htonl(INADDR_ANY);
+    return IN6_IS_ADDR_UNSPECIFIED(&((const struct sockaddr_in6 *)at)->sin6_addr);
+}
+
 enum opened { OPENED, OPENED_NOT_HERE /* the machine does not have this address */, OPENED_FAILED };
 
 static enum opened open_tcp(struct server *server, const struct bind_address *a, const struct door *door,
@@ -129,10 +137,14 @@ static enum opened open_tcp(struct server *server, const struct bind_address *a,
         return why == EADDRNOTAVAIL || why == EAFNOSUPPORT ? OPENED_NOT_HERE : OPENED_FAILED;
     }
     apply_keepalive(fd, option_live(o, tcp_keepalive));
+    if (door->dialect != DIALECT_PEER)
+        set(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, SOCKET_UNSENT_MAX);
     if (!add_listener(server, fd, a->at.ss_family, door, NULL)) {
         snprintf(err, err_len, "out of memory");
         return OPENED_FAILED;
     }
+    if (!is_wildcard(&a->at))
+        server->listeners[server->listeners_len - 1]->own = bind_at_port(a, door->port);
     log_event(LOG_LEVEL_NOTICE, "listening", "addr=%s port=%d protocol=%s%s%s", a->text, door->port,
               listener_dialect(door->dialect), door->only_tls ? " tls=1" : "", roles[door->role]);
     return OPENED;

@@ -215,19 +215,35 @@ static struct {
     uint64_t untouched; /* the part of the active bytes that was never touched: items may use this memory */
 } at_start;
 
-/* At most this much is given to items. If a node needs all its tables one day, it uses this much more than
- * maxmemory. If more is untouched, options have asked for it, for example for shadows, and it will be used
- * soon. */
+/* At most this much of the tables is given to items. If a node needs all its tables one day, it uses this
+ * much more than maxmemory. If more is untouched, options have asked for it, for example for shadows, and it
+ * will be used soon. */
 enum { UNTOUCHED_MAX = 3 << 20 };
 
-/* These buffers count as used, because the first requests will touch them. Most requests are shorter than a
- * page, so each connection of a group counts with one page. */
+/* Returns the size of the buffers for which memory_use_buffer() is called. */
 static uint64_t buffers_of_workers(const struct server *server)
 {
-    enum { PAGE_BYTES = 4096 };
+    uint64_t bytes = 0;
 
-    return server->workers_len *
-           (uint64_t)(WORKER_INPUT_BYTES + LOOP_GROUP * PAGE_BYTES + GROUP_IO_COPIES_BYTES);
+    for (unsigned i = 0; i < server->workers_len; i++)
+        bytes += (uint64_t)LOOP_GROUP * WORKER_STAGE_BYTES +
+                 (server->workers[i]->group_io != NULL ? (uint64_t)GROUP_IO_COPIES_BYTES : 0);
+    return bytes;
+}
+
+void memory_use_more(struct server *server, uint32_t *used, size_t len)
+{
+    enum { PAGE_BYTES = 4096 };
+    uint32_t now = (uint32_t)(len + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
+
+    atomic_fetch_add_explicit(&server->touched_bytes, now - *used, memory_order_relaxed);
+    *used = now;
+}
+
+/* Returns the part of the heap that uses no memory so far. */
+static uint64_t still_untouched(const struct server *server)
+{
+    return minus(at_start.untouched, atomic_load_explicit(&server->touched_bytes, memory_order_relaxed));
 }
 
 void memory_measure_base(struct server *server)
@@ -241,10 +257,13 @@ void memory_measure_base(struct server *server)
     store_stats(server->store, &stats);
     at_start.resident = minus(heap.resident, heap_of_store(&stats));
     if (look_at_process(&resident, &of_files)) {
-        uint64_t needed = minus(resident, of_files + stats.memory_bytes) + buffers_of_workers(server);
+        /* The input buffers count as used, because one long pipeline fills them. */
+        uint64_t needed = minus(resident, of_files + stats.memory_bytes) +
+                          (uint64_t)server->workers_len * WORKER_INPUT_BYTES;
+        uint64_t most = UNTOUCHED_MAX + buffers_of_workers(server);
         uint64_t untouched = minus(minus(heap.active, heap_of_store(&stats)), needed);
 
-        at_start.untouched = untouched < UNTOUCHED_MAX ? untouched : UNTOUCHED_MAX;
+        at_start.untouched = untouched < most ? untouched : most;
         server->base_bytes = minus(resident, stats.memory_bytes);
     }
     memory_measure(server);
@@ -277,8 +296,8 @@ static uint64_t resident_rounding(const struct store_stats *stats, uint64_t othe
     static _Atomic uint64_t counted;
     uint64_t most = blob_bytes_rounding(), resident, of_files, unknown;
 
-    if (most > stats->blob_bytes / 4)
-        most = stats->blob_bytes / 4;
+    if (most > (stats->blob_bytes + stats->plain_copies_bytes) / 4)
+        most = (stats->blob_bytes + stats->plain_copies_bytes) / 4;
     if (most < MEMORY_TELL_BYTES || !look_at_process(&resident, &of_files))
         return 0;
     unknown = minus(resident, of_files + stats->memory_bytes + other);
@@ -296,8 +315,9 @@ void memory_measure(struct server *server)
 
     memory_heap(&heap);
     store_stats(server->store, &stats);
-    other = minus(heap.active, heap_of_store(&stats) + at_start.untouched);
+    other = minus(heap.active, heap_of_store(&stats) + still_untouched(server));
     other += resident_rounding(&stats, other);
+    other += (uint64_t)atomic_load_explicit(&server->overload.sockets, memory_order_relaxed);
     tell_store(server, minus(other, atomic_load_explicit(&server->becoming_values, memory_order_relaxed)));
     overload_measure(server, &stats);
     atomic_store_explicit(&server->heap_bytes,

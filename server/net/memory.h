@@ -38,6 +38,16 @@ static inline void memory_end_batch(struct worker *w)
         memory_on_stored(w);
 }
 
+/* A worker has buffers for the largest group of clients, but the kernel only allocates the pages that are
+ * written. So only these count. Call this when `len` bytes of such a buffer were written. *used remembers how
+ * much of it counts already, and is 0 at first. */
+void memory_use_more(struct server *server, uint32_t *used, size_t len);
+static inline void memory_use_buffer(struct server *server, uint32_t *used, size_t len)
+{
+    if (__builtin_expect(len > *used, 0))
+        memory_use_more(server, used, len);
+}
+
 /* Reports that a client's buffers have grown by so many bytes. The store learns this at once, because many
  * simultaneous uploads could otherwise exceed maxmemory between two measurements. */
 void memory_take(struct server *server, uint64_t bytes);

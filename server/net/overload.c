@@ -84,7 +84,8 @@ void overload_measure(struct server *server, const struct store_stats *stats)
 {
     struct overload *o = &server->overload;
     int64_t received = atomic_load_explicit(&o->blobs, memory_order_relaxed);
-    int64_t strays = (int64_t)blob_bytes_total() - (int64_t)stats->blob_bytes - received;
+    int64_t strays =
+        (int64_t)blob_bytes_total() - (int64_t)(stats->blob_bytes + stats->plain_copies_bytes) - received;
 
     atomic_store_explicit(&o->strays, strays > 0 ? (uint64_t)strays : 0, memory_order_relaxed);
     if (overload_is_on(server))
@@ -112,6 +113,7 @@ static void let_go(struct worker *w, struct conn *c)
         log_event(LOG_LEVEL_WARNING, "client_evicted",
                   "addr=%s held=%zu limit=%llu: maxmemory-clients; closed", c->session.address, conn_holds(c),
                   (unsigned long long)server_client_bytes_max(w->server));
+    socket_memory_discard(c);
     conn_close(c);
     /* Measure again at once. Otherwise the values of the closed client would still count, and all other
      * clients would be closed, too, until the next measurement. */

@@ -282,11 +282,14 @@ void turn_prepare(struct loop_source *source, enum loop_round round, unsigned nt
 
 void turn_read_ahead(struct conn *c, uint8_t *stage, ssize_t n)
 {
+    struct worker *w = c->worker;
+
     if (n <= 0)
         return; /* the connection's own turn will find out why */
+    memory_use_buffer(w->server, &w->stage_used[(size_t)(stage - w->stage) / WORKER_STAGE_BYTES], (size_t)n);
     c->staged = stage;
     c->staged_len = (size_t)n;
-    c->staged_hash = hooks.look_ahead(c->worker, &c->session, stage, (size_t)n);
+    c->staged_hash = hooks.look_ahead(w, &c->session, stage, (size_t)n);
 }
 
 /* Gets the next bytes, which continue the unfinished request. They were either read ahead, or are read from

@@ -187,3 +187,9 @@ struct slice packer_unpack(struct packer *p, const struct dictionary *d)
 {
     return packer_unpack_to(p, d, p->plain);
 }
+
+struct slice packer_hold(struct packer *p, struct slice plain)
+{
+    CHECK(plain.len <= sizeof p->plain);
+    return (struct slice){memcpy(p->plain, plain.data, plain.len), plain.len};
+}

@@ -58,6 +58,9 @@ struct slice packer_unpack(struct packer *packer, const struct dictionary *dicti
 /* The same, but the plain value is written to `to`, which has room for PACK_VALUE_MAX bytes. */
 struct slice packer_unpack_to(struct packer *packer, const struct dictionary *dictionary, uint8_t *to);
 
+/* Copies a plain value to the place where packer_unpack() puts its result. */
+struct slice packer_hold(struct packer *packer, struct slice plain);
+
 /* These may also read a value that a writer is changing. Then the result may be wrong. */
 static inline uint8_t packed_number(const uint8_t *packed)
 {

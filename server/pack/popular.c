@@ -8,7 +8,6 @@
 
 enum {
     PLACES = 256,
-    ROOM = 2000,          /* for the packed bytes and the plain value. Most cached values fit */
     COUNTERS = 4096,      /* number of reads, by hashes */
     READS = 8 * COUNTERS, /* after this number of values, all counters are halved */
 };
@@ -18,7 +17,7 @@ struct place {
     unsigned number;
     uint32_t packed_len; /* 0: empty */
     uint32_t plain_len;
-    uint8_t bytes[ROOM]; /* the plain value, then the packed one */
+    uint8_t bytes[POPULAR_BYTES_MAX]; /* the plain value, then the packed one */
 };
 
 struct popular {
@@ -88,7 +87,7 @@ void popular_offer(struct popular *p, struct slice plain)
 {
     struct place *place = &p->places[p->hash % PLACES];
 
-    if (plain.len + p->packed.len > ROOM ||
+    if (plain.len + p->packed.len > POPULAR_BYTES_MAX ||
         (place->packed_len != 0 && *counter(p, p->hash) <= *counter(p, place->hash)))
         return;
     place->hash = p->hash;

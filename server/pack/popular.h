@@ -7,6 +7,8 @@
 
 #include "protocol/bytes.h"
 
+enum { POPULAR_BYTES_MAX = 2000 }; /* of the packed bytes and the plain value. Most cached values fit */
+
 struct popular;
 struct popular *popular_new(void); /* returns NULL if there is not enough memory */
 void popular_free(struct popular **popular);

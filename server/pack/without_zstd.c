@@ -71,3 +71,9 @@ struct slice packer_unpack_to(struct packer *packer, const struct dictionary *di
     (void)packer, (void)dictionary, (void)to;
     CHECK_UNREACHABLE();
 }
+
+struct slice packer_hold(struct packer *packer, struct slice plain)
+{
+    (void)packer, (void)plain;
+    CHECK_UNREACHABLE();
+}

@@ -29,19 +29,37 @@ void store_prefetch_bucket(const struct store *store, uint64_t hash)
     shard_prefetch_bucket(shard_of(store, hash), hash);
 }
 
-/* Prefetches the item with the tag of this hash. Returns false if the bucket has none. */
-static inline bool prefetch_in(const struct shard *s, const struct bucket *b, uint64_t hash)
+enum { LINE = 64, HEAD_BYTES = 3 * LINE };
+
+/* Prefetches the beginning of the item with the tag of this hash, and returns it. Returns NULL if the bucket
+ * has none. */
+static inline const uint8_t *prefetch_in(const struct shard *s, const struct bucket *b, uint64_t hash)
 {
     uint32_t match = bucket_match(b, index_tag(hash)) & bucket_items_mask(b);
 
     if (match == 0)
-        return false;
+        return NULL;
     /* If there are several, the first one is nearly always the right one. */
     const uint8_t *item = segment_item(&s->log, racy_load32(&b->refs[__builtin_ctz(match)]));
     __builtin_prefetch(item);
-    __builtin_prefetch(item + 64);
-    __builtin_prefetch(item + 128);
-    return true;
+    __builtin_prefetch(item + LINE);
+    __builtin_prefetch(item + 2 * LINE);
+    return item;
+}
+
+/* Prefetches the rest of longer values, as far as the first-level cache has room for them. A writer may be
+ * changing the items, but prefetching a wrong address does no harm. */
+static void __attribute__((noinline)) prefetch_values(const uint8_t *const *items, unsigned count)
+{
+    enum { ALL_BYTES = 24 * 1024 };
+    uint32_t most = ALL_BYTES / count;
+
+    for (unsigned i = 0; i < count; i++) {
+        uint32_t len = word0_value_len(racy_load32(items[i])) + LINE;
+
+        for (uint32_t at = HEAD_BYTES; at < len && at < most; at += LINE)
+            __builtin_prefetch(items[i] + at);
+    }
 }
 
 void store_prefetch_item(const struct store *store, uint64_t hash)
@@ -62,7 +80,8 @@ void store_prefetch_items(const struct store *store, const struct key *first, si
         const struct bucket *bucket;
         uint64_t hash;
     } later[STORE_PREFETCH_MOST];
-    unsigned left = 0;
+    const uint8_t *items[STORE_PREFETCH_MOST];
+    unsigned left = 0, found = 0;
 
     CHECK(count <= STORE_PREFETCH_MOST);
     for (; count > 0; count--, first = (const struct key *)(const void *)((const uint8_t *)first + stride)) {
@@ -70,7 +89,13 @@ void store_prefetch_items(const struct store *store, const struct key *first, si
         const struct bucket *b =
             home_bucket(s, atomic_load_explicit(&s->index.shape, memory_order_relaxed), first->hash);
 
-        if (first->data == NULL || prefetch_in(s, b, first->hash) || (b = bucket_next(&s->index, b)) == NULL)
+        if (first->data == NULL)
+            continue;
+        if ((items[found] = prefetch_in(s, b, first->hash)) != NULL) {
+            found++;
+            continue;
+        }
+        if ((b = bucket_next(&s->index, b)) == NULL)
             continue;
         __builtin_prefetch(b);
         later[left].shard = s;
@@ -78,7 +103,10 @@ void store_prefetch_items(const struct store *store, const struct key *first, si
         later[left++].hash = first->hash;
     }
     for (unsigned i = 0; i < left; i++)
-        (void)prefetch_in(later[i].shard, later[i].bucket, later[i].hash);
+        found += (items[found] = prefetch_in(later[i].shard, later[i].bucket, later[i].hash)) != NULL;
+    /* The first request needs its item now anyway. The values of a batch are usually alike. */
+    if (found > 0 && word0_value_len(racy_load32(items[0])) > HEAD_BYTES)
+        prefetch_values(items, found);
 }
 
 /* An item that was found without a lock. It may turn out to be wrong. */
@@ -402,13 +430,13 @@ peek_at(struct store *store, struct store_local *local, const struct key *key, i
             return PEEK_HIT;
         if (word0_flags(shape_of_item->word0) & ITEM_PACKED) {
             bool is_hot = count_hit && bucket_hits(sight.bucket, sight.slot) == EVICT_HITS_MAX;
-            if (wants_value && !packing_unpack_seen(local, key, is_hot ? sight.ref : 0, peek))
+            if (wants_value && !packing_unpack_seen(local, key, is_hot ? sight.ref : 0, count_hit, peek))
                 continue;
             if (!wants_value) {
                 peek->len = packed_length(peek->value);
                 peek->value = NULL;
             }
-            return PEEK_HIT;
+            return peek->blob != NULL ? PEEK_BLOB : PEEK_HIT;
         }
         if (!wants_value) {
             struct item_blob b;

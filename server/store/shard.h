@@ -119,6 +119,7 @@ struct shard_packing {
     /* These two unpack for edits and scans. They exist if a value may be packed. */
     struct shared_packer *shared;
     uint8_t *plain;
+    struct plain_copies *copies; /* for readers, with a lock of their own. They exist like `plain` */
     _Atomic(struct dictionary *) *dictionaries; /* those of the store, by their numbers */
     /* the plain value of the item that is being edited. NULL: it was not unpacked yet */
     struct slice value;

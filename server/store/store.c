@@ -758,6 +758,7 @@ void store_stats(struct store *store, struct store_stats *out)
     for (const struct segment_pool *pool = store->pools; pool < store->pools + store->pools_len; pool++)
         out->segment_bytes += ((uint64_t)pool->taken + pool->warm_count) * pool->segment_bytes;
     out->memory_bytes = out->segment_bytes + out->index_bytes + out->policy_bytes + out->blob_bytes;
+    out->plain_copies_bytes = atomic_load_explicit(&store->training.copies_bytes, memory_order_relaxed);
     out->dictionary_bytes = atomic_load_explicit(&store->training.bytes, memory_order_relaxed);
 }
 

@@ -739,7 +739,8 @@ struct store_stats {
     uint64_t pack_backlog_bytes; /* of the segments with items that wait for packing */
     uint64_t thawed;             /* values that were made plain again, see repack.h */
     uint64_t dictionary_bytes;
-    uint64_t relocated; /* items that were copied by compaction or by the policy */
+    uint64_t plain_copies_bytes; /* see packing/plain_copies.h */
+    uint64_t relocated;          /* items that were copied by compaction or by the policy */
     uint64_t segments_compacted;
     uint64_t put_refused;
     uint64_t flushes;

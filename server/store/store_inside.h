@@ -46,6 +46,7 @@ struct training {
     _Atomic(struct dictionary *) dictionaries[PACK_NUMBERS]; /* by their numbers */
     _Atomic uint64_t bytes;                                  /* memory that they use */
     _Atomic uint64_t freed;                                  /* how many dictionaries were freed */
+    _Atomic uint64_t copies_bytes;                           /* of all plain_copies */
     _Atomic bool is_early;                                   /* see store_pack_early() */
     /* protects the following fields. A thread that needs a shard, too, takes this lock first */
     pthread_mutex_t lock;

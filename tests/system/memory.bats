@@ -24,6 +24,24 @@ fill()
     grep -q 'warning event=maxmemory_tiny maxmemory=12:' "$LOG"
 }
 
+@test "a small node starts few threads by itself, and many threads cost only the memory that they use" {
+    start_node --maxmemory 31mb --threads 0
+    grep -q 'event=ready .* workers=1 ' "$LOG"
+    is "" sed -n /threads_too_many/p "$LOG"
+    stop_node
+    start_node --maxmemory 24mb --threads 24 --pack no
+    grep -q 'warning event=threads_too_many threads=24 ' "$LOG"
+    fill 24000 >/dev/null
+    # With one thread, about 21,000 fit.
+    [ "$(cli DBSIZE)" -gt 10000 ]
+}
+
+@test "replies in the sockets of clients that do not read are limited, and count as memory of these clients" {
+    needs python3
+    start_node --maxmemory-clients 0
+    python3 -B "$BATS_TEST_DIRNAME/memory/unread.py" "$PORT"
+}
+
 # The process may take up to 40 MB more than maxmemory.
 rss_within()
 {

@@ -43,6 +43,36 @@ fill_slowly()
 
 has_packed() { [ "$(info packed_items)" -ge "$1" ]; }
 
+# read_pages [corral-load options]: uses 400 pages of 40 KB, and checks those that it reads.
+read_pages()
+{
+    load_with --values html --value-size 40000 --keys 400 --connections 4 --verify --ratio 1:0 --requests 1000 "$@"
+}
+
+has_plain_copies() { read_pages && [ "$(info packed_plain_copies_bytes)" -gt 100000 ]; }
+
+@test "hot large values get plain copies, which need a part of the saved memory and are never outdated" {
+    start_node --pack yes --threads 2
+    read_pages --preload >/dev/null
+    eventually has_packed 400
+    eventually has_plain_copies
+    [ "$(info packed_plain_copies_bytes)" -lt $(($(info packed_saved_bytes) / 4)) ]
+    eventually is 0 info client_memory
+
+    page=$(cli GET "$(cli RANDOMKEY)")
+    # Only the longer one is sent without being copied.
+    for version in 38000 9000; do
+        is OK cli SET hot "$version${page:0:version}"
+        eventually has_packed 401
+        for _ in {1..20}; do echo GET hot; done >"$BATS_TEST_TMPDIR/reads"
+        [ "$(cli <"$BATS_TEST_TMPDIR/reads" | grep -cF -- "$version${page%%$'\n'*}")" -eq 20 ]
+    done
+    # Without eviction, copies would take the room of keys.
+    is OK cli CONFIG SET maxmemory-policy noeviction
+    eventually is 0 info packed_plain_copies_bytes
+    read_pages >/dev/null
+}
+
 @test "existing and new values are packed, and all commands see the plain values" {
     start_node
     fill 0 8000

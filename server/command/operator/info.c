@@ -280,6 +280,7 @@ static void info_memory(struct info *info)
     number(info, "packed_bytes", s->packed_bytes);
     number(info, "packed_saved_bytes", s->packed_plain_bytes - s->packed_bytes);
     number(info, "packed_dictionaries_bytes", s->dictionary_bytes);
+    number(info, "packed_plain_copies_bytes", s->plain_copies_bytes);
     number(info, "packed_backlog_bytes", s->pack_backlog_bytes);
     number(info, "packed_thawed_items", s->thawed);
     number(info, "allocator_allocated", heap.allocated);

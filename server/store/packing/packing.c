@@ -7,6 +7,7 @@
 #include "server/collection/collection.h"
 #include "server/pack/popular.h"
 #include "server/store/edit_inside.h"
+#include "server/store/packing/plain_copies.h"
 
 /* ---- values that never become smaller ---- */
 
@@ -180,9 +181,8 @@ struct slice packing_unpack(struct shard *s, struct slice packed)
 
 /* ---- reading without the lock ---- */
 
-/* Returns the value that was copied last, if the worker keeps its plain bytes. The dictionary of this value
- * exists, and each earlier one with the same number was counted in `freed` before. */
-static struct slice find_popular(struct store *store, struct store_local *local, unsigned number)
+/* Returns the value that was copied last, if the worker keeps its plain bytes. */
+static struct slice find_popular(struct store_local *local, unsigned number, uint64_t era)
 {
     enum { MANY = 10000 }; /* a worker that unpacks fewer values needs no copies */
 
@@ -190,8 +190,24 @@ static struct slice find_popular(struct store *store, struct store_local *local,
         if (++local->unpacked < MANY || (local->popular = popular_new()) == NULL)
             return (struct slice){NULL, 0};
     }
-    return popular_find(local->popular, number, packer_taken(local->packer),
-                        atomic_load_explicit(&store->training.freed, memory_order_relaxed));
+    return popular_find(local->popular, number, packer_taken(local->packer), era);
+}
+
+/* The same for a large value. If there is no copy, *is_wanted says whether to make one. */
+static struct slice find_copy(struct store_local *local, const struct packed_value *packed,
+                              struct blob **blob, bool *is_wanted)
+{
+    enum { PINNED_LEAST = 32 * 1024 }; /* shorter replies are copied faster than they are sent from a blob */
+    struct plain_copy copy =
+        plain_copies_find(shard_of(local->store, packed->key_hash)->packing.copies, packed, is_wanted);
+
+    if (copy.blob != NULL && (blob == NULL || copy.value.len < PINNED_LEAST)) {
+        copy.value = packer_hold(local->packer, copy.value);
+        blob_unpin(&copy.blob);
+    } else if (copy.blob != NULL) {
+        *blob = copy.blob;
+    }
+    return copy.value;
 }
 
 /* Chooses a sample of the reads. So the more often a value is read, the sooner it is made plain. */
@@ -205,22 +221,31 @@ static void choose_to_thaw(struct repacking *r, uint64_t hash, item_ref ref)
     r->chosen[r->chosen_len++].ref = ref;
 }
 
-bool __attribute__((noinline))
-packing_unpack_seen(struct store_local *local, const struct key *key, item_ref hot, struct store_peek *peek)
+bool __attribute__((noinline)) packing_unpack_seen(struct store_local *local, const struct key *key,
+                                                   item_ref hot, bool may_pin, struct store_peek *peek)
 {
     struct store *store = local->store;
+    struct packed_value packed = {.key_hash = key->hash};
     struct slice value;
     unsigned number;
-    bool ok;
+    uint64_t era;
+    bool ok, is_large, is_wanted = false;
 
     /* If a writer has reused the place of the item, its flags may be wrong, and there may be no packer at
      * all. */
     if (!store_peek_ok(peek))
         return false;
     number = packer_take(local->packer, peek->value, peek->len);
+    is_large = peek->len >= PACK_HEADER && peek->len + packed_length(peek->value) > POPULAR_BYTES_MAX;
+    /* If the item still exists after this, so does its dictionary, and each earlier one with the same number
+     * is counted here. */
+    era = atomic_load_explicit(&store->training.freed, memory_order_acquire);
     if (!store_peek_ok(peek))
         return false;
-    value = find_popular(store, local, number);
+    packed.dictionary = era * PACK_NUMBERS + number;
+    packed.bytes = packer_taken(local->packer);
+    value = is_large ? find_copy(local, &packed, may_pin ? &peek->blob : NULL, &is_wanted)
+                     : find_popular(local, number, era);
     if (value.len != 0) {
         peek->value = value.data;
         peek->len = (uint32_t)value.len;
@@ -240,7 +265,9 @@ packing_unpack_seen(struct store_local *local, const struct key *key, item_ref h
             choose_to_thaw(&local->repacking, key->hash, hot);
         peek->value = value.data;
         peek->len = (uint32_t)value.len;
-        if (local->popular != NULL)
+        if (is_wanted)
+            plain_copies_add(shard_of(store, key->hash)->packing.copies, &packed, value);
+        else if (!is_large && local->popular != NULL)
             popular_offer(local->popular, value);
     }
     atomic_store_explicit(&local->unpacks_with, 0, memory_order_release);

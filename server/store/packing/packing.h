@@ -62,8 +62,8 @@ struct slice packing_unpack(struct shard *s, struct slice packed);
 
 /* Unpacks a value that was found without a lock. `peek` describes it as it is stored. `hot` is its item if
  * this has many hits, otherwise 0. Returns false if a writer has changed the item. Then the reader has to
- * search again. */
-bool packing_unpack_seen(struct store_local *local, const struct key *key, item_ref hot,
+ * search again. With `may_pin`, the value may be in a blob afterwards: then peek->blob is set. */
+bool packing_unpack_seen(struct store_local *local, const struct key *key, item_ref hot, bool may_pin,
                          struct store_peek *peek);
 
 void packing_count_item(struct shard *s, struct slice packed, int sign);

@@ -8,6 +8,7 @@
 #include "server/store/prefix_sizes.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/packing/packing.h"
+#include "server/store/packing/plain_copies.h"
 #include "server/store/packing/repack.h"
 
 enum {
@@ -102,7 +103,8 @@ static bool make_packers(struct store *store)
         struct shard_packing *p = &store->shards[i].packing;
 
         p->shared = &store->training.shared[i % shared_len(store)];
-        if (p->plain == NULL && (p->plain = malloc(PACK_VALUE_MAX)) == NULL)
+        if ((p->plain == NULL && (p->plain = malloc(PACK_VALUE_MAX)) == NULL) ||
+            (p->copies == NULL && (p->copies = plain_copies_new(&store->training.copies_bytes)) == NULL))
             return false;
     }
     return store->training.has_packers = true;
@@ -202,6 +204,40 @@ static bool tidy(struct store *store, struct trainer *t)
     }
     atomic_store_explicit(&store->training.bytes, bytes, memory_order_relaxed);
     return others;
+}
+
+/* ---- plain copies ---- */
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* The store evicts items for the copies. So they get only a part of the memory that items which are never
+ * evicted cannot claim, and of what packing saves. If memory is left over, they may use more. */
+static size_t limit_of_copies(struct store *store, struct shard *s)
+{
+    enum { PART = 7, PART_IF_ROOM = 4 };
+    uint64_t memory = atomic_load_explicit(&store->memory_max, memory_order_relaxed), saved, spare, most;
+    uint64_t kept = store_may_be_full(store) ? store_keep_max(store) : 0;
+    uint64_t evictable = memory > kept ? (memory - kept) / store->shards_len : 0;
+    uint64_t copies =
+        atomic_load_explicit(&store->training.copies_bytes, memory_order_relaxed) / store->shards_len;
+    LOCKED(&s->lock);
+
+    if (s->scope != EVICT_ALLKEYS)
+        return 0;
+    saved = s->packing.plain_bytes - s->packing.packed_bytes;
+    spare = (s->capacity > s->weight ? s->capacity - s->weight : 0) + copies;
+    most = smaller(evictable, saved);
+    return spare / 2 > most / PART ? smaller(spare / 2, most / PART_IF_ROOM) : most / PART;
+}
+
+/* The caller holds the lock. */
+static void tend_copies(struct store *store)
+{
+    for (uint32_t i = 0; i < store->shards_len && store->training.has_packers; i++)
+        plain_copies_round(store->shards[i].packing.copies, limit_of_copies(store, &store->shards[i]));
 }
 
 /* ---- samples ---- */
@@ -408,6 +444,7 @@ static bool prepare(struct store *store, struct trainer *t, const struct load *l
     bool is_time = t->current.common != NULL || store->training.is_early || load->keep_is_short ||
                    load->weight > load->capacity / 100 * NEARLY_FULL;
 
+    tend_copies(store);
     /* Until all values are packed with the current dictionaries, these are not replaced. */
     ready = !tidy(store, t) && (mode == PACK_ALWAYS || (mode == PACK_WHEN_FULL && is_time));
     if (mode != PACK_NEVER && t->current.common != NULL)
@@ -553,6 +590,8 @@ void training_destroy(struct store *store)
     for (uint32_t i = 0; store->training.shared != NULL && i < shared_len(store); i++)
         packer_free(&store->training.shared[i].packer);
     free(store->training.shared);
+    for (uint32_t i = 0; i < store->shards_len; i++)
+        plain_copies_free(&store->shards[i].packing.copies);
     pthread_mutex_destroy(&store->training.lock);
 }
 

@@ -16,7 +16,9 @@
 
 #include "server/pack/pack.h"
 #include "server/store/item.h"
+#include "server/store/packing/plain_copies.h"
 #include "server/store/packing/repack.h"
+#include "server/store/store_inside.h"
 
 enum { KEYS = 4000, VALUE_MAX = 70000, MIB = 1 << 20 };
 
@@ -525,6 +527,15 @@ static void pages_are_packed_and_thawed(void **state)
     assert_int_equal(stats_of(r).packed, 10001);
     assert_in_range(stats_of(r).blob_bytes, sizeof page, sizeof page * 3 / 2);
     store_check(r->store);
+    /* A page with a plain copy is cheap to read, so it stays packed. */
+    for (unsigned i = 0; i < 10; i++) {
+        store_thaw(r->local, r->now, i >= 2);
+        assert_value(r, "page:longest", longest);
+    }
+    assert_int_equal(stats_of(r).packed, 10001);
+    assert_in_range(stats_of(r).plain_copies_bytes, longest.len, 2 * longest.len);
+    for (uint32_t i = 0; i < r->store->shards_len; i++)
+        plain_copies_round(r->store->shards[i].packing.copies, 0);
     for (unsigned i = 0; i < 10; i++) {
         store_thaw(r->local, r->now, true);
         assert_value(r, "page:longest", longest);

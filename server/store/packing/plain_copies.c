@@ -1,0 +1,223 @@
+#include "server/store/packing/plain_copies.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <utlist.h>
+
+#include "server/base/check.h"
+#include "server/base/lock.h"
+#include "server/filter/sketch.h"
+
+enum {
+    COPIES_MOST = 4096, /* values further down the ranking get few reads */
+    READS_LEAST = 2,    /* many values are read only once */
+    DROPS_AT_ONCE = 32, /* then readers get the lock */
+};
+
+struct entry {
+    struct plain_copy copy; /* its blob has the plain value, then the packed one */
+    uint64_t key_hash, dictionary;
+    uint32_t read_in; /* the round of its last read */
+    struct entry *in_bucket, *next, *prev;
+};
+
+struct plain_copies {
+    pthread_mutex_t lock;
+    size_t limit, bytes, len;
+    _Atomic uint64_t *total;
+    uint32_t round;
+    struct entry *by_age; /* begins with the one whose last read is oldest */
+    /* These two exist once a large value was read. */
+    struct entry **buckets;
+    struct sketch *reads;
+};
+
+static size_t bytes_of(const struct blob *blob)
+{
+    return sizeof *blob + blob->capacity;
+}
+
+static struct slice packed_of(struct plain_copy copy)
+{
+    return (struct slice){copy.value.data + copy.value.len, copy.blob->capacity - copy.value.len};
+}
+
+/* ---- the set, with its lock ---- */
+
+/* Returns the link to the entry of this key, or the end of its bucket. */
+static struct entry **link_to(struct plain_copies *c, uint64_t key_hash)
+{
+    struct entry **at = &c->buckets[key_hash % COPIES_MOST];
+
+    while (*at != NULL && (*at)->key_hash != key_hash)
+        at = &(*at)->in_bucket;
+    return at;
+}
+
+static void drop(struct plain_copies *c, struct entry *e)
+{
+    struct entry **at = link_to(c, e->key_hash);
+    size_t bytes = bytes_of(e->copy.blob);
+
+    CHECK(*at == e && c->bytes >= bytes);
+    *at = e->in_bucket;
+    DL_DELETE(c->by_age, e);
+    c->bytes -= bytes;
+    c->len--;
+    blob_unpin(&e->copy.blob);
+    atomic_fetch_sub_explicit(c->total, bytes, memory_order_relaxed);
+    free(e);
+}
+
+static bool has_tables(struct plain_copies *c)
+{
+    if (c->buckets == NULL)
+        c->buckets = calloc(COPIES_MOST, sizeof *c->buckets);
+    if (c->reads == NULL)
+        c->reads = sketch_new(COPIES_MOST);
+    return c->buckets != NULL && c->reads != NULL;
+}
+
+/* The high bits of a key's hash choose the shard, so they are the same for all keys here. */
+static uint64_t mixed(uint64_t key_hash)
+{
+    return key_hash * UINT64_C(0x9e3779b97f4a7c15);
+}
+
+static bool has_room(const struct plain_copies *c, size_t bytes)
+{
+    return c->len < COPIES_MOST && c->bytes + bytes <= c->limit;
+}
+
+static bool deserves_copy(const struct plain_copies *c, uint64_t key_hash)
+{
+    enum { LARGEST = 128 * 1024 };
+    unsigned reads = sketch_count(c->reads, mixed(key_hash));
+
+    return reads >= READS_LEAST && (c->by_age == NULL || has_room(c, LARGEST) ||
+                                    reads > sketch_count(c->reads, mixed(c->by_age->key_hash)));
+}
+
+/* Returns the pinned copy of this key, which may be of an older value. */
+static struct plain_copy pin(struct plain_copies *c, const struct packed_value *value, bool *is_wanted)
+{
+    static const struct plain_copy none;
+    struct entry *e;
+    LOCKED(&c->lock);
+
+    *is_wanted = false;
+    if (c->limit == 0 || !has_tables(c))
+        return none;
+    (void)sketch_add(c->reads, mixed(value->key_hash));
+    if ((e = *link_to(c, value->key_hash)) == NULL || e->dictionary != value->dictionary) {
+        *is_wanted = e != NULL || deserves_copy(c, value->key_hash);
+        return none;
+    }
+    e->read_in = c->round;
+    DL_DELETE(c->by_age, e);
+    DL_APPEND(c->by_age, e);
+    blob_pin(e->copy.blob);
+    return e->copy;
+}
+
+static bool insert(struct plain_copies *c, struct entry *e)
+{
+    size_t bytes = bytes_of(e->copy.blob);
+    LOCKED(&c->lock);
+
+    if (bytes > c->limit || !has_tables(c))
+        return false;
+    if (*link_to(c, e->key_hash) != NULL)
+        drop(c, *link_to(c, e->key_hash));
+    while (!has_room(c, bytes))
+        drop(c, c->by_age);
+    e->read_in = c->round;
+    *link_to(c, e->key_hash) = e;
+    DL_APPEND(c->by_age, e);
+    c->bytes += bytes;
+    c->len++;
+    atomic_fetch_add_explicit(c->total, bytes, memory_order_relaxed);
+    return true;
+}
+
+/* Returns true if there may be more to drop. */
+static bool drop_some(struct plain_copies *c)
+{
+    LOCKED(&c->lock);
+
+    for (unsigned i = 0; i < DROPS_AT_ONCE; i++) {
+        if (c->by_age == NULL ||
+            (c->bytes <= c->limit && c->round - c->by_age->read_in <= PLAIN_COPIES_IDLE_ROUNDS))
+            return false;
+        drop(c, c->by_age);
+    }
+    return true;
+}
+
+/* ---- the interface ---- */
+
+struct plain_copies *plain_copies_new(_Atomic uint64_t *total)
+{
+    struct plain_copies *c = calloc(1, sizeof *c);
+
+    if (c == NULL)
+        return NULL;
+    pthread_mutex_init(&c->lock, NULL);
+    c->total = total;
+    return c;
+}
+
+void plain_copies_free(struct plain_copies **copies)
+{
+    struct plain_copies *c = *copies;
+
+    *copies = NULL;
+    if (c == NULL)
+        return;
+    plain_copies_round(c, 0);
+    sketch_free(&c->reads);
+    free(c->buckets);
+    pthread_mutex_destroy(&c->lock);
+    free(c);
+}
+
+struct plain_copy plain_copies_find(struct plain_copies *c, const struct packed_value *value, bool *is_wanted)
+{
+    struct plain_copy copy = pin(c, value, is_wanted);
+
+    if (copy.blob == NULL || slice_equals(packed_of(copy), value->bytes))
+        return copy;
+    blob_unpin(&copy.blob);
+    *is_wanted = true; /* the new value takes the place of the old one */
+    return (struct plain_copy){0};
+}
+
+void plain_copies_add(struct plain_copies *c, const struct packed_value *value, struct slice plain)
+{
+    struct blob *blob = blob_new(plain.len + value->bytes.len);
+    struct entry *e = malloc(sizeof *e);
+
+    if (blob != NULL && e != NULL) {
+        memcpy(blob->data, plain.data, plain.len);
+        memcpy(blob->data + plain.len, value->bytes.data, value->bytes.len);
+        *e = (struct entry){.copy = {blob, {blob->data, plain.len}},
+                            .key_hash = value->key_hash,
+                            .dictionary = value->dictionary};
+        if (insert(c, e))
+            return;
+    }
+    blob_unpin(&blob);
+    free(e);
+}
+
+void plain_copies_round(struct plain_copies *c, size_t limit)
+{
+    pthread_mutex_lock(&c->lock);
+    c->limit = limit;
+    c->round++;
+    pthread_mutex_unlock(&c->lock);
+    while (drop_some(c))
+        ;
+}
