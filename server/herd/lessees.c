@@ -3,7 +3,7 @@
 #include <stdatomic.h>
 
 #include "server/base/lock.h"
-#include "server/store/pages.h"
+#include "server/base/pages.h"
 
 enum { WAYS = 16, SETS = LESSEES_MAX / WAYS };
 

@@ -16,7 +16,7 @@
 #include "server/store/flushed.h"
 
 #include "server/base/check.h"
-#include "server/store/pages.h"
+#include "server/base/pages.h"
 
 #define LATER_BYTES ((size_t)2 * INDEX_BUCKETS_MAX * BUCKET_SLOTS / 8 + 64)
 

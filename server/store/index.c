@@ -3,7 +3,7 @@
 #include "server/store/index.h"
 
 #include "server/base/check.h"
-#include "server/store/pages.h"
+#include "server/base/pages.h"
 
 enum {
     BUCKETS_AT_START = 64,

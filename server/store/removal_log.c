@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
+#include "server/base/pages.h"
 #include "server/store/dropped.h"
-#include "server/store/pages.h"
 #include "server/store/store_inside.h"
 
 /* SET removals fill a cache line. */

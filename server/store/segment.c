@@ -2,7 +2,7 @@
 #include "server/store/segment.h"
 
 #include "server/base/check.h"
-#include "server/store/pages.h"
+#include "server/base/pages.h"
 
 bool segment_log_init(struct segment_log *log, struct segment_pool *pool)
 {

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
+#include "server/base/pages.h"
 #include "server/collection/collection.h"
 #include "server/store/copied.h"
 #include "server/store/dropped.h"
 #include "server/store/eviction/policy_change.h"
 #include "server/store/packing/packing.h"
-#include "server/store/pages.h"
 
 /* The index has moved an entry to another place, so everything that knows entries by their place must
  * follow. */

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "server/base/lock.h"
+#include "server/base/pages.h"
 #include "server/base/prefetch.h"
 #include "server/herd/loads/fetching_row.h"
-#include "server/store/pages.h"
 
 enum {
     ROUNDS_MAX = 7,

@@ -12,6 +12,7 @@
 #include "cluster/slot.h"
 #include "server/base/check.h"
 #include "server/base/gate.h"
+#include "server/base/pages.h"
 #include "server/core/changes.h"
 #include "server/core/state.h"
 #include "server/net/memory.h"
@@ -27,7 +28,6 @@
 #include "server/journal/core/standby_records.h"
 #include "server/nodes/handover/retention.h"
 #include "server/nodes/handover/hidden.h"
-#include "server/store/pages.h"
 #include "cluster/cluster.h"
 
 enum {

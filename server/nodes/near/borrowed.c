@@ -4,7 +4,7 @@
 
 #include "server/base/check.h"
 #include "server/base/lock.h"
-#include "server/store/pages.h"
+#include "server/base/pages.h"
 
 enum {
     WAYS = 4, /* number of places where a key can be */

@@ -4,7 +4,7 @@
 
 #include "server/base/check.h"
 #include "server/base/lock.h"
-#include "server/store/pages.h"
+#include "server/base/pages.h"
 
 enum {
     LOANS_MAX = 4096,

@@ -24,7 +24,7 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
-#include "server/store/pages.h"
+#include "server/base/pages.h"
 
 enum { SLICE = 64 };
 #define HANDED_BYTES ((size_t)2 * INDEX_BUCKETS_MAX * BUCKET_SLOTS / 8 + 64)

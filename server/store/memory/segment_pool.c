@@ -2,7 +2,7 @@
 
 #include "server/base/check.h"
 #include "server/base/lock.h"
-#include "server/store/pages.h"
+#include "server/base/pages.h"
 
 /* 32-bit refs in units of 4 bytes can address this much */
 static const uint64_t ARENA_BYTES = UINT64_C(1) << 34;
