@@ -11,7 +11,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: all deps run check test test-long test-size test-drill sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction bench-workloads bench-predict placement \
+.PHONY: all deps run check test test-long test-size test-drill sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction bench-workloads bench-predict bench-size placement \
         test-faults test-upgrade bench-failover bench-clients lab docs install \
         deb dist manifest test-bats clean help FORCE
 
@@ -508,6 +508,9 @@ bench-eviction: all $(OBJ)/fast_clock.so ## compare the hit ratios of Corral, re
 
 bench-workloads: all $(OBJ)/fast_clock.so ## count the misses of Corral, redis and memcached after a deploy, with sessions, and more
 	@bench/eviction/workloads.py
+
+bench-size: all ## compare the CPU time per request in nodes of 0.7 and 7 million keys, and count the tags that a cluster drops
+	@bench/size.py --bin $(BIN) $(ONLY)
 
 bench-predict: all ## compare what corral-sim predicts from `corral record` with live nodes [PREDICT_ARGS=mixed]
 	@bench/predict --bin $(BIN) $(PREDICT_ARGS)

@@ -19,6 +19,7 @@
 #include "server/base/process/start_again.h"
 #include "server/base/process/supervisor.h"
 #include "server/base/ticks.h"
+#include "server/base/wrap.h"
 #include "server/core/blocked_pops.h"
 #include "server/core/changes.h"
 #include "server/core/clients.h"
@@ -235,6 +236,7 @@ static bool open_store(struct server *server, unsigned workers, char *err, size_
         .workers = workers};
     const char *why;
 
+    wraps_early = o->self_check;
     if (getrandom(&config.seed, sizeof config.seed, 0) != sizeof config.seed)
         config.seed = (uint64_t)clock_now_us();
     if (!policy_parse(o->maxmemory_policy, o->wtinylfu_doorkeeper, &config.scope, &config.policy)) {
@@ -597,6 +599,7 @@ void server_tick(struct server *server, instant steady)
     backup_stream_tick(server, steady);
     aof_tick(server->aof);
     changes_tick(server, steady);
+    tracking_tick(server);
     hot_keys_tick(server, steady);
     history_tick(server, steady);
     protect_tick(server, steady);

@@ -46,6 +46,7 @@
 #include "server/store/packing/repack.h"
 #include "server/nodes/remote/waits_check.h"
 #include "server/nodes/standby/standby.h"
+#include "server/store/visits.h"
 
 enum {
     SWEEP_MS = 1000, /* how often to look for idle connections */
@@ -480,6 +481,7 @@ static void check_all(const struct worker *w)
         CHECK(c->touched && c->worker == w);
     if (w->links != NULL)
         links_check(w->links);
+    visits_forgive();
 }
 
 static void turn(struct worker *w, int n)

@@ -5,6 +5,7 @@
 #include "protocol/resp.h"
 #include "server/journal/core/journal.h"
 #include "server/push/park.h"
+#include "server/store/visits.h"
 
 enum {
     STEP = 64,              /* number of buckets in a step, with some hundred items */
@@ -29,6 +30,8 @@ static bool is_over(const struct walk *walk)
 /* Returns true at the end of the walk. */
 static bool step(struct exec *x, struct walk *walk)
 {
+    VISITS_ARE_FREE();
+
     if (is_over(walk))
         return true;
     if (walk->kind->step != NULL)

@@ -21,6 +21,7 @@
  *
  * If there are at most 448 entries of weight 1, each grain is one entry, and the order is exact. */
 #include "server/base/check.h"
+#include "server/base/pages.h"
 #include "server/evict/fingerprints.h"
 
 #include <stdlib.h>
@@ -60,6 +61,7 @@ struct table {
     uint32_t born;       /* the epoch with the stamp 0 */
     uint64_t last;       /* the last epoch of its entries */
     uint64_t entries;
+    size_t huge_bytes; /* see add_huge_page() */
 };
 
 struct epoch {
@@ -225,21 +227,23 @@ static uint32_t *find(const struct fingerprints *p, const struct table *t, uint6
 
 /* ---- epochs ---- */
 
-/* Each new key reads two random places of the table, so a large one gets huge pages. `advice` concerns only
- * those that are completely inside of it. */
-static void advise(const struct table *t, int advice)
+/* Each new key reads two random places of the table, so a large one gets huge pages. It gets only one at a
+ * time, because the first few keys would otherwise have to wait until the kernel has cleared all of them. */
+static void add_huge_page(struct table *t)
 {
-    const uintptr_t huge = 2 << 20;
-    uintptr_t from = ((uintptr_t)t->buckets + huge - 1) & ~(huge - 1);
-    uintptr_t to = ((uintptr_t)t->buckets + t->count * sizeof(struct bucket)) & ~(huge - 1);
+    size_t before = t->huge_bytes, bytes = t->count * sizeof(struct bucket);
 
-    if (from < to)
-        madvise((void *)from, to - from, advice);
+    t->huge_bytes = before + PAGE_HUGE < bytes ? before + PAGE_HUGE : bytes;
+    pages_grown(t->buckets, before, t->huge_bytes);
 }
 
 static void table_free(struct table *t)
 {
-    advise(t, MADV_NOHUGEPAGE); /* the allocator may use these addresses for small blocks next */
+    uintptr_t from = ((uintptr_t)t->buckets + PAGE_HUGE - 1) / PAGE_HUGE * PAGE_HUGE;
+    uintptr_t to = ((uintptr_t)t->buckets + t->huge_bytes) / PAGE_HUGE * PAGE_HUGE;
+
+    if (from < to) /* the allocator may use these addresses for small blocks next */
+        madvise((void *)from, to - from, MADV_NOHUGEPAGE);
     free(t->buckets);
     *t = (struct table){0};
 }
@@ -248,8 +252,9 @@ static void table_free(struct table *t)
  * again. Therefore, this also renews the stamps of some free places. */
 static void begin_epoch(struct fingerprints *p)
 {
-    const struct table *t = &p->tables[0];
+    struct table *t = &p->tables[0];
 
+    add_huge_page(t);
     p->newest++;
     if (p->tagged)
         p->began_at[p->newest % EPOCHS] = p->added;
@@ -304,8 +309,10 @@ static void renew(struct fingerprints *p, uint64_t count)
         table_free(&p->tables[0]);
     memmove(&p->tables[1], &p->tables[0], (TABLES - 1) * sizeof(struct table));
     /* the zeros are old stamps */
-    p->tables[0] = (struct table){buckets, (uint32_t)count, print_mask, (uint32_t)p->newest - AGE_FREE, 0, 0};
-    advise(&p->tables[0], MADV_HUGEPAGE);
+    p->tables[0] = (struct table){.buckets = buckets,
+                                  .count = (uint32_t)count,
+                                  .print_mask = print_mask,
+                                  .born = (uint32_t)p->newest - AGE_FREE};
     p->sweep_next = 0;
 }
 

@@ -1,53 +1,40 @@
-/* begun.c - a list of the drops that are not noted by all nodes yet; see begun.h.
- *
- * A drop is settled within about a millisecond. So the list is short, and a linear search is enough. */
 #include "server/groups/begun.h"
 
-bool begun_add(struct begun *b, uint64_t by, uint64_t name)
+#include <stdlib.h>
+
+#include <utlist.h>
+
+static unsigned bucket_of(uint64_t by)
 {
-    for (unsigned i = 0; i < b->len; i++) {
-        if (b->of[i].by == by && b->of[i].name == name)
-            return true;
-    }
-    if (b->len == BEGUN_MOST)
-        return false;
-    b->of[b->len].by = by;
-    b->of[b->len].name = name;
-    b->len++;
-    return true;
+    return (unsigned)(by * UINT64_C(0x9e3779b97f4a7c15) >> 32) % BEGUN_BUCKETS;
 }
 
-bool begun_has(const struct begun *b, uint64_t name)
+struct begun_drop *begun_add(struct begun *b, const struct group_drop *drop)
 {
-    unsigned i = 0;
+    struct begun_drop *d = malloc(sizeof *d + drop->len * sizeof d->names[0]);
 
-    while (i < b->len && b->of[i].name != name)
-        i++;
-    return i < b->len;
+    if (d == NULL)
+        return NULL;
+    *d = (struct begun_drop){
+        .by = drop->begun_by, .keep = drop->keep, .keep_if_room = drop->keep_if_room, .len = drop->len};
+    DL_APPEND(b->oldest, d);
+    DL_PREPEND2(b->buckets[bucket_of(d->by)], d, bucket_prev, bucket_next);
+    b->names += d->len;
+    return d;
 }
 
-void begun_end(struct begun *b, uint64_t by, void (*is_over)(void *arg, uint64_t name), void *arg)
+struct begun_drop *begun_find(const struct begun *b, uint64_t by)
 {
-    for (unsigned i = 0; i < b->len;) {
-        uint64_t name = b->of[i].name;
+    struct begun_drop *d;
 
-        if (b->of[i].by != by) {
-            i++;
-            continue;
-        }
-        b->of[i] = b->of[--b->len];
-        if (!begun_has(b, name))
-            is_over(arg, name);
-    }
+    DL_SEARCH_SCALAR2(b->buckets[bucket_of(by)], d, by, by, bucket_next);
+    return d;
 }
 
-void begun_forget(struct begun *b, bool (*is_gone)(void *arg, uint64_t name), void *arg)
+void begun_remove(struct begun *b, struct begun_drop *d)
 {
-    unsigned left = 0;
-
-    for (unsigned i = 0; i < b->len; i++) {
-        if (!is_gone(arg, b->of[i].name))
-            b->of[left++] = b->of[i];
-    }
-    b->len = left;
+    DL_DELETE(b->oldest, d);
+    DL_DELETE2(b->buckets[bucket_of(d->by)], d, bucket_prev, bucket_next);
+    b->names -= d->len;
+    free(d);
 }

@@ -1,28 +1,33 @@
-/* begun.h - remembers which node began a drop of a group, until all nodes have noted the drop.
+/* begun.h - remembers which node began a drop of groups, until all nodes have noted the drop.
  *
  * Private to server/groups. The caller must hold its lock. */
 #ifndef CORRAL_BEGUN_H
 #define CORRAL_BEGUN_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "server/groups/groups.h"
 
-enum { BEGUN_MOST = 4096 };
+enum { BEGUN_BUCKETS = 256 };
 
-struct begun {
+struct begun_drop {
+    struct begun_drop *next, *prev;               /* in the order in which they began */
+    struct begun_drop *bucket_next, *bucket_prev; /* of the same bucket */
+    uint64_t by;                                  /* see group_drop.begun_by */
+    instant keep, keep_if_room;
     unsigned len;
-    struct {
-        uint64_t by, name; /* `by` identifies the node that began the drop, and `name` the group */
-    } of[BEGUN_MOST];
+    uint64_t names[]; /* of the notes */
 };
 
-/* Adds an entry, unless it exists already. Returns false if there are too many. */
-bool begun_add(struct begun *begun, uint64_t by, uint64_t name);
-bool begun_has(const struct begun *begun, uint64_t name);
-/* All drops that `by` had begun are finished. Removes their entries, and calls `is_over` for each group
- * that has no entries left. */
-void begun_end(struct begun *begun, uint64_t by, void (*is_over)(void *arg, uint64_t name), void *arg);
-/* Removes the entries of all groups for which `is_gone` returns true, because they are no longer needed. */
-void begun_forget(struct begun *begun, bool (*is_gone)(void *arg, uint64_t name), void *arg);
+struct begun {
+    struct begun_drop *oldest;
+    uint32_t names; /* of all drops */
+    struct begun_drop *buckets[BEGUN_BUCKETS];
+};
+
+/* Adds a drop, whose names the caller has to fill in. Returns NULL if memory is short. */
+struct begun_drop *begun_add(struct begun *begun, const struct group_drop *drop);
+/* Returns one of the drops that `by` has begun, or NULL. */
+struct begun_drop *begun_find(const struct begun *begun, uint64_t by);
+/* Frees the drop. */
+void begun_remove(struct begun *begun, struct begun_drop *drop);
 
 #endif

@@ -1,34 +1,34 @@
 /* groups.c - notes drops of groups, and finds the last drop that concerns an item; see groups.h.
  *
- * Readers use a table that does not change. Each drop writes a new table next to it, and then makes that
- * one valid. There are only two tables. So a thread that still reads the old one is disturbed only by the
- * drop after the next. It notices this because the version has changed, and reads again. */
+ * The version works as a seqlock for the table of notes. A reader that meets a change takes the lock, so it
+ * never spins while the writer is not running. */
 #include "server/groups/groups.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "server/base/check.h"
 #include "server/base/lock.h"
 #include "server/base/racy.h"
+#include "server/base/wrap.h"
 #include "server/groups/begun.h"
 #include "server/groups/noted.h"
 
+enum { FORGOTTEN_AT_ONCE = 256 }; /* readers may have to wait meanwhile */
+
 struct groups {
-    _Atomic uint64_t version; /* the last bit says which table is valid */
+    _Atomic uint64_t version; /* odd while the table changes */
     _Atomic uint64_t settled; /* number of settled drops. Written under the lock */
     uint64_t seed;
-    struct noted_table tables[2];
-    /* The lock protects the following fields. */
+    struct noted_table table;
+    /* The lock protects the following fields. A thread that needs several locks takes this one last. */
     pthread_mutex_t lock;
     _Atomic uint64_t last_number; /* written under the lock */
-    unsigned len, hidden_len;
-    struct noted *noted; /* `usual`, until the first drop in a hidden database needs more room */
-    struct noted usual[GROUPS_MOST];
+    _Atomic bool wants_room;      /* written under the lock */
+    uint32_t most;                /* notes of databases that are not hidden */
     struct begun begun;
-    _Atomic bool wants_room; /* written under the lock */
 };
 
 #define LOAD(at)     atomic_load_explicit(&(at), memory_order_relaxed)
@@ -41,9 +41,11 @@ struct groups *groups_new(uint64_t seed)
     if (g == NULL)
         return NULL;
     g->seed = seed;
-    g->noted = g->usual;
+    g->most = GROUPS_MOST;
+    g->last_number = wrap_start(32); /* herd protection stores the lower half */
     pthread_mutex_init(&g->lock, NULL);
-    noted_fill(&g->tables[0], NULL, 0);
+    if (!noted_init(&g->table))
+        groups_free(&g);
     return g;
 }
 
@@ -54,19 +56,31 @@ void groups_free(struct groups **groups)
     *groups = NULL;
     if (g == NULL)
         return;
+    while (g->begun.oldest != NULL)
+        begun_remove(&g->begun, g->begun.oldest);
+    noted_destroy(&g->table);
     pthread_mutex_destroy(&g->lock);
-    if (g->noted != g->usual)
-        free(g->noted);
     free(g);
+}
+
+void groups_set_memory(struct groups *g, uint64_t bytes)
+{
+    uint64_t most = bytes / GROUPS_MEMORY_PER_NOTE;
+    LOCKED(&g->lock);
+
+    g->most = most < GROUPS_MOST ? GROUPS_MOST : most < GROUPS_NOTED_MAX ? (uint32_t)most : GROUPS_NOTED_MAX;
+}
+
+uint64_t groups_bytes(const struct groups *g)
+{
+    return noted_bytes(&g->table);
 }
 
 /* ---- looking ---- */
 
 static uint64_t name_of(const struct groups *g, uint8_t db, const uint8_t *bytes, uint32_t len)
 {
-    uint64_t name = XXH3_64bits_withSeed(bytes, len, g->seed + db * UINT64_C(0x9e3779b97f4a7c15));
-
-    return name != 0 ? name : 1;
+    return XXH3_64bits_withSeed(bytes, len, g->seed + db * UINT64_C(0x9e3779b97f4a7c15));
 }
 
 uint64_t group_tag(struct slice name)
@@ -76,44 +90,74 @@ uint64_t group_tag(struct slice name)
 
 static uint64_t name_of_tag(const struct groups *g, uint8_t db, uint64_t tag)
 {
-    uint64_t name = (tag ^ g->seed) * UINT64_C(0x9e3779b97f4a7c15) + db;
-
-    return name != 0 ? name : 1;
+    return ((tag ^ g->seed) * UINT64_C(0x9e3779b97f4a7c15) + db) * UINT64_C(0x9e3779b97f4a7c15);
 }
 
-static void look_into(const struct groups *g, const struct noted_table *t, const struct grouped *item,
-                      struct noted_fate *fate)
+/* The combined result of all drops that concern an item. */
+struct fate {
+    uint64_t since;         /* the item was written after this drop */
+    uint64_t last, settled; /* the highest values of all these drops */
+    int64_t stale_until_ms; /* 0: the item is gone */
+};
+
+static void look_at(const struct groups *g, uint64_t name, struct fate *fate)
 {
-    uint32_t lengths = LOAD(t->lengths_len), len;
+    const struct noted *n = noted_find(&g->table, name);
+    uint64_t number, settled;
+    int64_t until;
+
+    if (n == NULL)
+        return;
+    number = LOAD(n->number);
+    settled = LOAD(n->settled);
+    fate->last = number > fate->last ? number : fate->last;
+    fate->settled = settled > fate->settled ? settled : fate->settled;
+    if (fate->since >= number)
+        return;
+    until = fate->since >= LOAD(n->stale_from) ? LOAD(n->stale_until_ms) : 0;
+    fate->stale_until_ms = until < fate->stale_until_ms ? until : fate->stale_until_ms;
+}
+
+static uint8_t last_byte(const uint8_t *prefix, size_t len)
+{
+    return len > 0 ? racy_load8(prefix + len - 1) : 0;
+}
+
+static struct fate look_once(const struct groups *g, const struct grouped *item, uint64_t since)
+{
+    const struct noted_length *l = g->table.lengths, *end = l + LOAD(g->table.lengths_len);
+    struct fate fate = {.since = since, .stale_until_ms = INT64_MAX};
     uint64_t tag;
 
-    for (uint32_t i = 0; i < lengths && (len = LOAD(t->lengths[i])) <= item->key.len; i++)
-        noted_look(t, name_of(g, item->db, item->key.data, len), fate);
+    for (uint32_t len; l < end && (len = LOAD(l->len)) <= item->key.len; l++) {
+        if (LOAD(l->last_bytes) >> last_byte(item->key.data, len) % 64 & 1)
+            look_at(g, name_of(g, item->db, item->key.data, len), &fate);
+    }
     for (unsigned i = 0; i < item->tags_len; i++) {
         racy_read(&tag, item->tags + i * sizeof tag, sizeof tag);
-        noted_look(t, name_of_tag(g, item->db, tag), fate);
+        look_at(g, name_of_tag(g, item->db, tag), &fate);
     }
+    return fate;
 }
 
-static struct noted_fate look(const struct groups *g, const struct grouped *item, uint64_t since)
+static struct fate look(struct groups *g, const struct grouped *item, uint64_t since)
 {
-    for (;;) {
-        uint64_t version = atomic_load_explicit(&g->version, memory_order_acquire);
-        struct noted_fate fate = {.since = since, .stale_until_ms = INT64_MAX};
+    uint64_t version = atomic_load_explicit(&g->version, memory_order_acquire);
+    struct fate fate = look_once(g, item, since);
 
-        look_into(g, &g->tables[version & 1], item, &fate);
-        racy_fence_acquire();
-        if (LOAD(g->version) == version)
-            return fate;
-    }
+    racy_fence_acquire();
+    if (__builtin_expect(version % 2 == 0 && LOAD(g->version) == version, 1))
+        return fate;
+    LOCKED(&g->lock);
+    return look_once(g, item, since);
 }
 
-uint64_t groups_last(const struct groups *g, const struct grouped *item)
+uint64_t groups_last(struct groups *g, const struct grouped *item)
 {
     return look(g, item, UINT64_MAX).last;
 }
 
-instant groups_stale_until(const struct groups *g, const struct grouped *item, uint64_t since)
+instant groups_stale_until(struct groups *g, const struct grouped *item, uint64_t since)
 {
     return (instant){look(g, item, since).stale_until_ms};
 }
@@ -128,7 +172,7 @@ uint64_t groups_settled(const struct groups *g)
     return atomic_load_explicit(&g->settled, memory_order_acquire);
 }
 
-bool groups_open_at(const struct groups *g, const struct grouped *item, uint64_t settled)
+bool groups_open_at(struct groups *g, const struct grouped *item, uint64_t settled)
 {
     return look(g, item, UINT64_MAX).settled > settled;
 }
@@ -138,198 +182,229 @@ bool groups_want_room(const struct groups *g)
     return LOAD(g->wants_room);
 }
 
-/* ---- changing; under the lock ---- */
-
-/* Writes all notes into the table that is not in use, and makes this table valid. */
-static void publish(struct groups *g)
+bool groups_have(const struct groups *g, enum group_kind kind)
 {
-    uint64_t version = LOAD(g->version);
-
-    /* a reader that sees these writes also sees the version that made the other table valid */
-    racy_fence_release();
-    noted_fill(&g->tables[(version + 1) & 1], g->noted, g->len);
-    atomic_store_explicit(&g->version, version + 1, memory_order_release);
+    return kind == GROUP_PREFIX ? LOAD(g->table.lengths_len) > 0 : LOAD(g->table.tags) > 0;
 }
 
-static struct noted group_of(const struct groups *g, const struct group_drop *drop, unsigned i)
+/* ---- changing; under the lock ---- */
+
+static void begin_change(struct groups *g)
+{
+    STORE(g->version, LOAD(g->version) + 1);
+    racy_fence_release(); /* pairs with the acquire fence in look() */
+}
+
+static uint32_t most_of(const struct groups *g, bool is_hidden)
+{
+    return is_hidden ? GROUPS_HIDDEN_FACTOR * g->most : g->most;
+}
+
+static bool is_nearly_full(uint32_t len, uint32_t most)
+{
+    return len >= most / 4 * 3;
+}
+
+static void end_change(struct groups *g)
+{
+    const struct noted_table *t = &g->table;
+
+    atomic_store_explicit(&g->version, LOAD(g->version) + 1, memory_order_release);
+    STORE(g->wants_room, is_nearly_full(t->lists[false].len, most_of(g, false)) ||
+                             is_nearly_full(t->lists[true].len, most_of(g, true)) ||
+                             is_nearly_full(LOAD(t->lengths_len), GROUPS_LENGTHS_NOTED));
+}
+
+static struct noted_key key_of(const struct groups *g, const struct group_drop *drop, unsigned i)
 {
     struct slice name = drop->names[i];
 
     if (drop->kind == GROUP_TAG)
-        return (struct noted){.name = name_of_tag(g, drop->db, group_tag(name)), .len = NOTED_TAG};
-    return (struct noted){.name = name_of(g, drop->db, name.data, (uint32_t)name.len),
-                          .len = (uint32_t)name.len};
+        return (struct noted_key){name_of_tag(g, drop->db, group_tag(name)), NOTED_TAG};
+    return (struct noted_key){name_of(g, drop->db, name.data, (uint32_t)name.len), (uint32_t)name.len};
 }
 
-static struct noted_table *current(struct groups *g)
+/* The different lengths of the prefixes of one drop. */
+struct lengths {
+    uint32_t len, of[GROUPS_LENGTHS_MOST];
+};
+
+/* Adds a length if it is not in the list yet. Returns false if there are too many. */
+static bool add_length(struct lengths *l, uint32_t len)
 {
-    return &g->tables[LOAD(g->version) & 1];
-}
-
-/* Returns true if there is room for all groups of this drop. */
-static bool fit(struct groups *g, const struct group_drop *drop)
-{
-    const struct noted_table *t = current(g);
-    struct noted_lengths lengths = {.len = LOAD(t->lengths_len)};
-    unsigned room =
-        drop->is_hidden ? GROUPS_HIDDEN_MOST - g->hidden_len : GROUPS_MOST - (g->len - g->hidden_len);
-    unsigned more = 0;
-
-    for (uint32_t i = 0; i < lengths.len; i++)
-        lengths.of[i] = LOAD(t->lengths[i]);
-    for (unsigned i = 0; i < drop->len; i++) {
-        struct noted group = group_of(g, drop, i);
-
-        more += !noted_has(t, group.name);
-        if (more > room || (group.len != NOTED_TAG && !noted_add_length(&lengths, group.len)))
-            return false;
+    for (uint32_t i = 0; i < l->len; i++) {
+        if (l->of[i] == len)
+            return true;
     }
+    if (l->len == GROUPS_LENGTHS_MOST)
+        return false;
+    l->of[l->len++] = len;
     return true;
 }
 
-/* Returns the existing note of the group, or a free place for it. Returns NULL if there is none. This is
- * only possible if the 64 bits of the group are the same as those of another one. */
-static struct noted *place_of(struct groups *g, const struct noted *group)
+bool groups_fit_at_all(enum group_kind kind, const struct slice *names, unsigned len)
 {
-    unsigned i = noted_has(current(g), group->name) ? 0 : g->len;
+    struct lengths lengths = {0};
+    bool fit = len <= GROUPS_MOST;
 
-    while (i < g->len && (g->noted[i].name != group->name || g->noted[i].len != group->len))
-        i++;
-    return i < GROUPS_MOST + (g->noted != g->usual ? GROUPS_HIDDEN_MOST : 0U) ? &g->noted[i] : NULL;
+    for (unsigned i = 0; i < len && fit && kind == GROUP_PREFIX; i++)
+        fit = add_length(&lengths, (uint32_t)names[i].len);
+    return fit;
 }
 
-static uint64_t settled_now(struct groups *g, const struct noted *group, uint64_t begun_by)
+/* Returns true if there is room for all groups of this drop. */
+static bool make_room(struct groups *g, const struct group_drop *drop)
 {
-    if (begun_by != 0 && !begun_add(&g->begun, begun_by, group->name))
-        return NOTED_FOR_GOOD;
-    return begun_has(&g->begun, group->name) ? NOTED_OPEN : LOAD(g->settled);
+    struct noted_table *t = &g->table;
+    struct lengths lengths = {0};
+    uint32_t more = 0;
+
+    for (unsigned i = 0; i < drop->len; i++) {
+        struct noted_key key = key_of(g, drop, i);
+
+        more += noted_find(t, key.name) == NULL;
+        if (key.len != NOTED_TAG && !noted_has_length(t, key.len) && !add_length(&lengths, key.len))
+            return false;
+    }
+    if (more > 0 && t->lists[drop->is_hidden].len + more > most_of(g, drop->is_hidden))
+        return false;
+    if (drop->begun_by != 0 && g->begun.names + drop->len > g->most)
+        return false;
+    return LOAD(t->lengths_len) + lengths.len <= GROUPS_LENGTHS_NOTED && noted_reserve(t, more);
 }
 
 /* Computes until when readers may get stale values of this group. If there are still stale values from an
  * earlier drop, their time does not become longer, and the values of the new drop end at the same time.
  * So no value is available for longer than requested. */
-static void keep_stale(const struct noted *before, const struct group_drop *drop, struct noted *group)
+static void keep_stale(struct noted *n, const struct group_drop *drop)
 {
-    if (drop->stale_ms == 0)
-        return;
-    if (before != NULL && is_before(drop->now, before->stale_until)) {
-        group->stale_from = before->stale_from;
-        group->stale_until = before->stale_until;
-        return;
+    if (drop->stale_ms == 0) {
+        STORE(n->stale_until_ms, 0);
+    } else if (drop->now.ms >= LOAD(n->stale_until_ms)) {
+        STORE(n->stale_from, LOAD(n->number));
+        STORE(n->stale_until_ms, drop->now.ms + drop->stale_ms);
     }
-    group->stale_from = before != NULL ? before->number : 0;
-    group->stale_until = after(drop->now, (span){drop->stale_ms});
 }
 
-static void note(struct groups *g, const struct group_drop *drop, struct noted group)
+static void keep_until(uint32_t *keep_s, instant until)
 {
-    struct noted *at = place_of(g, &group), *before = at == &g->noted[g->len] ? NULL : at;
+    uint32_t seconds = (uint32_t)((until.ms + 999) / 1000);
 
-    if (at == NULL)
-        return;
-    group.keep = drop->keep;
-    group.keep_if_room = drop->keep_if_room;
-    group.settled = settled_now(g, &group, drop->begun_by);
-    if (before != NULL && before->settled == NOTED_FOR_GOOD)
-        group.settled = NOTED_FOR_GOOD;
-    keep_stale(before, drop, &group);
-    group.is_hidden = before != NULL ? before->is_hidden : drop->is_hidden;
-    g->len += before == NULL;
-    g->hidden_len += before == NULL && group.is_hidden;
-    *at = group;
+    *keep_s = seconds > *keep_s ? seconds : *keep_s;
 }
 
-/* Returns false if memory is short. */
-static bool make_room_for_hidden(struct groups *g)
+static void note(struct groups *g, const struct group_drop *drop, unsigned i, struct begun_drop *begun)
 {
-    struct noted *more;
+    struct slice name = drop->names[i];
+    struct noted *n =
+        noted_touch(&g->table, key_of(g, drop, i), last_byte(name.data, name.len), drop->is_hidden);
+    uint64_t settled = LOAD(n->settled);
 
-    if (g->noted != g->usual)
-        return true;
-    if ((more = malloc((GROUPS_MOST + GROUPS_HIDDEN_MOST) * sizeof *more)) == NULL)
-        return false;
-    memcpy(more, g->usual, g->len * sizeof *more);
-    g->noted = more;
-    return true;
+    keep_stale(n, drop);
+    keep_until(&n->keep_s, drop->keep);
+    keep_until(&n->keep_if_room_s, drop->keep_if_room);
+    STORE(n->number, LOAD(g->last_number));
+    if (begun != NULL) {
+        begun->names[i] = LOAD(n->name);
+        STORE(n->settled, (settled & NOTED_OPEN ? settled : NOTED_OPEN) + 1);
+    } else if (!(settled & NOTED_OPEN)) {
+        STORE(n->settled, LOAD(g->settled));
+    }
 }
 
 uint64_t groups_drop(struct groups *g, const struct group_drop *drop)
 {
-    uint64_t number = 0;
+    struct begun_drop *begun = NULL;
     LOCKED(&g->lock);
 
-    if ((!drop->is_hidden || make_room_for_hidden(g)) && fit(g, drop)) {
-        number = LOAD(g->last_number) + 1;
-        STORE(g->last_number, number);
-        if (drop->begun_by == 0)
-            STORE(g->settled, LOAD(g->settled) + 1);
-        for (unsigned i = 0; i < drop->len; i++) {
-            struct noted group = group_of(g, drop, i);
-
-            group.number = number;
-            note(g, drop, group);
-        }
-        publish(g);
+    if (!make_room(g, drop) || (drop->begun_by != 0 && (begun = begun_add(&g->begun, drop)) == NULL)) {
+        STORE(g->wants_room, true);
+        return 0;
     }
-    STORE(g->wants_room, number == 0 || g->len - g->hidden_len >= GROUPS_MOST / 2 ||
-                             g->hidden_len >= GROUPS_HIDDEN_MOST / 2 ||
-                             LOAD(current(g)->lengths_len) >= GROUPS_LENGTHS_MOST / 2);
-    return number;
+    begin_change(g);
+    STORE(g->last_number, LOAD(g->last_number) + 1);
+    if (begun == NULL)
+        STORE(g->settled, LOAD(g->settled) + 1);
+    for (unsigned i = 0; i < drop->len; i++)
+        note(g, drop, i, begun);
+    end_change(g);
+    return LOAD(g->last_number);
 }
 
-static void settle(void *arg, uint64_t name)
+/* Readers may use the table meanwhile, because this changes only one word of each note. */
+static void settle(struct groups *g, struct begun_drop *drop)
 {
-    struct groups *g = arg;
+    uint64_t settled = LOAD(g->settled) + 1;
 
-    for (unsigned i = 0; i < g->len; i++) {
-        if (g->noted[i].name != name || g->noted[i].settled != NOTED_OPEN)
-            continue;
-        g->noted[i].settled = LOAD(g->settled) + 1;
-        noted_settle(current(g), name, g->noted[i].settled);
+    for (unsigned i = 0; i < drop->len; i++) {
+        struct noted *n = noted_find(&g->table, drop->names[i]);
+
+        CHECK(n != NULL && LOAD(n->settled) > NOTED_OPEN);
+        STORE(n->settled, LOAD(n->settled) == NOTED_OPEN + 1 ? settled : LOAD(n->settled) - 1);
     }
+    begun_remove(&g->begun, drop);
+    atomic_store_explicit(&g->settled, settled, memory_order_release);
 }
 
 void groups_settle(struct groups *g, uint64_t begun_by)
 {
     LOCKED(&g->lock);
 
-    begun_end(&g->begun, begun_by, settle, g);
-    atomic_store_explicit(&g->settled, LOAD(g->settled) + 1, memory_order_release);
+    for (struct begun_drop *drop; (drop = begun_find(&g->begun, begun_by)) != NULL;)
+        settle(g, drop);
 }
 
-bool groups_fit_at_all(enum group_kind kind, const struct slice *names, unsigned len)
+static bool must_keep(const struct groups *g, instant keep, instant keep_if_room, instant now)
 {
-    struct noted_lengths lengths = {0};
-    bool fit = len <= GROUPS_MOST;
-
-    for (unsigned i = 0; i < len && fit && kind == GROUP_PREFIX; i++)
-        fit = noted_add_length(&lengths, (uint32_t)names[i].len);
-    return fit;
+    return is_before(now, keep) || (!groups_want_room(g) && is_before(now, keep_if_room));
 }
 
-static bool is_gone(void *groups, uint64_t name)
+static struct noted *forgettable(const struct groups *g, bool is_hidden, struct groups_swept swept,
+                                 instant now)
 {
-    return !noted_has(current(groups), name);
+    struct noted *n = noted_oldest(&g->table, is_hidden);
+
+    if (n == NULL || LOAD(n->number) > swept.number || (LOAD(n->settled) & NOTED_OPEN) ||
+        (swept.spared_until.ms != 0 && LOAD(n->stale_until_ms) >= swept.spared_until.ms) ||
+        must_keep(g, (instant){n->keep_s * INT64_C(1000)}, (instant){n->keep_if_room_s * INT64_C(1000)}, now))
+        return NULL;
+    return n;
 }
 
-unsigned groups_forget(struct groups *g, uint64_t number, instant now)
+bool groups_forget(struct groups *g, struct groups_swept swept, instant now)
 {
-    unsigned left = 0;
+    unsigned done = 0;
     LOCKED(&g->lock);
 
-    for (unsigned i = 0; i < g->len; i++) {
-        const struct noted *n = &g->noted[i];
+    /* No older item can arrive any more, so a drop that has failed need not stay open. */
+    for (struct begun_drop *drop; done < FORGOTTEN_AT_ONCE && (drop = g->begun.oldest) != NULL &&
+                                  !must_keep(g, drop->keep, drop->keep_if_room, now);) {
+        done += drop->len;
+        settle(g, drop);
+    }
+    for (unsigned is_hidden = 0; is_hidden <= 1; is_hidden++) {
+        struct noted *n = forgettable(g, is_hidden, swept, now);
 
-        if (n->number > number || is_before(now, n->keep) ||
-            (!groups_want_room(g) && is_before(now, n->keep_if_room)))
-            g->noted[left++] = g->noted[i];
-        else
-            g->hidden_len -= n->is_hidden;
+        if (n == NULL)
+            continue;
+        begin_change(g);
+        for (; n != NULL && done < FORGOTTEN_AT_ONCE; n = forgettable(g, is_hidden, swept, now), done++)
+            noted_remove(&g->table, n);
+        end_change(g);
     }
-    if (left < g->len) {
-        g->len = left;
-        publish(g);
-        begun_forget(&g->begun, is_gone, g);
+    return done >= FORGOTTEN_AT_ONCE;
+}
+
+void groups_check(struct groups *g)
+{
+    uint64_t open = 0;
+    LOCKED(&g->lock);
+
+    noted_check(&g->table);
+    for (uint32_t at = 1; at <= LOAD(g->table.len); at++) {
+        uint64_t settled = LOAD(g->table.notes[at].settled);
+
+        open += settled & NOTED_OPEN ? settled - NOTED_OPEN : 0;
     }
-    return left;
+    CHECK(open == g->begun.names);
 }

@@ -16,7 +16,8 @@
  * noted prefix. Groups are identified by 64 bits. If these are equal for two groups, both are treated as
  * the same group. This is safe, because a cache may forget items.
  *
- * Any thread may call these functions. Looking up an item takes no lock and writes nothing. */
+ * Any thread may call these functions. Looking up an item writes nothing, and takes no lock unless the notes
+ * change at that moment. */
 #ifndef CORRAL_GROUPS_H
 #define CORRAL_GROUPS_H
 
@@ -26,10 +27,16 @@
 #include "server/base/clock.h"
 
 enum {
-    GROUPS_MOST = 4096, /* groups that can be noted at the same time */
-    /* The same for hidden databases. A replica has two, and repeats each drop of the clients in both. */
-    GROUPS_HIDDEN_MOST = 2 * GROUPS_MOST,
-    GROUPS_LENGTHS_MOST = 24, /* different lengths of prefixes. A key is hashed at most this often */
+    /* Limits of one drop. Nodes of earlier versions have room for no more. */
+    GROUPS_MOST = 4096,
+    GROUPS_LENGTHS_MOST = 24, /* different lengths of prefixes */
+    /* Limits of all notes. Their number grows with the memory, because a walk through all items must pay off
+     * for a fixed share of notes (store/dropped.c). */
+    GROUPS_MEMORY_PER_NOTE = 1024,
+    GROUPS_NOTED_MAX = 4 << 20,
+    /* Hidden databases have room of their own. A replica has two, and repeats each drop in both. */
+    GROUPS_HIDDEN_FACTOR = 2,
+    GROUPS_LENGTHS_NOTED = 256, /* a key is hashed at most this often */
 };
 
 enum group_kind { GROUP_PREFIX, GROUP_TAG };
@@ -54,6 +61,11 @@ struct group_drop {
 /* Returns NULL if there is not enough memory. */
 struct groups *groups_new(uint64_t seed);
 void groups_free(struct groups **groups);
+/* Sets the size of the store, which limits the number of notes. */
+void groups_set_memory(struct groups *groups, uint64_t bytes);
+/* Returns the memory that the notes use. It is not part of the heap. */
+uint64_t groups_bytes(const struct groups *groups);
+void groups_check(struct groups *groups);
 
 /* Returns the 64 bits that items contain instead of the name of a tag. They are the same on all nodes. */
 uint64_t group_tag(struct slice name);
@@ -70,11 +82,11 @@ struct grouped {
     unsigned tags_len;
 };
 /* Returns the number of the last drop that concerns the key or its tags, or 0 if no such drop is noted. */
-uint64_t groups_last(const struct groups *groups, const struct grouped *item);
+uint64_t groups_last(struct groups *groups, const struct grouped *item);
 /* For an item that was written after drop `since` and has been dropped since then. Returns until when
  * readers that accept stale values may get it, or 0 if it is gone. If its groups are dropped again, this
  * time does not become longer. */
-instant groups_stale_until(const struct groups *groups, const struct grouped *item, uint64_t since);
+instant groups_stale_until(struct groups *groups, const struct grouped *item, uint64_t since);
 
 /* All nodes have noted the drops that `begun_by` had begun. */
 void groups_settle(struct groups *groups, uint64_t begun_by);
@@ -84,12 +96,20 @@ uint64_t groups_number(const struct groups *groups);
 uint64_t groups_settled(const struct groups *groups);
 /* Returns true if the item is concerned by a drop that was still open when groups_settled() returned
  * `settled`. */
-bool groups_open_at(const struct groups *groups, const struct grouped *item, uint64_t settled);
-/* Removes the notes of all drops up to `number`, because no items are left from them. Notes that must be
- * kept longer stay. Returns how many notes remain. */
-unsigned groups_forget(struct groups *groups, uint64_t number, instant now);
+bool groups_open_at(struct groups *groups, const struct grouped *item, uint64_t settled);
+/* How far the store has removed the items of dropped groups. */
+struct groups_swept {
+    uint64_t number; /* no items are left from drops up to this number, except for stale values */
+    /* No stale value that is left ends earlier than this. 0: none is left */
+    instant spared_until;
+};
+/* Removes some notes from which no items are left, oldest first. Notes that must be kept longer stay. A drop
+ * that is still open after that time counts as settled. Returns true if there may be more to remove. */
+bool groups_forget(struct groups *groups, struct groups_swept swept, instant now);
+/* Returns true if a group of this kind is noted. */
+bool groups_have(const struct groups *groups, enum group_kind kind);
 /* Returns true if a drop was refused because there were too many notes, or if this may happen soon. Then
- * dropped items should be removed without pauses, so that notes can be removed. */
+ * dropped items should be removed at full speed, so that notes can be removed. */
 bool groups_want_room(const struct groups *groups);
 /* Returns true if one drop can have so many groups when there are no other notes. */
 bool groups_fit_at_all(enum group_kind kind, const struct slice *names, unsigned len);

@@ -1,110 +1,307 @@
 #include "server/groups/noted.h"
 
 #include <stdatomic.h>
-#include <string.h>
+
+#include "server/base/check.h"
+#include "server/base/pages.h"
 
 #define LOAD(at)     atomic_load_explicit(&(at), memory_order_relaxed)
 #define STORE(at, v) atomic_store_explicit(&(at), (v), memory_order_relaxed)
 
-bool noted_add_length(struct noted_lengths *l, uint32_t len)
-{
-    uint32_t at = 0;
+enum {
+    BUCKETS_PER_NOTE = 2,
+    BUCKETS_MIN = 16,
+    STEP = 512, /* notes that get memory, or return it, at once. Their buckets fill a page */
+    NOTES_MAX = (1 + GROUPS_HIDDEN_FACTOR) * GROUPS_NOTED_MAX + STEP,
+};
 
-    while (at < l->len && l->of[at] < len)
-        at++;
-    if (at < l->len && l->of[at] == len)
+static size_t notes_bytes(uint32_t notes)
+{
+    return notes * sizeof(struct noted);
+}
+
+static size_t buckets_bytes(uint32_t notes)
+{
+    return (size_t)notes * BUCKETS_PER_NOTE * sizeof(uint32_t);
+}
+
+bool noted_init(struct noted_table *t)
+{
+    t->notes = pages_map(notes_bytes(NOTES_MAX), PROT_READ);
+    t->buckets = pages_map(buckets_bytes(NOTES_MAX), PROT_READ);
+    STORE(t->buckets_len, BUCKETS_MIN);
+    return t->notes != NULL && t->buckets != NULL;
+}
+
+void noted_destroy(struct noted_table *t)
+{
+    pages_release(t->notes, notes_bytes(NOTES_MAX));
+    pages_release((void *)t->buckets, buckets_bytes(NOTES_MAX));
+}
+
+uint64_t noted_bytes(const struct noted_table *t)
+{
+    return notes_bytes(LOAD(t->backed)) + buckets_bytes(LOAD(t->backed));
+}
+
+static uint32_t backing_for(uint32_t notes)
+{
+    return (notes / STEP + 1) * STEP;
+}
+
+bool noted_reserve(struct noted_table *t, uint32_t more)
+{
+    uint32_t wanted = backing_for(LOAD(t->len) + more);
+
+    CHECK(wanted <= NOTES_MAX);
+    if (wanted <= LOAD(t->backed))
         return true;
-    if (l->len == GROUPS_LENGTHS_MOST)
+    if (!pages_open(t->notes, 0, notes_bytes(wanted)) ||
+        !pages_open((void *)t->buckets, 0, buckets_bytes(wanted)))
         return false;
-    memmove(&l->of[at + 1], &l->of[at], (l->len - at) * sizeof l->of[0]);
-    l->of[at] = len;
-    l->len++;
+    STORE(t->backed, wanted);
     return true;
 }
 
-/* ---- writing ---- */
-
-static void add_slot(struct noted_table *t, const struct noted *group)
+/* Readers may still look at these pages, and then find zeros. */
+static void trim(struct noted_table *t)
 {
-    uint32_t mask = LOAD(t->mask), at = (uint32_t)group->name & mask;
+    uint32_t backed = LOAD(t->backed), wanted = backing_for(LOAD(t->len));
 
-    while (LOAD(t->slots[at].name) != 0)
-        at = (at + 1) & mask;
-    STORE(t->slots[at].number, group->number);
-    STORE(t->slots[at].settled, group->settled);
-    STORE(t->slots[at].stale_from, group->stale_from);
-    STORE(t->slots[at].stale_until_ms, group->stale_until.ms);
-    STORE(t->slots[at].name, group->name);
-}
-
-void noted_fill(struct noted_table *t, const struct noted *groups, unsigned len)
-{
-    struct noted_lengths lengths = {0};
-    uint32_t slots = NOTED_MIN;
-
-    while (slots < len * NOTED_PER_GROUP && slots < NOTED_MAX)
-        slots *= 2;
-    for (uint32_t i = 0; i < slots; i++)
-        STORE(t->slots[i].name, 0);
-    STORE(t->mask, slots - 1);
-    for (unsigned i = 0; i < len; i++) {
-        if (groups[i].len != NOTED_TAG)
-            /* this always succeeds, because it was checked before the group was noted */
-            (void)noted_add_length(&lengths, groups[i].len);
-        add_slot(t, &groups[i]);
-    }
-    for (uint32_t i = 0; i < lengths.len; i++)
-        STORE(t->lengths[i], lengths.of[i]);
-    STORE(t->lengths_len, lengths.len);
-}
-
-/* ---- looking ---- */
-
-/* Returns the slot of the group, or NOTED_MAX if there is none. */
-static uint32_t find(const struct noted_table *t, uint64_t name)
-{
-    uint32_t mask = LOAD(t->mask);
-
-    /* The loop ends at a free slot, or after all slots if the table is being rewritten. In the second
-     * case, the caller notices the new version. */
-    for (uint32_t i = 0, at = (uint32_t)name & mask; i <= mask; i++, at = (at + 1) & mask) {
-        uint64_t there = LOAD(t->slots[at].name);
-
-        if (there == name)
-            return at;
-        if (there == 0)
-            return NOTED_MAX;
-    }
-    return NOTED_MAX;
-}
-
-bool noted_has(const struct noted_table *t, uint64_t name)
-{
-    return find(t, name) < NOTED_MAX;
-}
-
-void noted_settle(struct noted_table *t, uint64_t name, uint64_t settled)
-{
-    uint32_t at = find(t, name);
-
-    if (at < NOTED_MAX)
-        STORE(t->slots[at].settled, settled);
-}
-
-void noted_look(const struct noted_table *t, uint64_t name, struct noted_fate *fate)
-{
-    uint32_t at = find(t, name);
-    uint64_t number, settled;
-    int64_t until;
-
-    if (at == NOTED_MAX)
+    if (backed < wanted + 4 * STEP)
         return;
-    number = LOAD(t->slots[at].number);
-    settled = LOAD(t->slots[at].settled);
-    fate->last = number > fate->last ? number : fate->last;
-    fate->settled = settled > fate->settled ? settled : fate->settled;
-    if (fate->since >= number)
+    pages_shrunk(t->notes, notes_bytes(backed), notes_bytes(wanted));
+    pages_shrunk((void *)t->buckets, buckets_bytes(backed), buckets_bytes(wanted));
+    STORE(t->backed, wanted);
+}
+
+/* ---- buckets ---- */
+
+/* This uses the upper half of the name, because a client could choose tags whose lower halves are equal. */
+static _Atomic uint32_t *bucket_of(const struct noted_table *t, uint64_t name)
+{
+    uint32_t len = LOAD(t->buckets_len), mask = UINT32_MAX >> __builtin_clz(len - 1);
+    uint32_t at = (uint32_t)(name >> 32) & mask;
+
+    return &t->buckets[at < len ? at : at & (mask >> 1)];
+}
+
+struct noted *noted_find(const struct noted_table *t, uint64_t name)
+{
+    uint32_t at = LOAD(*bucket_of(t, name));
+
+    /* While the table changes, a chain may be a cycle. */
+    for (uint32_t left = LOAD(t->len); at != 0 && left > 0; left--, at = LOAD(t->notes[at].next)) {
+        if (LOAD(t->notes[at].name) == name)
+            return &t->notes[at];
+    }
+    return NULL;
+}
+
+static void chain(struct noted_table *t, uint32_t at)
+{
+    _Atomic uint32_t *bucket = bucket_of(t, LOAD(t->notes[at].name));
+
+    STORE(t->notes[at].next, LOAD(*bucket));
+    STORE(*bucket, at);
+}
+
+/* Returns the place that refers to the note. */
+static _Atomic uint32_t *link_to(struct noted_table *t, uint32_t at)
+{
+    _Atomic uint32_t *link = bucket_of(t, LOAD(t->notes[at].name));
+
+    while (LOAD(*link) != at)
+        link = &t->notes[LOAD(*link)].next;
+    return link;
+}
+
+/* Sets the number of buckets, which affects only the notes of one bucket. */
+static void rehash(struct noted_table *t, uint32_t buckets_len, uint32_t bucket)
+{
+    uint32_t at = LOAD(t->buckets[bucket]);
+
+    STORE(t->buckets[bucket], 0);
+    STORE(t->buckets_len, buckets_len);
+    for (uint32_t next; at != 0; at = next) {
+        next = LOAD(t->notes[at].next);
+        chain(t, at);
+    }
+}
+
+static void resize(struct noted_table *t)
+{
+    uint32_t wanted = LOAD(t->len) * BUCKETS_PER_NOTE, len = LOAD(t->buckets_len);
+
+    for (; len < wanted; len++)
+        rehash(t, len + 1, len & (UINT32_MAX >> __builtin_clz(len) >> 1));
+    for (; len > wanted && len > BUCKETS_MIN; len--)
+        rehash(t, len - 1, len - 1);
+}
+
+/* ---- lengths ---- */
+
+/* Returns the index at which this length is, or would be. */
+static uint32_t place_of_length(const struct noted_table *t, uint32_t len)
+{
+    uint32_t at = 0;
+
+    while (at < LOAD(t->lengths_len) && LOAD(t->lengths[at].len) < len)
+        at++;
+    return at;
+}
+
+bool noted_has_length(const struct noted_table *t, uint32_t len)
+{
+    uint32_t at = place_of_length(t, len);
+
+    return at < LOAD(t->lengths_len) && LOAD(t->lengths[at].len) == len;
+}
+
+static void copy_length(struct noted_length *to, const struct noted_length *from)
+{
+    STORE(to->len, LOAD(from->len));
+    STORE(to->last_bytes, LOAD(from->last_bytes));
+    to->notes = from->notes;
+}
+
+static void add_length(struct noted_table *t, uint32_t len, uint8_t last_byte)
+{
+    struct noted_length *l = &t->lengths[place_of_length(t, len)];
+    uint32_t count = LOAD(t->lengths_len);
+
+    if (!noted_has_length(t, len)) {
+        CHECK(count < GROUPS_LENGTHS_NOTED);
+        for (struct noted_length *to = &t->lengths[count]; to > l; to--)
+            copy_length(to, to - 1);
+        copy_length(l, &(struct noted_length){.len = len});
+        STORE(t->lengths_len, count + 1);
+    }
+    l->notes++;
+    STORE(l->last_bytes, LOAD(l->last_bytes) | UINT64_C(1) << last_byte % 64);
+}
+
+static void remove_length(struct noted_table *t, uint32_t len)
+{
+    struct noted_length *l = &t->lengths[place_of_length(t, len)];
+    uint32_t count = LOAD(t->lengths_len);
+
+    if (--l->notes > 0)
         return;
-    until = fate->since >= LOAD(t->slots[at].stale_from) ? LOAD(t->slots[at].stale_until_ms) : 0;
-    fate->stale_until_ms = until < fate->stale_until_ms ? until : fate->stale_until_ms;
+    for (; l + 1 < &t->lengths[count]; l++)
+        copy_length(l, l + 1);
+    STORE(t->lengths_len, count - 1);
+}
+
+/* ---- notes ---- */
+
+/* Sets the references of the two neighbours of a note. */
+static void link_neighbours(struct noted_table *t, const struct noted *n, uint32_t newer, uint32_t older)
+{
+    struct noted_list *list = &t->lists[n->is_hidden];
+
+    *(n->older != 0 ? &t->notes[n->older].newer : &list->oldest) = newer;
+    *(n->newer != 0 ? &t->notes[n->newer].older : &list->newest) = older;
+}
+
+/* Copies all that readers may be looking at, field by field. */
+static void copy_note(struct noted *to, const struct noted *from)
+{
+    STORE(to->name, LOAD(from->name));
+    STORE(to->number, LOAD(from->number));
+    STORE(to->settled, LOAD(from->settled));
+    STORE(to->stale_from, LOAD(from->stale_from));
+    STORE(to->stale_until_ms, LOAD(from->stale_until_ms));
+    STORE(to->next, LOAD(from->next));
+    to->older = from->older;
+    to->newer = from->newer;
+    to->len = from->len;
+    to->is_hidden = from->is_hidden;
+    to->keep_s = from->keep_s;
+    to->keep_if_room_s = from->keep_if_room_s;
+}
+
+static struct noted *add(struct noted_table *t, struct noted_key key, uint8_t last_byte, bool is_hidden)
+{
+    uint32_t at = LOAD(t->len) + 1;
+
+    CHECK(at < LOAD(t->backed));
+    copy_note(&t->notes[at],
+              &(struct noted){.name = key.name, .len = key.len & NOTED_TAG, .is_hidden = is_hidden});
+    STORE(t->len, at);
+    t->lists[is_hidden].len++;
+    chain(t, at);
+    resize(t);
+    if (key.len != NOTED_TAG)
+        add_length(t, key.len, last_byte);
+    else
+        STORE(t->tags, LOAD(t->tags) + 1);
+    return &t->notes[at];
+}
+
+struct noted *noted_touch(struct noted_table *t, struct noted_key key, uint8_t last_byte, bool is_hidden)
+{
+    struct noted *n = noted_find(t, key.name);
+
+    if (n != NULL)
+        link_neighbours(t, n, n->newer, n->older);
+    else
+        n = add(t, key, last_byte, is_hidden);
+    n->older = t->lists[n->is_hidden].newest;
+    n->newer = 0;
+    link_neighbours(t, n, (uint32_t)(n - t->notes), (uint32_t)(n - t->notes));
+    return n;
+}
+
+struct noted *noted_oldest(const struct noted_table *t, bool is_hidden)
+{
+    uint32_t at = t->lists[is_hidden].oldest;
+
+    return at != 0 ? &t->notes[at] : NULL;
+}
+
+/* The last note fills the gap, so that the memory behind it can be returned. */
+void noted_remove(struct noted_table *t, struct noted *n)
+{
+    uint32_t at = (uint32_t)(n - t->notes), last = LOAD(t->len);
+
+    STORE(*link_to(t, at), LOAD(n->next));
+    link_neighbours(t, n, n->newer, n->older);
+    t->lists[n->is_hidden].len--;
+    if (n->len != NOTED_TAG)
+        remove_length(t, n->len);
+    else
+        STORE(t->tags, LOAD(t->tags) - 1);
+    if (at != last) {
+        copy_note(n, &t->notes[last]);
+        STORE(*link_to(t, last), at);
+        link_neighbours(t, n, at, at);
+    }
+    STORE(t->len, last - 1);
+    resize(t);
+    trim(t);
+}
+
+void noted_check(const struct noted_table *t)
+{
+    uint32_t prefixes = 0;
+
+    for (const struct noted_list *list = t->lists; list < t->lists + 2; list++) {
+        uint32_t len = 0, older = 0;
+
+        for (uint32_t at = list->oldest; at != 0; older = at, at = t->notes[at].newer, len++) {
+            const struct noted *n = &t->notes[at];
+
+            CHECK(n->older == older && noted_find(t, LOAD(n->name)) == n);
+            CHECK(older == 0 || LOAD(t->notes[older].number) <= LOAD(n->number));
+            CHECK(n->len == NOTED_TAG || noted_has_length(t, n->len));
+            prefixes += n->len != NOTED_TAG;
+        }
+        CHECK(len == list->len && older == list->newest);
+    }
+    CHECK(t->lists[false].len + t->lists[true].len == LOAD(t->len));
+    CHECK(prefixes + LOAD(t->tags) == LOAD(t->len));
+    for (uint32_t i = 0; i < LOAD(t->lengths_len); i++)
+        prefixes -= t->lengths[i].notes;
+    CHECK(prefixes == 0);
 }

@@ -1,61 +1,80 @@
 /* noted.h - a hash table of the dropped groups, which threads read without a lock.
  *
  * Private to server/groups. Only one thread writes at a time. A thread that reads at the same time may
- * get wrong results, but it always terminates. groups.c makes sure that it then reads again. */
+ * get wrong results, but it always terminates. groups.c makes sure that it then reads again.
+ *
+ * Each change takes a constant time, because the table grows and shrinks by linear hashing. Its addresses are
+ * reserved from the start, and only the notes that exist use memory. */
 #ifndef CORRAL_GROUPS_NOTED_H
 #define CORRAL_GROUPS_NOTED_H
 
 #include "server/groups/groups.h"
 
-/* Special values of `settled`, which otherwise contains the groups_settled() at which the drop was
- * settled. NOTED_OPEN: the drop is not settled yet. NOTED_FOR_GOOD: it never will be, because there was
- * no room to remember which node began it. */
-#define NOTED_OPEN     (UINT64_MAX - 1)
-#define NOTED_FOR_GOOD UINT64_MAX
+/* While drops of a group are open, `settled` contains this bit and their number. Otherwise, it contains the
+ * groups_settled() at which the last one was settled. */
+#define NOTED_OPEN (UINT64_C(1) << 63)
 
-enum { NOTED_TAG = UINT32_MAX };
+enum { NOTED_TAG = INT32_MAX };
+struct noted_key {
+    uint64_t name; /* hash of the group */
+    uint32_t len;  /* length of the prefix, or NOTED_TAG for a tag */
+};
+
+/* Notes refer to each other by their index in the table. 0: none. */
 struct noted {
-    uint64_t name;       /* hash of the group */
-    uint64_t number;     /* number of its last drop */
-    uint64_t settled;    /* when this drop and all earlier ones were settled, see above */
-    uint64_t stale_from; /* items that are newer than drop `stale_from` and older than the last drop */
-    instant stale_until; /* are available as stale values until `stale_until` */
-    uint32_t len;        /* length of the prefix, or NOTED_TAG for a tag */
-    bool is_hidden;
-    instant keep, keep_if_room; /* see struct group_drop */
+    _Atomic uint64_t name;
+    _Atomic uint64_t number;        /* number of the last drop */
+    _Atomic uint64_t settled;       /* see NOTED_OPEN */
+    _Atomic uint64_t stale_from;    /* items that are newer than this drop and older than the last one */
+    _Atomic int64_t stale_until_ms; /* are available as stale values until this time */
+    _Atomic uint32_t next;          /* in the same bucket */
+    uint32_t older, newer;          /* in the order of their last drops */
+    uint32_t len : 31;
+    bool is_hidden : 1;
+    uint32_t keep_s, keep_if_room_s; /* see struct group_drop; rounded up to seconds */
+};
+_Static_assert(sizeof(struct noted) == 64, "a note is one cache line");
+
+/* The noted prefixes of one length. */
+struct noted_length {
+    _Atomic uint32_t len;
+    uint32_t notes;
+    /* One bit for the last byte of each prefix, modulo 64. Most prefixes end with a separator, so a key is
+     * seldom hashed in vain. */
+    _Atomic uint64_t last_bytes;
 };
 
-enum { NOTED_PER_GROUP = 4, NOTED_MIN = 16, NOTED_MAX = GROUPS_MOST * NOTED_PER_GROUP };
-_Static_assert(GROUPS_MOST + GROUPS_HIDDEN_MOST <= NOTED_MAX / 4 * 3, "a table always has free slots");
-struct noted_slot {
-    _Atomic uint64_t name, number, settled, stale_from; /* name 0: the slot is free */
-    _Atomic int64_t stale_until_ms;
-};
 struct noted_table {
-    _Atomic uint32_t mask, lengths_len;
-    _Atomic uint32_t lengths[GROUPS_LENGTHS_MOST]; /* of prefixes, shortest first */
-    struct noted_slot slots[NOTED_MAX];
+    struct noted *notes; /* from 1 to `len` */
+    _Atomic uint32_t *buckets;
+    _Atomic uint32_t len, buckets_len, lengths_len;
+    _Atomic uint32_t tags;                             /* number of notes that are no prefixes */
+    struct noted_length lengths[GROUPS_LENGTHS_NOTED]; /* shortest first */
+    /* Hidden databases have a list of their own, because their notes need not be kept for some time. */
+    struct noted_list {
+        uint32_t oldest, newest, len;
+    } lists[2];
+    _Atomic uint32_t backed; /* number of notes that have memory */
 };
 
-/* The different lengths of all noted prefixes, shortest first. */
-struct noted_lengths {
-    uint32_t len, of[GROUPS_LENGTHS_MOST];
-};
-/* Adds a length if it is not in the list yet. Returns false if there are too many. */
-bool noted_add_length(struct noted_lengths *lengths, uint32_t len);
+/* Returns false if there are not enough free addresses. */
+bool noted_init(struct noted_table *table);
+void noted_destroy(struct noted_table *table);
+uint64_t noted_bytes(const struct noted_table *table);
 
-/* The combined result of all drops that concern an item. The item was written after drop `since`. */
-struct noted_fate {
-    uint64_t since;
-    uint64_t last, settled; /* the highest values of all these drops */
-    int64_t stale_until_ms; /* 0: the item is gone */
-};
+/* Provides the memory for more notes. Returns false if the system refuses it. */
+bool noted_reserve(struct noted_table *table, uint32_t more);
+bool noted_has_length(const struct noted_table *table, uint32_t len);
+/* Returns the note of a group, which is the newest one from now on. A new note has the number 0. There must
+ * be room for it and for its length. */
+struct noted *noted_touch(struct noted_table *table, struct noted_key key, uint8_t last_byte, bool is_hidden);
+/* Returns NULL if the list is empty. */
+struct noted *noted_oldest(const struct noted_table *table, bool is_hidden);
+/* This moves another note. */
+void noted_remove(struct noted_table *table, struct noted *note);
+void noted_check(const struct noted_table *table);
 
-void noted_fill(struct noted_table *table, const struct noted *groups, unsigned len);
-bool noted_has(const struct noted_table *table, uint64_t name);
-/* Changes `settled` of an existing group. Readers may use the table at the same time. */
-void noted_settle(struct noted_table *table, uint64_t name, uint64_t settled);
-/* Adds the information about one group to `fate`. */
-void noted_look(const struct noted_table *table, uint64_t name, struct noted_fate *fate);
+/* Returns NULL if the group is not noted. Needs no lock. */
+struct noted *noted_find(const struct noted_table *table, uint64_t name);
 
 #endif

@@ -315,7 +315,7 @@ void memory_measure(struct server *server)
 
     memory_heap(&heap);
     store_stats(server->store, &stats);
-    other = minus(heap.active, heap_of_store(&stats) + still_untouched(server));
+    other = minus(heap.active, heap_of_store(&stats) + still_untouched(server)) + stats.note_bytes;
     other += resident_rounding(&stats, other);
     other += (uint64_t)atomic_load_explicit(&server->overload.sockets, memory_order_relaxed);
     tell_store(server, minus(other, atomic_load_explicit(&server->becoming_values, memory_order_relaxed)));

@@ -21,6 +21,7 @@ enum {
     /* If the scripts of a request read more names than this, its client must drop all copies. */
     READS_BYTES = 1024 * 1024,
     INLINE_CLIENTS = 2,
+    FREED_AT_ONCE = 64, /* forgotten keys of each stripe */
     /* If one batch changes more names than this, "everything is invalid" is sent. */
     BCAST_BYTES = 1024 * 1024,
 };
@@ -64,14 +65,27 @@ static void take_out(struct tracking *t, struct stripe *s, struct tracked *key)
     HASH_DEL(s->keys, key);
     SUB(keys, 1);
     SUB(items, key->to_len);
+    s->items -= key->to_len;
     SUB(bytes, tracked_bytes(key));
+}
+
+/* Must be called under the lock of the stripe. */
+static void free_forgotten(struct tracking *t, struct stripe *s, uint64_t most)
+{
+    for (struct tracked *key; (key = s->forgotten) != NULL && most > 0; most--) {
+        s->forgotten = key->hh.next;
+        SUB(forgotten, 1);
+        SUB(bytes, tracked_bytes(key));
+        tracked_free(key);
+    }
 }
 
 static struct tracked *add_key(struct tracking *t, struct stripe *s, struct slice name)
 {
-    struct tracked *key = calloc(1, sizeof *key + name.len);
+    struct tracked *key;
 
-    if (key == NULL)
+    free_forgotten(t, s, 2);
+    if ((key = calloc(1, sizeof *key + name.len)) == NULL)
         return NULL;
     key->to = key->few;
     key->to_cap = INLINE_CLIENTS;
@@ -127,6 +141,7 @@ static bool note(struct tracking *t, struct stripe *s, struct slice name, post_a
         return false; /* an entry without clients does no harm */
     key->to[key->to_len++] = who;
     ADD(items, 1);
+    s->items++;
     return true;
 }
 
@@ -181,10 +196,12 @@ static void evict_over_limit(struct tracking *t)
     for (unsigned tries = 0; tries < STRIPES && is_over_limit(t); tries++) {
         struct stripe *s =
             &t->stripes[atomic_fetch_add_explicit(&t->next_victim, 1, memory_order_relaxed) % STRIPES];
-        struct tracked *victim;
+        struct tracked *victim = NULL;
 
         pthread_mutex_lock(&s->lock);
-        if ((victim = s->keys) != NULL)
+        if (s->forgotten != NULL && COUNT(bytes) + COUNT(prefix_bytes) > bytes_max(t))
+            free_forgotten(t, s, 1);
+        else if ((victim = s->keys) != NULL)
             take_out(t, s, victim);
         pthread_mutex_unlock(&s->lock);
         if (victim == NULL)
@@ -201,6 +218,16 @@ void tracking_look_at_limit(struct server *server)
 
     while (COUNT(keys) > 0 && is_over_limit(t))
         evict_over_limit(t);
+}
+
+void tracking_tick(struct server *server)
+{
+    struct tracking *t = server->tracking;
+
+    for (struct stripe *s = t->stripes; s < t->stripes + STRIPES && COUNT(forgotten) > 0; s++) {
+        LOCKED(&s->lock);
+        free_forgotten(t, s, FREED_AT_ONCE);
+    }
 }
 
 /* Returns the address of the client. For a client of another node, this is the link to that node. */
@@ -422,17 +449,22 @@ static void on_change(struct server *server, struct exec *by, uint8_t db, struct
     invalidate(t, name, writer, false);
 }
 
-static void forget_all(struct tracking *t)
+/* Empties the table, but frees at most `freed` keys of each stripe. A million would take 100 ms. */
+static void forget_all(struct tracking *t, uint64_t freed)
 {
-    for (unsigned i = 0; i < STRIPES; i++) {
-        struct stripe *s = &t->stripes[i];
-        struct tracked *key;
+    for (struct stripe *s = t->stripes; s < t->stripes + STRIPES; s++) {
         LOCKED(&s->lock);
 
-        while ((key = s->keys) != NULL) {
-            take_out(t, s, key);
-            tracked_free(key);
+        if (s->keys != NULL) {
+            s->keys->hh.tbl->tail->next = s->forgotten;
+            s->forgotten = s->keys;
+            ADD(forgotten, HASH_COUNT(s->keys));
+            SUB(keys, HASH_COUNT(s->keys));
+            SUB(items, s->items);
+            s->items = 0;
+            HASH_CLEAR(hh, s->keys);
         }
+        free_forgotten(t, s, freed);
     }
 }
 
@@ -440,7 +472,7 @@ static void on_flush(struct server *server, struct exec *by, int db)
 {
     (void)by;
     (void)db;
-    forget_all(server->tracking);
+    forget_all(server->tracking, FREED_AT_ONCE);
     post_everybody(server, WORKER_MSG_ALL_INVALID);
 }
 
@@ -531,7 +563,7 @@ void tracking_free(struct tracking **tracking)
     *tracking = NULL;
     if (t == NULL)
         return;
-    forget_all(t);
+    forget_all(t, UINT64_MAX);
     CHECK(t->prefixes == NULL);
     for (unsigned i = 0; i < STRIPES; i++)
         pthread_mutex_destroy(&t->stripes[i].lock);

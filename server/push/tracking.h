@@ -84,6 +84,8 @@ bool tracking_is_used(const struct tracking *tracking);
 
 /* Call this when the limits of the table have changed. Removes keys until the table is within the limits. */
 void tracking_look_at_limit(struct server *server);
+/* Call this regularly. Frees some of the keys that a flush has removed from the table. */
+void tracking_tick(struct server *server);
 
 struct tracking_stats {
     uint64_t clients, keys, items, prefixes, bytes;

@@ -10,11 +10,15 @@ enum { STRIPES = 64 };
 struct stripe {
     _Alignas(64) pthread_mutex_t lock;
     struct tracked *keys; /* in the order in which they were added */
+    uint64_t items;       /* number of clients of all these keys */
+    /* Keys from before a flush, which are freed a few at a time. Their memory still counts. */
+    struct tracked *forgotten;
 };
 
 struct tracking {
     struct server *server;
     _Atomic uint64_t clients, keys, items, bytes;
+    _Atomic uint64_t forgotten; /* in all stripes */
     _Atomic uint64_t broadcast; /* number of clients in BCAST mode */
     _Atomic unsigned next_victim;
     pthread_mutex_t prefixes_lock;

@@ -41,6 +41,7 @@
 #include "server/sentinel/sentinel.h"
 #include "server/store/eviction/keep_full.h"
 #include "server/store/removal_log.h"
+#include "server/store/visits.h"
 
 enum {
     FULL_BYTES = EXEC_TURN_BYTES, /* if there are more bytes of replies than this, they are sent */
@@ -576,11 +577,16 @@ static enum dispatch_status dispatch_requests(struct worker *w, struct dispatch_
     for (;;) {
         if (!batch_fill(w, in))
             return DISPATCH_CLOSE;
-        if (__builtin_expect(option_live(w->exec.options, self_check), 0))
+        bool checks = option_live(w->exec.options, self_check);
+        if (__builtin_expect(checks, 0)) {
             batch_check(b, in->len);
+            visits_forgive();
+        }
         unsigned done = __builtin_expect(in->session->role == ROLE_SENTINEL, 0)
                             ? batch_of_sentinel(w, in->session)
                             : batch_execute(w, in);
+        if (__builtin_expect(checks, 0))
+            CHECK(visits_charge(b->words_len)); /* the requests have visited far more items than they name */
         if (in->session->close_after_reply) {
             drop_parked(w, in->session);
             return DISPATCH_CLOSE;

@@ -12,27 +12,48 @@
  *     of the drop, with this time as their grace. When this time is over, or when memory is needed, they
  *     are removed like the others.
  *
- * The walk uses the order of a scan, so it misses no item when the table grows or shrinks. A walk through
- * millions of items takes a part of a second. If a node drops groups all the time, it pauses between the
- * walks. A pause is several times as long as the walk before it. */
+ * The walk uses the order of a scan, so it misses no item when the table grows or shrinks. Its speed does not
+ * depend on the number of items. It visits as many as it has *credit* for, from three sources:
+ * - Each dropped item that it finds. The order of a scan is random, so what it finds is a sample. If more
+ * than a few percent of the items are dropped, the walk pays for itself, and runs at full speed.
+ * - Each dropped group. So the notes never outnumber a small share of the items.
+ * - The time, so that even the last item of a small group is freed in the end.
+ * Only while writes or drops are refused for lack of room, or nearly so, the walk needs no credit. */
 #include "server/store/dropped.h"
 
 #include "server/groups/groups.h"
 #include "server/store/store_inside.h"
+#include "server/store/visits.h"
 
-enum { PAUSE = 15, PAUSE_MAX_MS = 20 * 1000 };
+/* Credit, in visited items. A visit takes 50 to 200 ns. */
+enum {
+    PER_MS = 20,
+    PER_GROUP = 64,
+    PER_ITEM = 32,
+    PER_KEPT_ITEM_MOST = 1024,
+    BYTES_PER_VISIT = 64, /* large items are worth a longer search */
+    /* So much can be saved up. It is wasted if there is nothing more to find. */
+    SAVED_MOST = 1000 * PER_MS,
+    SAVED_FOR_GROUPS_MOST = 4 * GROUPS_MOST * PER_GROUP,
+    SAVED_FOR_WRITERS_MOST = 1024,
+};
 
-/* From now on, the shard may contain items of dropped groups. It knows all drops up to `number`. */
-static void begin_hiding(struct shard *s, uint64_t number)
+static void earn(int64_t *credit, int64_t more, int64_t most)
 {
-    s->last_drop = number;
-    atomic_fetch_or_explicit(&s->hides, HIDES_DROPPED, memory_order_relaxed);
+    if (*credit < most)
+        *credit = *credit + more < most ? *credit + more : most;
 }
 
-/* The shard has no items of dropped groups any more. */
-static void end_hiding(struct shard *s)
+/* From now on, the shard may contain items of dropped groups. It knows all drops up to `number`. */
+static void begin_hiding(struct shard *s, const struct group_drop *drop, uint64_t number)
 {
-    atomic_fetch_and_explicit(&s->hides, (uint16_t)~HIDES_DROPPED, memory_order_relaxed);
+    uint16_t bit = drop->kind == GROUP_TAG ? HIDES_TAGGED : HIDES_PREFIXED;
+
+    s->last_drop = number;
+    earn(&s->drop_walk.credit, (int64_t)drop->len * PER_GROUP, SAVED_FOR_GROUPS_MOST);
+    earn(&s->drop_walk.writers_credit, PER_GROUP, SAVED_FOR_WRITERS_MOST);
+    if (!(atomic_load_explicit(&s->hides, memory_order_relaxed) & bit)) /* all readers need this cache line */
+        atomic_fetch_or_explicit(&s->hides, bit, memory_order_relaxed);
 }
 
 /* ---- which ---- */
@@ -182,85 +203,134 @@ static bool goes_in_time(const struct sweep *w, slot_id id, const uint8_t *item,
     until = stale_until(s, item + shape->key_at, item, shape);
     if (!is_before(s->now, until) || groups_want_room(s->groups))
         return true;
-    if (walk->stale_until_ms == 0 || until.ms < walk->stale_until_ms)
-        walk->stale_until_ms = until.ms;
+    if (walk->spared_until_ms == 0 || until.ms < walk->spared_until_ms)
+        walk->spared_until_ms = until.ms;
     return false;
 }
 
-static bool has_more(const struct shard *s)
+/* Kept items have a limit of their own. So their share of all kept items counts, even if these are few. */
+static int64_t worth_of(const struct shard *s, const struct found *f)
 {
-    return may_have(s) && s->last_drop != atomic_load_explicit(&s->dropped_upto, memory_order_relaxed);
+    uint64_t worth = shard_is_kept(s, f->ref) ? PER_ITEM * s->index.items / s->keep.items : PER_ITEM;
+
+    return (int64_t)((worth < PER_KEPT_ITEM_MOST ? worth : PER_KEPT_ITEM_MOST) +
+                     shard_weight_of(f) / BYTES_PER_VISIT);
 }
 
-static bool has_pause(const struct shard *s)
+static void drop_and_earn(struct shard *s, const struct found *f)
 {
-    const struct drop_walk *w = &s->drop_walk;
+    int64_t shards = s->store->shards_len, worth = worth_of(s, f) * shards;
 
-    return s->now.ms < w->next_ms && s->now.ms >= w->began_ms && !groups_want_room(s->groups);
+    earn(&s->drop_walk.credit, worth, SAVED_MOST * shards);
+    earn(&s->drop_walk.writers_credit, worth, SAVED_FOR_WRITERS_MOST * shards);
+    visits.paid += (uint64_t)(worth / shards);
+    drop(s, f);
 }
 
-static void begin(struct shard *s)
+static uint64_t swept_number(const struct shard *s)
 {
-    s->drop_walk = (struct drop_walk){.under_way = true, .number = s->last_drop, .began_ms = s->now.ms};
+    return atomic_load_explicit(&s->drop_walk.swept_number, memory_order_acquire);
 }
 
-/* A search of the whole shard has ended. Decides when the next one begins. */
-static void finish(struct shard *s)
+/* Returns true if a walk is running, or else begins one if it can achieve something. */
+static bool is_walking(struct shard *s, bool takes_stale)
 {
     struct drop_walk *w = &s->drop_walk;
-    int64_t pause = (s->now.ms - w->began_ms) * PAUSE;
+    int64_t spared_ms = atomic_load_explicit(&w->swept_spared_until_ms, memory_order_relaxed);
 
-    w->under_way = false;
-    w->next_ms = s->now.ms + (pause < PAUSE_MAX_MS ? pause : PAUSE_MAX_MS);
-    if (w->stale_until_ms == 0)
-        atomic_store_explicit(&s->dropped_upto, w->number, memory_order_release);
-    else if (w->stale_until_ms > w->next_ms)
-        w->next_ms = w->stale_until_ms;
+    if (!w->under_way && may_have(s) &&
+        (s->last_drop != swept_number(s) || (spared_ms != 0 && (takes_stale || s->now.ms >= spared_ms)))) {
+        w->under_way = true;
+        w->number = s->last_drop;
+        w->spared_until_ms = 0;
+    }
+    return w->under_way;
 }
 
-/* Walks on until it has looked at `items` items. If `one` is true, it stops as soon as it has dropped
- * one. Returns how many items were dropped. */
-static uint32_t walk(struct shard *s, uint32_t items, bool one)
+/* A thread that sees the new number also sees which items were spared. */
+static void finish(struct drop_walk *w)
 {
-    struct sweep sweep = {.shard = s, .goes = one ? goes : goes_in_time, .drop = drop};
-    uint32_t dropped = 0, buckets = 0;
+    w->under_way = false;
+    atomic_store_explicit(&w->swept_spared_until_ms, w->spared_until_ms, memory_order_relaxed);
+    atomic_store_explicit(&w->swept_number, w->number, memory_order_release);
+}
 
-    while (s->drop_walk.under_way && sweep.seen + buckets++ < items && !(one && dropped > 0)) {
-        dropped += sweep_bucket(&sweep, &s->drop_walk.position);
-        if (s->drop_walk.position == 0 && sweep.len < SWEEP_AT_ONCE)
-            finish(s);
+/* Walks on until it has looked at `items` items. For a writer, it also takes stale values, and stops as soon
+ * as it has dropped an item. Returns true if it has dropped some. */
+static bool walk(struct shard *s, uint32_t items, bool for_writer)
+{
+    struct sweep sweep = {.shard = s, .goes = for_writer ? goes : goes_in_time, .drop = drop_and_earn};
+    struct drop_walk *w = &s->drop_walk;
+    uint32_t dropped = 0, buckets = 0;
+    int64_t cost;
+
+    for (; w->under_way && sweep.seen + buckets < items && !(for_writer && dropped > 0); buckets++) {
+        dropped += sweep_bucket(&sweep, &w->position);
+        if (w->position == 0 && sweep.len < SWEEP_AT_ONCE)
+            finish(w);
     }
-    return dropped;
+    cost = (int64_t)(sweep.seen + buckets) * s->store->shards_len;
+    /* The last bucket may cost more than was left. But a walk that needs no credit leaves no debt. */
+    w->credit -= w->credit > 0 ? cost : 0;
+    w->writers_credit -= for_writer && w->writers_credit > 0 ? cost : 0;
+    return dropped > 0;
+}
+
+static void earn_by_time(struct shard *s)
+{
+    struct drop_walk *w = &s->drop_walk;
+
+    if (s->now.ms > w->credited_ms)
+        earn(&w->credit, (s->now.ms - w->credited_ms) * PER_MS, SAVED_MOST);
+    w->credited_ms = s->now.ms;
 }
 
 bool dropped_step(struct shard *s, uint32_t items)
 {
-    if (!s->drop_walk.under_way) {
-        if (!has_more(s) || has_pause(s))
-            return false;
-        begin(s);
-    }
-    walk(s, items, false);
-    return s->drop_walk.under_way;
+    bool wants_room = groups_want_room(s->groups);
+
+    if (!is_walking(s, wants_room))
+        return false;
+    earn_by_time(s);
+    if (s->drop_walk.credit <= 0 && !wants_room &&
+        swept_number(s) >= atomic_load_explicit(&s->store->urgent_drops, memory_order_relaxed))
+        return false;
+    (void)walk(s, items, false);
+    return is_walking(s, wants_room);
 }
 
-/* A thread that needs room does not wait for the end of a pause. If the shard cannot evict items, this
- * searches until it finds a dropped item. Otherwise, the search is short: after so many items, evicting a
- * live item is better than making the thread wait for a dropped item that may not exist. */
+/* After so many items, evicting a live item is better than making the writer wait any longer. */
 bool dropped_make_room(struct shard *s)
 {
     enum { FOR_ONE = 256 };
-    uint32_t items = s->type != NULL ? FOR_ONE : UINT32_MAX;
-    bool found = false;
+    int64_t items;
 
-    while (!found && has_more(s)) {
-        if (!s->drop_walk.under_way)
-            begin(s);
-        found = walk(s, items, true) > 0;
-        if (s->type != NULL)
-            break;
+    if (!may_have(s) || s->drop_walk.writers_credit <= 0 || !is_walking(s, true))
+        return false;
+    items = s->drop_walk.writers_credit / s->store->shards_len + 1;
+    return walk(s, items < FOR_ONE ? (uint32_t)items : FOR_ONE, true);
+}
+
+/* A walk that began before the last drop may end without a result, so there is a second attempt. */
+bool dropped_search(struct shard *s)
+{
+    VISITS_ARE_FREE(); /* the write would be refused otherwise */
+
+    for (unsigned i = 0; i < 2 && is_walking(s, true); i++) {
+        if (walk(s, DROPPED_SEARCH_MOST / 2, true))
+            return true;
     }
-    return found;
+    if (s->drop_walk.under_way)
+        dropped_hurry(s->store);
+    return false;
+}
+
+bool dropped_evict(struct shard *s, const struct found *f)
+{
+    if (!is_dropped(s, f->item + f->shape.key_at, f->item, &f->shape))
+        return false;
+    drop(s, f);
+    return true;
 }
 
 /* ---- the whole store ---- */
@@ -279,9 +349,10 @@ bool store_drop_groups(struct store *store, const struct group_drop *drop)
         struct shard *s = &store->shards[i];
         LOCKED(&s->lock);
 
-        begin_hiding(s, number);
+        begin_hiding(s, drop, number);
     }
     pthread_mutex_unlock(&store->drops_lock);
+    visits.paid += PER_GROUP;
     return number > 0;
 }
 
@@ -326,36 +397,50 @@ bool store_edit_may_be_void(const struct store_edit *e, const struct store_tags 
     return may_have(e->shard) && groups_open_at(e->shard->groups, &grouped, settled);
 }
 
-/* Returns the number of the last drop from which no shard has any items left. */
-static uint64_t done_everywhere(const struct store *store)
+void dropped_hurry(struct store *store)
 {
-    uint64_t least = UINT64_MAX;
-
-    for (uint32_t i = 0; i < store->shards_len; i++) {
-        uint64_t upto = atomic_load_explicit(&store->shards[i].dropped_upto, memory_order_acquire);
-
-        least = upto < least ? upto : least;
-    }
-    return least;
+    atomic_store_explicit(&store->urgent_drops, groups_number(store->groups), memory_order_relaxed);
 }
 
-static void forget(struct store *store, instant now)
+static struct groups_swept swept_everywhere(const struct store *store)
 {
-    if (groups_forget(store->groups, done_everywhere(store), now) > 0)
+    struct groups_swept all = {.number = UINT64_MAX};
+
+    for (const struct shard *s = store->shards; s < store->shards + store->shards_len; s++) {
+        uint64_t number = swept_number(s);
+        int64_t spared_ms = atomic_load_explicit(&s->drop_walk.swept_spared_until_ms, memory_order_relaxed);
+
+        all.number = number < all.number ? number : all.number;
+        if (spared_ms != 0 && (all.spared_until.ms == 0 || spared_ms < all.spared_until.ms))
+            all.spared_until.ms = spared_ms;
+    }
+    return all;
+}
+
+/* Requests become faster again when no group of a kind is noted any more. */
+static void end_hiding(struct store *store)
+{
+    uint16_t over = (uint16_t)((groups_have(store->groups, GROUP_PREFIX) ? 0 : HIDES_PREFIXED) |
+                               (groups_have(store->groups, GROUP_TAG) ? 0 : HIDES_TAGGED));
+
+    if (!(atomic_load_explicit(&store->shards[0].hides, memory_order_relaxed) & over))
         return;
     for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;)
-        end_hiding(s);
+        atomic_fetch_and_explicit(&s->hides, (uint16_t)~over, memory_order_relaxed);
 }
 
-void dropped_tidy(struct store *store)
+bool dropped_tidy(struct store *store)
 {
     instant now;
+    bool more;
 
     if (!may_have(&store->shards[0]))
-        return;
+        return false;
     now = clock_steady();
     if (now.ms < atomic_load_explicit(&store->keep_drops_ms, memory_order_relaxed))
-        return;
+        return false;
     LOCKED(&store->drops_lock);
-    forget(store, now);
+    more = groups_forget(store->groups, swept_everywhere(store), now);
+    end_hiding(store);
+    return more;
 }

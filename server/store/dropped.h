@@ -34,15 +34,23 @@ enum dropped dropped_found(struct shard *s, const struct key *key, const uint8_t
 /* Call this when planning a new item. It notes in the item that all drops until now do not concern it. */
 void dropped_mark(const struct shard *s, struct item_plan *plan);
 
-/* Looks at about `items` items and removes the dropped ones. Returns true if there are more. This frees
- * the memory of items for which no client asks. */
+/* Looks at about `items` items and removes the dropped ones. Returns true if the walk may go on at once. This
+ * frees the memory of items for which no client asks. */
 bool dropped_step(struct shard *s, uint32_t items);
-/* Removes at least one dropped item, if a short search finds one. If the shard may not evict anything,
- * the search covers all items. Returns true if an item was removed. */
+/* Removes at least one dropped item, if a short search is likely to find one, and does. Returns true if an
+ * item was removed. */
 bool dropped_make_room(struct shard *s);
+/* The same with a longer search, for a shard that can evict nothing. If it fails, the walk hurries. */
+enum { DROPPED_SEARCH_MOST = 64 * 1024 }; /* items; a few ms */
+bool dropped_search(struct shard *s);
+/* Removes an item that the policy has chosen, if it was dropped. Otherwise returns false. */
+bool dropped_evict(struct shard *s, const struct found *f);
 
-/* Forgets the drops from which no items are left. Worker 0 calls this now and then, without holding any
+/* Lets all shards remove the items of the drops so far at full speed, because writes are refused. Needs no
  * lock. */
-void dropped_tidy(struct store *store);
+void dropped_hurry(struct store *store);
+/* Forgets some drops from which no items are left. Returns true if there may be more. Worker 0 calls this now
+ * and then, without holding any lock. */
+bool dropped_tidy(struct store *store);
 
 #endif

@@ -17,6 +17,7 @@
 
 #include "server/base/check.h"
 #include "server/base/pages.h"
+#include "server/store/visits.h"
 
 #define LATER_BYTES ((size_t)2 * INDEX_BUCKETS_MAX * BUCKET_SLOTS / 8 + 64)
 
@@ -122,6 +123,7 @@ static void note_item(void *arg, slot_id id)
 
     item_read(item, &shape);
     w->seen++;
+    visits.walked++;
     if (w->len < SWEEP_AT_ONCE && w->goes(w, id, item, &shape))
         w->refs[w->len++] = ref;
 }

@@ -306,7 +306,8 @@ peek_plain(struct shard *s, const struct key *key, instant now, bool count_hit, 
     uint32_t version = atomic_load_explicit(&home->version, memory_order_acquire);
     uint32_t match = bucket_match(home, index_tag(key->hash)) & bucket_items_mask(home);
 
-    if (match == 0 || (version & 1) != 0 || key->len >= ITEM_KEY_LONG || key->db != 0 || shard_hides(s) ||
+    if (match == 0 || (version & 1) != 0 || key->len >= ITEM_KEY_LONG || key->db != 0 ||
+        shard_hides_untagged(s) ||
         (atomic_load_explicit(&s->wants, memory_order_relaxed) & (WANTS_TOUCHES | WANTS_SAMPLES)) != 0)
         return false;
     unsigned slot = (unsigned)__builtin_ctz(match);

@@ -1,5 +1,7 @@
 #include "server/store/prefix_sizes.h"
 
+#include "server/store/visits.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -47,6 +49,7 @@ static void take_sample(struct store *store, uint64_t random, instant now, bool 
 {
     enum { STEP = 8, TRIES = 4 * SAMPLE / STEP };
     uint64_t cursor = 0;
+    VISITS_ARE_FREE(); /* the sample has a fixed size */
 
     for (unsigned tries = 0; w->len < SAMPLE && tries < TRIES; tries++) {
         if (!all)

@@ -222,7 +222,9 @@ bool shard_evict_one(struct shard *s)
     if (flushed_make_room(s) || dropped_make_room(s))
         return true;
     if (s->type == NULL || !find_victim(s, &f))
-        return false;
+        return dropped_search(s);
+    if (__builtin_expect(shard_hides(s), 0) && dropped_evict(s, &f))
+        return true;
     bool expired = item_has_expiry(&f.shape) && !is_before(s->now, shard_expires(s, &f));
     if (expired)
         s->stats.expired++;

@@ -3,6 +3,7 @@
 
 #include "server/base/check.h"
 #include "server/base/pages.h"
+#include "server/base/wrap.h"
 
 bool segment_log_init(struct segment_log *log, struct segment_pool *pool)
 {
@@ -12,6 +13,8 @@ bool segment_log_init(struct segment_log *log, struct segment_pool *pool)
                                 .shift = (uint32_t)__builtin_ctz(pool->segment_bytes),
                                 .segments_max = pool->segments_max,
                                 .fresh = 1};
+    for (unsigned queue = 0; queue < LOG_QUEUES; queue++)
+        log->queues[queue].changes = (uint32_t)wrap_start(32);
     log->segments = pages_reserve((log->segments_max + 1) * sizeof *log->segments);
     log->bases = pages_reserve((log->segments_max + 1) * sizeof *log->bases);
     return log->segments != NULL && log->bases != NULL;

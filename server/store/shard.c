@@ -11,6 +11,7 @@
 #include "server/store/dropped.h"
 #include "server/store/eviction/policy_change.h"
 #include "server/store/packing/packing.h"
+#include "server/store/visits.h"
 
 /* The index has moved an entry to another place, so everything that knows entries by their place must
  * follow. */
@@ -200,6 +201,7 @@ void shard_drop(struct shard *s, const struct found *f, enum evict_reason why)
         if (s->type->linked)
             s->host.nodes[f->place.id] = 0;
     }
+    visits.removed++;
     s->changes++;
     s->weight -= weight;
     if (shard_is_kept(s, f->ref)) {

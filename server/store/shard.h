@@ -41,9 +41,11 @@ enum {
 
 enum wants { WANTS_TOUCHES = 1, WANTS_SAMPLES = 2, WANTS_MISSES = 4 };
 enum hides {
-    HIDES_FLUSHED = 0x1ff, /* number of databases that still have flushed items, see flushed.h */
-    HIDES_DROPPED = 0x200, /* some items may belong to dropped groups, see dropped.h */
-    HIDES_AGED = 0x400,    /* some items may be older than the limit on their age, see aged.c */
+    HIDES_FLUSHED = 0x1ff,  /* number of databases that still have flushed items, see flushed.h */
+    HIDES_PREFIXED = 0x200, /* some items may have a dropped prefix, see dropped.h */
+    HIDES_TAGGED = 0x800,   /* the same for tags */
+    HIDES_DROPPED = HIDES_PREFIXED | HIDES_TAGGED,
+    HIDES_AGED = 0x400, /* some items may be older than the limit on their age, see aged.c */
 };
 
 /* One hit or miss that the policy does not know yet. */
@@ -100,11 +102,17 @@ struct flush {
 /* The walk through all items that drops those of dropped groups, see dropped.c. */
 struct drop_walk {
     bool under_way;
-    uint32_t position;         /* a position in the order of a scan */
-    uint64_t number;           /* number of the last drop when the walk began */
-    int64_t began_ms, next_ms; /* the next walk does not begin before next_ms */
-    /* from this time on, the items that were kept as stale values can be dropped. 0: none were kept */
-    int64_t stale_until_ms;
+    uint32_t position; /* a position in the order of a scan */
+    uint64_t number;   /* number of the last drop when the walk began */
+    /* the first time at which one of the items ends that this walk has kept as stale values. 0: none */
+    int64_t spared_until_ms;
+    /* How many items the walk may still visit, and how many of them for writers that need room. Both count
+     * for the whole store, so a visit costs one unit for each shard. */
+    int64_t credit, writers_credit;
+    int64_t credited_ms;
+    /* What the last complete walk has achieved, see struct groups_swept. Other threads read it. */
+    _Atomic uint64_t swept_number;
+    _Atomic int64_t swept_spared_until_ms;
 };
 
 /* A packer needs too much memory for a small shard, so several shards share one. */
@@ -249,10 +257,9 @@ struct shard {
     struct overdue_names overdue;
     struct policy_change policy_change;
     struct shard_packing packing;
-    const struct groups *groups;
+    struct groups *groups;
     /* number of the last drop. Each thread that changes this shard knows all drops up to it */
     uint64_t last_drop;
-    _Atomic uint64_t dropped_upto; /* the shard has no items left from drops up to this number */
     struct drop_walk drop_walk;
     struct flush flushes[STORE_DATABASES_MAX];
     struct db_maps *maps; /* NULL: all items are in database 0 */
@@ -266,6 +273,11 @@ struct shard {
 static inline bool shard_hides(const struct shard *s)
 {
     return atomic_load_explicit(&s->hides, memory_order_relaxed) != 0;
+}
+/* The same for items without tags. */
+static inline bool shard_hides_untagged(const struct shard *s)
+{
+    return (atomic_load_explicit(&s->hides, memory_order_relaxed) & ~HIDES_TAGGED) != 0;
 }
 static inline unsigned shard_flushes(const struct shard *s)
 {

@@ -13,6 +13,7 @@
 #include "server/store/packing/packing.h"
 #include "server/store/packing/training.h"
 #include "server/store/prompt_expiry.h"
+#include "server/store/visits.h"
 
 enum {
     MIB = 1 << 20,
@@ -236,6 +237,7 @@ static void scan_slot(void *arg, slot_id id)
     struct scan *scan = arg;
     struct found f = {.ref = index_ref(&scan->shard->index, id)};
 
+    visits.walked++;
     f.item = segment_item(&scan->shard->log, f.ref);
     item_read(f.item, &f.shape);
     if (scan->db != STORE_ALL_DATABASES && scan->db != item_db(&f.shape))
@@ -595,7 +597,7 @@ bool store_tick(struct store *store, unsigned worker, instant now, unsigned budg
 
     if (worker == 0) {
         sampling_measure(store);
-        dropped_tidy(store);
+        more = dropped_tidy(store);
     }
     if (worker >= store->shards_len)
         return false;
@@ -759,6 +761,7 @@ void store_stats(struct store *store, struct store_stats *out)
         out->segment_bytes += ((uint64_t)pool->taken + pool->warm_count) * pool->segment_bytes;
     out->memory_bytes = out->segment_bytes + out->index_bytes + out->policy_bytes + out->blob_bytes;
     out->plain_copies_bytes = atomic_load_explicit(&store->training.copies_bytes, memory_order_relaxed);
+    out->note_bytes = groups_bytes(store->groups);
     out->dictionary_bytes = atomic_load_explicit(&store->training.bytes, memory_order_relaxed);
 }
 
@@ -801,4 +804,5 @@ void store_check(struct store *store)
     CHECK(lent == store->lending.lent && needed == store->lending.needed && owing == store->lending.owing);
     CHECK(debt == store->debt);
     sampling_check(store);
+    groups_check(store->groups);
 }

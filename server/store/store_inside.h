@@ -104,6 +104,7 @@ struct store {
     uint32_t misses_noted;
     _Atomic uint64_t drops_by[REMOVALS_DROPS]; /* see removals.drops */
     _Atomic int64_t keep_drops_ms;             /* until this time of the steady clock, no drop is forgotten */
+    _Atomic uint64_t urgent_drops; /* the walks hurry until no items are left from drops up to this number */
     struct keep_watcher watcher;
     pthread_mutex_t marks_lock; /* for writers of `marks`. A thread that needs a shard, too, takes it first */
     /* bits of enum store_mark, for each database and first byte of a key */

@@ -74,7 +74,7 @@ class Plan:
         self.steps = [self.step(number, choose(kinds)) for number in range(1, self.random.randint(3, 8) + 1)]
         if "values" not in self.clients and any(step.kind == "no_majority" for step in self.steps):
             self.clients.append("values")  # they notice requests that hang
-        self.has_journal = False
+        self.has_journal, self.uptimes = False, {}
         self.choose_disks()
         if self.nodes == 1 and self.happens(0.7):
             self.choose_journal()
@@ -226,6 +226,7 @@ class Plan:
             "nodes:   %s" % ", ".join(["%d and %d more" % (self.nodes, self.spares), "%d zones" % self.zones, *files, *far]),
             "workers: %s%s" % (" ".join(map(str, self.threads.values())), ", %d shards" % self.shards * (self.shards > 0)),
             *("node %d:  %s" % (k, self.sizes_of(k)) for k in self.threads if self.sizes_of(k)),
+            *["uptimes: %s" % " ".join("%.3f" % seconds for seconds in self.uptimes.values())] * bool(self.uptimes),
             "options: %s" % " ".join("--%s '%s'" % option for option in self.options.items()),
             "clients: %s" % ",".join(self.clients),
             *["herds:   %s" % ", ".join(self.herds)] * ("herds" in self.clients),

@@ -4,6 +4,7 @@ import locks
 import sentinels
 import sessions
 import steps
+import time_steps
 from loss_plan import LossPlan, is_about_losses
 from machine import ADDRESS
 from plan import KEPT, Plan
@@ -20,6 +21,7 @@ def plan_of(seed):
     kinds = (is_about_losses, LossPlan), (is_about_standbys, StandbyPlan), (is_about_voters, VoterPlan)
     plan = next((kind for is_about, kind in kinds if is_about(seed)), Plan)(seed)
     sentinels.switch_on(plan, may_add_step=type(plan) is Plan)
+    time_steps.switch_on(plan, may_add_step=type(plan) in (Plan, StandbyPlan))
     return plan
 
 

@@ -35,6 +35,8 @@ def play(plan, folder, tell):
     stay_on_one_core()
     gc.disable()  # it would close sockets at times that the seed has not chosen
     shared = world.begin(plan.seed, plan.preempt_one_in, world.ns(plan.preempt_most), plan.socket_buffer)
+    for k, seconds in plan.uptimes.items():
+        world.set_uptime(k, world.ns(seconds))
     nodes = Cluster(plan, folder, shared)
     weather = Weather(nodes, say)
     for source in nodes.places:

@@ -200,6 +200,15 @@ ledger_is()
     eventually eval 'cli INVALIDATE TAG blue; grep -q "groups_dropped.* tag=\"blue\".* left_out=[1-9]" "$LOG"'
 }
 
+# Otherwise, self-check stops the node (server/store/visits.h).
+@test "writes in a full node do not search for the keys of a small group" {
+    start_node --maxmemory 32mb --pack no
+    "$CORRAL_BIN/corral-load" --port "$PORT" --preload --seconds 0 --keys 700000 --value-size 1 >/dev/null
+    [ "$(info evicted_keys)" -gt 0 ]
+    { echo "INVALIDATE TAG unused"; seq -f 'SET a-new-key-of-the-same-length:%.0f 1' 5000; } | cli --pipe
+    is PONG cli PING
+}
+
 # An administrator ends the wait of the client $DROPPER.
 unblocks()
 {
@@ -207,7 +216,7 @@ unblocks()
 }
 
 @test "a client that drops too many groups has to wait, and CLIENT UNBLOCK ends this" {
-    start_node --threads 2 --hz 1
+    start_node --threads 2 --hz 1 --maxmemory 48mb
     "$CORRAL_BIN/corral-load" --port "$PORT" --preload --seconds 0 --keys 500000 --value-size 1 >/dev/null
     exec 9<>"/dev/tcp/127.0.0.1/$PORT"
     cat <&9 >"$BATS_TEST_TMPDIR/told" 3>&- &

@@ -135,6 +135,23 @@ flooded()
     exec 5>&-
 }
 
+@test "a dropped group empties a large table of tracked keys at once, and its memory is freed later" {
+    start_node
+    exec 5<>"/dev/tcp/127.0.0.1/$PORT"
+    cat <&5 >"$BATS_TEST_TMPDIR/told" 3>&- &
+    STARTED+=("$!")
+    { printf 'HELLO 3\r\nCLIENT TRACKING on\r\n'; seq 20000 | sed 's/.*/EXISTS key:&\r/'; } >&5
+    eventually is 20000 info tracking_total_keys
+    printf 'MULTI\r\nINVALIDATE TAG red\r\nINFO stats\r\nEXEC\r\nEXISTS key:1\r\n' >&5
+    eventually grep -q '^tracking_table_bytes:[1-9][0-9]\{6\}' "$BATS_TEST_TMPDIR/told"
+    grep -q '^tracking_total_items:0' "$BATS_TEST_TMPDIR/told"
+    eventually is 1 info tracking_total_keys
+    is OK cli MSET key:1 new key:2 new
+    eventually is 2 grep -c invalidate "$BATS_TEST_TMPDIR/told"
+    eventually is 0 info tracking_table_bytes
+    exec 5>&-
+}
+
 @test "a client that tracks keys holds no memory for the reads of its earlier scripts" {
     local script="for i = 1, 2000 do redis.call('GET', KEYS[1]) redis.call('GET', KEYS[2]) end return 1" before fd i
 

@@ -7,6 +7,7 @@
 #include "protocol/memcache_meta.h"
 #include "protocol/memcache_text.h"
 #include "server/command/memcache/memcache_edit.h"
+#include "server/store/visits.h"
 
 enum {
     PIECE_BYTES = 16 * 1024,
@@ -118,6 +119,7 @@ static bool next_piece(struct exec *x, struct producer *producer)
 {
     struct dump *dump = (struct dump *)producer;
     size_t start = x->out->len;
+    VISITS_ARE_FREE();
 
     dump->x = x;
     for (int i = 0; i < STEPS_MAX && x->out->len < start + PIECE_BYTES && !x->out->failed; i++) {

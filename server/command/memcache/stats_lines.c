@@ -11,6 +11,7 @@
 #include "server/core/state.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/memcache/memcache_edit.h"
+#include "server/store/visits.h"
 
 enum {
     STAT_LINE_MAX = 512,
@@ -109,6 +110,8 @@ static bool cachedump(struct exec *x, const struct request *rq)
     }
     dump.left = class != 1 ? 0 : limit == 0 ? UINT64_MAX : limit;
     for (int steps = 0; dump.left > 0 && steps < DUMP_STEPS_MAX; steps++) {
+        VISITS_ARE_FREE();
+
         cursor = store_scan(x->store, x->db, cursor, DUMP_STEP, x->now, dump_item, &dump);
         if (cursor == 0)
             break;

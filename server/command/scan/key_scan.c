@@ -11,6 +11,7 @@
 #include "server/command/type.h"
 #include "server/journal/core/journal.h"
 #include "server/push/park.h"
+#include "server/store/visits.h"
 
 static bool wants_type(const struct scan_words *words, const char *type)
 {
@@ -78,6 +79,7 @@ uint64_t key_scan(struct exec *x, uint64_t cursor, struct key_listing *list)
     uint64_t items = store_db_count(x->store, x->db).items;
     size_t count = list->words->count < KEY_SCAN_MOST ? list->words->count : KEY_SCAN_MOST;
     struct visit visit = {x, list};
+    VISITS_ARE_FREE();
 
     if (items == 0)
         return 0;

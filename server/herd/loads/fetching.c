@@ -6,6 +6,7 @@
 #include "server/base/lock.h"
 #include "server/base/pages.h"
 #include "server/base/prefetch.h"
+#include "server/base/wrap.h"
 #include "server/herd/loads/fetching_row.h"
 
 enum {
@@ -36,6 +37,7 @@ struct fetching *fetching_new(void)
         return NULL;
     }
     f->pools = &f->rows->pools;
+    f->flushes = (uint32_t)wrap_start(16);
     return f;
 }
 

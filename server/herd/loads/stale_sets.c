@@ -32,7 +32,8 @@ void stale_missed(struct row *r, const struct fetching_by *by)
     struct stale_guard *g = &r->stale;
 
     if (row_fetches(r) == 0)
-        *g = (struct stale_guard){.first_ms = (uint32_t)by->now.ms, .flushes = g->flushes};
+        *g = (struct stale_guard){
+            .first_ms = (uint32_t)by->now.ms, .dropped = (uint32_t)by->drops, .flushes = g->flushes};
     g->several |= r->len > 0 && r->sent[r->len - 1].client != 0 &&
                   r->sent[r->len - 1].client != pools_client(by->client);
     if (by->reuses && g->reuses < REUSES_SURE && (g->old == 0 || g->mixed || is_deleted_by_another(g, by)))

@@ -7,6 +7,7 @@
 #include "server/base/gate.h"
 #include "server/journal/core/journal_inside.h"
 #include "server/journal/core/recording.h"
+#include "server/store/visits.h"
 
 enum { STEP_NS = 100000, STUCK_MS = 100 };
 
@@ -66,6 +67,7 @@ bool journal_move_all(struct exec *x)
 {
     struct journal *j = x->server->journal;
     enum keep_moves moves = MOVES_NONE;
+    VISITS_ARE_FREE(); /* SWAPDB names all keys of two databases */
 
     CHECK(x->alone && !x->claims);
     j->moved_until = 0;

@@ -11,6 +11,7 @@
 #include "server/nodes/handover/hidden.h"
 #include "server/nodes/locations/joint_keys.h"
 #include "server/store/eviction/moved.h"
+#include "server/store/visits.h"
 
 enum {
     PAGE_KEYS_MAX = 1024,
@@ -197,6 +198,7 @@ enum peer_status handover_serve_list(struct worker *w, const struct node_questio
     if (l.most > PAGE_KEYS_MAX)
         l.most = PAGE_KEYS_MAX;
     out_append(out, head, sizeof head);
+    VISITS_ARE_FREE(); /* the other node asks for a part of a scan */
     do {
         /* All keys of one search are listed, even if there are more than `most`, because the cursor cannot
          * point between them. */

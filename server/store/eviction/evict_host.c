@@ -1,6 +1,7 @@
 /* evict_host.c - the functions that an eviction policy calls to learn about the items of a shard. */
 #include "server/base/check.h"
 #include "server/store/store_inside.h"
+#include "server/store/visits.h"
 
 static bool by_slot(const struct shard *s)
 {
@@ -202,6 +203,7 @@ static unsigned hits_of(void *ctx, evict_id id)
     struct shard *s = ctx;
     slot_id slot = by_slot(s) ? id : queued(s, id)->place.id;
 
+    visits.weighed++;
     return bucket_hits(index_bucket(&s->index, slot), slot_of(slot));
 }
 

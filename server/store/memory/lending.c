@@ -254,6 +254,7 @@ uint64_t store_set_memory_max(struct store *store, uint64_t bytes)
 {
     bytes = smaller(bytes, store->memory_most);
     store->memory_max = bytes;
+    groups_set_memory(store->groups, bytes);
     spread(store);
     if (store->lending.lent > 0) /* the first shards have not seen the new loans of the others */
         spread(store);

@@ -107,6 +107,16 @@ void driver_move_clock(int64_t host, int64_t by)
     world->hosts[host].wall += by;
 }
 
+void driver_set_uptime(int64_t host, int64_t uptime)
+{
+    world->hosts[host].uptime = uptime - world->now;
+}
+
+void driver_skip(int64_t time)
+{
+    world->now += time;
+}
+
 void driver_set_disk(int64_t host, int64_t is_full, int64_t fsync_time)
 {
     world->hosts[host].disk_is_full = is_full;

@@ -27,6 +27,10 @@ void driver_change_route(int64_t from, int64_t to, int64_t cuts, int64_t latency
 /* Breaks the connections between two hosts. */
 void driver_reset(int64_t from, int64_t to);
 void driver_move_clock(int64_t host, int64_t by);
+/* Call it before the first process of the machine starts. */
+void driver_set_uptime(int64_t host, int64_t uptime);
+/* Lets this time pass for all machines and clients, while no thread runs. */
+void driver_skip(int64_t time);
 void driver_set_disk(int64_t host, int64_t is_full, int64_t fsync_time);
 void driver_let_syncs_fail(int64_t host, int64_t fail);
 /* Only gives the machine another boot id. disk.py changes its files. */

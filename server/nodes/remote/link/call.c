@@ -6,6 +6,7 @@
 
 #include "server/base/check.h"
 #include "server/base/log.h"
+#include "server/base/wrap.h"
 #include "server/core/state.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
@@ -64,11 +65,19 @@ static struct call *take_slot(struct links *links)
     return c;
 }
 
+/* Returns the id of the next call in the same slot. */
+static uint32_t next_id(uint32_t id)
+{
+    enum { FEW_GENERATIONS = 4 };
+
+    return (id + SLOTS_MOST) & (wraps_early ? FEW_GENERATIONS * SLOTS_MOST - 1 : UINT32_MAX);
+}
+
 static void recycle_slot(struct links *links, struct call *c)
 {
     c->link = NULL;
     c->done = NULL;
-    c->id += SLOTS_MOST;
+    c->id = next_id(c->id);
     c->next = links->free;
     links->free = c;
 }
@@ -535,7 +544,7 @@ static void probe(struct link *l, const struct call *waiting)
         return;
     l->probed_ms = l->links->worker->ticks_ms;
     (void)link_works(l); /* this sets how long the system waits for the acknowledgement */
-    say_forget(l, waiting->id + SLOTS_MOST);
+    say_forget(l, next_id(waiting->id));
 }
 
 static void replace_link(struct link *l)

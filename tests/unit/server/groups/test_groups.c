@@ -4,6 +4,9 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <cmocka.h>
 
@@ -23,6 +26,7 @@ static int begin(void **state)
 static int end(void **state)
 {
     (void)state;
+    groups_check(groups);
     groups_free(&groups);
     return 0;
 }
@@ -92,24 +96,141 @@ static void a_drop_that_is_never_settled_ends_with_its_note(void **state)
     uint64_t number = drop_by(ANNA, "a:");
 
     (void)state;
-    assert_int_equal(groups_forget(groups, number, (instant){1}), 0);
+    assert_false(groups_forget(groups, (struct groups_swept){.number = number}, (instant){1}));
+    assert_false(groups_have(groups, GROUP_PREFIX));
     assert_false(is_open("a:1"));
     drop_by(BERT, "a:");
     groups_settle(groups, BERT);
     assert_false(is_open("a:1"));
 }
 
-/* If more drops are open than can be noted, none of them may count as settled too early. */
-static void with_too_many_open_drops_all_stay_open(void **state)
+/* In a large cache, a note stays until a slow walk has ended. Items that move must not be lost for so long.
+ */
+static void a_drop_that_is_never_settled_is_open_only_for_its_time(void **state)
 {
-    enum { MANY = 10000 };
+    struct slice name = slice_of("a:");
 
     (void)state;
-    for (uint64_t who = 1; who <= MANY; who++)
-        drop_by(who, "a:");
-    for (uint64_t who = 1; who <= MANY; who++)
-        groups_settle(groups, who);
+    groups_drop(groups, &(struct group_drop){.names = &name, .len = 1, .begun_by = ANNA, .keep = {6000}});
+    groups_forget(groups, (struct groups_swept){0}, (instant){5999});
     assert_true(is_open("a:1"));
+    groups_forget(groups, (struct groups_swept){0}, (instant){6000});
+    assert_false(is_open("a:1"));
+    assert_int_equal(groups_last(groups, &(struct grouped){.key = slice_of("a:1")}), 1);
+}
+
+/* If too many drops are open, the next one is refused. None of them counts as settled too early or too late.
+ */
+static void open_drops_are_limited(void **state)
+{
+    uint64_t who = 1;
+
+    (void)state;
+    while (drop_by(who, "a:") != 0)
+        who++;
+    assert_int_equal(who, GROUPS_MOST + 1);
+    while (--who > 0) {
+        assert_true(is_open("a:1"));
+        groups_settle(groups, who);
+    }
+    assert_false(is_open("a:1"));
+}
+
+static uint64_t drop_numbered(unsigned n, bool is_hidden, instant keep)
+{
+    char text[32];
+    struct slice name = {(uint8_t *)text, (size_t)sprintf(text, "%u:", n)};
+
+    return groups_drop(groups,
+                       &(struct group_drop){
+                           .db = is_hidden, .is_hidden = is_hidden, .names = &name, .len = 1, .keep = keep});
+}
+
+static uint64_t last_of_numbered(unsigned n, bool is_hidden)
+{
+    char text[32];
+
+    sprintf(text, "%u:key", n);
+    return groups_last(groups, &(struct grouped){.db = is_hidden, .key = slice_of(text)});
+}
+
+static void forget_up_to(uint64_t number, instant now)
+{
+    while (groups_forget(groups, (struct groups_swept){.number = number}, now))
+        ;
+}
+
+/* A cluster keeps each name for 6 s. */
+static void a_node_of_128_mb_takes_10000_groups_a_second(void **state)
+{
+    enum { EACH_SECOND = 10000, SECONDS = 10 };
+
+    (void)state;
+    groups_set_memory(groups, 128 << 20);
+    for (unsigned n = 0; n < SECONDS * EACH_SECOND; n++) {
+        instant now = {n * 1000 / EACH_SECOND};
+
+        assert_int_equal(drop_numbered(n, false, after(now, (span){6000})), n + 1);
+        forget_up_to(n + 1, now);
+        if (n >= 6 * EACH_SECOND)
+            assert_int_not_equal(last_of_numbered(n - 6 * EACH_SECOND + 20, false), 0);
+    }
+    assert_false(groups_want_room(groups));
+    assert_in_range(groups_bytes(groups), 4 << 20, 6 << 20);
+    forget_up_to(UINT64_MAX, (instant){1000000});
+    assert_in_range(groups_bytes(groups), 0, 256 << 10);
+}
+
+static void the_table_agrees_with_a_model(void **state)
+{
+    enum { NAMES = 3000, STEPS = 40000 };
+    static uint64_t last[2][NAMES];
+    uint64_t swept = 0;
+    unsigned seed = 1;
+
+    (void)state;
+    for (unsigned step = 1; step <= STEPS; step++) {
+        unsigned n = (unsigned)rand_r(&seed) % NAMES, is_hidden = (unsigned)rand_r(&seed) % 2;
+
+        assert_int_equal(last_of_numbered(n, is_hidden), last[is_hidden][n] > swept ? last[is_hidden][n] : 0);
+        assert_int_equal(last[is_hidden][n] = drop_numbered(n, is_hidden, (instant){0}), step);
+        if (rand_r(&seed) % 2000 == 0) {
+            groups_check(groups);
+            swept += (unsigned)rand_r(&seed) % (step - swept + 1);
+            forget_up_to(swept, (instant){1});
+        }
+    }
+}
+
+static _Atomic unsigned newest; /* this group and some before it are noted */
+static _Atomic bool ends;
+
+static void *count_overlooked(void *overlooked)
+{
+    for (unsigned n; !ends;) {
+        n = newest;
+        *(unsigned *)overlooked += last_of_numbered(n - 50, false) == 0 && newest < n + 40;
+    }
+    return NULL;
+}
+
+static void readers_find_a_note_while_the_table_changes(void **state)
+{
+    unsigned overlooked = 0;
+    pthread_t reader;
+
+    (void)state;
+    for (unsigned n = 1; n <= 200000; n++) {
+        assert_int_equal(drop_numbered(n, false, (instant){0}), n);
+        newest = n;
+        if (n == 100)
+            pthread_create(&reader, NULL, count_overlooked, &overlooked);
+        if (n % 100 == 0)
+            forget_up_to(n - 100, (instant){1});
+    }
+    ends = true;
+    pthread_join(reader, NULL);
+    assert_int_equal(overlooked, 0);
 }
 
 static uint64_t drop_at(int64_t now_ms, uint32_t stale_ms, const char *prefix)
@@ -161,7 +282,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_drop_without_other_nodes_is_settled_at_once, begin, end),
         cmocka_unit_test_setup_teardown(a_group_that_two_nodes_drop_is_settled_by_both, begin, end),
         cmocka_unit_test_setup_teardown(a_drop_that_is_never_settled_ends_with_its_note, begin, end),
-        cmocka_unit_test_setup_teardown(with_too_many_open_drops_all_stay_open, begin, end),
+        cmocka_unit_test_setup_teardown(a_drop_that_is_never_settled_is_open_only_for_its_time, begin, end),
+        cmocka_unit_test_setup_teardown(open_drops_are_limited, begin, end),
+        cmocka_unit_test_setup_teardown(a_node_of_128_mb_takes_10000_groups_a_second, begin, end),
+        cmocka_unit_test_setup_teardown(the_table_agrees_with_a_model, begin, end),
+        cmocka_unit_test_setup_teardown(readers_find_a_note_while_the_table_changes, begin, end),
         cmocka_unit_test_setup_teardown(a_second_drop_does_not_extend_the_grace, begin, end),
         cmocka_unit_test_setup_teardown(if_an_item_has_several_groups_the_strictest_counts, begin, end),
     };

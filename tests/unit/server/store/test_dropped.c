@@ -13,6 +13,7 @@
 
 #include "server/groups/groups.h"
 #include "server/store/store.h"
+#include "server/store/visits.h"
 
 #if defined(__SANITIZE_THREAD__) || defined(__SANITIZE_ADDRESS__)
 enum { STEPS = 20000 };
@@ -428,24 +429,25 @@ static void items_that_are_stored_after_a_drop_stay(void **state)
  * possible again. */
 static void too_many_groups_are_refused(void **state)
 {
-    struct rig *r = rig_new("adaptive", 2);
+    enum { MOST = 16 * MIB / GROUPS_MEMORY_PER_NOTE };
+    struct rig *r = rig_with(16 * MIB, "adaptive", 2);
     struct slice name;
-    char text[GROUPS_LENGTHS_MOST + 2];
+    char text[GROUPS_LENGTHS_NOTED + 2];
     unsigned n = 0;
 
     (void)state;
     memset(text, 'x', sizeof text);
     for (name = (struct slice){(uint8_t *)text, 1}; drop_one(r, 0, GROUP_PREFIX, name); name.len++)
         ;
-    assert_int_equal(name.len, GROUPS_LENGTHS_MOST + 1);
+    assert_int_equal(name.len, GROUPS_LENGTHS_NOTED + 1);
     assert_true(drop_one(r, 0, GROUP_PREFIX, (struct slice){(uint8_t *)text, 3})); /* the same group again */
     tick_to_the_end(r);
     assert_true(drop_one(r, 0, GROUP_PREFIX, name));
     tick_to_the_end(r);
     do
         snprintf(text, sizeof text, "%06u", n);
-    while (drop_one(r, 0, GROUP_PREFIX, (struct slice){(uint8_t *)text, 6}) && ++n < 2 * GROUPS_MOST);
-    assert_int_equal(n, GROUPS_MOST);
+    while (drop_one(r, 0, GROUP_PREFIX, (struct slice){(uint8_t *)text, 6}) && ++n < 2 * MOST);
+    assert_int_equal(n, MOST);
     tick_to_the_end(r);
     assert_true(drop_one(r, 0, GROUP_PREFIX, (struct slice){(uint8_t *)text, 6}));
     rig_free(r);
@@ -475,7 +477,7 @@ static unsigned fill(struct rig *r, const char *group, unsigned n)
 
 static void name_lengths(struct slice *names, unsigned n)
 {
-    static const uint8_t text[GROUPS_LENGTHS_MOST + 1];
+    static const uint8_t text[GROUPS_LENGTHS_NOTED + 1];
 
     for (unsigned i = 0; i < n; i++)
         names[i] = (struct slice){text, i + 1};
@@ -486,21 +488,22 @@ static void groups_are_dropped_together(void **state)
 {
     enum { MOST = GROUPS_LENGTHS_MOST };
     struct rig *r = rig_new("adaptive", 1);
-    struct slice names[MOST + 1];
+    struct slice names[GROUPS_LENGTHS_NOTED + 1];
     const struct group_drop most = {.kind = GROUP_PREFIX, .names = names, .len = MOST};
     struct store_value v = {.head = slice_of("value")};
     struct key key = store_key(r->store, (struct slice){(const uint8_t *)"\0", 1});
     struct store_edit edit;
 
     (void)state;
-    name_lengths(names, MOST + 1);
+    name_lengths(names, GROUPS_LENGTHS_NOTED + 1);
     assert_false(groups_fit_at_all(GROUP_PREFIX, names, MOST + 1));
     assert_true(groups_fit_at_all(GROUP_PREFIX, names, MOST));
     assert_true(groups_fit_at_all(GROUP_TAG, names, MOST + 1));
     store_edit_begin(r->store, r->local, &key, r->now, &edit);
     assert_int_equal(store_edit_put(&edit, &v), STORE_OK);
     store_edit_end(&edit);
-    assert_true(drop_one(r, 0, GROUP_PREFIX, slice_of("a name that is longer than all others")));
+    for (unsigned i = MOST; i <= GROUPS_LENGTHS_NOTED; i++) /* room for one length too few */
+        assert_true(drop_one(r, 0, GROUP_PREFIX, names[i]));
     assert_false(store_drop_groups(r->store, &most));
     store_edit_begin(r->store, r->local, &key, r->now, &edit);
     assert_true(edit.found);
@@ -510,28 +513,6 @@ static void groups_are_dropped_together(void **state)
     store_edit_begin(r->store, r->local, &key, r->now, &edit);
     assert_false(edit.found);
     store_edit_end(&edit);
-    rig_free(r);
-}
-
-/* After a refused drop, the next walk does not wait for the end of the pause. */
-static void a_refused_drop_ends_the_pause(void **state)
-{
-    struct rig *r = rig_new("adaptive", 1);
-    struct slice names[GROUPS_LENGTHS_MOST + 1];
-
-    (void)state;
-    name_lengths(names, GROUPS_LENGTHS_MOST + 1);
-    assert_int_equal(fill(r, "some:", 3000), 3000);
-    assert_true(drop_one(r, 0, GROUP_PREFIX, slice_of("nothing")));
-    while (store_tick(r->store, 0, r->now, 1))
-        r->now.ms += 1000;
-    for (unsigned i = 0; i < GROUPS_LENGTHS_MOST; i++)
-        (void)drop_one(r, 0, GROUP_PREFIX, names[i]);
-    assert_false(drop_one(r, 0, GROUP_PREFIX, names[GROUPS_LENGTHS_MOST]));
-    while (store_tick(r->store, 0, r->now, 1000))
-        ;
-    store_tick(r->store, 0, r->now, 1000); /* this tick forgets the notes */
-    assert_true(drop_one(r, 0, GROUP_PREFIX, names[GROUPS_LENGTHS_MOST]));
     rig_free(r);
 }
 
@@ -549,7 +530,154 @@ static void store_small(struct rig *r, unsigned n)
     }
 }
 
-/* If memory is needed, dropped items go before valid ones, even if a long walk has just ended. */
+/* Does all background work that is due. Returns how many items it has visited. */
+static uint64_t tick(struct rig *r)
+{
+    uint64_t before = visits.walked;
+
+    while (store_tick(r->store, 0, r->now, 1000))
+        ;
+    store_tick(r->store, 0, r->now, 1000); /* this tick forgets the notes */
+    return visits.walked - before;
+}
+
+static bool drop_numbered_tag(struct rig *r, unsigned n)
+{
+    return drop_one(r, 0, GROUP_TAG, (struct slice){(uint8_t *)&n, sizeof n});
+}
+
+static void a_refused_drop_makes_the_walk_hurry(void **state)
+{
+    struct rig *r = rig_new("adaptive", 1);
+    struct slice names[GROUPS_LENGTHS_NOTED + 1];
+
+    (void)state;
+    name_lengths(names, GROUPS_LENGTHS_NOTED + 1);
+    store_small(r, 200000);
+    for (unsigned i = 0; i < GROUPS_LENGTHS_NOTED; i++)
+        assert_true(drop_one(r, 0, GROUP_PREFIX, names[i]));
+    assert_false(drop_one(r, 0, GROUP_PREFIX, names[GROUPS_LENGTHS_NOTED]));
+    tick(r);
+    assert_true(drop_one(r, 0, GROUP_PREFIX, names[GROUPS_LENGTHS_NOTED]));
+    rig_free(r);
+}
+
+static struct rig *full_rig(void)
+{
+    struct rig *r = rig_with(16 * MIB, "adaptive", 1);
+    struct store_stats stats;
+
+    store_small(r, 800000);
+    store_stats(r->store, &stats);
+    assert_true(stats.evicted > 0 && stats.items > 400000);
+    return r;
+}
+
+/* One drop a second concerns no item. Neither the writers nor the ticks walk through all items for it. */
+static void rare_drops_cost_the_same_in_a_large_store(void **state)
+{
+    struct rig *r = full_rig();
+
+    (void)state;
+    for (unsigned second = 0; second < 5; second++) {
+        char group[16];
+
+        visits = (struct visits){0};
+        assert_true(drop_numbered_tag(r, second));
+        sprintf(group, "new%u:", second);
+        assert_int_equal(fill(r, group, 20), 20);
+        assert_true(visits.removed > 1000);
+        assert_in_range(visits.walked, 0, 200);
+        r->now.ms += 1000;
+        assert_in_range(tick(r), 10000, 25000);
+    }
+    rig_free(r);
+}
+
+/* There are several times as many drops as the store can note. It needs no hurry to make room for them. */
+static void frequent_drops_cost_the_same_in_a_large_store(void **state)
+{
+    enum { DROPS = 30000 };
+    struct rig *r = full_rig();
+    uint64_t walked = 0;
+
+    (void)state;
+    for (unsigned n = 0; n < DROPS; n++) {
+        assert_true(drop_numbered_tag(r, n));
+        if (n % 100 == 0)
+            walked += tick(r);
+    }
+    assert_in_range(walked, 0, 130 * DROPS);
+    rig_free(r);
+}
+
+/* A tenth of the items is enough. No time passes. */
+static void a_large_group_is_freed_at_full_speed(void **state)
+{
+    enum { ITEMS = 256 * 800, PREFIXES = 26 };
+    struct rig *r = rig_new("adaptive", 2);
+    struct store_stats stats;
+
+    (void)state;
+    store_small(r, ITEMS);
+    for (unsigned i = 0; i < PREFIXES; i++)
+        assert_true(drop_one(r, 0, GROUP_PREFIX, (struct slice){&(uint8_t){(uint8_t)i}, 1}));
+    tick(r);
+    store_stats(r->store, &stats);
+    assert_int_equal(stats.dropped, ITEMS / 256 * PREFIXES);
+    rig_free(r);
+}
+
+/* The dropped items are too few for the walk to notice them. */
+static void a_full_keep_memory_makes_the_walk_hurry(void **state)
+{
+    static const _Atomic uint8_t databases[STORE_DATABASES_MAX];
+    struct rig *r = rig_new("adaptive", 2);
+    unsigned most;
+
+    (void)state;
+    assert_true(store_set_keep(r->store, slice_of("kept:*"), databases, 50000));
+    store_small(r, 300000);
+    most = fill(r, "kept:old:", UINT32_MAX);
+    assert_in_range(most, 3, 5);
+    assert_true(drop_one(r, 0, GROUP_PREFIX, slice_of("kept:old:")));
+    assert_int_equal(fill(r, "kept:new:", most), 0);
+    tick(r);
+    assert_int_equal(fill(r, "kept:new:", most), most);
+    rig_free(r);
+}
+
+/* There is always a stale value, but a walk that spares it still counts for the drops whose grace is over. */
+static void stale_values_do_not_keep_older_notes(void **state)
+{
+    struct rig *r = rig_new("adaptive", 1);
+    char text[16];
+
+    (void)state;
+    for (unsigned i = 0; i < 10; i++) {
+        struct slice name = {(uint8_t *)text, (size_t)sprintf(text, "%u:", i)};
+
+        assert_int_equal(fill(r, text, 1), 1);
+        assert_true(store_drop_groups(
+            r->store, &(struct group_drop){.names = &name, .len = 1, .now = r->now, .stale_ms = 2500}));
+        r->now.ms += 1000;
+        tick(r);
+    }
+    for (unsigned i = 0; i < 10; i++) {
+        struct key key =
+            store_key(r->store, (struct slice){(uint8_t *)text, (size_t)sprintf(text, "%u:0", i)});
+        struct store_edit edit;
+
+        assert_int_equal(store_last_drop_of(r->store, &key, NULL), i < 8 ? 0 : i + 1);
+        store_edit_begin(r->store, r->local, &key, r->now, &edit);
+        assert_false(edit.found);
+        assert_int_equal(edit.graced, i >= 8);
+        store_edit_end(&edit);
+    }
+    rig_free(r);
+}
+
+/* If memory is needed, dropped items go before valid ones, even if no tick has come since the drop. */
 static void dropped_items_are_evicted_first(void **state)
 {
     enum { SMALL = 100000, ROUNDS = 4 };
@@ -585,7 +713,12 @@ int main(void)
         cmocka_unit_test(items_that_are_stored_after_a_drop_stay),
         cmocka_unit_test(too_many_groups_are_refused),
         cmocka_unit_test(groups_are_dropped_together),
-        cmocka_unit_test(a_refused_drop_ends_the_pause),
+        cmocka_unit_test(a_refused_drop_makes_the_walk_hurry),
+        cmocka_unit_test(rare_drops_cost_the_same_in_a_large_store),
+        cmocka_unit_test(frequent_drops_cost_the_same_in_a_large_store),
+        cmocka_unit_test(a_large_group_is_freed_at_full_speed),
+        cmocka_unit_test(a_full_keep_memory_makes_the_walk_hurry),
+        cmocka_unit_test(stale_values_do_not_keep_older_notes),
         cmocka_unit_test(dropped_items_are_evicted_first),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

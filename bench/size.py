@@ -1,0 +1,318 @@
+#!/usr/bin/env python3
+"""size.py - does ten times the size cost more per request?
+
+Exits with 1 if a ratio is above 1.5, if a client has waited for more than 20 ms of a node's CPU time, or if a cluster
+drops fewer than 10,000 tags a second."""
+import argparse
+import contextlib
+import dataclasses
+import itertools
+import os
+import random
+import selectors
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Sequence
+
+RATIO_MOST, STALL_MOST_MS, TAGS_LEAST = 1.5, 20, 10000
+BYTES_PER_KEY, NODE_BYTES = 81, 6 << 20
+STEPS_PER_SECOND, READS_PER_STEP = 200, 80
+NAMES_PER_KEY = 1.25  # the application uses more keys than the node can hold
+BLOCK, PIPELINE = 1000, 250
+
+Word = bytes | str | int
+Reply = bytes | list["Reply"] | None
+
+
+def encode(*words: Word) -> bytes:
+    parts = [w if isinstance(w, bytes) else str(w).encode() for w in words]
+    return b"*%d\r\n" % len(parts) + b"".join([b"$%d\r\n%s\r\n" % (len(p), p) for p in parts])
+
+
+class Client:
+    def __init__(self, port: int) -> None:
+        self.socket = socket.create_connection(("127.0.0.1", port), 60)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.file = self.socket.makefile("rb", 1 << 18)
+
+    def read(self) -> Reply:
+        """Skips the messages of tracking. An error raises an exception."""
+        line = self.file.readline()
+        kind, rest = line[:1], line[1:-2]
+        if kind in (b"", b"-"):
+            raise OSError(rest.decode() or "the connection has ended")
+        if kind == b"_" or rest == b"-1":
+            return None
+        if kind in b"$=":
+            return self.file.read(int(rest) + 2)[:-2]
+        if kind not in b"*%>":
+            return rest
+        parts = [self.read() for _ in range(int(rest) * (2 if kind == b"%" else 1))]
+        return self.read() if kind == b">" else parts
+
+    def call(self, *words: Word) -> Reply:
+        self.socket.sendall(encode(*words))
+        return self.read()
+
+    def number(self, *words: Word) -> int:
+        reply = self.call(*words)
+        assert isinstance(reply, bytes)
+        return int(reply)
+
+    def info(self, name: str) -> str:
+        text = self.call("INFO", "everything")
+        assert isinstance(text, bytes)
+        return text.decode().split("\n%s:" % name)[1].split()[0]
+
+
+def free_ports(count: int) -> list[int]:
+    with contextlib.ExitStack() as stack:
+        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+
+
+def wait_for(condition: Callable[[], object]) -> None:
+    end = time.monotonic() + 60
+    while time.monotonic() < end:
+        with contextlib.suppress(OSError):
+            if condition():
+                return
+        time.sleep(0.05)
+    sys.exit("size.py: the nodes did not become ready")
+
+
+class Node:
+    def __init__(self, stack: contextlib.ExitStack, programs: str, port: int, options: Sequence[Word]) -> None:
+        folder = stack.enter_context(tempfile.TemporaryDirectory())
+        words = ["--port", port, "--memcache-port", 0, "--threads", 1, "--dir", folder, *options]
+        self.process = stack.enter_context(subprocess.Popen([os.path.join(programs, "corrald"), *map(str, words)],
+                                                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+        stack.callback(self.process.kill)
+        wait_for(lambda: Client(port).call("PING"))
+        self.port, self.client, self.stall_ms = port, Client(port), 0.0
+
+    def cpu(self) -> float:
+        """The CPU time of all its threads in seconds, according to the kernel."""
+        return time.clock_gettime(~self.process.pid << 3 | 2)
+
+    @contextlib.contextmanager
+    def waiting(self) -> Iterator[None]:
+        before = self.cpu()
+        yield
+        self.stall_ms = max(self.stall_ms, (self.cpu() - before) * 1000)
+
+    def ask(self, requests: list[bytes]) -> list[Reply]:
+        data = b"".join(requests)
+        with self.waiting():
+            self.client.socket.sendall(data)
+            self.client.file.peek(1)
+        with self.waiting():
+            return [self.client.read() for _ in requests]
+
+    def repeat(self, request: Callable[[bytes], bytes], count: int) -> None:
+        """Sends the request for the first numbers, without decoding the replies."""
+        blocks = [b"".join(request(b"######%03d" % i) for i in range(first, first + PIPELINE)) + encode("ECHO", "~end~")
+                  for first in range(0, BLOCK, PIPELINE)]
+        for number, block in itertools.product(range(count // BLOCK), blocks):
+            data, replies = block.replace(b"######", b"%06d" % number), b"\n"
+            with self.waiting():
+                self.client.socket.sendall(data)
+                while b"~end~\r\n" not in replies:
+                    replies += self.client.file.read1() or sys.exit("size.py: a node has ended")
+            if b"\n-" in replies:
+                sys.exit("size.py: %r" % replies[replies.index(b"\n-"):][:100])
+
+
+# ---- CPU time per request ----
+
+
+@dataclasses.dataclass
+class Row:
+    name: str
+    title: str
+    options: Sequence[Word] = ()
+    tags: bool = False
+    ttls: bool = False
+    tracks: bool = False
+    sessions: bool = False
+    drops_per_second: int = 0
+
+
+ROWS = [
+    Row("plain", "none"),
+    Row("tags", "tags, 1 `INVALIDATE TAG` a second", tags=True, drops_per_second=1),
+    Row("many-tags", "tags, 1,000 a second", tags=True, drops_per_second=1000),
+    Row("prefixes", "100 `INVALIDATE PREFIX` a second", drops_per_second=100),
+    Row("ttls", "TTLs, 1,000 keys expire each second", ttls=True),
+    Row("tracking", "tracking", tracks=True),
+    Row("tracked-tags", "tracking and tags, 1 a second", tracks=True, tags=True, drops_per_second=1),
+    Row("rules", "rules: `herd-protect 'page:*'`", ["--herd-protect", "page:*"]),
+    Row("keep", "`keep`, for a tenth of the keys", ["--keep", "session:*"], sessions=True),
+]
+
+
+class Application:
+    """Reads random pages, and stores those that are missing."""
+
+    def __init__(self, node: Node, row: Row, keys: int) -> None:
+        self.node, self.row, self.keys = node, row, keys
+        self.random, self.requests = random.Random(1), 0
+        self.value = b"v" * (50 - 12 * row.tags - 4 * row.ttls)  # so all items have the same size
+
+    def store(self, number: bytes) -> bytes:
+        ttl: list[Word] = ["PX", self.random.randrange(self.keys) + 1] if self.row.ttls else []
+        return encode("SET", b"page:" + number, self.value, *ttl, *([b"TAGS", b"product:" + number] * self.row.tags))
+
+    def store_session(self, number: bytes) -> bytes:
+        return encode("SET", b"session:" + number, b"s" * self.random.randrange(30, 60))
+
+    def fill(self) -> None:
+        if self.row.sessions:
+            self.node.repeat(self.store_session, self.keys // 10)
+        self.node.repeat(self.store, int(self.keys * NAMES_PER_KEY))
+        if self.node.client.info("evicted_keys") == "0":
+            sys.exit("size.py: the node is not full")
+
+    def begin_tracking(self) -> None:
+        self.node.client.call("HELLO", 3)
+        self.node.client.call("CLIENT", "TRACKING", "ON")
+        self.node.repeat(lambda number: encode("EXISTS", b"page:" + number), self.keys // 10)
+
+    def pick(self, share: float = NAMES_PER_KEY) -> bytes:
+        return b"%09d" % self.random.randrange(int(self.keys * share))
+
+    def drop(self) -> bytes:
+        if self.row.tags:
+            return encode("INVALIDATE", "TAG", b"product:" + self.pick())
+        return encode("INVALIDATE", "PREFIX", b"page:" + self.pick()[:-1])
+
+    def step(self, step: int) -> None:
+        numbers = [self.pick() for _ in range(READS_PER_STEP)]
+        values = self.node.ask([encode("GET", b"page:" + number) for number in numbers])
+        writes = [self.store(number) for number, value in zip(numbers, values) if value is None]
+        writes += [self.store_session(self.pick(0.1)) for _ in range(8 * self.row.sessions)]
+        rate = self.row.drops_per_second
+        writes += [self.drop() for _ in range((step + 1) * rate // STEPS_PER_SECOND - step * rate // STEPS_PER_SECOND)]
+        if writes:
+            self.node.ask(writes)
+        self.requests += len(numbers) + len(writes)
+
+
+def share_one_core(stack: contextlib.ExitStack, nodes: list[Node]) -> None:
+    """The client interrupts the nodes as soon as its reply is there. So later background work is not taken for a stall."""
+    cores = os.sched_getaffinity(0)
+    stack.callback(os.sched_setaffinity, 0, cores)
+    os.sched_setaffinity(0, [max(cores)])
+    for thread in (int(name) for node in nodes for name in os.listdir("/proc/%d/task" % node.process.pid)):
+        os.sched_setaffinity(thread, [max(cores)])
+        os.sched_setscheduler(thread, os.SCHED_IDLE, os.sched_param(0))
+
+
+def compare(row: Row, args: argparse.Namespace) -> bool:
+    """Both nodes get their requests at the same time, so that other load on the machine affects both."""
+    with contextlib.ExitStack() as stack:
+        apps = [Application(Node(stack, args.bin, free_ports(1)[0],
+                                 ["--maxmemory", keys * BYTES_PER_KEY + NODE_BYTES, *row.options]), row, keys)
+                for keys in (args.keys, args.keys // 10)]
+        share_one_core(stack, [app.node for app in apps])
+        for app in apps:
+            app.fill()
+            if row.tracks:
+                app.begin_tracking()
+        began, before = time.monotonic(), [app.node.cpu() for app in apps]
+        for step in range(args.seconds * STEPS_PER_SECOND):
+            for app in apps[::1 if step % 2 else -1]:
+                app.step(step)
+            time.sleep(max(0, began + (step + 1) / STEPS_PER_SECOND - time.monotonic()))
+        large, small = [(app.node.cpu() - cpu) / app.requests * 1e6 for app, cpu in zip(apps, before)]
+        held = " and ".join("%.2f" % (app.node.client.number("DBSIZE") / 1e6) for app in apps[::-1])
+        stall_ms = max(app.node.stall_ms for app in apps)
+    print("| %s | %s | %.2f us | %.2f us | %.2f | %.0f ms |" % (row.title, held, small, large, large / small, stall_ms),
+          flush=True)
+    return large / small <= RATIO_MOST and stall_ms <= STALL_MOST_MS
+
+
+# ---- tags per second ----
+
+
+def start_cluster(stack: contextlib.ExitStack, programs: str, options: Sequence[Word]) -> list[Node]:
+    ports = free_ports(12)
+    seeds = " ".join("127.0.0.1:%d" % port for port in ports[3:6])
+    nodes = [Node(stack, programs, ports[i],
+                  ["--maxmemory", "256mb", "--cluster-enabled", "yes", "--cluster-seeds", seeds, "--cluster-port", ports[3 + i],
+                   "--cluster-link-port", ports[6 + i], "--cluster-client-port", ports[9 + i], *options]) for i in range(3)]
+    wait_for(lambda: all(node.client.call("SET", "probe:%d" % i, "") and node.client.info("cluster_granules_moving") == "0"
+                         for node in nodes for i in range(30)) and all(node.client.info("db0") for node in nodes))
+    return nodes
+
+
+def drop_tags(nodes: list[Node], clients: int, at_once: int, seconds: int) -> tuple[int, float]:
+    """Each client waits for its reply. Returns how many tags were dropped in all, and per second at the end."""
+    tags, selector, sent = itertools.count(), selectors.DefaultSelector(), 0
+
+    def send(client: Client) -> None:
+        client.socket.sendall(encode("INVALIDATE", "TAG", *(b"product:%09d" % next(tags) for _ in range(at_once))))
+
+    for i in range(clients):
+        client = Client(nodes[i % len(nodes)].port)
+        selector.register(client.socket, selectors.EVENT_READ, client)
+        send(client)
+    began = time.monotonic()
+    while selector.get_map():
+        for key, _ in selector.select():
+            key.data.read()
+            elapsed = time.monotonic() - began
+            sent += at_once * (seconds / 3 < elapsed <= seconds)
+            if elapsed <= seconds:
+                send(key.data)
+            else:
+                selector.unregister(key.fileobj)
+    return next(tags), sent / (seconds * 2 / 3)
+
+
+def count_tags(title: str, options: Sequence[Word], args: argparse.Namespace) -> bool:
+    """The first third does not count, because the nodes still have room for names."""
+    keys, rates = 1000 * BLOCK, []
+    for clients, at_once in (50, 1), (1, 100):
+        with contextlib.ExitStack() as stack:
+            nodes = start_cluster(stack, args.bin, options)
+            nodes[0].repeat(lambda n: encode("SET", b"page:" + n, "v" * 50, "TAGS", b"product:" + n), keys // 2)
+            dropped, rate = drop_tags(nodes, clients, at_once, 3 * args.seconds // 2)
+            sample = random.sample(range(keys // 2), BLOCK)
+            if nodes[1].ask([encode("EXISTS", b"page:%09d" % n) for n in sample]) != [b"%d" % (n >= dropped) for n in sample]:
+                sys.exit("size.py: the wrong keys were dropped")
+            rates.append(rate)
+    print("| %s | %s |" % (title, " | ".join("{:,.0f}".format(round(rate, -1)) for rate in rates)), flush=True)
+    return min(rates) >= TAGS_LEAST
+
+
+CLUSTERS: dict[str, tuple[str, list[Word]]] = {
+    "cluster": ("a cache", []),
+    "standby": ("all keys kept, `standby yes`", ["--keep", "page:*", "--standby", "yes"]),
+}
+
+
+def main() -> int:
+    names = [row.name for row in ROWS] + list(CLUSTERS)
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("rows", nargs="*", help="only these of: " + ", ".join(names))
+    parser.add_argument("--bin", default=os.path.join(os.path.dirname(__file__), "..", "bin"), help="where corrald is")
+    parser.add_argument("--keys", type=int, default=7000000, help="of the large node")
+    parser.add_argument("--seconds", type=int, default=12, help="for each row")
+    args = parser.parse_args()
+    if not set(args.rows) <= set(names):
+        parser.error("the rows are " + ", ".join(names))
+    chosen, results = args.rows or names, []
+    if rows := [row for row in ROWS if row.name in chosen]:
+        print("| Feature | Million keys | Small node | Large node | Ratio | Longest stall |\n|---|---|---|---|---|---|")
+        results += [compare(row, args) for row in rows]
+    if clusters := [CLUSTERS[name] for name in CLUSTERS if name in chosen]:
+        print("\n| Three nodes | 50 clients, one tag at a time | One client, 100 tags at a time |\n|---|---|---|")
+        results += [count_tags(title, options, args) for title, options in clusters]
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

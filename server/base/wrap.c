@@ -1,0 +1,3 @@
+#include "server/base/wrap.h"
+
+bool wraps_early;
