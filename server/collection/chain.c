@@ -200,6 +200,15 @@ bool chain_insert(uint8_t *image, struct list_place *place, const struct element
     return true;
 }
 
+void chain_fit_last(uint8_t *image, const struct element *e)
+{
+    struct chain *h = head_of(image);
+    uint32_t to = h->last != 0 ? chunk_at(image, h->last)->to : 0;
+
+    if (h->last != 0 && to + element_size(e) > room_of(image, h->last))
+        (void)heap_resize(image, &h->heap, h->last, sizeof(struct chunk) + to);
+}
+
 bool chain_replace(uint8_t *image, struct list_place place, const struct element *e)
 {
     struct chunk *c = chunk_at(image, place.chunk);
@@ -319,28 +328,30 @@ static void make_empty(uint8_t *image, size_t size)
     heap_make(image, &h->heap, sizeof *h, (uint32_t)size);
 }
 
-/* Adds a chunk with these elements at the end of the list. The caller guarantees that there is room. */
-static void add_elements(uint8_t *image, const uint8_t *elements, uint32_t len, uint32_t count)
+/* Adds a chunk with these elements at the end of the list. Returns false if there is no room. */
+static bool add_elements(uint8_t *image, const uint8_t *elements, uint32_t len, uint32_t count)
 {
     struct chain *h = head_of(image);
     uint32_t chunk = add_chunk(image, h->last, 0, h->count, len);
     struct chunk *c;
 
-    CHECK(chunk != 0);
+    if (chunk == 0)
+        return false;
     c = chunk_at(image, chunk);
     memcpy(bytes_of(c), elements, len);
     c->to = len;
     c->count = count;
     h->count += count;
     h->bytes += len;
+    return true;
 }
 
 void chain_make(uint8_t *image, size_t size, const uint8_t *run, size_t run_len)
 {
     make_empty(image, size);
     if (run_len > PACKED_HEAD)
-        add_elements(image, run + PACKED_HEAD, (uint32_t)run_len - PACKED_HEAD,
-                     collection_head(run).packed_count);
+        CHECK(add_elements(image, run + PACKED_HEAD, (uint32_t)run_len - PACKED_HEAD,
+                           collection_head(run).packed_count));
 }
 
 struct list_place chain_place(const uint8_t *image, struct list_place of_run)
@@ -480,7 +491,7 @@ size_t chain_arrival_size(const uint8_t *from, size_t len)
     return size > PACKED_MAX ? size : PACKED_MAX + 8;
 }
 
-void chain_arrive(uint8_t *to, size_t size, const uint8_t *from, size_t len, struct spent_pages *spent)
+bool chain_arrive(uint8_t *to, size_t size, const uint8_t *from, size_t len, struct spent_pages *spent)
 {
     struct slice elements;
     struct chain h;
@@ -489,14 +500,17 @@ void chain_arrive(uint8_t *to, size_t size, const uint8_t *from, size_t len, str
 
     memcpy(&h, from, sizeof h);
     make_empty(to, size);
+    heap_spend_free(from, len, h.heap.first, spent);
     for (uint32_t at = h.first; at != 0; at = c.after) {
-        CHECK(said_chunk(from, len, at, &c, &elements));
-        /* If crafted chunks overlap, some of these bytes may be gone. */
-        CHECK(spent == NULL || (elements_are_valid(elements.data, elements.len, &some) && some == c.count));
-        add_elements(to, elements.data, (uint32_t)elements.len, c.count);
+        /* If crafted pieces overlap, some of these bytes may be gone. */
+        if (!said_chunk(from, len, at, &c, &elements) ||
+            (spent != NULL && !(elements_are_valid(elements.data, elements.len, &some) && some == c.count)) ||
+            !add_elements(to, elements.data, (uint32_t)elements.len, c.count))
+            return false;
         heap_spend_checked(from, len, at, spent);
     }
     note_size(head_of(to));
+    return chain_look(to)->count == h.count;
 }
 
 void chain_check(const uint8_t *image)

@@ -54,6 +54,9 @@ struct list_place chain_place(const uint8_t *image, struct list_place of_run);
  * and the caller must make the image longer, to chain_wants(). The call may change *place, which still names
  * the same position. */
 bool chain_insert(uint8_t *image, struct list_place *place, const struct element *e);
+/* Frees the unused end of the last chunk if the element does not fit there. A list that is appended with this
+ * call before each element is as short as a copy by chain_arrive(). */
+void chain_fit_last(uint8_t *image, const struct element *e);
 /* Replaces the element behind `place` by `e`. Returns false and changes nothing if `e` is longer than the old
  * element and its chunk has no room for it. */
 bool chain_replace(uint8_t *image, struct list_place place, const struct element *e);
@@ -79,7 +82,7 @@ size_t chain_pack(uint8_t *run, const uint8_t *image);
 
 /* Work like collection_arrival_size() and collection_arrive(). */
 size_t chain_arrival_size(const uint8_t *from, size_t len);
-void chain_arrive(uint8_t *to, size_t size, const uint8_t *from, size_t len, struct spent_pages *spent);
+bool chain_arrive(uint8_t *to, size_t size, const uint8_t *from, size_t len, struct spent_pages *spent);
 
 void chain_check(const uint8_t *image);
 

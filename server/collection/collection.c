@@ -234,15 +234,12 @@ bool collection_arrive(uint8_t *to, size_t size, struct slice bytes, int64_t ahe
 bool collection_arrive_spending(uint8_t *to, size_t size, struct slice bytes, int64_t ahead,
                                 struct spent_pages *spent)
 {
-    if (is_stream(bytes.data)) {
-        stream_copy(to, size, bytes.data, bytes.len, spent);
-    } else if (bytes.len <= PACKED_MAX) {
-        memcpy(to, bytes.data, bytes.len);
-        moments_shift(to, bytes.len, (double)ahead);
-    } else if (is_list(bytes.data)) {
-        chain_arrive(to, size, bytes.data, bytes.len, spent);
-    } else {
-        return hashed_take_over(to, size, bytes.data, bytes.len, (double)ahead, spent);
-    }
+    if (is_stream(bytes.data))
+        return stream_copy(to, size, bytes.data, bytes.len, spent);
+    if (bytes.len > PACKED_MAX)
+        return is_list(bytes.data) ? chain_arrive(to, size, bytes.data, bytes.len, spent)
+                                   : hashed_take_over(to, size, bytes.data, bytes.len, (double)ahead, spent);
+    memcpy(to, bytes.data, bytes.len);
+    moments_shift(to, bytes.len, (double)ahead);
     return true;
 }

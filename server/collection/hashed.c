@@ -560,6 +560,18 @@ double hashed_next_due(const uint8_t *image, struct slice *member)
     return order_walk_next(&walk, member, &value) ? score_of(value) : HASHED_NEVER;
 }
 
+void hashed_shift_moments(uint8_t *image, double ms)
+{
+    struct slice member, value;
+
+    for (uint32_t at = 0; hashed_next(image, &at, &member, &value);) {
+        double moment = hashed_moment(image, at) + ms;
+
+        if (has_moment(image, at))
+            memcpy(image + (value.data - image) - MOMENT, &moment, MOMENT);
+    }
+}
+
 /* ---- some at a time ---- */
 
 static uint64_t reversed(uint64_t v)

@@ -110,6 +110,8 @@ double hashed_moment(const uint8_t *image, uint32_t at);
 bool hashed_find_until(const uint8_t *image, struct slice member, struct slice *value, double *moment);
 uint32_t hashed_overdue(const uint8_t *image, double now);
 double hashed_next_due(const uint8_t *image, struct slice *member);
+/* Adds this number of milliseconds to all times of expiry. */
+void hashed_shift_moments(uint8_t *image, double ms);
 
 /* Make an image from untrusted bytes. Duplicate members and offsets outside of the bytes are refused.
  * hashed_size_of() returns the length of the new image, which is rarely more than `len`, or 0 if the bytes

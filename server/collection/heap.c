@@ -314,6 +314,16 @@ void heap_spend_checked(const uint8_t *image, size_t size, uint32_t piece, struc
         spent_pages_add(spent, (struct slice){image + piece, HEAP_OVERHEAD + (size_t)len});
 }
 
+void heap_spend_free(const uint8_t *image, size_t size, uint32_t first, struct spent_pages *spent)
+{
+    for (uint32_t piece = first, has; spent != NULL && piece < size - HEAP_END; piece += has) {
+        if ((has = size_at(image, piece)) < HEAP_PIECE_MIN || has > size - HEAP_END - piece)
+            return;
+        if (!(look(image, piece) & IN_USE))
+            spent_pages_add(spent, (struct slice){image + piece, has});
+    }
+}
+
 void heap_check(const uint8_t *image, const struct heap *h)
 {
     uint32_t free = 0, holes = 0, listed = 0, end = h->size - HEAP_END, at = h->first;

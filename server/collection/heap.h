@@ -82,6 +82,8 @@ bool heap_piece_checked(const uint8_t *image, size_t size, uint32_t piece, const
 /* Notes that the piece at this offset will not be read again. `spent` may be NULL. */
 struct spent_pages;
 void heap_spend_checked(const uint8_t *image, size_t size, uint32_t piece, struct spent_pages *spent);
+/* The same for all free pieces, as far as the pieces from `first` on are valid. */
+void heap_spend_free(const uint8_t *image, size_t size, uint32_t first, struct spent_pages *spent);
 
 /* Stops the process if the heap is inconsistent. */
 void heap_check(const uint8_t *image, const struct heap *heap);

@@ -63,9 +63,9 @@ bool stream_is_loose(const uint8_t *image);
 
 /* Copy a stream without its free memory. The bytes may be untrusted, because streams from other nodes are
  * checked by the same code. stream_copy_size() returns the length of the copy, or 0 if the bytes are
- * invalid. `spent` is NULL, or like in collection_arrive_spending(). */
+ * invalid. `spent` is NULL, or like in collection_arrive_spending(). Only with it can stream_copy() fail. */
 size_t stream_copy_size(const uint8_t *from, size_t len);
-void stream_copy(uint8_t *to, size_t size, const uint8_t *from, size_t len, struct spent_pages *spent);
+bool stream_copy(uint8_t *to, size_t size, const uint8_t *from, size_t len, struct spent_pages *spent);
 
 /* ---- entries ---- */
 

@@ -23,9 +23,7 @@ static bool take(struct copy *c, size_t bytes, uint32_t *piece)
     *piece = 0;
     if (c->size > c->len + ROUNDING)
         return false;
-    if (c->to != NULL)
-        CHECK((*piece = heap_take(c->to, &stream_head(c->to)->heap, bytes)) != 0);
-    return true;
+    return c->to == NULL || (*piece = heap_take(c->to, &stream_head(c->to)->heap, bytes)) != 0;
 }
 
 static bool take_with(struct copy *c, const void *head, size_t head_len, const uint8_t *rest, size_t rest_len,
@@ -194,6 +192,7 @@ static bool copy_rows(struct copy *c, const struct stream_group *from, uint32_t 
             return false;
         if (c->to != NULL)
             shelf_set(c->to, &to, i, piece);
+        heap_spend_checked(c->from, c->len, offset_at(table.data, i), c->spent);
     }
     if (c->to != NULL)
         group_at(c, group)->rows = to;
@@ -239,15 +238,19 @@ size_t stream_copy_size(const uint8_t *from, size_t len)
     return c.size > sizeof s + HEAP_END ? c.size : c.size + HEAP_PIECE_MIN;
 }
 
-void stream_copy(uint8_t *to, size_t size, const uint8_t *from, size_t len, struct spent_pages *spent)
+bool stream_copy(uint8_t *to, size_t size, const uint8_t *from, size_t len, struct spent_pages *spent)
 {
     struct copy c = {.from = from, .len = len, .to = to, .spent = spent};
     struct stream *copy = stream_head(to), s;
+    bool is_copied;
 
     memcpy(&s, from, sizeof s);
     *copy = s;
     copy->chunks = (struct shelf){0};
     copy->groups = 0;
     heap_make(to, &copy->heap, sizeof s, (uint32_t)size);
-    CHECK(copy_chunks(&c, &s) && copy_groups(&c, &s));
+    heap_spend_free(from, len, s.heap.first, spent);
+    is_copied = copy_chunks(&c, &s) && copy_groups(&c, &s);
+    CHECK(is_copied || spent != NULL); /* if crafted pieces overlap, some of their bytes may be gone */
+    return is_copied;
 }

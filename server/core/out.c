@@ -333,6 +333,25 @@ void out_split(struct out *from, size_t mark, size_t pins, struct out *to)
     from->pins_len = pins;
 }
 
+void out_share_until(struct out *to, const struct out *from, struct out_place *place, size_t end)
+{
+    for (; place->pin < from->pins_len && from->pins[place->pin].at <= end; place->pin++) {
+        const struct out_pin *pin = &from->pins[place->pin];
+
+        out_append(to, from->data + place->at, pin->at - place->at);
+        blob_pin(pin->blob);
+        out_blob(to, pin->blob, pin->bytes);
+        place->at = pin->at;
+    }
+    out_append(to, from->data + place->at, end - place->at);
+    place->at = end;
+}
+
+void out_share(struct out *to, const struct out *from)
+{
+    out_share_until(to, from, &(struct out_place){0}, from->len);
+}
+
 void out_free(struct out *out)
 {
     out_clear(out, 0);

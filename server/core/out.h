@@ -89,6 +89,13 @@ struct slice out_whole(struct out *out, uint8_t **copy);
 void out_split(struct out *from, size_t mark, size_t pins, struct out *to);
 /* Appends everything that is not yet sent from `from` to `to`, and empties `from`. */
 void out_move(struct out *to, struct out *from);
+/* Appends all of `from`, of which nothing was sent, to `to`. Its blobs are pinned again, not copied. */
+void out_share(struct out *to, const struct out *from);
+/* The same for a part: from *place, which is zero at first, up to an offset in `data` and the blobs there. */
+struct out_place {
+    size_t at, pin;
+};
+void out_share_until(struct out *to, const struct out *from, struct out_place *place, size_t end);
 void out_free(struct out *out);
 
 #endif

@@ -139,7 +139,9 @@ static bool judge_end(const struct loading *l, enum frame_file_status status)
     case FRAME_FILE_NO_ZSTD:
         return refuse(l->server, frame_file_status_text(status),
                       "install zstd, or a Corral that was built with it");
-    case FRAME_FILE_FAILED: return refuse(l->server, frame_file_status_text(status), "check the disk");
+    case FRAME_FILE_FAILED:
+        return refuse(l->server, frame_file_status_text(status),
+                      errno == ENOMEM ? "give the process more memory" : "check the disk");
     }
     CHECK_UNREACHABLE();
 }

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "server/base/check.h"
 #include "server/base/process/spent_pages.h"
 #include "server/collection/collection.h"
 #include "server/command/arguments.h"
@@ -10,6 +11,7 @@
 #include "server/filter/bloom.h"
 #include "server/filter/quotient.h"
 #include "server/journal/replay_inside.h"
+#include "server/net/memory.h"
 #include "server/save/saved.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/eviction/overdraft.h"
@@ -41,6 +43,8 @@ struct replay {
     struct out out, libraries;
     struct replay_report report;
     bool spends_frames;
+    struct server *standby; /* the node of a replica */
+    struct blob *frame;     /* during replay_large_frame() */
 };
 
 /* ---- creating and freeing ---- */
@@ -130,6 +134,7 @@ struct replay *replay_begin_replica(struct server *server, struct store_local *l
     if (r == NULL)
         return NULL;
     r->replica = *replica;
+    r->standby = server;
     r->databases_len = (unsigned)server->options.databases;
     r->x = (struct exec){.store = server->store,
                          .local = local,
@@ -324,16 +329,6 @@ static void drop(struct replay *r, const struct key *key)
     store_edit_end(&e);
 }
 
-/* Returns a blob that later steps can enlarge without a copy. The rest of its room is only addresses. */
-static struct blob *blob_with_room(size_t size)
-{
-    struct blob *empty = blob_new(0), *grown = empty != NULL ? blob_grow(empty, size, 2 * size) : NULL;
-
-    if (grown == NULL)
-        blob_unpin(&empty);
-    return grown;
-}
-
 /* Checks a value, and builds it in a blob, which the caller unpins. */
 static enum applied build(const struct replay *r, struct store_value *v, struct spent_pages *spent)
 {
@@ -343,8 +338,11 @@ static enum applied build(const struct replay *r, struct store_value *v, struct 
 
     if (size == 0)
         return APPLIED_DAMAGED;
-    if ((v->backing = spent != NULL ? blob_with_room(size) : blob_new(size)) == NULL)
+    if (spent != NULL && r->frame != NULL)
+        blob_note_spent(r->frame, bytes.len);
+    if ((v->backing = v->state == ITEM_COLLECTION ? blob_new_with_room(size) : blob_new(size)) == NULL)
         return APPLIED_NO_SPACE;
+    blob_set_moving(v->backing, r->frame != NULL);
     v->head = (struct slice){v->backing->data, size};
     if (v->state == ITEM_COLLECTION) {
         is_valid = collection_arrive_spending(v->backing->data, size, bytes, r->ahead_ms, spent);
@@ -356,13 +354,30 @@ static enum applied build(const struct replay *r, struct store_value *v, struct 
     return is_valid ? APPLIED : APPLIED_DAMAGED;
 }
 
+static enum applied store_value(struct replay *r, const struct key *key, const struct store_value *v)
+{
+    size_t from_heap = r->frame != NULL && v->head.len >= SPENT_BUFFER_LEAST ? v->head.len : 0;
+    enum store_status status;
+    struct store_edit e;
+
+    if (from_heap > 0)
+        memory_begin_storing(r->standby, from_heap);
+    store_edit_begin(r->x.store, r->x.local, key, r->x.now, &e);
+    if (e.cas != 0 || e.brief) /* the new item would inherit these */
+        store_edit_drop_moved(&e);
+    status = store_edit_put(&e, v);
+    store_edit_end(&e);
+    if (from_heap > 0)
+        memory_end_storing(r->standby, from_heap);
+    return status == STORE_OK ? APPLIED : APPLIED_NO_SPACE;
+}
+
 static enum applied put(struct replay *r, const struct key *key, bool is_kept, struct record_in *in)
 {
     enum applied result = APPLIED;
     struct store_tags tags;
     struct store_value v;
     struct spent_pages *spent;
-    struct store_edit e;
     uint64_t state;
 
     take_head(r, in, &v, &tags);
@@ -375,15 +390,10 @@ static enum applied put(struct replay *r, const struct key *key, bool is_kept, s
         return APPLIED_DAMAGED;
     if (state != ITEM_LIVE && state != ITEM_COLLECTION && state != ITEM_FILTER)
         return APPLIED_UNKNOWN;
-    if ((spent = r->spends_frames ? spent_pages_new(v.head) : NULL) != NULL)
+    if ((spent = r->spends_frames || r->frame != NULL ? spent_pages_new(v.head) : NULL) != NULL)
         drop(r, key); /* the old value makes room */
-    if ((state == ITEM_LIVE && spent == NULL) || (result = build(r, &v, spent)) == APPLIED) {
-        store_edit_begin(r->x.store, r->x.local, key, r->x.now, &e);
-        if (e.cas != 0 || e.brief) /* the new item would inherit these */
-            store_edit_drop_moved(&e);
-        result = store_edit_put(&e, &v) == STORE_OK ? APPLIED : APPLIED_NO_SPACE;
-        store_edit_end(&e);
-    }
+    if ((state == ITEM_LIVE && spent == NULL) || (result = build(r, &v, spent)) == APPLIED)
+        result = store_value(r, key, &v);
     blob_unpin(&v.backing);
     spent_pages_free(&spent);
     return result;
@@ -666,6 +676,17 @@ enum replay_status replay_frame(struct replay *r, struct slice frame)
     if (!is_replica(r) && (r->untended_bytes += frame.len) >= TEND_BYTES)
         tend(r);
     return in.is_damaged ? REPLAY_DAMAGED : status;
+}
+
+enum replay_status replay_large_frame(struct replay *r, struct slice frame, struct blob *blob)
+{
+    enum replay_status status;
+
+    CHECK(is_replica(r));
+    r->frame = blob;
+    status = replay_frame(r, frame);
+    r->frame = NULL;
+    return status;
 }
 
 const char *replay_status_text(enum replay_status status)

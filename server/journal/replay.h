@@ -59,6 +59,9 @@ enum replay_status {
 /* Applies one frame, and does the maintenance of the store. After any other result than REPLAY_OK, a part of
  * the frame may have been applied, so the keys must not be used. */
 enum replay_status replay_frame(struct replay *replay, struct slice frame);
+/* The same for a replica, if the frame is in a blob. Its large values are destroyed, and their memory is
+ * counted only once. */
+enum replay_status replay_large_frame(struct replay *replay, struct slice frame, struct blob *blob);
 /* Returns a sentence for the log, without a full stop. */
 const char *replay_status_text(enum replay_status status);
 

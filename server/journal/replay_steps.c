@@ -2,6 +2,7 @@
  * everything that these functions take for granted. */
 #include <stdlib.h>
 
+#include "server/collection/chain.h"
 #include "server/command/arguments.h"
 #include "server/command/collection/elements.h"
 #include "server/command/collection/timed.h"
@@ -57,7 +58,8 @@ static enum applied step_of_members(struct writing *w, uint64_t kind, instant ti
     return verdict(in, true);
 }
 
-static enum applied step_of_list(struct writing *w, uint64_t kind, struct record_in *in)
+/* A list that arrives in pieces must not need more memory than its original, which may have no free bytes. */
+static enum applied step_of_list(struct writing *w, uint64_t kind, bool is_piece, struct record_in *in)
 {
     uint32_t count = collection_count(w->image), index, cut;
     struct list_place place;
@@ -78,6 +80,11 @@ static enum applied step_of_list(struct writing *w, uint64_t kind, struct record
     text = record_text(in);
     if ((result = verdict(in, kind == STEP_INSERT ? index <= count : index < count)) != APPLIED)
         return result;
+    if (is_piece && index == count && w->image != w->run) {
+        struct element e = element_of(text);
+
+        chain_fit_last(w->image, &e);
+    }
     return stored(kind == STEP_INSERT ? elements_insert(w, elements_before(w, index), text)
                                       : elements_replace(w, index, text));
 }
@@ -230,7 +237,7 @@ static enum applied change_collection(struct exec *x, const struct key *key, enu
     for (result = take(&w); result == APPLIED && steps->rest.len > 0;) {
         uint64_t step = record_number(steps);
 
-        result = kind == COLLECTION_LIST     ? step_of_list(&w, step, steps)
+        result = kind == COLLECTION_LIST     ? step_of_list(&w, step, count == 0, steps)
                  : kind == COLLECTION_STREAM ? step_of_stream(&w, step, steps)
                                              : step_of_members(&w, step, time, steps);
         w.changed = true;

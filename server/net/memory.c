@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "config.h"
+#include "server/base/process/spent_pages.h"
 #include "server/net/group_io.h"
 #include "server/net/overload.h"
 
@@ -163,14 +164,23 @@ void memory_becomes_value(struct worker *w, uint64_t bytes)
     memory_let_go(w->server, bytes);
 }
 
-void memory_replace_by_value(struct worker *w, uint64_t bytes)
+/* The store would refuse the value, or evict items for it, if buffers that are gone still counted. */
+void memory_begin_storing(struct server *server, uint64_t bytes)
 {
-    enum { HUGE = 16 << 20 };
+    atomic_fetch_add_explicit(&server->becoming_values, bytes, memory_order_relaxed);
+    memory_measure(server);
+}
 
-    if (bytes < HUGE)
-        return;
-    memory_measure(w->server);
-    memory_becomes_value(w, bytes);
+void memory_end_storing(struct server *server, uint64_t bytes)
+{
+    atomic_fetch_sub_explicit(&server->becoming_values, bytes, memory_order_relaxed);
+}
+
+bool memory_is_much(const struct server *server, uint64_t bytes)
+{
+    enum { PART = 64 };
+
+    return bytes >= SPENT_BUFFER_LEAST && bytes >= server_memory_limit(&server->options) / PART;
 }
 
 void memory_on_stored(struct worker *w)
@@ -307,18 +317,30 @@ static uint64_t resident_rounding(const struct store_stats *stats, uint64_t othe
     return unknown;
 }
 
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* Another thread may move or store a huge value meanwhile. If its bytes counted twice, even for a moment,
+ * many items would be evicted in vain. So what is subtracted is read before and afterwards. */
 void memory_measure(struct server *server)
 {
+    uint64_t becoming = atomic_load_explicit(&server->becoming_values, memory_order_relaxed);
+    uint64_t rounding = blob_bytes_rounding(), used, other;
     struct store_stats stats;
     struct memory_heap heap;
-    uint64_t used, other;
 
     memory_heap(&heap);
+    rounding = larger(rounding, blob_bytes_rounding());
     store_stats(server->store, &stats);
-    other = minus(heap.active, heap_of_store(&stats) + still_untouched(server)) + stats.note_bytes;
+    other = minus(heap.active,
+                  heap_of_store(&stats) + minus(rounding, blob_bytes_rounding()) + still_untouched(server));
+    other += stats.note_bytes;
     other += resident_rounding(&stats, other);
     other += (uint64_t)atomic_load_explicit(&server->overload.sockets, memory_order_relaxed);
-    tell_store(server, minus(other, atomic_load_explicit(&server->becoming_values, memory_order_relaxed)));
+    becoming = larger(becoming, atomic_load_explicit(&server->becoming_values, memory_order_relaxed));
+    tell_store(server, minus(other, becoming));
     overload_measure(server, &stats);
     atomic_store_explicit(&server->heap_bytes,
                           minus(heap.resident, heap_of_store(&stats) + at_start.resident),

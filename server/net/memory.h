@@ -27,9 +27,6 @@ void memory_let_go(struct server *server, uint64_t bytes);
  * memory of the store, even if another thread measures before the store has the value. Otherwise the store
  * would evict items for the same bytes a second time, and perhaps the value itself. */
 void memory_becomes_value(struct worker *w, uint64_t bytes);
-/* The same for a value that was built from buffers. `bytes` includes those that are freed next. For a huge
- * value, this measures first, because the store would refuse it if buffers that are gone still counted. */
-void memory_replace_by_value(struct worker *w, uint64_t bytes);
 /* Ends the state that memory_becomes_value() began: by now, the store has taken the value or refused it. */
 void memory_on_stored(struct worker *w);
 static inline void memory_end_batch(struct worker *w)
@@ -37,6 +34,13 @@ static inline void memory_end_batch(struct worker *w)
     if (__builtin_expect(w->becoming_values != 0, 0))
         memory_on_stored(w);
 }
+
+/* The same for any thread, around the storing of a large value that another node has sent. */
+void memory_begin_storing(struct server *server, uint64_t bytes);
+void memory_end_storing(struct server *server, uint64_t bytes);
+/* Returns true if the buffer for a message of another node is so long that the store must make room for it
+ * while it is filled: by memory_take() at first, and memory_make_way() for each part. */
+bool memory_is_much(const struct server *server, uint64_t bytes);
 
 /* A worker has buffers for the largest group of clients, but the kernel only allocates the pages that are
  * written. So only these count. Call this when `len` bytes of such a buffer were written. *used remembers how

@@ -84,8 +84,9 @@ void overload_measure(struct server *server, const struct store_stats *stats)
 {
     struct overload *o = &server->overload;
     int64_t received = atomic_load_explicit(&o->blobs, memory_order_relaxed);
-    int64_t strays =
-        (int64_t)blob_bytes_total() - (int64_t)(stats->blob_bytes + stats->plain_copies_bytes) - received;
+    int64_t strays = (int64_t)blob_bytes_total() -
+                     (int64_t)(stats->blob_bytes + stats->plain_copies_bytes + blob_bytes_moving()) -
+                     received;
 
     atomic_store_explicit(&o->strays, strays > 0 ? (uint64_t)strays : 0, memory_order_relaxed);
     if (overload_is_on(server))
@@ -124,8 +125,8 @@ static void let_go(struct worker *w, struct conn *c)
 }
 
 /* Links are never closed for their memory, and they may need more than the whole limit while keys move to
- * many nodes. Closing clients would not help then, so links do not count. Items that have arrived from other
- * nodes are strays until they are stored, so in a cluster the first strays do not count either. */
+ * many nodes. Closing clients would not help then, so links do not count. Small items that have arrived from
+ * other nodes are strays until they are stored, so in a cluster the first strays do not count either. */
 static uint64_t counted_bytes(struct server *server)
 {
     const struct overload *o = &server->overload;

@@ -312,10 +312,16 @@ static enum verdict pass_on(struct passage *p)
 
 static enum verdict bring_keys(struct passage *p)
 {
-    return joint_may_run(p->x, p->e->command, &p->e->request) &&
-                   handover_ready(p->x, p->e->command, &p->e->request)
-               ? GO_ON
-               : DONE;
+    if (!joint_may_run(p->x, p->e->command, &p->e->request) ||
+        !handover_ready(p->x, p->e->command, &p->e->request))
+        return DONE;
+    /* A huge collection that has just come out of a replica is pinned for the standby, so a change would copy
+     * it. The reply would have to wait for the standby anyway. */
+    return p->x->worker->routes.routes->pulls && p->x->server->standby != NULL &&
+                   stands(p) == ELSEWHERE_NOT &&
+                   standby_delays(p->x, p->e->command, &p->e->request, is_kept_here)
+               ? DONE
+               : GO_ON;
 }
 
 /* Ends the near copies of other nodes before the key changes. */

@@ -134,6 +134,7 @@ static uint32_t store_chunk(struct reader *me, unsigned kind, struct slice bytes
         for (struct wire_item *p = some; p < some + n; p++) {
             wire_item_age(p, since(me->worker->now, me->reading->written));
             p->trip = (struct wire_item_trip){.handed = true, .rank = rank};
+            p->is_spendable = true;
             stored += store_item(me, p, was_kept);
         }
     }

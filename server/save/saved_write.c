@@ -52,10 +52,13 @@ void saved_look_at_clock(struct saved_head *head)
 /* ---- chunks ---- */
 
 struct pile {
-    uint8_t *data;
-    size_t len, cap;
+    uint8_t *data; /* NULL, or CHUNK_BYTES */
+    size_t len;
     uint32_t items;
+    struct slice value; /* of a large item, which is the only one. It belongs at `value_at` in `data` */
+    size_t value_at;
 };
+enum { PILE_PARTS = 3 };
 
 /* Which items a scan of the store writes. */
 enum pass { PASS_KEPT, PASS_CACHE, PASS_USED_CACHE, PASS_UNUSED_CACHE };
@@ -109,20 +112,39 @@ static bool put_out(struct writing *w, const void *data, size_t len)
     return w->why == NULL;
 }
 
+static void parts_of(const struct pile *h, struct iovec parts[PILE_PARTS])
+{
+    parts[0] = (struct iovec){h->data, h->value_at};
+    parts[1] = (struct iovec){h->value.len > 0 ? (void *)(uintptr_t)h->value.data : h->data, h->value.len};
+    parts[2] = (struct iovec){h->data + h->value_at, h->len - h->value_at};
+}
+
 /* These two write the contents of a chunk, and fill in its size and hash. */
 static bool write_plain(const struct writing *w, const struct pile *h, struct saved_chunk *chunk)
 {
-    chunk->hash = XXH3_64bits(h->data, h->len);
-    chunk->bytes = h->len;
-    return write_at(w, h->data, h->len, w->head.bytes + sizeof *chunk);
+    struct iovec parts[PILE_PARTS];
+    XXH3_state_t hash;
+
+    parts_of(h, parts);
+    XXH3_64bits_reset(&hash);
+    for (const struct iovec *part = parts; part < parts + PILE_PARTS; part++) {
+        if (!write_at(w, part->iov_base, part->iov_len, w->head.bytes + sizeof *chunk + chunk->bytes))
+            return false;
+        XXH3_64bits_update(&hash, part->iov_base, part->iov_len);
+        chunk->bytes += part->iov_len;
+    }
+    chunk->hash = XXH3_64bits_digest(&hash);
+    return true;
 }
 
 static bool write_compressed(const struct writing *w, const struct pile *h, struct saved_chunk *chunk)
 {
-    struct compressor_input input = {.parts = &(struct iovec){h->data, h->len}, .parts_len = 1};
+    struct iovec parts[PILE_PARTS];
+    struct compressor_input input = {.parts = parts, .parts_len = PILE_PARTS};
     struct slice piece;
     XXH3_state_t hash;
 
+    parts_of(h, parts);
     XXH3_64bits_reset(&hash);
     compressor_restart(w->compressor);
     for (; !input.is_done; chunk->bytes += piece.len) {
@@ -160,7 +182,7 @@ static void put_chunk(struct writing *w, enum saved_kind kind)
         return;
     if (write_chunk(w, h, kind)) {
         w->head.items += h->items;
-        w->summary.plain_bytes += h->len;
+        w->summary.plain_bytes += h->len + h->value.len;
     } else {
         w->why_left_out = strerror(errno);
         w->left_out += h->items;
@@ -168,7 +190,7 @@ static void put_chunk(struct writing *w, enum saved_kind kind)
         if (ftruncate(w->fd, (off_t)w->head.bytes) != 0)
             w->why = strerror(errno);
     }
-    h->len = h->items = 0;
+    *h = (struct pile){.data = h->data};
     /* One sync at the end could take longer than a supervisor waits without a message. */
     if (w->head.bytes - w->synced >= SYNC_BYTES) {
         w->synced = w->head.bytes;
@@ -235,7 +257,8 @@ static bool is_in_pass(const struct writing *w, const struct scan_item *item)
 static void save_item(void *arg, const struct scan_item *item)
 {
     struct writing *w = arg;
-    struct pile *h = &w->piles[item->fetched];
+    enum saved_kind kind = item->fetched ? SAVED_USED : SAVED_UNUSED;
+    struct pile *h = &w->piles[kind];
     struct wire_item p;
     size_t size;
 
@@ -251,22 +274,24 @@ static void save_item(void *arg, const struct scan_item *item)
         return;
     size = wire_item_size(&p);
     if (h->len + size > CHUNK_BYTES)
-        put_chunk(w, item->fetched ? SAVED_USED : SAVED_UNUSED);
-    if (size > h->cap) {
-        size_t cap = size > CHUNK_BYTES ? size : CHUNK_BYTES;
-        uint8_t *more = realloc(h->data, cap);
-
-        if (more == NULL) {
-            w->why_left_out = strerror(ENOMEM);
-            w->left_out++;
-            return;
-        }
-        h->data = more;
-        h->cap = cap;
+        put_chunk(w, kind);
+    if (w->why != NULL)
+        return;
+    if (h->data == NULL && (h->data = malloc(CHUNK_BYTES)) == NULL) {
+        w->why_left_out = strerror(ENOMEM);
+        w->left_out++;
+        return;
     }
-    wire_item_put(h->data + h->len, &p);
-    h->len += size;
     h->items++;
+    if (size <= CHUNK_BYTES) {
+        wire_item_put(h->data + h->len, &p);
+        h->len += size;
+        return;
+    }
+    h->value = p.value;
+    h->value_at = (size_t)(wire_item_put_head(h->data, &p) - h->data);
+    h->len = (size_t)(wire_item_put_tail(h->data + h->value_at, &p) - h->data);
+    put_chunk(w, kind);
 }
 
 /* ---- the whole file ---- */

@@ -2,15 +2,17 @@
 
 #include <malloc.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "server/base/check.h"
 #include "server/base/lock.h"
+#include "server/base/process/spent_pages.h"
 
 /* Each thread counts in a cache line of its own, as long as there are enough. Another thread may free a blob,
  * so only the sums mean something. */
-enum tally { TALLY_ALIVE, TALLY_ROUNDING, TALLIES };
+enum tally { TALLY_ALIVE, TALLY_ROUNDING, TALLY_MOVING, TALLIES };
 enum { TALLY_LINES = 64 };
 static struct {
     _Alignas(64) _Atomic uint64_t bytes[TALLIES];
@@ -39,6 +41,7 @@ enum {
     FADING_LEAST = 8 << 20, /* the kernel needs about a millisecond to take back so much */
     FADING_MOST = 65 << 20, /* the process may exceed its limit by so much for a moment */
     FADING_STEP = 1 << 20,
+    SPENT_UNIT = 256 * 1024,
 };
 /* The blob that fades, or NULL. Its `capacity` is the part that is left. Any thread may set the pointer while
  * it is NULL. For everything else, a thread needs the lock. */
@@ -48,7 +51,7 @@ static pthread_mutex_t fading_lock = PTHREAD_MUTEX_INITIALIZER;
 /* Returns how many bytes the allocator has added. Its size classes differ by up to a fifth. */
 static size_t rounding(struct blob *blob)
 {
-    return malloc_usable_size(blob) - sizeof *blob - blob->capacity;
+    return malloc_usable_size(blob) - sizeof *blob - blob->capacity + (size_t)blob->spent * SPENT_UNIT;
 }
 
 static void account_new(struct blob *blob)
@@ -59,8 +62,16 @@ static void account_new(struct blob *blob)
 
 static void account_gone(struct blob *blob)
 {
+    blob_set_moving(blob, false);
     tally_add(TALLY_ALIVE, 0 - (uint64_t)(sizeof *blob + blob->capacity));
     tally_add(TALLY_ROUNDING, 0 - (uint64_t)rounding(blob));
+}
+
+/* One addition, because the rounding may be far more than the blob, and another thread may be measuring. */
+static void account_change(struct blob *blob, size_t old_capacity, size_t old_rounding)
+{
+    tally_add(TALLY_ALIVE, (uint64_t)blob->capacity - old_capacity);
+    tally_add(TALLY_ROUNDING, (uint64_t)rounding(blob) - old_rounding);
 }
 
 /* ---- fading ---- */
@@ -85,11 +96,22 @@ static void let_fade(struct blob *blob)
         end_fading(blob);
 }
 
+/* Returns the whole pages behind the first `capacity` bytes to the kernel. */
+static void cut_pages(struct blob *blob, size_t capacity)
+{
+    uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
+    uintptr_t begin = ((uintptr_t)blob->data + capacity + page - 1) & ~(page - 1);
+    uintptr_t end = ((uintptr_t)blob->data + blob->capacity) & ~(page - 1);
+
+    blob->capacity = capacity;
+    if (begin < end)
+        madvise((void *)begin, end - begin, MADV_DONTNEED);
+}
+
 /* Returns about so many bytes of the fading blob to the kernel, at least FADING_STEP. Needs the lock. */
 static void fade(size_t bytes)
 {
     struct blob *blob = atomic_load(&fading);
-    uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE), begin, end;
 
     if (blob == NULL)
         return;
@@ -98,10 +120,7 @@ static void fade(size_t bytes)
         atomic_store(&fading, NULL);
         return;
     }
-    end = ((uintptr_t)blob->data + blob->capacity) & ~(page - 1);
-    blob->capacity -= bytes;
-    begin = ((uintptr_t)blob->data + blob->capacity + page - 1) & ~(page - 1);
-    madvise((void *)begin, end - begin, MADV_DONTNEED);
+    cut_pages(blob, blob->capacity - bytes);
 }
 
 bool blob_fade(void)
@@ -133,9 +152,43 @@ struct blob *blob_new(size_t capacity)
     if ((blob = malloc(sizeof *blob + capacity)) == NULL)
         return NULL;
     atomic_init(&blob->pins, 1);
+    atomic_init(&blob->is_moving, false);
+    blob->spent = 0;
     blob->capacity = capacity;
     account_new(blob);
     return blob;
+}
+
+struct blob *blob_new_with_room(size_t capacity)
+{
+    enum { TIMES = 8, MOST = 1 << 30 };
+    struct blob *empty, *grown;
+
+    if (capacity < SPENT_BUFFER_LEAST)
+        return blob_new(capacity);
+    if ((empty = blob_new(0)) == NULL)
+        return NULL;
+    if ((grown = blob_grow(empty, capacity, capacity < MOST / TIMES ? TIMES * capacity : MOST)) == NULL)
+        blob_unpin(&empty);
+    return grown;
+}
+
+void blob_note_spent(struct blob *blob, size_t bytes)
+{
+    size_t units = bytes / SPENT_UNIT;
+
+    CHECK(blob->spent + units <= blob->capacity / SPENT_UNIT);
+    if (blob->spent + units > UINT16_MAX)
+        return;
+    blob->spent += (uint16_t)units;
+    tally_add(TALLY_ROUNDING, units * SPENT_UNIT);
+}
+
+void blob_set_moving(struct blob *blob, bool is_moving)
+{
+    if (atomic_load_explicit(&blob->is_moving, memory_order_relaxed) != is_moving &&
+        atomic_exchange_explicit(&blob->is_moving, is_moving, memory_order_relaxed) != is_moving)
+        tally_add(TALLY_MOVING, is_moving ? blob->capacity : 0 - (uint64_t)blob->capacity);
 }
 
 void blob_pin(struct blob *blob)
@@ -168,9 +221,31 @@ bool blob_is_sole(const struct blob *blob)
     return atomic_load_explicit(&blob->pins, memory_order_acquire) == 1; /* pairs with blob_unpin() */
 }
 
+/* Like realloc(), but a large blob is not in memory twice. Until the caller accounts for the new blob, a
+ * measurement of the heap must not find both. */
+static struct blob *reallocate(struct blob *blob, size_t room)
+{
+    struct slice bytes = {blob->data, blob->capacity};
+    struct spent_pages *spent = spent_pages_new(bytes);
+    struct blob *moved;
+
+    if (spent == NULL)
+        return realloc(blob, sizeof *blob + room);
+    tally_add(TALLY_ROUNDING, 2 * room);
+    if ((moved = malloc(sizeof *blob + room)) != NULL) {
+        memcpy(moved, blob, sizeof *blob);
+        spent_pages_copy(spent, moved->data, bytes);
+        free(blob);
+    }
+    tally_add(TALLY_ROUNDING, 0 - (uint64_t)(2 * room));
+    spent_pages_free(&spent);
+    return moved;
+}
+
 struct blob *blob_grow(struct blob *blob, size_t capacity, size_t room)
 {
     struct blob *grown = blob;
+    size_t before = blob->capacity, was_rounded = rounding(blob);
 
     CHECK(atomic_load_explicit(&blob->pins, memory_order_relaxed) == 1);
     if (capacity <= blob->capacity)
@@ -179,34 +254,39 @@ struct blob *blob_grow(struct blob *blob, size_t capacity, size_t room)
         return NULL;
     room = room > capacity && room <= SIZE_MAX - sizeof *blob ? room : capacity;
     blob_fade_now(capacity - blob->capacity);
-    account_gone(blob);
-    if (malloc_usable_size(blob) < sizeof *blob + capacity &&
-        (grown = realloc(blob, sizeof *blob + room)) == NULL &&
-        (grown = realloc(blob, sizeof *blob + capacity)) == NULL) {
-        account_new(blob);
+    blob_set_moving(blob, false);
+    if (malloc_usable_size(blob) < sizeof *blob + capacity && (grown = reallocate(blob, room)) == NULL &&
+        (grown = reallocate(blob, capacity)) == NULL)
         return NULL;
-    }
     grown->capacity = capacity;
-    account_new(grown);
+    account_change(grown, before, was_rounded);
     return grown;
 }
 
 struct blob *blob_shorten(struct blob *blob, size_t capacity)
 {
-    struct blob *shorter;
+    struct blob *shorter = blob;
+    size_t before = blob->capacity, was_rounded = rounding(blob);
 
     CHECK(atomic_load_explicit(&blob->pins, memory_order_relaxed) == 1 && capacity <= blob->capacity);
-    account_gone(blob);
-    if ((shorter = realloc(blob, sizeof *blob + capacity)) == NULL)
+    blob_set_moving(blob, false);
+    if (capacity >= SPENT_BUFFER_LEAST) /* it keeps its addresses, so that it need not move to grow again */
+        cut_pages(blob, capacity);
+    else if ((shorter = realloc(blob, sizeof *blob + capacity)) == NULL)
         shorter = blob;
     shorter->capacity = capacity;
-    account_new(shorter);
+    account_change(shorter, before, was_rounded);
     return shorter;
 }
 
 uint64_t blob_bytes_total(void)
 {
     return tally_sum(TALLY_ALIVE);
+}
+
+uint64_t blob_bytes_moving(void)
+{
+    return tally_sum(TALLY_MOVING);
 }
 
 uint64_t blob_bytes_rounding(void)

@@ -13,6 +13,8 @@
 
 struct blob {
     _Atomic uint32_t pins;
+    uint16_t spent; /* see blob_note_spent() */
+    _Atomic bool is_moving;
     size_t capacity; /* bytes at data */
     uint8_t data[];
 };
@@ -20,6 +22,15 @@ struct blob {
 /* Returns a blob with one pin, which belongs to the caller, or NULL if there is not enough memory. The
  * contents are undefined. */
 struct blob *blob_new(size_t capacity);
+/* The same for a collection that has arrived. If it is large, it can grow without moving. */
+struct blob *blob_new_with_room(size_t capacity);
+/* Notes that so many bytes of the blob are about to be copied into another blob, and that their pages are
+ * returned meanwhile (base/process/spent_pages.h). So they no longer count as used memory. Only one thread at
+ * a time may call this for a blob. */
+void blob_note_spent(struct blob *blob, size_t bytes);
+/* Notes whether the blob has a value that is on its way between nodes, so that no client is to blame for its
+ * memory. This ends when the store takes the blob. */
+void blob_set_moving(struct blob *blob, bool is_moving);
 /* Adds a pin. Any thread may call this if it knows that another pin exists during the call. */
 void blob_pin(struct blob *blob);
 /* Removes a pin and sets *blob to NULL. The last unpin frees the memory. *blob may be NULL. */
@@ -41,9 +52,10 @@ struct blob *blob_grow(struct blob *blob, size_t capacity, size_t room);
 struct blob *blob_shorten(struct blob *blob, size_t capacity);
 /* Returns the heap bytes of all blobs of the process. */
 uint64_t blob_bytes_total(void);
+uint64_t blob_bytes_moving(void); /* a part of these */
 /* Returns the bytes that the allocator has reserved for blobs beyond that, because it rounds up or
- * because they may grow. These are only addresses, because no thread touches them. A fading blob counts here,
- * too, so that no item is evicted for it. */
+ * because they may grow. These are only addresses, because no thread touches them. A fading blob and spent
+ * bytes count here, too, so that no item is evicted for them. */
 uint64_t blob_bytes_rounding(void);
 
 #endif

@@ -427,6 +427,7 @@ static enum store_status put_blob(struct store_edit *e, const struct store_value
     plan->flags = ITEM_BLOB;
     status = put_elsewhere(e, plan, b.blob->capacity, v);
     if (status == STORE_OK) {
+        blob_set_moving(b.blob, false);
         s->stats.blob_items++;
         shard_count_blob(s, b.blob->capacity, 0);
     }

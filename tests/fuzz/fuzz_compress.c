@@ -33,7 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
         if (decompressor_run(d, (struct slice){in, len}, PLAIN_MOST, &plain))
             HOLDS(plain.len <= PLAIN_MOST);
         else
-            HOLDS(errno == EBADMSG);
+            HOLDS(errno == EBADMSG || errno == ENOMEM);
         decompressor_restart(d);
         round_trip(c, d, (struct slice){in, len / 2});
         round_trip(c, d, (struct slice){in, len});

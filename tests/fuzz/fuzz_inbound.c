@@ -42,7 +42,7 @@ static void check_take(struct worker *w, struct slice question, struct slice ans
     uint8_t db;
 
     while (key_name_cut(&names, &db, &name)) {
-        HOLDS(move_cut_item(w, &answer, w->now, &what, &item));
+        HOLDS(move_cut_item(w, &answer, &(struct call_answer){.written = w->now}, &what, &item));
         HOLDS(what != TAKEN_WIRE_ITEM || (item.db == db && slice_equals(item.key, name)));
     }
     HOLDS(names.len == 0 && answer.len == 0);

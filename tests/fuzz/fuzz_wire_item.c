@@ -11,7 +11,8 @@ static void check_answer(struct slice rest)
     enum taken_what what;
     struct wire_item p;
 
-    for (const uint8_t *from = rest.data; move_cut_item(&worker, &rest, worker.now, &what, &p);
+    for (const uint8_t *from = rest.data;
+         move_cut_item(&worker, &rest, &(struct call_answer){.written = worker.now}, &what, &p);
          from = rest.data) {
         HOLDS(rest.data > from && rest.data + rest.len == end && what <= TAKEN_NO_ROOM);
         HOLDS(what == TAKEN_WIRE_ITEM ? p.key.data > from && p.key.data + p.key.len <= rest.data

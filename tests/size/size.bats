@@ -267,3 +267,31 @@ stop_and_start()
     is $((SIZE + 4)) cli DBSIZE
     collections_are_there
 }
+
+# steps SUBJECT...: takes each subject through a compaction, backups, restarts, a planned stop, a join and a failover.
+steps()
+{
+    local subject
+
+    for subject; do
+        echo "# $subject" >&3
+        python3 "$BATS_TEST_DIRNAME/steps.py" "$subject" | sed 's/^/#   /' >&3
+        [ "${PIPESTATUS[0]}" = 0 ]
+    done
+}
+
+@test "steps: a busy queue of a quarter of maxmemory needs no second copy, and evicts no more of the cache" {
+    steps queue queue-in-full-cache
+}
+
+@test "steps: so do the other collections" {
+    steps hash timed-hash set sorted-set stream
+}
+
+@test "steps: the longest key, the longest values and the largest filters" {
+    steps longest-key default-value largest-value bloom-filter quotient-filter
+}
+
+@test "steps: collections of 1000 MB" {
+    steps largest-queue largest-hash
+}

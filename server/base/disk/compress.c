@@ -6,6 +6,7 @@
 #include <zstd_errors.h>
 
 #include "server/base/library.h"
+#include "server/base/machine.h"
 #include "server/base/process/spent_pages.h"
 
 enum {
@@ -169,15 +170,19 @@ static bool run(struct decompressor *d, struct slice block, size_t most, struct 
     d->plain.pos = 0;
     do {
         size_t before = in.pos, result;
+        ZSTD_outBuffer some;
 
         if (d->plain.pos == d->plain.size && !grow(&d->plain))
             return fail(ENOMEM);
         in.size = block.len - before < PLAIN_KEPT_BYTES ? block.len : before + PLAIN_KEPT_BYTES;
-        result = zstd.ZSTD_decompressStream(d->stream, &d->plain, &in);
+        some = d->plain;
+        some.size = some.size > most ? most + 1 : some.size;
+        result = zstd.ZSTD_decompressStream(d->stream, &some, &in);
+        d->plain.pos = some.pos;
         if (zstd.ZSTD_isError(result))
             return fail(zstd.ZSTD_getErrorCode(result) == ZSTD_error_memory_allocation ? ENOMEM : EBADMSG);
         if (d->plain.pos > most)
-            return fail(EBADMSG);
+            return fail(ENOMEM);
         if (spent != NULL)
             spent_pages_add(spent, (struct slice){block.data + before, in.pos - before});
     } while (in.pos < block.len || d->plain.pos == d->plain.size);
@@ -185,15 +190,22 @@ static bool run(struct decompressor *d, struct slice block, size_t most, struct 
     return true;
 }
 
-bool decompressor_run(struct decompressor *d, struct slice block, size_t most, struct slice *plain)
+size_t decompressor_plain_most(void)
 {
-    return run(d, block, most, plain, NULL);
+    static _Atomic size_t most;
+
+    if (most == 0) {
+        struct machine_memory memory = machine_memory("");
+
+        most = memory.bytes != 0 ? memory.bytes / 8 * 7 : SIZE_MAX;
+    }
+    return most;
 }
 
-bool decompressor_run_spending(struct decompressor *d, struct slice block, struct slice *plain)
+bool decompressor_run(struct decompressor *d, struct slice block, size_t most, struct slice *plain)
 {
     struct spent_pages *spent = spent_pages_new(block);
-    bool is_done = run(d, block, SIZE_MAX, plain, spent);
+    bool is_done = run(d, block, most, plain, spent);
 
     spent_pages_free(&spent);
     return is_done;

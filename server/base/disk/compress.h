@@ -40,11 +40,12 @@ struct decompressor;
 struct decompressor *decompressor_new(void);
 void decompressor_free(struct decompressor **decompressor);
 void decompressor_restart(struct decompressor *decompressor);
-/* `plain` is valid until the next call. Returns false on failure: errno is ENOMEM, or EBADMSG if the block is
- * damaged or has more than `most` plain bytes. */
+/* Returns the most plain bytes of a block in a file. The kernel would kill a process that needs more, and a
+ * block can be 30,000 times as long as its compressed form. */
+size_t decompressor_plain_most(void);
+/* `plain` is valid until the next call. A large block is destroyed, as spent_pages.h describes. Returns false
+ * on failure: errno is EBADMSG if the block is damaged, and ENOMEM also if it has over `most` plain bytes. */
 bool decompressor_run(struct decompressor *decompressor, struct slice block, size_t most,
                       struct slice *plain);
-/* The same without a limit. It may destroy a large block, as spent_pages.h describes. */
-bool decompressor_run_spending(struct decompressor *decompressor, struct slice block, struct slice *plain);
 
 #endif

@@ -453,7 +453,7 @@ static enum frame_file_status decompress(struct frame_reader *r, bool begins, st
         decompressor_restart(r->decompressor);
     if (bytes->len >= SPENT_BUFFER_LEAST)
         r->buffer_len = 0; /* its bytes get lost */
-    if (!decompressor_run_spending(r->decompressor, *bytes, bytes))
+    if (!decompressor_run(r->decompressor, *bytes, decompressor_plain_most(), bytes))
         return errno == ENOMEM ? FRAME_FILE_FAILED : FRAME_FILE_DAMAGED;
     r->has_compressed = true;
     return FRAME_FILE_OK;

@@ -52,7 +52,7 @@ bool decompressor_run(struct decompressor *decompressor, struct slice block, siz
     CHECK_UNREACHABLE();
 }
 
-bool decompressor_run_spending(struct decompressor *decompressor, struct slice block, struct slice *plain)
+size_t decompressor_plain_most(void)
 {
-    return decompressor_run(decompressor, block, SIZE_MAX, plain);
+    return 0;
 }

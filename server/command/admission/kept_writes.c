@@ -190,6 +190,13 @@ static bool waits_for_standby(struct exec *x)
     return exec_park_early(x, (span){0}, after(x->steady, (span){LOOK_MS}), "replicas");
 }
 
+bool standby_delays(struct exec *x, const struct command *c, const struct request *rq,
+                    key_counts *is_kept_here)
+{
+    return journal_is_behind(x->server->journal) && !x->worker->finishing && writes(x, c, rq, is_kept_here) &&
+           waits_for_standby(x);
+}
+
 bool standby_admits(struct exec *x, const struct command *c, const struct request *rq,
                     key_counts *is_kept_here)
 {

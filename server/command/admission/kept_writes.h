@@ -29,6 +29,9 @@ typedef bool key_counts(const struct exec *x, struct slice name);
 bool disk_admits(struct exec *x, const struct command *command, const struct request *rq);
 bool standby_admits(struct exec *x, const struct command *command, const struct request *rq,
                     key_counts *is_kept_here);
+/* Returns true if the request waits, like in standby_admits(). It never gets an error. */
+bool standby_delays(struct exec *x, const struct command *command, const struct request *rq,
+                    key_counts *is_kept_here);
 /* The journal sets SERVER_STANDBY when its backlog becomes too long. standby_update_mode() clears it again,
  * and follows the protection within a millisecond. Each worker calls it before each turn in which
  * standby_may_delay() returns true. */

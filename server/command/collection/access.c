@@ -325,8 +325,8 @@ bool writing_take(struct writing *w)
     return true;
 }
 
-/* Returns the largest size of a collection with its key. In a cluster, it must be able to move, and each of
- * the two nodes then needs twice its size for a moment. */
+/* Returns the largest size of a collection with its key. In a cluster, it must be able to move, and one
+ * node may then have both the collection and its replica. */
 static size_t largest(const struct exec *x)
 {
     size_t most = store_collection_max(x->store), movable = option_live(x->options, maxmemory) / 5 * 2;
@@ -399,6 +399,25 @@ static void warn_if_nearly_full(struct writing *w, size_t size, size_t most)
                   LOG_TEXT((key_slice(&w->edit.key))), size, most);
 }
 
+/* While a collection moves, one node may have both the collection and a replica of it. That node probably has
+ * as many other kept keys and replicas as this one. The check is made at each sixteenth of the memory. */
+static void warn_if_too_large_for_standby(struct writing *w, size_t size)
+{
+    struct exec *x = w->x;
+    uint64_t memory = option_live(x->options, maxmemory), step = memory / 16, hidden, needed;
+
+    if (step == 0 || size / step == w->len / step || x->worker == NULL || x->server->standby == NULL ||
+        !store_keeps(x->store, w->edit.key.db, key_slice(&w->edit.key)))
+        return;
+    needed = store_kept_bytes(x->store, &hidden) + size;
+    if (needed > memory / 8 * 7 && worker_may_log(x->worker))
+        log_event(
+            LOG_LEVEL_WARNING, "collection_may_lose_replica",
+            "key=\"%s\" bytes=%zu needs=%llu: when it moves, a node needs room for it and for its replica, "
+            "beside the other kept keys. Raise maxmemory",
+            LOG_TEXT((key_slice(&w->edit.key))), size, (unsigned long long)(needed / 7 * 8));
+}
+
 /* Collections grow by large steps. If the next step would exceed the limit, it ends at the limit. */
 static size_t next_length(const struct writing *w, size_t size, size_t most)
 {
@@ -427,6 +446,7 @@ bool writing_lengthen(struct writing *w, size_t size)
 
         size = next_length(w, size, most);
         warn_if_nearly_full(w, size, most);
+        warn_if_too_large_for_standby(w, size);
         if (size > most + w->edit.beyond)
             return refused(w, STORE_TOO_BIG);
         status = store_edit_resize(&w->edit, size, room_ahead(w, size));

@@ -38,6 +38,7 @@ void journal_free(struct journal **journal)
         out_free(&w->group.out);
         out_free(&w->for_standbys.out);
         out_free(&w->steps);
+        out_free(&w->offsets);
         free(w);
     }
     out_free(&j->at_once.for_standbys.out);
@@ -73,11 +74,19 @@ static void wake_reader(struct journal_reader *r)
         atomic_store_explicit(&r->journal->must_wake, true, memory_order_relaxed);
 }
 
+static void set_partial_open(struct journal_reader *r, bool is_open)
+{
+    if (is_open != r->partial.is_open)
+        atomic_fetch_add_explicit(&r->journal->partials, is_open ? 1 : UINT_MAX, memory_order_relaxed);
+    r->partial.is_open = is_open;
+}
+
 static void fail(struct journal_reader *r, const char *why)
 {
     if (r->failure == NULL)
         r->failure = why;
     r->walk = WALK_NONE;
+    set_partial_open(r, false);
     drop_frames(r);
     wake_reader(r);
 }
@@ -97,21 +106,6 @@ static struct frame *frame_for(struct journal_reader *r, size_t bytes)
     return r->last = f;
 }
 
-static void copy_with_pins(struct out *to, const struct out *from)
-{
-    size_t at = 0;
-
-    for (size_t i = 0; i < from->pins_len; i++) {
-        const struct out_pin *pin = &from->pins[i];
-
-        out_append(to, from->data + at, pin->at - at);
-        blob_pin(pin->blob);
-        out_blob(to, pin->blob, pin->bytes);
-        at = pin->at;
-    }
-    out_append(to, from->data + at, from->len - at);
-}
-
 static void copy_records(struct frame *f, const struct records *records)
 {
     if (records->first.ms != 0) {
@@ -119,7 +113,7 @@ static void copy_records(struct frame *f, const struct records *records)
             recording_time(&f->out, records->first);
         f->time = records->last;
     }
-    copy_with_pins(&f->out, &records->out);
+    out_share(&f->out, &records->out);
 }
 
 static const struct records no_records;
@@ -282,16 +276,67 @@ static void mark_places(struct journal *j, struct journal_writer *w, uint64_t nu
  * the pins. */
 static bool is_too_far_behind(const struct journal_reader *r)
 {
-    uint64_t most = r->wish.backlog_max;
+    uint64_t most = r->wish.backlog_max + r->excused_bytes;
 
-    return most != 0 &&
+    return r->wish.backlog_max != 0 &&
            (r->memory_bytes > most + r->walk_bytes || (!has_backlog(r) && r->group_bytes > most));
 }
 
-/* A bound reader gets even an empty group, because it has to confirm its number. */
-static void give_group(struct journal_reader *r, const struct journal_writer *w)
+/* Moves what is owed for up to so many bytes of pieces to a frame, whose confirmation then releases it. */
+static void pay(struct journal_reader *r, struct frame *f, uint64_t bytes)
 {
-    const struct records *all = r->wish.is_standby && w->is_not_for_standbys ? &no_records : &w->group;
+    uint64_t paid = r->partial.is_open && bytes < r->partial.owed ? bytes : r->partial.owed;
+
+    r->partial.owed -= paid;
+    f->group_bytes += paid;
+}
+
+static bool is_about(const struct record_offsets *at, const struct out *group, const struct key *key)
+{
+    return at->hash == key->hash && at->db == key->db &&
+           slice_equals((struct slice){group->data + at->name, at->name_len}, key_slice(key));
+}
+
+/* Writes the group as a reader with a partial copy needs it. Returns false if that is the group itself. */
+static bool filter_group(struct journal_reader *r, const struct journal_writer *w, struct records *filtered)
+{
+    const struct record_offsets *all = (const void *)w->offsets.data;
+    const struct out *group = &w->group.out;
+    struct out_place from = {0};
+
+    for (size_t i = 0; i < w->offsets.len / sizeof *all && r->partial.is_open && !group->failed; i++) {
+        const struct record_offsets *at = &all[i];
+        struct out steps = {0};
+        uint64_t owed;
+
+        if (!is_about(at, group, &r->partial.key))
+            continue;
+        if (at->is_put) {
+            set_partial_open(r, false);
+            continue;
+        }
+        owed = 2 * pieces_filter(&r->partial.pieces,
+                                 (struct slice){group->data + at->steps, at->end - at->steps}, &steps);
+        r->partial.owed += owed;
+        r->group_bytes += owed;
+        out_share_until(&filtered->out, group, &from, at->count);
+        record_put_number(&filtered->out, 0); /* the count of the copy is not known */
+        record_put_text(&filtered->out, (struct slice){steps.data, steps.len});
+        filtered->out.failed |= steps.failed;
+        from.at = at->end;
+        out_free(&steps);
+    }
+    if (from.at == 0)
+        return false;
+    out_share_until(&filtered->out, group, &from, group->len);
+    filtered->first = w->group.first;
+    filtered->last = w->group.last;
+    return true;
+}
+
+/* A bound reader gets even an empty group, because it has to confirm its number. */
+static void give_records(struct journal_reader *r, const struct journal_writer *w, const struct records *all)
+{
     const struct records *more = r->wish.is_standby ? &w->for_standbys : &no_records;
     uint64_t bytes = out_pending(&all->out) + out_pending(&more->out);
     struct frame *f;
@@ -301,13 +346,33 @@ static void give_group(struct journal_reader *r, const struct journal_writer *w)
         return;
     f->group_bytes += bytes;
     r->group_bytes += bytes;
+    pay(r, f, 0);
     r->progress.groups++;
+    if (r->excused == NULL && bytes > JOURNAL_FRAME_BYTES && bytes > r->wish.backlog_max / 2) {
+        r->excused = f;
+        r->excused_bytes = bytes;
+    }
     if (is_too_far_behind(r))
         fail(r, "the keys change faster than their changes can be written");
     if (has_backlog(r) && r->group_bytes > journal_backlog(r->journal))
         atomic_store_explicit(&r->journal->backlog, r->group_bytes, memory_order_relaxed);
     if (r->wish.is_standby && journal_is_behind(r->journal))
         atomic_fetch_or_explicit(&r->journal->server->modes, SERVER_STANDBY, memory_order_relaxed);
+}
+
+static void give_group(struct journal_reader *r, const struct journal_writer *w)
+{
+    struct records filtered;
+
+    if (r->wish.is_standby && w->is_not_for_standbys) {
+        give_records(r, w, &no_records);
+    } else if (__builtin_expect(r->partial.is_open, 0)) {
+        filtered = no_records;
+        give_records(r, w, filter_group(r, w, &filtered) ? &filtered : &w->group);
+        out_free(&filtered.out);
+    } else {
+        give_records(r, w, &w->group);
+    }
 }
 
 /* Returns the number of the group. The journal is locked. */
@@ -332,6 +397,8 @@ static void writer_clear(struct journal_writer *w)
     w->puts_of_large = 0;
     w->is_not_for_standbys = w->is_fence = false;
     records_clear(&w->group);
+    if (w->offsets.len > 0 || w->offsets.failed)
+        out_clear(&w->offsets, WRITER_KEPT_BYTES);
     if (w->for_standbys.out.len > 0 || w->for_standbys.out.failed)
         records_clear(&w->for_standbys);
 }
@@ -355,18 +422,44 @@ void journal_append_at_once(struct journal *j)
     writer_clear(&j->at_once);
 }
 
+static struct frame *give_walked(struct journal_reader *r, const struct records *records)
+{
+    struct frame *f = give(r, records, &no_records);
+
+    if (f != NULL) {
+        f->walk_bytes += out_pending(&records->out);
+        r->walk_bytes += out_pending(&records->out);
+    }
+    return f;
+}
+
 void journal_append_for(struct journal_reader *r, struct records *records, bool ends_walk)
 {
-    uint64_t bytes = out_pending(&records->out);
     struct frame *f;
 
     pthread_mutex_lock(&r->journal->lock);
-    if ((f = give(r, records, &no_records)) != NULL) {
-        f->walk_bytes += bytes;
-        r->walk_bytes += bytes;
+    if ((f = give_walked(r, records)) != NULL) {
+        CHECK(!ends_walk || (!r->partial.is_open && r->partial.owed == 0));
         r->progress.walked += r->walk == WALK_UNDER_WAY && !ends_walk;
         f->shown.ends_walk = ends_walk;
         r->walk = ends_walk || r->walk == WALK_NONE ? WALK_NONE : WALK_UNDER_WAY;
+    }
+    pthread_mutex_unlock(&r->journal->lock);
+    records_clear(records);
+}
+
+void journal_append_piece(struct journal_reader *r, struct records *records, const struct key *key,
+                          bool is_last)
+{
+    struct frame *f;
+
+    pthread_mutex_lock(&r->journal->lock);
+    r->partial.key = *key;
+    set_partial_open(r, !is_last && r->failure == NULL);
+    if ((f = give_walked(r, records)) != NULL) {
+        CHECK(r->walk == WALK_UNDER_WAY && !r->is_bound);
+        pay(r, f, out_pending(&records->out));
+        r->progress.walked += is_last;
     }
     pthread_mutex_unlock(&r->journal->lock);
     records_clear(records);
@@ -421,10 +514,13 @@ void journal_unsubscribe(struct journal_reader **reader)
     for (link = &j->readers; *link != r; link = &(*link)->next)
         ;
     *link = r->next;
+    set_partial_open(r, false);
     settle(j);
     pthread_mutex_unlock(&j->lock);
     pthread_mutex_unlock(&j->walk_lock);
     drop_frames(r);
+    pieces_free(&r->partial.pieces);
+    out_free(&r->large);
     free(r);
     atomic_store(&j->has_work, true); /* worker 0 turns the journal off in its next turn */
 }
@@ -505,6 +601,10 @@ void journal_confirm(struct journal_reader *r, struct journal_frame **frame)
     r->memory_bytes -= f->out.len;
     r->group_bytes -= f->group_bytes;
     r->walk_bytes -= f->walk_bytes;
+    if (r->excused == f) {
+        r->excused = NULL;
+        r->excused_bytes = 0;
+    }
     walks = r->walk != WALK_NONE;
     if (has_backlog(r))
         settle(j);
@@ -524,7 +624,7 @@ void journal_reject(struct journal_reader *r, struct journal_frame **frame)
 
 void journal_frame_put(const struct journal_frame *frame, struct out *out)
 {
-    copy_with_pins(out, &((const struct frame *)frame)->out);
+    out_share(out, &((const struct frame *)frame)->out);
 }
 
 size_t journal_seal(struct journal_reader *r)

@@ -6,6 +6,7 @@
 
 #include "server/core/state.h"
 #include "server/journal/core/journal.h"
+#include "server/journal/core/collection_pieces.h"
 #include "server/journal/core/record.h"
 #include "server/store/eviction/keep_watch.h"
 
@@ -21,6 +22,15 @@ struct records {
     instant first, last; /* the times of the first and of the last record. ms 0: they need none */
 };
 
+/* Where a PUT or STEPS is in a group. The offsets count in its `out.data`. */
+struct record_offsets {
+    uint64_t hash; /* of the key */
+    uint8_t db;
+    bool is_put;
+    size_t name, name_len;
+    size_t count, steps, end; /* of a STEPS: where these parts begin, and where it ends */
+};
+
 /* Each thread that changes kept keys has one. */
 struct journal_writer {
     struct journal_writer *next;
@@ -31,7 +41,8 @@ struct journal_writer {
     uint64_t place_words;                 /* one bit for each of these words that is not 0 */
     bool concerns_all;                    /* the group drops keys that it does not name */
     struct out steps;                     /* of the open edit */
-    uint64_t puts_of_large;               /* see struct journal_stats */
+    struct out offsets;     /* an array of struct record_offsets, while a reader has a partial copy */
+    uint64_t puts_of_large; /* see struct journal_stats */
 };
 
 struct frame {
@@ -46,7 +57,19 @@ struct frame {
 
 enum walk_state { WALK_NONE, WALK_WANTED, WALK_UNDER_WAY };
 
-/* `lock` protects all fields, except that `walk_lock` protects `cursor`. To change `next`, hold both. */
+/* A collection of which a reader has only got some pieces. `lock` protects the first three fields. The
+ * others change only while the key cannot: its shard is locked, or an atomic request keeps the walk out. */
+struct partial {
+    bool is_open; /* false: there is no such collection */
+    struct key key;
+    /* Changes that are left to later pieces count for the backlog until those are written, and twice. So
+     * clients cannot lengthen the collection faster than the walk goes on. */
+    uint64_t owed;
+    struct pieces pieces;
+};
+
+/* `lock` protects all fields, except that `walk_lock` protects those from `cursor` to `has_begun`. To change
+ * `next`, hold both. */
 struct journal_reader {
     struct journal_reader *next;
     struct journal *journal;
@@ -57,8 +80,15 @@ struct journal_reader {
     uint64_t confirmed;
     /* Bytes that are not confirmed: the memory of all frames, those of groups, and those of the walk. */
     uint64_t memory_bytes, group_bytes, walk_bytes;
+    /* One group that is longer than half of backlog_max does not count for it: its frame, and its bytes. */
+    const struct frame *excused;
+    uint64_t excused_bytes;
     enum walk_state walk;
     uint64_t cursor;
+    bool has_scanned;
+    struct out large; /* the keys that are to be recorded in pieces (protocol/key_names.h), from `sent` on */
+    bool has_begun;   /* the reader has got a piece of the first one */
+    struct partial partial;
     struct journal_progress progress;
 };
 
@@ -69,7 +99,8 @@ struct journal {
     bool stays_on;
     void (*copy_ended)(void *arg, const struct key *key); /* see journal_watch_copies() */
     void *copy_arg;
-    _Atomic bool has_work; /* for worker 0 */
+    _Atomic bool has_work;     /* for worker 0 */
+    _Atomic unsigned partials; /* how many readers have an open one */
     /* Only worker 0 uses these, or a worker that runs alone. All moves of items are recorded up to this
      * group; 0: they go on. */
     uint64_t moved_until;
@@ -110,6 +141,9 @@ void journal_append(struct journal *j, struct keep_notes *notes);
 void journal_append_at_once(struct journal *j);
 /* Appends records for one reader, and empties them. They count as a part of its walk, even after its end. */
 void journal_append_for(struct journal_reader *reader, struct records *records, bool ends_walk);
+/* The same for a piece of the collection `key`, whose name stays valid until the last one. */
+void journal_append_piece(struct journal_reader *reader, struct records *records, const struct key *key,
+                          bool is_last);
 /* Calls `wake` of the readers that wait for frames. */
 void journal_wake_readers(struct journal *j);
 
@@ -125,6 +159,12 @@ void recording_key(const struct journal *j, struct records *to, enum record_kind
 void recording_item(struct out *out, struct store_edit *edit); /* the rest of a PUT */
 /* These add a record. */
 void recording_put(const struct journal *j, struct records *to, struct store_edit *edit);
+void recording_drop(const struct journal *j, struct records *to, const struct key *key, instant now);
+/* A PUT with another value; and steps, after the last of which the copy equals the item. */
+void recording_first_piece(const struct journal *j, struct records *to, struct store_edit *edit,
+                           struct slice image);
+void recording_piece(const struct journal *j, struct records *to, struct store_edit *edit,
+                     const struct out *steps, bool is_last);
 void recording_libraries(const struct journal *j, struct records *to);
 void recording_flush_at(const struct journal *j, struct records *to);
 void recording_time(struct out *out, instant now);

@@ -3,13 +3,21 @@
  *
  * The steps are inside the gate. So they never see a key that an atomic request has changed, but whose
  * records it has not appended yet. */
+#include "protocol/key_names.h"
 #include "server/base/check.h"
 #include "server/base/gate.h"
 #include "server/journal/core/journal_inside.h"
 #include "server/journal/core/recording.h"
 #include "server/store/visits.h"
 
-enum { STEP_NS = 100000, STUCK_MS = 100 };
+enum {
+    STEP_NS = 100000,
+    STUCK_MS = 100,
+    LARGE_BYTES = 1 << 20, /* a shorter collection is recorded as a whole, which is replayed faster */
+    PIECE_BYTES = 32 * 1024,
+    LIST_PIECES_MOST = 2048, /* each piece of a list begins with a search */
+    CHECKED_PIECES = 8,      /* see is_checked() */
+};
 
 /* ---- on and off ---- */
 
@@ -81,13 +89,113 @@ bool journal_move_all(struct exec *x)
 struct walker {
     struct journal_reader *reader;
     struct records records;
+    instant now;
+    struct key key; /* the large collection whose turn it is */
+    bool pauses;    /* until the reader has confirmed its frames */
 };
+
+static bool is_in_blob(const struct store_edit *e)
+{
+    return state_is_collection(e->state) && e->blob != NULL && !e->packed && e->stored.len > PACKED_MAX;
+}
+
+/* With self-check, half of the shorter collections get pieces, too, and the walk pauses after each piece. So
+ * tests with little data change collections in between. */
+static bool is_checked(const struct journal *j, const struct store_edit *e)
+{
+    return e->stored.len < LARGE_BYTES && option_live(&j->server->options, self_check) && e->key.len % 2 == 0;
+}
+
+static bool needs_pieces(const struct journal *j, const struct store_edit *e)
+{
+    return is_in_blob(e) && (e->stored.len >= LARGE_BYTES || is_checked(j, e)) &&
+           !server_db_is_hidden(j->server, e->key.db) && pieces_suit(e->stored);
+}
+
+static size_t piece_bytes(const struct journal *j, const struct store_edit *e)
+{
+    size_t of_list = e->stored.data[0] == COLLECTION_LIST ? e->stored.len / LIST_PIECES_MOST : 0;
+
+    if (is_checked(j, e))
+        return e->stored.len / CHECKED_PIECES;
+    return of_list > PIECE_BYTES ? of_list : PIECE_BYTES;
+}
+
+/* Returns true after the last piece. */
+static bool record_piece(struct walker *walker, struct store_edit *e)
+{
+    struct journal_reader *r = walker->reader;
+    struct pieces *pieces = &r->partial.pieces;
+    struct out steps = {0};
+    bool is_last;
+
+    if (!r->has_begun || pieces->must_restart) {
+        _Alignas(8) uint8_t run[PACKED_MAX];
+        size_t len = pieces_begin(pieces, e->stored, run);
+
+        recording_first_piece(r->journal, &walker->records, e, (struct slice){run, len});
+    }
+    is_last = pieces_next(pieces, e->stored, e->now.ms, piece_bytes(r->journal, e), &steps);
+    recording_piece(r->journal, &walker->records, e, &steps, is_last);
+    out_free(&steps);
+    walker->pauses = !is_last && is_checked(r->journal, e);
+    return is_last;
+}
+
+/* A PUT of a client has given the reader the whole item. */
+static bool is_replaced(struct journal_reader *r)
+{
+    LOCKED(&r->journal->lock);
+
+    return r->has_begun && !r->partial.is_open;
+}
+
+/* A standby gets no DROP for an item that is retained, so a partial copy needs one of its own. */
+static void visit_large(void *arg, struct store_edit *edit)
+{
+    struct walker *walker = arg;
+    struct journal_reader *r = walker->reader;
+    bool is_last = true;
+
+    if (!is_replaced(r)) {
+        if (edit == NULL)
+            recording_drop(r->journal, &walker->records, &walker->key, walker->now);
+        else if (is_in_blob(edit))
+            is_last = record_piece(walker, edit);
+        else
+            recording_put(r->journal, &walker->records, edit);
+        journal_append_piece(r, &walker->records, &walker->key, is_last);
+    }
+    r->has_begun = !is_last;
+}
+
+static void go_on_with_large(struct walker *walker, struct worker *w)
+{
+    struct out *large = &walker->reader->large;
+    struct slice rest = {large->data + large->sent, out_pending(large)}, name;
+    uint8_t db;
+
+    CHECK(key_name_cut(&rest, &db, &name));
+    walker->key = store_key_in(w->server->store, db, name);
+    store_visit_kept(w->exec.local, &walker->key, w->now, visit_large, walker);
+    if (!walker->reader->has_begun)
+        large->sent = large->len - rest.len;
+    if (out_pending(large) == 0)
+        out_clear(large, 0);
+}
 
 static void visit(void *arg, struct store_edit *edit)
 {
     struct walker *walker = arg;
+    struct out *large = &walker->reader->large;
 
-    recording_put(walker->reader->journal, &walker->records, edit);
+    if (needs_pieces(walker->reader->journal, edit)) {
+        out_commit(large, key_name_put(out_room(large, KEY_NAME_HEAD + edit->key.len), edit->key.db,
+                                       key_slice(&edit->key)));
+        walker->records.out.failed |= large->failed;
+    } else {
+        recording_put(walker->reader->journal, &walker->records, edit);
+    }
     if (walker->records.out.len > 0 || walker->records.out.failed)
         journal_append_for(walker->reader, &walker->records, false);
 }
@@ -103,7 +211,7 @@ static enum walk_state state_of(struct journal_reader *r)
 /* Returns true if the walk could go on at once. */
 static bool walk(struct journal_reader *r, struct worker *w, int64_t until_ns)
 {
-    struct walker walker = {.reader = r};
+    struct walker walker = {.reader = r, .now = w->now};
     enum walk_state state = state_of(r);
 
     if (state == WALK_WANTED) {
@@ -113,12 +221,17 @@ static bool walk(struct journal_reader *r, struct worker *w, int64_t until_ns)
         journal_append_for(r, &walker.records, false);
     }
     while (state != WALK_NONE) {
-        r->cursor = store_walk_kept(w->exec.local, r->cursor, w->now, visit, &walker);
-        if (r->cursor == 0) {
+        if (out_pending(&r->large) > 0) {
+            go_on_with_large(&walker, w);
+        } else {
+            r->cursor = store_walk_kept(w->exec.local, r->cursor, w->now, visit, &walker);
+            r->has_scanned = r->cursor == 0;
+        }
+        if (r->has_scanned && out_pending(&r->large) == 0) {
             record_put_number(&walker.records.out, RECORD_END);
             journal_append_for(r, &walker.records, true);
         }
-        state = state_of(r);
+        state = walker.pauses ? WALK_NONE : state_of(r);
         if (clock_ticks_ns() >= until_ns)
             break;
     }

@@ -92,11 +92,16 @@ static void put_value(struct out *out, const struct store_edit *e)
     }
 }
 
-void recording_item(struct out *out, struct store_edit *e)
+static void put_before_value(struct out *out, struct store_edit *e)
 {
     put_head(out, e);
     record_put_number(out, e->state & (ITEM_FILTER | ITEM_COLLECTION));
     record_put_number(out, e->flags);
+}
+
+void recording_item(struct out *out, struct store_edit *e)
+{
+    put_before_value(out, e);
     put_value(out, e);
 }
 
@@ -106,6 +111,11 @@ void recording_put(const struct journal *j, struct records *to, struct store_edi
         return;
     put_key(j, to, RECORD_PUT, e);
     recording_item(&to->out, e);
+}
+
+void recording_drop(const struct journal *j, struct records *to, const struct key *key, instant now)
+{
+    recording_key(j, to, RECORD_DROP, key, now);
 }
 
 /* Returns the count + 1. A hash with fields that expire has none, because its copies remove them at other
@@ -122,15 +132,74 @@ static uint64_t count_to_check(const uint8_t *image)
     return count + UINT64_C(1);
 }
 
+/* Call it after put_key(). */
+static struct record_offsets offsets_of(const struct out *out, const struct key *key, bool is_put)
+{
+    return (struct record_offsets){.hash = key->hash,
+                                   .db = key->db,
+                                   .is_put = is_put,
+                                   .name = out->len - key->len,
+                                   .name_len = key->len};
+}
+
+/* A partial copy is opened while the shard of its key is locked, so no record of this key is missed. */
+static void note_offsets(const struct journal *j, struct journal_writer *w, const struct record_offsets *at)
+{
+    if (__builtin_expect(atomic_load_explicit(&j->partials, memory_order_relaxed) == 0, 1))
+        return;
+    out_append(&w->offsets, at, sizeof *at);
+    w->group.out.failed |= w->offsets.failed;
+}
+
+static void put_whole(const struct journal *j, struct journal_writer *w, struct store_edit *e)
+{
+    struct record_offsets at;
+
+    put_key(j, &w->group, RECORD_PUT, e);
+    at = offsets_of(&w->group.out, &e->key, true);
+    recording_item(&w->group.out, e);
+    note_offsets(j, w, &at);
+}
+
 static void put_steps(const struct journal *j, struct journal_writer *w, const struct store_edit *e)
 {
     const uint8_t *image = state_is_collection(e->state) ? store_edit_value(e).data : NULL;
     struct out *out = &w->group.out;
+    struct record_offsets at;
 
     put_key(j, &w->group, RECORD_STEPS, e);
+    at = offsets_of(out, &e->key, false);
     record_put_number(out, image != NULL ? image[0] : 0);
+    at.count = out->len;
     record_put_number(out, count_to_check(image));
     record_put_text(out, (struct slice){w->steps.data, w->steps.len});
+    at.steps = out->len - w->steps.len;
+    at.end = out->len;
+    note_offsets(j, w, &at);
+}
+
+void recording_first_piece(const struct journal *j, struct records *to, struct store_edit *e,
+                           struct slice image)
+{
+    put_key(j, to, RECORD_PUT, e);
+    put_before_value(&to->out, e);
+    record_put_text(&to->out, image);
+}
+
+void recording_piece(const struct journal *j, struct records *to, struct store_edit *e,
+                     const struct out *steps, bool is_last)
+{
+    const uint8_t *image = store_edit_value(e).data;
+
+    put_key(j, to, RECORD_STEPS, e);
+    record_put_number(&to->out, image[0]);
+    record_put_number(&to->out, is_last ? count_to_check(image) : 0);
+    record_put_text(&to->out, (struct slice){steps->data, steps->len});
+    to->out.failed |= steps->failed;
+    if (is_last && e->cas != 0) { /* the steps have given the copy another one */
+        put_key(j, to, RECORD_HEAD, e);
+        put_head(&to->out, e);
+    }
 }
 
 void recording_libraries(const struct journal *j, struct records *to)
@@ -209,7 +278,7 @@ static void written(void *arg, struct store_edit *e, unsigned what)
         return;
     if (needs_put(w, e, what)) {
         w->puts_of_large += notes->had && state_is_typed(e->state) && e->stored.len >= PINNED_LEAST;
-        recording_put(j, &w->group, e);
+        put_whole(j, w, e);
     } else {
         if (has_new_value)
             put_steps(j, w, e);

@@ -90,16 +90,35 @@ void step_entry(struct out *steps, struct stream_id id, const struct slice *word
         record_put_text(steps, words[i]);
 }
 
+void step_walked_entry(struct out *steps, struct stream_walk *walk)
+{
+    struct slice field, value;
+
+    record_put_number(steps, STEP_ENTRY);
+    put_id(steps, walk->id);
+    record_put_number(steps, walk->pairs);
+    while (walk->pairs > 0) {
+        stream_walk_pair(walk, &field, &value);
+        record_put_text(steps, field);
+        record_put_text(steps, value);
+    }
+}
+
 void step_no_entry(struct out *steps, struct stream_id id)
 {
     record_put_number(steps, STEP_NO_ENTRY);
     put_id(steps, id);
 }
 
-void step_trimmed(struct out *steps, const uint8_t *image)
+void step_trimmed_to(struct out *steps, uint64_t count)
 {
     record_put_number(steps, STEP_TRIMMED);
-    record_put_number(steps, stream_look(image)->count);
+    record_put_number(steps, count);
+}
+
+void step_trimmed(struct out *steps, const uint8_t *image)
+{
+    step_trimmed_to(steps, stream_look(image)->count);
 }
 
 void step_ids(struct out *steps, const uint8_t *image)

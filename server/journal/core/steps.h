@@ -63,6 +63,8 @@ void step_replace(struct out *steps, uint32_t index, struct slice element);
 void step_cut(struct out *steps, uint32_t index, uint32_t count);
 
 void step_entry(struct out *steps, struct stream_id id, const struct slice *words, uint32_t pairs);
+void step_walked_entry(struct out *steps, struct stream_walk *walk); /* reads the pairs of its entry */
+void step_trimmed_to(struct out *steps, uint64_t count);
 void step_no_entry(struct out *steps, struct stream_id id);
 void step_no_pending(struct out *steps, const struct stream_group *group, struct stream_id id);
 void step_no_group(struct out *steps, const struct stream_group *group);

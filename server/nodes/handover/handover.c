@@ -15,7 +15,6 @@
 #include "server/base/pages.h"
 #include "server/core/changes.h"
 #include "server/core/state.h"
-#include "server/net/memory.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/wire_item.h"
@@ -259,14 +258,14 @@ static void store_arrival(void *arg)
 
 /* Handles the answer for one key. Returns false if it is malformed, and so the rest cannot be read. */
 static bool arrive(struct worker *w, struct taking *t, const struct taken *key, struct slice *bytes,
-                   instant written)
+                   const struct call_answer *answer)
 {
     struct handover *h = w->server->handover;
     struct wire_item wire_item;
     struct arrival arrival = {w, key->id, t->settled, &wire_item, t->note};
     enum taken_what what;
 
-    if (!move_cut_item(w, bytes, written, &what, &wire_item))
+    if (!move_cut_item(w, bytes, answer, &what, &wire_item))
         return false;
     if (what == TAKEN_WIRE_ITEM) {
         if (wire_item.db != key->db ||
@@ -295,11 +294,8 @@ static void store_unpacked(struct worker *w, struct unpacked *p)
         counter_add(&w->counters, handover_lost, 1);
         losses_add_key(control_losses(w->server), p->wire_item.db, p->wire_item.key);
         wire_item_note_lost(w->server->store, &p->wire_item, p->status, w->now, &w->log);
-    } else {
-        memory_replace_by_value(w, p->size + p->wire_item.built->capacity);
     }
     pulls_end(w->server->handover->pulls, w->server, p->id, true, valid ? store_arrival : NULL, &arrival);
-    memory_on_stored(w);
     unpacker_stored(w->server->handover->unpacker, p);
     unpacked_free(&p);
 }
@@ -330,7 +326,7 @@ static void store_taken(struct worker *w, void *arg, const struct call_answer *a
     t->bytes = bytes.len;
     t->left_some = !answered;
     for (const struct taken *key = t->keys; key < t->keys + t->len; key++) {
-        if (valid && (valid = arrive(w, t, key, &bytes, answer->written)))
+        if (valid && (valid = arrive(w, t, key, &bytes, answer)))
             continue;
         if (answered || answer->end == CALL_BUSY) {
             counter_add(&w->counters, handover_lost, 1);

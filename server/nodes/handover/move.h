@@ -109,11 +109,11 @@ void move_end_all(struct worker *w);
 uint64_t move_that_brings(struct worker *w, enum peer_kind kind, const struct key *key);
 bool move_await(struct worker *w, uint64_t number, int64_t most_ms);
 
-/* Removes what an answer says about one key from `bytes`. `written` is that of the answer, and the times of
+/* Removes what an answer says about one key from `bytes`, the rest of the answer. The times of
  * the wire item then count from w->now. Returns false if the answer is malformed. The caller compares the
  * item's key with the one that it has asked for. wire_item->trip is also set if there is no item. */
-bool move_cut_item(struct worker *w, struct slice *bytes, instant written, enum taken_what *what,
-                   struct wire_item *wire_item);
+bool move_cut_item(struct worker *w, struct slice *bytes, const struct call_answer *answer,
+                   enum taken_what *what, struct wire_item *wire_item);
 /* Stores an item like wire_item_store(). If that fails, notes the loss and returns false. */
 bool move_store_item(struct worker *w, const struct wire_item *wire_item, uint64_t settled,
                      const _Atomic bool *refused);
@@ -134,6 +134,7 @@ struct move_terms {
     uint64_t room;                 /* what it has said, without the items of this answer */
     uint64_t on_the_way;           /* bytes of earlier answers, which it may have counted or not */
     struct cached_reply_load load; /* of this answer */
+    size_t pinned;                 /* bytes of its large values */
     bool retains;                  /* both nodes have the option standby, and the next fields are set */
     uint64_t process, move, host;  /* of the question */
 };

@@ -9,8 +9,9 @@
 
 enum {
     ANSWER_MAX = 1 << 20, /* most bytes of items in one answer. The recipient asks again for the rest */
-    CONFIRM_MS = 5000,    /* how long a node that stops waits until an answer is confirmed */
-    REFUSED_MS = 3000,    /* a recipient without room asks again within this time */
+    PINNED_LEAST = 16 * 1024,
+    CONFIRM_MS = 5000, /* how long a node that stops waits until an answer is confirmed */
+    REFUSED_MS = 3000, /* a recipient without room asks again within this time */
 };
 
 /* ---- items ---- */
@@ -37,17 +38,25 @@ static enum taken_what put_item(struct store_edit *e, const struct node_question
 {
     struct move_terms *terms = store_is_unevictable(e->store, p->db, p->key, p->timed) ? q->terms : NULL;
     size_t size = wire_item_size(p);
-    enum taken_what what = decide(terms, size, sent);
+    enum taken_what what = decide(terms, size, sent + (q->terms != NULL ? q->terms->pinned : 0));
+    bool pins = q->terms != NULL && e->blob != NULL && !e->packed && p->value.len >= PINNED_LEAST;
     uint8_t *to;
 
     if (what != TAKEN_WIRE_ITEM)
         return what;
-    if ((to = out_room(out, 1 + size)) == NULL)
+    if ((to = out_room(out, 1 + size - (pins ? p->value.len : 0))) == NULL)
         return TAKEN_LATER;
     *to = TAKEN_WIRE_ITEM;
     if (q->terms != NULL)
         *to |= (uint8_t)(store_edit_rank(e) << TAKEN_RANK_SHIFT | (terms != NULL ? TAKEN_UNEVICTABLE : 0));
-    out_commit(out, wire_item_put(to + 1, p));
+    out_commit(out, (pins ? wire_item_put_head : wire_item_put)(to + 1, p));
+    if (pins) { /* the item leaves the clients' databases, so nothing changes it any more */
+        blob_pin(e->blob);
+        blob_set_moving(e->blob, true);
+        out_blob(out, e->blob, p->value);
+        out_commit(out, wire_item_put_tail(out_room(out, size - p->value.len), p));
+        q->terms->pinned += p->value.len;
+    }
     if (terms != NULL) {
         terms->room -= size;
         terms->load.unevictable += size;
@@ -279,8 +288,7 @@ static void ship(struct worker *w, const struct node_question *q, const struct m
                                .host = m->host};
     struct peer_header header = *q->header;
     struct node_question inner = *q;
-    struct slice answer = {0};
-    size_t begun = out->len;
+    struct out_place begun = {out->len, out->pins_len};
 
     terms.load.recipient =
         (struct holder){*q->from, routes_boots(&w->routes.routes->view->members[q->member])};
@@ -290,10 +298,8 @@ static void ship(struct worker *w, const struct node_question *q, const struct m
     inner.terms = &terms;
     put_head(out, (store_packs(w->server->store) ? MOVE_PACKS : 0) | (m->retains ? MOVE_RETAINS : 0));
     if (server_of(header.kind)(w, &inner, out) != PEER_OK && !out->failed)
-        out->data[begun + MOVE_ANSWER_HEAD - 1] = MOVE_REFUSED;
-    if (!out->failed)
-        answer = (struct slice){out->data + begun, out->len - begun};
-    reply_cache_end(moves_of(w->server)->reply_cache, m->id, answer, terms.load);
+        out->data[begun.at + MOVE_ANSWER_HEAD - 1] = MOVE_REFUSED;
+    reply_cache_end(moves_of(w->server)->reply_cache, m->id, out, begun, terms.load);
     if (out->failed)
         note_undelivered(w->server, reply_cache_write_off(moves_of(w->server)->reply_cache, m->id));
 }

@@ -12,6 +12,7 @@
 #include "server/base/gate.h"
 #include "server/base/lock.h"
 #include "server/command/refuse.h"
+#include "server/net/memory.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/move_inside.h"
 #include "server/nodes/loss/losses.h"
@@ -172,8 +173,8 @@ void move_refuse(struct exec *x, const struct request *rq)
 
 /* ---- items ---- */
 
-bool move_cut_item(struct worker *w, struct slice *bytes, instant written, enum taken_what *what,
-                   struct wire_item *wire_item)
+bool move_cut_item(struct worker *w, struct slice *bytes, const struct call_answer *answer,
+                   enum taken_what *what, struct wire_item *wire_item)
 {
     uint8_t byte;
 
@@ -188,8 +189,10 @@ bool move_cut_item(struct worker *w, struct slice *bytes, instant written, enum 
                                               .has_room = (byte & TAKEN_UNEVICTABLE) != 0,
                                               .is_noted = (byte & TAKEN_NOTED) != 0,
                                               .rank = byte >> TAKEN_RANK_SHIFT};
-    if (*what == TAKEN_WIRE_ITEM)
-        wire_item_age(wire_item, since(w->now, written));
+    if (*what == TAKEN_WIRE_ITEM) {
+        wire_item_age(wire_item, since(w->now, answer->written));
+        wire_item->is_spendable = (wire_item->received = answer->blob) != NULL;
+    }
     return true;
 }
 
@@ -204,11 +207,31 @@ static void publish_expiry(struct worker *w, const struct wire_item *wire_item)
                         (struct store_change){.kind = CHANGE_EXPIRED});
 }
 
+/* The memory of a large value is counted once: first for the answer, then for its copy, then for the store.
+ */
+static enum store_status store_large(struct worker *w, const struct wire_item *wire_item, uint64_t settled,
+                                     const _Atomic bool *refused)
+{
+    struct wire_item large = *wire_item;
+    enum store_status status = large.built != NULL ? STORE_OK : wire_item_build(&large, w->now);
+
+    if (status == STORE_OK) {
+        memory_begin_storing(w->server, large.built->capacity);
+        status = wire_item_store(w->server->store, w->exec.local, &large, w->now, settled, refused);
+        memory_end_storing(w->server, large.built->capacity);
+    }
+    if (wire_item->built == NULL)
+        blob_unpin(&large.built);
+    return status;
+}
+
 bool move_store_item(struct worker *w, const struct wire_item *wire_item, uint64_t settled,
                      const _Atomic bool *refused)
 {
     enum store_status status =
-        wire_item_store(w->server->store, w->exec.local, wire_item, w->now, settled, refused);
+        wire_item_is_spent(wire_item)
+            ? store_large(w, wire_item, settled, refused)
+            : wire_item_store(w->server->store, w->exec.local, wire_item, w->now, settled, refused);
 
     if (wire_item_has_expired(wire_item) && (refused == NULL || !*refused))
         publish_expiry(w, wire_item);

@@ -1,7 +1,6 @@
 #include "server/nodes/handover/reply_cache.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include <utlist.h>
 
@@ -13,8 +12,8 @@ struct cached_reply {
     uint64_t number;
     struct cached_reply_load load;
     instant began;
-    bool is_written; /* false: a worker still executes the question */
-    uint8_t *bytes;  /* NULL if memory was short */
+    bool is_written;  /* false: a worker still executes the question */
+    struct out bytes; /* empty if memory was short */
     size_t len;
 };
 
@@ -47,7 +46,7 @@ static void drop(struct asker *a, struct cached_reply *s)
     a->bytes -= s->len;
     a->unevictable -= s->load.unevictable;
     DL_DELETE(a->reply_cache, s);
-    free(s->bytes);
+    out_free(&s->bytes);
     free(s);
 }
 
@@ -112,9 +111,9 @@ void reply_cache_confirm(struct reply_cache *all, uint64_t process, uint64_t flo
 static enum cached_reply_state repeat(const struct cached_reply *s, struct out *out,
                                       struct cached_reply_news *news)
 {
-    if (s->bytes == NULL)
+    if (s->len == 0)
         return s->is_written ? CACHED_REPLY_OVER : CACHED_REPLY_LATER;
-    out_append(out, s->bytes, s->len);
+    out_share(out, &s->bytes);
     news->began = s->began;
     return CACHED_REPLY_AGAIN;
 }
@@ -142,7 +141,7 @@ enum cached_reply_state reply_cache_begin(struct reply_cache *all, struct cached
 }
 
 /* Takes over `bytes`. */
-static void keep(struct reply_cache *all, struct cached_reply_id id, uint8_t *bytes, size_t len,
+static void keep(struct reply_cache *all, struct cached_reply_id id, struct out *bytes,
                  struct cached_reply_load load)
 {
     LOCKED(&all->lock);
@@ -150,26 +149,26 @@ static void keep(struct reply_cache *all, struct cached_reply_id id, uint8_t *by
     struct cached_reply *s = a != NULL ? last_up_to(a, id.number) : NULL;
 
     if (s == NULL || s->number != id.number) { /* the asking node has given up meanwhile */
-        free(bytes);
+        out_free(bytes);
         return;
     }
     CHECK(!s->is_written);
     s->is_written = true;
-    s->bytes = bytes;
-    s->len = len;
+    s->bytes = *bytes;
+    s->len = out_pending(bytes);
     s->load = load;
-    a->bytes += len;
+    a->bytes += s->len;
     a->unevictable += load.unevictable;
 }
 
-void reply_cache_end(struct reply_cache *all, struct cached_reply_id id, struct slice answer,
-                     struct cached_reply_load load)
+void reply_cache_end(struct reply_cache *all, struct cached_reply_id id, const struct out *out,
+                     struct out_place begun, struct cached_reply_load load)
 {
-    uint8_t *bytes = answer.len > 0 ? malloc(answer.len) : NULL;
+    struct out bytes = {0};
 
-    if (bytes != NULL)
-        memcpy(bytes, answer.data, answer.len);
-    keep(all, id, bytes, bytes != NULL ? answer.len : 0, load);
+    if (!out->failed && out->len > begun.at)
+        out_share_until(&bytes, out, &begun, out->len);
+    keep(all, id, &bytes, load);
 }
 
 uint64_t reply_cache_write_off(struct reply_cache *all, struct cached_reply_id id)

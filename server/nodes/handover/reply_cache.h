@@ -59,9 +59,10 @@ void reply_cache_confirm(struct reply_cache *reply_cache, uint64_t process, uint
 /* Says what to do with a question. Call reply_cache_confirm() with its floor before. */
 enum cached_reply_state reply_cache_begin(struct reply_cache *reply_cache, struct cached_reply_id id,
                                           instant now, struct out *out, struct cached_reply_news *news);
-/* Keeps a copy of the answer. It is empty if it could not be written. */
-void reply_cache_end(struct reply_cache *reply_cache, struct cached_reply_id id, struct slice answer,
-                     struct cached_reply_load load);
+/* Keeps a copy of the answer, which is in `out` from `begun` on, unless that has failed. Large values are
+ * pinned, not copied. */
+void reply_cache_end(struct reply_cache *reply_cache, struct cached_reply_id id, const struct out *out,
+                     struct out_place begun, struct cached_reply_load load);
 /* The asking process has given up this question. Returns the number of last copies that are lost. */
 uint64_t reply_cache_write_off(struct reply_cache *reply_cache, struct cached_reply_id id);
 /* The same for all answers to processes that have ended. */

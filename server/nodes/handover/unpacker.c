@@ -32,6 +32,7 @@ void unpacked_free(struct unpacked **unpacked)
 
     *unpacked = NULL;
     blob_unpin(&p->wire_item.built);
+    blob_unpin(&p->wire_item.received);
     free(p);
 }
 
@@ -90,24 +91,47 @@ static void *run(void *arg)
     return NULL;
 }
 
+/* Returns false if memory is short. */
+static bool keep_bytes(struct unpacked *p, const struct wire_item *wire_item)
+{
+    struct slice bytes;
+    struct blob *copy;
+
+    if (wire_item->received != NULL) {
+        blob_pin(wire_item->received);
+        blob_set_moving(wire_item->received, true);
+        p->wire_item = *wire_item;
+        return true;
+    }
+    if ((copy = blob_new(p->size)) == NULL)
+        return false;
+    blob_set_moving(copy, true);
+    wire_item_put(copy->data, wire_item);
+    bytes = (struct slice){copy->data, p->size};
+    wire_item_take(&bytes, &p->wire_item);
+    p->wire_item.trip = wire_item->trip;
+    p->wire_item.is_spendable = true;
+    p->wire_item.received = copy;
+    return true;
+}
+
 bool unpacker_take(struct unpacker *u, const struct wire_item *wire_item, instant now, uint64_t id,
                    uint64_t settled)
 {
     size_t size = wire_item_size(wire_item);
-    struct slice bytes;
     struct unpacked *p;
 
     if (!state_is_collection(wire_item->state) || wire_item->value.len < LARGE)
         return false;
     if (!u->runs && !(u->runs = pthread_create(&u->thread, NULL, run, u) == 0))
         return false;
-    if ((p = malloc(sizeof *p + size)) == NULL)
+    if ((p = malloc(sizeof *p)) == NULL)
         return false;
     *p = (struct unpacked){.id = id, .settled = settled, .now = now, .size = size};
-    wire_item_put(p->bytes, wire_item);
-    bytes = (struct slice){p->bytes, size};
-    wire_item_take(&bytes, &p->wire_item);
-    p->wire_item.trip = wire_item->trip;
+    if (!keep_bytes(p, wire_item)) {
+        free(p);
+        return false;
+    }
     atomic_fetch_add_explicit(&u->bytes, size, memory_order_relaxed);
     pthread_mutex_lock(&u->lock);
     *u->last = p;

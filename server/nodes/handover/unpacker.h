@@ -17,14 +17,13 @@ struct unpacked {
     uint64_t id, settled; /* values of the caller */
     instant now;          /* the times of the wire item count from here */
     size_t size;
-    uint8_t bytes[];
 };
 
 /* NULL when memory is short. */
 struct unpacker *unpacker_new(void);
 void unpacker_free(struct unpacker **unpacker);
-/* Gives a copy of the wire item to the thread. Returns false if the wire item is small, or cannot be accepted
- * now. The caller then stores it directly. */
+/* Gives the wire item to the thread, which pins `received` or makes a copy. Returns false if the wire item is
+ * small, or cannot be accepted now. The caller then stores it directly. */
 bool unpacker_take(struct unpacker *unpacker, const struct wire_item *wire_item, instant now, uint64_t id,
                    uint64_t settled);
 /* Returns a finished collection, or NULL. The caller stores it, and then calls the next two functions. */

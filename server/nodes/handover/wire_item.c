@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "server/base/escape.h"
+#include "server/base/process/spent_pages.h"
 #include "server/collection/hashed.h"
 #include "server/herd/lease.h"
 #include "server/store/eviction/overdraft.h"
@@ -47,7 +48,7 @@ size_t wire_item_size(const struct wire_item *p)
     return FIXED + p->key.len + p->value.len + rest_of(flags_of(p)) + tags_of(p) * 8;
 }
 
-uint8_t *wire_item_put(uint8_t *to, const struct wire_item *p)
+uint8_t *wire_item_put_head(uint8_t *to, const struct wire_item *p)
 {
     unsigned flags = flags_of(p);
 
@@ -60,10 +61,13 @@ uint8_t *wire_item_put(uint8_t *to, const struct wire_item *p)
     to = number_put(to, p->flags, 4);
     if (p->key.len > 0)
         memcpy(to, p->key.data, p->key.len);
-    to += p->key.len;
-    if (p->value.len > 0)
-        memcpy(to, p->value.data, p->value.len);
-    to += p->value.len;
+    return to + p->key.len;
+}
+
+uint8_t *wire_item_put_tail(uint8_t *to, const struct wire_item *p)
+{
+    unsigned flags = flags_of(p);
+
     if (flags & TIMED)
         to = number_put(to, (uint64_t)p->left_ms, 8);
     if (flags & HERDED) {
@@ -84,6 +88,14 @@ uint8_t *wire_item_put(uint8_t *to, const struct wire_item *p)
     if (p->brief)
         to = number_put(to, BRIEF_TAG, 8);
     return to;
+}
+
+uint8_t *wire_item_put(uint8_t *to, const struct wire_item *p)
+{
+    to = wire_item_put_head(to, p);
+    if (p->value.len > 0)
+        memcpy(to, p->value.data, p->value.len);
+    return wire_item_put_tail(to + p->value.len, p);
 }
 
 static void get_rest(const uint8_t *at, unsigned flags, struct wire_item *p)
@@ -222,21 +234,38 @@ bool wire_item_has_expired(const struct wire_item *p)
     return is_out_of_time(p) && state_exists(p->state);
 }
 
+bool wire_item_is_spent(const struct wire_item *p)
+{
+    return p->is_spendable && p->value.len >= SPENT_BUFFER_LEAST;
+}
+
 enum store_status wire_item_build(struct wire_item *p, instant now)
 {
-    size_t size = p->state == ITEM_COLLECTION ? collection_arrival_size(p->value) : 0;
+    bool is_collection = state_is_collection(p->state), is_valid = true;
+    size_t size = !is_collection                ? p->value.len
+                  : p->state == ITEM_COLLECTION ? collection_arrival_size(p->value)
+                                                : 0;
+    struct spent_pages *spent;
 
     if (size == 0)
         return STORE_TOO_BIG;
-    if ((p->built = blob_new(size)) == NULL)
+    if (wire_item_is_spent(p) && p->received != NULL)
+        blob_note_spent(p->received, p->value.len);
+    if ((p->built = is_collection ? blob_new_with_room(size) : blob_new(size)) == NULL)
         return STORE_NO_SPACE;
-    return collection_arrive(p->built->data, size, p->value, p->clock_ms != 0 ? now.ms - p->clock_ms : 0)
-               ? STORE_OK
-               : STORE_TOO_BIG;
+    blob_set_moving(p->built, p->is_spendable);
+    spent = p->is_spendable ? spent_pages_new(p->value) : NULL;
+    if (is_collection)
+        is_valid = collection_arrive_spending(p->built->data, size, p->value,
+                                              p->clock_ms != 0 ? now.ms - p->clock_ms : 0, spent);
+    else
+        spent_pages_copy(spent, p->built->data, p->value);
+    spent_pages_free(&spent);
+    return is_valid ? STORE_OK : STORE_TOO_BIG;
 }
 
-/* Gets the collection for `v`: the one that was built ahead, or a new one. */
-static enum store_status take_collection(const struct wire_item *p, instant now, struct store_value *v)
+/* Gets the value for `v`: the one that was built ahead, or a new one. */
+static enum store_status take_built(const struct wire_item *p, instant now, struct store_value *v)
 {
     struct wire_item building = *p;
     enum store_status status = STORE_OK;
@@ -288,7 +317,8 @@ enum store_status wire_item_store(struct store *store, struct store_local *local
         return STORE_OK;
     if ((v.backing = p->backing) != NULL) {
         blob_pin(v.backing);
-    } else if (state_is_collection(p->state) && (status = take_collection(p, now, &v)) != STORE_OK) {
+    } else if ((state_is_collection(p->state) || wire_item_is_spent(p)) &&
+               (status = take_built(p, now, &v)) != STORE_OK) {
         blob_unpin(&v.backing);
         return status;
     }
@@ -317,11 +347,15 @@ enum store_status wire_item_store(struct store *store, struct store_local *local
 bool wire_item_carry(struct store_edit *e, span earlier, struct carried *c)
 {
     struct wire_item *p = &c->wire_item;
+    bool shifts;
 
     if (!wire_item_of(e, p))
         return false;
     c->copy = NULL;
-    if (e->blob != NULL && !e->packed && (p->clock_ms == 0 || earlier.ms == 0)) {
+    shifts = p->clock_ms != 0 && earlier.ms != 0;
+    if (e->blob != NULL && !e->packed && (!shifts || (p->value.len > PACKED_MAX && blob_is_sole(e->blob)))) {
+        if (shifts)
+            hashed_shift_moments(store_edit_bytes(e), (double)-earlier.ms);
         blob_pin(e->blob);
         p->backing = e->blob;
     } else if ((c->copy = malloc(p->value.len + 1)) != NULL) {

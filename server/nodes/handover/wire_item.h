@@ -49,7 +49,9 @@ struct wire_item {
     int64_t clock_ms; /* 0: no field of the hash expires */
     struct store_tags tags;
     struct wire_item_trip trip; /* not in the encoding */
-    /* A collection in the form in which this node stores it, if wire_item_build() has made it. It belongs to
+    bool is_spendable;     /* `value` is in memory from malloc(), and may be destroyed when it is stored */
+    struct blob *received; /* that memory, if it is a blob. It belongs to the caller */
+    /* The value in the form in which this node stores it, if wire_item_build() has made it. It belongs to
      * the caller. */
     struct blob *built;
     struct blob
@@ -59,6 +61,9 @@ struct wire_item {
 size_t wire_item_size(const struct wire_item *wire_item);
 /* Writes wire_item_size() bytes and returns the position behind them. */
 uint8_t *wire_item_put(uint8_t *to, const struct wire_item *wire_item);
+/* The same in two parts, between which the caller puts the value. */
+uint8_t *wire_item_put_head(uint8_t *to, const struct wire_item *wire_item);
+uint8_t *wire_item_put_tail(uint8_t *to, const struct wire_item *wire_item);
 /* Removes one wire item from `bytes`. Its slices point into these bytes. Returns false if there is no valid
  * wire item. */
 bool wire_item_take(struct slice *bytes, struct wire_item *wire_item);
@@ -71,7 +76,9 @@ bool wire_item_of(struct store_edit *edit, struct wire_item *wire_item);
 void wire_item_age(struct wire_item *wire_item, span passed);
 /* Returns true if clients could read the item, and its time is over. It is not stored then. */
 bool wire_item_has_expired(const struct wire_item *wire_item);
-/* Builds a collection ahead, because this takes most of the time when it is stored. Returns
+/* Returns true if the value is so large that storing it returns its pages (base/process/spent_pages.h). */
+bool wire_item_is_spent(const struct wire_item *wire_item);
+/* Builds a collection or a large value ahead, because this takes most of the time when it is stored. Returns
  * STORE_TOO_BIG if the collection is damaged. */
 enum store_status wire_item_build(struct wire_item *wire_item, instant now);
 /* Stores the item, except in three cases. If there already is any item with this key, that item is newer.

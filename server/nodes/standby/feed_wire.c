@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "protocol/key_names.h"
+#include "server/base/check.h"
 #include "server/tls/channel.h"
 
 enum {
@@ -167,6 +168,7 @@ void feed_wire_close(struct feed_wire *w)
     close(w->fd);
     out_free(&w->out);
     out_free(&w->in);
+    blob_unpin(&w->large);
     *w = (struct feed_wire){.source = w->source};
 }
 
@@ -207,13 +209,30 @@ bool feed_wire_send(struct feed_wire *w)
     return listen_as_needed(w);
 }
 
+/* Adds the number of bytes that it has read to *len. */
+static enum feed_read read_into(struct feed_wire *w, uint8_t *to, size_t room, size_t *len)
+{
+    ssize_t n = w->tls != NULL ? tls_read(w->tls, to, room) : recv(w->fd, to, room, 0);
+
+    *len += n > 0 ? (size_t)n : 0;
+    return n > 0 ? FEED_READ_SOME : n < 0 && would_block() ? FEED_READ_NOTHING : FEED_READ_FAILED;
+}
+
+static enum feed_read receive_large(struct feed_wire *w)
+{
+    size_t room = w->large->capacity - w->large_len;
+
+    return read_into(w, w->large->data + w->large_len, room < READ_MOST ? room : READ_MOST, &w->large_len);
+}
+
 enum feed_read feed_wire_receive(struct feed_wire *w)
 {
     struct out *in = &w->in;
     size_t rest = out_pending(in), room = rest < READ_BYTES ? READ_BYTES : READ_MOST;
     uint8_t *to;
-    ssize_t n;
 
+    if (w->large != NULL)
+        return receive_large(w);
     if (rest == 0) {
         out_clear(in, KEPT_BYTES);
     } else if (in->sent > 0) {
@@ -223,9 +242,7 @@ enum feed_read feed_wire_receive(struct feed_wire *w)
     }
     if ((to = out_room(in, room)) == NULL || in->failed)
         return FEED_READ_FAILED;
-    if ((n = w->tls != NULL ? tls_read(w->tls, to, room) : recv(w->fd, to, room, 0)) > 0)
-        out_commit(in, to + n);
-    return n > 0 ? FEED_READ_SOME : n < 0 && would_block() ? FEED_READ_NOTHING : FEED_READ_FAILED;
+    return read_into(w, to, room, &in->len);
 }
 
 bool feed_wire_next(struct feed_wire *w, struct feed_message *m)
@@ -236,4 +253,33 @@ bool feed_wire_next(struct feed_wire *w, struct feed_message *m)
         return false;
     w->in.sent = w->in.len - rest.len;
     return true;
+}
+
+uint64_t feed_wire_expected(const struct feed_wire *w)
+{
+    return out_pending(&w->in) >= FEED_HEAD ? number_get(w->in.data + w->in.sent, 8) : 0;
+}
+
+bool feed_wire_expect_large(struct feed_wire *w)
+{
+    uint64_t body = feed_wire_expected(w);
+
+    CHECK(w->large == NULL && body > out_pending(&w->in) - FEED_HEAD);
+    if (body > SIZE_MAX / 2 || (w->large = blob_new(FEED_HEAD + body)) == NULL)
+        return false;
+    blob_set_moving(w->large, true);
+    w->large_len = out_pending(&w->in);
+    memcpy(w->large->data, w->in.data + w->in.sent, w->large_len);
+    out_clear(&w->in, KEPT_BYTES);
+    return true;
+}
+
+struct blob *feed_wire_next_large(struct feed_wire *w, struct feed_message *m)
+{
+    struct blob *large = w->large;
+
+    if (large == NULL || !feed_cut(&(struct slice){large->data, w->large_len}, m))
+        return NULL;
+    w->large = NULL;
+    return large;
 }

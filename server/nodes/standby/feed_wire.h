@@ -76,6 +76,8 @@ struct feed_wire {
     struct tls_channel *tls;
     unsigned listens_to;
     struct out out, in; /* `in.sent` bytes were handled */
+    struct blob *large; /* receives the next message instead of `in`, and has exactly its length; or NULL */
+    size_t large_len;
 };
 
 /* Takes over the socket, also if it returns false. Set source.ready before. */
@@ -95,5 +97,13 @@ bool feed_wire_has_more(const struct feed_wire *wire);
 /* Removes the first message from `bytes`. Returns false if it is not complete. */
 bool feed_cut(struct slice *bytes, struct feed_message *m);
 bool feed_wire_next(struct feed_wire *wire, struct feed_message *m);
+
+/* Call it after feed_wire_next() has returned false. Returns the length of the body of the message that has
+ * begun to arrive in `in`, or 0. */
+uint64_t feed_wire_expected(const struct feed_wire *wire);
+/* Lets that message arrive in a buffer of its own, which need not grow. Returns false if memory is short. */
+bool feed_wire_expect_large(struct feed_wire *wire);
+/* Returns this buffer, which the caller unpins, or NULL if there is no complete message in it. */
+struct blob *feed_wire_next_large(struct feed_wire *wire, struct feed_message *m);
 
 #endif

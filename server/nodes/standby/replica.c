@@ -11,8 +11,10 @@
 #include "protocol/key_names.h"
 #include "server/base/check.h"
 #include "server/base/lock.h"
+#include "server/base/process/spent_pages.h"
 #include "server/command/databases.h"
 #include "server/net/conn.h"
+#include "server/net/memory.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/standby/standby_inside.h"
@@ -243,6 +245,7 @@ static void refuse(struct feed_conn *in, enum feed_status status)
     if (in->replica != NULL)
         in->replica->feed_conn = NULL;
     in->replica = NULL;
+    blob_unpin(&in->wire.large);
     in->refused_ms = clock_ticks_ms();
     if (!put_status(in, status))
         close_feed_conn(in);
@@ -353,7 +356,8 @@ static bool uses_replica_of(struct replicas *all, const struct holder *holder)
     return e < all->all + HIDDEN_REPLICAS;
 }
 
-static void make_room_for(struct replicas *all, uint64_t bytes)
+/* Returns true if it has given up spares. */
+static bool make_room_for(struct replicas *all, uint64_t bytes, bool is_new_replica)
 {
     bool fits = has_room_for(all->server, bytes);
     unsigned used = 0;
@@ -361,8 +365,7 @@ static void make_room_for(struct replicas *all, uint64_t bytes)
 
     for (const struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++)
         used += e->state != REPLICA_FREE;
-    if (!fits || used == HIDDEN_REPLICAS)
-        (void)shed_spares(all);
+    return (!fits || (is_new_replica && used == HIDDEN_REPLICAS)) && shed_spares(all);
 }
 
 static void greet(struct replicas *all, struct feed_conn *in)
@@ -374,7 +377,7 @@ static void greet(struct replicas *all, struct feed_conn *in)
     struct replica *e = find_session(all, &holder, session, start);
 
     if (e == NULL && is_new)
-        make_room_for(all, number_get(in->question + 16, 8));
+        (void)make_room_for(all, number_get(in->question + 16, 8), true);
     free_void(all);
     if (e == NULL && (!is_new || server_is_stopping(all->server) || uses_replica_of(all, &holder))) {
         refuse(in, is_new ? FEED_DELETED : FEED_OVER);
@@ -425,13 +428,14 @@ static enum feed_status take_manifest(struct replicas *all, struct replica *e, s
 }
 
 /* A change that does not fit its key has come too late, so the replica is incomplete. */
-static enum feed_status take_records(struct replicas *all, struct replica *e, const struct feed_message *m)
+static enum feed_status take_records(struct replicas *all, struct replica *e, const struct feed_message *m,
+                                     struct blob *large)
 {
     struct replay_report before = replay_report(e->replay), after;
     enum replay_status status;
 
     replay_set_ahead(e->replay, m->other_ms + REPLICA_LATE_MS);
-    status = replay_frame(e->replay, m->body);
+    status = large != NULL ? replay_large_frame(e->replay, m->body, large) : replay_frame(e->replay, m->body);
     after = replay_report(e->replay);
     if (after.copies != before.copies || after.prolonged != before.prolonged) {
         all->copies += after.copies - before.copies;
@@ -442,7 +446,8 @@ static enum feed_status take_records(struct replicas *all, struct replica *e, co
     return status == REPLAY_OK && after.mismatches == 0 ? FEED_GOES_ON : FEED_DELETED;
 }
 
-static enum feed_status take(struct replicas *all, struct replica *e, const struct feed_message *m)
+static enum feed_status take(struct replicas *all, struct replica *e, const struct feed_message *m,
+                             struct blob *large)
 {
     if (m->kind == FEED_BEAT)
         return FEED_GOES_ON;
@@ -450,7 +455,41 @@ static enum feed_status take(struct replicas *all, struct replica *e, const stru
         return FEED_DELETED;
     CHECK(e->is_applying && e->uses == 0);
     e->applied++;
-    return m->kind == FEED_MANIFEST ? take_manifest(all, e, m->body) : take_records(all, e, m);
+    return m->kind == FEED_MANIFEST ? take_manifest(all, e, m->body) : take_records(all, e, m, large);
+}
+
+static enum feed_status take_large(struct replicas *all, struct feed_conn *in, struct feed_message *m)
+{
+    enum feed_status status;
+    struct blob *large;
+
+    memory_make_way(all->server, in->wire.large_len);
+    if ((large = feed_wire_next_large(&in->wire, m)) == NULL)
+        return FEED_GOES_ON;
+    in->read_ms = m->time_ms;
+    status = take(all, in->replica, m, large);
+    blob_unpin(&large);
+    memory_measure(all->server);
+    return status;
+}
+
+/* If a huge message cannot be kept, the cache must not be evicted for it. A shorter one may only replace
+ * other values. */
+static enum feed_status expect_large(struct replicas *all, struct feed_wire *wire)
+{
+    enum { HUGE_PART = 8 };
+    uint64_t bytes = feed_wire_expected(wire), limit = server_memory_limit(&all->server->options);
+
+    if (bytes >= limit / HUGE_PART) {
+        bool sheds = make_room_for(all, bytes < limit ? bytes : limit, false);
+
+        if (bytes > limit || !(sheds || is_freeing(all) || has_room_for(all->server, bytes)))
+            return FEED_NO_ROOM;
+    }
+    if (!feed_wire_expect_large(wire))
+        return FEED_NO_ROOM;
+    memory_take(all->server, bytes);
+    return FEED_GOES_ON;
 }
 
 /* Returns false if the replica takes no more messages. */
@@ -464,10 +503,14 @@ static bool take_all(struct replicas *all, struct feed_conn *in)
     pthread_mutex_lock(&all->lock);
     is_open = e->is_applying = e->state == REPLICA_OPEN;
     pthread_mutex_unlock(&all->lock);
+    if (is_open && in->wire.large != NULL)
+        status = take_large(all, in, &m);
     while (is_open && status == FEED_GOES_ON && feed_wire_next(&in->wire, &m)) {
         in->read_ms = m.time_ms;
-        status = take(all, e, &m);
+        status = take(all, e, &m, NULL);
     }
+    if (is_open && status == FEED_GOES_ON && feed_wire_expected(&in->wire) >= SPENT_BUFFER_LEAST)
+        status = expect_large(all, &in->wire);
     LOCKED(&all->lock);
     e->is_applying = false;
     e->heard_ms = clock_ticks_ms();

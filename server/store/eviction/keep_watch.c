@@ -271,6 +271,20 @@ uint64_t store_walk_kept(struct store_local *local, uint64_t cursor, instant now
     return number < store->shards_len ? (uint64_t)number << 32 | at : 0;
 }
 
+void store_visit_kept(struct store_local *local, const struct key *key, instant now,
+                      void (*visit)(void *arg, struct store_edit *edit), void *arg)
+{
+    struct shard *s = shard_of(local->store, key->hash);
+    LOCKED(&s->lock);
+    struct found f = shard_find(s, key);
+    bool is_there = is_reported(s, &f) && !is_hidden(s, &f);
+    struct store_edit e;
+
+    if (is_there)
+        view(local, s, &f, now, &e);
+    visit(arg, is_there ? &e : NULL);
+}
+
 /* ---- moving items after the rules have changed ---- */
 
 bool store_has_moves(const struct store *store)

@@ -68,6 +68,9 @@ bool store_wait_for_edits(struct store_local *local);
 /* Calls `visit` for the kept items of some buckets, like `written`. The cursor begins and ends with 0. */
 uint64_t store_walk_kept(struct store_local *local, uint64_t cursor, instant now,
                          void (*visit)(void *arg, struct store_edit *edit), void *arg);
+/* The same for one key. If the walk would not visit it, `visit` gets NULL, and the shard is locked, too. */
+void store_visit_kept(struct store_local *local, const struct key *key, instant now,
+                      void (*visit)(void *arg, struct store_edit *edit), void *arg);
 
 /* After the rules have changed, all keys are watched until store_end_moves(). Meanwhile, the watcher moves
  * the items itself, because it must decide when they are reported. */

@@ -330,7 +330,7 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
         struct key key = store_key_in(w->server->store, db, name);
         struct wire_item wire_item;
         enum taken_what what;
-        bool here = (valid = valid && joint_cut_item(w, &bytes, answer->written, &key, &what, &wire_item)) &&
+        bool here = (valid = valid && joint_cut_item(w, &bytes, answer, &key, &what, &wire_item)) &&
                     what <= TAKEN_WIRE_ITEM && routes_holder(r, slot_of_key(name)) != ROUTE_HERE &&
                     joint_keys_guest(j, db, name, &q->to, &q->sent) == GUEST_COMES;
         uint64_t host = here && wire_item.trip.is_noted ? q->host : 0;

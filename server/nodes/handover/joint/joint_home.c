@@ -147,7 +147,7 @@ static void take_back(struct worker *w, void *arg, const struct call_answer *ans
         struct wire_item wire_item;
         enum taken_what what = TAKEN_NONE;
 
-        valid = valid && joint_cut_item(w, &bytes, answer->written, &key, &what, &wire_item);
+        valid = valid && joint_cut_item(w, &bytes, answer, &key, &what, &wire_item);
         if (is_host(process) && (gone || (valid && what <= TAKEN_WIRE_ITEM))) {
             take_noted(q, &key, number, gone, what, &wire_item);
         } else if (!valid || what == TAKEN_LATER) {

@@ -78,8 +78,8 @@ void joint_store_item(struct worker *w, const struct key *key, const struct wire
 void joint_note_lost(struct worker *w, const struct key *key);
 /* Reads what another node has sent for one key. `written` is that of the answer, and the times of the wire
  * item count from w->now. Returns false if the answer is malformed. */
-bool joint_cut_item(struct worker *w, struct slice *bytes, instant written, const struct key *key,
-                    enum taken_what *what, struct wire_item *wire_item);
+bool joint_cut_item(struct worker *w, struct slice *bytes, const struct call_answer *answer,
+                    const struct key *key, enum taken_what *what, struct wire_item *wire_item);
 /* Removes the next key from the body of a BACK. */
 bool joint_cut_back(struct slice *keys, uint64_t *number, uint8_t *db, struct slice *name);
 /* Returns true if a script has paused and has perhaps changed a key. */

@@ -140,10 +140,10 @@ void joint_note_lost(struct worker *w, const struct key *key)
 }
 
 /* Reads what another node has sent for one key. Returns false if the answer is malformed. */
-bool joint_cut_item(struct worker *w, struct slice *bytes, instant written, const struct key *key,
-                    enum taken_what *what, struct wire_item *wire_item)
+bool joint_cut_item(struct worker *w, struct slice *bytes, const struct call_answer *answer,
+                    const struct key *key, enum taken_what *what, struct wire_item *wire_item)
 {
-    return move_cut_item(w, bytes, written, what, wire_item) &&
+    return move_cut_item(w, bytes, answer, what, wire_item) &&
            (*what != TAKEN_WIRE_ITEM ||
             (wire_item->db == key->db &&
              store_key_in(w->server->store, wire_item->db, wire_item->key).hash == key->hash));

@@ -68,6 +68,7 @@ static bool keep(struct ask *a, const struct call_answer *answer)
     if (answer->blob == NULL || answer->bytes.len < ASK_LARGE_BYTES)
         return ask_answer(a, answer->bytes);
     blob_pin(a->blob = answer->blob);
+    blob_set_moving(a->blob, false); /* a client has it now */
     on_answered(a, answer->bytes);
     return true;
 }

@@ -11,6 +11,7 @@
 #include "server/base/check.h"
 #include "server/base/log.h"
 #include "server/core/state.h"
+#include "server/net/memory.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/remote/ask/script_text.h"
 #include "server/nodes/remote/ask/tracked.h"
@@ -531,6 +532,10 @@ static bool keep_rest(struct link *l, const uint8_t *data, size_t len, size_t wa
             return false;
         memcpy(l->big->data, data, len);
         l->big_len = len;
+        if (memory_is_much(l->links->worker->server, wanted)) {
+            blob_set_moving(l->big, true);
+            memory_take(l->links->worker->server, wanted);
+        }
     } else if (len > 0) {
         if ((copy = malloc(len)) == NULL)
             return false;
@@ -566,14 +571,18 @@ static bool take_frames(struct link *l, const uint8_t *data, size_t len)
     }
 }
 
-/* Handles the large frame if it is complete. Returns false if the link has ended. */
-static bool take_big(struct link *l)
+/* Handles the large frame if its last `bytes` have made it complete. Returns false if the link has ended. */
+static bool take_big(struct link *l, size_t bytes)
 {
+    struct server *server = l->links->worker->server;
     struct blob *blob = l->big;
+    bool is_much = memory_is_much(server, blob->capacity);
     struct peer_header h;
     struct slice body;
     bool alive;
 
+    if (is_much)
+        memory_make_way(server, bytes);
     if (l->big_len < blob->capacity)
         return true;
     l->big = NULL;
@@ -581,6 +590,8 @@ static bool take_big(struct link *l)
     CHECK(peer_cut(blob->data, l->big_len, &h, &body) == PEER_FRAME);
     alive = take_frame(l, &h, body, body.len >= PINNABLE_BYTES ? blob : NULL);
     blob_unpin(&blob);
+    if (is_much)
+        memory_measure(server);
     return alive;
 }
 
@@ -630,7 +641,7 @@ static void read_frames(struct link *l)
         l->silent_since_ms = 0;
         if (l->big != NULL) {
             l->big_len += (size_t)n;
-            if (!take_big(l))
+            if (!take_big(l, (size_t)n))
                 return;
         } else {
             if (l->rest_len > 0)

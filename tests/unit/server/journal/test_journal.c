@@ -389,6 +389,25 @@ static void test_a_reader_for_which_no_write_waits_cannot_pin_values_without_lim
     assert_true(blob_bytes_total() < 2 * sizeof large);
 }
 
+static void test_one_value_at_a_time_may_be_longer_than_the_backlog(void **state)
+{
+    static uint8_t large[3 * JOURNAL_FRAME_BYTES] = "large";
+
+    (void)state;
+    subscribe(true, 2 * JOURNAL_FRAME_BYTES);
+    turn_until_idle();
+    for (int i = 0; i < 2; i++) {
+        put("k:a", (struct slice){large, sizeof large}, 0);
+        set("k:b", "small");
+        pass_all();
+    }
+    assert_null(journal_failure(reader));
+    assert_string_equal(copied("k:a"), "large");
+    for (int i = 0; i < 2; i++)
+        put("k:a", (struct slice){large, sizeof large}, 0);
+    assert_non_null(journal_failure(reader));
+}
+
 static void test_keys_expire_as_they_did_at_the_writer(void **state)
 {
     struct store_edit edit;
@@ -448,6 +467,7 @@ int main(void)
         TEST(test_a_pinned_value_is_written_as_it_was),
         TEST(test_a_slow_reader_fails_and_settles_nothing_more),
         TEST(test_a_reader_for_which_no_write_waits_cannot_pin_values_without_limit),
+        TEST(test_one_value_at_a_time_may_be_longer_than_the_backlog),
         TEST(test_keys_expire_as_they_did_at_the_writer),
         TEST(test_a_planned_flush_is_not_forgotten),
         TEST(test_wrong_frames_are_refused),

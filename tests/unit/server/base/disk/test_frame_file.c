@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -362,6 +363,28 @@ static int make_folder(void **state)
     return mkdtemp(folder) == NULL || snprintf(path, sizeof path, "%s/frames", folder) < 0;
 }
 
+static void test_a_block_is_not_decompressed_beyond_the_limit(void **state)
+{
+    static uint8_t zeros[5 << 20];
+    struct compressor_input input = {.parts = &(struct iovec){zeros, sizeof zeros}, .parts_len = 1};
+    struct decompressor *d = decompressor_new();
+    struct compressor *c = compressor_new();
+    struct slice block, plain;
+
+    (void)state;
+    if (compress_missing() != NULL)
+        skip();
+    assert_true(compressor_next(c, &input, &block) && input.is_done);
+    assert_true(decompressor_run(d, block, sizeof zeros, &plain) && plain.len == sizeof zeros);
+    decompressor_restart(d);
+    assert_false(decompressor_run(d, block, sizeof zeros - 1, &plain));
+    assert_int_equal(errno, ENOMEM); /* the file is not damaged, so nobody cuts it off */
+    assert_in_range(decompressor_plain_most(), 64 << 20,
+                    (size_t)sysconf(_SC_PHYS_PAGES) * (size_t)sysconf(_SC_PAGESIZE));
+    compressor_free(&c);
+    decompressor_free(&d);
+}
+
 static int remove_folder(void **state)
 {
     (void)state;
@@ -379,6 +402,7 @@ int main(void)
         cmocka_unit_test(test_padding_is_no_torn_tail),
         cmocka_unit_test(test_a_frame_may_have_many_parts),
         cmocka_unit_test(test_compressed_frames_are_small_and_go_on_after_a_restart),
+        cmocka_unit_test(test_a_block_is_not_decompressed_beyond_the_limit),
         cmocka_unit_test(test_the_mark_shows_that_the_end_is_cut_off),
         cmocka_unit_test(test_a_file_that_is_not_published_changes_nothing),
     };

@@ -37,10 +37,21 @@ static enum cached_reply_state ask(uint64_t process, uint64_t floor, uint64_t nu
     return reply_cache_begin(all, (struct cached_reply_id){process, number}, now, &out, &news);
 }
 
+static void keep(uint64_t number, struct slice bytes, struct cached_reply_load load)
+{
+    struct out written = {0};
+
+    out_append(&written, "earlier", 7);
+    out_append(&written, bytes.data, bytes.len);
+    reply_cache_end(all, (struct cached_reply_id){RECIPIENT, number}, &written, (struct out_place){7, 0},
+                    load);
+    out_free(&written);
+}
+
 static void answer(uint64_t number, const char *text, uint64_t unevictable)
 {
-    reply_cache_end(all, (struct cached_reply_id){RECIPIENT, number}, slice_of(text),
-                    (struct cached_reply_load){.unevictable = unevictable, .last_copies = unevictable > 0});
+    keep(number, slice_of(text),
+         (struct cached_reply_load){.unevictable = unevictable, .last_copies = unevictable > 0});
 }
 
 static void a_repeated_question_gets_the_same_answer(void **state)
@@ -94,8 +105,7 @@ static void only_the_oldest_question_passes_a_full_table(void **state)
 
     (void)state;
     assert_int_equal(ask(RECIPIENT, 1, 2, noon), CACHED_REPLY_NEW);
-    reply_cache_end(all, (struct cached_reply_id){RECIPIENT, 2}, (struct slice){large, REPLY_CACHE_BYTES},
-                    (struct cached_reply_load){0});
+    keep(2, (struct slice){large, REPLY_CACHE_BYTES}, (struct cached_reply_load){0});
     free(large);
     assert_int_equal(ask(RECIPIENT, 1, 3, noon), CACHED_REPLY_LATER);
     assert_int_equal(ask(RECIPIENT, 1, 1, noon), CACHED_REPLY_NEW);
