@@ -193,11 +193,13 @@ static struct slice find_popular(struct store_local *local, unsigned number, uin
     return popular_find(local->popular, number, packer_taken(local->packer), era);
 }
 
-/* The same for a large value. If there is no copy, *is_wanted says whether to make one. */
+/* The same for a large value. If there is no copy, *is_wanted says whether to make one. This takes a lock and
+ * compares the packed bytes, so its time counts as unpacking: a saturated worker thaws these values, too. */
 static struct slice find_copy(struct store_local *local, const struct packed_value *packed,
                               struct blob **blob, bool *is_wanted)
 {
     enum { PINNED_LEAST = 32 * 1024 }; /* shorter replies are copied faster than they are sent from a blob */
+    uint64_t began = ticks_now();
     struct plain_copy copy =
         plain_copies_find(shard_of(local->store, packed->key_hash)->packing.copies, packed, is_wanted);
 
@@ -207,6 +209,7 @@ static struct slice find_copy(struct store_local *local, const struct packed_val
     } else if (copy.blob != NULL) {
         *blob = copy.blob;
     }
+    local->repacking.unpack_ticks += ticks_between(began, ticks_now());
     return copy.value;
 }
 
@@ -247,6 +250,8 @@ bool __attribute__((noinline)) packing_unpack_seen(struct store_local *local, co
     value = is_large ? find_copy(local, &packed, may_pin ? &peek->blob : NULL, &is_wanted)
                      : find_popular(local, number, era);
     if (value.len != 0) {
+        if (is_large && local->repacking.thaws && hot != 0)
+            choose_to_thaw(&local->repacking, key->hash, hot);
         peek->value = value.data;
         peek->len = (uint32_t)value.len;
         return true;

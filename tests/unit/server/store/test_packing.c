@@ -527,15 +527,13 @@ static void pages_are_packed_and_thawed(void **state)
     assert_int_equal(stats_of(r).packed, 10001);
     assert_in_range(stats_of(r).blob_bytes, sizeof page, sizeof page * 3 / 2);
     store_check(r->store);
-    /* A page with a plain copy is cheap to read, so it stays packed. */
-    for (unsigned i = 0; i < 10; i++) {
-        store_thaw(r->local, r->now, i >= 2);
+    /* A page that is read often gets a plain copy. That does not keep a saturated worker from thawing it. */
+    for (uint32_t i = 0; i < r->store->shards_len; i++)
+        plain_copies_round(r->store->shards[i].packing.copies, MIB);
+    for (unsigned i = 0; i < 10; i++)
         assert_value(r, "page:longest", longest);
-    }
     assert_int_equal(stats_of(r).packed, 10001);
     assert_in_range(stats_of(r).plain_copies_bytes, longest.len, 2 * longest.len);
-    for (uint32_t i = 0; i < r->store->shards_len; i++)
-        plain_copies_round(r->store->shards[i].packing.copies, 0);
     for (unsigned i = 0; i < 10; i++) {
         store_thaw(r->local, r->now, true);
         assert_value(r, "page:longest", longest);
