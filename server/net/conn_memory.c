@@ -119,7 +119,7 @@ void conn_account(struct conn *c)
     enum { LARGE = 1 << 20 };
     struct worker *w = c->worker;
     bool lets_go;
-    size_t blob, owned = all_held(c, &blob), client_memory;
+    size_t blob, owned = all_held(c, &blob), values, client_memory;
 
     if (atomic_load_explicit(&c->session.bytes_out, memory_order_relaxed) - c->socket.sent >=
             SOCKET_CHECK_BYTES &&
@@ -127,8 +127,12 @@ void conn_account(struct conn *c)
         socket_memory_watch(c);
     if (owned == 0 && c->client_memory.class == 0 && c->begun_ms == 0)
         return; /* uses no memory, which is the usual case */
-    client_memory = conn_is_spared(c) ? owned != 0 : owned + all_values_held(c);
+    values = all_values_held(c);
+    client_memory = conn_is_spared(c) ? owned != 0 : owned + values;
     client_memory_set(&w->memories, &c->client_memory, client_memory > 0 ? client_memory : c->begun_ms != 0);
+    if (values > c->values) /* for example messages, which are nowhere else */
+        overload_moved(w, values - c->values);
+    c->values = values;
     if (owned == c->owned)
         return;
     tell_memory(w, (int64_t)owned - (int64_t)c->owned);

@@ -100,6 +100,7 @@ void overload_moved(struct worker *w, uint64_t bytes)
         return;
     w->unmeasured_bytes = 0;
     memory_measure(w->server);
+    w->store_busy = true;
 }
 
 /* Closes the connection that uses most memory. */

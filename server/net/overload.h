@@ -17,8 +17,9 @@ void overload_add(const struct conn *conn, int64_t bytes, int64_t blobs);
 /* Finds out how much memory is used by values that only pending replies still refer to. Any thread may call
  * it. */
 void overload_measure(struct server *server, const struct store_stats *stats);
-/* Reports how many bytes the clients of this worker have sent. After a certain amount, this function measures
- * at once, because the new data may have evicted values that other clients are still reading. */
+/* Reports bytes that the clients of this worker have sent, or have made the node allocate. After a certain
+ * amount, this function measures at once, because the next tick may come too late. New data may also have
+ * evicted values that other clients are still reading. */
 void overload_moved(struct worker *worker, uint64_t bytes);
 /* Closes the largest connections of this worker while the clients together use too much memory and no other
  * worker has a larger connection. Call it between two turns of the worker. */

@@ -13,6 +13,7 @@
 #include "server/base/table.h"
 #include "server/core/changes.h"
 #include "server/core/state.h"
+#include "server/net/overload.h"
 #include "server/push/tracking_peers.h"
 #include "server/push/push.h"
 #include "server/push/tracking_inside.h"
@@ -21,6 +22,7 @@ enum {
     /* If the scripts of a request read more names than this, its client must drop all copies. */
     READS_BYTES = 1024 * 1024,
     INLINE_CLIENTS = 2,
+    LONG_NAME = 256,    /* shorter names cannot fill the table between two measurements of the memory */
     FREED_AT_ONCE = 64, /* forgotten keys of each stripe */
     /* If one batch changes more names than this, "everything is invalid" is sent. */
     BCAST_BYTES = 1024 * 1024,
@@ -255,6 +257,8 @@ void tracking_note(struct exec *x, struct slice name)
     }
     if (is_over_limit(t))
         evict_over_limit(t);
+    else if (name.len >= LONG_NAME && post_me() != NULL)
+        overload_moved(post_me(), name.len);
 }
 
 /* ---- commands ---- */
