@@ -49,6 +49,20 @@ push()
     is 0 cli EXISTS list string stream
 }
 
+@test "a string of exactly max-item-size arrives, and a longer one leaves nothing" {
+    start_source
+    is 4194300 cli SETRANGE fits 4194297 end
+    is 4194301 cli SETRANGE over 4194298 end
+    is OK cli SAVE
+    start_target --max-item-size 4mb
+    for replace in '' --replace; do
+        run -1 corral restore $replace "$BACKUP"
+        [[ $output == *'the key "over" was refused'* ]]
+        is fits cli KEYS '*'
+        is end cli GETRANGE fits 4194297 -1
+    done
+}
+
 @test "a key that is too large for the node is named and leaves nothing, and the other keys arrive" {
     start_source
     push queue 3000

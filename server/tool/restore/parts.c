@@ -27,6 +27,8 @@ struct parts {
     struct out words, lens; /* of the request that is being written */
     size_t bytes, requests; /* of the current part */
     bool has_timed_fields;
+    uint8_t tail[SUFFIX_MAX]; /* the end of a string, for which the longer temporary name leaves no room */
+    size_t tail_len;
 };
 
 static bool has_failed(const struct parts *p)
@@ -110,7 +112,7 @@ static void note_errors(struct parts *p, const redisReply *reply)
 }
 
 /* Sends the requests, and notes their first error. Returns the last reply if it is a number, or the last
- * element of this reply. Otherwise returns -1. */
+ * element of this reply. Returns 0 for a nil, and otherwise -1. */
 static long long exchange(struct parts *p)
 {
     long long number = -1;
@@ -126,7 +128,7 @@ static long long exchange(struct parts *p)
         note_errors(p, reply);
         if (reply->elements > 0)
             last = reply->element[reply->elements - 1];
-        number = last->type == REDIS_REPLY_INTEGER ? last->integer : -1;
+        number = last->type == REDIS_REPLY_INTEGER ? last->integer : last->type == REDIS_REPLY_NIL ? 0 : -1;
         freeReplyObject(reply);
     }
     return number;
@@ -245,6 +247,27 @@ static void create_with_placeholder(struct parts *p, enum payload_type type)
 
 /* ---- strings and filters ---- */
 
+/* Writes the last byte, so that the node allocates the value only once. max-item-size includes the name. So
+ * if the node refuses this, the end of the value is kept back until the key has its own name. Returns the
+ * length of the rest. */
+static size_t allocate_string(struct parts *p, struct slice value)
+{
+    size_t longer = p->temporary.len > p->name.len ? p->temporary.len - p->name.len : 0;
+
+    if (has_failed(p) || value.len <= longer)
+        return value.len;
+    begin_request(p, "SETRANGE");
+    add_number(p, value.len - 1);
+    add_word(p, (struct slice){value.data + value.len - 1, 1});
+    (void)exchange(p);
+    if (strstr(p->item->why, "exceeds maximum allowed size") == NULL)
+        return value.len;
+    p->item->why[0] = '\0';
+    CHECK(longer <= sizeof p->tail);
+    memcpy(p->tail, value.data + value.len - longer, p->tail_len = longer);
+    return value.len - longer;
+}
+
 static void send_string(struct parts *p, struct slice value)
 {
     struct out payload = {0};
@@ -252,8 +275,7 @@ static void send_string(struct parts *p, struct slice value)
     out_append(&payload, "", 1);
     rdb_write_text(&payload, slice_of(""));
     create(p, &payload, PAYLOAD_STRING);
-    /* The end comes first, so that the node allocates the value only once. */
-    for (size_t end = value.len, len; end > 0 && goes_on(p); end -= len) {
+    for (size_t end = allocate_string(p, value), len; end > 0 && goes_on(p); end -= len) {
         len = end < PART_BYTES ? end : PART_BYTES;
         begin_request(p, "SETRANGE");
         add_number(p, end - len);
@@ -483,6 +505,39 @@ static bool exists(struct parts *p, struct slice name)
     return exchange(p) > 0;
 }
 
+/* The tail must never be appended to another value. Returns false if the key cannot get its name. */
+static bool watch_for_tail(struct parts *p, bool replaces)
+{
+    begin_request(p, "WATCH");
+    if (!replaces)
+        add_word(p, p->name);
+    if (!exists(p, p->temporary))
+        fail(p, "its parts were evicted or deleted");
+    if (!has_failed(p) && (replaces || !exists(p, p->name)))
+        return true;
+    begin_command(p, "UNWATCH");
+    return false;
+}
+
+/* Ends the transaction of publish(). A key whose tail was refused must not stay. */
+static bool publish_tail(struct parts *p, bool replaces)
+{
+    bool is_done;
+
+    begin_command(p, "APPEND");
+    add_word(p, p->name);
+    add_word(p, (struct slice){p->tail, p->tail_len});
+    begin_command(p, "EXEC");
+    is_done = exchange(p) != 0;
+    if (!is_done && (replaces || !exists(p, p->name)))
+        fail(p, "its parts were evicted or deleted");
+    if (is_done && has_failed(p) && !p->side->lost && !exists(p, p->temporary)) {
+        begin_command(p, "DEL");
+        add_word(p, p->name);
+    }
+    return is_done && !has_failed(p);
+}
+
 /* Gives the key its TTL and its name in one step. Returns false if it could not get the name. */
 static bool publish(struct parts *p, int64_t spent_ms, bool replaces)
 {
@@ -490,12 +545,16 @@ static bool publish(struct parts *p, int64_t spent_ms, bool replaces)
 
     if (p->has_timed_fields && !exists(p, p->temporary))
         return true; /* its last field has just expired */
+    if (p->tail_len > 0 && !watch_for_tail(p, replaces))
+        return false;
     begin_command(p, "MULTI");
     begin_request(p, left_ms != 0 ? "PEXPIRE" : "PERSIST");
     if (left_ms != 0)
         add_number(p, (uint64_t)(left_ms > spent_ms ? left_ms - spent_ms : 1));
     begin_request(p, replaces ? "RENAME" : "RENAMENX");
     add_word(p, p->name);
+    if (p->tail_len > 0)
+        return publish_tail(p, replaces);
     begin_command(p, "EXEC");
     return exchange(p) != 0 && !has_failed(p);
 }
