@@ -140,12 +140,13 @@ track() # MODE
 @test "INVALIDATE returns the error of the node that was asked, also if the others have done their part" {
     local prefix= id
 
-    # A node remembers drops of 24 lengths of prefixes, for three times its cluster-forward-timeout.
+    # A node remembers drops of 256 lengths of prefixes, for three times its cluster-forward-timeout.
     start_cluster 1
-    for _ in {1..24}; do
-        is OK at 0 INVALIDATE PREFIX "a$prefix"
+    for _ in {1..256}; do
+        echo "INVALIDATE PREFIX a$prefix"
         prefix+=x
-    done
+    done >"$BATS_TEST_TMPDIR/drops"
+    is 256 grep -c OK <(at 0 <"$BATS_TEST_TMPDIR/drops")
     start_member 1
     eventually together 2
     exec 7<>"/dev/tcp/127.0.0.1/${PORTS[0]}"
