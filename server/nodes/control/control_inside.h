@@ -94,6 +94,7 @@ struct control {
     struct first_share first_share;
     /* for consistency strict: until when each serving lease lasts, as reported by cluster.h */
     int64_t until_us[GRANULES_MAX];
+    int64_t cut_off_us; /* when the last of them ended */
     enum term {
         TERM_ELSEWHERE,
         TERM_RUNS,

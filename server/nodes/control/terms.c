@@ -39,11 +39,12 @@ static bool is_holder(const struct routes *r)
 }
 
 /* A node that is back in contact may get no new lease for a long time: if it has no weight, for example on
- * probation, or if it has to wait for its granules. */
+ * probation, or if it has to wait for its granules. Answers from before the end of its leases prove
+ * nothing. */
 static bool needs_no_lease(const struct control *c, const struct routes *r)
 {
     return r->self != NOBODY && (r->view->members[r->self].weight == 0 || !is_holder(r)) &&
-           cluster_hears_voters(c->cluster);
+           cluster_hears_voters(c->cluster) && cluster_heard_voters_since(c->cluster, c->cut_off_us);
 }
 
 void terms_look(struct control *c)
@@ -70,6 +71,8 @@ void terms_look(struct control *c)
             least = c->until_us[g];
         runs |= c->terms[g] == TERM_RUNS;
     }
+    if (changed && !runs)
+        c->cut_off_us = now;
     if (changed || runs || cluster_is_stranded(c->cluster))
         atomic_store_explicit(&serving->cut_off, !runs, memory_order_relaxed);
     else if (serving_is_cut_off(serving) && needs_no_lease(c, r))
