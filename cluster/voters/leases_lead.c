@@ -9,11 +9,12 @@
  * state file. If a majority could not write theirs, the voters could not change any more.
  * (3) If no other node is ready, nothing changes while the remaining voters are a majority. Otherwise, one of
  * them votes alone.
- * (4) A single voter is joined by two others when three nodes have been ready for GROW_US.
- * (5) A new leader first finishes a change that a former one has begun. Later, its voters may be gone.
- * (6) If a disk keeps a stopping voter from handing over, and the others need its vote, it does not leave.
- * Only nodes that answer, and that can write a state file, become voters. Nothing changes while
- * a node lives that does not know records, because its version is too old. */
+ * (4) A single voter is joined by two others when three nodes have been ready for GROW_US. The first seeds
+ * need not wait, because no better nodes can follow. (5) A new leader first finishes a change that a former
+ * one has begun. Later, its voters may be gone. (6) If a disk keeps a stopping voter from handing over, and
+ * the others need its vote, it does not leave. Only nodes that answer, and that can write a state file,
+ * become voters. Nothing changes while a node lives that does not know records, because its version is too
+ * old. */
 #include "cluster/voters/leases_inside.h"
 
 enum {
@@ -242,6 +243,15 @@ unsigned leading_crowded_zone(const struct cluster *c, char name[ZONE_MAX + 1])
 
 /* ---- the best set of voters ------------------------------------------------------- */
 
+static bool are_first_seeds(const struct cluster *c, const struct wish *w)
+{
+    unsigned i = 0;
+
+    while (i < w->count && is_first_seed(c, &w->voter[i].at))
+        i++;
+    return i == w->count && w->count == c->options.voter_count;
+}
+
 /* Rule 4. `w` has the single voter. */
 static bool grows(struct cluster *c, struct wish *w)
 {
@@ -253,7 +263,7 @@ static bool grows(struct cluster *c, struct wish *w)
         *many_us = 0;
     else if (*many_us == 0)
         *many_us = now;
-    if (*many_us > 0 && now - *many_us >= GROW_US)
+    if (*many_us > 0 && (now - *many_us >= GROW_US || are_first_seeds(c, w)))
         return true;
     w->count = 1;
     return lists_differ(c);
