@@ -90,8 +90,11 @@ void question_add(struct question **list, struct worker *w, uint16_t home, uint8
 
 bool question_may_send(const struct question *q, enum peer_kind kind)
 {
-    const struct link *l = links_to(q->worker->links, q->member); /* begins to connect if the link is down */
+    const struct link *l;
 
+    if (q->member == q->worker->routes.routes->self) /* it has taken over, but has no serving lease yet */
+        return false;
+    l = links_to(q->worker->links, q->member); /* begins to connect if the link is down */
     return !q->failed && l != NULL && l->state == LINK_UP && link_takes(l, kind);
 }
 
