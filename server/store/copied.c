@@ -85,10 +85,20 @@ void store_edit_end_copies(struct store_edit *e)
         copied_ends(e->shard, &f);
 }
 
+/* Nearly always, all changes are committed. So this is checked before the name. */
+void copied_look(const struct store *store, struct store_local *local, const struct key *key)
+{
+    const struct copy_watcher *w = &store->copied->watcher;
+    uint64_t number = store->watcher.unsettled(store->watcher.arg, key->hash);
+
+    if (number > local->notes.seen && w->may_copy(w->arg, key_slice(key)))
+        local->notes.seen = number;
+}
+
 void look_at_marked(const struct store *store, struct store_local *local, const struct key *key)
 {
     if (store->copied != NULL)
-        keep_watch_look(store, local, key->hash);
+        copied_look(store, local, key);
     look_whether_gone(store, local, key);
 }
 

@@ -19,6 +19,9 @@ struct copied {
     struct copy_watcher watcher;
 };
 
+/* Notes that this thread has met the key, if the removal of its copy may not be committed. */
+void copied_look(const struct store *store, struct store_local *local, const struct key *key);
+
 void copied_tell(struct shard *s, const struct found *f);
 /* Call this directly before an item is changed, replaced or removed. The item
  * has no mark afterwards, but `f->shape` still shows it. */

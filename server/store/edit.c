@@ -225,7 +225,7 @@ instant store_edit_steady(const struct store_edit *e)
 static void __attribute__((noinline)) end_marked(struct store_edit *e)
 {
     if (e->marks & MARK_COPIED)
-        keep_watch_look(e->store, e->local, e->key.hash);
+        copied_look(e->store, e->local, &e->key);
     if (e->marks & MARK_KEPT)
         keep_watch_end(e);
     pthread_mutex_unlock(&e->shard->lock);

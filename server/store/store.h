@@ -534,8 +534,8 @@ void store_local_check_keys(struct store_local *local, void (*check)(void *owner
 /* ---- copies at other nodes ---- */
 
 /* Another node may have copies of items, for the case that this one dies (standby/standby.h). The copy of a
- * key must be gone before any client can see that the key has changed. These functions are called while the
- * shard is locked. */
+ * key must be gone before any client can see that the key has changed. The first two functions are called
+ * while the shard is locked. */
 struct copy_watcher {
     /* Called directly before a copied item changes or is removed, even if the store itself removes it. From
      * that moment on, `unsettled` of the keep_watcher must return a number for the key. */
@@ -543,6 +543,8 @@ struct copy_watcher {
     /* A copied item will live longer, and is otherwise the same. The copy stays valid, but it should get this
      * expiry (ms == 0: never). Small differences are not reported. */
     void (*prolonged)(void *arg, const struct key *key, instant expires, instant now);
+    /* Returns false if no key of this name is ever copied. Its clients then never wait for the other node. */
+    bool (*may_copy)(void *arg, struct slice name);
     void *arg;
 };
 /* Call this before the workers start. Returns false if memory is short. */

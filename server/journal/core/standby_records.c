@@ -1,6 +1,7 @@
 #include "server/journal/core/standby_records.h"
 
 #include "server/base/lock.h"
+#include "server/core/hooks.h"
 #include "server/journal/core/journal_inside.h"
 #include "server/base/check.h"
 
@@ -32,9 +33,17 @@ static void on_prolonged(void *arg, const struct key *key, instant expires, inst
     journal_append_at_once(j);
 }
 
+static bool may_copy(void *arg, struct slice name)
+{
+    const struct journal *j = arg;
+
+    return hooks.is_replicated(j->server, name);
+}
+
 bool journal_watch_copies(struct journal *j, void (*ended)(void *arg, const struct key *key), void *arg)
 {
-    const struct copy_watcher watcher = {.ends = on_end, .prolonged = on_prolonged, .arg = j};
+    const struct copy_watcher watcher = {
+        .ends = on_end, .prolonged = on_prolonged, .may_copy = may_copy, .arg = j};
 
     j->copy_ended = ended;
     j->copy_arg = arg;

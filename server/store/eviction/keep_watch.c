@@ -61,7 +61,8 @@ bool store_may_watch(const struct store *store, unsigned db, struct slice prefix
 
 /* ---- reading ---- */
 
-void keep_watch_look(const struct store *store, struct store_local *local, uint64_t hash)
+/* Notes that this thread has met the key, if its last change is not committed. */
+static void keep_watch_look(const struct store *store, struct store_local *local, uint64_t hash)
 {
     uint64_t number = store->watcher.unsettled(store->watcher.arg, hash);
 

@@ -85,8 +85,6 @@ void store_end_moves(struct store *store);
 
 /* Computes the table again. The caller holds marks_lock. */
 void keep_watch_refresh(struct store *store);
-/* Notes that this thread has met the key, if its last change is not committed. */
-void keep_watch_look(const struct store *store, struct store_local *local, uint64_t hash);
 /* Call these if the key has MARK_KEPT. */
 void keep_watch_begin(struct store_edit *e);
 void keep_watch_end(struct store_edit *e);

@@ -79,6 +79,12 @@ static void expire(instant expires)
     store_edit_end(&e);
 }
 
+static bool may_copy(void *arg, struct slice name)
+{
+    (void)arg, (void)name;
+    return true;
+}
+
 static int open_store(void **state)
 {
     (void)state;
@@ -88,7 +94,7 @@ static int open_store(void **state)
                                           .scope = EVICT_ALLKEYS,
                                           .policy = evict_type_find("lru")});
     store_set_keep_watcher(rig.store, &(struct keep_watcher){.unsettled = unsettled});
-    assert_true(store_watch_copies(rig.store, &(struct copy_watcher){on_end, on_prolonged, NULL}));
+    assert_true(store_watch_copies(rig.store, &(struct copy_watcher){on_end, on_prolonged, may_copy, NULL}));
     return 0;
 }
 
