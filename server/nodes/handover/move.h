@@ -134,9 +134,10 @@ struct move_terms {
     uint64_t room;                 /* what it has said, without the items of this answer */
     uint64_t on_the_way;           /* bytes of earlier answers, which it may have counted or not */
     struct cached_reply_load load; /* of this answer */
-    size_t pinned;                 /* bytes of its large values */
-    bool retains;                  /* both nodes have the option standby, and the next fields are set */
-    uint64_t process, move, host;  /* of the question */
+    bool may_pin;                 /* the answer is sent, so it may refer to large values instead of copying */
+    size_t pinned;                /* bytes of its large values */
+    bool retains;                 /* both nodes have the option standby, and the next fields are set */
+    uint64_t process, move, host; /* of the question */
 };
 
 /* Writes what the answer says about one key, and takes its item out of the store. `begun` is the length of

@@ -39,7 +39,8 @@ static enum taken_what put_item(struct store_edit *e, const struct node_question
     struct move_terms *terms = store_is_unevictable(e->store, p->db, p->key, p->timed) ? q->terms : NULL;
     size_t size = wire_item_size(p);
     enum taken_what what = decide(terms, size, sent + (q->terms != NULL ? q->terms->pinned : 0));
-    bool pins = q->terms != NULL && e->blob != NULL && !e->packed && p->value.len >= PINNED_LEAST;
+    bool pins = q->terms != NULL && q->terms->may_pin && e->blob != NULL && !e->packed &&
+                p->value.len >= PINNED_LEAST;
     uint8_t *to;
 
     if (what != TAKEN_WIRE_ITEM)
@@ -285,6 +286,7 @@ static void ship(struct worker *w, const struct node_question *q, const struct m
                                .retains = m->retains,
                                .process = m->id.process,
                                .move = m->id.number,
+                               .may_pin = true,
                                .host = m->host};
     struct peer_header header = *q->header;
     struct node_question inner = *q;

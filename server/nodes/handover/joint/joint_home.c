@@ -242,6 +242,7 @@ static void answer_here(struct worker *w, struct question *q)
     struct out out = {0};
 
     (void)joint_serve_back(w, &own, &out);
+    CHECK(out.pins_len == 0);
     answer.end = out.failed ? CALL_LOST : CALL_ANSWERED;
     answer.bytes = (struct slice){out.data, out.len};
     take_back(w, q, &answer);
