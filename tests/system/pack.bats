@@ -224,7 +224,7 @@ has_plain_copies() { read_pages && [ "$(info packed_plain_copies_bytes)" -gt 100
     start_node --maxmemory 24mb --pack when-full
     fill 0 20000
     is 0 info packed_items
-    fill 20000 60000
+    fill 20000 68000
     eventually has_packed 30000
     evicted=$(info evicted_keys)
     fill_slowly 0 100000
