@@ -118,7 +118,7 @@ static bool doubts_standby(const struct options *o, struct option_error *why)
     if (strcmp(o->standby, "kept") == 0 && o->keep[0] == '\0')
         return say(why, "kept copies nothing as long as the option keep names no keys");
     if (options_get(o, "consistency", consistency) && strcmp(consistency, "strict") != 0)
-        return say(why, "no key gets a second copy, because this needs consistency strict");
+        return say(why, "no key gets a replica, because this needs consistency strict");
     if (!o->cluster_enabled)
         return say(why,
                    "nothing is replicated, because this node is not in a cluster. Set cluster-enabled yes "

@@ -178,7 +178,7 @@ static void explain_key(struct exec *x, struct request *rq)
         explain(&removal, since(x->now, x->server->started), text);
     if (removal.cause == REMOVAL_LOST && removal.by.client != 0 && x->server->standby != NULL &&
         store_keeps(x->store, key.db, key_slice(&key)))
-        snprintf(text + strlen(text), TEXT_MAX - strlen(text), " and that node was unprotected");
+        snprintf(text + strlen(text), TEXT_MAX - strlen(text), " and that node had no valid replica");
     reply_text(x, text);
 }
 
@@ -338,7 +338,7 @@ const char *why_advice(struct server *server, instant now)
          "a "
          "database without delay"),
         "most missed keys were removed by FLUSHALL or FLUSHDB: look which program empties the cache",
-        "most missed keys were lost when a node failed: `standby yes` keeps a second copy"};
+        "most missed keys were lost when a node failed: `standby yes` gives them a replica"};
     enum { ENOUGH = 50 };
     unsigned misses[REMOVAL_CAUSES], all = 0;
 

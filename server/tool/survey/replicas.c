@@ -45,7 +45,7 @@ static void show_survey(const struct survey *s, const redisReply *info)
         printf("replicas  a crash of %s would lose kept keys, because %s (for %ld s)\n",
                LOG_STRING(s->address), protection_sentence(s->gap), s->ms / 1000);
         if (s->unprotected > 1)
-            printf("          %u of %u nodes are unprotected\n", s->unprotected, nodes);
+            printf("          %u of %u nodes have no valid replica\n", s->unprotected, nodes);
     } else if (s->answering < nodes) {
         printf("replicas  not known, because only %u of %u nodes answer\n", s->answering, nodes);
     } else {
@@ -78,8 +78,8 @@ void replicas_show(struct node *node, const redisReply *info, const redisReply *
     if (s.answering > 0)
         show_survey(&s, info);
     else if (nodes == NULL && own[0] != '\0')
-        printf("replicas  this node is %sprotected. The others could not all be asked\n",
-               strcmp(own, "yes") == 0 ? "" : "not ");
+        printf("replicas  this node has %s valid replica. The others could not all be asked\n",
+               strcmp(own, "yes") == 0 ? "a" : "no");
     if (own[0] != '\0' && copies_only_kept(node))
         return;
     if (figure(info, "cluster_members_suspect") > 0)

@@ -15,7 +15,7 @@ def play(s):
     s.nodes.kill(4)
     s.until_agreed()
     standbys.until_protected(s)
-    assert s.ask(1, "CORRAL", "WHY", never_stored).endswith("and that node was unprotected")
+    assert s.ask(1, "CORRAL", "WHY", never_stored).endswith("and that node had no valid replica")
     for client in alone, in_pipeline, in_parts:
         assert client("WAIT", 1, 100) == client("WAIT", 1, 0) == 0
         assert client.pipeline([["SET", own, "value"], ["WAIT", 1, 0]]) == ["OK", 1]

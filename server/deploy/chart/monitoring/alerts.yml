@@ -110,7 +110,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Only {{ $value }} % of the keys of {{ $labels.instance }} have a second copy"
+          summary: "Only {{ $value }}% of the keys of {{ $labels.instance }} have a replica"
           runbook: "docs/TROUBLESHOOTING.md#corralsecondcopiesmissing"
           description: "If this node crashes, the other keys are lost."
       - alert: CorralCertificateExpiresSoon
