@@ -129,13 +129,12 @@ void advice_write_notes(FILE *f, const struct sim_report *r)
     char text[ADVICE_TEXT_MAX];
 
     if (r->run.warm_up > 0)
-        fprintf(f, "The first %.3g%% of the trace warm the cache up, and are not counted.\n",
+        fprintf(f, "The first %.3g%% of the trace warms up the cache, and is not counted.\n",
                 100 * r->run.warm_up);
     if (facts->nodes > 1)
         fprintf(f, "Each of the %.0f nodes has this maxmemory.\n", facts->nodes);
     if (r->as_recorded != NULL && r->as_recorded->done)
-        fprintf(f,
-                "The node itself counted %.1f%% misses. The simulation of its maxmemory and policy has %s.\n",
+        fprintf(f, "The node itself counted %.1f%% misses. Simulating its maxmemory and policy gives %s.\n",
                 counted_misses(facts), misses_text(r->as_recorded, text));
     else if (facts->hits + facts->misses > 0)
         fprintf(f,
@@ -199,7 +198,7 @@ void advice_write_warnings(FILE *f, const struct sim_report *r)
 const char *advice_settings_heading(const struct sim_report *r)
 {
     return report_verdict(r) == AT_LEAST
-               ? "Lines for corral.conf, for the marked row. Take this memory as a minimum:"
+               ? "Lines for corral.conf, for the marked row. You may need more memory than this:"
                : "Lines for corral.conf, for the marked row:";
 }
 

@@ -273,11 +273,11 @@ void report_answer(FILE *f, const struct sim_report *r)
     fprintf(f, " take %s: %.1f %% %s", choice->type->name, 100 * now, what_is_counted(m));
     lru = lru_beside(r, choice);
     if (lru == choice)
-        fprintf(f, r->policies > 1 ? ", and no other of these does better" : "");
+        fprintf(f, r->policies > 1 ? ", and no other simulated policy does better" : "");
     else if (lru != NULL && now < cell_share(lru, m) * .995)
         fprintf(f, ", %.0f %% less than with lru", 100 * (1 - now / cell_share(lru, m)));
     else if (lru != NULL)
-        fprintf(f, ", as with lru");
+        fprintf(f, ", the same as with lru");
     fprintf(f, ".");
     if (doubled(r) != NULL)
         write_doubled(f, r, now);

@@ -180,7 +180,7 @@ void options_print_help(FILE *out)
           "1000), or in kb, mb, gb or tb (powers of 1024). The defaults are in brackets.\n"
           "\n"
           "With --check-config, corrald says whether a node could start with these options, and exits\n"
-          "with 0 or 1. A node that runs already is not disturbed.\n"
+          "with 0 or 1. This does not disturb a running node.\n"
           "\n"
           "Common options:\n",
           out);

@@ -28,7 +28,7 @@ const char up_usage[] =
     "Runs a cluster with this number of nodes on this machine, until Ctrl-C.\n"
     "\n"
     "The first node has the default ports, unless you set --port, --memcache-port, --cluster-port\n"
-    "or --cluster-client-port. Each further node has the next higher ports. This is also true for\n"
+    "or --cluster-client-port. Each further node uses the next higher ports. The same applies to\n"
     "--http-port, --tls-port, --memcache-tls-port, --sentinel-port and --sentinel-replica-port.\n"
     "They add their port to the names in --dbfilename, --save-file, --unixsocket and\n"
     "--memcache-unixsocket. So SAVE writes backup.corral, backup-6380.corral and so on, into the\n"

@@ -569,7 +569,7 @@ END
     # belady knows the future, so it is never recommended.
     not eval "sim loop --sizes 12 --policies belady | grep '^With'"
     # The text must not claim that this is the best of all policies, because only two were simulated.
-    sim keys --sizes 10 --policies lru,fifo | grep -q '^With .* take lru: [0-9.]* % of reads miss, and no other of these does better\.'
+    sim keys --sizes 10 --policies lru,fifo | grep -q '^With .* take lru: [0-9.]* % of reads miss, and no other simulated policy does better\.'
 }
 
 @test "the report says how large maxmemory must be" {

@@ -158,7 +158,7 @@ recording()
     recording misses=500 | sim - --policies lru | tee table
     grep -E '^ +\(now\) 20mb +100.0% ' table
     grep -E '^> +40mb +0.0% ' table
-    grep '^The node itself counted 100.0% misses. The simulation of its maxmemory and policy has 100.0%' table
+    grep '^The node itself counted 100.0% misses. Simulating its maxmemory and policy gives 100.0%' table
     grep '^maxmemory ' table
     recording misses=250 hits=250 | sim - --policies lru | tee table
     grep '^The simulation does not match the recorded server' table

@@ -22,7 +22,7 @@ const char import_usage[] =
     "\n"
     "Copies all keys of that server, or of one database, to the node, with their TTLs,\n"
     "and the libraries of FUNCTION LOAD. For a Redis Cluster, name any of its nodes.\n"
-    "Keys that the node has already stay as they are. Clients can use both servers meanwhile.\n"
+    "Existing keys are not overwritten. Clients can use both servers meanwhile.\n"
     "Write rediss:// for TLS, and unix:///path for a Unix socket. The exit code is 1 if the node\n"
     "has refused some keys or libraries, or has evicted keys meanwhile.\n"
     "\n"

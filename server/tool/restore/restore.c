@@ -21,11 +21,11 @@ const char restore_usage[] =
     "out. If the nodes of a cluster have written their own files with BGSAVE or SAVE, name all of them.\n\n"
     "For a directory in which a node has set lost keys aside, it reads all these files. If\n"
     "several have the same key, the node's own copy wins over a replica, and then the latest file.\n\n"
-    "  --replace     also overwrites keys and libraries that the node has already\n"
+    "  --replace     also overwrites keys and libraries that already exist\n"
     "  --check       only reads the files, and needs no node\n"
     "  --kind=K      reads only the files of this kind from a directory: own, unconfirmed or replica\n"
-    "  --batch=SIZE  holds about so many bytes of keys in memory: 16mb, or 1/64 of a file above 1 GB.\n"
-    "                More is faster if many keys changed while the file was written\n\n"
+    "  --batch=SIZE  holds about this many bytes of keys in memory: 16mb, or 1/64 of a file above 1 GB.\n"
+    "                A larger batch is faster if many keys changed while the file was written\n\n"
     "The command exits with 1 if a file is damaged, or if a key was not stored.\n";
 
 struct restoring {
