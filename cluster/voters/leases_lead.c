@@ -10,11 +10,11 @@
  * (3) If no other node is ready, nothing changes while the remaining voters are a majority. Otherwise, one of
  * them votes alone.
  * (4) A single voter is joined by two others when three nodes have been ready for GROW_US. The first seeds
- * need not wait, because no better nodes can follow. (5) A new leader first finishes a change that a former
- * one has begun. Later, its voters may be gone. (6) If a disk keeps a stopping voter from handing over, and
- * the others need its vote, it does not leave. Only nodes that answer, and that can write a state file,
- * become voters. Nothing changes while a node lives that does not know records, because its version is too
- * old. */
+ * need not wait, because no better nodes can follow.
+ * (5) A new leader first finishes a change that a former one has begun. Later, its voters may be gone.
+ * (6) If a disk keeps a stopping voter from handing over, and the others need its vote, it does not leave.
+ * Only nodes that answer, and that can write a state file, become voters. Nothing changes while
+ * a node lives that does not know records, because its version is too old. */
 #include "cluster/voters/leases_inside.h"
 
 enum {

@@ -67,7 +67,8 @@ static void account_gone(struct blob *blob)
     tally_add(TALLY_ROUNDING, 0 - (uint64_t)rounding(blob));
 }
 
-/* One addition, because the rounding may be far more than the blob, and another thread may be measuring. */
+/* Adds the difference in one step, because another thread may be measuring, and the rounding may be far
+ * larger than the blob. */
 static void account_change(struct blob *blob, size_t old_capacity, size_t old_rounding)
 {
     tally_add(TALLY_ALIVE, (uint64_t)blob->capacity - old_capacity);

@@ -8,7 +8,7 @@
 enum { WEIGHED_PER_REMOVAL = 8 * SEARCH_STEPS };
 
 _Thread_local struct visits visits;
-static _Atomic int64_t debt; /* what is missing from VISITS_SAVED_MOST */
+static _Atomic int64_t debt; /* how far the account is below VISITS_SAVED_MOST */
 
 bool visits_charge(uint64_t words)
 {

@@ -33,7 +33,7 @@ static inline void visits_restore(const uint64_t *walked)
 
 /* The visits of this thread since the last call were background work. */
 void visits_forgive(void);
-/* They were made for requests with so many words. Returns false if they overdraw the account. */
+/* Charges these visits to requests with this many words. Returns false if they overdraw the account. */
 bool visits_charge(uint64_t words);
 
 #endif

@@ -15,7 +15,7 @@ const struct catalogue *needs_catalogue(void);
 
 /* The rights that are enough for a request with one key, whatever its other arguments are. */
 struct usual_needs {
-    int row;      /* of the command in the catalogue; -1: only needs_find() knows what it needs */
+    int row;      /* the command's row in the catalogue, or -1 if needs_find() must be asked */
     unsigned use; /* of the key: enum key_use */
 };
 struct usual_needs needs_usually(const struct command *command, const struct request *rq);
