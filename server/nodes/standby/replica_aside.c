@@ -82,9 +82,10 @@ static struct aside_job *begin(struct replica *e)
     return aside_begin(control_losses(e->server), &keys);
 }
 
+/* Until its full sync has ended, a replica may have half a collection, with a placeholder in it. */
 bool replica_set_aside(struct replica *e)
 {
-    if (e->aside.is_followed)
+    if (e->aside.is_followed && !replay_report(e->replay).walks)
         e->aside.job = begin(e);
     e->aside.is_followed = false;
     return aside_may_drop(&e->aside.job, false);
