@@ -326,12 +326,13 @@ bool writing_take(struct writing *w)
 }
 
 /* Returns the largest size of a collection with its key. In a cluster, it must be able to move, and one
- * node may then have both the collection and its replica. */
+ * node may then have both the collection and its replica. A replay, which has no `server`, must accept what
+ * a node with more memory has allowed. */
 static size_t largest(const struct exec *x)
 {
     size_t most = store_collection_max(x->store), movable = option_live(x->options, maxmemory) / 5 * 2;
 
-    if (!x->options->cluster_enabled || movable == 0 || movable >= most)
+    if (!x->options->cluster_enabled || x->server == NULL || movable == 0 || movable >= most)
         return most;
     return movable > x->options->max_item_size ? movable : x->options->max_item_size;
 }

@@ -378,6 +378,21 @@ static void test_jobs_that_wait_for_a_later_piece_count_for_the_backlog(void **s
     assert_int_equal(journal_backlog(server->journal), 0);
 }
 
+/* A node may have got it while maxmemory was higher, and a standby may have less memory than the holder. */
+static void test_pieces_may_exceed_the_size_up_to_which_clients_lengthen_a_collection(void **state)
+{
+    enum { JOBS = (STORE_COLLECTION_BEYOND + (2 << 20)) / JOB_BYTES };
+    const struct options small = {.cluster_enabled = true, .maxmemory = 1 << 20};
+
+    (void)state;
+    push_jobs(JOBS);
+    begin_reading(true);
+    replay_exec(copy, 0)->options = &small;
+    while (!pass_frames(UINT32_MAX))
+        ;
+    assert_true(is_copied("k:queue"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_all, close_all)
 
 int main(void)
@@ -391,6 +406,7 @@ int main(void)
         TEST(test_a_stream_whose_ids_begin_again),
         TEST(test_a_busy_queue_is_not_copied_and_its_copy_has_no_free_bytes),
         TEST(test_jobs_that_wait_for_a_later_piece_count_for_the_backlog),
+        TEST(test_pieces_may_exceed_the_size_up_to_which_clients_lengthen_a_collection),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
