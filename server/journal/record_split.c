@@ -23,7 +23,9 @@ static void split_key(struct record_in *in, struct record *record)
     if (record->kind == RECORD_PUT || record->kind == RECORD_HEAD)
         skip_head(in);
     if (record->kind == RECORD_PUT || record->kind == RECORD_STEPS) {
-        skip_numbers(in, 2);
+        uint64_t kind = record_number(in), count = record_number(in);
+
+        record->may_be_piece = record->kind == RECORD_STEPS && kind != 0 && count == 0;
         (void)record_text(in);
     }
 }

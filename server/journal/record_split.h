@@ -11,6 +11,7 @@ struct record {
     struct slice bytes; /* the whole record */
     bool has_key;       /* it concerns a single key */
     struct slice name;  /* of that key */
+    bool may_be_piece;  /* steps of a collection without its count, as in core/collection_pieces.h */
 };
 
 /* Removes the first record from `frame`. REPLAY_OK only means that its end was found. */

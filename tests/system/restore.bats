@@ -171,6 +171,23 @@ push()
     [ "$(large_keys peak "$CORRAL_BIN/corral" restore --check --batch=4mb "$JOURNAL")" -lt 30 ]
 }
 
+@test "collections that were written in pieces need no passes of their own" {
+    local n
+
+    [ -r /proc/self/io ] || skip "the kernel does not count what a process reads"
+    start_source --pack no
+    push queue:0 1200
+    for n in $(seq 11); do
+        is 1 cli COPY queue:0 "queue:$n"
+    done
+    seq -f 'SET session:%g x' 200 | cli --pipe
+    is OK cli SAVE
+    [ "$(large_keys reads "$CORRAL_BIN/corral" restore --check --batch=1mb "$BACKUP")" -lt $((8 * $(stat -c %s "$BACKUP"))) ]
+    start_target
+    corral restore --batch=1mb "$BACKUP"
+    large_keys compare "$SOURCE" "$PORT"
+}
+
 @test "a large key of 24 MB is not in the program's memory twice" {
     local request
 

@@ -22,6 +22,14 @@ struct filter {
     uint64_t len;
 };
 
+/* The collection whose pieces (journal/core/collection_pieces.h) are being read. Its records count as one, so
+ * they must all get into the same batch. */
+struct pieces_run {
+    bool is_open;
+    uint64_t hash;
+    uint64_t other_bytes; /* of the records in between */
+};
+
 /* A section that is being read. */
 struct section {
     struct batch_file *file;
@@ -29,7 +37,9 @@ struct section {
     uint64_t begin, end; /* positions in the file. `end` is 0 during the first pass */
     uint64_t batch_bytes, seed;
     uint64_t bytes, key_records;
-    bool walks; /* a walk has begun and not ended */
+    bool walks;        /* a walk has begun and not ended */
+    struct slice rest; /* of the frame, behind the current record */
+    struct pieces_run run;
     struct out libraries;
     struct filter seen, changed;
     bool all_changed; /* there are too many bulk records to keep them in memory */
@@ -52,9 +62,12 @@ static enum replay_status take_frame(struct section *s, struct slice frame, take
     enum replay_status status = REPLAY_OK;
     struct record record;
 
-    while (status == REPLAY_OK && frame.len > 0) {
-        if ((status = record_split(&frame, &record)) == REPLAY_OK)
-            status = take(s, &record);
+    for (s->rest = frame; status == REPLAY_OK && s->rest.len > 0;) {
+        if ((status = record_split(&s->rest, &record)) != REPLAY_OK)
+            break;
+        if (record.kind == RECORD_BEGIN || record.kind == RECORD_END)
+            s->walks = record.kind == RECORD_BEGIN;
+        status = take(s, &record);
     }
     return status;
 }
@@ -107,8 +120,10 @@ static const char *take_frames(struct section *s, struct frame_reader *reader, t
 static const char *pass(struct section *s, take_record *take)
 {
     struct frame_reader reader;
-    const char *why = take_frames(s, &reader, take);
+    const char *why;
 
+    s->run.is_open = false;
+    why = take_frames(s, &reader, take);
     frame_reader_free(&reader);
     return why;
 }
@@ -122,8 +137,6 @@ static enum replay_status count(struct section *s, const struct record *record)
 {
     s->bytes += record->bytes.len;
     s->key_records += record->has_key;
-    if (record->kind == RECORD_BEGIN || record->kind == RECORD_END)
-        s->walks = record->kind == RECORD_BEGIN;
     if (record->kind == RECORD_LIBRARIES) {
         struct record_in in = {.rest = record->bytes};
         struct slice all;
@@ -141,6 +154,37 @@ static enum replay_status count(struct section *s, const struct record *record)
 static uint64_t hash_of(const struct section *s, const struct record *record)
 {
     return XXH3_64bits_withSeed(record->name.data, record->name.len, s->seed);
+}
+
+/* Returns about how much memory the record can need in a store. Steps lack the index of their members. */
+static uint64_t bytes_of(const struct record *record)
+{
+    return record->bytes.len * (record->kind == RECORD_STEPS ? 2 : 1) + ITEM_BYTES;
+}
+
+static bool begins_pieces(const struct section *s, const struct record *record)
+{
+    struct slice rest = s->rest;
+    struct record next;
+
+    return s->walks && record->kind == RECORD_PUT && rest.len > 0 && rest.data[0] == RECORD_STEPS &&
+           record_split(&rest, &next) == REPLAY_OK && next.may_be_piece &&
+           slice_equals(next.name, record->name);
+}
+
+/* Returns true if this record of a key continues the open run. Other keys end the run before they fill the
+ * batch. If more pieces follow then, the collection counts as changed. */
+static bool follow_pieces(struct section *s, const struct record *record, uint64_t hash)
+{
+    struct pieces_run *run = &s->run;
+
+    if (run->is_open && run->hash == hash)
+        return true;
+    if (begins_pieces(s, record))
+        *run = (struct pieces_run){.is_open = true, .hash = hash};
+    else if (run->is_open)
+        run->is_open = (run->other_bytes += bytes_of(record)) < s->batch_bytes / 4;
+    return false;
 }
 
 static struct filter filter_new(uint64_t keys, uint64_t bytes_most)
@@ -172,7 +216,8 @@ static enum replay_status mark_changed(struct section *s, const struct record *r
     if (record->has_key) {
         uint64_t hash = hash_of(s, record);
 
-        if (filter_has(&s->seen, hash, true) || record->kind != RECORD_PUT)
+        if (!follow_pieces(s, record, hash) &&
+            (filter_has(&s->seen, hash, true) || record->kind != RECORD_PUT))
             (void)filter_has(&s->changed, hash, true);
     } else if (is_bulk(record) && !s->all_changed) {
         out_append(&s->bulk, record->bytes.data, record->bytes.len);
@@ -202,12 +247,6 @@ static const char *find_changed(struct section *s)
 
 /* ---- a batch ---- */
 
-/* Returns about how much memory the record can need in a store. Steps lack the index of their members. */
-static uint64_t bytes_of(const struct record *record)
-{
-    return record->bytes.len * (record->kind == RECORD_STEPS ? 2 : 1) + ITEM_BYTES;
-}
-
 /* The store has no limit of its own, because it must take a key of any size. */
 static enum replay_status apply(struct section *s, const struct record *record)
 {
@@ -222,6 +261,8 @@ static enum replay_status apply(struct section *s, const struct record *record)
         replay_spend_frames(s->batch);
         if ((status = replay_frame(s->batch, (struct slice){s->time.data, s->time.len})) != REPLAY_OK)
             return status;
+        if (s->walks) /* so the pieces of a collection that was flushed meanwhile are no mismatch */
+            (void)replay_frame(s->batch, (struct slice){&(uint8_t){RECORD_BEGIN}, 1});
     }
     mismatches = replay_report(s->batch).mismatches;
     status = replay_frame(s->batch, record->bytes);
@@ -253,10 +294,16 @@ static enum replay_status end_unchanged(struct section *s)
     return status;
 }
 
+static enum replay_status end_if_filled(struct section *s)
+{
+    return s->filled >= s->batch_bytes / 2 ? end_unchanged(s) : REPLAY_OK;
+}
+
 /* Also measures the ranges of changed keys. */
 static enum replay_status take_unchanged(struct section *s, const struct record *record)
 {
     enum replay_status status;
+    bool begins_run;
     uint64_t hash;
 
     if (record->kind == RECORD_TIME) {
@@ -266,14 +313,16 @@ static enum replay_status take_unchanged(struct section *s, const struct record 
     s->bulk_passed += is_bulk(record) ? record->bytes.len : 0;
     if (!record->has_key)
         return s->batch != NULL ? apply(s, record) : REPLAY_OK;
-    if (is_changed(s, hash = hash_of(s, record))) {
+    hash = hash_of(s, record);
+    begins_run = !follow_pieces(s, record, hash) && s->run.is_open && s->run.hash == hash;
+    if (is_changed(s, hash)) {
         s->range_bytes[hash % RANGES] += bytes_of(record);
         return REPLAY_OK;
     }
-    if ((status = apply(s, record)) != REPLAY_OK)
+    if ((begins_run && (status = end_if_filled(s)) != REPLAY_OK) || (status = apply(s, record)) != REPLAY_OK)
         return status;
     s->filled += bytes_of(record);
-    return s->filled >= s->batch_bytes / 2 ? end_unchanged(s) : REPLAY_OK;
+    return s->run.is_open ? REPLAY_OK : end_if_filled(s);
 }
 
 static const char *each_unchanged(struct section *s)

@@ -4,8 +4,8 @@
  * Therefore the file is read several times. A *batch* is a small store that gets all records of some keys.
  *
  * 1. The first pass checks the frames and counts the records.
- * 2. The second one finds the *changed* keys, which have more than one record. It uses Bloom filters, so a
- *    few other keys count as changed, too.
+ * 2. The second one finds the *changed* keys, which have more than one record. The pieces of a large
+ *    collection count as one record. It uses Bloom filters, so a few other keys count as changed, too.
  * 3. One pass brings all other keys, batch after batch. Before a batch is handed out, it gets the later *bulk
  *    records* of the file: flushes, SWAPDB and dropped groups.
  * 4. The changed keys are divided by their hashes, and each of their batches takes another pass.

@@ -5,7 +5,8 @@
     compare PORT PORT                  fails unless clients see the same keys at both nodes
     disturb PORT HOW CORRAL FILE       restores a list `queue` of 1000 jobs, and disturbs this half way
     repeat PORT REQUEST                sends the request with 24 MB of random values in all
-    peak COMMAND...                    prints how many MB the command needs"""
+    peak COMMAND...                    prints how many MB the command needs
+    reads COMMAND...                   prints how many bytes the command reads"""
 import binascii
 import os
 import select
@@ -162,4 +163,16 @@ def peak(*command):
     print(usage.ru_maxrss >> 10)
 
 
-{"make": make, "compare": compare, "disturb": disturb, "repeat": repeat, "peak": peak}[sys.argv[1]](*sys.argv[2:])
+def bytes_read():
+    """The kernel includes the children that have ended."""
+    with open("/proc/self/io") as file:
+        return int(file.readline().split()[1])
+
+
+def reads(*command):
+    before = bytes_read()
+    subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
+    print(bytes_read() - before)
+
+
+{"make": make, "compare": compare, "disturb": disturb, "repeat": repeat, "peak": peak, "reads": reads}[sys.argv[1]](*sys.argv[2:])
