@@ -323,7 +323,7 @@ static uint64_t larger(uint64_t a, uint64_t b)
 }
 
 /* Another thread may move or store a huge value meanwhile. If its bytes counted twice, even for a moment,
- * many items would be evicted in vain. So what is subtracted is read before and afterwards. */
+ * many items would be evicted in vain. So the deductions are read before and afterwards. */
 void memory_measure(struct server *server)
 {
     uint64_t becoming = atomic_load_explicit(&server->becoming_values, memory_order_relaxed);

@@ -13,7 +13,7 @@ enum {
     CONSUMERS_MOST = 1000, /* and groups. A replay searches them for each step */
 };
 
-/* It is an integer, so that a set of integers stays one. A real member of this name comes last. */
+/* An integer, so that a set of integers keeps its encoding. A real member with this name is sent last. */
 static const struct slice placeholder = {(const uint8_t *)"0", 1};
 
 static bool is_full(const struct out *steps, size_t bytes)

@@ -282,7 +282,8 @@ static bool is_too_far_behind(const struct journal_reader *r)
            (r->memory_bytes > most + r->walk_bytes || (!has_backlog(r) && r->group_bytes > most));
 }
 
-/* Moves what is owed for up to so many bytes of pieces to a frame, whose confirmation then releases it. */
+/* Moves up to so many bytes from `partial.owed` to a frame, or all if the collection is complete. They leave
+ * the backlog when the reader confirms this frame. */
 static void pay(struct journal_reader *r, struct frame *f, uint64_t bytes)
 {
     uint64_t paid = r->partial.is_open && bytes < r->partial.owed ? bytes : r->partial.owed;

@@ -71,7 +71,7 @@ void journal_bind(struct journal_reader *reader, bool is_bound);
  * is committed until it is unbound. */
 const char *journal_failure(struct journal_reader *reader);
 
-/* A longer frame has only one group, or one item of a walk. */
+/* A longer frame has only one group, or one item or piece of a walk. */
 enum { JOURNAL_FRAME_BYTES = 1 << 20 };
 /* The bytes of a frame are its parts, one after the other. They do not depend on other frames, and have no
  * length or checksum of their own. There may be more than IOV_MAX parts. */

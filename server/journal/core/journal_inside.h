@@ -80,7 +80,7 @@ struct journal_reader {
     uint64_t confirmed;
     /* Bytes that are not confirmed: the memory of all frames, those of groups, and those of the walk. */
     uint64_t memory_bytes, group_bytes, walk_bytes;
-    /* One group that is longer than half of backlog_max does not count for it: its frame, and its bytes. */
+    /* The frame and the length of the one long group that may exceed backlog_max. */
     const struct frame *excused;
     uint64_t excused_bytes;
     enum walk_state walk;
@@ -141,7 +141,7 @@ void journal_append(struct journal *j, struct keep_notes *notes);
 void journal_append_at_once(struct journal *j);
 /* Appends records for one reader, and empties them. They count as a part of its walk, even after its end. */
 void journal_append_for(struct journal_reader *reader, struct records *records, bool ends_walk);
-/* The same for a piece of the collection `key`, whose name stays valid until the last one. */
+/* The same for a piece of a collection. The name in `key` must stay valid until the last piece. */
 void journal_append_piece(struct journal_reader *reader, struct records *records, const struct key *key,
                           bool is_last);
 /* Calls `wake` of the readers that wait for frames. */

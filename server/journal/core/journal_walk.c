@@ -90,7 +90,7 @@ struct walker {
     struct journal_reader *reader;
     struct records records;
     instant now;
-    struct key key; /* the large collection whose turn it is */
+    struct key key; /* the large collection that is being recorded */
     bool pauses;    /* until the reader has confirmed its frames */
 };
 

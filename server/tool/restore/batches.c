@@ -22,8 +22,8 @@ struct filter {
     uint64_t len;
 };
 
-/* The collection whose pieces (journal/core/collection_pieces.h) are being read. Its records count as one, so
- * they must all get into the same batch. */
+/* The pieces of one collection (journal/core/collection_pieces.h), and the changes in between. These records
+ * count as one, so they must all get into the same batch. */
 struct pieces_run {
     bool is_open;
     uint64_t hash;

@@ -30,7 +30,7 @@ static struct session session;
 static struct out replies;
 static struct journal_reader *reader;
 static struct replay *copy;
-static uint64_t dice;
+static uint64_t rng;
 
 static int open_all(void **state)
 {
@@ -79,8 +79,8 @@ static int close_all(void **state)
 
 static unsigned roll(unsigned n)
 {
-    dice = dice * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-    return (unsigned)(dice >> 33) % n;
+    rng = rng * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+    return (unsigned)(rng >> 33) % n;
 }
 
 /* Runs a request. `#` becomes a number below `range`, `@` a text of any length, and `_` an empty word. */
@@ -234,7 +234,7 @@ static void play(const struct kind *kind)
     for (uint64_t seed = 1; seed <= seeds; seed++) {
         unsigned number = 0, range;
 
-        dice = seed;
+        rng = seed;
         range = 80 + roll(200);
         run(1, "FLUSHALL");
         while (++number < range)
