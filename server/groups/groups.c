@@ -16,7 +16,10 @@
 #include "server/groups/begun.h"
 #include "server/groups/noted.h"
 
-enum { FORGOTTEN_AT_ONCE = 256 }; /* readers may have to wait meanwhile */
+enum {
+    FORGOTTEN_AT_ONCE = 256, /* readers may have to wait meanwhile */
+    SKIPPED_MOST = 1024,     /* see is_kept_long() */
+};
 
 struct groups {
     _Atomic uint64_t version; /* odd while the table changes */
@@ -27,7 +30,7 @@ struct groups {
     pthread_mutex_t lock;
     _Atomic uint64_t last_number; /* written under the lock */
     _Atomic bool wants_room;      /* written under the lock */
-    uint32_t most;                /* notes of databases that are not hidden */
+    _Atomic uint32_t most;        /* see groups_most(). Written under the lock */
     struct begun begun;
 };
 
@@ -69,6 +72,11 @@ void groups_set_memory(struct groups *g, uint64_t bytes)
     LOCKED(&g->lock);
 
     g->most = most < GROUPS_MOST ? GROUPS_MOST : most < GROUPS_NOTED_MAX ? (uint32_t)most : GROUPS_NOTED_MAX;
+}
+
+uint32_t groups_most(const struct groups *g)
+{
+    return LOAD(g->most);
 }
 
 uint64_t groups_bytes(const struct groups *g)
@@ -197,7 +205,7 @@ static void begin_change(struct groups *g)
 
 static uint32_t most_of(const struct groups *g, bool is_hidden)
 {
-    return is_hidden ? GROUPS_HIDDEN_FACTOR * g->most : g->most;
+    return (is_hidden ? GROUPS_HIDDEN_FACTOR : 1) * groups_most(g);
 }
 
 static bool is_nearly_full(uint32_t len, uint32_t most)
@@ -268,7 +276,7 @@ static bool make_room(struct groups *g, const struct group_drop *drop)
     }
     if (more > 0 && t->lists[drop->is_hidden].len + more > most_of(g, drop->is_hidden))
         return false;
-    if (drop->begun_by != 0 && g->begun.names + drop->len > g->most)
+    if (drop->begun_by != 0 && g->begun.names + drop->len > groups_most(g))
         return false;
     return LOAD(t->lengths_len) + lengths.len <= GROUPS_LENGTHS_NOTED && noted_reserve(t, more);
 }
@@ -359,37 +367,67 @@ static bool must_keep(const struct groups *g, instant keep, instant keep_if_room
     return is_before(now, keep) || (!groups_want_room(g) && is_before(now, keep_if_room));
 }
 
-static struct noted *forgettable(const struct groups *g, bool is_hidden, struct groups_swept swept,
-                                 instant now)
+/* Drops usually end in the order in which they began. But those of the option max-age may be kept for hours,
+ * and later drops must not wait for them. */
+static bool is_kept_long(instant keep, instant keep_if_room, instant now)
 {
-    struct noted *n = noted_oldest(&g->table, is_hidden);
+    return is_before(now, keep) && is_before(keep_if_room, keep);
+}
 
-    if (n == NULL || LOAD(n->number) > swept.number || (LOAD(n->settled) & NOTED_OPEN) ||
-        (swept.spared_until.ms != 0 && LOAD(n->stale_until_ms) >= swept.spared_until.ms) ||
-        must_keep(g, (instant){n->keep_s * INT64_C(1000)}, (instant){n->keep_if_room_s * INT64_C(1000)}, now))
-        return NULL;
-    return n;
+/* No older item can arrive any more, so a drop that has failed need not stay open. Returns the number of
+ * their groups. */
+static unsigned settle_overdue(struct groups *g, instant now)
+{
+    unsigned done = 0, skipped = 0;
+
+    for (struct begun_drop *d = g->begun.oldest, *next; d != NULL && done < FORGOTTEN_AT_ONCE; d = next) {
+        next = d->next;
+        if (!must_keep(g, d->keep, d->keep_if_room, now)) {
+            done += d->len;
+            settle(g, d);
+        } else if (!is_kept_long(d->keep, d->keep_if_room, now) || ++skipped > SKIPPED_MOST) {
+            break;
+        }
+    }
+    return done;
+}
+
+/* The search for notes that can be removed. */
+struct forgetting {
+    struct groups_swept swept;
+    instant now;
+    unsigned skipped;
+};
+
+/* Returns the first note from `n` on that can be removed, or NULL. */
+static struct noted *forgettable(const struct groups *g, struct noted *n, struct forgetting *f)
+{
+    for (; n != NULL && LOAD(n->number) <= f->swept.number; n = noted_newer(&g->table, n)) {
+        instant keep = {n->keep_s * INT64_C(1000)}, keep_if_room = {n->keep_if_room_s * INT64_C(1000)};
+        bool has_stale = f->swept.spared_until.ms != 0 && LOAD(n->stale_until_ms) >= f->swept.spared_until.ms;
+
+        if (!(LOAD(n->settled) & NOTED_OPEN) && !has_stale && !must_keep(g, keep, keep_if_room, f->now))
+            return n;
+        if (!is_kept_long(keep, keep_if_room, f->now) || ++f->skipped > SKIPPED_MOST)
+            break;
+    }
+    return NULL;
 }
 
 bool groups_forget(struct groups *g, struct groups_swept swept, instant now)
 {
-    unsigned done = 0;
+    struct forgetting f = {.swept = swept, .now = now};
     LOCKED(&g->lock);
+    unsigned done = settle_overdue(g, now);
 
-    /* No older item can arrive any more, so a drop that has failed need not stay open. */
-    for (struct begun_drop *drop; done < FORGOTTEN_AT_ONCE && (drop = g->begun.oldest) != NULL &&
-                                  !must_keep(g, drop->keep, drop->keep_if_room, now);) {
-        done += drop->len;
-        settle(g, drop);
-    }
     for (unsigned is_hidden = 0; is_hidden <= 1; is_hidden++) {
-        struct noted *n = forgettable(g, is_hidden, swept, now);
+        struct noted *n = forgettable(g, noted_oldest(&g->table, is_hidden), &f);
 
         if (n == NULL)
             continue;
         begin_change(g);
-        for (; n != NULL && done < FORGOTTEN_AT_ONCE; n = forgettable(g, is_hidden, swept, now), done++)
-            noted_remove(&g->table, n);
+        for (; n != NULL && done < FORGOTTEN_AT_ONCE; done++)
+            n = forgettable(g, noted_remove(&g->table, n), &f);
         end_change(g);
     }
     return done >= FORGOTTEN_AT_ONCE;

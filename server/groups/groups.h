@@ -63,6 +63,8 @@ struct groups *groups_new(uint64_t seed);
 void groups_free(struct groups **groups);
 /* Sets the size of the store, which limits the number of notes. */
 void groups_set_memory(struct groups *groups, uint64_t bytes);
+/* Returns that limit. Hidden databases have more room beside it. */
+uint32_t groups_most(const struct groups *groups);
 /* Returns the memory that the notes use. It is not part of the heap. */
 uint64_t groups_bytes(const struct groups *groups);
 void groups_check(struct groups *groups);

@@ -260,10 +260,16 @@ struct noted *noted_oldest(const struct noted_table *t, bool is_hidden)
     return at != 0 ? &t->notes[at] : NULL;
 }
 
+struct noted *noted_newer(const struct noted_table *t, const struct noted *n)
+{
+    return n->newer != 0 ? &t->notes[n->newer] : NULL;
+}
+
 /* The last note fills the gap, so that the memory behind it can be returned. */
-void noted_remove(struct noted_table *t, struct noted *n)
+struct noted *noted_remove(struct noted_table *t, struct noted *n)
 {
     uint32_t at = (uint32_t)(n - t->notes), last = LOAD(t->len);
+    struct noted *newer = n->newer == last ? n : noted_newer(t, n);
 
     STORE(*link_to(t, at), LOAD(n->next));
     link_neighbours(t, n, n->newer, n->older);
@@ -280,6 +286,7 @@ void noted_remove(struct noted_table *t, struct noted *n)
     STORE(t->len, last - 1);
     resize(t);
     trim(t);
+    return newer;
 }
 
 void noted_check(const struct noted_table *t)

@@ -70,8 +70,11 @@ bool noted_has_length(const struct noted_table *table, uint32_t len);
 struct noted *noted_touch(struct noted_table *table, struct noted_key key, uint8_t last_byte, bool is_hidden);
 /* Returns NULL if the list is empty. */
 struct noted *noted_oldest(const struct noted_table *table, bool is_hidden);
-/* This moves another note. */
-void noted_remove(struct noted_table *table, struct noted *note);
+/* Returns the next note of the same list, or NULL. */
+struct noted *noted_newer(const struct noted_table *table, const struct noted *note);
+/* This moves another note, so all pointers to notes become invalid. Returns the next note of the same list,
+ * or NULL. */
+struct noted *noted_remove(struct noted_table *table, struct noted *note);
 void noted_check(const struct noted_table *table);
 
 /* Returns NULL if the group is not noted. Needs no lock. */

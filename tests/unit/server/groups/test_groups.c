@@ -181,6 +181,25 @@ static void a_node_of_128_mb_takes_10000_groups_a_second(void **state)
     assert_in_range(groups_bytes(groups), 0, 256 << 10);
 }
 
+/* The option max-age keeps its drops open for as long as its limit. */
+static void a_drop_that_is_kept_for_an_hour_does_not_delay_later_ones(void **state)
+{
+    struct slice first = slice_of("a:"), failed = slice_of("b:");
+
+    (void)state;
+    groups_drop(groups, &(struct group_drop){.names = &first, .len = 1, .begun_by = ANNA, .keep = {3600000}});
+    groups_drop(groups, &(struct group_drop){.names = &failed, .len = 1, .begun_by = BERT, .keep = {6000}});
+    for (unsigned n = 0; n < 3 * GROUPS_MOST; n++) {
+        assert_int_not_equal(drop_numbered(n, false, (instant){0}), 0);
+        if (n % 1000 == 0)
+            forget_up_to(UINT64_MAX, (instant){6000});
+    }
+    assert_true(is_open("a:1"));
+    assert_false(is_open("b:1"));
+    forget_up_to(UINT64_MAX, (instant){3600000});
+    assert_false(groups_have(groups, GROUP_PREFIX));
+}
+
 static void the_table_agrees_with_a_model(void **state)
 {
     enum { NAMES = 3000, STEPS = 40000 };
@@ -285,6 +304,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_drop_that_is_never_settled_is_open_only_for_its_time, begin, end),
         cmocka_unit_test_setup_teardown(open_drops_are_limited, begin, end),
         cmocka_unit_test_setup_teardown(a_node_of_128_mb_takes_10000_groups_a_second, begin, end),
+        cmocka_unit_test_setup_teardown(a_drop_that_is_kept_for_an_hour_does_not_delay_later_ones, begin,
+                                        end),
         cmocka_unit_test_setup_teardown(the_table_agrees_with_a_model, begin, end),
         cmocka_unit_test_setup_teardown(readers_find_a_note_while_the_table_changes, begin, end),
         cmocka_unit_test_setup_teardown(a_second_drop_does_not_extend_the_grace, begin, end),
