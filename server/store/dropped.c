@@ -14,29 +14,34 @@
  *
  * The walk uses the order of a scan, so it misses no item when the table grows or shrinks. Its speed does not
  * depend on the number of items. It visits as many as it has *credit* for, from three sources:
- * - Each dropped item that it finds. The order of a scan is random, so what it finds is a sample. If more
- * than a few percent of the items are dropped, the walk pays for itself, and runs at full speed.
- * - Each dropped group. So the notes never outnumber a small share of the items.
- * - The time, so that even the last item of a small group is freed in the end.
- * Only while writes or drops are refused for lack of room, or nearly so, the walk needs no credit. */
+ * - Each dropped item that it finds. The order of a scan is random, so the walk sees a fair sample. If more
+ *   than a few percent of the items are dropped, it earns more than it spends, and runs at full speed.
+ * - Each dropped group, so that notes are forgotten before their table is full.
+ * - Time, so that even the last item of a small group is freed in the end.
+ * The walk needs no credit if a write, a drop or a backup depends on it. It also runs at full speed when no
+ * more drops follow, but the more items there are, the less often. */
 #include "server/store/dropped.h"
 
 #include "server/groups/groups.h"
+#include "server/store/eviction/keep_full.h"
 #include "server/store/store_inside.h"
 #include "server/store/visits.h"
 
 /* Credit, in visited items. A visit takes 50 to 200 ns. */
 enum {
     PER_MS = 20,
-    PER_GROUP = 64,
+    PER_MS_IF_SHORT = 200, /* see is_short_of_room() */
+    PER_MS_IF_QUIET = 100, /* on average, see begin_quick_walk() */
+    PER_GROUP = 64,        /* at most */
     PER_ITEM = 32,
     PER_KEPT_ITEM_MOST = 1024,
     BYTES_PER_VISIT = 64, /* large items are worth a longer search */
-    /* So much can be saved up. It is wasted if there is nothing more to find. */
+    /* Limits of the saved credit, because it is wasted if there is nothing more to find. */
     SAVED_MOST = 1000 * PER_MS,
     SAVED_FOR_GROUPS_MOST = 4 * GROUPS_MOST * PER_GROUP,
     SAVED_FOR_WRITERS_MOST = 1024,
 };
+enum { QUIET_MS = 2000 }; /* after so long without a drop, no more are expected soon */
 
 static void earn(int64_t *credit, int64_t more, int64_t most)
 {
@@ -44,13 +49,32 @@ static void earn(int64_t *credit, int64_t more, int64_t most)
         *credit = *credit + more < most ? *credit + more : most;
 }
 
+/* The items of all shards, estimated from this one. */
+static int64_t items_in_all(const struct shard *s)
+{
+    return (int64_t)s->index.items * s->store->shards_len;
+}
+
+/* A note waits for at most two walks. So if the drops that fill a quarter of the table earn one walk, the
+ * notes use only half of it. A drop in a hidden database earns nothing, because it repeats a drop that this
+ * node executes, too. */
+static int64_t worth_of_drop(const struct shard *s, const struct group_drop *drop)
+{
+    int64_t worth = 4 * items_in_all(s) / groups_most(s->groups) + 1;
+
+    return drop->is_hidden ? 0 : drop->len * (worth < PER_GROUP ? worth : PER_GROUP);
+}
+
 /* From now on, the shard may contain items of dropped groups. It knows all drops up to `number`. */
 static void begin_hiding(struct shard *s, const struct group_drop *drop, uint64_t number)
 {
     uint16_t bit = drop->kind == GROUP_TAG ? HIDES_TAGGED : HIDES_PREFIXED;
+    int64_t quiet_ms = drop->now.ms + (drop->stale_ms > QUIET_MS ? drop->stale_ms : QUIET_MS);
 
     s->last_drop = number;
-    earn(&s->drop_walk.credit, (int64_t)drop->len * PER_GROUP, SAVED_FOR_GROUPS_MOST);
+    if (quiet_ms > s->drop_walk.next_quick_ms)
+        s->drop_walk.next_quick_ms = quiet_ms;
+    earn(&s->drop_walk.credit, worth_of_drop(s, drop), SAVED_FOR_GROUPS_MOST);
     earn(&s->drop_walk.writers_credit, PER_GROUP, SAVED_FOR_WRITERS_MOST);
     if (!(atomic_load_explicit(&s->hides, memory_order_relaxed) & bit)) /* all readers need this cache line */
         atomic_fetch_or_explicit(&s->hides, bit, memory_order_relaxed);
@@ -232,6 +256,16 @@ static uint64_t swept_number(const struct shard *s)
     return atomic_load_explicit(&s->drop_walk.swept_number, memory_order_acquire);
 }
 
+static void begin_walk(struct shard *s)
+{
+    struct drop_walk *w = &s->drop_walk;
+
+    w->under_way = true;
+    w->position = 0;
+    w->number = s->last_drop;
+    w->spared_until_ms = 0;
+}
+
 /* Returns true if a walk is running, or else begins one if it can achieve something. */
 static bool is_walking(struct shard *s, bool takes_stale)
 {
@@ -239,18 +273,15 @@ static bool is_walking(struct shard *s, bool takes_stale)
     int64_t spared_ms = atomic_load_explicit(&w->swept_spared_until_ms, memory_order_relaxed);
 
     if (!w->under_way && may_have(s) &&
-        (s->last_drop != swept_number(s) || (spared_ms != 0 && (takes_stale || s->now.ms >= spared_ms)))) {
-        w->under_way = true;
-        w->number = s->last_drop;
-        w->spared_until_ms = 0;
-    }
+        (s->last_drop != swept_number(s) || (spared_ms != 0 && (takes_stale || s->now.ms >= spared_ms))))
+        begin_walk(s);
     return w->under_way;
 }
 
 /* A thread that sees the new number also sees which items were spared. */
 static void finish(struct drop_walk *w)
 {
-    w->under_way = false;
+    w->under_way = w->is_quick = false;
     atomic_store_explicit(&w->swept_spared_until_ms, w->spared_until_ms, memory_order_relaxed);
     atomic_store_explicit(&w->swept_number, w->number, memory_order_release);
 }
@@ -276,25 +307,56 @@ static bool walk(struct shard *s, uint32_t items, bool for_writer)
     return dropped > 0;
 }
 
+/* Returns true if items that cannot be evicted will soon reach their limit. Dropped items count for it, so
+ * they could make the node refuse a write, or delete a replica. */
+static bool is_short_of_room(const struct shard *s)
+{
+    return (s->type == NULL ? s->weight : s->keep.weight) > s->capacity / 4 * 3 ||
+           keep_lacks(s->store, store_keep_max(s->store) / 4);
+}
+
 static void earn_by_time(struct shard *s)
 {
     struct drop_walk *w = &s->drop_walk;
+    int64_t per_ms;
 
-    if (s->now.ms > w->credited_ms)
-        earn(&w->credit, (s->now.ms - w->credited_ms) * PER_MS, SAVED_MOST);
+    if (s->now.ms > w->credited_ms) {
+        per_ms = is_short_of_room(s) ? PER_MS_IF_SHORT : PER_MS;
+        earn(&w->credit, (s->now.ms - w->credited_ms) * per_ms, 1000 * per_ms);
+    }
     w->credited_ms = s->now.ms;
+}
+
+/* Starts again, so that one walk is enough for all drops. The pause before the next quick walk grows with the
+ * number of items, so their average cost does not. */
+static void begin_quick_walk(struct shard *s)
+{
+    begin_walk(s);
+    s->drop_walk.is_quick = true;
+    s->drop_walk.next_quick_ms = s->now.ms + items_in_all(s) / PER_MS_IF_QUIET;
+}
+
+/* Even if a walk has ended after the urgent drops, it may have left stale values for this one. */
+static bool is_urgent(const struct shard *s)
+{
+    uint64_t urgent = atomic_load_explicit(&s->store->urgent_drops, memory_order_relaxed);
+
+    return swept_number(s) < urgent || s->drop_walk.number <= urgent;
 }
 
 bool dropped_step(struct shard *s, uint32_t items)
 {
+    struct drop_walk *w = &s->drop_walk;
     bool wants_room = groups_want_room(s->groups);
 
     if (!is_walking(s, wants_room))
         return false;
     earn_by_time(s);
-    if (s->drop_walk.credit <= 0 && !wants_room &&
-        swept_number(s) >= atomic_load_explicit(&s->store->urgent_drops, memory_order_relaxed))
-        return false;
+    if (w->credit <= 0 && !w->is_quick && !wants_room && !is_urgent(s)) {
+        if (s->now.ms < w->next_quick_ms)
+            return false;
+        begin_quick_walk(s);
+    }
     (void)walk(s, items, false);
     return is_walking(s, wants_room);
 }
@@ -321,7 +383,7 @@ bool dropped_search(struct shard *s)
             return true;
     }
     if (s->drop_walk.under_way)
-        dropped_hurry(s->store);
+        (void)store_hurry_drops(s->store);
     return false;
 }
 
@@ -397,9 +459,14 @@ bool store_edit_may_be_void(const struct store_edit *e, const struct store_tags 
     return may_have(e->shard) && groups_open_at(e->shard->groups, &grouped, settled);
 }
 
-void dropped_hurry(struct store *store)
+uint64_t store_hurry_drops(struct store *store)
 {
-    atomic_store_explicit(&store->urgent_drops, groups_number(store->groups), memory_order_relaxed);
+    uint64_t number = groups_number(store->groups);
+    uint64_t before = atomic_load_explicit(&store->urgent_drops, memory_order_relaxed);
+
+    while (before < number && !atomic_compare_exchange_weak(&store->urgent_drops, &before, number))
+        ;
+    return number;
 }
 
 static struct groups_swept swept_everywhere(const struct store *store)
@@ -415,6 +482,11 @@ static struct groups_swept swept_everywhere(const struct store *store)
             all.spared_until.ms = spared_ms;
     }
     return all;
+}
+
+bool store_has_swept(const struct store *store, uint64_t number)
+{
+    return !may_have(&store->shards[0]) || swept_everywhere(store).number >= number;
 }
 
 /* Requests become faster again when no group of a kind is noted any more. */

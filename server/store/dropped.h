@@ -46,9 +46,6 @@ bool dropped_search(struct shard *s);
 /* Removes an item that the policy has chosen, if it was dropped. Otherwise returns false. */
 bool dropped_evict(struct shard *s, const struct found *f);
 
-/* Lets all shards remove the items of the drops so far at full speed, because writes are refused. Needs no
- * lock. */
-void dropped_hurry(struct store *store);
 /* Forgets some drops from which no items are left. Returns true if there may be more. Worker 0 calls this now
  * and then, without holding any lock. */
 bool dropped_tidy(struct store *store);

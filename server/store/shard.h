@@ -102,6 +102,7 @@ struct flush {
 /* The walk through all items that drops those of dropped groups, see dropped.c. */
 struct drop_walk {
     bool under_way;
+    bool is_quick;     /* it needs no credit */
     uint32_t position; /* a position in the order of a scan */
     uint64_t number;   /* number of the last drop when the walk began */
     /* the first time at which one of the items ends that this walk has kept as stale values. 0: none */
@@ -110,6 +111,7 @@ struct drop_walk {
      * for the whole store, so a visit costs one unit for each shard. */
     int64_t credit, writers_credit;
     int64_t credited_ms;
+    int64_t next_quick_ms; /* no quick walk begins before this time */
     /* What the last complete walk has achieved, see struct groups_swept. Other threads read it. */
     _Atomic uint64_t swept_number;
     _Atomic int64_t swept_spared_until_ms;

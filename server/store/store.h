@@ -450,10 +450,15 @@ void store_flush(struct store *store);
 void store_flush_db(struct store *store, unsigned db, instant now);
 
 /* Drops all keys of these groups in one database. From now on, no client sees them. The time does not
- * depend on the number of keys. The next calls of store_tick() free the memory, and until then
+ * depend on the number of keys. store_tick() frees the memory, which may take minutes. Until then,
  * store_db_count() includes these items. Returns false if too many groups were dropped lately
  * (groups/groups.h). Then nothing has changed. */
 bool store_drop_groups(struct store *store, const struct group_drop *drop);
+/* Lets store_tick() free the items of all drops so far at full speed. Returns an argument for
+ * store_has_swept(). Neither function takes a lock. */
+uint64_t store_hurry_drops(struct store *store);
+/* Returns true if no items are left from the drops up to this number, except for stale values. */
+bool store_has_swept(const struct store *store, uint64_t number);
 /* Call this when all nodes have noted the drops that the node `begun_by` had begun. */
 void store_settle_drops(struct store *store, uint64_t begun_by);
 /* Returns the number of the last drop that this node knows. It is an argument for

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "server/base/log.h"
-#include "server/store/dropped.h"
 #include "server/store/store_inside.h"
 
 enum { SWEEPS_LEAST = 16, LOG_EVERY_MS = 60 * 1000 };
@@ -68,7 +67,7 @@ void keep_note_reason(struct store_local *local, bool is_reason, instant now)
     local->keep_was_full = is_reason;
     if (!is_reason)
         return;
-    dropped_hurry(local->store);
+    (void)store_hurry_drops(local->store);
     atomic_store_explicit(&kept->full_ms, now.ms, memory_order_relaxed);
     if ((logged == 0 || now.ms - logged >= LOG_EVERY_MS) &&
         atomic_compare_exchange_strong(&kept->logged_ms, &logged, now.ms))

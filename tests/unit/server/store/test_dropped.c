@@ -108,8 +108,9 @@ static struct key key_of(struct rig *r, unsigned db, unsigned tenant, unsigned k
 
 static bool drop_one(struct rig *r, unsigned db, enum group_kind kind, struct slice name)
 {
-    return store_drop_groups(r->store,
-                             &(struct group_drop){.kind = kind, .db = (uint8_t)db, .names = &name, .len = 1});
+    return store_drop_groups(
+        r->store,
+        &(struct group_drop){.kind = kind, .db = (uint8_t)db, .names = &name, .len = 1, .now = r->now});
 }
 
 static void drop_tenant(struct rig *r, unsigned db, unsigned tenant)
@@ -611,6 +612,109 @@ static void frequent_drops_cost_the_same_in_a_large_store(void **state)
     rig_free(r);
 }
 
+/* The table of notes is large for so few items, so a slow walk is enough. Replicas repeat each drop. */
+static void drops_earn_only_the_visits_that_their_notes_need(void **state)
+{
+    enum { DROPS = 20000 };
+    struct rig *r = rig_with(64 * MIB, "adaptive", 1);
+    uint64_t walked = 0;
+
+    (void)state;
+    store_small(r, 100000);
+    for (unsigned n = 0; n < DROPS; n++) {
+        struct slice name = {(uint8_t *)&n, sizeof n};
+        struct group_drop again = {
+            .kind = GROUP_TAG, .db = 200, .is_hidden = true, .names = &name, .len = 1, .now = r->now};
+
+        assert_true(drop_numbered_tag(r, n) && store_drop_groups(r->store, &again));
+        if (n % 100 == 0)
+            walked += tick(r);
+    }
+    assert_in_range(walked, 4 * DROPS, 9 * DROPS);
+    rig_free(r);
+}
+
+static uint64_t dropped_keys(struct rig *r)
+{
+    struct store_stats stats;
+
+    store_stats(r->store, &stats);
+    return stats.dropped;
+}
+
+/* One drop every three seconds leaves enough quiet time for a quick walk, but does not get one each time. */
+static void a_single_drop_is_swept_soon_but_not_each_one(void **state)
+{
+    enum { ITEMS = 600000, SECONDS = 12 };
+    struct rig *r = rig_new("adaptive", 2);
+    uint64_t walked = 0;
+
+    (void)state;
+    store_small(r, ITEMS);
+    assert_int_equal(fill(r, "few:", 10), 10);
+    assert_true(drop_one(r, 0, GROUP_PREFIX, slice_of("few:")));
+    r->now.ms += 2000;
+    tick(r);
+    assert_int_equal(dropped_keys(r), 10);
+    for (unsigned second = 0; second < SECONDS; second++) {
+        if (second % 3 == 0)
+            assert_true(drop_numbered_tag(r, second));
+        r->now.ms += 1000;
+        walked += tick(r);
+    }
+    assert_in_range(walked, ITEMS, 125000 * SECONDS);
+    rig_free(r);
+}
+
+/* Fills keep-memory with a few items, which are too few for the walk to notice them. */
+static struct rig *rig_with_full_keep_memory(unsigned *kept)
+{
+    static const _Atomic uint8_t databases[STORE_DATABASES_MAX];
+    struct rig *r = rig_new("adaptive", 2);
+
+    assert_true(store_set_keep(r->store, slice_of("kept:*"), databases, 50000));
+    store_small(r, 300000);
+    *kept = fill(r, "kept:old:", UINT32_MAX);
+    assert_in_range(*kept, 3, 5);
+    return r;
+}
+
+/* There is never a quiet time, and no write is refused after the drop. */
+static void the_walk_is_faster_if_keep_memory_is_nearly_full(void **state)
+{
+    unsigned most;
+    struct rig *r = rig_with_full_keep_memory(&most);
+
+    (void)state;
+    assert_true(drop_one(r, 0, GROUP_PREFIX, slice_of("kept:old:")));
+    for (unsigned second = 0; second < 2; second++) {
+        assert_true(drop_numbered_tag(r, second));
+        r->now.ms += 1000;
+        tick(r);
+    }
+    assert_true(fill(r, "kept:new:", most) > 0);
+    rig_free(r);
+}
+
+/* The first walk has spared the items, so the second one has to hurry. */
+static void a_full_keep_memory_makes_the_walk_for_stale_values_hurry(void **state)
+{
+    unsigned most;
+    struct rig *r = rig_with_full_keep_memory(&most);
+    struct slice name = slice_of("kept:old:");
+
+    (void)state;
+    assert_true(store_drop_groups(
+        r->store, &(struct group_drop){.names = &name, .len = 1, .now = r->now, .stale_ms = 10}));
+    assert_int_equal(fill(r, "kept:new:", most), 0);
+    tick(r);
+    r->now.ms += 10;
+    assert_int_equal(fill(r, "kept:new:", most), 0);
+    tick(r);
+    assert_int_equal(fill(r, "kept:new:", most), most);
+    rig_free(r);
+}
+
 /* A tenth of the items is enough. No time passes. */
 static void a_large_group_is_freed_at_full_speed(void **state)
 {
@@ -628,18 +732,12 @@ static void a_large_group_is_freed_at_full_speed(void **state)
     rig_free(r);
 }
 
-/* The dropped items are too few for the walk to notice them. */
 static void a_full_keep_memory_makes_the_walk_hurry(void **state)
 {
-    static const _Atomic uint8_t databases[STORE_DATABASES_MAX];
-    struct rig *r = rig_new("adaptive", 2);
     unsigned most;
+    struct rig *r = rig_with_full_keep_memory(&most);
 
     (void)state;
-    assert_true(store_set_keep(r->store, slice_of("kept:*"), databases, 50000));
-    store_small(r, 300000);
-    most = fill(r, "kept:old:", UINT32_MAX);
-    assert_in_range(most, 3, 5);
     assert_true(drop_one(r, 0, GROUP_PREFIX, slice_of("kept:old:")));
     assert_int_equal(fill(r, "kept:new:", most), 0);
     tick(r);
@@ -716,6 +814,10 @@ int main(void)
         cmocka_unit_test(a_refused_drop_makes_the_walk_hurry),
         cmocka_unit_test(rare_drops_cost_the_same_in_a_large_store),
         cmocka_unit_test(frequent_drops_cost_the_same_in_a_large_store),
+        cmocka_unit_test(drops_earn_only_the_visits_that_their_notes_need),
+        cmocka_unit_test(a_single_drop_is_swept_soon_but_not_each_one),
+        cmocka_unit_test(the_walk_is_faster_if_keep_memory_is_nearly_full),
+        cmocka_unit_test(a_full_keep_memory_makes_the_walk_for_stale_values_hurry),
         cmocka_unit_test(a_large_group_is_freed_at_full_speed),
         cmocka_unit_test(a_full_keep_memory_makes_the_walk_hurry),
         cmocka_unit_test(stale_values_do_not_keep_older_notes),
