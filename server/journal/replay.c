@@ -245,6 +245,7 @@ void replay_settle(struct replay *r)
     uint64_t hidden;
 
     r->x.now = clock_items();
+    (void)store_hurry_drops(r->x.store);
     while (store_kept_bytes(r->x.store, &hidden) > kept_limit(r) && tick(r))
         ;
     store_fit_kept(r->x.local, r->x.now, kept_limit(r));

@@ -163,6 +163,18 @@ assert replies[-1] == "+OK\n", replies' "$PORT" "$PID" "$requests"
     is 9 cli DBSIZE
 }
 
+@test "a node starts if the kept keys fit only without a dropped group" {
+    local i
+
+    start --maxmemory 256mb --pack no --self-check no --auto-aof-rewrite-percentage 0
+    seq -f 'SET kept:%.0f 1' 300000 | cli --pipe
+    for i in 1 2 3 4; do head -c 16000000 /dev/urandom | cli -x SET "kept:large:$i"; done
+    is OK cli INVALIDATE PREFIX kept:large:
+    crash
+    start --maxmemory 24mb --pack no --self-check no
+    is 1 cli EXISTS kept:300000 kept:large:1
+}
+
 @test "the file is compacted when it has grown, and by BGREWRITEAOF" {
     start --appendfsync no --auto-aof-rewrite-min-size 100kb
     is 3000 eval "yes 'INCR kept:number-with-a-long-name' | head -n 3000 | command redis-cli -p $PORT | tail -n 1"
