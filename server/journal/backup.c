@@ -4,6 +4,7 @@
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "server/aof/aof.h"
 #include "server/base/escape.h"
@@ -120,6 +121,22 @@ static bool wait_for_news(struct backup *b)
     return true;
 }
 
+/* Waits until the store has freed the keys of dropped groups, because the cut would count them. Returns false
+ * if the node stops. */
+static bool wait_for_sweep(struct backup *b)
+{
+    enum { LOOK_US = 10 * 1000 };
+    uint64_t drops = store_hurry_drops(b->server->store);
+
+    while (!store_has_swept(b->server->store, drops)) {
+        usleep(LOOK_US);
+        LOCKED(&b->lock);
+        if (b->must_stop)
+            return false;
+    }
+    return true;
+}
+
 /* Writes the next frame, and says whether it has ended the walk. Returns NULL, or why it has failed. */
 static const char *write_frame(struct backup *b, struct frame_writer *file, bool *ends_walk)
 {
@@ -173,6 +190,8 @@ static const char *write_file(struct backup *b, struct backup_file *file, int64_
 
     if (why != NULL || (b->redis_path[0] != '\0' && (why = backup_file_vacate(file, b->redis_path)) != NULL))
         return why;
+    if (!wait_for_sweep(b))
+        return "the node stops";
     b->reader = backup_subscribe(b->server, wake);
     why = b->reader != NULL ? write_part(b, file, unix_ms) : strerror(ENOMEM);
     journal_unsubscribe(&b->reader);

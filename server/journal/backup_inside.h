@@ -16,6 +16,7 @@ struct backup_stream {
     struct journal_reader *reader; /* NULL: the client has got all frames */
     instant began, heard;          /* on the steady clock */
     bool has_walked, has_cut, is_finished;
+    uint64_t drops;     /* see store_hurry_drops() */
     size_t frames_left; /* up to the cut */
     int64_t cut_unix_ms;
     instant pause_began, pause_until; /* 0 ms: there is no pause */

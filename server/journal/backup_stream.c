@@ -119,6 +119,7 @@ static void begin(struct exec *x, struct backup *b)
         s->began = s->heard = x->steady;
         s->longest_pause_ms = 0;
         s->has_walked = s->has_cut = s->is_finished = false;
+        s->drops = store_hurry_drops(x->store); /* the cut must not count dropped keys */
         x->server->backups.began_ms = x->steady.ms;
         (void)reply_cut(x, s->reader);
     }
@@ -138,9 +139,9 @@ static void read_frames(struct exec *x, struct backup *b)
     }
     s->has_cut = false;
     s->frames_left -= s->is_finished ? len : 0;
-    phase = s->is_finished && s->frames_left == 0 ? BACKUP_COMPLETE
-            : s->has_walked                       ? BACKUP_WALKED
-                                                  : BACKUP_WALKS;
+    phase = s->is_finished && s->frames_left == 0                  ? BACKUP_COMPLETE
+            : s->has_walked && store_has_swept(x->store, s->drops) ? BACKUP_WALKED
+                                                                   : BACKUP_WALKS;
     reply_array(x, 2 + len);
     reply_integer(x, phase);
     reply_integer(x, (int64_t)journal_progress(s->reader).walked);

@@ -61,6 +61,19 @@ back_up_moving_jobs() # [options]
     python3 "$BATS_TEST_DIRNAME/journal/moving_jobs.py" "${BACKUP_ROUNDS:-12}" "$CORRAL_BIN/corral" "$BACKUP" "$spare" "${PORTS[@]}"
 }
 
+# The node has so many other keys that it would need seconds to find the dropped ones.
+@test "a backup does not count the keys of a dropped group" {
+    start_node --dir "$DIR" --keep 'k:*' --threads 1
+    "$CORRAL_BIN/corral-load" --port "$PORT" --preload --seconds 0 --keys 300000 --value-size 1 >/dev/null
+    fill 100
+    is OK cli INVALIDATE PREFIX k:1
+    is OK cli SAVE
+    is 89 info kept_keys
+    is OK cli INVALIDATE PREFIX k:2
+    "$CORRAL_BIN/corral" -p "$PORT" backup "$BACKUP" | grep '^78 keys '
+    has_keys 78 "$BACKUP"
+}
+
 @test "a backup of a cluster has each job once, while jobs move between nodes" {
     back_up_moving_jobs --cluster-transactions split
 }
