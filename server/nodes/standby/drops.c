@@ -133,13 +133,13 @@ void drops_came(struct replica *e, unsigned db, const struct group_drop *drop)
         e->recent[e->recent_next++ % RECENT_DROPS] = (struct recent_drop){hash, clock_items().ms};
 }
 
-static bool has_given_granules(const struct replica *e)
+void drops_note_manifest(struct replica *e)
 {
     unsigned g = 0;
 
-    while (e->manifest != NULL && g < GRANULES_MAX && e->manifest->granules[g].recipient.boots == 0)
+    while (g < GRANULES_MAX && e->manifest->granules[g].recipient.boots == 0)
         g++;
-    return e->manifest != NULL && g < GRANULES_MAX;
+    e->has_given_granules = g < GRANULES_MAX;
 }
 
 /* If the holder dies before it has executed the command, all nodes are asked again. But a node of an older
@@ -147,8 +147,8 @@ static bool has_given_granules(const struct replica *e)
  * granules that it has already transferred. */
 void drops_heard(struct replica *e, int64_t sent_ms)
 {
-    int64_t margin_ms =
-        e->drops != NULL && (e->server->standby->is_mixed || has_given_granules(e)) ? SAME_MS : 0;
+    bool has_given = e->manifest != NULL && e->has_given_granules;
+    int64_t margin_ms = e->drops != NULL && (e->server->standby->is_mixed || has_given) ? SAME_MS : 0;
 
     while (e->drops != NULL && e->drops->ms + margin_ms < sent_ms)
         forget(e, e->drops);

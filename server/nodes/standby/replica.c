@@ -424,6 +424,7 @@ static enum feed_status take_manifest(struct replicas *all, struct replica *e, s
         supersede_others(all, e);
     free(e->manifest);
     e->manifest = manifest;
+    drops_note_manifest(e);
     return FEED_GOES_ON;
 }
 

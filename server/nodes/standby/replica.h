@@ -60,7 +60,8 @@ struct replica {
         int64_t ms;
     } recent[RECENT_DROPS];
     unsigned recent_next;
-    bool has_last_drop; /* it was closed before this node began its last drop */
+    bool has_given_granules; /* according to its manifest */
+    bool has_last_drop;      /* it was closed before this node began its last drop */
 
     /* ---- only for worker 0: the search for items that have not been brought yet ---- */
     bool brings;
@@ -108,6 +109,8 @@ void replicas_free(struct replicas **replicas);
 /* The holder has done this, by its journal. `drop` is NULL for a flush, whose `db` may be
  * STORE_ALL_DATABASES. */
 void drops_came(struct replica *replica, unsigned db, const struct group_drop *drop);
+/* Call this when the replica has a new manifest. */
+void drops_note_manifest(struct replica *replica);
 /* The holder has sent a message at this time of this node's clock of items. */
 void drops_heard(struct replica *replica, int64_t sent_ms);
 /* Applies the drops that the holder may have missed. Returns false if some have to wait for a scan. */
