@@ -6,6 +6,7 @@ drops fewer than 10,000 tags a second."""
 import argparse
 import contextlib
 import dataclasses
+import io
 import itertools
 import os
 import random
@@ -15,7 +16,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator, Sequence
+from typing import Callable, Iterator, Sequence
 
 RATIO_MOST, STALL_MOST_MS, TAGS_LEAST = 1.5, 20, 10000
 BYTES_PER_KEY, NODE_BYTES = 81, 6 << 20
@@ -36,7 +37,7 @@ class Client:
     def __init__(self, port: int) -> None:
         self.socket = socket.create_connection(("127.0.0.1", port), 60)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.file = self.socket.makefile("rb", 1 << 18)
+        self.file = io.BufferedReader(socket.SocketIO(self.socket, "rb"), 1 << 18)
 
     def read(self) -> Reply:
         """Skips the messages of tracking. An error raises an exception."""
@@ -70,7 +71,8 @@ class Client:
 
 def free_ports(count: int) -> list[int]:
     with contextlib.ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+        ports = [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+    return ports
 
 
 def wait_for(condition: Callable[[], object]) -> None:
