@@ -19,7 +19,7 @@
 #include "server/base/process/start_again.h"
 #include "server/base/process/supervisor.h"
 #include "server/base/ticks.h"
-#include "server/base/wrap.h"
+#include "server/base/process/wrap.h"
 #include "server/core/blocked_pops.h"
 #include "server/core/changes.h"
 #include "server/core/clients.h"

@@ -12,7 +12,7 @@
 #include "server/base/check.h"
 #include "server/base/lock.h"
 #include "server/base/racy.h"
-#include "server/base/wrap.h"
+#include "server/base/process/wrap.h"
 #include "server/groups/begun.h"
 #include "server/groups/noted.h"
 

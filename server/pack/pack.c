@@ -5,7 +5,7 @@
 #include <zstd.h>
 
 #include "server/base/check.h"
-#include "server/base/library.h"
+#include "server/base/process/library.h"
 #include "server/pack/choose.h"
 
 enum {

@@ -3,7 +3,7 @@
 
 #include "server/base/check.h"
 #include "server/base/pages.h"
-#include "server/base/wrap.h"
+#include "server/base/process/wrap.h"
 
 bool segment_log_init(struct segment_log *log, struct segment_pool *pool)
 {

@@ -1,7 +1,7 @@
 #define OPENSSL_IS_BEING_LOADED
 #include "server/tls/openssl_library.h"
 
-#include "server/base/library.h"
+#include "server/base/process/library.h"
 
 struct openssl_library openssl;
 

@@ -1,6 +1,6 @@
 #include "server/web/http_library.h"
 
-#include "server/base/library.h"
+#include "server/base/process/library.h"
 
 struct mhd_library mhd;
 

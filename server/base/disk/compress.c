@@ -5,7 +5,7 @@
 #include <zstd.h>
 #include <zstd_errors.h>
 
-#include "server/base/library.h"
+#include "server/base/process/library.h"
 #include "server/base/machine.h"
 #include "server/base/process/spent_pages.h"
 

@@ -6,7 +6,7 @@
 #include "server/base/lock.h"
 #include "server/base/pages.h"
 #include "server/base/prefetch.h"
-#include "server/base/wrap.h"
+#include "server/base/process/wrap.h"
 #include "server/herd/loads/fetching_row.h"
 
 enum {

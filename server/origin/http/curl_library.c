@@ -1,7 +1,7 @@
 #include "server/origin/http/curl_library.h"
 #ifdef CORRAL_CURL
 
-#include "server/base/library.h"
+#include "server/base/process/library.h"
 #include "server/origin/backend.h"
 
 struct curl_library curl;

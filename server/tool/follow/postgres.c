@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "server/base/clock.h"
-#include "server/base/library.h"
+#include "server/base/process/library.h"
 
 enum { CONNECT_MS = 10 * 1000, DIAG_SQLSTATE = 'C', DIAG_MESSAGE = 'M' };
 

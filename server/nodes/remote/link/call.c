@@ -6,7 +6,7 @@
 
 #include "server/base/check.h"
 #include "server/base/log.h"
-#include "server/base/wrap.h"
+#include "server/base/process/wrap.h"
 #include "server/core/state.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"

@@ -1,4 +1,4 @@
-#include "server/base/library.h"
+#include "server/base/process/library.h"
 
 #include <dlfcn.h>
 #include <stdio.h>

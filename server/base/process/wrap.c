@@ -1,0 +1,3 @@
+#include "server/base/process/wrap.h"
+
+bool wraps_early;

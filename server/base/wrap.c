@@ -1,3 +1,0 @@
-#include "server/base/wrap.h"
-
-bool wraps_early;
