@@ -22,8 +22,9 @@
 struct exec;
 
 struct wait_budget {
-    instant since;   /* when the first request that failed began to wait; ms 0: the budget is full */
-    instant charged; /* when the last one failed */
+    instant since;          /* when the first request that failed began to wait; ms 0: the budget is full */
+    instant charged;        /* when the last one failed */
+    bool has_failed_detour; /* the client's last attempt through a third node was in vain */
 };
 
 /* Returns when a request that began to wait at `began`, and may wait for `limit`, has to give up. */

@@ -104,12 +104,13 @@ instant outage_end(const struct exec *x, enum outage outage, enum max_wait max_w
     return wait_budget_end(x, ask_wait_began(x->options, deadline), limit);
 }
 
-/* An attempt over a bad link would take its whole time, so only the first request of a pipeline gets one.
- * For a forwarded request, the asking node decides. */
+/* An attempt over a bad link would take its whole time, so only the first request of a pipeline gets one. The
+ * same holds for a detour after one has failed. For a forwarded request, the asking node decides. */
 bool outage_allows_attempt(const struct exec *x, enum outage outage, uint16_t node)
 {
     return outage == OUTAGE_SUSPECTED && node != ROUTE_NOBODY && x->asked == NULL &&
-           (may_take_detour(x, node) || !wait_budget_is_charged(x));
+           ((may_take_detour(x, node) && !x->session->budget.has_failed_detour) ||
+            !wait_budget_is_charged(x));
 }
 
 static int64_t silence_most_ms(const struct exec *x)
