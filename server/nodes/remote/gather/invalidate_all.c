@@ -23,7 +23,7 @@
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/gather.h"
 
-enum { LOOK_AGAIN_MS = 20 };
+enum { LOOK_AGAIN_MS = 20, PAUSE_PART = 4 /* of the time so far */ };
 
 /* Returns true if the part's reply contains the same members. An error counts as agreement, in any
  * protocol. */
@@ -33,6 +33,14 @@ static bool agrees(const struct ask *p, uint64_t members)
 
     known_members_text(members, text);
     return cut_is_error(p->reply) || slice_equals(p->reply, slice_of(text));
+}
+
+/* Each repetition is another drop, which the member has to remember. So the pauses grow during a failover. */
+static span pause_of(const struct exec *x)
+{
+    int64_t ms = since(x->steady, wait_budget_began(x)).ms / PAUSE_PART;
+
+    return (span){ms > LOOK_AGAIN_MS ? ms : LOOK_AGAIN_MS};
 }
 
 /* Members with a different answer are asked again, after a pause. */
@@ -46,7 +54,7 @@ static void compare(struct exec *x, struct gather *g)
         if (p->state != ASK_ANSWERED || agrees(p, members))
             continue;
         gather_again(p);
-        g->again = after(x->steady, (span){LOOK_AGAIN_MS});
+        g->again = after(x->steady, pause_of(x));
         g->version = x->worker->routes.routes->version;
     }
 }
