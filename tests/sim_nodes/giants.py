@@ -12,7 +12,7 @@ PAUSE = 0.5  # seconds at most between two requests of a client
 # The field `number` changes. The other ones are only written if the hash is missing.
 WRITE = """if redis.call('EXISTS', KEYS[1]) == 0 then
     for i = 1, ARGV[2] do redis.call('HSET', KEYS[1], i, string.rep('x', ARGV[3])) end
-    redis.call('HEXPIRE', KEYS[1], 3600, 'FIELDS', 1, 1)
+    redis.call('HEXPIRE', KEYS[1], 100 * 24 * 3600, 'FIELDS', 1, 1)
 end
 return redis.call('HSET', KEYS[1], 'number', ARGV[1])"""
 READ = """return {redis.call('HGET', KEYS[1], 'number'), redis.call('HLEN', KEYS[1]),
