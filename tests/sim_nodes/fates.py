@@ -22,7 +22,8 @@ class Life:
     def store(self, call):
         options = {"px": ["PX", self.ms], "shortened": ["EX", 3600], "tag": ["TAGS", "all", self.key]}.get(self.fate, [])
         o = call(SET, self.key, ["SET", self.key, "value", *options])
-        self.operations += [o] + [o._replace(kind=TTL, value=self.ms / 1000)] * (self.fate == "px")
+        seconds = {"px": self.ms / 1000, "shortened": 3600}.get(self.fate)
+        self.operations += [o] + [o._replace(kind=TTL, value=seconds)] * (seconds is not None)
         return o.outcome == OK
 
     def meet_fate(self, call):
