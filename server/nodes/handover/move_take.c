@@ -668,14 +668,11 @@ static void repeat(struct move *m)
         leave(w);
         return;
     }
-    if (m->donor->retains && (m->options.kind == PEER_BACK || m->options.host != 0)) {
-        fail(m); /* no kept key is lost, because its home asks the joint node for it again */
-        return;
-    }
     routes_address(&w->routes.routes->view->members[member], address);
     if (log_limit_allows(&w->log, w->ticks_ms))
         log_event(LOG_LEVEL_WARNING, "move_failed",
-                  "from=%s: the node did not answer for a minute, so the keys that it has sent are lost",
+                  "from=%s: the node did not answer for a minute, so the keys that it has sent are lost, "
+                  "unless it has retained them for a standby",
                   address);
     finish(m, &(struct call_answer){.end = CALL_BUSY, .written = w->now});
 }

@@ -1,5 +1,5 @@
 """All machines pause for ten minutes while a kept key is on its way to the joint node. Its home has retained it, so it
-is not lost, and no node says so."""
+is not lost, and no node counts it as lost."""
 import world
 from machine import sleep
 from scenarios.common import standbys
@@ -22,4 +22,4 @@ def play(s):
     sleep(10)
     s.until_agreed()
     assert s.read(home, [key]) == ["v"]
-    assert not s.logged("event=kept_keys_lost") and not s.logged("event=move_failed")
+    assert s.logged("event=move_failed") and not s.logged("event=kept_keys_lost")

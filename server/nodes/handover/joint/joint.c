@@ -308,6 +308,12 @@ static bool cut_grant(struct slice *bytes, struct joint_keys_grant *grant)
     return true;
 }
 
+/* The home takes such a key back when it learns that the key has not arrived. */
+static bool is_retained(const struct question *q, const struct key *key)
+{
+    return q->host != 0 && store_keeps(q->worker->server->store, key->db, key_slice(key));
+}
+
 /* The home of these keys has answered, or the question has failed. */
 static void take_in(struct worker *w, void *arg, const struct call_answer *answer)
 {
@@ -340,7 +346,7 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
                                  grant.number);
         else if (valid && what == TAKEN_NO_ROOM)
             move_note_no_room(w, key.hash, true);
-        else if (valid ? what == TAKEN_WIRE_ITEM : answer->end == CALL_BUSY)
+        else if (valid ? what == TAKEN_WIRE_ITEM : answer->end == CALL_BUSY && !is_retained(q, &key))
             joint_note_lost(w, &key);
         counter_add(&w->counters, joined_keys_taken, here);
         if (!joint_keys_arrives(j, db, name, &q->to, here ? grant.number : 0, here, host, w->steady) &&
