@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/net/memory.h"
+#include "server/net/overload.h"
 
 enum {
     BIG_FIRST = 16 * 1024,
@@ -32,15 +33,21 @@ static void drop_rest(struct conn *c)
     c->rest_len = 0;
 }
 
-/* If the blob has become a value, it belongs to the store, which has already counted it. */
+/* If the blob has become a value, it belongs to the store, which has already counted it. The buffers of
+ * smaller requests are not reported one by one, but the gaps that they leave in the heap add up. */
 static void drop_big(struct conn *c)
 {
+    enum { GAP_PART = 4 };
+    size_t capacity;
+
     if (c->big == NULL)
         return;
-    if (c->big->capacity >= MEMORY_TELL_BYTES &&
-        atomic_load_explicit(&c->big->pins, memory_order_relaxed) == 1)
-        memory_let_go(c->worker->server, c->big->capacity);
+    capacity = c->big->capacity;
+    if (capacity >= MEMORY_TELL_BYTES && atomic_load_explicit(&c->big->pins, memory_order_relaxed) == 1)
+        memory_let_go(c->worker->server, capacity);
     blob_unpin(&c->big);
+    if (capacity < MEMORY_TELL_BYTES)
+        overload_moved(c->worker, capacity / GAP_PART);
 }
 
 static bool keep_small(struct conn *c, const uint8_t *data, size_t len)

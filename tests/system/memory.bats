@@ -191,7 +191,7 @@ peak_within()
     ! sanitized || skip "a sanitizer has its own allocator"
     start_node --threads 2 --maxmemory 256mb --pack no
     [[ $(info mem_allocator) == jemalloc* ]] || skip "built without jemalloc"
-    python3 - "$PORT" <<'END'
+    python3 - "$PORT" "$PID" <<'END'
 import random, socket, sys
 dice, value = random.Random(1), bytes(200000)
 with socket.create_connection(("127.0.0.1", int(sys.argv[1])), 30) as node:
@@ -199,6 +199,9 @@ with socket.create_connection(("127.0.0.1", int(sys.argv[1])), 30) as node:
         size = dice.randrange(66000, 200000)
         node.sendall(b"*3\r\n$3\r\nSET\r\n$5\r\n%05d\r\n$%d\r\n%s\r\n" % (key, size, value[:size]))
         assert node.recv(100) == b"+OK\r\n"
+        with open("/proc/%s/status" % sys.argv[2]) as status:
+            without_files_kb = int(status.read().split("RssAnon:")[1].split()[0])
+        assert without_files_kb < 256 * 1024 * 1.02, (key, without_files_kb)
 END
     echo "$(rss_kb) kB resident, $(cli DBSIZE) keys"
     rss_below $((256 * 1024 * 103 / 100))
