@@ -10,6 +10,10 @@
 
 #include "server/base/machine.h"
 
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
+
 #ifndef MADV_COLLAPSE
 #define MADV_COLLAPSE 25 /* Linux has it since 6.1, but glibc only since 2.37 */
 #endif
@@ -41,6 +45,18 @@ static inline void *pages_map(size_t bytes, int protection)
 static inline void *pages_reserve(size_t bytes)
 {
     return pages_map(bytes, PROT_READ | PROT_WRITE);
+}
+
+/* The same for a structure that points to the heap. LeakSanitizer searches mapped pages only on request. */
+static inline void *pages_reserve_struct(size_t bytes)
+{
+    void *p = pages_reserve(bytes);
+
+#ifdef __SANITIZE_ADDRESS__
+    if (p != NULL)
+        __lsan_register_root_region(p, bytes);
+#endif
+    return p;
 }
 
 /* Makes a part of a region writable. Returns false if the system does not allow the process so much

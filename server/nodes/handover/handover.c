@@ -44,7 +44,7 @@ enum {
 
 bool handover_init(struct server *server)
 {
-    struct handover *h = pages_reserve(sizeof *h); /* most of its tables are never touched */
+    struct handover *h = pages_reserve_struct(sizeof *h); /* most of its tables are never touched */
 
     if (h == NULL || (h->pulls = pulls_new()) == NULL || (h->moves = moves_new()) == NULL ||
         (h->unpacker = unpacker_new()) == NULL) {

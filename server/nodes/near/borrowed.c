@@ -46,7 +46,7 @@ void clock_sample_now(struct clock_sample *now)
 /* This reserves half a megabyte. A node that borrows no keys uses only one page of it. */
 struct borrowed *borrowed_new(void)
 {
-    struct borrowed *b = pages_reserve(sizeof *b);
+    struct borrowed *b = pages_reserve_struct(sizeof *b);
 
     _Static_assert(BORROWED_MOST == 1 << PLACE_BITS, "a ticket has its place in it");
     if (b == NULL)

@@ -48,7 +48,7 @@ struct loans {
 
 struct loans *loans_new(void)
 {
-    struct loans *l = pages_reserve(sizeof *l);
+    struct loans *l = pages_reserve_struct(sizeof *l);
 
     if (l == NULL)
         return NULL;
