@@ -7,6 +7,7 @@
 #include "server/push/tracking.h"
 
 #include <stdlib.h>
+#include <utlist.h>
 
 #include "server/base/check.h"
 #include "server/base/lock.h"
@@ -21,37 +22,25 @@
 enum {
     /* If the scripts of a request read more names than this, its client must drop all copies. */
     READS_BYTES = 1024 * 1024,
-    INLINE_CLIENTS = 2,
     LONG_NAME = 256,    /* shorter names cannot fill the table between two measurements of the memory */
     FREED_AT_ONCE = 64, /* forgotten keys of each stripe */
     /* If one batch changes more names than this, "everything is invalid" is sent. */
     BCAST_BYTES = 1024 * 1024,
 };
 
-/* A key of which clients have a copy. The database is not stored, because clients only get names, as in
- * redis. */
-struct tracked {
-    UT_hash_handle hh;
-    post_address *to; /* points to `few`, or to allocated memory */
-    post_address few[INLINE_CLIENTS];
-    uint32_t to_len, to_cap;
-    uint32_t len;
-    uint8_t name[];
-};
-
 /* ---- the table ---- */
 
-static struct stripe *stripe_of(struct tracking *t, struct slice name)
+static struct stripe *stripe_of(struct tracking *t, uint32_t hash)
 {
     /* The hash tables of the stripes use the low bits of the hash, so this uses the high ones. */
-    return &t->stripes[table_hash(name.data, name.len) >> 26];
+    return &t->stripes[hash >> 26];
 }
 
 static size_t tracked_bytes(const struct tracked *key)
 {
-    size_t more = key->to_cap > INLINE_CLIENTS ? key->to_cap * sizeof *key->to : 0;
+    size_t more = key->to_cap > TRACKED_INLINE_CLIENTS ? key->to_cap * sizeof *key->to : 0;
 
-    return sizeof *key + key->len + more + sizeof(UT_hash_bucket) / 4;
+    return sizeof *key + key->len + more + TRACKED_KEYS_BYTES_EACH;
 }
 
 static void tracked_free(struct tracked *key)
@@ -64,7 +53,7 @@ static void tracked_free(struct tracked *key)
 /* Must be called under the lock of the stripe. */
 static void take_out(struct tracking *t, struct stripe *s, struct tracked *key)
 {
-    HASH_DEL(s->keys, key);
+    tracked_keys_remove(&s->keys, key);
     SUB(keys, 1);
     SUB(items, key->to_len);
     s->items -= key->to_len;
@@ -75,14 +64,14 @@ static void take_out(struct tracking *t, struct stripe *s, struct tracked *key)
 static void free_forgotten(struct tracking *t, struct stripe *s, uint64_t most)
 {
     for (struct tracked *key; (key = s->forgotten) != NULL && most > 0; most--) {
-        s->forgotten = key->hh.next;
+        DL_DELETE(s->forgotten, key);
         SUB(forgotten, 1);
         SUB(bytes, tracked_bytes(key));
         tracked_free(key);
     }
 }
 
-static struct tracked *add_key(struct tracking *t, struct stripe *s, struct slice name)
+static struct tracked *add_key(struct tracking *t, struct stripe *s, uint32_t hash, struct slice name)
 {
     struct tracked *key;
 
@@ -90,12 +79,12 @@ static struct tracked *add_key(struct tracking *t, struct stripe *s, struct slic
     if ((key = calloc(1, sizeof *key + name.len)) == NULL)
         return NULL;
     key->to = key->few;
-    key->to_cap = INLINE_CLIENTS;
+    key->to_cap = TRACKED_INLINE_CLIENTS;
+    key->hash = hash;
     key->len = (uint32_t)name.len;
     if (name.len > 0)
         memcpy(key->name, name.data, name.len);
-    HASH_ADD_KEYPTR(hh, s->keys, key->name, key->len, key);
-    if (key->hh.tbl == NULL) {
+    if (!tracked_keys_add(&s->keys, key)) {
         free(key);
         return NULL;
     }
@@ -130,12 +119,11 @@ static bool has_client(const struct tracked *key, post_address who)
 }
 
 /* Adds a client to a key. Must be called under the lock. Returns false if memory is short. */
-static bool note(struct tracking *t, struct stripe *s, struct slice name, post_address who)
+static bool note(struct tracking *t, struct stripe *s, uint32_t hash, struct slice name, post_address who)
 {
-    struct tracked *key;
+    struct tracked *key = tracked_keys_find(&s->keys, hash, name);
 
-    HASH_FIND(hh, s->keys, name.data, name.len, key);
-    if (key == NULL && (key = add_key(t, s, name)) == NULL)
+    if (key == NULL && (key = add_key(t, s, hash, name)) == NULL)
         return false;
     if (has_client(key, who))
         return true;
@@ -203,7 +191,7 @@ static void evict_over_limit(struct tracking *t)
         pthread_mutex_lock(&s->lock);
         if (s->forgotten != NULL && COUNT(bytes) + COUNT(prefix_bytes) > bytes_max(t))
             free_forgotten(t, s, 1);
-        else if ((victim = s->keys) != NULL)
+        else if ((victim = s->keys.oldest) != NULL)
             take_out(t, s, victim);
         pthread_mutex_unlock(&s->lock);
         if (victim == NULL)
@@ -241,13 +229,14 @@ static post_address who_asks(const struct exec *x)
 void tracking_note(struct exec *x, struct slice name)
 {
     struct tracking *t = x->server->tracking;
-    struct stripe *s = stripe_of(t, name);
+    uint32_t hash = table_hash(name.data, name.len);
+    struct stripe *s = stripe_of(t, hash);
     bool noted;
 
     if (x->asked == NULL)
         x->session->push->tracking.has_read = true;
     pthread_mutex_lock(&s->lock);
-    noted = note(t, s, name, who_asks(x));
+    noted = note(t, s, hash, name, who_asks(x));
     pthread_mutex_unlock(&s->lock);
     if (!noted) {
         /* The client would miss later changes of this key, so it must not get the value. This closes the
@@ -265,11 +254,12 @@ void tracking_note(struct exec *x, struct slice name)
 
 bool tracking_is_noted(const struct exec *x, struct slice name)
 {
-    struct stripe *s = stripe_of(x->server->tracking, name);
+    uint32_t hash = table_hash(name.data, name.len);
+    struct stripe *s = stripe_of(x->server->tracking, hash);
     struct tracked *key;
     LOCKED(&s->lock);
 
-    HASH_FIND(hh, s->keys, name.data, name.len, key);
+    key = tracked_keys_find(&s->keys, hash, name);
     return key != NULL && has_client(key, who_asks(x));
 }
 
@@ -420,14 +410,14 @@ static void gather(struct worker *w, struct slice name, post_address writer)
  * that client remains in the table. */
 static void invalidate(struct tracking *t, struct slice name, post_address but, bool stays)
 {
-    struct stripe *s = stripe_of(t, name);
+    uint32_t hash = table_hash(name.data, name.len);
+    struct stripe *s = stripe_of(t, hash);
     struct tracked *key;
 
     pthread_mutex_lock(&s->lock);
-    HASH_FIND(hh, s->keys, name.data, name.len, key);
-    if (key != NULL)
+    if ((key = tracked_keys_find(&s->keys, hash, name)) != NULL)
         take_out(t, s, key);
-    if (key != NULL && stays && has_client(key, but) && !note(t, s, name, but))
+    if (key != NULL && stays && has_client(key, but) && !note(t, s, hash, name, but))
         but = 0; /* it would miss the next change, so it must drop its copy now */
     pthread_mutex_unlock(&s->lock);
     if (key != NULL)
@@ -459,15 +449,11 @@ static void forget_all(struct tracking *t, uint64_t freed)
     for (struct stripe *s = t->stripes; s < t->stripes + STRIPES; s++) {
         LOCKED(&s->lock);
 
-        if (s->keys != NULL) {
-            s->keys->hh.tbl->tail->next = s->forgotten;
-            s->forgotten = s->keys;
-            ADD(forgotten, HASH_COUNT(s->keys));
-            SUB(keys, HASH_COUNT(s->keys));
-            SUB(items, s->items);
-            s->items = 0;
-            HASH_CLEAR(hh, s->keys);
-        }
+        ADD(forgotten, s->keys.len);
+        SUB(keys, s->keys.len);
+        SUB(items, s->items);
+        s->items = 0;
+        tracked_keys_move_all(&s->keys, &s->forgotten);
         free_forgotten(t, s, freed);
     }
 }

@@ -3,14 +3,15 @@
 #define CORRAL_TRACKING_INSIDE_H
 
 #include "server/core/state.h"
+#include "server/push/tracked_keys.h"
 #include "server/push/tracking.h"
 
 enum { STRIPES = 64 };
 
 struct stripe {
     _Alignas(64) pthread_mutex_t lock;
-    struct tracked *keys; /* in the order in which they were added */
-    uint64_t items;       /* number of clients of all these keys */
+    struct tracked_keys keys;
+    uint64_t items; /* number of clients of all these keys */
     /* Keys from before a flush, which are freed a few at a time. Their memory still counts. */
     struct tracked *forgotten;
 };
