@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/evict/fingerprints.h"
+
 static const struct evict_type *const types[] = {
 #define EVICT_POLICY(name, help) &evict_##name,
 #include "server/evict/policies.def"
@@ -53,5 +55,18 @@ void evict_set_capacity(const struct evict_type *type, struct evict_policy *p, u
 
 size_t evict_bytes(const struct evict_type *type, const struct evict_policy *p)
 {
-    return type->size + (type->more_bytes != NULL ? type->more_bytes(p) : 0);
+    return type->size + (type->fingerprints != NULL ? fingerprints_bytes(type->fingerprints(p)) : 0) +
+           (type->more_bytes != NULL ? type->more_bytes(p) : 0);
+}
+
+size_t evict_bytes_to_come(const struct evict_type *type, const struct evict_policy *p, uint64_t capacity,
+                           uint64_t items)
+{
+    return type->fingerprints != NULL ? fingerprints_bytes_to_come(type->fingerprints(p), capacity, items)
+                                      : 0;
+}
+
+bool evict_ghost_is_untouched(const struct evict_type *type, const struct evict_policy *p)
+{
+    return type->fingerprints != NULL && fingerprints_are_untouched(type->fingerprints(p));
 }

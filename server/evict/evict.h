@@ -114,6 +114,7 @@ static inline evict_id evict_host_any(const struct evict_host *host, uint64_t rn
 #endif
 
 /* Each policy defines its own. It begins with the pointer `host`. */
+struct fingerprints;
 struct evict_policy;
 
 struct evict_config {
@@ -176,8 +177,10 @@ struct evict_type {
     void (*each_cold_first)(struct evict_policy *p, void (*visit)(void *arg, evict_id id), void *arg);
     /* Returns how often the item was used lately, for commands that show this. NULL except for lfu. */
     unsigned (*frequency)(const struct evict_policy *p, evict_id id);
-    /* Returns how much memory the policy uses outside of its struct, for example for ghosts, sketches and
-     * heaps. NULL if there is none. */
+    /* Returns the policy's table of fingerprints.h. NULL if it has none. */
+    const struct fingerprints *(*fingerprints)(const struct evict_policy *p);
+    /* Returns how much other memory the policy uses outside of its struct, for example for ghosts, sketches
+     * and heaps. NULL if there is none. */
     size_t (*more_bytes)(const struct evict_policy *p);
     /* Aborts if an invariant does not hold. This looks at all items, so it is slow. */
     void (*check)(const struct evict_policy *p);
@@ -190,6 +193,11 @@ void evict_free(const struct evict_type *type, struct evict_policy **p);
 void evict_set_capacity(const struct evict_type *type, struct evict_policy *p, uint64_t capacity);
 /* Returns the memory of the policy, which counts towards maxmemory. */
 size_t evict_bytes(const struct evict_type *type, const struct evict_policy *p);
+/* Returns how much more it will take in one step, when a cache with so many items begins to evict them. */
+size_t evict_bytes_to_come(const struct evict_type *type, const struct evict_policy *p, uint64_t capacity,
+                           uint64_t items);
+/* Returns true if remembering an evicted item often causes page faults at the moment. */
+bool evict_ghost_is_untouched(const struct evict_type *type, const struct evict_policy *p);
 
 /* Returns the policy with this name, for example "lru", or NULL if there is none. In addition to the rows
  * of policies.def there is "wtinylfu-doorkeeper", the variant of wtinylfu that an option selects. */

@@ -260,9 +260,9 @@ static void adaptive_set_capacity(struct evict_policy *p, uint64_t capacity)
     ghost_hits_fit(&p->learned, capacity);
 }
 
-static size_t adaptive_more_bytes(const struct evict_policy *p)
+static const struct fingerprints *adaptive_fingerprints(const struct evict_policy *p)
 {
-    return fingerprints_bytes(p->ghost);
+    return p->ghost;
 }
 
 static void adaptive_check(const struct evict_policy *p)
@@ -290,6 +290,6 @@ const struct evict_type evict_adaptive = {
     .gone = adaptive_gone,
     .resized = adaptive_resized,
     .set_capacity = adaptive_set_capacity,
-    .more_bytes = adaptive_more_bytes,
+    .fingerprints = adaptive_fingerprints,
     .check = adaptive_check,
 };

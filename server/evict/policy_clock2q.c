@@ -206,9 +206,9 @@ static void clock2q_each_cold_first(struct evict_policy *p, void (*visit)(void *
     list_each_tail_first(&p->lists[IN_MAIN], p->host->nodes, visit, arg);
 }
 
-static size_t clock2q_more_bytes(const struct evict_policy *p)
+static const struct fingerprints *clock2q_fingerprints(const struct evict_policy *p)
 {
-    return fingerprints_bytes(p->ghost);
+    return p->ghost;
 }
 
 static void clock2q_check(const struct evict_policy *p)
@@ -238,6 +238,6 @@ const struct evict_type evict_clock2q = {
     .moved = clock2q_moved,
     .set_capacity = clock2q_set_capacity,
     .each_cold_first = clock2q_each_cold_first,
-    .more_bytes = clock2q_more_bytes,
+    .fingerprints = clock2q_fingerprints,
     .check = clock2q_check,
 };

@@ -164,9 +164,9 @@ static void s3fifo_set_capacity(struct evict_policy *p, uint64_t capacity)
     fingerprints_set_capacity(p->ghost, small_queue_ghost(capacity));
 }
 
-static size_t s3fifo_more_bytes(const struct evict_policy *p)
+static const struct fingerprints *s3fifo_fingerprints(const struct evict_policy *p)
 {
-    return fingerprints_bytes(p->ghost);
+    return p->ghost;
 }
 
 static void s3fifo_check(const struct evict_policy *p)
@@ -192,6 +192,6 @@ const struct evict_type evict_s3fifo = {
     .gone = s3fifo_gone,
     .resized = s3fifo_resized,
     .set_capacity = s3fifo_set_capacity,
-    .more_bytes = s3fifo_more_bytes,
+    .fingerprints = s3fifo_fingerprints,
     .check = s3fifo_check,
 };

@@ -115,9 +115,9 @@ static void twoq_each_cold_first(struct evict_policy *p, void (*visit)(void *arg
     list_each_tail_first(&p->main, p->host->nodes, visit, arg);
 }
 
-static size_t twoq_more_bytes(const struct evict_policy *p)
+static const struct fingerprints *twoq_fingerprints(const struct evict_policy *p)
 {
-    return fingerprints_bytes(p->out);
+    return p->out;
 }
 
 static void twoq_check(const struct evict_policy *p)
@@ -143,6 +143,6 @@ const struct evict_type evict_twoq = {
     .moved = twoq_moved,
     .set_capacity = twoq_set_capacity,
     .each_cold_first = twoq_each_cold_first,
-    .more_bytes = twoq_more_bytes,
+    .fingerprints = twoq_fingerprints,
     .check = twoq_check,
 };

@@ -24,12 +24,22 @@ static uint64_t index_bytes_with(const struct shard *s, const struct evict_type 
     return bytes;
 }
 
+/* Some policies allocate a large table for their ghosts soon after the first evictions. The shard leaves room
+ * for it while it fills. Otherwise it would exceed its limit by about a twentieth at that moment, and writers
+ * would have to wait while it evicts so many items. */
+static uint64_t bytes_to_come(const struct shard *s)
+{
+    if (s->scope != EVICT_ALLKEYS || s->index.items <= s->keep.items)
+        return 0;
+    return evict_bytes_to_come(s->type, s->policy, s->policy_capacity, s->index.items - s->keep.items);
+}
+
 static uint64_t fixed_bytes(const struct shard *s)
 {
     uint64_t fixed = index_bytes_with(s, s->type);
 
     if (s->policy != NULL)
-        fixed += evict_bytes(s->type, s->policy);
+        fixed += evict_bytes(s->type, s->policy) + bytes_to_come(s);
     return fixed + policy_change_bytes(s);
 }
 
@@ -212,11 +222,21 @@ static bool find_victim(struct shard *s, struct found *f)
     }
 }
 
+/* Returns false if the policy should not remember the next victim. A shard that has too many items evicts
+ * thousands for one pipeline, which would take tens of milliseconds with a page fault for each. And if more
+ * than half of the items have to go, the first names would be forgotten again before the last item is gone.
+ */
+static bool remembers_victim(const struct shard *s)
+{
+    if (s->weight <= s->capacity)
+        return true;
+    return s->weight / 2 <= s->capacity &&
+           (s->policy == NULL || !evict_ghost_is_untouched(s->type, s->policy));
+}
+
 bool shard_evict_one(struct shard *s)
 {
-    /* If more than half of the items have to go, the policy should not remember them as evicted. The
-     * first names would be forgotten again before the last item is gone. */
-    enum evict_reason why = s->weight / 2 > s->capacity ? EVICT_REMOVED : EVICT_EVICTED;
+    enum evict_reason why = remembers_victim(s) ? EVICT_EVICTED : EVICT_REMOVED;
     struct found f;
 
     if (flushed_make_room(s) || dropped_make_room(s))
