@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """size.py - does ten times the size cost more per request?
 
-Exits with 1 if a ratio is above 1.5, if a client has waited for more than 20 ms of a node's CPU time, or if a cluster
+Exits with 1 if a ratio is above 1.5, if a client has waited for more than 20 ms of a worker's CPU time, or if a cluster
 drops fewer than 10,000 tags a second."""
 import argparse
 import contextlib
@@ -99,11 +99,16 @@ class Node:
         """The CPU time of all its threads in seconds, according to the kernel."""
         return time.clock_gettime(~self.process.pid << 3 | 2)
 
+    def worker_cpu(self) -> float:
+        """The same for its only worker, which is the main thread."""
+        with open("/proc/%d/schedstat" % self.process.pid) as times:
+            return int(times.read().split()[0]) / 1e9
+
     @contextlib.contextmanager
     def waiting(self) -> Iterator[None]:
-        before = self.cpu()
+        before = self.worker_cpu()
         yield
-        self.stall_ms = max(self.stall_ms, (self.cpu() - before) * 1000)
+        self.stall_ms = max(self.stall_ms, (self.worker_cpu() - before) * 1000)
 
     def ask(self, requests: list[bytes]) -> list[Reply]:
         data = b"".join(requests)
