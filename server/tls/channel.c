@@ -1,6 +1,8 @@
 #include "server/tls/channel.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,6 +30,8 @@ struct tls_channel {
     bool only, open, broken;
     bool ended;                        /* the other side sends no more */
     bool more;                         /* see tls_has_more() */
+    bool goes_on;                      /* more records follow the one that is being written */
+    bool is_corked;                    /* the kernel may be waiting for them */
     unsigned char key[TLS_SEAL_BYTES]; /* the key of seal.h, until the handshake is finished */
 };
 
@@ -50,11 +54,27 @@ static int socket_read(BIO *bio, char *to, int len)
     return note_result(bio, n, BIO_FLAGS_READ);
 }
 
+/* A full socket must not wait for more bytes, because it only accepts them after it has sent some. */
+static void uncork(struct tls_channel *ch)
+{
+    int error = errno;
+
+    (void)setsockopt(ch->fd, IPPROTO_TCP, TCP_CORK, &(int){0}, sizeof(int));
+    ch->is_corked = false;
+    errno = error;
+}
+
+/* With MSG_MORE, the records of a long reply pass through the network stack together. */
 static int socket_write(BIO *bio, const char *from, int len)
 {
-    const struct tls_channel *ch = BIO_get_data(bio);
+    struct tls_channel *ch = BIO_get_data(bio);
+    ssize_t n = send(ch->fd, from, (size_t)len, MSG_NOSIGNAL | (ch->goes_on ? MSG_MORE : 0));
 
-    return note_result(bio, send(ch->fd, from, (size_t)len, MSG_NOSIGNAL), BIO_FLAGS_WRITE);
+    if (n > 0)
+        ch->is_corked = ch->goes_on;
+    else if (ch->is_corked)
+        uncork(ch);
+    return note_result(bio, n, BIO_FLAGS_WRITE);
 }
 
 static long socket_control(BIO *bio, int what, long number, void *pointer)
@@ -343,14 +363,17 @@ static const void *join(const struct iovec *iov, int iov_len, unsigned char join
 ssize_t tls_write(struct tls_channel *ch, const struct iovec *iov, int iov_len)
 {
     unsigned char joined[RECORD_BYTES];
-    size_t len, done;
+    size_t len, done, all = 0;
     const void *from = join(iov, iov_len, joined, &len);
     int result;
 
     if (!may_speak(ch))
         return -1;
     ERR_clear_error();
-    if ((result = SSL_write_ex(ch->ssl, from, len, &done)) == 1)
-        return (ssize_t)done;
-    return explain(ch, result);
+    for (int i = 0; i < iov_len; i++)
+        all += iov[i].iov_len;
+    ch->goes_on = all > len;
+    result = SSL_write_ex(ch->ssl, from, len, &done);
+    ch->goes_on = false;
+    return result == 1 ? (ssize_t)done : explain(ch, result);
 }

@@ -39,8 +39,9 @@ enum { TLS_NAME_MAX = 256 };
 bool tls_client_name(const struct tls_channel *channel, char name[TLS_NAME_MAX]);
 
 ssize_t tls_read(struct tls_channel *channel, void *to, size_t len);
-/* Writes some of the bytes. If it fails with EAGAIN, the caller must try again with the same bytes; there may
- * be more behind them. */
+/* Writes some of the bytes. The caller must write the rest as soon as it can, because the kernel waits for
+ * it. If it fails with EAGAIN, the caller must try again with the same bytes; there may be more behind them.
+ */
 ssize_t tls_write(struct tls_channel *channel, const struct iovec *iov, int iov_len);
 /* Returns true if TLS has taken bytes out of the socket that the caller has not read yet. The event loop does
  * not report these. */

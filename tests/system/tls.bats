@@ -101,6 +101,25 @@ asyncio.run(main())
 END
 }
 
+# If the kernel held back the last record, each reply would wait for 0.2 s, and the timeout would end the test.
+@test "the records of a long reply share their packets" {
+    start_tls --tls-auth-clients no
+    timeout 60 python3 - "$TLS_PORT" "$DIR/node.pem" <<'END'
+import socket, ssl, struct, sys
+REPLIES, DATA_SEGS_IN = 500, 152  # the offset in Linux's struct tcp_info
+plain = socket.create_connection(("127.0.0.1", int(sys.argv[1])))
+with ssl.create_default_context(cafile=sys.argv[2]).wrap_socket(plain, server_hostname="localhost") as node:
+    replies = node.makefile("rb")
+    node.sendall(b"SETRANGE k 49999 x\r\n")
+    assert replies.readline() == b":50000\r\n"
+    for _ in range(REPLIES):
+        node.sendall(b"GET k\r\n")
+        assert replies.read(50010) == b"$50000\r\n" + bytes(49999) + b"x\r\n"
+    packets, = struct.unpack_from("I", node.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 256), DATA_SEGS_IN)
+    assert REPLIES <= packets < 3 * REPLIES, packets
+END
+}
+
 @test "clients must show a valid certificate, unless tls-auth-clients allows something else" {
     refused --port 0 --memcache-port 0 --tls-port "$TLS_PORT" --tls-cert-file "$DIR/node.pem" --tls-key-file "$DIR/node.key"
     [[ $output == *"so set tls-ca-cert-file or tls-ca-cert-dir"* ]]
