@@ -1,5 +1,6 @@
 """clients.py - busy clients that know which values each key may have. They judge only by the replies that they get."""
 import collections
+import contextlib
 import random
 import threading
 import time
@@ -43,6 +44,7 @@ class Clients:
     def __init__(self, cluster):
         self.cluster, self.is_over, self.lock = cluster, False, threading.Lock()
         self.counts, self.wrong = collections.Counter(), collections.defaultdict(set)
+        self.doubts_misses = False
         self.resting = self.keys("resting", RESTING)
         self.busy = {k: self.keys(k, BUSY) for k in cluster.places}
         self.threads = [threading.Thread(target=self.work, args=[k], daemon=True) for k in cluster.places]
@@ -65,10 +67,20 @@ class Clients:
         for thread in self.threads:
             thread.join()
 
+    @contextlib.contextmanager
+    def doubting_misses(self, is_doubting):
+        """During a failover, 0.2.0 may report a kept key as missing although it survives. Later reads decide."""
+        self.doubts_misses = is_doubting
+        yield
+        self.doubts_misses = False
+
     def send(self, connection, commands, keys):
         """Returns the keys whose requests have failed."""
         requests = [key.request(command) for command, key in zip(commands, keys)]
+        doubts_misses = self.doubts_misses
         kinds = list(map(Key.judge, keys, requests, connection.pipeline(requests)))
+        if doubts_misses or self.doubts_misses:
+            kinds = ["errors" if kind == "lost" else kind for kind in kinds]
         with self.lock:
             self.counts.update(kinds)
             for key, kind in zip(keys, kinds):
