@@ -59,13 +59,6 @@ size_t evict_bytes(const struct evict_type *type, const struct evict_policy *p)
            (type->more_bytes != NULL ? type->more_bytes(p) : 0);
 }
 
-size_t evict_bytes_to_come(const struct evict_type *type, const struct evict_policy *p, uint64_t capacity,
-                           uint64_t items)
-{
-    return type->fingerprints != NULL ? fingerprints_bytes_to_come(type->fingerprints(p), capacity, items)
-                                      : 0;
-}
-
 bool evict_ghost_is_untouched(const struct evict_type *type, const struct evict_policy *p)
 {
     return type->fingerprints != NULL && fingerprints_are_untouched(type->fingerprints(p));

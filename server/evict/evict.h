@@ -114,8 +114,8 @@ static inline evict_id evict_host_any(const struct evict_host *host, uint64_t rn
 #endif
 
 /* Each policy defines its own. It begins with the pointer `host`. */
-struct fingerprints;
 struct evict_policy;
+struct fingerprints;
 
 struct evict_config {
     uint64_t capacity; /* total weight that the host wants to keep */
@@ -193,10 +193,7 @@ void evict_free(const struct evict_type *type, struct evict_policy **p);
 void evict_set_capacity(const struct evict_type *type, struct evict_policy *p, uint64_t capacity);
 /* Returns the memory of the policy, which counts towards maxmemory. */
 size_t evict_bytes(const struct evict_type *type, const struct evict_policy *p);
-/* Returns how much more it will take in one step, when a cache with so many items begins to evict them. */
-size_t evict_bytes_to_come(const struct evict_type *type, const struct evict_policy *p, uint64_t capacity,
-                           uint64_t items);
-/* Returns true if remembering an evicted item often causes page faults at the moment. */
+/* Returns true while the policy has a new, large ghost table, whose pages are still being touched. */
 bool evict_ghost_is_untouched(const struct evict_type *type, const struct evict_policy *p);
 
 /* Returns the policy with this name, for example "lru", or NULL if there is none. In addition to the rows

@@ -330,14 +330,6 @@ static bool is_sparse(const struct fingerprints *p)
            p->entries < slots_of(t) / 5 * 2;
 }
 
-/* Returns the size of a table for the whole capacity, if so many entries have this weight. */
-static uint64_t buckets_for(const struct fingerprints *p, uint64_t weight, uint64_t entries)
-{
-    uint64_t fits = weight > 0 ? (uint64_t)((double)entries / (double)weight * (double)p->capacity) : 0;
-
-    return fits * 100 / (FILLED * SLOTS) + 1;
-}
-
 /* Renews the table if it has too few places, or far too many. Call it at the start of an epoch. */
 static void check_size(struct fingerprints *p)
 {
@@ -346,7 +338,8 @@ static void check_size(struct fingerprints *p)
 
     if (p->tables[0].entries <= slots_of(&p->tables[0]) * FULL / 100 && !sparse)
         return;
-    fits = buckets_for(p, p->weight, p->entries);
+    fits = p->weight > 0 ? (uint64_t)((double)p->entries / (double)p->weight * (double)p->capacity) : 0;
+    fits = fits * 100 / (FILLED * SLOTS) + 1;
     renew(p, fits > BUCKETS_FIRST ? fits : BUCKETS_FIRST);
     while (sparse && p->tables[1].buckets != NULL) /* memory is short now, so the old entries have to go */
         drop_oldest_epoch(p);
@@ -531,22 +524,12 @@ size_t fingerprints_bytes(const struct fingerprints *p)
     return bytes;
 }
 
-size_t fingerprints_bytes_to_come(const struct fingerprints *p, uint64_t weight, uint64_t items)
-{
-    uint64_t buckets;
-
-    if (p->tables[0].count > BUCKETS_FIRST || p->weight >= p->capacity / 5 * 4)
-        return 0;
-    buckets = buckets_for(p, weight, items);
-    return buckets > BUCKETS_FIRST ? buckets * sizeof(struct bucket) : 0;
-}
-
 bool fingerprints_are_untouched(const struct fingerprints *p)
 {
-    enum { LARGE = 256 * 1024, PAGE = 4096, EACH_PAGE = 4 };
+    enum { LARGE = 256 * 1024, PAGE = 4096, ENTRIES_PER_PAGE = 4 };
     size_t bytes = p->tables[0].count * sizeof(struct bucket);
 
-    return bytes >= LARGE && p->tables[0].entries < bytes / PAGE * EACH_PAGE;
+    return bytes >= LARGE && p->tables[0].entries < bytes / PAGE * ENTRIES_PER_PAGE;
 }
 
 void fingerprints_check(const struct fingerprints *p)

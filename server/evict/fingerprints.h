@@ -50,9 +50,6 @@ uint64_t fingerprints_weight(const struct fingerprints *);
 /* Returns the number of entries. This counts all of them, so it is slow. */
 uint64_t fingerprints_count(const struct fingerprints *);
 size_t fingerprints_bytes(const struct fingerprints *);
-/* The first table is small, and the second one has its full size at once. Returns the bytes that it will
- * need if `items` items have a total weight of `weight`, or 0 if no such step is ahead. */
-size_t fingerprints_bytes_to_come(const struct fingerprints *, uint64_t weight, uint64_t items);
 /* Returns true while a large table is so empty that new entries often cause page faults. */
 bool fingerprints_are_untouched(const struct fingerprints *);
 void fingerprints_check(const struct fingerprints *);

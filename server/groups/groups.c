@@ -374,8 +374,8 @@ static bool is_kept_long(instant keep, instant keep_if_room, instant now)
     return is_before(now, keep) && is_before(keep_if_room, keep);
 }
 
-/* No older item can arrive any more, so a drop that has failed need not stay open. Returns the number of
- * their groups. */
+/* No older item can arrive any more, so a drop that has failed need not stay open. Returns how many groups
+ * it has settled. */
 static unsigned settle_overdue(struct groups *g, instant now)
 {
     unsigned done = 0, skipped = 0;

@@ -37,7 +37,7 @@ static void drop_rest(struct conn *c)
  * smaller requests are not reported one by one, but the gaps that they leave in the heap add up. */
 static void drop_big(struct conn *c)
 {
-    enum { GAP_PART = 4 };
+    enum { GAP_DIVISOR = 4 };
     size_t capacity;
 
     if (c->big == NULL)
@@ -47,7 +47,7 @@ static void drop_big(struct conn *c)
         memory_let_go(c->worker->server, capacity);
     blob_unpin(&c->big);
     if (capacity < MEMORY_TELL_BYTES)
-        overload_moved(c->worker, capacity / GAP_PART);
+        overload_moved(c->worker, capacity / GAP_DIVISOR);
 }
 
 static bool keep_small(struct conn *c, const uint8_t *data, size_t len)

@@ -4,7 +4,7 @@
  * a hash table with linear probing whose hashes have an array of their own. A lookup that finds nothing reads
  * one cache line, and growing does not visit the keys.
  *
- * The caller locks the set, and owns the keys. A set of zero bytes is empty. */
+ * The caller locks the set, and owns the keys. A zero-initialized set is empty. */
 #ifndef CORRAL_TRACKED_KEYS_H
 #define CORRAL_TRACKED_KEYS_H
 
@@ -17,7 +17,7 @@ enum { TRACKED_INLINE_CLIENTS = 2 };
 
 /* The database is not stored, because clients only get names, as in redis. */
 struct tracked {
-    struct tracked *prev, *next; /* a list of utlist.h */
+    struct tracked *prev, *next; /* for DL_APPEND() */
     post_address *to;            /* points to `few`, or to allocated memory */
     post_address few[TRACKED_INLINE_CLIENTS];
     uint32_t to_len, to_cap;

@@ -24,22 +24,12 @@ static uint64_t index_bytes_with(const struct shard *s, const struct evict_type 
     return bytes;
 }
 
-/* Some policies allocate a large table for their ghosts soon after the first evictions. The shard leaves room
- * for it while it fills. Otherwise it would exceed its limit by about a twentieth at that moment, and writers
- * would have to wait while it evicts so many items. */
-static uint64_t bytes_to_come(const struct shard *s)
-{
-    if (s->scope != EVICT_ALLKEYS || s->index.items <= s->keep.items)
-        return 0;
-    return evict_bytes_to_come(s->type, s->policy, s->policy_capacity, s->index.items - s->keep.items);
-}
-
 static uint64_t fixed_bytes(const struct shard *s)
 {
     uint64_t fixed = index_bytes_with(s, s->type);
 
     if (s->policy != NULL)
-        fixed += evict_bytes(s->type, s->policy) + bytes_to_come(s);
+        fixed += evict_bytes(s->type, s->policy);
     return fixed + policy_change_bytes(s);
 }
 
@@ -222,16 +212,22 @@ static bool find_victim(struct shard *s, struct found *f)
     }
 }
 
-/* Returns false if the policy should not remember the next victim. A shard that has too many items evicts
- * thousands for one pipeline, which would take tens of milliseconds with a page fault for each. And if more
- * than half of the items have to go, the first names would be forgotten again before the last item is gone.
- */
+static bool has_untouched_ghost(const struct shard *s)
+{
+    return s->policy != NULL && evict_ghost_is_untouched(s->type, s->policy);
+}
+
+/* Returns false if the policy should not add the next victim to its ghosts.
+ * - If more than half of the items have to go, the first names would be forgotten before the last item is
+ * gone.
+ * - Soon after the first evictions, some policies allocate a large ghost table, and up to a tenth of the
+ * items have to make room for it. If these touched its pages, the node would exceed its limit meanwhile, and
+ * one pipeline could wait for thousands of page faults. */
 static bool remembers_victim(const struct shard *s)
 {
     if (s->weight <= s->capacity)
         return true;
-    return s->weight / 2 <= s->capacity &&
-           (s->policy == NULL || !evict_ghost_is_untouched(s->type, s->policy));
+    return s->weight / 2 <= s->capacity && !has_untouched_ghost(s);
 }
 
 bool shard_evict_one(struct shard *s)
@@ -306,6 +302,8 @@ bool shard_make_room(struct shard *s, uint64_t weight)
 
     if (s->weight + weight <= s->capacity)
         return true;
+    if (__builtin_expect(has_untouched_ghost(s), 0))
+        shard_refresh_budget(s); /* the new table must count before it is touched */
     if (s->store->shards_len == 1)
         return evict_for(s, weight);
     if (more > s->capacity / 1024)
@@ -318,11 +316,26 @@ bool shard_make_room(struct shard *s, uint64_t weight)
     return s->weight + weight <= s->capacity;
 }
 
+/* A compaction may have to copy 64 segments to free one. A full shard whose policy evicts from the ends of
+ * the log gets one much sooner by evicting items that would go next anyway. Returns false if it has not. */
+static bool evict_segment(struct shard *s)
+{
+    uint64_t segment = s->log.segment_bytes, before = s->weight;
+    uint32_t in_use = s->log.in_use;
+
+    if (s->scope != EVICT_ALLKEYS || s->type->queues == 0 || s->weight + segment < s->capacity)
+        return false;
+    while (s->log.in_use >= in_use && s->weight + 2 * segment > before && shard_evict_one(s))
+        ;
+    return s->log.in_use < in_use;
+}
+
 /* Finds room for a new item. If necessary, it compacts segments and evicts other items. */
 static item_ref append(struct shard *s, unsigned queue, uint32_t size, bool evicts)
 {
     /* One segment stays free for compaction and requeue, because they copy items before they free memory. */
-    enum { SPARE = 1, RUN_MAX = 64 }; /* if a run is longer, evicting items is cheaper than copying them */
+    enum { SPARE = 1, RUN_MAX = 64 };   /* if a run is longer, evicting items is cheaper than copying them */
+    enum { SLOW_SEGMENT = 256 * 1024 }; /* a run of smaller segments takes under 20 ms */
     bool was_short = false;
     item_ref ref;
 
@@ -332,9 +345,12 @@ static item_ref append(struct shard *s, unsigned queue, uint32_t size, bool evic
         shard_refresh_budget(s);
         if (s->log.in_use + SPARE < s->log.limit)
             continue;
-        if (!was_short) /* one step, however many items have to go for a segment */
+        if (!was_short) { /* one step, however many items have to go for a segment */
+            was_short = true;
             shard_give_slack(s);
-        was_short = true;
+            if (evicts && s->log.segment_bytes >= SLOW_SEGMENT && evict_segment(s))
+                continue;
+        }
         if (!compact_one(s, RUN_MAX) && !(evicts && shard_evict_one(s)))
             return 0;
     }

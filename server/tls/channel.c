@@ -30,7 +30,7 @@ struct tls_channel {
     bool only, open, broken;
     bool ended;                        /* the other side sends no more */
     bool more;                         /* see tls_has_more() */
-    bool goes_on;                      /* more records follow the one that is being written */
+    bool more_follows;                 /* more records follow the one that is being written */
     bool is_corked;                    /* the kernel may be waiting for them */
     unsigned char key[TLS_SEAL_BYTES]; /* the key of seal.h, until the handshake is finished */
 };
@@ -54,7 +54,7 @@ static int socket_read(BIO *bio, char *to, int len)
     return note_result(bio, n, BIO_FLAGS_READ);
 }
 
-/* A full socket must not wait for more bytes, because it only accepts them after it has sent some. */
+/* Flushes the corked bytes. A full socket accepts no more until it has sent them. */
 static void uncork(struct tls_channel *ch)
 {
     int error = errno;
@@ -68,10 +68,10 @@ static void uncork(struct tls_channel *ch)
 static int socket_write(BIO *bio, const char *from, int len)
 {
     struct tls_channel *ch = BIO_get_data(bio);
-    ssize_t n = send(ch->fd, from, (size_t)len, MSG_NOSIGNAL | (ch->goes_on ? MSG_MORE : 0));
+    ssize_t n = send(ch->fd, from, (size_t)len, MSG_NOSIGNAL | (ch->more_follows ? MSG_MORE : 0));
 
     if (n > 0)
-        ch->is_corked = ch->goes_on;
+        ch->is_corked = ch->more_follows;
     else if (ch->is_corked)
         uncork(ch);
     return note_result(bio, n, BIO_FLAGS_WRITE);
@@ -372,8 +372,8 @@ ssize_t tls_write(struct tls_channel *ch, const struct iovec *iov, int iov_len)
     ERR_clear_error();
     for (int i = 0; i < iov_len; i++)
         all += iov[i].iov_len;
-    ch->goes_on = all > len;
+    ch->more_follows = all > len;
     result = SSL_write_ex(ch->ssl, from, len, &done);
-    ch->goes_on = false;
+    ch->more_follows = false;
     return result == 1 ? (ssize_t)done : explain(ch, result);
 }

@@ -186,6 +186,15 @@ peak_within()
     [ "$(info store_blobs)" -gt 50000000 ]
 }
 
+@test "the process stays within 3 % of maxmemory while the policy begins to remember evicted keys" {
+    ! sanitized || skip "a sanitizer has its own allocator"
+    start_node --maxmemory 256mb --pack no --self-check no
+    load_with --connections 1 --pipeline 250 --keys 5000000 --value-size 30 --preload --seconds 0 >/dev/null
+    [ "$(info evicted_keys)" -gt 500000 ]
+    awk '{ kb[$1] = $2 } END { print kb["VmHWM:"], kb["RssFile:"]; exit kb["VmHWM:"] - kb["RssFile:"] > 256 * 1024 * 1.03 }' \
+        "/proc/$PID/status"
+}
+
 # The allocator rounds each of these values up, and other values have touched the additional pages before.
 @test "with large values of mixed sizes, the process stays within 3 % of maxmemory" {
     ! sanitized || skip "a sanitizer has its own allocator"

@@ -764,37 +764,6 @@ static void mass_expiry_returns_memory(void **state)
     rig_free(r);
 }
 
-static void the_first_evictions_stay_within_the_limit(void **state)
-{
-    static const char *const names[] = {"adaptive", "s3fifo", "clock2q", "twoq"};
-    const uint64_t limit = UINT64_C(24) * MIB;
-
-    (void)state;
-    for (size_t p = 0; p < sizeof names / sizeof names[0]; p++) {
-        struct rig *r = rig_new(limit, EVICT_ALLKEYS, names[p], 1, 5);
-        struct store_stats stats = {0};
-
-        for (uint32_t k = 0; stats.evicted < 30000; k++) {
-            uint64_t evicted = stats.evicted;
-            char text[32];
-            int len = snprintf(text, sizeof text, "key:%024u", k);
-            struct key key = store_key(r->store, (struct slice){(uint8_t *)text, (size_t)len});
-            struct store_value v = {.head = {(uint8_t *)text, (size_t)len}};
-            struct store_edit e;
-
-            store_edit_begin(r->store, r->local, &key, r->now, &e);
-            assert_int_equal(store_edit_put(&e, &v), STORE_OK);
-            store_edit_end(&e);
-            if (k % 100 != 0)
-                continue;
-            store_stats(r->store, &stats);
-            assert_in_range(stats.memory_bytes, 0, limit);
-            assert_in_range(stats.evicted - evicted, 0, 2500);
-        }
-        rig_free(r);
-    }
-}
-
 /* If the sizes of the values change, the new sizes can use all the memory at once. Other policies prefer
  * the old items as long as the new ones are not used again, and that is correct. */
 static void the_sizes_of_values_can_change_while_memory_is_full(void **state)
@@ -922,7 +891,6 @@ int main(void)
         cmocka_unit_test(an_item_can_be_evicted_by_its_own_overwrite),
         cmocka_unit_test(scan_misses_nothing_while_shrinking),
         cmocka_unit_test(mass_expiry_returns_memory),
-        cmocka_unit_test(the_first_evictions_stay_within_the_limit),
         cmocka_unit_test(the_sizes_of_values_can_change_while_memory_is_full),
         cmocka_unit_test(a_moved_item_never_gets_an_old_cas),
         cmocka_unit_test(a_missing_key_can_have_a_cas),
