@@ -586,7 +586,7 @@ static void rare_drops_cost_the_same_in_a_large_store(void **state)
         visits = (struct visits){0};
         assert_true(drop_numbered_tag(r, second));
         sprintf(group, "new%u:", second);
-        assert_int_equal(fill(r, group, 20), 20);
+        assert_int_equal(fill(r, group, 50), 50); /* more than a step of the reserve, so items must go */
         assert_true(visits.removed > 1000);
         assert_in_range(visits.walked, 0, 200);
         r->now.ms += 1000;
