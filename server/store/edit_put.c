@@ -464,12 +464,6 @@ static void plan_herd(const struct store_edit *e, const struct store_value *v, s
     plan->expires.ms += herd_kept_ms(&plan->herd);
 }
 
-static bool is_changed_in_place(const struct store_value *v, size_t len)
-{
-    return __builtin_expect(state_is_typed(v->state), 0) &&
-           (state_is_filter(v->state) || len > STORE_COLLECTION_PACKED_MAX);
-}
-
 /* Plans the tags: the new ones, or those of the old item. Also notes which drops of groups are older than
  * the new item. */
 static void __attribute__((noinline)) plan_groups(const struct store_edit *e, const struct store_value *v,
@@ -548,8 +542,7 @@ static enum store_status put_quietly(struct store_edit *e, const struct store_va
                          ((word0_flags(f.shape.word0) & ITEM_HAS_EXPIRY) != 0 || shard_expects_expiry(s));
     if (__builtin_expect(v->tags != NULL || (f.shape.meta & ITEM_META_TAGS) != 0 || shard_hides(s), 0))
         plan_groups(e, v, &f, &plan);
-    bool is_blob =
-        value_len + e->key.len + ITEM_OVERHEAD_MAX > s->log_item_max || is_changed_in_place(v, value_len);
+    bool is_blob = shard_needs_blob(s, v->state, e->key.len, value_len);
     bool packs = packing_is_on(s) && packing_suits(e, v);
     if (packs && !will_track(s, &plan) && packing_pack_if_short(e, v->state, &plan))
         is_blob = false;

@@ -319,6 +319,16 @@ uint64_t shard_hash_of(const struct shard *s, item_ref ref);
 instant shard_expires(const struct shard *s, const struct found *f);
 struct item_blob item_blob_of(const struct found *f);
 uint64_t shard_weight_of(const struct found *f); /* bytes in the log + bytes of the blob */
+
+/* Commands change a filter or collection in place if it has a blob. A small collection has another layout, so
+ * it stays in the log even if its key is very long. */
+static inline bool shard_needs_blob(const struct shard *s, uint8_t state, size_t key_len, size_t value_len)
+{
+    if (__builtin_expect(state_is_typed(state), 0))
+        return state_is_filter(state) || value_len > STORE_COLLECTION_PACKED_MAX;
+    return value_len + key_len + ITEM_OVERHEAD_MAX > s->log_item_max;
+}
+
 static inline void shard_prefetch_bucket(const struct shard *s, uint64_t hash)
 {
     __builtin_prefetch(

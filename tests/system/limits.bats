@@ -147,6 +147,22 @@ counts()
     is 2 cli DBSIZE
 }
 
+@test "a collection with the longest key can grow and shrink" {
+    local key member i
+
+    start_node --maxmemory 64mb
+    member=$(printf '%0100d' 0)
+    key=$(printf '%032766d' 0)
+    for i in {1..40}; do
+        printf '%s\n' "RPUSH l$key $member$i" "HSET h$key $i $member" "SADD s$key $member$i" "ZADD z$key $i $member$i" \
+            "XADD x$key $i job $member"
+    done | cli >/dev/null
+    is $'40\n40\n40\n40\n40' cli <<<"LLEN l$key"$'\n'"HLEN h$key"$'\n'"SCARD s$key"$'\n'"ZCARD z$key"$'\n'"XLEN x$key"
+    is OK cli LTRIM "l$key" -1 -1
+    is 2 cli RPUSH "l$key" last
+    is "${member}40"$'\nlast' cli LRANGE "l$key" 0 -1
+}
+
 # Sends the beginning of a request, and keeps the connection open until the process is killed.
 announce()
 {

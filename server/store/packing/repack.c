@@ -121,7 +121,7 @@ static item_ref move_with_result(struct shard *s, struct found f, const struct j
     struct item_blob b = {.len = value.len};
     item_ref to;
 
-    if (value.len + job->key.len + ITEM_OVERHEAD_MAX > s->log_item_max) {
+    if (shard_needs_blob(s, job->state, job->key.len, value.len)) {
         if ((b.blob = blob_new(value.len)) == NULL)
             return 0;
         b.data = memcpy(b.blob->data, value.data, value.len);
