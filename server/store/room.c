@@ -335,7 +335,7 @@ static item_ref append(struct shard *s, unsigned queue, uint32_t size, bool evic
 {
     /* One segment stays free for compaction and requeue, because they copy items before they free memory. */
     enum { SPARE = 1, RUN_MAX = 64 };   /* if a run is longer, evicting items is cheaper than copying them */
-    enum { SLOW_SEGMENT = 256 * 1024 }; /* a run of smaller segments takes under 20 ms */
+    enum { SLOW_SEGMENT = 512 * 1024 }; /* a run of smaller segments takes under 20 ms */
     bool was_short = false;
     item_ref ref;
 
