@@ -315,7 +315,7 @@ class Filter(Subject):
 
     def check(self, ask):
         for first in range(0, self.end, 1000):
-            assert all(ask(self.family + ".MEXISTS", self.key, *range(first, min(first + 1000, self.end))))
+            assert all(ask.many((self.family + ".EXISTS", self.key, n) for n in range(first, min(first + 1000, self.end))))
 
 
 class LongKey(List):
@@ -324,7 +324,8 @@ class LongKey(List):
 
 
 SUBJECTS = {
-    "queue": List, "hash": Hash, "timed-hash": TimedHash, "set": Set, "sorted-set": SortedSet, "stream": Stream,
+    "queue": List, "hash": Hash, "timed-hash": TimedHash, "set": Set, "sorted-set": SortedSet,
+    "stream": lambda: Stream(bytes=60 * MB),  # its pending entries then take it to a quarter of the memory
     "queue-in-full-cache": lambda: List(cache_part=1.2),
     "longest-key": lambda: LongKey(bytes=5 * MB, batch=100),
     "largest-queue": lambda: List(memory=4000 * MB, bytes=997 * MB, member_bytes=16000, batch=100, cache_part=0.02),
