@@ -130,6 +130,7 @@ static void read_frames(struct exec *x, struct backup *b)
     struct backup_stream *s = &b->stream;
     size_t most = s->is_finished && s->frames_left < REPLY_FRAMES ? s->frames_left : REPLY_FRAMES, len = 0;
     struct journal_frame *frames[REPLY_FRAMES];
+    size_t limit = x->out->limit;
     enum backup_phase phase;
 
     for (uint64_t bytes = 0;
@@ -142,6 +143,8 @@ static void read_frames(struct exec *x, struct backup *b)
     phase = s->is_finished && s->frames_left == 0                  ? BACKUP_COMPLETE
             : s->has_walked && store_has_swept(x->store, s->drops) ? BACKUP_WALKED
                                                                    : BACKUP_WALKS;
+    x->session->reads_backup = true;
+    x->out->limit = 0; /* the reply only refers to large values, and a backup must not fail because of one */
     reply_array(x, 2 + len);
     reply_integer(x, phase);
     reply_integer(x, (int64_t)journal_progress(s->reader).walked);
@@ -151,6 +154,7 @@ static void read_frames(struct exec *x, struct backup *b)
         reply_raw(x, "\r\n", 2);
         journal_confirm(s->reader, &frames[i]);
     }
+    x->out->limit = limit;
     if (phase == BACKUP_COMPLETE)
         stop_reading(b);
 }

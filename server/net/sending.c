@@ -86,6 +86,8 @@ size_t conn_output_limit(const struct conn *c)
 
     if (conn_is_link(c))
         return link_output_limit(c);
+    if (c->session.reads_backup)
+        return option_live(o, client_output_buffer_limit) + 2 * o->max_item_size;
     return c->session.modes & SESSION_SUBSCRIBED ? option_live(o, client_output_buffer_limit_pubsub)
                                                  : option_live(o, client_output_buffer_limit);
 }

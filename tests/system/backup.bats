@@ -132,6 +132,15 @@ back_up_moving_jobs() # [options]
     is 7 cli FCALL f 0
 }
 
+@test "a backup has values that are longer than client-output-buffer-limit" {
+    start_node --keep 'k:*' --client-output-buffer-limit 1mb
+    is 30000000 cli SETRANGE k:large 29999999 x
+    corral backup "$BACKUP"
+    is 1 cli DEL k:large
+    corral restore "$BACKUP"
+    is x cli GETRANGE k:large 29999999 -1
+}
+
 @test "a backup fails without keep, with a file of another kind, and with an older node" {
     start_node
     run -1 corral backup "$BACKUP"
