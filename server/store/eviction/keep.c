@@ -56,6 +56,17 @@ bool keep_has(const struct keep_rules *rules, unsigned db, struct slice name)
     return name.len > 0 && has_bit(rules->first, name.data[0]) && has_prefix(rules, name);
 }
 
+bool keep_may_have_had(const struct keep_rules *rules, unsigned db, struct slice name)
+{
+    enum { SEARCHED_MOST = 64 };
+
+    for (unsigned i = 0; rules != NULL && i < SEARCHED_MOST; rules = rules->older, i++) {
+        if (keep_has(rules, db, name))
+            return true;
+    }
+    return rules != NULL;
+}
+
 bool keep_may_begin(const struct keep_rules *rules, unsigned db, unsigned byte)
 {
     return rules->any || has_bit(rules->dbs, db) || has_bit(rules->first, byte);

@@ -56,6 +56,8 @@ static inline uint64_t keep_limit(const struct keep_total *total)
 
 /* Returns true if a rule names this key. */
 bool keep_has(const struct keep_rules *rules, unsigned db, struct slice name);
+/* Returns false only if neither these rules nor any earlier ones name this key. */
+bool keep_may_have_had(const struct keep_rules *rules, unsigned db, struct slice name);
 
 /* Returns true if a rule may name a key that begins with this byte. 0 also stands for the empty key. */
 bool keep_may_begin(const struct keep_rules *rules, unsigned db, unsigned byte);

@@ -74,7 +74,11 @@ static void keep_watch_look(const struct store *store, struct store_local *local
  * value would come back. */
 static bool counts(const struct store *store, const struct key *key)
 {
-    return store_keeps(store, key->db, key_slice(key)) || store_has_moves(store);
+    if (store_keeps(store, key->db, key_slice(key)))
+        return true;
+    return store_has_moves(store) &&
+           (key->db >= store->kept.hidden_from ||
+            keep_may_have_had(atomic_load(&store->keep_rules), key->db, key_slice(key)));
 }
 
 void keep_watch_read(const struct store *store, struct store_local *local, const struct key *key)
@@ -204,7 +208,8 @@ void keep_watch_end(struct store_edit *e)
     } else if (!store_has_moves(e->store)) {
         return;
     }
-    keep_watch_look(e->store, e->local, e->key.hash);
+    if (!store_has_moves(e->store) || counts(e->store, &e->key))
+        keep_watch_look(e->store, e->local, e->key.hash);
 }
 
 /* ---- walking ---- */
