@@ -186,7 +186,7 @@ stop_and_start()
     net_cli "$1" SHUTDOWN || true
     kill -TERM "$pid" 2>/dev/null || true
     eventually gone "$pid"
-    net_node "$1" --maxmemory 2gb
+    net_node "$1" --maxmemory 2gb --keep 'light:*'
 }
 
 @test "no key is lost and no client gets an error while nodes are restarted after short cuts and pauses, ten times" {
@@ -196,7 +196,7 @@ stop_and_start()
     net_needed
     net_up 4 # the clients run on the fourth machine
     for node in 1 2 3; do
-        net_node "$node" --maxmemory 2gb
+        net_node "$node" --maxmemory 2gb --keep 'light:*'
     done
     eventually may_stop_one
     at 4 "$CORRAL_BIN/corral-load" --host "$NET.1" --preload --seconds 0 --keys "$SIZE" --value-size 20
