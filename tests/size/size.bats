@@ -3,10 +3,10 @@
 # test-size` runs them, which takes some minutes.
 #
 #   SIZE       number of keys, and of members of a collection (1000000)
-#   MOMENT_MS  duration of a cut or a pause (1500). It must be well below the lease of the nodes
+#   MOMENT_MS  duration of a cut or a pause (1000). After about 1500, a node that is cut off refuses requests
 
 SIZE=${SIZE:-1000000}
-MOMENT_MS=${MOMENT_MS:-1500}
+MOMENT_MS=${MOMENT_MS:-1000}
 LIGHT=2000 # number of keys of the client that runs in the meantime
 CLIENT=()  # a command that runs this client, for example in a namespace
 WAIT_S=600 # a busy machine moves a million keys slowly
