@@ -202,7 +202,7 @@ struct session {
     bool multiplexes; /* unless it has ever ended such a wait, which shows that several threads use it */
     /* The client has closed its sending side: it has gone, or only waits for its replies. */
     bool hung_up;
-    bool reads_backup; /* it has read frames of CORRAL BACKUP, which may be as long as the longest value */
+    bool reads_backup;    /* it has read frames of CORRAL BACKUP, which may be as long as any value */
     bool got_lease;       /* this node has granted a lease over this connection; herd/lessees.h */
     bool forwarded_lease; /* another node may have granted one; see calls_client_gone() */
     uint32_t asked_nodes; /* a bit for each node that got its requests; several nodes may share one */
