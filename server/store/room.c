@@ -218,11 +218,12 @@ static bool has_untouched_ghost(const struct shard *s)
 }
 
 /* Returns false if the policy should not add the next victim to its ghosts.
- * - If more than half of the items have to go, the first names would be forgotten before the last item is
- * gone.
- * - Soon after the first evictions, some policies allocate a large ghost table, and up to a tenth of the
- * items have to make room for it. If these touched its pages, the node would exceed its limit meanwhile, and
- * one pipeline could wait for thousands of page faults. */
+ *
+ * If more than half of the items have to go, the first names would be forgotten before the last item is gone.
+ *
+ * Soon after the first evictions, some policies allocate a large ghost table, and up to a tenth of the items
+ * have to make room for it. If these touched its pages, the node would exceed its limit meanwhile, and one
+ * pipeline could wait for thousands of page faults. */
 static bool remembers_victim(const struct shard *s)
 {
     if (s->weight <= s->capacity)
