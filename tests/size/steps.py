@@ -325,7 +325,7 @@ class LongKey(List):
 
 SUBJECTS = {
     "queue": List, "hash": Hash, "timed-hash": TimedHash, "set": Set, "sorted-set": SortedSet,
-    "stream": lambda: Stream(bytes=60 * MB),  # its pending entries then take it to a quarter of the memory
+    "stream": Stream,
     "queue-in-full-cache": lambda: List(cache_part=1.2),
     "longest-key": lambda: LongKey(bytes=5 * MB, batch=100),
     "largest-queue": lambda: List(memory=4000 * MB, bytes=997 * MB, member_bytes=16000, batch=100, cache_part=0.02),

@@ -73,6 +73,7 @@ void handover_update_keep_limit(struct server *server)
 {
     prolong_stretch(server);
     stretch_keep(server);
+    store_forget_duplicates(server->store, clock_items());
 }
 
 static void note_share(struct server *server, const struct routes *before, const struct routes *now)

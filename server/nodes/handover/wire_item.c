@@ -286,8 +286,11 @@ static enum store_status put_handed(struct store_edit *e, const struct wire_item
 {
     bool is_unevictable = store_is_unevictable(e->store, p->db, p->key, p->timed);
     enum overdraft before = store_overdraw(e->local, is_unevictable ? OVERDRAFT_WHOLE : OVERDRAFT_QUARTER);
-    enum store_status status = store_edit_put(e, v);
+    enum store_status status;
 
+    if (store_keeps(e->store, p->db, p->key))
+        store_expect_duplicate(e->store, v->head.len, e->now);
+    status = store_edit_put(e, v);
     store_overdraw(e->local, before);
     return status;
 }

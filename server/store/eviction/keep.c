@@ -187,6 +187,25 @@ void store_stretch_keep(struct store *store, unsigned percent)
         overdraft_forgive_kept(store);
 }
 
+void store_expect_duplicate(struct store *store, uint64_t bytes, instant now)
+{
+    enum { LARGE_PART = 64 }; /* of keep-memory. Smaller items lose their old copies as fast as they come */
+
+    if (bytes < atomic_load_explicit(&store->kept.weight_max, memory_order_relaxed) / LARGE_PART)
+        return;
+    atomic_store(&store->kept.duplicated_ms, now.ms);
+    atomic_fetch_add(&store->kept.duplicates, bytes);
+}
+
+void store_forget_duplicates(struct store *store, instant now)
+{
+    uint64_t bytes = atomic_load(&store->kept.duplicates);
+
+    if (bytes != 0 && now.ms - atomic_load(&store->kept.duplicated_ms) >= STORE_DUPLICATE_MS &&
+        atomic_compare_exchange_strong(&store->kept.duplicates, &bytes, 0))
+        overdraft_forgive_kept(store);
+}
+
 void keep_free(struct store *store)
 {
     struct keep_rules *rules = atomic_load_explicit(&store->keep_rules, memory_order_relaxed);

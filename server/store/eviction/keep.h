@@ -31,6 +31,8 @@ struct keep_total {
     _Atomic uint64_t weight, weight_max;
     _Atomic uint64_t hidden_weight; /* the part of `weight` that is in the databases from hidden_from on */
     unsigned hidden_from;
+    _Atomic uint64_t duplicates;        /* bytes, see store_expect_duplicate() */
+    _Atomic int64_t duplicated_ms;      /* when that was last called */
     _Atomic bool needs_rules;           /* see store_keep_always() */
     _Atomic unsigned stretch;           /* percent by which weight_max is raised, see store_stretch_keep() */
     _Atomic uint64_t debt_base;         /* weight above this level is debt, see overdraft.h */
@@ -43,9 +45,11 @@ static inline uint64_t keep_limit_with(const struct keep_total *total, unsigned 
 {
     uint64_t most = atomic_load_explicit(&total->weight_max, memory_order_relaxed);
     uint64_t hidden = atomic_load_explicit(&total->hidden_weight, memory_order_relaxed);
+    uint64_t duplicates = atomic_load_explicit(&total->duplicates, memory_order_relaxed);
+    uint64_t charged = hidden > duplicates ? hidden - duplicates : 0;
 
     most += most / 100 * stretch;
-    return hidden > most / 2 ? most - most / 2 + hidden : most;
+    return most + hidden - (charged < most / 2 ? charged : most / 2);
 }
 
 /* Returns how much the kept items may weigh now. */

@@ -32,6 +32,13 @@ void store_note_lost_key(struct store *store, const struct key *key, instant now
 /* Raises keep-memory by so many percent, while this node has the keys of another one. 0 ends this. */
 void store_stretch_keep(struct store *store, unsigned percent);
 
+/* A kept item that moves is also in a hidden database for a while: in the replica of its previous node, or as
+ * a retained item. That copy of a large item must not take the room of other writes. So it does not count for
+ * keep-memory until store_forget_duplicates() sees that no large item has moved for STORE_DUPLICATE_MS. */
+enum { STORE_DUPLICATE_MS = 60 * 1000 };
+void store_expect_duplicate(struct store *store, uint64_t bytes, instant now);
+void store_forget_duplicates(struct store *store, instant now);
+
 /* Returns true if the store has a dictionary for its values. */
 bool store_packs(const struct store *store);
 /* With PACK_WHEN_FULL, begins to pack without waiting until the store is full. */

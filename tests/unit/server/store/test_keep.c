@@ -7,6 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "server/store/eviction/moved.h"
 #include "server/store/store.h"
 #include "tests/unit/support/store_rig.h"
 
@@ -259,6 +260,30 @@ static void hidden_items_take_at_most_half_of_keep_memory(void **state)
     }
 }
 
+static void the_duplicate_of_a_large_item_takes_no_room_for_a_while(void **state)
+{
+    struct rig r = rig_with_hidden("session:*", MIB);
+    unsigned n = 0;
+    uint64_t hidden;
+
+    (void)state;
+    assert_int_equal(put(&r, REPLICAS, "queue", 0, MIB / 2), STORE_OK);
+    assert_int_equal(put(&r, 0, "session", n++, MIB / 2), STORE_NO_SPACE);
+    store_expect_duplicate(r.store, VALUE, r.now); /* too small */
+    assert_in_range(store_keep_max(r.store), MIB, MIB + VALUE / 2);
+
+    store_expect_duplicate(r.store, 4 * MIB, r.now);
+    store_forget_duplicates(r.store, after(r.now, (span){STORE_DUPLICATE_MS - 1}));
+    while (put(&r, 0, "session", n, VALUE) == STORE_OK)
+        n++;
+    uint64_t all = store_kept_bytes(r.store, &hidden);
+    assert_in_range(all - hidden, MIB - MIB / 20, MIB); /* keep-memory still limits the node's own keys */
+
+    store_forget_duplicates(r.store, after(r.now, (span){STORE_DUPLICATE_MS}));
+    assert_in_range(store_keep_max(r.store), MIB, MIB + VALUE / 2);
+    rig_free(&r);
+}
+
 static void hidden_bytes_follow_their_items(void **state)
 {
     enum { LARGE = MIB / 2 };
@@ -311,6 +336,7 @@ int main(void)
         cmocka_unit_test(policies_with_an_order_change),
         cmocka_unit_test(a_hidden_database_is_kept_without_any_rule),
         cmocka_unit_test(hidden_items_take_at_most_half_of_keep_memory),
+        cmocka_unit_test(the_duplicate_of_a_large_item_takes_no_room_for_a_while),
         cmocka_unit_test(hidden_bytes_follow_their_items),
         cmocka_unit_test(words_are_checked),
     };
