@@ -33,6 +33,8 @@ struct begun_drop *begun_find(const struct begun *b, uint64_t by)
 
 void begun_remove(struct begun *b, struct begun_drop *d)
 {
+    if (b->cursor == d)
+        b->cursor = d->next;
     DL_DELETE(b->oldest, d);
     DL_DELETE2(b->buckets[bucket_of(d->by)], d, bucket_prev, bucket_next);
     b->names -= d->len;

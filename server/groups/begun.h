@@ -19,7 +19,8 @@ struct begun_drop {
 
 struct begun {
     struct begun_drop *oldest;
-    uint32_t names; /* of all drops */
+    struct begun_drop *cursor; /* of the caller. It moves on when its drop is removed */
+    uint32_t names;            /* of all drops */
     struct begun_drop *buckets[BEGUN_BUCKETS];
 };
 

@@ -32,6 +32,11 @@ struct groups {
     _Atomic bool wants_room;      /* written under the lock */
     _Atomic uint32_t most;        /* see groups_most(). Written under the lock */
     struct begun begun;
+    /* The note at which the search of groups_forget() continues. A new drop of its group has another number.
+     */
+    struct cursor {
+        uint64_t name, number;
+    } cursors[2];
 };
 
 #define LOAD(at)     atomic_load_explicit(&(at), memory_order_relaxed)
@@ -374,63 +379,90 @@ static bool is_kept_long(instant keep, instant keep_if_room, instant now)
     return is_before(now, keep) && is_before(keep_if_room, keep);
 }
 
-/* No older item can arrive any more, so a drop that has failed need not stay open. Returns how many groups
- * it has settled. */
-static unsigned settle_overdue(struct groups *g, instant now)
-{
-    unsigned done = 0, skipped = 0;
-
-    for (struct begun_drop *d = g->begun.oldest, *next; d != NULL && done < FORGOTTEN_AT_ONCE; d = next) {
-        next = d->next;
-        if (!must_keep(g, d->keep, d->keep_if_room, now)) {
-            done += d->len;
-            settle(g, d);
-        } else if (!is_kept_long(d->keep, d->keep_if_room, now) || ++skipped > SKIPPED_MOST) {
-            break;
-        }
-    }
-    return done;
-}
-
-/* The search for notes that can be removed. */
+/* The work of one groups_forget(). Each search begins with the oldest entry. If it has to give up after
+ * SKIPPED_MOST, a second search continues where that of the previous call has ended. */
 struct forgetting {
     struct groups_swept swept;
     instant now;
-    unsigned skipped;
+    unsigned done;
 };
 
-/* Returns the first note from `n` on that can be removed, or NULL. */
-static struct noted *forgettable(const struct groups *g, struct noted *n, struct forgetting *f)
+/* Returns the drop at which the search has given up, or NULL. */
+static struct begun_drop *settle_from(struct groups *g, struct begun_drop *d, struct forgetting *f)
 {
-    for (; n != NULL && LOAD(n->number) <= f->swept.number; n = noted_newer(&g->table, n)) {
+    for (unsigned skipped = 0; d != NULL && f->done < FORGOTTEN_AT_ONCE && skipped < SKIPPED_MOST;) {
+        struct begun_drop *next = d->next;
+
+        if (!must_keep(g, d->keep, d->keep_if_room, f->now)) {
+            f->done += d->len;
+            settle(g, d);
+        } else if (is_kept_long(d->keep, d->keep_if_room, f->now)) {
+            skipped++;
+        } else {
+            return NULL;
+        }
+        d = next;
+    }
+    return d;
+}
+
+/* No older item can arrive any more, so a drop that has failed need not stay open. */
+static void settle_overdue(struct groups *g, struct forgetting *f)
+{
+    struct begun_drop *d = settle_from(g, g->begun.oldest, f);
+
+    if (d != NULL && f->done < FORGOTTEN_AT_ONCE)
+        g->begun.cursor = settle_from(g, g->begun.cursor != NULL ? g->begun.cursor : d, f);
+}
+
+/* Removes the notes that are not needed any more. Returns the one at which it has given up, or NULL. */
+static struct noted *forget_from(struct groups *g, struct noted *n, struct forgetting *f)
+{
+    bool changes = false;
+
+    for (unsigned skipped = 0; n != NULL && f->done < FORGOTTEN_AT_ONCE && skipped < SKIPPED_MOST;) {
         instant keep = {n->keep_s * INT64_C(1000)}, keep_if_room = {n->keep_if_room_s * INT64_C(1000)};
         bool has_stale = f->swept.spared_until.ms != 0 && LOAD(n->stale_until_ms) >= f->swept.spared_until.ms;
+        bool is_swept = LOAD(n->number) <= f->swept.number;
 
-        if (!(LOAD(n->settled) & NOTED_OPEN) && !has_stale && !must_keep(g, keep, keep_if_room, f->now))
-            return n;
-        if (!is_kept_long(keep, keep_if_room, f->now) || ++f->skipped > SKIPPED_MOST)
-            break;
+        if (is_swept && !(LOAD(n->settled) & NOTED_OPEN) && !has_stale &&
+            !must_keep(g, keep, keep_if_room, f->now)) {
+            if (!changes)
+                begin_change(g);
+            changes = true;
+            n = noted_remove(&g->table, n);
+            f->done++;
+        } else {
+            n = is_swept && is_kept_long(keep, keep_if_room, f->now) ? noted_newer(&g->table, n) : NULL;
+            skipped++;
+        }
     }
-    return NULL;
+    if (changes)
+        end_change(g);
+    return n;
+}
+
+static void forget_notes(struct groups *g, bool is_hidden, struct forgetting *f)
+{
+    struct cursor *cursor = &g->cursors[is_hidden];
+    struct noted *n = forget_from(g, noted_oldest(&g->table, is_hidden), f), *at;
+
+    if (n == NULL || f->done >= FORGOTTEN_AT_ONCE)
+        return;
+    at = noted_find(&g->table, cursor->name);
+    n = forget_from(g, at != NULL && LOAD(at->number) == cursor->number ? at : n, f);
+    *cursor = n != NULL ? (struct cursor){LOAD(n->name), LOAD(n->number)} : (struct cursor){0};
 }
 
 bool groups_forget(struct groups *g, struct groups_swept swept, instant now)
 {
     struct forgetting f = {.swept = swept, .now = now};
     LOCKED(&g->lock);
-    unsigned done = settle_overdue(g, now);
 
-    for (unsigned is_hidden = 0; is_hidden <= 1; is_hidden++) {
-        struct noted *n = forgettable(g, noted_oldest(&g->table, is_hidden), &f);
-
-        if (n == NULL)
-            continue;
-        begin_change(g);
-        for (; n != NULL && done < FORGOTTEN_AT_ONCE; done++)
-            n = forgettable(g, noted_remove(&g->table, n), &f);
-        end_change(g);
-    }
-    return done >= FORGOTTEN_AT_ONCE;
+    settle_overdue(g, &f);
+    forget_notes(g, false, &f);
+    forget_notes(g, true, &f);
+    return f.done >= FORGOTTEN_AT_ONCE;
 }
 
 void groups_check(struct groups *g)

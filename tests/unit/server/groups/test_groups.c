@@ -200,6 +200,32 @@ static void a_drop_that_is_kept_for_an_hour_does_not_delay_later_ones(void **sta
     assert_false(groups_have(groups, GROUP_PREFIX));
 }
 
+/* One call passes only some of them. */
+static void thousands_of_such_drops_do_not_delay_later_ones(void **state)
+{
+    enum { LONG = 3000, CALLS = 8 };
+    struct slice failed = slice_of("b:");
+    char text[32];
+
+    (void)state;
+    for (unsigned n = 0; n < LONG; n++) {
+        struct slice name = {(uint8_t *)text, (size_t)sprintf(text, "%u:", n)};
+
+        groups_drop(groups,
+                    &(struct group_drop){.names = &name, .len = 1, .begun_by = 100 + n, .keep = {3600000}});
+    }
+    groups_drop(groups, &(struct group_drop){.names = &failed, .len = 1, .begun_by = BERT, .keep = {6000}});
+    assert_int_not_equal(drop_numbered(LONG, false, (instant){0}), 0);
+    for (unsigned i = 0; i < CALLS; i++)
+        forget_up_to(UINT64_MAX, (instant){6000});
+    assert_false(is_open("b:1"));
+    assert_int_equal(last_of_numbered(LONG, false), 0);
+    assert_true(is_open("0:key") && is_open("2999:key"));
+    for (unsigned i = 0; i < CALLS; i++)
+        forget_up_to(UINT64_MAX, (instant){3600000});
+    assert_false(groups_have(groups, GROUP_PREFIX));
+}
+
 static void the_table_agrees_with_a_model(void **state)
 {
     enum { NAMES = 3000, STEPS = 40000 };
@@ -306,6 +332,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_node_of_128_mb_takes_10000_groups_a_second, begin, end),
         cmocka_unit_test_setup_teardown(a_drop_that_is_kept_for_an_hour_does_not_delay_later_ones, begin,
                                         end),
+        cmocka_unit_test_setup_teardown(thousands_of_such_drops_do_not_delay_later_ones, begin, end),
         cmocka_unit_test_setup_teardown(the_table_agrees_with_a_model, begin, end),
         cmocka_unit_test_setup_teardown(readers_find_a_note_while_the_table_changes, begin, end),
         cmocka_unit_test_setup_teardown(a_second_drop_does_not_extend_the_grace, begin, end),
