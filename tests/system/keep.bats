@@ -153,10 +153,10 @@ kept()
 
 @test "kept keys stay when they move to another node" {
     wait_for_nodes
-    start_cluster 2 --maxmemory 64mb --pack no --keep "db:1 session:*"
+    start_cluster 2 --maxmemory 32mb --pack no --keep "db:1 session:*"
     make_sessions_and_jobs
     SEEDS="127.0.0.1:${CLUSTER_PORTS[0]} 127.0.0.1:${CLUSTER_PORTS[1]}"
-    start_member 2 --maxmemory 64mb --pack no --keep "db:1 session:*"
+    start_member 2 --maxmemory 32mb --pack no --keep "db:1 session:*"
     eventually together 3
     for PORT in "${PORTS[@]}"; do
         fill_cache
