@@ -60,6 +60,7 @@ struct conn {
     struct backlog backlog;
     struct socket_memory socket;
     size_t owned, owned_blob; /* bytes of buffers at the last conn_account(); the part of them in `big` */
+    bool is_exempt;           /* they are part of overload.exempt */
     size_t values;            /* its share of the values that its replies still needed then */
     /* When the unfinished request began, or was last seen to make progress, in ticks; 0: there is none. And
      * what session.bytes_in was then. */

@@ -86,7 +86,8 @@ size_t conn_holds(const struct conn *c)
 
 bool conn_is_spared(const struct conn *c)
 {
-    return atomic_load_explicit(&c->session.shown, memory_order_relaxed) & SHOWN_NO_EVICT;
+    return (atomic_load_explicit(&c->session.shown, memory_order_relaxed) & SHOWN_NO_EVICT) ||
+           c->session.reads_backup;
 }
 
 /* Reports changes of the memory to the store and to overload.h. Many small changes are reported together. If

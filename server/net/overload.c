@@ -63,13 +63,16 @@ static void tell_the_heaviest(struct server *server)
         worker_notice_overload(w);
 }
 
-void overload_add(const struct conn *c, int64_t bytes, int64_t blobs)
+void overload_add(struct conn *c, int64_t bytes, int64_t blobs)
 {
     struct worker *w = c->worker;
     struct overload *o = &w->server->overload;
 
-    if (conn_is_link(c))
-        atomic_fetch_add_explicit(&o->links, bytes, memory_order_relaxed);
+    if (conn_is_link(c) || c->session.reads_backup) {
+        atomic_fetch_add_explicit(&o->exempt, bytes + (c->is_exempt ? 0 : (int64_t)c->owned),
+                                  memory_order_relaxed);
+        c->is_exempt = true;
+    }
     atomic_fetch_add_explicit(&o->buffers, bytes, memory_order_relaxed);
     if (blobs != 0)
         atomic_fetch_add_explicit(&o->blobs, blobs, memory_order_relaxed);
@@ -126,15 +129,16 @@ static void let_go(struct worker *w, struct conn *c)
 }
 
 /* Links are never closed for their memory, and they may need more than the whole limit while keys move to
- * many nodes. Closing clients would not help then, so links do not count. Small items that have arrived from
- * other nodes are strays until they are stored, so in a cluster the first strays do not count either. */
+ * many nodes. Closing clients would not help then, so links do not count. Nor does a backup, which has limits
+ * of its own. Small items that have arrived from other nodes are strays until they are stored, so in a
+ * cluster the first strays do not count either. */
 static uint64_t counted_bytes(struct server *server)
 {
     const struct overload *o = &server->overload;
     uint64_t all = server_client_bytes(server),
              strays = atomic_load_explicit(&o->strays, memory_order_relaxed),
              arriving = server->options.cluster_enabled ? ARRIVING_BYTES : 0;
-    int64_t spared = atomic_load_explicit(&o->links, memory_order_relaxed) +
+    int64_t spared = atomic_load_explicit(&o->exempt, memory_order_relaxed) +
                      (int64_t)(strays < arriving ? strays : arriving);
 
     return spared <= 0 ? all : all > (uint64_t)spared ? all - (uint64_t)spared : 0;

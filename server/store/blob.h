@@ -28,8 +28,8 @@ struct blob *blob_new_with_room(size_t capacity);
  * returned meanwhile (base/process/spent_pages.h). So they no longer count as used memory. Only one thread at
  * a time may call this for a blob. */
 void blob_note_spent(struct blob *blob, size_t bytes);
-/* Notes whether the blob has a value that is on its way between nodes, so that no client is to blame for its
- * memory. This ends when the store takes the blob. */
+/* Notes whether the blob has a value that is on its way to another node or a file, so that no client is to
+ * blame for its memory. This ends when the store takes the blob. */
 void blob_set_moving(struct blob *blob, bool is_moving);
 /* Adds a pin. Any thread may call this if it knows that another pin exists during the call. */
 void blob_pin(struct blob *blob);

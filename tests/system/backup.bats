@@ -141,6 +141,20 @@ back_up_moving_jobs() # [options]
     is x cli GETRANGE k:large 29999999 -1
 }
 
+@test "a backup does not count for maxmemory-clients" {
+    start_node --maxmemory 200mb --maxmemory-clients 2mb --keep 'k*'
+    is OK cli BF.RESERVE k:filter 0.001 8000000
+    is 1 cli BF.ADD k:filter x
+    cli EVAL "for i = 1, 20000 do redis.call('SET', 'k:' .. i, string.rep(i, 200)) end" 0
+    corral backup "$BACKUP"
+    is 0 info evicted_clients
+    is OK cli FLUSHALL
+    is OK cli CONFIG SET maxmemory-clients 50%
+    corral restore "$BACKUP"
+    is 20001 cli DBSIZE
+    is 1 cli BF.EXISTS k:filter x
+}
+
 @test "a backup fails without keep, with a file of another kind, and with an older node" {
     start_node
     run -1 corral backup "$BACKUP"

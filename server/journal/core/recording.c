@@ -86,6 +86,7 @@ static void put_value(struct out *out, const struct store_edit *e)
         out_blob(out, e->blob, value);
     } else if ((copy = blob_new(value.len)) != NULL) {
         memcpy(copy->data, value.data, value.len);
+        blob_set_moving(copy, true);
         out_blob(out, copy, (struct slice){copy->data, value.len});
     } else {
         out->failed = true;
