@@ -521,8 +521,10 @@ static bool restart_all(const struct listed_members *members, const char *passwo
         const struct listed_member *m = &members->all[i];
         enum outcome outcome;
 
-        if (strstr(m->flags, "fail") != NULL)
+        if (strstr(m->flags, "fail") != NULL) {
+            complain(m, "has failed, and is not restarted");
             continue;
+        }
         outcome = restart(members, m, password, plan, gaps_said);
         done += outcome != FAILED;
         lost |= outcome == LOST_KEYS;
@@ -555,18 +557,19 @@ static struct listed_members itself(const struct node *node, const redisReply *i
     return members;
 }
 
-/* After a short cut, a node believes for a moment that all others have failed. Then no other node could take
- * its items, so this waits until it has found the others again. */
+/* After a short cut, a node believes for a moment that others have failed. These would neither be restarted
+ * nor asked for their keys, so this gives them time to return. It waits longer if all others are missing,
+ * because no node could take the items then. */
 static void wait_for_others(struct node *node)
 {
-    double until = seconds() + OTHERS_S;
+    double began = seconds();
     bool waits;
 
     do {
         redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"});
 
-        waits = figure(info, "cluster_members_alive") == 1 && figure(info, "cluster_members_dead") > 0 &&
-                seconds() < until;
+        waits = figure(info, "cluster_members_suspect") + figure(info, "cluster_members_dead") > 0 &&
+                seconds() - began < (figure(info, "cluster_members_alive") == 1 ? OTHERS_S : VOTERS_WAIT_S);
         freeReplyObject(info);
         if (waits)
             usleep(LOOK_US);

@@ -40,6 +40,23 @@ count_keys()
     is 2000 count_keys 2
 }
 
+@test "corral restart --all does not leave out a node that was silent for a moment" {
+    local frozen tool
+
+    start_cluster 3
+    frozen=$(info_at 2 process_id)
+    kill -STOP "$frozen"
+    eventually is 1 info_at 0 cluster_members_dead
+    "$CORRAL_BIN/corral" -p "${PORTS[0]}" restart --all >"$BATS_TEST_TMPDIR/said" 2>&1 3>&- &
+    tool=$!
+    STARTED+=("$tool")
+    eventually eval '[ "$(info_at 0 connected_clients)" -ge 2 ]'
+    kill -CONT "$frozen"
+    wait "$tool"
+    cat "$BATS_TEST_TMPDIR/said"
+    is 2 grep -c event=ready "${LOGS[2]}"
+}
+
 @test "corral restart also works while a new node is getting its share of the keys" {
     start_cluster 2 --cluster-forward-timeout 60000 --cluster-hold-ms 60000 --cluster-handover-rate 256kb
     fill() { [ "$(seq 1000 | sed "s/.*/SET key& $(printf '%01000d' 0)/" | cli | grep -c OK)" = 1000 ]; }

@@ -191,7 +191,7 @@ bool share_was_lost(const struct holdings *before, const struct holdings *after,
     for (size_t i = 0; i < before->len; i++) {
         has_recipients |= takes(&(struct stop){.own = own}, &before->all[i]);
         add_change(&c, &before->all[i], &after->all[i]);
-        c.is_countable &= &before->all[i] == own || before->all[i].known == after->all[i].known;
+        c.is_countable &= &before->all[i] == own || (before->all[i].known && after->all[i].known);
     }
     missing = c.kept_before - c.kept_after;
     if (c.lost > 0) {

@@ -134,6 +134,16 @@ static void a_loss_is_never_silent(void **state)
     assert_true(was_lost(1, 1));
 }
 
+static void keys_may_have_moved_to_a_node_that_was_not_asked(void **state)
+{
+    (void)state;
+    have(50, 10, true);
+    before[2] = after[2] = (struct holding){.member = &members[2]};
+    after[0].unevictable_keys /= 2;
+    assert_false(was_lost(NODES, 1));
+    assert_string_equal(said, "");
+}
+
 static void new_keys_do_not_hide_a_loss(void **state)
 {
     (void)state;
@@ -204,6 +214,7 @@ int main(void)
         cmocka_unit_test(kept_keys_need_room),
         cmocka_unit_test(kept_keys_need_time_and_a_recipient),
         cmocka_unit_test(a_loss_is_never_silent),
+        cmocka_unit_test(keys_may_have_moved_to_a_node_that_was_not_asked),
         cmocka_unit_test(new_keys_do_not_hide_a_loss),
         cmocka_unit_test(a_file_counts_only_when_it_was_read),
         cmocka_unit_test(an_available_cluster_saves_nothing),
