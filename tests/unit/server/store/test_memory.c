@@ -209,9 +209,42 @@ static void a_full_store_without_evictions_accepts_smaller_values(void **state)
     rig_free(&r);
 }
 
+/* A few overwrites leave so little garbage that a compaction would have to copy dozens of segments. */
+static void a_writer_evicts_instead_of_copying_many_large_segments(void **state)
+{
+    enum { MEMORY = 192 * MIB, LARGE_SEGMENT = 2 * SEGMENT, SIZE = 1000, KEYS = MEMORY / SIZE };
+    struct rig r = rig_open(&(struct store_config){.memory_max = MEMORY,
+                                                   .item_max = MIB,
+                                                   .shards = 1,
+                                                   .workers = 1,
+                                                   .segment_bytes = LARGE_SEGMENT,
+                                                   .scope = EVICT_ALLKEYS,
+                                                   .policy = evict_type_find("adaptive"),
+                                                   .seed = 7});
+    struct store_stats before, now;
+    uint64_t longest = 0, fewest = UINT64_MAX;
+
+    (void)state;
+    store_stats(r.store, &before);
+    for (uint32_t k = 0; k < 3 * KEYS; k++, before = now) {
+        put(&r, "page", k, SIZE);
+        if (k % 100 == 0)
+            put(&r, "page", k - roll(&r, (k < KEYS ? k : KEYS) + 1), SIZE + 100);
+        store_stats(r.store, &now);
+        if (now.relocated - before.relocated > longest)
+            longest = now.relocated - before.relocated;
+        if (k >= KEYS && now.items < fewest)
+            fewest = now.items;
+    }
+    assert_in_range(longest * SIZE, 1, 2 * LARGE_SEGMENT);
+    assert_in_range(fewest, KEYS / 100 * 93, KEYS);
+    rig_free(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_writer_evicts_instead_of_copying_many_large_segments),
         cmocka_unit_test(large_values_get_memory_only_after_evictions),
         cmocka_unit_test(the_store_frees_as_much_as_others_allocate),
         cmocka_unit_test(large_values_are_freed_within_the_limit),
