@@ -109,6 +109,6 @@ uint32_t fetch_keys(const struct exec *x, const struct request *rq, uint32_t fro
         store_prefetch_bucket(x->store, keys[n].hash);
         n++;
     }
-    store_prefetch_items(x->store, keys, sizeof keys[0], n);
+    store_prefetch_items(x->local, keys, sizeof keys[0], n);
     return n;
 }

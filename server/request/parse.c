@@ -291,7 +291,7 @@ static void __attribute__((noinline)) prefetch_here(struct worker *w, struct bat
         for (n = 0; here >> (i + n) & 1;)
             n++;
         if (n > 0)
-            store_prefetch_items(w->exec.store, &b->entries[i].key, sizeof b->entries[i], n);
+            store_prefetch_items(w->exec.local, &b->entries[i].key, sizeof b->entries[i], n);
     }
 }
 
@@ -311,7 +311,7 @@ bool batch_fill(struct worker *w, struct dispatch_input *in)
         before = e;
     }
     if (ahead)
-        store_prefetch_items(w->exec.store, &b->entries[0].key, sizeof b->entries[0], b->len);
+        store_prefetch_items(w->exec.local, &b->entries[0].key, sizeof b->entries[0], b->len);
     else if (b->len > 1)
         prefetch_here(w, b);
     return true;

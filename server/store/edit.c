@@ -170,6 +170,7 @@ void store_edit_begin(struct store *store, struct store_local *local, const stru
     uint32_t number = shard_number(store, key->hash);
     struct shard *s = &store->shards[number];
 
+    prefetch_queue_step(&local->prefetches);
     e->store = store;
     e->local = local;
     e->shard = s;

@@ -47,19 +47,25 @@ static inline const uint8_t *prefetch_in(const struct shard *s, const struct buc
     return item;
 }
 
-/* Prefetches the rest of longer values, as far as the first-level cache has room for them. A writer may be
- * changing the items, but prefetching a wrong address does no harm. */
-static void __attribute__((noinline)) prefetch_values(const uint8_t *const *items, unsigned count)
+/* Queues the rest of longer values. A writer may be changing the items, but prefetching a wrong address does
+ * no harm. */
+static void __attribute__((noinline))
+prefetch_values(struct prefetch_queue *q, const uint8_t *const *items, unsigned count)
 {
-    enum { ALL_BYTES = 24 * 1024 };
-    uint32_t most = ALL_BYTES / count;
+    enum { AHEAD = 2, BYTES_MOST = 2048 }; /* the CPU prefetches longer values by itself */
 
+    while (q->next < q->len) /* a batch in a cluster comes in several parts */
+        prefetch_queue_step(q);
     for (unsigned i = 0; i < count; i++) {
         uint32_t len = word0_value_len(racy_load32(items[i])) + LINE;
 
-        for (uint32_t at = HEAD_BYTES; at < len && at < most; at += LINE)
-            __builtin_prefetch(items[i] + at);
+        q->values[i] =
+            (struct prefetch_range){items[i] + HEAD_BYTES, items[i] + (len < BYTES_MOST ? len : BYTES_MOST)};
     }
+    q->next = 0;
+    q->len = count;
+    for (unsigned i = 0; i < AHEAD; i++)
+        prefetch_queue_step(q);
 }
 
 void store_prefetch_item(const struct store *store, uint64_t hash)
@@ -72,8 +78,9 @@ void store_prefetch_item(const struct store *store, uint64_t hash)
         __builtin_prefetch(b);
 }
 
-void store_prefetch_items(const struct store *store, const struct key *first, size_t stride, unsigned count)
+void store_prefetch_items(struct store_local *local, const struct key *first, size_t stride, unsigned count)
 {
+    const struct store *store = local->store;
     /* those that may be in the second bucket of a chain, as about one in eight */
     struct {
         const struct shard *shard;
@@ -106,7 +113,7 @@ void store_prefetch_items(const struct store *store, const struct key *first, si
         found += (items[found] = prefetch_in(later[i].shard, later[i].bucket, later[i].hash)) != NULL;
     /* The first request needs its item now anyway. The values of a batch are usually alike. */
     if (found > 0 && word0_value_len(racy_load32(items[0])) > HEAD_BYTES)
-        prefetch_values(items, found);
+        prefetch_values(&local->prefetches, items, found);
 }
 
 /* An item that was found without a lock. It may turn out to be wrong. */
@@ -464,6 +471,7 @@ peek_any(struct store *store, struct store_local *local, const struct key *key, 
 enum peek_status store_peek(struct store *store, struct store_local *local, const struct key *key,
                             instant now, bool count_hit, struct store_peek *peek)
 {
+    prefetch_queue_step(&local->prefetches);
     if (!peek_plain(shard_of(store, key->hash), key, now, count_hit, peek))
         return peek_any(store, local, key, now, count_hit, peek);
     /* The item has the key before its value. For the empty key, any byte of the table will do. */

@@ -167,7 +167,7 @@ static inline struct key store_key(const struct store *store, struct slice name)
 enum { STORE_PREFETCH_MOST = 32 };
 void store_prefetch_bucket(const struct store *store, uint64_t hash);
 /* `stride` is the distance between two keys in bytes. Keys without data are left out. */
-void store_prefetch_items(const struct store *store, const struct key *first, size_t stride, unsigned count);
+void store_prefetch_items(struct store_local *local, const struct key *first, size_t stride, unsigned count);
 void store_prefetch_item(const struct store *store, uint64_t hash); /* the same for a single key */
 
 enum peek_status {

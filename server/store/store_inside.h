@@ -7,6 +7,7 @@
 #include "server/store/copied.h"
 #include "server/store/eviction/keep_watch.h"
 #include "server/store/eviction/overdraft.h"
+#include "server/store/prefetch_queue.h"
 
 enum sample_event { SAMPLE_HIT, SAMPLE_MISSED, SAMPLE_STORED, SAMPLE_EXPIRES, SAMPLE_DROPPED };
 /* events of sampled keys that a worker collects before it sends them to the shadows */
@@ -137,6 +138,7 @@ struct store_local {
     enum overdraft overdraft;
     uint64_t changes;                                      /* see store_changes_by() */
     void (*check_key)(void *owner, const struct key *key); /* see store_local_check_keys() */
+    struct prefetch_queue prefetches;
     struct own_writes own;
     struct keep_notes notes;
     bool keep_was_full; /* see store_keep_was_full() */

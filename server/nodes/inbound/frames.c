@@ -321,7 +321,7 @@ static void prefetch(struct worker *w, struct session *s)
         entry_find(w, s, e, is_first ? NULL : e - 1, b->len > 1);
     }
     if (b->len > 1)
-        store_prefetch_items(w->exec.store, &b->entries[0].key, sizeof b->entries[0], b->len);
+        store_prefetch_items(w->exec.local, &b->entries[0].key, sizeof b->entries[0], b->len);
 }
 
 /* ---- executing ---- */
