@@ -17,7 +17,7 @@
 #include "server/tool/survey/share.h"
 #include "server/tool/survey/voters.h"
 
-enum { LOOK_US = 50 * 1000, WAIT_S = 300, VOTERS_WAIT_S = 5, OTHERS_S = 15 };
+enum { LOOK_US = 50 * 1000, WAIT_S = 300, VOTERS_WAIT_S = 5, SOME_MISSING_S = 5, ALL_MISSING_S = 15 };
 
 const char restart_usage[] =
     "usage: corral restart --all | <node>  [--command <text>] [--timeout <seconds>] [--force]\n"
@@ -26,6 +26,7 @@ const char restart_usage[] =
     "starts again with the version that is installed now, and gets its share of the keys back.\n"
     "Then the next one follows. A node whose configuration has an error is not stopped.\n"
     "If a node does not come back, the command exits and leaves the other nodes as they are.\n"
+    "If a node has failed earlier, --all restarts the others, and exits with 1 unless --force is set.\n"
     "\n"
     "If the other nodes are full, the command says how much of the cache they will evict. If kept\n"
     "keys would be lost, it restarts the node only with --force. If some were lost, it exits with 1.\n"
@@ -521,10 +522,8 @@ static bool restart_all(const struct listed_members *members, const char *passwo
         const struct listed_member *m = &members->all[i];
         enum outcome outcome;
 
-        if (strstr(m->flags, "fail") != NULL) {
-            complain(m, "has failed, and is not restarted");
+        if (strstr(m->flags, "fail") != NULL)
             continue;
-        }
         outcome = restart(members, m, password, plan, gaps_said);
         done += outcome != FAILED;
         lost |= outcome == LOST_KEYS;
@@ -559,21 +558,39 @@ static struct listed_members itself(const struct node *node, const redisReply *i
 
 /* After a short cut, a node believes for a moment that others have failed. These would neither be restarted
  * nor asked for their keys, so this gives them time to return. It waits longer if all others are missing,
- * because no node could take the items then. */
-static void wait_for_others(struct node *node)
+ * because no node could take the items then. Returns the last reply to INFO. */
+static redisReply *wait_for_others(struct node *node)
 {
-    double began = seconds();
-    bool waits;
-
-    do {
+    for (double began = seconds();; usleep(LOOK_US)) {
         redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"});
+        double most_s = figure(info, "cluster_members_alive") == 1 ? ALL_MISSING_S : SOME_MISSING_S;
 
-        waits = figure(info, "cluster_members_suspect") + figure(info, "cluster_members_dead") > 0 &&
-                seconds() - began < (figure(info, "cluster_members_alive") == 1 ? OTHERS_S : VOTERS_WAIT_S);
+        if (figure(info, "cluster_members_suspect") + figure(info, "cluster_members_dead") == 0 ||
+            seconds() - began >= most_s)
+            return info;
         freeReplyObject(info);
-        if (waits)
-            usleep(LOOK_US);
-    } while (waits);
+    }
+}
+
+/* Returns true if there are members that the list lacks because they have failed. */
+static bool report_missing(struct node *node, const redisReply *info, const struct listed_members *members)
+{
+    redisReply *names = names_ask(node);
+    struct absent_member m;
+    bool some = false;
+
+    for (unsigned n = 0; absent_member_read(info, names, n, &m); n++) {
+        bool is_listed = false;
+
+        for (size_t i = 0; i < members->len; i++)
+            is_listed |= strcmp(members->all[i].id, m.id) == 0 && !strstr(members->all[i].flags, "fail");
+        if (is_listed || strcmp(m.state, "left") == 0)
+            continue;
+        fprintf(stderr, "corral: %s does not answer, and is not restarted\n", m.label);
+        some = true;
+    }
+    freeReplyObject(names);
+    return some;
 }
 
 static bool is_set(struct node *node, const char *section, const char *flag)
@@ -585,15 +602,20 @@ static bool is_set(struct node *node, const char *section, const char *flag)
     return enabled;
 }
 
-static struct listed_members find_members(struct node *node)
+/* Sets *is_complete, unless it is NULL. */
+static struct listed_members find_members(struct node *node, bool *is_complete)
 {
     redisReply *info = ask(node, 2, (const char *[]){"INFO", "server"});
     bool cluster = is_set(node, "cluster", "cluster_enabled");
     struct listed_members members;
 
-    if (cluster)
-        wait_for_others(node);
+    if (cluster) {
+        freeReplyObject(info);
+        info = wait_for_others(node);
+    }
     members = cluster ? members_ask_named(node, SLOTS) : itself(node, info);
+    if (is_complete != NULL)
+        *is_complete = !cluster || !report_missing(node, info, &members);
     freeReplyObject(info);
     if (members.len == 1) {
         redisReply *file = ask(node, 3, (const char *[]){"CONFIG", "GET", "save-file"});
@@ -617,12 +639,12 @@ int do_restart(struct node *node, int argc, char **argv)
     struct plan plan = {.timeout_s = WAIT_S};
     struct listed_members members;
     unsigned gaps_said = 0;
-    bool ok;
+    bool ok, is_complete = true;
 
     if (!read_words(&plan, argc, argv))
         return WRONG_ARGUMENTS;
     open_link(node);
-    members = find_members(node);
+    members = find_members(node, plan.name == NULL ? &is_complete : NULL);
     if (plan.name == NULL) {
         ok = restart_all(&members, node->password, &plan, &gaps_said);
     } else {
@@ -631,6 +653,7 @@ int do_restart(struct node *node, int argc, char **argv)
         ok = m != NULL && restart(&members, m, node->password, &plan, &gaps_said) == RESTARTED;
     }
     ok = ok && (replicas_await(&members, node->password, plan.timeout_s, &gaps_said) || plan.force);
+    ok = ok && (is_complete || plan.force);
     free(members.all);
     return !ok;
 }

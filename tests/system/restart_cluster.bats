@@ -40,20 +40,37 @@ count_keys()
     is 2000 count_keys 2
 }
 
-@test "corral restart --all does not leave out a node that was silent for a moment" {
+@test "corral restart --all waits for a node that is silent for a moment, or says that it has left it out" {
     local frozen tool
 
     start_cluster 3
     frozen=$(info_at 2 process_id)
-    kill -STOP "$frozen"
+    freeze "$frozen"
     eventually is 1 info_at 0 cluster_members_dead
     "$CORRAL_BIN/corral" -p "${PORTS[0]}" restart --all >"$BATS_TEST_TMPDIR/said" 2>&1 3>&- &
     tool=$!
     STARTED+=("$tool")
-    eventually eval '[ "$(info_at 0 connected_clients)" -ge 2 ]'
+    has_connected() { [ "$(info_at 0 connected_clients)" -ge 2 ] || gone "$tool"; }
+    eventually has_connected
     kill -CONT "$frozen"
-    wait "$tool"
-    cat "$BATS_TEST_TMPDIR/said"
+    if wait "$tool"; then
+        is 2 grep -c event=ready "${LOGS[2]}"
+    else # on a busy machine, the node may return later than the tool waits
+        grep 'does not answer, and is not restarted' "$BATS_TEST_TMPDIR/said"
+    fi
+}
+
+# bats test_tags=long
+@test "corral restart --all names a failed node, and exits with 1" {
+    start_cluster 3
+    eventually is 3 info_at 0 cluster_seats_vouching # so the fourth node is no voter
+    start_member 3
+    eventually together 4
+    kill -KILL "$PID"
+    eventually is 1 info_at 0 cluster_members_dead
+    run -1 "$CORRAL_BIN/corral" -p "${PORTS[0]}" restart --all
+    echo "$output"
+    [[ $output == *":${PORTS[3]} does not answer, and is not restarted"* ]]
     is 2 grep -c event=ready "${LOGS[2]}"
 }
 

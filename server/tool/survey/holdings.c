@@ -67,6 +67,7 @@ static struct holding holding_read(const struct listed_member *member, const red
                         .capacity = figure(info, "store_capacity"),
                         .in_cluster = figure(info, "cluster_enabled") == 1,
                         .has_copies = has_field(info, "cluster_standby_percent"),
+                        .misses_members = figure(info, "cluster_members_dead") > 0,
                         .packs = figure(info, "packed_items") > 0,
                         .asks_for_room = has_field(info, "cluster_handover_no_room"),
                         .lost = figure(info, "cluster_handover_lost") + figure(info, "cluster_joined_lost"),

@@ -17,6 +17,7 @@ struct holding {
     double unevictable, unevictable_keys; /* bytes and number, including second copies */
     double kept, kept_max;                /* bytes that count for keep-memory, and this limit */
     bool in_cluster, has_copies, packs;   /* has_copies: the option standby is on */
+    bool misses_members;                  /* it believes that some node has failed, which may have keys */
     bool asks_for_room;                   /* false: an older node, which drops what keep-memory refuses */
     bool has_options;                     /* the next three fields are known */
     double handover_rate, drain_timeout_s;

@@ -168,7 +168,7 @@ static void add_change(struct change *c, const struct holding *before, const str
 
     c->kept_before += before->unevictable_keys;
     c->kept_after += after->unevictable_keys;
-    c->is_countable &= !before->has_copies;
+    c->is_countable &= !before->has_copies && !before->misses_members;
     if (!before->known || !after->known)
         return;
     c->lost += after->lost - base->lost;

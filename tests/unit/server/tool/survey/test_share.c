@@ -142,6 +142,12 @@ static void keys_may_have_moved_to_a_node_that_was_not_asked(void **state)
     after[0].unevictable_keys /= 2;
     assert_false(was_lost(NODES, 1));
     assert_string_equal(said, "");
+
+    have(50, 10, true);
+    before[0].misses_members = true;
+    after[0].unevictable_keys /= 2;
+    assert_false(was_lost(2, 1));
+    assert_string_equal(said, "");
 }
 
 static void new_keys_do_not_hide_a_loss(void **state)
