@@ -70,7 +70,7 @@ enum { ERROR_CODES_MAX = 64, ERROR_CODE_LEN = 24 };
 struct overload {
     _Atomic int64_t buffers; /* bytes in the buffers of all connections */
     _Atomic int64_t blobs;   /* the part of `buffers` that is in blobs */
-    _Atomic int64_t exempt;  /* the part of `buffers` that belongs to links of other nodes, or to backups */
+    _Atomic int64_t exempt;  /* bytes of links to other nodes and of backups; see overload_exempt() */
     _Atomic int64_t sockets; /* the part of `buffers` that is in the kernel; net/socket_memory.h */
     /* Bytes of values that left the store while a reply still needs them; updated by overload_measure(). */
     _Atomic uint64_t strays;

@@ -119,6 +119,7 @@ static void leave_worker(struct conn *c)
     socket_memory_forget(c);
     if (c->owned > 0)
         overload_add(c, -(int64_t)c->owned, -(int64_t)c->owned_blob);
+    overload_exempt(c, 0);
     if (c->is_request) {
         hooks.request_leave(c);
         return;

@@ -60,7 +60,7 @@ struct conn {
     struct backlog backlog;
     struct socket_memory socket;
     size_t owned, owned_blob; /* bytes of buffers at the last conn_account(); the part of them in `big` */
-    bool is_exempt;           /* they are part of overload.exempt */
+    size_t exempt;            /* its part of overload.exempt */
     size_t values;            /* its share of the values that its replies still needed then */
     /* When the unfinished request began, or was last seen to make progress, in ticks; 0: there is none. And
      * what session.bytes_in was then. */
@@ -139,8 +139,9 @@ void conn_flush_at_exit(struct conn *conn);
 /* Updates the memory statistics of the connection. Call it after appending to `pending`; turn.c does this by
  * itself. */
 void conn_account(struct conn *conn);
-/* Returns true if the client used CLIENT NO-EVICT, so it must not be closed when clients use too much memory.
- * Its memory counts as the smallest possible amount, so that all other clients are closed first. */
+/* Returns true if the client used CLIENT NO-EVICT or reads a backup, so it must not be closed when clients
+ * use too much memory. Its memory counts as the smallest possible amount, so that all other clients are
+ * closed first. */
 bool conn_is_spared(const struct conn *conn);
 /* For a connection that was paused because it, or all clients together, used too much memory. Reads from it
  * again if possible. May close it. */

@@ -115,6 +115,19 @@ static void allow_next(struct worker *w)
     worker_set_limits(w);
 }
 
+/* A value that a backup is sending may change, and then only this reply keeps the old one in memory. */
+static size_t exempt_bytes(const struct conn *c, size_t owned)
+{
+    size_t bytes = owned;
+
+    if (!c->session.reads_backup)
+        return conn_is_link(c) ? owned : 0;
+    for (size_t i = 0; i < c->pending.pins_len; i++)
+        bytes +=
+            c->pending.pins[i].blob != NULL ? sizeof(struct blob) + c->pending.pins[i].blob->capacity : 0;
+    return bytes;
+}
+
 void conn_account(struct conn *c)
 {
     enum { LARGE = 1 << 20 };
@@ -128,6 +141,7 @@ void conn_account(struct conn *c)
         socket_memory_watch(c);
     if (owned == 0 && c->client_memory.class == 0 && c->begun_ms == 0)
         return; /* uses no memory, which is the usual case */
+    overload_exempt(c, exempt_bytes(c, owned));
     values = all_values_held(c);
     client_memory = conn_is_spared(c) ? owned != 0 : owned + values;
     client_memory_set(&w->memories, &c->client_memory, client_memory > 0 ? client_memory : c->begun_ms != 0);

@@ -63,16 +63,20 @@ static void tell_the_heaviest(struct server *server)
         worker_notice_overload(w);
 }
 
-void overload_add(struct conn *c, int64_t bytes, int64_t blobs)
+void overload_exempt(struct conn *c, size_t bytes)
+{
+    if (bytes == c->exempt)
+        return;
+    atomic_fetch_add_explicit(&c->worker->server->overload.exempt, (int64_t)bytes - (int64_t)c->exempt,
+                              memory_order_relaxed);
+    c->exempt = bytes;
+}
+
+void overload_add(const struct conn *c, int64_t bytes, int64_t blobs)
 {
     struct worker *w = c->worker;
     struct overload *o = &w->server->overload;
 
-    if (conn_is_link(c) || c->session.reads_backup) {
-        atomic_fetch_add_explicit(&o->exempt, bytes + (c->is_exempt ? 0 : (int64_t)c->owned),
-                                  memory_order_relaxed);
-        c->is_exempt = true;
-    }
     atomic_fetch_add_explicit(&o->buffers, bytes, memory_order_relaxed);
     if (blobs != 0)
         atomic_fetch_add_explicit(&o->blobs, blobs, memory_order_relaxed);

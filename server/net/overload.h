@@ -10,10 +10,12 @@
 
 struct conn;
 
-/* Reports that a connection uses `bytes` more memory than its `owned` says, or less if negative. `blobs`
+/* Reports that a connection uses `bytes` more memory than before, or less if negative. `blobs`
  * is the part of it that consists of blobs. This function closes no connection, because the caller may be one
  * that would be closed. */
-void overload_add(struct conn *conn, int64_t bytes, int64_t blobs);
+void overload_add(const struct conn *conn, int64_t bytes, int64_t blobs);
+/* Sets for how many bytes of this connection no client is closed. */
+void overload_exempt(struct conn *conn, size_t bytes);
 /* Finds out how much memory is used by values that only pending replies still refer to. Any thread may call
  * it. */
 void overload_measure(struct server *server, const struct store_stats *stats);

@@ -238,6 +238,20 @@ waits_for_pause() # COMMAND...
     [ $((${EPOCHREALTIME/[.,]/} - began)) -ge 150000 ]
 }
 
+@test "no client is closed because a value changes while a slow backup is sending it" {
+    start_node --maxmemory 300mb --maxmemory-clients 10mb --keep 'k:*'
+    is 30000000 cli SETRANGE k:large 29999999 x
+    exec {FD}<>"/dev/tcp/127.0.0.1/$PORT"
+    resp CORRAL BACKUP BEGIN >&"$FD"
+    is_sending() { resp CORRAL BACKUP READ >&"$FD" && [[ $(cli CLIENT LIST) =~ omem=[0-9]{8} ]]; }
+    eventually is_sending
+    is 30000001 cli APPEND k:large y
+    eventually eval '[ "$(info client_memory)" -gt 30000000 ]'
+    is OK eval 'head -c 200000 /dev/zero | cli -x SET page'
+    is 0 info evicted_clients
+    exec {FD}>&-
+}
+
 @test "the pause of a backup delays each kind of request that can change or move a kept key" {
     start_node --keep 'k:*'
     read_walk
