@@ -19,7 +19,7 @@ struct begun_drop {
 
 struct begun {
     struct begun_drop *oldest;
-    struct begun_drop *cursor; /* of the caller. It moves on when its drop is removed */
+    struct begun_drop *cursor; /* where the search for overdue drops continues, or NULL */
     uint32_t names;            /* of all drops */
     struct begun_drop *buckets[BEGUN_BUCKETS];
 };

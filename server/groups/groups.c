@@ -32,8 +32,8 @@ struct groups {
     _Atomic bool wants_room;      /* written under the lock */
     _Atomic uint32_t most;        /* see groups_most(). Written under the lock */
     struct begun begun;
-    /* The note at which the search of groups_forget() continues. A new drop of its group has another number.
-     */
+    /* The note at which the search of groups_forget() continues. If its group was dropped again, the number
+     * differs, and the cursor is ignored. */
     struct cursor {
         uint64_t name, number;
     } cursors[2];

@@ -200,7 +200,7 @@ static void a_drop_that_is_kept_for_an_hour_does_not_delay_later_ones(void **sta
     assert_false(groups_have(groups, GROUP_PREFIX));
 }
 
-/* One call passes only some of them. */
+/* A call of groups_forget() looks at a limited number of notes, so this needs several. */
 static void thousands_of_such_drops_do_not_delay_later_ones(void **state)
 {
     enum { LONG = 3000, CALLS = 8 };
