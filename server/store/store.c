@@ -131,6 +131,7 @@ struct store *store_new(const struct store_config *config, char *err, size_t err
     pthread_mutex_init(&store->drops_lock, NULL);
     pthread_mutex_init(&store->actors_lock, NULL);
     pthread_mutex_init(&store->marks_lock, NULL);
+    pthread_mutex_init(&store->kept.duplicates_lock, NULL);
     training_init(store);
     if (!sampling_init(store) || (store->groups = groups_new(config->seed)) == NULL) {
         snprintf(err, err_len, "no memory for the store");
@@ -187,6 +188,7 @@ void store_free(struct store **store)
     pthread_mutex_destroy(&(*store)->drops_lock);
     pthread_mutex_destroy(&(*store)->actors_lock);
     pthread_mutex_destroy(&(*store)->marks_lock);
+    pthread_mutex_destroy(&(*store)->kept.duplicates_lock);
     free((*store)->block);
     *store = NULL;
 }

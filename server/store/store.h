@@ -660,6 +660,7 @@ bool store_set_keep(struct store *store, struct slice words, const _Atomic uint8
 /* The databases from `first` on are hidden from clients. keep-memory never refuses their items, and these
  * count with half of it at most. Call this before the workers start. */
 void store_hide_databases(struct store *store, unsigned first);
+bool store_hides_database(const struct store *store, unsigned db);
 /* Sets whether all new items of a hidden database are kept. If store_keep_version() is still 0,
  * call store_set_keep() afterwards. */
 void store_keep_always(struct store *store, unsigned db, bool always);

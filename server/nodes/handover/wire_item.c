@@ -285,11 +285,12 @@ static enum store_status put_handed(struct store_edit *e, const struct wire_item
                                     const struct store_value *v)
 {
     bool is_unevictable = store_is_unevictable(e->store, p->db, p->key, p->timed);
+    bool is_duplicate = !p->trip.is_local || store_hides_database(e->store, p->db);
     enum overdraft before = store_overdraw(e->local, is_unevictable ? OVERDRAFT_WHOLE : OVERDRAFT_QUARTER);
     enum store_status status;
 
-    if (store_keeps(e->store, p->db, p->key))
-        store_expect_duplicate(e->store, v->head.len, e->now);
+    if (is_duplicate && store_keeps(e->store, p->db, p->key))
+        store_expect_duplicate(e->store, store_key(e->store, p->key).hash, v->head.len, e->now);
     status = store_edit_put(e, v);
     store_overdraw(e->local, before);
     return status;

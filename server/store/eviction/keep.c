@@ -147,6 +147,11 @@ void store_hide_databases(struct store *store, unsigned first)
     store->kept.hidden_from = first;
 }
 
+bool store_hides_database(const struct store *store, unsigned db)
+{
+    return db >= store->kept.hidden_from;
+}
+
 void store_keep_always(struct store *store, unsigned db, bool always)
 {
     CHECK(db >= store->kept.hidden_from);
@@ -187,23 +192,36 @@ void store_stretch_keep(struct store *store, unsigned percent)
         overdraft_forgive_kept(store);
 }
 
-void store_expect_duplicate(struct store *store, uint64_t bytes, instant now)
+void store_expect_duplicate(struct store *store, uint64_t hash, uint64_t bytes, instant now)
 {
-    enum { LARGE_PART = 64 }; /* of keep-memory. Smaller items lose their old copies as fast as they come */
+    struct keep_total *kept = &store->kept;
+    struct keep_duplicate *d = &kept->duplicated[hash % KEEP_DUPLICATES];
 
-    if (bytes < atomic_load_explicit(&store->kept.weight_max, memory_order_relaxed) / LARGE_PART)
+    /* Smaller items lose their old copies as fast as they arrive. */
+    if (bytes < atomic_load_explicit(&kept->weight_max, memory_order_relaxed) / KEEP_DUPLICATES)
         return;
-    atomic_store(&store->kept.duplicated_ms, now.ms);
-    atomic_fetch_add(&store->kept.duplicates, bytes);
+    LOCKED(&kept->duplicates_lock);
+    d->moved = now;
+    if (bytes > d->bytes) {
+        atomic_fetch_add(&kept->duplicates, bytes - d->bytes);
+        d->bytes = bytes;
+    }
 }
 
 void store_forget_duplicates(struct store *store, instant now)
 {
-    uint64_t bytes = atomic_load(&store->kept.duplicates);
+    struct keep_total *kept = &store->kept;
 
-    if (bytes != 0 && now.ms - atomic_load(&store->kept.duplicated_ms) >= STORE_DUPLICATE_MS &&
-        atomic_compare_exchange_strong(&store->kept.duplicates, &bytes, 0))
+    if (atomic_load(&kept->duplicates) == 0)
+        return;
+    LOCKED(&kept->duplicates_lock);
+    for (struct keep_duplicate *d = kept->duplicated; d < kept->duplicated + KEEP_DUPLICATES; d++) {
+        if (d->bytes == 0 || since(now, d->moved).ms < STORE_DUPLICATE_MS)
+            continue;
+        atomic_fetch_sub(&kept->duplicates, d->bytes);
+        d->bytes = 0;
         overdraft_forgive_kept(store);
+    }
 }
 
 void keep_free(struct store *store)

@@ -9,6 +9,8 @@
 #ifndef CORRAL_STORE_KEEP_H
 #define CORRAL_STORE_KEEP_H
 
+#include <pthread.h>
+
 #include "server/store/store.h"
 
 struct found;
@@ -27,17 +29,24 @@ struct shard_keep {
     _Atomic uint64_t edited;        /* the hash of the key whose edit is watched, see keep_watch.h. 0: none */
 };
 
+enum { KEEP_DUPLICATES = 64 };
+
 struct keep_total {
     _Atomic uint64_t weight, weight_max;
     _Atomic uint64_t hidden_weight; /* the part of `weight` that is in the databases from hidden_from on */
     unsigned hidden_from;
-    _Atomic uint64_t duplicates;        /* bytes, see store_expect_duplicate() */
-    _Atomic int64_t duplicated_ms;      /* when that was last called */
     _Atomic bool needs_rules;           /* see store_keep_always() */
     _Atomic unsigned stretch;           /* percent by which weight_max is raised, see store_stretch_keep() */
     _Atomic uint64_t debt_base;         /* weight above this level is debt, see overdraft.h */
     _Atomic int64_t full_ms, logged_ms; /* see keep_full.h. 0: never */
     _Atomic bool is_watched, has_moves; /* see keep_watch.h */
+    /* The large items that have moved lately, by the hashes of their keys; see store_expect_duplicate(). */
+    _Atomic uint64_t duplicates; /* the sum of their bytes */
+    pthread_mutex_t duplicates_lock;
+    struct keep_duplicate {
+        uint64_t bytes;
+        instant moved;
+    } duplicated[KEEP_DUPLICATES];
 };
 
 /* Returns how much the kept items may weigh if keep-memory is raised by so many percent. */

@@ -34,9 +34,9 @@ void store_stretch_keep(struct store *store, unsigned percent);
 
 /* A kept item that moves is also in a hidden database for a while: in the replica of its previous node, or as
  * a retained item. That copy of a large item must not take the room of other writes. So it does not count for
- * keep-memory until store_forget_duplicates() sees that no large item has moved for STORE_DUPLICATE_MS. */
+ * keep-memory until store_forget_duplicates() sees that the item has not moved for STORE_DUPLICATE_MS. */
 enum { STORE_DUPLICATE_MS = 60 * 1000 };
-void store_expect_duplicate(struct store *store, uint64_t bytes, instant now);
+void store_expect_duplicate(struct store *store, uint64_t hash, uint64_t bytes, instant now);
 void store_forget_duplicates(struct store *store, instant now);
 
 /* Returns true if the store has a dictionary for its values. */

@@ -269,10 +269,14 @@ static void the_duplicate_of_a_large_item_takes_no_room_for_a_while(void **state
     (void)state;
     assert_int_equal(put(&r, REPLICAS, "queue", 0, MIB / 2), STORE_OK);
     assert_int_equal(put(&r, 0, "session", n++, MIB / 2), STORE_NO_SPACE);
-    store_expect_duplicate(r.store, VALUE, r.now); /* too small */
+    store_expect_duplicate(r.store, 1, VALUE, r.now); /* too small */
     assert_in_range(store_keep_max(r.store), MIB, MIB + VALUE / 2);
 
-    store_expect_duplicate(r.store, 4 * MIB, r.now);
+    for (unsigned i = 0; i < 3; i++) /* a key that moves back and forth counts once */
+        store_expect_duplicate(r.store, 2, MIB / 8, r.now);
+    assert_in_range(store_keep_max(r.store), MIB + MIB / 8, MIB + MIB / 8 + VALUE / 2);
+
+    store_expect_duplicate(r.store, 3, 4 * MIB, r.now);
     store_forget_duplicates(r.store, after(r.now, (span){STORE_DUPLICATE_MS - 1}));
     while (put(&r, 0, "session", n, VALUE) == STORE_OK)
         n++;
