@@ -145,7 +145,7 @@ uint64_t event_interest_version(const struct server *server)
            atomic_load_explicit(&server->event_interest->option_version, memory_order_relaxed);
 }
 
-bool event_interest_put(const struct server *server, struct out *to)
+bool event_interest_put(const struct server *server, uint64_t boots, struct out *to)
 {
     uint64_t option = atomic_load(&server->event_interest->option_version), version;
     size_t mark = out_mark(to), names;
@@ -157,7 +157,9 @@ bool event_interest_put(const struct server *server, struct out *to)
         return false;
     head = to->data + mark;
     *head = NEWS_WISHES;
-    head = number_put(head + 1, version, 8);
+    /* Other nodes ignore lower versions than those of the previous process, even if the clock was set back.
+     * Older releases begin at the Unix time in microseconds, and `boots` is at least that time in seconds. */
+    head = number_put(head + 1, boots * 1000000 + version, 8);
     head = number_put(head, option, 8);
     number_put(head, (uint64_t)option_live(&server->options, notify_keyspace_events), 4);
     if (names > 0 || option != 0)

@@ -35,8 +35,9 @@ void event_interest_look(struct server *server, struct slice channel, struct sli
 
 /* Returns a number that changes when the other nodes should get this node's message again. */
 uint64_t event_interest_version(const struct server *server);
-/* Appends the message. Returns false if there has never been anything that other nodes have to know. */
-bool event_interest_put(const struct server *server, struct out *to);
+/* Appends the message. `boots` is this node's number of starts. Returns false if there has never been
+ * anything that other nodes have to know. */
+bool event_interest_put(const struct server *server, uint64_t boots, struct out *to);
 bool event_interest_is_told(const struct server *server);
 /* The node has left the cluster. */
 void event_interest_forget(struct server *server, uint64_t mark);

@@ -59,8 +59,6 @@ struct pubsub *pubsub_new(void)
 #endif
     pthread_rwlock_init(&p->lock, &attr);
     pthread_rwlockattr_destroy(&attr);
-    /* Other nodes ignore lower versions than that of this node before it was restarted. */
-    atomic_init(&p->event_names, (uint64_t)clock_now_us());
     return p;
 }
 

@@ -147,12 +147,13 @@ void event_news_turn(struct links *links)
     bool repeats = links->news.again || (w->index == 0 && event_interest_is_told(w->server));
     struct out message = {0};
 
-    if (r == NULL || (!takes_over(&w->server->event_news, event_interest_version(w->server) + r->version) &&
-                      (!repeats || is_before(w->steady, links->news.look_at))))
+    if (r == NULL || r->self == NOBODY ||
+        (!takes_over(&w->server->event_news, event_interest_version(w->server) + r->version) &&
+         (!repeats || is_before(w->steady, links->news.look_at))))
         return;
     links->news.again = false;
     links->news.look_at = after(w->steady, (span){REPEAT_MS});
-    if (event_interest_put(w->server, &message)) {
+    if (event_interest_put(w->server, routes_boots(&r->view->members[r->self]), &message)) {
         for (uint16_t i = 0; i < r->view->member_count; i++)
             if (i != r->self && view_lives(r->view, i))
                 tell(links, i, (struct slice){message.data, message.len});
