@@ -9,6 +9,7 @@ def play(s):
     before, queues = s.some_keys_of(3, 20, "before:"), standbys.Queues(s)
     s.store(3, before, "old")
     s.configure(1, "keep", "kept:*")
+    s.until(lambda: s.ask(3, "CONFIG", "GET", "keep")[1] == "kept:*", 1, look=0.0001)  # the OK does not wait for it
     s.store(3, before, "new")
     s.until(lambda: standbys.is_protected(s, 3), 5, look=0.001)
     s.nodes.kill(3)
