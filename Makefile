@@ -556,6 +556,7 @@ lint: config.mk lint-scripts ## check the format, the scripts, the layers, the f
 	done
 	@tests/floors
 	@tests/names
+	@tests/lint/top_level
 	@tests/lint/retired_words
 	@for page in options:OPTIONS counters:COUNTERS; do \
 	    docs/reference.sh $${page%:*} | cmp -s - docs/$${page#*:}.md || \

@@ -10,6 +10,7 @@
 # (3) No test sleeps and hopes. `eventually` repeats a check until it succeeds.
 
 CORRAL_BIN=${CORRAL_BIN:-$BATS_TEST_DIRNAME/../../bin}
+[[ $CORRAL_BIN == /* ]] || CORRAL_BIN=$PWD/$CORRAL_BIN
 CORRAL_ROOT=${CORRAL_ROOT:-$(cd "$BATS_TEST_DIRNAME/../.." && pwd)}
 PATH=$PATH:/usr/sbin:/sbin # for nft and others, which Debian leaves out of an ordinary user's PATH
 PATIENCE_MS=${PATIENCE_MS:-60000}

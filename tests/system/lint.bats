@@ -138,3 +138,12 @@ END
     grep '^+[^+#]' changes | sed 's|^.||; s|.*/||' >added
     not grep -vxFf removed added
 }
+
+@test "an unknown entry at the top level is reported, also if it is hidden" {
+    "$CORRAL_ROOT/tests/lint/top_level" .
+    mkdir cluster-127.0.0.1-6379.aside
+    touch .backups
+    run -1 "$CORRAL_ROOT/tests/lint/top_level" .
+    [[ $output == *'cluster-127.0.0.1-6379.aside does not belong'* && $output == *'.backups does not belong'* ]]
+    [ "${#lines[@]}" = 2 ]
+}
