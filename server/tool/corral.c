@@ -17,6 +17,7 @@
 #include "server/tool/config_tool.h"
 #include "server/tool/follow/follow.h"
 #include "server/tool/import/import.h"
+#include "server/tool/import/source_url.h"
 #include "server/tool/journal_tool.h"
 #include "server/tool/keygen.h"
 #include "server/tool/manage_cluster.h"
@@ -33,7 +34,7 @@
 #include "server/tool/up.h"
 
 static const char usage[] =
-    "usage: corral [-h host] [-p port] [-s unixsocket] [-u user] [-a password] [--tls] <command>\n"
+    "usage: corral [-h host] [-p port] [-s unixsocket] [-u user|url] [-a password] [--tls] <command>\n"
     "\n"
     "Commands for a node or a cluster:\n"
     "  status             shows the state and totals of the cluster, and details of this node\n"
@@ -71,6 +72,7 @@ static const char usage[] =
     "The long forms are --host, --port, --unixsocket, --user and --password. You can also put the\n"
     "user and the password into the environment, as CORRAL_USER and CORRAL_PASSWORD.\n"
     "\n"
+    "  -u <url>           connects to redis://[[user]:password@]host[:port], or with TLS to rediss://...\n"
     "  --tls              connects with TLS, and trusts the certificates of the system\n"
     "  --cacert <file>    trusts the certificates in this file instead\n"
     "  --cert <file>, --key <file>\n"
@@ -330,6 +332,42 @@ static bool read_port(const char *text, int *port)
     return true;
 }
 
+/* As in redis-cli, the URL replaces earlier options, apart from a user or a password that it does not have.
+ */
+static bool read_url(char *word, struct node *node)
+{
+    static struct side url;
+
+    if (!source_read(word, &url))
+        return false;
+    if (url.only_db > 0) {
+        fprintf(stderr, "corral: commands cannot be limited to database %d; remove it from the URL\n",
+                url.only_db);
+        return false;
+    }
+    node->path = url.node.path;
+    if (node->path == NULL) {
+        node->host = url.node.host;
+        node->port = url.node.port;
+    }
+    if (url.node.user[0] != '\0')
+        setenv("CORRAL_USER", url.node.user, 1);
+    if (url.node.password != NULL)
+        node->password = url.node.password;
+    nodes_have_tls |= url.node.tls == TLS_ALWAYS;
+    return true;
+}
+
+/* Without a password, no user is sent. So with `-u host:port`, the command would go to the local node. */
+static bool refuse_address_as_user(const struct node *node, const char *user)
+{
+    if (node->password != NULL || strchr(user, ':') == NULL)
+        return false;
+    fputs("corral: -u takes a URL that begins with redis://, or a user whose password is given with -a\n",
+          stderr);
+    return true;
+}
+
 /* Returns the number of words in the option for the connection that begins with this word, or 0. */
 static int option_words(const char *word)
 {
@@ -381,6 +419,7 @@ static int next_option(int argc, char **argv)
  * *password. */
 static int read_options(struct node *node, char **password, int argc, char **argv)
 {
+    const char *user = "";
     int option;
 
     opterr = 0;
@@ -392,7 +431,12 @@ static int read_options(struct node *node, char **password, int argc, char **arg
                 return 1;
             break;
         case 's': node->path = optarg; break;
-        case 'u': setenv("CORRAL_USER", optarg, 1); break;
+        case 'u':
+            if (strstr(optarg, "://") == NULL)
+                setenv("CORRAL_USER", user = optarg, 1);
+            else if (!read_url(optarg, node))
+                return 1;
+            break;
         case 'a':
             free(*password);
             node->password = *password = strdup(optarg);
@@ -413,6 +457,8 @@ static int read_options(struct node *node, char **password, int argc, char **arg
         default: return refuse_option(argv[optind - 1]);
         }
     }
+    if (refuse_address_as_user(node, user))
+        return 1;
     if (optind < argc)
         return strcmp(argv[optind], "help") == 0 ? explain(optind + 1 < argc ? argv[optind + 1] : "") : -1;
     fputs(usage, stderr);
