@@ -6,6 +6,7 @@
 
 #include "cluster/slot.h"
 #include "server/base/escape.h"
+#include "server/options/keep_words.h"
 #include "server/options/options.h"
 #include "server/tool/node_list.h"
 
@@ -15,7 +16,7 @@ const char protect_usage[] =
     "Protects these keys from cache stampedes and stale sets: only one client loads a missing key, and\n"
     "its value is refused if the key was deleted meanwhile. Use it only for copies, for example of\n"
     "database rows. The command adds a rule to the option herd-protect on all nodes of the cluster, and\n"
-    "writes their configuration files.\n";
+    "writes their configuration files. A rule does not apply to keys that the option keep names.\n";
 
 /* Returns true if one of the rules has exactly this pattern. */
 static bool is_named(const char *rules, const char *glob)
@@ -133,6 +134,32 @@ static bool is_in_cluster(struct node *node)
     return is;
 }
 
+/* Kept keys are no copies, so Corral does not protect them. Names the words of `keep` that limit the rule.
+ * Returns true if one of them covers all its keys. */
+static bool warn_of_kept_keys(struct node *node, const char *glob)
+{
+    redisReply *reply = try_asking_for_texts(node, 3, (const char *[]){"CONFIG", "GET", "keep"});
+    struct slice words = slice_of(reply != NULL && reply->elements == 2 ? reply->element[1]->str : ""), word;
+    size_t literal = strcspn(glob, "*?[\\"), prefix = 0;
+    bool are_all_kept = false;
+    unsigned db;
+
+    while (keep_word_next(&words, &word)) {
+        if (keep_word_read(word, &db, &prefix) == KEEP_DATABASE)
+            fprintf(stderr,
+                    "corral: the rule does not apply in database %u, which the option keep names. "
+                    "Make sure that your cache uses another database\n",
+                    db);
+        else if (prefix <= literal && memcmp(glob, word.data, prefix) == 0)
+            are_all_kept = true;
+        else if (prefix > literal && glob[literal] != '\0' && memcmp(glob, word.data, literal) == 0)
+            fprintf(stderr, "corral: the rule does not apply to %s, which the option keep names\n",
+                    LOG_TEXT(word));
+    }
+    freeReplyObject(reply);
+    return are_all_kept;
+}
+
 int do_protect(struct node *node, int argc, char **argv)
 {
     struct protection p = {.nodes = 1};
@@ -158,9 +185,14 @@ int do_protect(struct node *node, int argc, char **argv)
     }
     protect_at(node, &p);
     visit_others(&members, node->password, &p, protect_at);
+    free(members.all);
+    if (warn_of_kept_keys(node, glob)) {
+        fprintf(stderr, "corral: the rule protects nothing as long as the option keep names all keys of %s\n",
+                LOG_STRING(glob));
+        return 1;
+    }
     escape_print(stdout, slice_of(glob), false);
     printf(" is protected at %zu of %zu node%s", p.done, p.nodes, p.nodes == 1 ? "" : "s");
     printf(p.written == p.nodes ? ", also after a restart\n" : "\n");
-    free(members.all);
     return p.done < p.nodes;
 }

@@ -93,3 +93,27 @@ line_of() # I EVENT
     eventually warns 1 keep
     has keep '' 0 2
 }
+
+@test "corral protect says where keep cancels the rule" {
+    start_node --keep 'session:* page:draft:*'
+    for glob in 'user:*' sess; do
+        run -0 corral protect "$glob"
+        [[ $output != *keep* ]]
+    done
+    run -0 corral protect 'page:*'
+    [[ $output == *'does not apply to page:draft:*'* && $output == *'page:* is protected'* ]]
+    for glob in 'session:*' session:1; do
+        run -1 corral protect "$glob"
+        [[ $output == *'the rule protects nothing'* && $output != *'is protected'* ]]
+    done
+    is OK cli CONFIG SET keep db:1
+    run -0 corral protect 'user:*'
+    [[ $output == *'does not apply in database 1'* ]]
+}
+
+@test "no example puts a cache into the database that the manual keeps" {
+    cd "$CORRAL_ROOT"
+    kept=$(sed -n "s/.*CONFIG SET keep 'db:\([0-9]*\) .*/\1/p" docs/DURABILITY.md)
+    run -0 grep -E '("default"|cache_store|Keyv).*redis://' docs/*.md docs/adapters/*.md tests/clients/README.md
+    not grep -E "redis://[^ ]*/$kept" <<<"$output"
+}
