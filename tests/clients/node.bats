@@ -111,6 +111,10 @@ node_script()
     node_script leases.mjs
 }
 
+@test "cached() gives the same value for a miss and for a hit" {
+    node_script cached_values.mjs
+}
+
 @test "callers of cached() share their polls" {
     serve --lease-min-ms 60000 --lease-default-ms 60000 --lease-max-ms 60000
     passes node "$MODULES/shared_polls.mjs"

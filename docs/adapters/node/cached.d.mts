@@ -8,11 +8,11 @@ export interface Client {
 
 /**
  * Returns the value of `key`. If it is missing, one caller of all processes runs `load`, and stores the result for
- * `seconds`. Returns null only if the key is cached as absent, for example by `SETLEASE ... NEGATIVE`.
+ * `seconds`. If `load` finds nothing, the key is cached as absent, and the result is null.
  */
 export function cached(
   redis: Client,
   key: string,
   seconds: number,
-  load: () => string | PromiseLike<string>,
+  load: () => string | null | undefined | PromiseLike<string | null | undefined>,
 ): Promise<string | null>;

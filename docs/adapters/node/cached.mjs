@@ -18,14 +18,26 @@ export async function cached(redis, key, seconds, load) {
   if (lease.state === 'live' || lease.state === 'negative') return lease.value;
   lease.taken = true; // the other callers that share this reply keep waiting
   try {
-    const value = await load();
-    if (lease.state === 'granted') await redis.call('SETLEASE', prefixed(redis, key), lease.token, value, 'EX', seconds);
-    else await redis.set(key, value, 'EX', seconds);
+    const value = asStored(await load());
+    if (lease.state === 'granted') {
+      const flags = value === null ? ['NEGATIVE'] : [];
+      await redis.call('SETLEASE', prefixed(redis, key), lease.token, value ?? '', 'EX', seconds, ...flags);
+    } else if (value !== null) {
+      await redis.set(key, value, 'EX', seconds);
+    }
     return value;
   } catch (error) {
     release(redis, key, lease);
     throw error;
   }
+}
+
+/** Returns the result of load() as later callers will read it, so that a miss and a hit give the same value. */
+function asStored(value) {
+  if (value === null || value === undefined) return null;
+  if (['string', 'number', 'bigint'].includes(typeof value) || value instanceof String) return String(value);
+  if (Buffer.isBuffer(value) && value.equals(Buffer.from(String(value)))) return String(value);
+  throw new TypeError('cached(): load() must return a string or null. Convert other values, for example with JSON.stringify()');
 }
 
 /** All callers that wait for a key share one request. None joins it after it was sent, so no reply is older than a call. */
