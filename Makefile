@@ -11,35 +11,40 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: all deps run check test test-long test-size test-drill sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction bench-workloads bench-predict bench-size placement \
+.PHONY: all deps run check test test-all test-extended test-programs test-long test-size test-drill sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction bench-workloads bench-predict bench-size placement \
         test-faults test-upgrade bench-failover bench-clients lab docs install \
         deb dist manifest test-bats clean help FORCE
 
 DEPS_BUILD = gcc libc6-dev make pkg-config libjemalloc-dev libxxhash-dev libhiredis-dev libcurl4-openssl-dev \
              libsodium-dev uthash-dev zlib1g-dev libzstd-dev liblua5.1-0-dev lua-bitop-dev libssl-dev \
              libmicrohttpd-dev
-DEPS_TEST  = libcmocka-dev bats redis-server redis-tools memcached libmemcached-tools zstd \
-             netcat-openbsd iproute2 nftables python3 python3-yaml man-db curl openssl postgresql
+DEPS_TEST  = libcmocka-dev redis-server redis-tools memcached libmemcached-tools zstd \
+             netcat-openbsd iproute2 procps strace python3 man-db curl openssl postgresql
 # The client libraries for tests/clients. The tests install those from npm. Packages that a release does not have are skipped.
-DEPS_CLIENTS = python3-redis python3-pymemcache python3-pylibmc python3-memcache python3-django python3-django-redis python3-limits python3-dogpile.cache \
-               python3-celery python3-rq python3-channels-redis python3-tooz ruby-sidekiq \
-               php-cli php-redis php-memcached php-illuminate-cache php-illuminate-redis php-symfony-cache \
-               ruby ruby-redis ruby-dalli ruby-activesupport \
-               libredis-perl libcache-memcached-perl prometheus-redis-exporter python3-prometheus-client
+DEPS_CLIENTS = python3-redis python3-pymemcache python3-pylibmc python3-django python3-django-redis python3-limits python3-dogpile.cache \
+               python3-prometheus-client libredis-perl libcache-memcached-perl
+BUILD_GOALS = all run lab install deb check compile_commands.json
+OTHER_GOALS = $(filter-out deps $(BUILD_GOALS),$(MAKECMDGOALS))
+# `make deps test` needs no more than these.
+ifneq ($(OTHER_GOALS)$(ONLY)$(DEPS),test)
+DEPS_TEST += bats nftables python3-yaml git
+DEPS_CLIENTS += python3-memcache python3-celery python3-rq python3-channels-redis python3-tooz ruby-sidekiq \
+                php-cli php-redis php-memcached php-illuminate-cache php-illuminate-redis php-symfony-cache \
+                ruby ruby-redis ruby-dalli ruby-activesupport prometheus-redis-exporter
 # podman and the packages behind it are for tests/system/compose.bats.
 DEPS_TOOLS = clang clang-format cppcheck libclang-rt-14-dev debhelper \
              podman runc netavark aardvark-dns iptables docker-compose shellcheck shfmt flake8 mypy nodejs
+endif
 # These packages take over 1.5 GB, for two dozen tests. prometheus contains promtool. haproxy is for `make bench-clients`.
-ifeq ($(DEPS),all)
+ifneq ($(filter all,$(DEPS))$(filter test-all test-extended,$(MAKECMDGOALS)),)
 DEPS_TOOLS += chromium lintian prometheus haproxy
 DEPS_CLIENTS += default-jdk-headless libspymemcached-java golang-go golang-github-gomodule-redigo-dev golang-gopkg-redis.v5-dev \
                 golang-github-fzambia-sentinel-dev golang-github-mna-redisc-dev golang-github-bradfitz-gomemcache-dev
 endif
 # If the other targets only build or run Corral, `deps` leaves out the tests. `run` gets the clients that README uses,
 # and `check` also gets cmocka.
-BUILD_GOALS = all run lab install deb check compile_commands.json
 ifneq ($(filter $(BUILD_GOALS),$(MAKECMDGOALS)),)
-ifeq ($(filter-out deps $(BUILD_GOALS),$(MAKECMDGOALS))$(DEPS),)
+ifeq ($(OTHER_GOALS)$(DEPS),)
 DEPS_TEST = $(strip $(if $(filter run check,$(MAKECMDGOALS)),redis-tools netcat-openbsd) $(if $(filter check,$(MAKECMDGOALS)),libcmocka-dev))
 DEPS_CLIENTS =
 DEPS_TOOLS = $(if $(filter deb,$(MAKECMDGOALS)),debhelper)
@@ -56,7 +61,7 @@ help: ## list all targets
 
 # Debian starts redis-server, memcached and PostgreSQL when it installs them, but the nodes need the ports. So services that were
 # not there before are masked during the installation, and disabled.
-deps: ## install what you need to build and test Corral (Debian and Ubuntu). `make deps run` or `make deps all` omits the tests
+deps: ## install what you need to build and test Corral (Debian and Ubuntu). With another target, such as `make deps run`, only what that needs
 	@system=$$(uname -s); [ "$$system" = Linux ] || { \
 	    echo "Corral runs only on Linux, and this is $$system. Use a virtual machine, or a container:"; \
 	    echo "    docker build -t corral -f server/deploy/Containerfile ."; \
@@ -91,12 +96,12 @@ deps: ## install what you need to build and test Corral (Debian and Ubuntu). `ma
 	fi; \
 	apt="$$root env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 apt-get -q"; \
 	$$apt update || exit 1; \
+	known=" $$(apt-cache show $$tools 2>/dev/null | sed -n 's/^Package: //p' | tr '\n' ' ')"; \
 	for package in $$tools; do \
-	    if apt-cache show $$package >/dev/null 2>&1; then \
-	        needed="$$needed$$package "; \
-	    else \
-	        echo "This release has no $$package: going on without it."; \
-	    fi; \
+	    case $$known in \
+	    *" $$package "*) needed="$$needed$$package " ;; \
+	    *) echo "This release has no $$package: going on without it." ;; \
+	    esac; \
 	done; \
 	[ -n "$$needed" ] || exit 0; \
 	held=; \
@@ -380,8 +385,19 @@ CHOSEN_SIM_NODES := $(if $(filter tsan,$(VARIANT)),,$(if $(filter %/sim_nodes.ba
 RUN_TESTS = $(if $(strip $(CMOCKA_LIBS)),,$(error The tests need libcmocka-dev: run make deps check)) \
             CORRAL_BIN="$(CURDIR)/$(BIN)" OBJ="$(OBJ)" VARIANT="$(VARIANT)" ONLY="$(ONLY)" $(TEST_RUNNER) tests/run
 
-test: all $(CHOSEN_PROGRAMS) $(if $(CHOSEN_FILES),$(CHAOS) $(OBJ)/fast_clock.so) $(CHOSEN_SIM_NODES) ## build, and run all tests
+# `make test` leaves out these programs, and the system tests with the tag `extended`. ONLY finds them, too.
+EXTENDED_PROGRAMS = $(filter $(addprefix $(OBJ)/tests/,cluster/test_replication_model),$(CHOSEN_PROGRAMS))
+
+test-programs: all $(CHOSEN_PROGRAMS) $(if $(CHOSEN_FILES),$(CHAOS) $(OBJ)/fast_clock.so) $(CHOSEN_SIM_NODES)
+
+test: test-programs ## build, and test every feature, in some minutes. ONLY=text runs any tests with this text in their path
+	@$(if $(ONLY),,export SUITE=basic;) $(RUN_TESTS) $(filter-out $(if $(ONLY),,$(EXTENDED_PROGRAMS)),$(CHOSEN_PROGRAMS)) $(CHOSEN_FILES)
+
+test-all: test-programs ## the same, and also queue frameworks, containers, packages, the browser, and every scenario
 	@$(RUN_TESTS) $(CHOSEN_PROGRAMS) $(CHOSEN_FILES)
+
+test-extended: test-programs ## run only what test-all adds to test
+	@export SUITE=extended; $(RUN_TESTS) $(EXTENDED_PROGRAMS) $(CHOSEN_FILES)
 
 # The quick tier leaves out the programs that need other servers, or that search or simulate for seconds.
 NOT_QUICK = wire/% cluster/test_replication_model cluster/real/test_real_transport \
@@ -444,14 +460,14 @@ chaos: $(BIN)/corrald $(CHAOS) $(OBJ)/fast_clock.so ## test a cluster whose node
 	    --folder $(OBJ)/chaos --seconds $(CHAOS_SECONDS) $(CHAOS_ARGS)
 
 asan: ## run all tests with the address and undefined-behaviour sanitizers
-	@$(MAKE) VARIANT=asan test
+	@$(MAKE) VARIANT=asan test-all
 
 # The thread sanitizer does not work if the kernel randomizes more than 28 bits of addresses.
 tsan: ## run all tests with the thread sanitizer
 	@bits=$$(cat /proc/sys/vm/mmap_rnd_bits 2>/dev/null || echo 0); \
 	runner=; \
 	if [ "$$bits" -gt 28 ] && setarch -R true 2>/dev/null; then runner="setarch -R"; fi; \
-	$(MAKE) VARIANT=tsan TEST_RUNNER="$$runner" test
+	$(MAKE) VARIANT=tsan TEST_RUNNER="$$runner" test-all
 
 fuzz: ## test every decoder with random input, for FUZZ_SECONDS each
 	@if echo 'int LLVMFuzzerTestOneInput(const char *d, unsigned long n) { return d && n > 9; }' | \

@@ -65,3 +65,30 @@ END
     run -1 env MISSING_FAILS=yes tests/run tests/missing.bats
     [[ $output == *"promtool is not installed"* ]]
 }
+
+# Makes a tree with the runner, and a sample with two basic tests and two extended ones, of which one fails.
+sample_suite()
+{
+    cd "$BATS_TEST_TMPDIR"
+    mkdir tests
+    cp "$CORRAL_ROOT"/tests/{run,bats} tests
+    printf '%s\n' '@test "first" { touch litter; }' '# bats test_tags=long,extended' '@test "second" { true; }' \
+        '@test "third" { [ ! -e litter ]; }' '# bats file_tags=extended' '' '@test "fourth" { false; }' >tests/sample.bats
+    export OBJ=obj ONLY=
+}
+
+@test "each test is either basic or extended, and leaves no file in the tree" {
+    sample_suite
+    run -0 env SUITE=basic tests/run tests/sample.bats
+    [ "${lines[-1]}" = "2 passed, 0 failed" ]
+    run -1 env SUITE=extended tests/run tests/sample.bats
+    [ "${lines[-1]}" = "1 passed, 1 failed" ]
+    [ ! -e litter ]
+}
+
+@test "tests/run shows its progress, and ends with the failures and the counts" {
+    sample_suite
+    run -1 env LANES=1 tests/run tests/sample.bats
+    [[ ${lines[0]} == '[100% '*'] FAIL sample.bats'* ]]
+    [[ $output == *$'\nFailures:\nFAIL sample.bats\n     fourth\n'*$'make test ONLY=sample.bats\n\n3 passed, 1 failed' ]]
+}

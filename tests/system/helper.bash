@@ -17,7 +17,7 @@ PATIENCE_MS=${PATIENCE_MS:-60000}
 # A sanitizer makes a node several times slower, so times in tests are longer, too.
 case ${VARIANT:-} in
 tsan) SLOW=8 ;;
-asan) SLOW=3 ;;
+asan | coverage) SLOW=3 ;;
 *) SLOW=1 ;;
 esac
 STARTED=() # process ids of nodes and of clients in the background
