@@ -627,7 +627,7 @@ deb: all ## make a Debian package in obj/deb
 	@rm -rf $(DEB) && mkdir -p $(DEB)/corral && cp -r server/deploy/debian $(DEB)/corral/
 	@printf 'corral (%s) stable; urgency=medium\n\n  * Version %s.\n\n -- %s  %s\n' $(VERSION) $(VERSION) \
 	    "$$(sed -n 's/^Maintainer: //p' server/deploy/debian/control)" "$$(date -R)" >$(DEB)/corral/debian/changelog
-	@cd $(DEB)/corral && CORRAL_TREE="$(CURDIR)" debian/rules binary >../log 2>&1 || { tail -n 20 ../log >&2; exit 1; }
+	@cd $(DEB)/corral && DEB_RULES_REQUIRES_ROOT=no CORRAL_TREE="$(CURDIR)" debian/rules binary >../log 2>&1 || { tail -n 20 ../log >&2; exit 1; }
 	@rm -rf $(DEB)/corral
 	@ls $(DEB)/*.deb
 
