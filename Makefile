@@ -250,9 +250,11 @@ $(OBJ)/%.o: %.c config.mk
 $(OBJ_tsan)/cluster/voters/%.o $(OBJ_tsan)/cluster/holders/%.o $(OBJ_tsan)/cluster/placement.o: \
     CFLAGS += -fno-sanitize=thread
 
-# Only server/nodes counts its lines, so that seeds stay fast.
-$(OBJ_coverage)/server/nodes/%.o: CFLAGS += -O0 --coverage
-$(OBJ_coverage)/%: LDFLAGS += --coverage -Wl,-u,__gcov_dump
+# tests/coverage/measure chooses the objects that count their lines.
+ifeq ($(VARIANT),coverage)
+$(file <$(OBJ)/counted): CFLAGS += -O0 --coverage -fprofile-update=atomic
+LDFLAGS += --coverage -Wl,-u,__gcov_dump,--export-dynamic-symbol=__gcov_dump
+endif
 
 $(OBJ)/server/web/web.o: server/web/page.html
 
@@ -284,9 +286,11 @@ $(BIN)/corral-load: $(LOAD_OBJECTS) $(VERSION_OBJECT) $(LIB)
 $(BIN)/corral-sim: $(SIM_OBJECTS) $(VERSION_OBJECT) $(LIB)
 	$(call SAY,link)$(CC) $(LDFLAGS) -o $@ $^ $(ZLIB_LIBS) $(ZSTD_LIBS) $(LIBS)
 
-# This library is loaded into other programs, so it must not need any other library.
-$(OBJ)/fast_clock.so: bench/fast_clock.c config.mk
-	$(call SAY,link)$(CC) $(CPPFLAGS) -std=gnu11 -O2 $(WARNINGS) -shared -fPIC -o $@ $<
+# These libraries are loaded into other programs, so they must not need any other library.
+$(OBJ)/fast_clock.so: bench/fast_clock.c
+$(OBJ)/save_counts.so: tests/coverage/save_counts.c
+$(OBJ)/fast_clock.so $(OBJ)/save_counts.so: config.mk
+	$(call SAY,link)$(CC) $(CPPFLAGS) -std=gnu11 -O2 $(WARNINGS) -shared -fPIC -o $@ $(filter %.c,$^)
 
 # Link the many test programs without debug information, because this is much faster. `make VARIANT=debug` keeps the
 # information for a debugger, and the sanitizers need it.
@@ -445,12 +449,11 @@ sim-nodes: $(SIM_NODES) ## play real nodes, clients and faults in a simulated wo
 	@$(PLAY) --programs $(OBJ)/sim_nodes $(if $(SEED),--seed $(SEED)) $(if $(SEEDS),--seeds $(SEEDS)) \
 	    $(if $(STEPS),--steps $(STEPS)) $(if $(CLIENTS),--clients $(CLIENTS)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(SIM_ARGS)
 
-coverage: ## show which lines of server/nodes the simulated nodes reach: SEEDS=100, SEED=1 for the first one
-	@[ ! -d $(OBJ_coverage) ] || find $(OBJ_coverage) -name '*.gcda' -delete
-	@$(MAKE) --no-print-directory VARIANT=coverage $(OBJ_coverage)/sim_nodes/node $(OBJ_coverage)/sim_nodes/driver.so
-	@CORRAL_SIM_COVERAGE=yes $(PLAY) --programs $(OBJ_coverage)/sim_nodes --no-shorten \
-	    --seed $(or $(SEED),1) --seeds $(or $(SEEDS),100) $(SIM_ARGS); \
-	status=$$?; tests/sim_nodes/coverage $(OBJ_coverage) && exit $$status
+COVERS_SEEDS = $(if $(SINCE)$(ONLY),$(SEEDS),yes)
+coverage: ## list the lines that have changed SINCE=COMMIT and that no test reaches. Without SINCE: what SEEDS=100 miss of server/nodes
+	@$(MAKE) VARIANT=release $(OBJ_release)/save_counts.so $(if $(COVERS_SEEDS),$(OBJ_release)/sim_nodes/node,test-programs)
+	+@tests/coverage/measure $(if $(SINCE),--since "$(SINCE)") \
+	    $(if $(COVERS_SEEDS),sim-nodes SEED=$(or $(SEED),1) SEEDS=$(or $(SEEDS),100) SIM_ARGS="--no-shorten $(SIM_ARGS)",test-all)
 
 CHAOS_SECONDS ?= 120
 

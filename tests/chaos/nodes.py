@@ -54,7 +54,8 @@ class Nodes:
         log = open(self.log(k), "ab")
         state = self.state_file(k) if self.state_files else ""
         # LD_PRELOAD splits a path at spaces, and LD_LIBRARY_PATH does not.
-        clock = {"LD_LIBRARY_PATH": os.path.dirname(self.clock), "LD_PRELOAD": os.path.basename(self.clock),
+        clock = {"LD_LIBRARY_PATH": os.path.dirname(self.clock),
+                 "LD_PRELOAD": os.path.basename(self.clock) + " " + os.environ.get("LD_PRELOAD", ""),
                  "CLOCK_STEP_FILE": self.step_file(k)} if self.clock else {}
         # `ip` is replaced by corrald, so the pid is that of the node.
         self.processes[k] = subprocess.Popen(

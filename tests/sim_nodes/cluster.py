@@ -22,7 +22,6 @@ KEPT_LOST = 3  # the exit code of a node that could not hand over its kept keys
 MODEL = 15  # the host of the model, see writes.py
 SECRET_FILE = "secret"
 NO_RANDOM_ADDRESSES = 0x40000  # for personality(2)
-KILL = signal.SIGPROF if "CORRAL_SIM_COVERAGE" in os.environ else signal.SIGKILL  # see layer/wrap_threads.c
 # jemalloc would give memory back by the real clock.
 ENVIRONMENT = {"MALLOC_CONF": "narenas:1,dirty_decay_ms:-1,muzzy_decay_ms:-1", "TZ": "UTC0"}
 
@@ -142,7 +141,7 @@ class Cluster:
             number, process = self.processes.pop(k)
             self.end_life(k)
             self.stopping.discard(k)
-            process.send_signal(KILL)
+            process.kill()
             process.wait()
             world.killed(number)
             if self.disk_dice.random() < 0.7:  # the whole machine has crashed

@@ -8,7 +8,7 @@ teardown() { stop_all; }
 # LD_PRELOAD splits a path at spaces, and LD_LIBRARY_PATH does not.
 with_clock()
 {
-    LD_LIBRARY_PATH=$CORRAL_ROOT/${OBJ:-obj}${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH} LD_PRELOAD=fast_clock.so "$@"
+    LD_LIBRARY_PATH=$CORRAL_ROOT/${OBJ:-obj}${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH} LD_PRELOAD="fast_clock.so ${LD_PRELOAD:-}" "$@"
 }
 
 # Starts a node whose wall clock is ahead by the number of seconds that set_clock writes. Its steady clock is that of

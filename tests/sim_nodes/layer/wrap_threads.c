@@ -36,7 +36,7 @@ static void write_counts(void)
         __gcov_dump();
 }
 
-/* For `make coverage`, the driver kills nodes with SIGPROF. All their threads are waiting then. */
+/* tests/coverage/save_counts.c sends SIGPROF before a node is killed. All its threads are waiting then. */
 static void die_with_counts(int number)
 {
     write_counts();
