@@ -145,6 +145,7 @@ enum peer_marks {
     PEER_WANTS_READS = 2, /* the asking node understands PEER_OK_READS; also in a TRANSACTION */
     PEER_PART = 4,        /* the client's request has more keys, at other nodes */
     PEER_NO_BUDGET = 8,   /* the client has waited long enough for unavailable keys; also in a TRANSACTION */
+    PEER_WATCHES = 16,    /* the client has sent WATCH, so it relies on what it reads; also in a BUNDLE */
 };
 
 enum { PEER_CUT_OFF = 1 /* see ANSWER. Any other value means the same */ };

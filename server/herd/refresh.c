@@ -12,12 +12,18 @@ enum {
 
 /* ---- reading ---- */
 
+static bool client_watches(const struct exec *x)
+{
+    if (x->asked != NULL)
+        return x->asked->header.marks & PEER_WATCHES;
+    return atomic_load_explicit(&x->session->watched, memory_order_relaxed) > 0;
+}
+
 /* A script or transaction may rely on a key that it has just seen, or compute a new value from it. So it gets
  * a miss only if the rule asks for it. */
 static bool applies(struct exec *x, const struct key *key, const struct herd_rule *rule)
 {
-    bool is_atomic =
-        protect_is_atomic(x) || atomic_load_explicit(&x->session->watched, memory_order_relaxed) > 0;
+    bool is_atomic = protect_is_atomic(x) || client_watches(x);
 
     return rule != NULL && (is_atomic ? rule->early == EARLY_ON : rule->early != EARLY_OFF) && !x->renews &&
            !x->session->hung_up && !known_has_origin(x, key);

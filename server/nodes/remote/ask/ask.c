@@ -196,7 +196,9 @@ struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_k
         o.hops = (uint8_t)((x->asked->header.flags & PEER_HOPS) + 1);
         o.asker = x->asked->asker;
         o.flags |= x->asked->header.flags & PEER_MISSED;
-        o.marks |= x->asked->header.marks & PEER_PART;
+        o.marks |= x->asked->header.marks & (PEER_PART | PEER_WATCHES);
+    } else if (atomic_load_explicit(&s->watched, memory_order_relaxed) > 0) {
+        o.marks |= PEER_WATCHES;
     }
     return o;
 }
