@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 
+#include "server/collection/collection.h"
 #include "server/command/run.h"
 #include "server/core/command.h"
 #include "server/journal/core/journal.h"
@@ -168,6 +169,7 @@ struct look {
     uint64_t digest;
     const struct blob *blob;
     size_t bytes;
+    uint32_t count; /* of a collection */
 };
 
 static struct look look_at(struct exec *at, const char *name)
@@ -178,7 +180,8 @@ static struct look look_at(struct exec *at, const char *name)
 
     store_edit_begin(at->store, at->local, &key, x->now, &e);
     if (e.found)
-        look = (struct look){digest_of_item(&e, x->now), e.blob, e.stored.len};
+        look = (struct look){digest_of_item(&e, x->now), e.blob, e.stored.len,
+                             state_is_collection(e.state) ? collection_count(e.stored.data) : 0};
     store_edit_end(&e);
     return look;
 }
@@ -333,6 +336,52 @@ static void test_a_stream_whose_ids_begin_again(void **state)
         {"XTRIM k:aa MAXLEN 0;XSETID k:aa 0-1;XADD k:aa 1-# f @", "XADD k:aa %u-1 f @", "XACK k:aa a #-1"}});
 }
 
+/* ---- changes at the end of a piece ---- */
+
+/* Random changes seldom hit the last element that the reader has, or the first one that it lacks. So this
+ * applies a change to each position near there. Both formats get a position. */
+static void change_around_the_end(const char *fill, const char *format)
+{
+    enum { ELEMENTS = 80, AROUND = 4 };
+
+    for (int offset = -AROUND; offset <= AROUND; offset++) {
+        uint32_t copied;
+
+        run(1, "FLUSHALL");
+        for (int i = 0; i < ELEMENTS; i++)
+            run(1, fill, i, i);
+        begin_reading(true);
+        while ((copied = look_at(replay_exec(copy, 0), "k:aa").count) < ELEMENTS / 2)
+            assert_false(pass_frames(UINT32_MAX));
+        assert_true(copied + AROUND < ELEMENTS);
+        run(1, format, (int)copied + offset);
+        while (!pass_frames(UINT32_MAX))
+            ;
+        if (!is_copied("k:aa"))
+            fail_msg("the copy differs after %s with the offset %d", format, offset);
+        end_reading();
+    }
+}
+
+static void test_a_list_changes_at_the_end_of_a_piece(void **state)
+{
+    static const char *const changes[] = {"LSET k:aa %d new", "LINSERT k:aa BEFORE %0100d new",
+                                          "LREM k:aa 1 %0100d", "LTRIM k:aa %d -1", "LTRIM k:aa 0 %d"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++)
+        change_around_the_end("RPUSH k:aa %0100d", changes[i]);
+}
+
+static void test_a_stream_changes_at_the_end_of_a_piece(void **state)
+{
+    static const char *const changes[] = {"XDEL k:aa %d-1", "XTRIM k:aa MINID %d"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++)
+        change_around_the_end("XADD k:aa %d-1 f %0100d", changes[i]);
+}
+
 /* ---- a long queue ---- */
 
 static void push_jobs(unsigned count)
@@ -404,6 +453,8 @@ int main(void)
         TEST(test_sorted_sets),
         TEST(test_streams),
         TEST(test_a_stream_whose_ids_begin_again),
+        TEST(test_a_list_changes_at_the_end_of_a_piece),
+        TEST(test_a_stream_changes_at_the_end_of_a_piece),
         TEST(test_a_busy_queue_is_not_copied_and_its_copy_has_no_free_bytes),
         TEST(test_jobs_that_wait_for_a_later_piece_count_for_the_backlog),
         TEST(test_pieces_may_exceed_the_size_up_to_which_clients_lengthen_a_collection),
