@@ -2,11 +2,12 @@
  *
  * If the node's folder has a folder `disk`, it shows what would survive a power cut (disk.py). disk/INODE is
  * as long as the synced part of a file, and disk/names has a link for each name that was synced. A vote
- * file is overwritten in place, so a copy beside it has what was synced. */
+ * file is overwritten in place, so a copy beside it has what was synced under a synced name. */
 #include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -82,25 +83,52 @@ static void note_names(void)
     closedir(now);
 }
 
+static void close_real(int *fd)
+{
+    if (*fd >= 0)
+        syscall(SYS_close, *fd);
+    *fd = -1;
+}
+
+static void copy_votes(int from, int to)
+{
+    off_t size = stat_of(from).st_size;
+
+    if (sendfile(to, from, &(off_t){0}, (size_t)size) != size)
+        world_fail("cannot note the votes");
+}
+
+/* Synced votes survive a power cut only if the name of their file was synced, too. */
 static void note_votes(const struct stat *synced)
 {
+    static int named = -1;   /* the file whose name is synced. While it is open, no new file gets its inode */
+    static int pending = -1; /* synced votes that wait for the sync of their name */
     char path[32], copy[48];
-    struct stat votes;
-    int from, to;
+    int votes;
 
     snprintf(path, sizeof path, "state.%d.votes", (int)self->process->host);
     snprintf(copy, sizeof copy, "%s.synced", path);
-    if (stat(path, &votes) != 0) {
+    if ((votes = (int)syscall(SYS_openat, AT_FDCWD, path, O_RDONLY)) < 0) {
+        close_real(&pending);
         if (S_ISDIR(synced->st_mode))
             (void)unlink(copy);
-    } else if (votes.st_ino == synced->st_ino) {
-        from = (int)syscall(SYS_openat, AT_FDCWD, path, O_RDONLY);
-        to = (int)syscall(SYS_openat, AT_FDCWD, copy, O_WRONLY | O_CREAT, 0600);
-        if (sendfile(to, from, NULL, (size_t)votes.st_size) != votes.st_size)
-            world_fail("cannot note the votes");
-        syscall(SYS_close, from);
-        syscall(SYS_close, to);
+        return;
     }
+    if (S_ISDIR(synced->st_mode)) {
+        close_real(&named);
+        named = (int)syscall(SYS_dup, votes);
+    } else if (stat_of(votes).st_ino == synced->st_ino) {
+        close_real(&pending);
+        copy_votes(votes, pending = memfd_create("votes", MFD_CLOEXEC));
+    }
+    if (pending >= 0 && named >= 0 && stat_of(named).st_ino == stat_of(votes).st_ino) {
+        int to = (int)syscall(SYS_openat, AT_FDCWD, copy, O_WRONLY | O_CREAT, 0600);
+
+        copy_votes(pending, to);
+        close_real(&to);
+        close_real(&pending);
+    }
+    close_real(&votes);
 }
 
 /* Linux forgets the bytes that it could not write, so the next sync succeeds without them. */
