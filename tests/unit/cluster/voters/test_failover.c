@@ -475,6 +475,82 @@ static void the_donor_learns_of_a_loss_before_the_transfer_ends(void **state)
     fleet_free(&f);
 }
 
+/* ---- a donor misses a flush ---- */
+
+enum flush_time { FLUSH_NEVER, FLUSH_WITH_DONOR, FLUSH_WITHOUT_DONOR };
+
+static void flush_all_except(struct fleet *f, unsigned absent)
+{
+    for (unsigned i = 0; i < f->count; i++) {
+        if (i != absent && fleet_runs(f, i))
+            cluster_flushed(f->nodes[i].cluster);
+    }
+}
+
+/* A donor without a replica gives all its granules away, and freezes until it is declared dead. One recipient
+ * crashes before it has served. Returns true if the next owners accept the offers of the returning donor. */
+static bool donors_items_survive(struct fleet *f, unsigned donor, unsigned recipient, enum flush_time flush)
+{
+    struct cluster *c = f->nodes[donor].cluster;
+    struct holder process = cluster_self(c);
+    unsigned given = 0;
+
+    f->lost = 0;
+    cut_feed(f, recipient, true);
+    membership_set_weight(cluster_membership(c), 0);
+    fleet_run(f, 800 * FLEET_MS);
+    for (unsigned g = 0; g < GRANULES_MIN; g++)
+        given += node_id_equals(&c->given[g].id, &f->nodes[recipient].cluster->self);
+    assert_true(given > 0);
+    if (flush == FLUSH_WITH_DONOR)
+        flush_all_except(f, NOBODY);
+    fleet_drop_replica(f, donor);
+    world_stall(f->world, donor, 10 * FLEET_SECOND);
+    cut_feed(f, recipient, false);
+    crash(f, recipient, false);
+    fleet_run(f, 9 * FLEET_SECOND);
+    assert_int_equal(cluster_life(f->nodes[0].cluster, &process), HOLDER_DEAD);
+    if (flush == FLUSH_WITHOUT_DONOR)
+        flush_all_except(f, donor);
+    calm_down(f);
+    if (f->lost > 0)
+        assert_int_equal(f->lost, given);
+    return f->lost == 0;
+}
+
+static struct fleet *with_kept_keys(void)
+{
+    struct fleet *f = with_standbys(MANY, 1);
+
+    for (unsigned i = 0; i < MANY; i++)
+        cluster_set_keeps_keys(f->nodes[i].cluster, true);
+    return f;
+}
+
+static void an_offer_is_refused_only_if_the_donor_has_missed_a_flush(void **state)
+{
+    (void)state;
+    for (enum flush_time flush = FLUSH_NEVER; flush <= FLUSH_WITHOUT_DONOR; flush++) {
+        struct fleet *f = with_kept_keys();
+
+        assert_int_equal(donors_items_survive(f, 3, 4, flush), flush != FLUSH_WITHOUT_DONOR);
+        fleet_free(&f);
+    }
+}
+
+static void a_donor_that_has_missed_a_flush_may_offer_newer_items(void **state)
+{
+    struct fleet *f = with_kept_keys();
+
+    (void)state;
+    assert_false(donors_items_survive(f, 3, 4, FLUSH_WITHOUT_DONOR));
+    fleet_start(f, 4);
+    membership_set_weight(cluster_membership(f->nodes[3].cluster), f->nodes[3].weight);
+    calm_down(f);
+    assert_true(donors_items_survive(f, 3, 4, FLUSH_NEVER));
+    fleet_free(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -494,7 +570,9 @@ int main(void)
         cmocka_unit_test(a_transfer_survives_the_crash_of_the_donors_standby),
         cmocka_unit_test(an_offer_lasts_until_the_recipient_knows_of_the_death),
         cmocka_unit_test(the_recipient_refuses_a_replica_with_a_lower_fence_count),
-        cmocka_unit_test(the_donor_learns_of_a_loss_before_the_transfer_ends)};
+        cmocka_unit_test(the_donor_learns_of_a_loss_before_the_transfer_ends),
+        cmocka_unit_test(an_offer_is_refused_only_if_the_donor_has_missed_a_flush),
+        cmocka_unit_test(a_donor_that_has_missed_a_flush_may_offer_newer_items)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
