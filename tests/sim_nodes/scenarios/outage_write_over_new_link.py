@@ -1,0 +1,29 @@
+"""A memcached write to a frozen node is not applied after its error. On a link that is up, it fails after cluster-hold-ms.
+A new link does not know the clock of the other node yet, so the write keeps its long deadline, and has to wait."""
+from machine import now, sleep
+
+SETUP = {"nodes": 4, "workers": 2, "options": {"herd-protect": "no"}}
+SCHEDULES = 1
+
+
+def delete_at_frozen_node(s, client, keys):
+    """Deletes keys of node 4. Returns true if the replies arrive while it is frozen."""
+    s.store(4, keys, "old")
+    with s.frozen(4):
+        client.write(*("delete " + key for key in keys))
+        done = s.meanwhile(lambda: [(client.line(), now()) for _ in keys])
+        sleep(0.9)
+    thawed, replies = now(), done()
+    sleep(0.5)
+    for value, (reply, _) in zip(s.read(4, keys), replies):
+        assert (reply.split()[0], value) in [("DELETED", None), ("SERVER_ERROR", "old")], (reply, value)
+    return all(arrived < thawed for _, arrived in replies)
+
+
+def play(s):
+    s.until_voting()
+    for k, keys in (1, s.some_keys_of(4, 1)), (2, s.some_keys_of(4, 2)):
+        clients = [s.memcached_client(k) for _ in range(2)]  # only the first worker has its links from the start
+        waited = [client for client in clients if not delete_at_frozen_node(s, client, keys)]
+        assert waited, "no write has met a new link"
+        assert delete_at_frozen_node(s, waited[0], keys)
