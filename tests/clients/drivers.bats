@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # `make bench-clients` takes minutes, so these tests check only how it counts.
+# bats file_tags=extended
 
 setup() { load ../system/helper; }
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Runs bench/fleet with real client libraries. The runs are too short to judge Corral.
+# bats file_tags=extended
 
 setup()
 {

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Client libraries for Go. `make deps DEPS=all` installs them.
+# bats file_tags=extended
 
 setup()
 {

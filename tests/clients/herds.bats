@@ -27,22 +27,27 @@ three_queries()
     three_queries pymemcache
 }
 
+# bats test_tags=extended
 @test "redis-rb with a pool: three queries" {
     three_queries redis-rb
 }
 
+# bats test_tags=extended
 @test "Rails over redis: three queries" {
     three_queries rails-redis
 }
 
+# bats test_tags=extended
 @test "Rails over memcached: three queries" {
     three_queries rails-memcached
 }
 
+# bats test_tags=extended
 @test "phpredis: three queries" {
     three_queries phpredis
 }
 
+# bats test_tags=extended
 @test "php-memcached: three queries" {
     three_queries php-memcached
 }

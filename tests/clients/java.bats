@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Client libraries for Java. `make deps DEPS=all` installs them.
+# bats file_tags=extended
 
 setup() { load ../system/helper; load clients; }
 teardown() { stop_all; }

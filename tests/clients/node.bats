@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Client libraries for Node, and caches and sessions that use them.
+# bats file_tags=extended
 
 setup_file() { load node_modules; install_node_modules; }
 

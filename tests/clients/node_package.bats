@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Installs the Node adapter in the ways that docs/adapters/README.md shows. No test needs the npm registry.
+# bats file_tags=extended
 
 setup()
 {

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Client libraries for PHP, and PHP sessions.
+# bats file_tags=extended
 
 setup() { load ../system/helper; load clients; }
 teardown() { stop_all; }

@@ -46,6 +46,7 @@ python()
     python django_cache.py django-redis
 }
 
+# bats test_tags=extended
 @test "Django's own redis cache" {
     python_with redis,django "python3-redis python3-django"
     "$PYTHON" -c 'import sys, django; sys.exit(django.VERSION < (4,))' || skip "only Django 4 and newer have this cache"
@@ -97,6 +98,7 @@ cluster_python()
     python django_cache.py adapter
 }
 
+# bats test_tags=extended
 @test "Django over django-redis, at one node of a cluster" {
     python_with django,django_redis "python3-django python3-django-redis"
     cluster_python django_cache.py django-redis
@@ -128,6 +130,7 @@ cluster_python()
     python leases.py
 }
 
+# bats test_tags=extended
 @test "filters over redis-py, against exact sets" {
     python_with redis python3-redis
     python filters.py

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Job queues, groups and rate limits of programs that know nothing about clusters, with three nodes. Their requests
 # have keys of several nodes.
+# bats file_tags=extended
 
 setup()
 {

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Client libraries for Ruby, and the cache stores of Rails.
+# bats file_tags=extended
 
 setup() { load ../system/helper; load clients; }
 teardown() { stop_all; }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # The Sentinel clients of redis-py, redis-rb, ioredis and node-redis.
+# bats file_tags=extended
 
 setup_file() { load node_modules; install_node_modules; }
 

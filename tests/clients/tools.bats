@@ -98,6 +98,7 @@ standard_set()
     said 'string'
 }
 
+# bats test_tags=extended
 @test "prometheus-redis-exporter reads all fields" {
     local exporter_port url
 

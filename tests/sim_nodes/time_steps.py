@@ -8,7 +8,7 @@ import world
 from machine import sleep
 from steps import AFTERMATH, DRILLS, step
 
-FIRST_SEED = 100  # the lower ones are those of `make test`, which should stay short
+FIRST_SEED = 100  # the lower ones are those of `make test-all`, which should stay short
 JUMPS, WRAPS = 0.15, 0.3  # the shares of the seeds with one of these steps, and with clocks that wrap around
 DAY = 24 * 3600
 HOUR_TTLS = {"resting", "sessions", "writes", "fates"}  # these clients do not expect their keys to expire

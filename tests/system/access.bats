@@ -26,6 +26,7 @@ teardown()
     is OK cli CONFIG SET memcache-auth-file ""
 }
 
+# bats test_tags=extended
 @test "CONFIG SET from another machine cannot make the node open anything" {
     go_inside
     start_node --bind "127.0.0.1 $NET.1" --protected-mode no
@@ -108,6 +109,7 @@ as_nobody()
     setpriv --reuid nobody --regid nogroup --clear-groups "$@"
 }
 
+# bats test_tags=extended
 @test "links in the folder of the node's user cannot make root overwrite its own files" {
     [ "$(id -u)" = 0 ] || skip "only root can become somebody else"
     local dir=$BATS_TEST_TMPDIR/nobodys name
@@ -136,6 +138,7 @@ as_nobody()
     grep event=file_put_aside "$dir/err"
 }
 
+# bats test_tags=extended
 @test "files in root's folders belong to the node's user, and only a node that runs as root logs a warning" {
     [ "$(id -u)" = 0 ] || skip "only root can become somebody else"
     open_folder

@@ -163,6 +163,7 @@ assert replies[-1] == "+OK\n", replies' "$PORT" "$PID" "$requests"
     is 9 cli DBSIZE
 }
 
+# bats test_tags=extended
 @test "a node starts if the kept keys fit only without a dropped group" {
     local i
 
@@ -190,6 +191,7 @@ assert replies[-1] == "+OK\n", replies' "$PORT" "$PID" "$requests"
     is 3001 cli GET kept:number-with-a-long-name
 }
 
+# bats test_tags=extended
 @test "a full disk refuses writes of kept keys before they run, until there is room" {
     mount -t tmpfs -o size=4m none "$DIR" 2>/dev/null || skip "this needs the right to mount"
     start --maxmemory 16mb

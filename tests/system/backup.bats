@@ -78,6 +78,7 @@ back_up_moving_jobs() # [options]
     back_up_moving_jobs --cluster-transactions split
 }
 
+# bats test_tags=extended
 @test "a backup of a cluster has each job once, also with replicas and several threads" {
     back_up_moving_jobs --standby kept --threads 2
 }
@@ -197,7 +198,7 @@ back_up_moving_jobs() # [options]
     has_failed_with "the node 127.0.0.1:${PORTS[2]} does not answer"
 }
 
-# bats test_tags=long
+# bats test_tags=long,extended
 @test "if a node joins, the backup fails" {
     start_cluster 3 --keep 'k:*'
     fill 100

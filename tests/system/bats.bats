@@ -89,6 +89,6 @@ sample_suite()
 @test "tests/run shows its progress, and ends with the failures and the counts" {
     sample_suite
     run -1 env LANES=1 tests/run tests/sample.bats
-    [[ ${lines[0]} == '[100% '*'] FAIL sample.bats'* ]]
+    [[ ${lines[0]} == '[  2/2 '*'] FAIL sample.bats'* ]]
     [[ $output == *$'\nFailures:\nFAIL sample.bats\n     fourth\n'*$'make test ONLY=sample.bats\n\n3 passed, 1 failed' ]]
 }

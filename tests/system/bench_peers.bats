@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # bench/run --peer adds a column for any other server to the tables. Also tests what bench/run needs of corral-load.
+# bats file_tags=extended
 
 setup() { load helper; }
 teardown() { stop_all; }

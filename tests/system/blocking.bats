@@ -52,11 +52,13 @@ jobs_are_done_at()
     wait "$played" || { cat "$jobs"; false; }
 }
 
+# bats test_tags=extended
 @test "each job of a queue is done exactly once while a node joins" {
     start_cluster 3 --threads 2
     jobs_are_done_at "${PORTS[1]}" "${PORTS[2]}"
 }
 
+# bats test_tags=extended
 @test "cluster clients do each job of a queue exactly once while a node joins" {
     start_cluster 3 --threads 2
     jobs_are_done_at "${CLIENT_PORTS[1]}" "${CLIENT_PORTS[2]}"

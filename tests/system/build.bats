@@ -15,6 +15,7 @@ setup()
 
 sysconfdir_after() { ./configure "$@" >/dev/null && sed -n 's/^SYSCONFDIR = //p' config.mk; }
 
+# bats test_tags=extended
 @test "the configuration is installed below a prefix of the user, unless a service there already uses /etc" {
     local prefix=$BATS_TEST_TMPDIR/prefix
 
@@ -33,6 +34,7 @@ sysconfdir_after() { ./configure "$@" >/dev/null && sed -n 's/^SYSCONFDIR = //p'
     [[ $output == *'Corral runs only on Linux, and this is Darwin'* && $output != *jemalloc* ]]
 }
 
+# bats test_tags=extended
 @test "compile_commands.json has a command that works for each source file" {
     make compile_commands.json
     python3 - <<'END'

@@ -19,6 +19,7 @@ weather()
     [ "$status" != 77 ] || skip "$output"
 }
 
+# bats test_tags=extended
 @test "the judge finds planted bugs, and reports nothing else" {
     REPLAY_JUDGE=$programs/tests/chaos/replay_judge python3 "$chaos/test_history.py"
     for subject in job counter tracking scan; do
@@ -27,6 +28,7 @@ weather()
 }
 
 # The nodes are paused for longer than their leases last, while requests wait in their sockets.
+# bats test_tags=extended
 @test "strict: no client reads an old value while nodes are cut off, paused, killed, drained and added" {
     weather 10 --clients 40 --busy 1 -- --cluster-lease-ms $((1000 * SLOW)) <<'END'
 0.5  1.3  pause 1
@@ -45,6 +47,7 @@ END
 }
 
 # On a slow machine, it takes longer until two clients use the same key.
+# bats test_tags=extended
 @test "available: both sides of a partition serve keys, and the judge reports the old values" {
     for seconds in 6 30 120; do
         weather "$seconds" -- --consistency available <<<"0.5 $((seconds - 1)) cut 1,2 3,4,5"
@@ -55,6 +58,7 @@ END
 }
 
 # Replies arrive after they have become invalid, and nodes with copies do not receive that a key changes.
+# bats test_tags=extended
 @test "strict: copies of hot keys are never old, even if their node is cut off" {
     weather 8 --clients 4 --busy 1 <<'EOF'
 0.5  0.5  deaf 1 2,3,4,5
@@ -71,7 +75,7 @@ EOF
     [ "$status" = 0 ]
 }
 
-# bats test_tags=long
+# bats test_tags=long,extended
 @test "strict: pipelines, counters, tracking and scans stay right while the cluster shrinks to one node and grows again" {
     weather 1 --nodes 3 --seed 2 --clients 4 --eager 0 --busy 0 --readers 0 -- --cluster-lease-ms $((2000 * SLOW)) \
         --cluster-drain-timeout $((20 * SLOW)) <<'END'

@@ -14,6 +14,7 @@ replies_up_to_pong()
     done
 }
 
+# bats test_tags=extended
 @test "KEYS of half a million keys does not delay other clients, and its own replies stay in order" {
     local keys=500000
     sanitized && keys=100000
@@ -144,7 +145,7 @@ has_paused()
     [ "$(info worker_pauses)" -gt 0 ]
 }
 
-# bats test_tags=alone
+# bats test_tags=alone,extended
 @test "workers pause between their turns only with worker-pauses yes" {
     start_node --threads 1
     not has_paused

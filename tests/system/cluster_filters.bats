@@ -28,7 +28,7 @@ carried() # I: node I returns the right answers for all filters
     done
 }
 
-# bats test_tags=long
+# bats test_tags=long,extended
 @test "any node executes commands on filters, and filters move when nodes join or leave" {
     start_cluster 3
     filled

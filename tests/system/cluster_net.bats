@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Real nodes in network namespaces, whose network fails. tests/sim_nodes/scenarios/net_*.py have more kinds of failures.
+# bats file_tags=extended
 
 setup()
 {

@@ -42,6 +42,7 @@ there() { is 1 cli HGET h a; }
     is abc cli GET h
 }
 
+# bats test_tags=extended
 @test "a hash can grow up to maxmemory, evicts other keys, and releases its memory when it shrinks" {
     start_node --maxmemory 32mb
     cli HSET h a 1
@@ -241,6 +242,7 @@ finish()
     }
 }
 
+# bats test_tags=extended
 @test "keys disappear by eviction, and all other replies are those of redis-server" {
     needs redis-server
     needs python3
@@ -251,6 +253,7 @@ finish()
     [ "$(cut -d " " -f 2 "$COMPARED")" -gt 0 ]
 }
 
+# bats test_tags=extended
 @test "all replies are those of redis-server while nodes join and leave" {
     needs redis-server
     needs python3
@@ -339,6 +342,7 @@ full_of()
     cli DEL "$2"
 }
 
+# bats test_tags=extended
 @test "with noeviction, a request adds all its members or none" {
     start_node --maxmemory 16mb --maxmemory-policy noeviction
     requests "SADD set" 800000 1000 member: | cli >"$BATS_TEST_TMPDIR/answers"
@@ -376,6 +380,7 @@ read_slowly()
     done
 }
 
+# bats test_tags=extended
 @test "clients that read a large collection slowly need little memory, and get it as it was when they asked" {
     local n=100000
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # compose stops and starts a single node and a whole cluster, with the files of the manual. podman runs the containers.
+# bats file_tags=extended
 
 KEYS=1000
 

@@ -183,15 +183,18 @@ plays()
 }
 
 # Its stampede has the default time limits.
-# bats test_tags=alone
+# bats test_tags=alone,extended
 @test "the commands of README.md do what it says" { plays README.md; }
 @test "the commands of ARCHITECTURE.md do what it says" { plays ARCHITECTURE.md; }
+# bats test_tags=extended
 @test "the commands of bench/sim/README.md do what it says" { plays bench/sim/README.md; }
 @test "the commands of docs/CLIENTS.md do what it says" { plays docs/CLIENTS.md; }
+# bats test_tags=extended
 @test "the commands of docs/CLUSTER.md do what it says" { plays docs/CLUSTER.md; }
 @test "the commands of docs/DURABILITY.md do what it says" { plays docs/DURABILITY.md; }
 @test "the commands of docs/FILTERS.md do what it says" { plays docs/FILTERS.md; }
 @test "the commands of docs/INSTALL.md do what it says" { plays docs/INSTALL.md; }
+# bats test_tags=extended
 @test "the commands of docs/INVALIDATION.md do what it says" { plays docs/INVALIDATION.md; }
 @test "the commands of docs/MEMCACHED.md do what it says" { plays docs/MEMCACHED.md; }
 @test "the commands of docs/MEMORY.md do what it says" { plays docs/MEMORY.md; }
@@ -200,8 +203,10 @@ plays()
 @test "the commands of docs/REDIS.md do what it says" { plays docs/REDIS.md; }
 @test "the commands of docs/SECURITY.md do what it says" { plays docs/SECURITY.md; }
 @test "the commands of docs/STAMPEDES.md do what it says" { plays docs/STAMPEDES.md; }
+# bats test_tags=extended
 @test "the commands of docs/TRACES.md do what it says" { plays docs/TRACES.md; }
 @test "the commands of docs/TROUBLESHOOTING.md do what it says" { plays docs/TROUBLESHOOTING.md; }
+# bats test_tags=extended
 @test "the commands of docs/TUTORIAL.md do what it says" { plays docs/TUTORIAL.md; }
 @test "the commands of server/herd/README.md do what it says" { plays server/herd/README.md; }
 @test "the commands of server/journal/README.md do what it says" { plays server/journal/README.md; }

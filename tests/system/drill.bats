@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # One seed of the backup drill (tests/drill/README.md).
+# bats file_tags=extended
 
 setup() { load helper; }
 

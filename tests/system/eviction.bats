@@ -58,6 +58,7 @@ is_through()
     is 0 info eviction_handing_over && is 0 info auto_shards_to_change
 }
 
+# bats test_tags=extended
 @test "allkeys-auto changes the policy when the traffic changes, and then hits more often" {
     loop_trace >"$BATS_TEST_TMPDIR/loop"
     shifting_trace >"$BATS_TEST_TMPDIR/shifting"
@@ -122,6 +123,7 @@ estimate()
     unset PORT MC_PORT
 }
 
+# bats test_tags=extended
 @test "the estimated hit ratio for a smaller node is that of a real one" {
     awk 'BEGIN { srand(1); for (i = 0; i < 400000; i++) print "user:" int(exp(rand() * log(60000))) }' \
         >"$BATS_TEST_TMPDIR/trace"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Tests the benchmark in bench/fleet. The runs are too short to judge Corral.
+# bats file_tags=extended
 
 setup()
 {

@@ -254,14 +254,14 @@ survives()
     [[ $RESULT == *" 0 too old,"* ]] && [ "${RESULT%% *}" -gt 1000 ]
 }
 
-# bats test_tags=long
+# bats test_tags=long,extended
 @test "no answer is older than the limit while commands, connections, the database and the node fail" {
     needs python3
     start_node "${LIMIT[@]}"
     survives command connections node frozen commands database node command
 }
 
-# bats test_tags=long
+# bats test_tags=long,extended
 @test "no answer is older than the limit while nodes of a cluster fail" {
     needs python3
     start_cluster 3 "${LIMIT[@]}"

@@ -45,6 +45,7 @@ obey()
     mistake 'would take this command for a synchronous standby' --rule "$RULE"
 }
 
+# bats test_tags=extended
 @test "writes work after each statement that the command advises" {
     start_node
     local generated='twice int GENERATED ALWAYS AS (color * 2) STORED'
@@ -99,6 +100,7 @@ obey()
     follows 1
 }
 
+# bats test_tags=extended
 @test "PostgreSQL 18 accepts updates of tables with generated columns after the advice" {
     [ "$(sql 'SHOW server_version_num')" -ge 180000 ] || skip "set PG_BIN to the programs of PostgreSQL 18 or later"
     start_node
@@ -137,6 +139,7 @@ obey()
     not says 'corral:'
 }
 
+# bats test_tags=extended
 @test "the command follows a table that takes the name, and stops when the log lacks rows" {
     start_node
     sql "DROP PUBLICATION corral" "CREATE PUBLICATION corral FOR ALL TABLES WITH (publish_via_partition_root = true)" \
@@ -200,6 +203,7 @@ obey()
     eventually lasts stock:1
 }
 
+# bats test_tags=extended
 @test "keys are dropped after a restore, and hidden while two primary servers run" {
     start_node
     local copy=$BATS_FILE_TMPDIR/copy second

@@ -321,6 +321,7 @@ packet()
     is 1 echo "$fetches"
 }
 
+# bats test_tags=extended
 @test "if a node is only busy, requests for its keys wait and are not misses" {
     start_three
     busy=$(holder_of busy)

@@ -172,6 +172,7 @@ said()
     cli INFO herd | grep -q '^herd_rule0:.*,fetches=0,.*pattern=page:\*'
 }
 
+# bats test_tags=extended
 @test "rules can change while MGET requests are running" {
     start_node --threads 2 --herd-protect 'k* park 5 lease 5'
     for run in 1 2; do

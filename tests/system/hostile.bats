@@ -25,6 +25,7 @@ announce()
     STARTED+=("$!")
 }
 
+# bats test_tags=extended
 @test "protected-mode refuses clients of other machines until there is a password" {
     go_inside
     local ip=$NET.1
@@ -76,7 +77,7 @@ one_client_left()
     exec 5<>"/dev/tcp/127.0.0.1/$PORT"
     printf 'PING\r\n' >&5
     is $'+PONG\r' head -n 1 <&5
-    last=$(ls "/proc/$PID/fd" | sort -n | awk '$1 < 200' | tail -n 1) # bats opens its own files at much higher numbers
+    last=$(ls "/proc/$PID/fd" | sort -n | awk '$1 == NR - 1' | tail -n 1) # inherited descriptors may lie beyond a gap
     prlimit --pid "$PID" --nofile=$((last + 1)):
     is "-ERR max number of clients reached" turned_away "$PORT"
     is "ERROR Too many open connections" turned_away "$MC_PORT"

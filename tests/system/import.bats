@@ -133,6 +133,7 @@ fill_old()
     seq 20000 | sed "s/.*/SET key:& $(printf '%01000d' 0)/" | old >/dev/null
 }
 
+# bats test_tags=extended
 @test "if the node has no room for all keys, the import says so, and what to raise" {
     fill_old
     stop_node
@@ -160,6 +161,7 @@ fill_old()
     is 20000 cli DBSIZE
 }
 
+# bats test_tags=extended
 @test "in a cluster, the keys that other nodes have evicted count, too" {
     fill_old
     start_cluster 2 --maxmemory 8mb --pack no --cluster-forward-timeout 60000 --cluster-hold-ms 60000
@@ -342,12 +344,14 @@ with_writers() # SOURCE_PORTS [OPTIONS]
     with_writers "$OLD"
 }
 
+# bats test_tags=extended
 @test "seeded writers at both servers: redis 8" {
     [ -n "${REDIS:-}" ] || skip "optional: set REDIS to the redis-server of version 8"
     start_old "$REDIS"
     with_writers "$OLD"
 }
 
+# bats test_tags=extended
 @test "seeded writers at both servers: Valkey 9" {
     [ -n "${VALKEY:-}" ] || skip "optional: set VALKEY to the valkey-server of version 9"
     start_old "$VALKEY"

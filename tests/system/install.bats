@@ -81,6 +81,7 @@ completed()
 }
 
 # systemd-analyze rates from 0 to 10 how much a unit may do. memcached's unit gets 4.8.
+# bats test_tags=extended
 @test "the systemd unit limits what the node may do" {
     needs systemd-analyze
     sed -e 's|@PREFIX@|/usr|' -e 's|@SYSCONFDIR@|/etc|' "$CORRAL_ROOT/server/deploy/corrald.service.in" \

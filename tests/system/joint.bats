@@ -381,7 +381,7 @@ slots()
     done
 }
 
-# bats test_tags=long
+# bats test_tags=long,extended
 @test "while nodes join and stop, no job is processed twice, and no value is old" {
     local i clients=()
 

@@ -36,6 +36,7 @@ play_random_changes() # SEED
         "$CORRAL_BIN/corral" -p "$copy" restore --batch=$(($1 % 2 * 256))kb "$BACKUP"
 }
 
+# bats test_tags=extended
 @test "after random requests to four workers, the journal and a backup have the same keys as the node" {
     local seed
 

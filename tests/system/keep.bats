@@ -151,6 +151,7 @@ kept()
     [[ $(corral status) != *"$said"* ]]
 }
 
+# bats test_tags=extended
 @test "kept keys stay when they move to another node" {
     wait_for_nodes
     start_cluster 2 --maxmemory 32mb --pack no --keep "db:1 session:*"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # The Helm chart and the plain manifest. A real API server judges the objects. There is no kubelet, so
 # kubernetes/kubelet.py runs the pods.
+# bats file_tags=extended
 
 setup()
 {

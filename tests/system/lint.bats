@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # `make lint-scripts` must find a fault in each language, and must not pass if it has checked nothing.
+# bats file_tags=extended
 
 setup()
 {

@@ -23,6 +23,7 @@ begin()
     done
 }
 
+# bats test_tags=extended
 @test "the printed command restores the keys and the replica of a node whose voters have forgotten it" {
     local directory=$BATS_TEST_TMPDIR/state.0.aside copies command key i
 

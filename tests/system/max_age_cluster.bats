@@ -60,7 +60,7 @@ restarts_quietly()
         [ "$(times follow_hidden) $(times follow_dropped)" = "$before" ]
 }
 
-# bats test_tags=long
+# bats test_tags=long,extended
 @test "a planned restart hides and drops nothing" {
     start_cluster 3 --max-age "shop 60s product:" --cluster-hold-ms 60000
     limit 1s # so the nodes soon know that the keys from before the first report are gone everywhere

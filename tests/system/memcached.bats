@@ -60,6 +60,7 @@ dumped_keys()
     memcdump --servers="127.0.0.1:$MC_PORT" | sort
 }
 
+# bats test_tags=extended
 @test "a metadump lists every key, and other clients get replies meanwhile" {
     start_node --maxmemory 256mb
     seq 200000 | sed 's/.*/SET key:& x/' | cli --pipe >/dev/null

@@ -177,6 +177,7 @@ peak_within()
     }
 }
 
+# bats test_tags=extended
 @test "the process stays within maxmemory when values become larger in a full cache" {
     start_node --maxmemory 128mb
     load_with --connections 4 --pipeline 64 --keys 1100000 --value-size 100 --preload --seconds 0 >/dev/null
@@ -186,6 +187,7 @@ peak_within()
     [ "$(info store_blobs)" -gt 50000000 ]
 }
 
+# bats test_tags=extended
 @test "the process stays within 3 % of maxmemory while the policy begins to remember evicted keys" {
     ! sanitized || skip "a sanitizer has its own allocator"
     start_node --maxmemory 256mb --pack no --self-check no
@@ -196,6 +198,7 @@ peak_within()
 }
 
 # The allocator rounds each of these values up, and other values have touched the additional pages before.
+# bats test_tags=extended
 @test "with large values of mixed sizes, the process stays within 3 % of maxmemory" {
     ! sanitized || skip "a sanitizer has its own allocator"
     start_node --threads 2 --maxmemory 256mb --pack no
@@ -217,6 +220,7 @@ END
     [ "$(cli DBSIZE)" -gt 1600 ]
 }
 
+# bats test_tags=extended
 @test "if many requests are unfinished, the node evicts items to make room for them" {
     ! sanitized || skip "sanitizers have a malloc of their own, which says nothing of the heap"
     start_node --maxmemory 128mb
@@ -231,6 +235,7 @@ END
     peak_within 128
 }
 
+# bats test_tags=extended
 @test "a full node stays within maxmemory with many kinds of clients, and its own figures are right" {
     sanitized && skip "sanitizers have a malloc of their own, which says nothing of the heap"
     needs python3

@@ -107,6 +107,7 @@ has_plain_copies() { read_pages && [ "$(info packed_plain_copies_bytes)" -gt 100
     is "$before" cli GET user:4321
 }
 
+# bats test_tags=extended
 @test "a full node with packed values keeps its items when it restarts" {
     start_node --maxmemory 24mb --pack yes --save-file "$BATS_TEST_TMPDIR/items"
     fill_slowly 0 140000
@@ -117,6 +118,7 @@ has_plain_copies() { read_pages && [ "$(info packed_plain_copies_bytes)" -gt 100
     [ "$(cli DBSIZE)" -gt $((before * 95 / 100)) ]
 }
 
+# bats test_tags=extended
 @test "with noeviction, a full node accepts new keys again after pack yes" {
     ! sanitized || skip "the sanitizer takes most of such a small memory"
     start_node --maxmemory 24mb --maxmemory-policy noeviction --pack no

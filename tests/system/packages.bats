@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # The Debian package, installations from a clone and from the tarball, and what the build promises.
+# bats file_tags=extended
 
 setup() { load helper; }
 teardown() { stop_all; }
@@ -147,20 +148,24 @@ in_a_checkout()
     not grep 'ar rcs' <<<"$output"
 }
 
-@test "make deps run and check install nothing for the whole suite, and make deps test does" {
+@test "make deps installs only what the other targets need" {
     local package
 
     # Without apt-get, the target lists the packages.
-    wanted() { make -C "$CORRAL_ROOT" -n -o all -o run -o check -o test deps "$@" | grep 'echo "  '; }
+    wanted() { make -C "$CORRAL_ROOT" -n -o all -o run -o check -o test -o test-all ONLY= DEPS= deps "$@" | grep 'echo "  '; }
     [ -e "$CORRAL_ROOT/config.mk" ] || skip "this tree is not configured"
     wanted run lab check >"$BATS_TEST_TMPDIR/run"
     wanted run test >"$BATS_TEST_TMPDIR/test"
+    wanted test-all >"$BATS_TEST_TMPDIR/all"
     grep libjemalloc-dev "$BATS_TEST_TMPDIR/run"
     wanted check | grep libcmocka-dev
     for package in postgresql podman redis-server clang bats; do
         not grep -w "$package" "$BATS_TEST_TMPDIR/run"
-        grep -w "$package" "$BATS_TEST_TMPDIR/test"
+        grep -w "$package" "$BATS_TEST_TMPDIR/all"
     done
+    grep -w redis-server "$BATS_TEST_TMPDIR/test"
+    not grep -wE 'podman|clang|chromium|python3-celery' "$BATS_TEST_TMPDIR/test"
+    wanted test ONLY=queues | grep python3-celery
 }
 
 @test "the programs are hardened" {

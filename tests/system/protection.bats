@@ -87,6 +87,7 @@ all_are_protected() { status_says '^replicas  the kept keys would survive the cr
     is 1 grep -c 'would lose kept keys, because too few other voters' <<<"$output"
 }
 
+# bats test_tags=extended
 @test "a node becomes ready only when it is protected, but then stays ready" {
     needs_web
     start_cluster 3 "${KEPT[@]}"

@@ -106,6 +106,7 @@ END
 
 # The simulator gets the number of items that the node could keep. maxmemory is large, so that the buffers of clients
 # hardly matter.
+# bats test_tags=extended
 @test "the hit ratio of a node is the one that the simulator predicts" {
     some_keys 200000 40000 >keys
     for policy in adaptive s3fifo lru lfu; do

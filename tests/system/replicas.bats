@@ -26,6 +26,7 @@ survive()
     [ "$(info_at 0 cluster_link_sealed)" -gt 0 ]
 }
 
+# bats test_tags=extended
 @test "copies of large values do not make an heir too slow" {
     start_cluster 3 --standby yes --keep 'kept:*' --maxmemory 64mb --pack no
     survive large_copies
@@ -37,11 +38,13 @@ survive()
     [ "$(cat "${LOGS[@]}" | grep -c 'it has no room')" = 0 ]
 }
 
+# bats test_tags=extended
 @test "kept keys survive a crash if they were written when all nodes were full" {
     start_cluster 3 --standby yes --keep 'kept:*' --maxmemory 32mb --pack no --threads 2
     survive full_nodes
 }
 
+# bats test_tags=extended
 @test "full, busy nodes with several workers lose no job while a node joins, nor in a crash afterwards" {
     local options=(--standby yes --keep 'kept:*' --maxmemory 64mb --pack no --threads 4) story
 
@@ -64,10 +67,12 @@ flap()
     "${isolated[@]}" "$BATS_TEST_DIRNAME/replicas/flapping.sh" "$@"
 }
 
+# bats test_tags=extended
 @test "a node whose network flaps loses no kept key" {
     flap
 }
 
+# bats test_tags=extended
 @test "a node whose network flaps loses no kept key with min-replicas-to-write" {
     flap --min-replicas-to-write 1
 }

@@ -426,6 +426,7 @@ stays_for()
 }
 
 # With the option user, the tool stops and starts the node. Otherwise, the node restarts itself.
+# bats test_tags=extended
 @test "corral restart leaves a single node alone that could not save its keys" {
     local user folder=$BATS_TEST_TMPDIR/gone
 
@@ -464,6 +465,7 @@ from_another_shell()
 }
 
 # Root starts the second node, which then changes its user. So it cannot start itself again, and the tool does it.
+# bats test_tags=extended
 @test "after corral restart, the node has the limits, the priority and all else that its first shell gave it" {
     local before user
 

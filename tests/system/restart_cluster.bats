@@ -9,7 +9,7 @@ count_keys()
     seq 2000 | sed 's/.*/GET key&/' | at "$1" | grep -c '^value'
 }
 
-# bats test_tags=long
+# bats test_tags=long,extended
 @test "corral restart --all restarts one node after the other, and no key and no job is lost" {
     local i workers
 
@@ -60,7 +60,7 @@ count_keys()
     fi
 }
 
-# bats test_tags=long
+# bats test_tags=long,extended
 @test "corral restart --all names a failed node, and exits with 1" {
     start_cluster 3
     eventually is 3 info_at 0 cluster_seats_vouching # so the fourth node is no voter
@@ -167,6 +167,7 @@ restart_as()
     [ "$status" = 0 ]
 }
 
+# bats test_tags=extended
 @test "corral restart can change consistency to strict and back, also if an earlier change was not finished" {
     NODE_FILE=("$BATS_TEST_TMPDIR/conf")
     echo "consistency strict" >"${NODE_FILE[0]}"
@@ -234,6 +235,7 @@ hear()
     wait "$PID"
 }
 
+# bats test_tags=extended
 @test "clients of four libraries get no errors and no misses while all nodes restart" {
     [ "$SLOW" -lt 8 ] || skip "with the thread sanitizer, the nodes are too slow to answer each other in time"
     PORT=$(free_port) MEMCACHE_PORT=$(free_port) CLUSTER_PORT=$(free_port) CLIENT_PORT=$(free_port) \

@@ -188,6 +188,7 @@ push()
     large_keys compare "$SOURCE" "$PORT"
 }
 
+# bats test_tags=extended
 @test "a large key of 24 MB is not in the program's memory twice" {
     local request
 

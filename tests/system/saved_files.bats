@@ -119,6 +119,7 @@ check_config() # [options]
     is 3000 sessions count page: 3000
 }
 
+# bats test_tags=extended
 @test "a journal is compacted before it fills a small disk" {
     small_disk 8m
     start --appendonly yes --maxmemory 16mb
@@ -129,6 +130,7 @@ check_config() # [options]
     is 1000 sessions count kept:random 1000 16
 }
 
+# bats test_tags=extended
 @test "a journal that has filled its disk uses its reserved space for a new file" {
     start --appendonly yes --appendfsync no
     sessions store kept:random 1000 1 2 3
@@ -228,6 +230,7 @@ check_config() # [options]
     is 100 sessions count job: 100
 }
 
+# bats test_tags=extended
 @test "a save-file that does not fit has all kept keys, and then the used part of the cache" {
     small_disk 3m
     start --save-file items

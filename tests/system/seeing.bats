@@ -165,6 +165,7 @@ memcached_stores()
 }
 
 # With 100000 keys, it takes half a minute.
+# bats test_tags=extended
 @test "CORRAL WHY and INFO misses know why keys are gone, in whatever way they went" {
     wait_for_nodes
     start_cluster 3 --maxmemory 64mb --herd-grace-ms 60000

@@ -690,6 +690,7 @@ END
 }
 
 # The expected results are those of libCacheSim (aa0fc40) for the traces that bench/EVICTION.md names.
+# bats test_tags=extended
 @test "belady misses as often as in other simulators" {
     traces=${CORRAL_TRACES:-$CORRAL_ROOT/../shared/traces}
     [ -d "$traces" ] || skip "no $traces: set CORRAL_TRACES to where the traces are"
@@ -726,6 +727,7 @@ near()
 # The sizes are 64 MiB and a tenth of all bytes. beladysize takes a random sample, so its results are only close to
 # the published ones (.7116 and .6034). For arc, the published simulator limits the removed keys that it remembers in
 # another way, and gets .8129 and .7688.
+# bats test_tags=extended
 @test "for sizes in bytes, the miss ratios are those that others have published" {
     traces=${CORRAL_TRACES:-$CORRAL_ROOT/../shared/traces}
     [ -d "$traces" ] || skip "no $traces: set CORRAL_TRACES to where the traces are"
@@ -744,6 +746,7 @@ near()
 }
 
 # The simulator recognises removed keys by hashes, so in rare cases it takes one key for another.
+# bats test_tags=extended
 @test "policies that are compiled into the simulator have the same misses as those of the server" {
     traces=${CORRAL_TRACES:-$CORRAL_ROOT/../shared/traces}
     sim keys --sizes 10 >compiled

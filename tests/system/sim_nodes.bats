@@ -36,7 +36,17 @@ fixed_seeds()
     python3 -B "$CORRAL_ROOT/tests/sim_nodes/test_judges.py"
 }
 
-# bats test_tags=computes
+# bats test_tags=long
+@test "a sample of the scenarios holds" {
+    play --scenario sample --seeds 1
+}
+
+# bats test_tags=long
+@test "a sample of the fixed seeds holds" {
+    play --seeds fixed --part 1/18
+}
+
+# bats test_tags=computes,extended
 @test "a seed gives the same run each time, and another seed gives another one" {
     play --seed 1 --seeds 2 >"$BATS_TEST_TMPDIR/first" || true # here it does not matter whether they hold
     play --seed 1 --seeds 2 >"$BATS_TEST_TMPDIR/second" || true
@@ -44,42 +54,42 @@ fixed_seeds()
     [ "$(grep -o 'hash [0-9a-f]*$' "$BATS_TEST_TMPDIR/first" | sort -u | wc -l)" = 2 ]
 }
 
-# bats test_tags=computes
+# bats test_tags=computes,extended
 @test "the first quarter of the scenarios holds" {
     scenarios 1
 }
 
-# bats test_tags=computes
+# bats test_tags=computes,extended
 @test "the second quarter of the scenarios holds" {
     scenarios 2
 }
 
-# bats test_tags=computes
+# bats test_tags=computes,extended
 @test "the third quarter of the scenarios holds" {
     scenarios 3
 }
 
-# bats test_tags=computes
+# bats test_tags=computes,extended
 @test "the last quarter of the scenarios holds" {
     scenarios 4
 }
 
-# bats test_tags=computes
+# bats test_tags=computes,extended
 @test "the first quarter of the fixed seeds holds" {
     fixed_seeds 1
 }
 
-# bats test_tags=computes
+# bats test_tags=computes,extended
 @test "the second quarter of the fixed seeds holds" {
     fixed_seeds 2
 }
 
-# bats test_tags=computes
+# bats test_tags=computes,extended
 @test "the third quarter of the fixed seeds holds" {
     fixed_seeds 3
 }
 
-# bats test_tags=computes
+# bats test_tags=computes,extended
 @test "the last quarter of the fixed seeds holds" {
     fixed_seeds 4
 }

@@ -10,6 +10,7 @@ setup()
 
 teardown() { stop_all; }
 
+# bats test_tags=extended
 @test "the stages of a request, in every mode and dialect" {
     local alone origin members=() i
 

@@ -92,6 +92,7 @@ jobs_and_sessions()
     { seq -f "$1" 1000 && echo 'SELECT 1' && seq -f "$2" 1000; } | redis-cli -p "${PORTS[0]}" >"$OUT"
 }
 
+# bats test_tags=extended
 @test "with standby kept, sessions and jobs survive a crash while the cache is full" {
     OUT=$BATS_TEST_TMPDIR/out
     start_voting 3 --standby kept --keep 'db:1 session:*' --maxmemory 64mb --pack no
@@ -142,6 +143,7 @@ all_jobs() # PORT
     eventually is "$(seq 800)" all_jobs "$port"
 }
 
+# bats test_tags=extended
 @test "a node that is killed and starts again at once gets its keys back" {
     start_voting 3 --standby yes
     fill 1 first
@@ -153,6 +155,7 @@ all_jobs() # PORT
     [ "$("$CORRAL_BIN/corral" -p "${PORTS[0]}" status | grep -c 'have a second copy')" = 1 ]
 }
 
+# bats test_tags=extended
 @test "clients that read and write meanwhile see no old value when nodes are killed" {
     start_voting 3 --standby yes --threads 2
     begin_loop --keys 4000 --lossy "${PORTS[0]}" "m${MC_PORTS[0]}"

@@ -304,6 +304,7 @@ could_start()
     is "$PID" cat "$BATS_TEST_TMPDIR/pid"
 }
 
+# bats test_tags=extended
 @test "a node that root has started continues as another user" {
     [ "$(id -u)" = 0 ] || skip "only root can do that"
     start_node --user nobody --pidfile "$BATS_TEST_TMPDIR/pid"
@@ -431,6 +432,7 @@ PY
     head -n 1 "$BATS_TEST_TMPDIR/out/report.csv" | grep -q policy
 }
 
+# bats test_tags=extended
 @test "the redis.conf of Debian starts a node" {
     [ -r /etc/redis/redis.conf ] || skip "there is none here, or it may not be read"
     NODE_FILE=(/etc/redis/redis.conf)
@@ -476,6 +478,7 @@ PY
     [[ $output == *"cannot go to dir $BATS_TEST_TMPDIR/none, where pidfile begins"* ]]
 }
 
+# bats test_tags=extended
 @test "bind accepts the default of redis, all IPv6 addresses, and a name with two addresses" {
     nc -z ::1 1 2>&1 | grep -q "not available\|not supported" && skip "there is no IPv6"
     start_node --bind '* -::*'

@@ -43,6 +43,7 @@ start_with_sessions()
     status_has "^queries +$avoided avoided by stampede protection, 1 let through$"
 }
 
+# bats test_tags=extended
 @test "the status page has the totals, and says when the policies differ or a node is down" {
     needs_web
     needs chromium

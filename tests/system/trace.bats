@@ -124,6 +124,7 @@ key_of() # I: prints a key that node I has
 }
 
 # A long reply is sent in pieces, and the trace needs only the first one.
+# bats test_tags=extended
 @test "CORRAL TRACE works with long replies and with CLIENT REPLY" {
     start_node
     head -c 3000000 /dev/zero | tr '\0' x | cli -x SET long

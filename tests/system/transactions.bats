@@ -164,6 +164,7 @@ expect()
     [ "$status" -ne 0 ]
 }
 
+# bats test_tags=extended
 @test "with noeviction, a refused command changes nothing, and RENAME works without free memory" {
     start_node --maxmemory 16mb --maxmemory-policy noeviction
     cli SET first 1

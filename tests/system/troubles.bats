@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # An operator finds the cause of common troubles on the status page, and with `corral status`. web.bats tests this for
 # slow commands.
+# bats file_tags=extended
 
 setup()
 {

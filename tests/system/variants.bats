@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Variants of the build that use another compiler than ./configure has chosen, or fewer libraries.
+# bats file_tags=extended
 
 setup() { load helper; }
 teardown() { stop_all; }

@@ -39,6 +39,7 @@ two_are_left()
 
 count_keys() { at 2 EXISTS kept:{1..1000}; }
 
+# bats test_tags=extended
 @test "a crash during the planned restart of another node loses no kept key" {
     begin 3
     kill -TERM "${PIDS[0]}"
@@ -61,6 +62,7 @@ count_keys() { at 2 EXISTS kept:{1..1000}; }
     eventually is 1000 count_keys
 }
 
+# bats test_tags=extended
 @test "a crash of two voters loses no kept key that has a replica elsewhere" {
     local i heirs=() pair
 

@@ -85,6 +85,7 @@ status_says()
     corral status | grep -q "$1"
 }
 
+# bats test_tags=extended
 @test "a voter whose disk is full hands over its vote, and corral status names the disk" {
     local disk=$BATS_TEST_TMPDIR/disk
 

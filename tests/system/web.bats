@@ -126,6 +126,7 @@ END
     is "$(expiry_of early)" metric corral_tls_certificate_expiry_timestamp_seconds
 }
 
+# bats test_tags=extended
 @test "alerts fire for lost keys, kept memory, missing copies, backups and a certificate that expires" {
     needs promtool
     promtool test rules "$CORRAL_ROOT/tests/system/web/alerts.yml"
@@ -140,6 +141,7 @@ END
     is "" echo "$lost"
 }
 
+# bats test_tags=extended
 @test "promtool accepts the metrics and the alerts" {
     needs promtool
     scrape_everything
@@ -188,6 +190,7 @@ while True:
 END
 }
 
+# bats test_tags=extended
 @test "the status page shows all nodes, and loads nothing from other servers" {
     start_cluster 3
     stop_node "${PIDS[0]}"
@@ -202,6 +205,7 @@ END
 }
 
 # It is only known after half a minute that a command is slow.
+# bats test_tags=extended
 @test "the status page names a program that deletes too much, and a command that slows down all others" {
     needs chromium
     start_node --http-port "$HTTP_PORT"

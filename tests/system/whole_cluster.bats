@@ -119,6 +119,7 @@ unit()
         >"$BATS_TEST_TMPDIR/systemd/user/corral-$i.service"
 }
 
+# bats test_tags=extended
 @test "systemd stops and starts all nodes of a cluster, and all keys are there" {
     start_systemd
     mkdir -p "$BATS_TEST_TMPDIR/systemd/user"

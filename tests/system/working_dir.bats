@@ -28,6 +28,7 @@ start_as_service() # [options]
     start_in_mounts "mount --bind -o ro root root; cd root; export STATE_DIRECTORY='$HERE/state:/other'" "$@"
 }
 
+# bats test_tags=extended
 @test "under systemd, backups and the journal go to the state directory" {
     grep -x StateDirectory=corral "$CORRAL_ROOT/server/deploy/corrald.service.in"
     start_as_service --keep 'k:*' --appendonly yes
@@ -41,6 +42,7 @@ start_as_service() # [options]
     is 1 cli GET k:a
 }
 
+# bats test_tags=extended
 @test "under systemd, relative paths and an existing journal stay where they are" {
     mkdir root
     echo 'user anna on nopass' >root/users.acl
@@ -56,6 +58,7 @@ start_as_service() # [options]
     is "$HERE" option dir
 }
 
+# bats test_tags=extended
 @test "in the image, a relative path into a volume still begins at the root" {
     [[ $HERE != /var/lib/* ]] || skip "the files of this test would be hidden"
     in_image='mount -t tmpfs none /var/lib; mkdir /var/lib/corral; cd /var/lib/corral'
@@ -125,6 +128,7 @@ start_as_service() # [options]
 }
 
 # A node that changes its user cannot start itself again, so the tool does it.
+# bats test_tags=extended
 @test "corral restart finds the configuration of a command that begins with redis-server" {
     [ "$(id -u)" = 0 ] || skip "only root can start a node that changes its user"
     printf '%s\n' 'maxclients 77' 'dir /' >redis.conf
