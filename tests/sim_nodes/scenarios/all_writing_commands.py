@@ -8,7 +8,6 @@ from scenarios.common import standbys
 from write_cases import CASES, NOT_SENT
 
 SETUP = {"options": {"standby": "kept", "keep": writes.KEEP}}
-SCHEDULES = 1
 MEMCACHED = os.path.join(os.path.dirname(writes.__file__), "../../server/command/memcache/memcache.def")
 
 

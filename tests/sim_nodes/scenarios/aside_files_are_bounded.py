@@ -5,7 +5,6 @@ from last_copies import aside_files
 from scenarios.common import aside
 
 SETUP = aside.SETUP
-SCHEDULES = 1
 
 
 def restart(s, k):

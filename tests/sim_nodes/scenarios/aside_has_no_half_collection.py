@@ -3,7 +3,6 @@ from last_copies import aside_files, records_in
 from scenarios.common import standbys
 
 SETUP = {"nodes": 4, "options": {**standbys.OPTIONS, "pack": "no", "self-check": "yes"}}
-SCHEDULES = 1
 JOBS = 200
 
 

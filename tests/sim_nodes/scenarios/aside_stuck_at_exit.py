@@ -6,7 +6,6 @@ from machine import sleep
 from scenarios.common import aside
 
 SETUP = {**aside.SETUP, "nodes": 4, "state_files": False}
-SCHEDULES = 1
 
 
 def stop_with_stuck_file(s):

@@ -3,7 +3,6 @@ from last_copies import aside_files, records_in
 from scenarios.common import standbys, illness
 
 SETUP = {"options": {**standbys.OPTIONS, "cluster-drain-timeout": 2, "pack": "no"}}
-SCHEDULES = 1
 
 
 def play(s):

@@ -5,7 +5,6 @@ from last_copies import aside_files
 from scenarios.common import aside
 
 SETUP = {**aside.SETUP, "nodes": 4, "state_files": False}
-SCHEDULES = 1
 CRAWLING = (0, world.ns(200))  # each write takes over 10 s
 
 

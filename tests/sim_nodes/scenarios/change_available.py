@@ -2,7 +2,6 @@
 from steady import Steady
 
 SETUP = {"nodes": 2, "spares": 1, "workers": 2, "options": {"consistency": "available"}}
-SCHEDULES = 1
 
 
 def play(s):

@@ -3,7 +3,6 @@ from machine import sleep
 from steady import Steady
 
 SETUP = {"options": {"cluster-forward-timeout": 60000, "cluster-hold-ms": 60000}}  # writes wait for the successor
-SCHEDULES = 1
 
 
 def play(s):

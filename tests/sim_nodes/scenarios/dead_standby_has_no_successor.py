@@ -3,7 +3,6 @@ from machine import sleep
 from scenarios.common import standbys, illness, room
 
 SETUP = {"options": {**illness.NEEDS_REPLICA["options"], "standby": "yes", "pack": "no"}}
-SCHEDULES = 1
 
 
 def play(s):

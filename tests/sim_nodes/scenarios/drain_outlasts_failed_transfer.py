@@ -2,7 +2,6 @@
 from scenarios.common import slow_drain
 
 SETUP = slow_drain.setup(drain_timeout=280)
-SCHEDULES = 1
 
 
 def play(s):

@@ -3,7 +3,6 @@ import world
 from machine import sleep
 
 SETUP = {"options": {"notify-keyspace-events": "E$"}}
-SCHEDULES = 1
 DAY = 86400
 
 

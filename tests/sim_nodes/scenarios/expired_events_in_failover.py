@@ -6,7 +6,6 @@ import collections
 from machine import now, sleep
 
 SETUP = {"options": {"keep": "kept:*", "standby": "kept", "notify-keyspace-events": "Ex", "cluster-lease-ms": 6000}}
-SCHEDULES = 1
 KEYS, LIVING, GAP, FIRST = 150, 3000, 0.1, 1
 
 

@@ -2,7 +2,6 @@
 from machine import sleep
 
 SETUP = {"spares": 1, "latency": 0.05, "options": {"notify-keyspace-events": "Ex"}}
-SCHEDULES = 1
 KEYS = 3000
 
 

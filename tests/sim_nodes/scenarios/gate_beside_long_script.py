@@ -5,7 +5,6 @@ from machine import sleep
 from steps import BUSY
 
 SETUP = {"nodes": 1, "workers": 4, "options": {"busy-reply-threshold": 200}}
-SCHEDULES = 1
 
 
 def one_for_each_worker(s):

@@ -1,6 +1,5 @@
 """After transactions, each request declares its keys. So must a prefetch for later requests, or self-check stops the node."""
 SETUP = {"nodes": 1, "workers": 2}
-SCHEDULES = 1
 KEYS = ["one", "other"]
 
 

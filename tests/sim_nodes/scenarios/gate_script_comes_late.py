@@ -3,7 +3,6 @@ from machine import sleep
 from steps import BUSY
 
 SETUP = {"nodes": 2, "workers": 2, "options": {"cluster-forward-timeout": 100, "cluster-busy-timeout": 100}}
-SCHEDULES = 1
 
 
 def play(s):

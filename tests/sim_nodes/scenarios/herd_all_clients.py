@@ -3,7 +3,6 @@ import herds
 from machine import sleep
 
 SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": herds.RULE}, "herds": herds.FEATURES}
-SCHEDULES = 1
 
 
 def play(s):

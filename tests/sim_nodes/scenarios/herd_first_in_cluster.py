@@ -1,8 +1,6 @@
 """Without a rule, the first herd of a kind causes only a few queries in a cluster, too, if a query takes less than 0.2 s."""
 from scenarios.common.herds import Pool, herd, new_key
 
-SCHEDULES = 1
-
 
 def play(s):
     pool = Pool(s, 101)

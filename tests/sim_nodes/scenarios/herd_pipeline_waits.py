@@ -4,7 +4,6 @@ import itertools
 from machine import sleep
 
 SETUP = {"workers": 2, "options": {"herd-protect": "page:* park 60000 lease 60000"}}
-SCHEDULES = 1
 
 
 def play(s):

@@ -3,7 +3,6 @@ Otherwise, a client that adds 1 to a watched counter would reset it. It does not
 from machine import sleep
 
 SETUP = {"options": {"herd-protect": "on:* early on; off:* early off; plain:*"}}
-SCHEDULES = 1
 RULES = {"on", "off", "plain"}
 LOAD, TTL = 0.3, 2
 HOLDER = 2

@@ -3,7 +3,6 @@ from machine import sleep
 from scenarios.common.herds import Multiplexed, herd, new_key
 
 SETUP = {"nodes": 2, "options": {"herd-protect": "page:*"}}
-SCHEDULES = 1
 
 
 def play(s):

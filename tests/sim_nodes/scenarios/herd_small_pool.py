@@ -2,7 +2,6 @@
 from scenarios.common.herds import READERS, Multiplexed, Pool, advice, herd, new_key
 
 SETUP = {"nodes": 2, "options": {"herd-protect": "ruled*"}}
-SCHEDULES = 1
 
 
 def play(s):

@@ -3,7 +3,6 @@ from machine import now, sleep
 from scenarios.common.herds import Multiplexed, new_key
 
 SETUP = {"nodes": 2, "options": {"herd-protect": "page:*"}}
-SCHEDULES = 1
 
 
 def queries(s, caches, key, seconds):

@@ -6,7 +6,6 @@ from machine import sleep
 from scenarios.common import flushes, standbys
 
 SETUP = {**standbys.SETUP, "latency": 0.01}
-SCHEDULES = 1
 
 
 def has_node(ranges, key):

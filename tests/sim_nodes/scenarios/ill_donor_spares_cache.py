@@ -4,7 +4,6 @@ from machine import sleep
 from scenarios.common import standbys
 
 SETUP = {**standbys.SLOW_JOIN, "options": {**standbys.SLOW_JOIN["options"], "pack": "no", "cluster-drain-timeout": 60}}
-SCHEDULES = 1
 
 
 def play(s):

@@ -3,7 +3,6 @@ from machine import sleep
 from scenarios.common import illness
 
 SETUP = illness.SETUP
-SCHEDULES = 1
 
 
 def play(s):

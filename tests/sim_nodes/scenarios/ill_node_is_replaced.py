@@ -2,7 +2,6 @@
 from scenarios.common import standbys, illness
 
 SETUP = {**illness.SETUP, "state_files": False}
-SCHEDULES = 1
 
 
 def play(s):

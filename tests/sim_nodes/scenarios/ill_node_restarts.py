@@ -2,7 +2,6 @@
 from scenarios.common import standbys, illness
 
 SETUP = illness.SETUP
-SCHEDULES = 1
 
 
 def play(s):

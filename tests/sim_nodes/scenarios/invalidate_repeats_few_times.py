@@ -2,7 +2,6 @@
 from scenarios.common import standbys
 
 SETUP = {"nodes": 4, "options": {**standbys.OPTIONS, "maxmemory": "4mb"}}
-SCHEDULES = 1
 
 
 def play(s):

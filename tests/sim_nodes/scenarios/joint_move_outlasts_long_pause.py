@@ -5,7 +5,6 @@ from machine import sleep
 from scenarios.common import standbys
 
 SETUP = {"options": standbys.OPTIONS}
-SCHEDULES = 1
 
 
 def play(s):

@@ -3,7 +3,6 @@ A request that needs one of its kept keys at the joint node fails in some second
 from scenarios.common import standbys
 
 SETUP = {**standbys.SLOW_JOIN, "options": {**standbys.SLOW_JOIN["options"], "pack": "no", "cluster-drain-timeout": 60}}
-SCHEDULES = 1
 
 
 def play(s):

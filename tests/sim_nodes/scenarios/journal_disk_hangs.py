@@ -3,7 +3,6 @@ import world
 from machine import sleep
 
 SETUP = {"has_journal": True, "options": {"maxmemory": "16mb"}}
-SCHEDULES = 1
 HANGS = 14
 
 

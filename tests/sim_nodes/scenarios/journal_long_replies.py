@@ -2,7 +2,6 @@
 import world
 
 SETUP = {"has_journal": True, "options": {"client-output-buffer-limit": "4mb"}}
-SCHEDULES = 1
 
 
 def play(s):

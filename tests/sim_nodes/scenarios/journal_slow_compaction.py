@@ -2,7 +2,6 @@
 import world
 
 SETUP = {"has_journal": True, "options": {"maxmemory": "32mb", "appendfsync": "no", "auto-aof-rewrite-percentage": 0}}
-SCHEDULES = 1
 
 
 def play(s):

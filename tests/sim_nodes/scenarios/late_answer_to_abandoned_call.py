@@ -2,7 +2,6 @@
 from machine import sleep
 
 SETUP = {"options": {"enable-debug-command": "yes", "near-copies": 0}}
-SCHEDULES = 1
 GENERATIONS = 4096  # of the id of a call
 
 

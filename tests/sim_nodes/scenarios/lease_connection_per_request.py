@@ -3,7 +3,6 @@ from machine import sleep
 from scenarios.common.leases import teach_quick_loads
 
 SETUP = {"nodes": 2}
-SCHEDULES = 1
 
 
 def queries(s, key, seconds):

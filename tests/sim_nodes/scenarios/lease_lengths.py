@@ -3,7 +3,6 @@ from machine import sleep
 from scenarios.common.leases import GetLease, LeaseGet, Meta, teach_quick_loads
 
 SETUP = {"nodes": 1, "options": {"lease-max-ms": 3000, "herd-protect": "ruled:* lease 5000"}}
-SCHEDULES = 1
 
 
 def play(s):

@@ -2,7 +2,6 @@
 from machine import sleep
 
 SETUP = {"options": {"lease-max-ms": 600000}}
-SCHEDULES = 1
 
 
 def waiter_behind_client_of(s, k, key):

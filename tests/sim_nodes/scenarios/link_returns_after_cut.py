@@ -2,8 +2,6 @@
 from machine import sleep
 from workload import Gone
 
-SCHEDULES = 1
-
 
 def play(s):
     s.until_voting()

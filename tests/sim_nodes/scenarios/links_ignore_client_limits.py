@@ -4,7 +4,6 @@ from steps import between
 
 LIMITS = {"client-output-buffer-limit": "64kb", "client-query-buffer-limit": "1mb", "client-request-timeout": 1, "timeout": 1}
 SETUP = {"nodes": 2, "socket_buffer": 64 * 1024, "options": {"keep": "queue:*", "enable-debug-command": "yes", **LIMITS}}
-SCHEDULES = 1
 JOBS = 200
 
 

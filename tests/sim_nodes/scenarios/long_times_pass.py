@@ -2,7 +2,6 @@
 import time_steps
 
 SETUP = {"options": {"standby": "yes", "keep": "kept:*"}, "uptimes": {1: 2**32 / 1000 - 5, 2: 2**31 / 1000 - 5}}
-SCHEDULES = 1
 KEPT, DROPPED = (["kept:%s:%d" % (group, n) for n in range(30)] for group in "ab")
 
 

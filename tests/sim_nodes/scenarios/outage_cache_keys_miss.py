@@ -4,7 +4,6 @@ from machine import now, sleep
 from scenarios.common import outages
 
 SETUP = {"workers": 2, "options": {"keep": "kept:*", "herd-protect": "no"}}
-SCHEDULES = 1
 KNOWN = {"kill": 0.01, "freeze": 1, "power cut": 1}  # seconds until the node counts as failed
 
 

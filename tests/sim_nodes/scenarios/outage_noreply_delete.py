@@ -3,8 +3,6 @@ delete has to wait for the node. Otherwise, the old value would stay."""
 from machine import sleep
 from scenarios.common import outages
 
-SCHEDULES = 1
-
 
 def replaced_values_do_not_stay(s):
     """A `set` with `noreply` does not delay the client's next read for so long. It is followed by a delete instead."""

@@ -3,7 +3,6 @@ from machine import sleep
 from scenarios.common import standbys
 
 SETUP = {"options": {"standby": "kept", "keep": "kept:*", "herd-protect": "no"}}
-SCHEDULES = 1
 
 
 def play(s):

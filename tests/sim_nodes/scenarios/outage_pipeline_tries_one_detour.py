@@ -3,7 +3,6 @@ its pipeline takes none."""
 from scenarios.common import outages
 
 SETUP = {"nodes": 7, "options": {"herd-protect": "no"}}
-SCHEDULES = 1
 
 
 def play(s):

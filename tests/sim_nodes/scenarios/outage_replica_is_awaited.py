@@ -3,7 +3,6 @@ from machine import now
 from scenarios.common import outages, standbys
 
 SETUP = {"options": {"standby": "page:*", "herd-protect": "no"}}
-SCHEDULES = 1
 
 
 def play(s):

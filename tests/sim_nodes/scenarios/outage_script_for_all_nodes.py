@@ -1,8 +1,6 @@
 """A script with DBSIZE stops its node until all other nodes have answered. It does not wait long for one that has failed."""
 from scenarios.common import outages
 
-SCHEDULES = 1
-
 
 def play(s):
     s.until_voting()

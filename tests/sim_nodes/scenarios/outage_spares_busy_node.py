@@ -4,7 +4,6 @@ from machine import sleep
 from scenarios.common import outages
 
 SETUP = {"options": {"herd-protect": "no"}}
-SCHEDULES = 1
 
 
 def play(s):

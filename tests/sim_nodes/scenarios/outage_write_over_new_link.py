@@ -3,7 +3,6 @@ A new link does not know the clock of the other node yet, so the write keeps its
 from machine import now, sleep
 
 SETUP = {"nodes": 4, "workers": 2, "options": {"herd-protect": "no"}}
-SCHEDULES = 1
 
 
 def delete_at_frozen_node(s, client, keys):

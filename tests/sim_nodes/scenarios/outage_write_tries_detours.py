@@ -2,7 +2,6 @@
 from scenarios.common import outages
 
 SETUP = {"nodes": 7, "options": {"herd-protect": "no"}}
-SCHEDULES = 1
 
 
 def play(s):

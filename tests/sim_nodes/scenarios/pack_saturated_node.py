@@ -4,7 +4,6 @@ import random
 from machine import now
 
 SETUP = {"nodes": 1, "preempt_one_in": 0, "options": {"pack": "yes"}}
-SCHEDULES = 1
 KEYS = ["page:%d" % n for n in range(1000)]
 HOT = 100
 LONG_LOOP = "for i = 1, 23000 do os.clock() end "  # almost BUSY_READINGS, see layer/wrap_threads.c

@@ -2,7 +2,6 @@
 from scenarios.common import copies
 
 SETUP = copies.SETUP
-SCHEDULES = 1
 REPLACE_ALL = """for _, key in ipairs(KEYS) do redis.call('DEL', key) end
 for _, key in ipairs(KEYS) do redis.call('SET', key, ARGV[1]) end"""
 

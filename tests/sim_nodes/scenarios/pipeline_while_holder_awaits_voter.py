@@ -5,7 +5,6 @@ import os
 from machine import sleep
 
 SETUP = {"options": {"keep": "kept:*"}, "latency": 0.002}
-SCHEDULES = 1
 
 
 def play(s):

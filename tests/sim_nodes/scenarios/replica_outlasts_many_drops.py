@@ -4,7 +4,6 @@ from machine import sleep
 from scenarios.common import standbys
 
 SETUP = standbys.SETUP
-SCHEDULES = 1
 BATCHES, TAGS = 8, 480
 
 

@@ -2,7 +2,6 @@
 from scenarios.common import room
 
 SETUP = {"options": {"maxmemory": "16mb", "keep": "queue:*", "keep-memory": "13mb", "pack": "no"}}
-SCHEDULES = 1
 JOBS = 3
 
 

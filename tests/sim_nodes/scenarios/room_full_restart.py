@@ -2,7 +2,6 @@
 from scenarios.common import room
 
 SETUP = {"options": {"maxmemory": "8mb", "keep": "session:*", "keep-memory": "2mb", "pack": "no"}}
-SCHEDULES = 1
 
 
 def play(s):

@@ -2,7 +2,6 @@
 from scenarios.common import room
 
 SETUP = {"nodes": 1, "spares": 1, "options": {"maxmemory-policy": "noeviction", "pack": "no"}}
-SCHEDULES = 1
 
 
 def play(s):

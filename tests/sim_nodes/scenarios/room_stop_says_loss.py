@@ -5,7 +5,6 @@ from cluster import KEPT_LOST
 from scenarios.common import room
 
 SETUP = {"nodes": 2, "options": {"maxmemory": "16mb", "maxmemory-policy": "noeviction", "cluster-drain-timeout": 8, "pack": "no"}}
-SCHEDULES = 1
 
 
 def play(s):

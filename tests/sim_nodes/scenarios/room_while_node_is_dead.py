@@ -3,7 +3,6 @@ from machine import sleep
 from scenarios.common import room
 
 SETUP = {"options": {"keep": "session:*", "keep-memory": "2mb", "pack": "no"}}
-SCHEDULES = 1
 
 
 def play(s):

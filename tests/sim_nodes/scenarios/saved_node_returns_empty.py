@@ -5,7 +5,6 @@ from machine import sleep
 from scenarios.common import saved
 
 SETUP = {**saved.SETUP, "nodes": 4}
-SCHEDULES = 1
 
 
 def play(s):

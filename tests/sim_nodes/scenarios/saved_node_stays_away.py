@@ -2,7 +2,6 @@
 from scenarios.common import saved
 
 SETUP = saved.SETUP
-SCHEDULES = 1
 
 
 def play(s):

@@ -8,7 +8,6 @@ from workload import Gone
 
 SETUP = {**saved.SETUP, "nodes": 5, "options": {**saved.SETUP["options"], "cluster-forward-timeout": 60000,
                                                 "cluster-hold-ms": 60000}}
-SCHEDULES = 1
 
 
 def write(s, k):

@@ -3,7 +3,6 @@ from machine import sleep
 from scenarios.common.sentinels import SENTINEL_PORT, agreed_master, master, place, sentinel
 
 SETUP = {"options": {"sentinel-port": SENTINEL_PORT}}
-SCHEDULES = 1
 
 
 def play(s):

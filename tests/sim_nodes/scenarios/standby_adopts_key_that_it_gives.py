@@ -3,7 +3,6 @@ The guests in the replica must not hide the items that the new node has yet to p
 from scenarios.common import standbys
 
 SETUP = standbys.SLOW_JOIN
-SCHEDULES = 1
 
 
 def play(s):

@@ -3,7 +3,6 @@ from machine import sleep
 from scenarios.common import standbys
 
 SETUP = {**standbys.SLOW_JOIN, "latency": 0.005}
-SCHEDULES = 1
 
 
 def play(s):

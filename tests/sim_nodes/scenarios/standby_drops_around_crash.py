@@ -2,7 +2,6 @@
 from scenarios.common import standbys
 
 SETUP = standbys.SETUP
-SCHEDULES = 1
 DROPS = [["FLUSHALL"], ["INVALIDATE", "PREFIX", "kept:"], ["INVALIDATE", "TAG", "all"]]
 
 

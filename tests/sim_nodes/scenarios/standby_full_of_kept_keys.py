@@ -2,7 +2,6 @@
 from scenarios.common import standbys
 
 SETUP = {"options": standbys.OPTIONS}
-SCHEDULES = 1
 VALUE = "v" * 1000
 
 

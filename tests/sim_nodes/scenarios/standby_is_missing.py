@@ -3,7 +3,6 @@ from machine import sleep
 from scenarios.common import standbys, room
 
 SETUP = {"options": {**standbys.OPTIONS, "pack": "no"}}
-SCHEDULES = 1
 
 
 def play(s):

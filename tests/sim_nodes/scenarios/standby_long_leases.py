@@ -2,7 +2,6 @@
 from scenarios.common import copies
 
 SETUP = {"options": {"standby": "yes", "cluster-lease-ms": 16000}}
-SCHEDULES = 1
 
 
 def play(s):

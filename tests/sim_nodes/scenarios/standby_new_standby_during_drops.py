@@ -3,7 +3,6 @@ from machine import now
 from scenarios.common import copies
 
 SETUP = {**copies.SETUP, "spares": 1, "latency": 0.01}
-SCHEDULES = 1
 
 
 def play(s):

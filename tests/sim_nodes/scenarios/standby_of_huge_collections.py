@@ -5,7 +5,6 @@ from machine import sleep
 from scenarios.common import standbys
 
 SETUP = {**standbys.SETUP, "workers": 2, "options": {**standbys.OPTIONS, "maxmemory": "128mb", "pack": "no"}}
-SCHEDULES = 1
 MEMBERS = 1100
 CHANGE = """local n, text = ARGV[1], string.rep(ARGV[1] .. '.', 4000):sub(1, 4000)
 redis.call('RPUSH', KEYS[1], text)

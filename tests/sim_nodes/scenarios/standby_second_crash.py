@@ -3,7 +3,6 @@ from machine import ADDRESS
 from scenarios.common import copies
 
 SETUP = {"nodes": 5, "options": {"standby": "yes", "cluster-seeds": " ".join(ADDRESS % k for k in range(1, 6))}}
-SCHEDULES = 1
 
 
 def play(s):

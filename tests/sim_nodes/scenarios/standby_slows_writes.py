@@ -2,7 +2,6 @@
 from scenarios.common import standbys
 
 SETUP = {"options": {**standbys.OPTIONS, "maxmemory": "16mb"}}
-SCHEDULES = 1
 
 
 def play(s):

@@ -2,7 +2,6 @@
 from scenarios.common import standbys
 
 SETUP = {"options": {**standbys.OPTIONS, "maxmemory": "32mb", "keep-memory": "28mb", "pack": "no"}}
-SCHEDULES = 1
 PUSH = "for i = 1, 250 do redis.call('RPUSH', KEYS[1], string.rep('x', 4000)) end"
 
 

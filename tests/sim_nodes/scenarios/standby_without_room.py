@@ -2,7 +2,6 @@
 from scenarios.common import standbys, room
 
 SETUP = {"options": {**standbys.OPTIONS, "pack": "no"}}
-SCHEDULES = 1
 
 
 def play(s):

@@ -3,7 +3,6 @@ answer arrives while the script waits for the first one."""
 from machine import sleep
 
 SETUP = {"nodes": 1, "spares": 1, "latency": 0.005}
-SCHEDULES = 1
 SCRIPT = "redis.call('SET', KEYS[1], 1) return {redis.call('GET', ARGV[1]), redis.call('GET', ARGV[2])}"
 
 

@@ -3,7 +3,6 @@ node that it has to wait for the last ones while it runs. It still gets them."""
 from machine import sleep
 
 SETUP = {"latency": 0.01}
-SCHEDULES = 1
 COUNT = "local n = 0 for _, key in ipairs(ARGV) do n = n + redis.call('EXISTS', key) end return n"
 
 

@@ -3,7 +3,6 @@ from machine import sleep
 from scenarios.common import zones
 
 SETUP = {"spares": 3, "zones": 1}
-SCHEDULES = 1
 
 
 def play(s):

@@ -2,8 +2,6 @@
 from machine import ADDRESS
 from steady import Steady
 
-SCHEDULES = 1
-
 
 def play(s):
     client, ports = Steady([1, 2, 3], mortal=True), {1: 7946, 2: 7946, 3: 7946}

@@ -5,7 +5,6 @@ from machine import ADDRESS
 from steady import Steady
 
 SETUP = {"nodes": 1, "spares": 5}
-SCHEDULES = 1
 
 
 def join(s, k):

@@ -2,7 +2,6 @@
 from steady import Steady
 
 SETUP = {"spares": 1}
-SCHEDULES = 1
 
 
 def play(s):

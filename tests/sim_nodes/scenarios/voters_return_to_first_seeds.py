@@ -1,8 +1,6 @@
 """Two of three voters stop as planned, so the last one votes alone. When they are back, they soon vote again."""
 from machine import now
 
-SCHEDULES = 1
-
 
 def play(s):
     s.until_voting()

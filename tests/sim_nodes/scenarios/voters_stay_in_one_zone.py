@@ -3,7 +3,6 @@ The nodes warn, and their advice works."""
 from scenarios.common import zones
 
 SETUP = {"spares": 2, "zones": 1}
-SCHEDULES = 1
 
 
 def play(s):

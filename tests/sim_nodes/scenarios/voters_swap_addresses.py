@@ -4,7 +4,6 @@ import pathlib
 from machine import sleep
 
 SETUP = {"nodes": 5, "options": {"keep": "kept:*"}}
-SCHEDULES = 1
 
 
 def swap_files(s, a, b):

@@ -2,7 +2,6 @@
 from steady import Steady
 
 SETUP = {"state_files": False}
-SCHEDULES = 1
 
 
 def play(s):

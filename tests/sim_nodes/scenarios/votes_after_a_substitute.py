@@ -6,7 +6,6 @@ import pathlib
 from machine import sleep
 
 SETUP = {"options": {"keep": "kept:*"}}
-SCHEDULES = 1
 
 
 def play(s):

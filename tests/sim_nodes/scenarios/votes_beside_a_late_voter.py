@@ -8,7 +8,6 @@ from machine import sleep
 from scenarios.common import substitutes
 
 SETUP = {}
-SCHEDULES = 1
 
 
 def play(s):

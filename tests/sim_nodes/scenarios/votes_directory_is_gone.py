@@ -5,7 +5,6 @@ import shutil
 from machine import sleep
 
 SETUP = {"nodes": 5, "state_files": False}
-SCHEDULES = 1
 
 
 def play(s):

@@ -4,7 +4,6 @@ import pathlib
 from machine import sleep
 
 SETUP = {"nodes": 5}
-SCHEDULES = 1
 
 
 def play(s):

@@ -7,7 +7,6 @@ import disk
 from machine import sleep
 
 SETUP = {"options": {"keep": "kept:*"}}
-SCHEDULES = 1
 
 
 def play(s):

@@ -3,7 +3,6 @@ confirm any keys, even if the only witness is gone."""
 from scenarios.common import substitutes
 
 SETUP = {"state_files": False, "options": {"keep": "kept:*"}}
-SCHEDULES = 1
 
 
 def play(s):

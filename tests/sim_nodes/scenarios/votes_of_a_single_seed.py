@@ -2,7 +2,6 @@
 from scenarios.common import substitutes
 
 SETUP = {"nodes": 2, "options": {"keep": "kept:*"}}
-SCHEDULES = 1
 
 
 def play(s):

@@ -2,7 +2,6 @@
 import os
 
 SETUP = {"options": {"keep": "kept:*"}}
-SCHEDULES = 1
 
 
 def play(s):

@@ -4,7 +4,6 @@ from machine import sleep
 from scenarios.common import standbys
 
 SETUP = {"options": standbys.OPTIONS, "sync_time": 0.005}
-SCHEDULES = 1
 
 
 def play(s):

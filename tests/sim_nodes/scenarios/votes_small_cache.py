@@ -5,7 +5,6 @@ import disk
 import world
 
 SETUP = {"nodes": 4}
-SCHEDULES = 1
 
 
 def play(s):

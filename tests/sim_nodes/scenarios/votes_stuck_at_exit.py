@@ -4,7 +4,6 @@ import world
 from scenarios.common import standbys
 
 SETUP = {"nodes": 4, "options": standbys.OPTIONS}
-SCHEDULES = 1
 
 
 def play(s):

@@ -6,7 +6,6 @@ from machine import ADDRESS
 from scenarios.common import standbys
 
 SETUP = {"spares": 1, "options": standbys.OPTIONS}
-SCHEDULES = 1
 
 
 def play(s):

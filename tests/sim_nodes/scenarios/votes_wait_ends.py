@@ -4,7 +4,6 @@ import os
 from scenarios.common import standbys
 
 SETUP = {"options": standbys.OPTIONS}
-SCHEDULES = 1
 
 
 def play(s):

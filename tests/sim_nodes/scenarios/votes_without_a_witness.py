@@ -3,7 +3,6 @@ The substitute had no vote, so the keys of node 3 are still current."""
 from scenarios.common import substitutes
 
 SETUP = {"options": {"keep": "kept:*"}}
-SCHEDULES = 1
 
 
 def play(s):
