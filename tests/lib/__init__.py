@@ -1,0 +1,1 @@
+"""The client and the launcher that tests and benchmarks share. See README.md."""
