@@ -4,20 +4,29 @@
 The calls of one scan go to all nodes in turn. The program ends with 0, or says what was wrong."""
 import itertools
 import sys
-import time
+from pathlib import Path
 
-from tracking import PATIENCE_S, Client, expect
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
+from lib.waiting import until  # noqa: E402
 
 NODE_SHIFT = 30  # the higher bits of a cursor of SCAN name the node
 ADD = {"SSCAN": ("SADD", lambda m: [m]), "HSCAN": ("HSET", lambda m: [m, 1]), "ZSCAN": ("ZADD", lambda m: [1, m])}
 APART = [f"apart:{i}" for i in range(20)]  # keys of all nodes
 
-nodes = [Client(port) for port in sys.argv[2:]]
+nodes = [Client(port, text=True) for port in sys.argv[2:]]
+for node in nodes:
+    node("HELLO", 3)
 turns = itertools.cycle(nodes)
 
 
 def call(*words):
-    return next(turns).call(*words)
+    return next(turns)(*words)
+
+
+def expect(want, got, what):
+    if want != got:
+        sys.exit(f"{what}: wanted {want}, got {got}")
 
 
 def send_to_joint_node(*keys):
@@ -25,11 +34,7 @@ def send_to_joint_node(*keys):
 
 
 def wait_until_home():
-    end = time.monotonic() + PATIENCE_S
-    while any("cluster_joined_away:0\r" not in node.call("INFO", "cluster") for node in nodes):
-        if time.monotonic() > end:
-            sys.exit("the keys do not come back")
-        time.sleep(0.05)
+    until("the keys are back", lambda: all(node.info("cluster")["cluster_joined_away"] == "0" for node in nodes), 60)
 
 
 def scan(command, *options, between=lambda cursor: None):

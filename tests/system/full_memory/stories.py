@@ -3,52 +3,24 @@
 
 Each story fills the memory first. An assertion fails if a request has stopped half way, or was refused in vain."""
 import itertools
-import socket
 import sys
 import threading
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
+from lib.resp import ReplyError  # noqa: E402
 
 PORT, PREFIX = int(sys.argv[1]), sys.argv[2]
 RESERVE = "local job = redis.call('LPOP', KEYS[1]) redis.call('ZADD', KEYS[2], 1, job) return job"
 numbers = itertools.count()
 
 
-class Error(str):
-    pass
+def connect():
+    return Client(PORT, text=True, raises=False)
 
 
-class Client:
-    def __init__(self):
-        self.socket = socket.create_connection(("127.0.0.1", PORT), 120)
-        self.file = self.socket.makefile("rb")
-
-    def __call__(self, *words):
-        return self.pipeline([words])[0]
-
-    def send(self, requests):
-        self.socket.sendall("".join(
-            "*%d\r\n" % len(words) + "".join("$%d\r\n%s\r\n" % (len(str(word)), word) for word in words)
-            for words in requests).encode())
-
-    def pipeline(self, requests):
-        self.send(requests)
-        return [self.read() for _ in requests]
-
-    def transaction(self, *requests):
-        return self.pipeline([("MULTI",), *requests, ("EXEC",)])[-1]
-
-    def read(self):
-        line = self.file.readline().decode()
-        kind, rest = line[0], line[1:-2]
-        if kind in "*$" and rest == "-1":
-            return None
-        if kind == "*":
-            return [self.read() for _ in range(int(rest))]
-        if kind == "$":
-            return self.file.read(int(rest) + 2)[:-2].decode()
-        return {":": int, "-": Error, "+": str}[kind](rest)
-
-
-ask = Client()
+ask = connect()
 
 
 def key(name=None):
@@ -60,7 +32,7 @@ def value(size):
 
 
 def is_oom(reply):
-    return isinstance(reply, Error) and "OOM command not allowed" in reply
+    return isinstance(reply, ReplyError) and "OOM command not allowed" in str(reply)
 
 
 def fill():
@@ -78,7 +50,7 @@ def overfill():
 
 
 def used():
-    return int(ask("INFO", "memory").split("used_memory_dataset:")[1].split()[0])
+    return int(ask.info("memory")["used_memory_dataset"])
 
 
 def workers():
@@ -88,7 +60,7 @@ def workers():
     ask("SADD", key("set"), *jobs)
     ask.pipeline([("XADD", key("stream"), "*", "job", job) for job in jobs * 10])
     ask("XGROUP", "CREATE", key("stream"), "group", 0)
-    waiting = Client()
+    waiting = connect()
     fill()
     for job in jobs:
         assert ask("EVAL", RESERVE, 2, key("queue"), key("reserved")) == job
@@ -190,7 +162,7 @@ def racing():
     wrong = []
 
     def race(size):
-        client = Client()
+        client = connect()
         for turn in range(10000):
             keys = [key() for _ in range(8)]
             if turn % 3 == 0:

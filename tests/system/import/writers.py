@@ -17,11 +17,15 @@ import collections
 import random
 import re
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client, MemcachedClient  # noqa: E402
+from lib.resp import ReplyError  # noqa: E402
 
 HOST = "127.0.0.1"
 TAGS = ["red", "green", "blue"]
@@ -29,51 +33,19 @@ KEYS_EACH = 4
 PATIENCE_S = 120
 
 
-class Refused(Exception):
-    pass
-
-
-class Connection:
-    def __init__(self, port):
-        self.socket = socket.create_connection((HOST, port), PATIENCE_S)
-        self.file = self.socket.makefile("rb")
-
-    def __call__(self, *words):
-        words = [str(word).encode() for word in words]
-        self.socket.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words))
-        return self.read()
-
-    def read(self):
-        line = self.file.readline().decode()
-        kind, rest = line[0], line[1:-2]
-        if kind == "-":
-            raise Refused(rest)
-        if kind in "*$" and rest == "-1":
-            return None
-        if kind == "*":
-            return [self.read() for _ in range(int(rest))]
-        if kind == "$":
-            return self.file.read(int(rest) + 2)[:-2].decode("latin1")
-        return int(rest) if kind == ":" else rest
-
-    def line(self, text):
-        self.socket.sendall(text.encode() + b"\r\n")
-        return self.file.readline().decode().strip()
-
-
 class Server:
     """Sends each request to the master of its key."""
 
     def __init__(self, ports, memcache_port):
-        self.masters = {port: Connection(port) for port in ports}
+        self.masters = {port: Client(port, text=True) for port in ports}
         self.name = ports[0]
         self.first = self.masters[ports[0]]
-        self.memcache = memcache_port and Connection(memcache_port)
+        self.memcache = memcache_port and MemcachedClient(memcache_port)
 
     def __call__(self, *words):
         try:
             return self.first(*words)
-        except Refused as error:
+        except ReplyError as error:
             if not str(error).startswith("MOVED"):
                 raise
             return self.masters[int(str(error).rsplit(":", 1)[1])](*words)
@@ -112,7 +84,7 @@ class Server:
             value = self("XRANGE", key, "-", "+"), [
                 (g["last-delivered-id"], [row[:2] for row in self("XPENDING", key, g["name"], "-", "+", 10**6)])
                 for g in groups]
-        extras = self.memcache and kind == "string" and self.memcache.line(f"mg {key} f L{','.join(TAGS)}")
+        extras = self.memcache and kind == "string" and self.memcache(f"mg {key} f L{','.join(TAGS)}")
         return kind, value, round(self("TTL", key), -4), extras
 
 
@@ -161,7 +133,7 @@ class Writers:
             server("TAG", key, *self.random.sample(TAGS, self.random.randrange(3)))
         else:
             flags, tags = self.random.choice([0, 17, 2**32 - 1]), ",".join(self.random.sample(TAGS, 2))
-            assert server.memcache.line(f"ms {key} 1 F{flags} L{tags}\r\n{self.serial % 10}") == "HD"
+            assert server.memcache(f"ms {key} 1 F{flags} L{tags}", str(self.serial % 10)) == b"HD"
 
     def on_counter(self, server, key):
         server("HINCRBY", key, "count", 1)
@@ -211,11 +183,11 @@ class Writers:
             elif (read := server("XREADGROUP", "GROUP", "workers", "one", "COUNT", 1, "STREAMS", key, ">")) and \
                     self.random.random() < 0.7:
                 server("XACK", key, "workers", read[0][1][0][0])
-        except Refused as error:
+        except ReplyError as error:
             assert str(error).startswith("NOGROUP"), error
             try:
                 server("XGROUP", "CREATE", key, "workers", 0, "MKSTREAM")
-            except Refused as again:
+            except ReplyError as again:
                 assert str(again).startswith("BUSYGROUP"), again  # the import has copied it meanwhile
 
 

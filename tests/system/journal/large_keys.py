@@ -14,32 +14,12 @@ import signal
 import socket
 import subprocess
 import sys
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client, MemcachedClient  # noqa: E402
 
 FAR = 4102444800  # the year 2100
-
-
-class Client:
-    def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", int(port)), 120)
-        self.file = self.socket.makefile("rb")
-
-    def reply(self):
-        line = self.file.readline()
-        kind, rest = line[:1], line[1:-2]
-        assert kind not in b"-", line
-        if rest == b"-1" and kind in b"$*":
-            return None
-        if kind == b"$":
-            return self.file.read(int(rest) + 2)[:-2]
-        return [self.reply() for _ in range(int(rest))] if kind == b"*" else int(rest) if kind == b":" else rest
-
-    def many(self, requests):
-        texts = [[word if isinstance(word, bytes) else str(word).encode() for word in words] for words in requests]
-        self.socket.sendall(b"".join(b"*%d\r\n" % len(t) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in t) for t in texts))
-        return [self.reply() for _ in texts]
-
-    def __call__(self, *words):
-        return self.many([words])[0]
 
 
 def make(port, memcache_port):
@@ -52,18 +32,16 @@ def make(port, memcache_port):
     ask("ZADD", "sorted", *(word for i, member in enumerate(members[-300:]) for word in (scores[i % len(scores)], member)))
     ask("HSET", "hash", *(word for i, member in enumerate(members) for word in (i, member)))
     ask("HEXPIREAT", "hash", FAR, "FIELDS", 400, *range(0, 1200, 3))
-    ask.many(("XADD", "stream", f"{i + 1}-{i % 3}", f"field{i // 7}", member, "n", i) for i, member in enumerate(members))
-    ask.many(request.split() for request in (
+    ask.pipeline(("XADD", "stream", f"{i + 1}-{i % 3}", f"field{i // 7}", member, "n", i) for i, member in enumerate(members))
+    ask.pipeline(request.split() for request in (
         "XGROUP CREATE stream busy 0", "XGROUP CREATE stream new $", "XGROUP CREATECONSUMER stream new idle",
         "XREADGROUP GROUP busy anna COUNT 30 STREAMS stream >", "XREADGROUP GROUP busy bob COUNT 30 STREAMS stream >",
         "XACK stream busy 4-0", "XCLAIM stream busy carl 0 7-0 RETRYCOUNT 9 TIME 1000", "XNACK stream busy FAIL IDS 2 13-0 10-0",
         "XDEL stream 16-0 1201-0", "XTRIM stream MINID 3", "XSETID stream 9999-1",
         "BF.RESERVE bloom 0.001 700000", "BF.MADD bloom " + " ".join(map(str, range(0, 2000, 2)))))
-    with socket.create_connection(("127.0.0.1", int(memcache_port))) as memcache:
-        memcache.sendall(b"set string 7 0 4500001\r\n%s\r\n" % os.urandom(4500001))
-        assert memcache.recv(100) == b"STORED\r\n"
-    ask.many(("TAG", key, "red") for key in ("list", "string", "stream"))
-    ask.many(("EXPIREAT", key, FAR) for key in ("set", "string", "bloom"))
+    assert MemcachedClient(memcache_port)("set string 7 0 4500001", os.urandom(4500001)) == b"STORED"
+    ask.pipeline(("TAG", key, "red") for key in ("list", "string", "stream"))
+    ask.pipeline(("EXPIREAT", key, FAR) for key in ("set", "string", "bloom"))
 
 
 def look_at_stream(ask, key):
@@ -76,7 +54,7 @@ def look_at_stream(ask, key):
 
 
 def look(ask, key):
-    kind, expires = ask.many([("TYPE", key), ("EXPIRETIME", key)])
+    kind, expires = ask.pipeline([("TYPE", key), ("EXPIRETIME", key)])
     if kind == b"hash":
         fields = sorted(ask("HKEYS", key))
         times = ask("HEXPIRETIME", key, "FIELDS", len(fields), *fields)
@@ -154,7 +132,7 @@ def disturb(port, how, corral, file):
 
 
 def repeat(port, request):
-    Client(port).many((*request.replace("%d", str(i)).split(), os.urandom(20000)) for i in range(1200))
+    Client(port).pipeline((*request.replace("%d", str(i)).split(), os.urandom(20000)) for i in range(1200))
 
 
 def peak(*command):

@@ -4,10 +4,13 @@ usage: moving_jobs.py ROUNDS CORRAL FILE SPARE_PORT PORT...
 
 Each backup is restored to the spare node, which must then have each job exactly once, and all keys that never change."""
 import random
-import socket
 import subprocess
 import sys
 import threading
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
 
 rounds, corral, file, spare_port, *ports = sys.argv[1:]
 JOBS, STILL = 20, 600
@@ -15,26 +18,10 @@ stop = threading.Event()
 moves, errors = {}, []
 
 
-class Client:
-    def __init__(self, port):
-        self.file = socket.create_connection(("127.0.0.1", int(port)), 120).makefile("rw", newline="")
-        self("SELECT", 1)
-
-    def reply(self):
-        line = self.file.readline()
-        assert line[:1] in ("+", ":", "$", "*"), line
-        if line[0] in "+:" or line[1] == "-":
-            return line[1:-2]
-        return self.file.read(int(line[1:]) + 2)[:-2] if line[0] == "$" else [self.reply() for _ in range(int(line[1:]))]
-
-    def many(self, requests):
-        for words in requests:
-            self.file.write(f"*{len(words)}\r\n" + "".join(f"${len(str(word))}\r\n{word}\r\n" for word in words))
-        self.file.flush()
-        return [self.reply() for _ in requests]
-
-    def __call__(self, *words):
-        return self.many([words])[0]
+def connect(port):
+    client = Client(port, text=True)
+    client("SELECT", 1)
+    return client
 
 
 # Each way moves one job to a key that is new, so keys go to the joint node all the time, and return a second later.
@@ -47,11 +34,11 @@ def by_script(client, old, new):
 
 
 def by_transaction(client, old, new):
-    client.many([["MULTI"], ["LPOP", old], ["RPUSH", new, client("LINDEX", old, 0)], ["EXEC"]])
+    client.transaction(["LPOP", old], ["RPUSH", new, client("LINDEX", old, 0)])
 
 
 def by_split_transaction(client, old, new):
-    client.many([["MULTI"], ["DEL", old], ["SET", new, client("GET", old)], ["EXEC"]])
+    client.transaction(["DEL", old], ["SET", new, client("GET", old)])
 
 
 def by_two_requests(client, old, new):
@@ -64,7 +51,7 @@ WAYS = [by_lmove, by_script, by_transaction, by_split_transaction, by_two_reques
 
 
 def work(way, port):
-    client, steps = Client(port), [0] * JOBS
+    client, steps = connect(port), [0] * JOBS
     try:
         while not stop.wait(0.001):
             job = random.randrange(JOBS)
@@ -80,7 +67,7 @@ def check(spare):
     for way in WAYS:
         reads = [["GET", key] if way is by_split_transaction else ["LINDEX", key, 0]
                  for key in keys if key.startswith(way.__name__ + ":")]
-        jobs = sorted(map(int, spare.many(reads)))
+        jobs = sorted(map(int, spare.pipeline(reads)))
         if way is by_two_requests:
             assert len(jobs) <= JOBS + 1, (way.__name__, jobs)
             jobs = sorted(set(jobs))
@@ -88,8 +75,8 @@ def check(spare):
     assert spare("MGET", *(f"still:{i}" for i in range(STILL))) == [f"value {i}" * 20 for i in range(STILL)]
 
 
-first, spare = Client(ports[0]), Client(spare_port)
-first.many([["SET", f"still:{i}", f"value {i}" * 20] for i in range(STILL)])
+first, spare = connect(ports[0]), connect(spare_port)
+first.pipeline([["SET", f"still:{i}", f"value {i}" * 20] for i in range(STILL)])
 for way in WAYS:
     for job in range(JOBS):
         first("SET" if way is by_split_transaction else "RPUSH", f"{way.__name__}:{job}:0", job)

@@ -10,11 +10,15 @@ Several clients send random requests of all kinds to a node that keeps k:* and d
 The seed fixes the requests of each client, but not how those of different clients overlap."""
 import os
 import random
-import socket
 import subprocess
 import sys
 import threading
 import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client, MemcachedClient  # noqa: E402
+from lib.resp import ReplyError  # noqa: E402
 
 seed, count, port, memcache_port, copy_port = map(int, sys.argv[1:6])
 restore = sys.argv[6:]
@@ -26,43 +30,13 @@ DROP = "redis.call('SET', KEYS[1], 1); redis.call('INVALIDATE', 'PREFIX', 'k:t')
 LIBRARY = "#!lua name=lib%d\nredis.register_function('f%d', function() return %d end)"
 
 
-class Client:
-    def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port), 120)
-        self.file = self.socket.makefile("rb")
-
-    def reply(self):
-        line = self.file.readline()
-        assert line.endswith(b"\r\n"), "the node has hung up"
-        kind, rest = line[:1], line[1:-2]
-        if kind == b"$":
-            return None if rest == b"-1" else self.file.read(int(rest) + 2)[:-2]
-        if kind == b"*":
-            return None if rest == b"-1" else [self.reply() for _ in range(int(rest))]
-        return int(rest) if kind == b":" else line[:-2]
-
-    def send(self, requests):
-        texts = [[w if isinstance(w, bytes) else str(w).encode() for w in words] for words in requests]
-        self.socket.sendall(b"".join(b"*%d\r\n" % len(t) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in t) for t in texts))
-
-    def many(self, requests):
-        self.send(requests)
-        return [self.reply() for _ in requests]
-
-    def __call__(self, *words):
-        return self.many([words])[0]
-
-    def info(self, name):
-        return dict(line.split(":", 1) for line in self("INFO", "persistence").decode().split() if ":" in line)[name]
-
-
 class Player:
     """Each method with `_of_` in its name returns the choices for one type of key."""
 
     def __init__(self, number):
-        self.dice, self.ask = random.Random(seed * CLIENTS + number), Client(port)
+        self.dice, self.ask = random.Random(seed * CLIENTS + number), Client(port, raises=False)
         self.n, self.one = self.dice.randrange, lambda *all: self.dice.choice(all)
-        self.memcache = socket.create_connection(("127.0.0.1", memcache_port), 120).makefile("rwb")
+        self.memcache = MemcachedClient(memcache_port)
         self.ask("SELECT", 1 if number == 0 else 0)
         self.kinds = [getattr(self, name) for name in dir(self) if "_of_" in name and name[0] != "_"]
 
@@ -172,10 +146,7 @@ class Player:
         k, n = self.key("t"), self.n
         line = self.one("gets " + k, "touch %s 3600" % k, "append %s 0 0 1\r\nx" % k, "set %s %d 0 1\r\n7" % (k, n(9)),
                         "incr %s 1" % k, "md %s I" % k, "mg %s N30 c" % k)
-        self.memcache.write(line.encode() + b"\r\nmn\r\n")
-        self.memcache.flush()
-        while not self.memcache.readline().endswith(b"MN\r\n"):
-            pass
+        self.memcache.exchange(line.encode() + b"\r\nmn\r\n", b"MN\r\n")
 
     def change(self):
         return self.dice.choice(self.dice.choice(self.kinds)())
@@ -194,35 +165,35 @@ class Player:
     def play(self):
         for _ in range(count // CLIENTS // BATCH):
             requests = [request for _ in range(BATCH) for request in self.requests()]
-            for request, reply in zip(requests, self.ask.many(requests)):
-                assert not isinstance(reply, bytes) or not reply.startswith((b"-ERR syntax", b"-ERR unknown")), (request, reply)
+            for request, reply in zip(requests, self.ask.pipeline(requests)):
+                assert not str(reply).startswith(("ERR syntax", "ERR unknown")), (request, reply)
 
 
 def look(ask, key):
     """Returns what clients see of a key, and apart from that its times. These may differ by the time of the restore."""
     kind, times = ask("TYPE", key), [ask("PEXPIRETIME", key)]
-    if kind == b"+hash":
+    if kind == b"hash":
         flat = ask("HGETALL", key)
         value = sorted(zip(flat[::2], flat[1::2]))
         times += ask("HPEXPIRETIME", key, "FIELDS", len(value), *[field for field, _ in value])
-    elif kind == b"+stream":
+    elif kind == b"stream":
         value = [ask("XRANGE", key, "-", "+"), ask("XINFO", "STREAM", key)[6:14]]
         for group in ask("XINFO", "GROUPS", key):
             rows = ask("XPENDING", key, group[1], "-", "+", 9999)
             value += [group[:2], group[4:], [(row[0], row[1], row[3]) for row in rows]]
-    elif kind == b"+set":
+    elif kind == b"set":
         value = sorted(ask("SMEMBERS", key))
-    elif key[2:3] in b"bq" and kind not in (b"+string", b"+list", b"+zset"):
-        value = ask.many([["BF.EXISTS" if key[2:3] == b"b" else "QF.COUNT", key, i] for i in range(400)])
+    elif key[2:3] in b"bq" and kind not in (b"string", b"list", b"zset"):
+        value = ask.pipeline([["BF.EXISTS" if key[2:3] == b"b" else "QF.COUNT", key, i] for i in range(400)])
     else:
-        value = ask(*{b"+string": ["CORRAL", "DUMP", key], b"+list": ["LRANGE", key, 0, -1],
-                      b"+zset": ["ZRANGE", key, 0, -1, "WITHSCORES"]}[kind])
+        value = ask(*{b"string": ["CORRAL", "DUMP", key], b"list": ["LRANGE", key, 0, -1],
+                      b"zset": ["ZRANGE", key, 0, -1, "WITHSCORES"]}[kind])
     return kind, value, times
 
 
 def back_up(node, copy):
-    assert node("SAVE") == b"+OK"
-    copy.many([["FLUSHALL"], ["FUNCTION", "FLUSH"]])
+    assert node("SAVE") == b"OK"
+    copy.pipeline([["FLUSHALL"], ["FUNCTION", "FLUSH"]])
     subprocess.run(restore, check=True, stdout=subprocess.DEVNULL)
     total = 0
     for db in range(3):
@@ -253,7 +224,7 @@ def fail(failure):
 
 def main():
     threading.excepthook = fail
-    node, copy, backups = Client(port), Client(copy_port), 0
+    node, copy, backups = Client(port, raises=False), Client(copy_port, raises=False), 0
     if count == 0:
         print("%d equal keys" % compare(node, copy))
         return
@@ -265,16 +236,17 @@ def main():
         backups += 1
         players[0].join(0.2)
     time.sleep(0.1)  # the short lives end
-    checks = node.info("journal_self_checks")
+    checks = node.info("persistence")["journal_self_checks"]
     # The players may have filled keep-memory. A refused write has no record, so no check would follow it.
-    node.many([["CONFIG", "SET", "keep-memory", "50%"], ["CONFIG", "SET", "keep", "k:* db:1"], ["SET", "k:last", 1]])
-    while node.info("journal_self_checks") == checks:
+    node.pipeline([["CONFIG", "SET", "keep-memory", "50%"], ["CONFIG", "SET", "keep", "k:* db:1"], ["SET", "k:last", 1]])
+    while node.info("persistence")["journal_self_checks"] == checks:
         reply = node("INCR", "k:last")
-        assert not (isinstance(reply, bytes) and reply.startswith(b"-")), reply
+        assert not isinstance(reply, ReplyError), reply
         time.sleep(0.02)
     back_up(node, copy)
+    info = node.info("persistence")
     print("seed %d: %s groups, %s self-checks, %d backups, %d equal keys" %
-          (seed, node.info("journal_groups"), node.info("journal_self_checks"), backups, compare(node, copy)))
+          (seed, info["journal_groups"], info["journal_self_checks"], backups, compare(node, copy)))
 
 
 main()

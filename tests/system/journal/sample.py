@@ -5,28 +5,17 @@
     sample.py show PORT    prints all keys. Save this beside the file, with the ending .txt
 
 Each kind of value is in the file twice: from a compaction, and with changes behind it."""
-import socket
 import sys
 import time
 import zlib
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
 
 FAR = 4102444800  # the year 2100
-connection = socket.create_connection(("127.0.0.1", int(sys.argv[2])))
-replies = connection.makefile("rb")
-
-
-def reply():
-    line = replies.readline()[:-2].decode()
-    assert line[0] != "-", line
-    if line[0] == "*":
-        return [reply() for _ in range(int(line[1:]))]
-    return replies.read(int(line[1:]) + 2)[:-2].decode("latin-1") if line[0] == "$" and line != "$-1" else line[1:]
-
-
-def ask(*words):
-    words = [str(word).encode() for word in words]
-    connection.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words))
-    return reply()
+ask = Client(sys.argv[2], text=True)
+ask.decoder.integer = bytes.decode  # the .txt files show numbers as strings
 
 
 def ask_all(text):

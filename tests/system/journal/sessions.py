@@ -6,12 +6,14 @@
 
 A value has about 1 KB. With a PREFIX that contains "random", it does not compress."""
 import random
-import socket
 import sys
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
 
 action, port, prefix, count, *versions = sys.argv[1:]
-connection = socket.create_connection(("127.0.0.1", int(port)))
-replies = connection.makefile("rb")
+client = Client(port)
 ROW = b'{"article": %d, "quantity": 1, "currency": "EUR", "state": "in stock", "delivery": "within three working days"}, '
 
 
@@ -22,23 +24,13 @@ def value(number, version):
     return b'{"csrf": "%032x", "cart": [%s]}' % (dice.getrandbits(128), b"".join(ROW % dice.getrandbits(16) for _ in range(8)))
 
 
-def ask(*requests):
-    connection.sendall(b"".join(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
-                                for words in requests))
-    for _ in requests:
-        line = replies.readline()
-        if line[:1] in (b"", b"-"):
-            sys.exit("the node has answered %r" % line)
-        yield replies.read(int(line[1:]) + 2)[:-2] if line[:1] == b"$" and line[1:2] != b"-" else None
-
-
 right = 0
 for version in versions or ["1"]:
     for first in range(0, int(count), 100):
         pairs = [(b"%s%d" % (prefix.encode(), n), value(n, version)) for n in range(first, min(first + 100, int(count)))]
         if action == "store":
-            list(ask(*((b"SET", *pair, b"EX", b"1000000000") for pair in pairs)))
+            client.pipeline((b"SET", *pair, b"EX", b"1000000000") for pair in pairs)
         else:
-            right += sum(got == pair[1] for got, pair in zip(ask(*((b"GET", key) for key, _ in pairs)), pairs))
+            right += sum(got == pair[1] for got, pair in zip(client.pipeline((b"GET", key) for key, _ in pairs), pairs))
 if action == "count":
     print(right)

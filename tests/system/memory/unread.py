@@ -4,7 +4,11 @@
 The figures come from /proc/net/tcp. The node must have a `maxmemory-clients` of 0, and no other clients."""
 import socket
 import sys
-import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
+from lib.waiting import until  # noqa: E402
 
 PORT, CLIENTS, VALUE = int(sys.argv[1]), 20, b"v" * 10000
 
@@ -17,14 +21,8 @@ def connect():
     return s
 
 
-def ask(line):
-    admin.sendall(line + b"\r\n")
-    first = replies.readline()
-    return replies.read(int(first[1:]) + 2) if first.startswith(b"$") else first
-
-
 def client_memory():
-    return int(ask(b"INFO clients").split(b"client_memory:")[1].split()[0])
+    return int(ask.info("clients")["client_memory"])
 
 
 def in_kernel():
@@ -35,20 +33,16 @@ def in_kernel():
 
 
 def wait_until(what, is_true):
-    deadline = time.monotonic() + 120
-    while not is_true():
-        assert time.monotonic() < deadline, (what, client_memory(), in_kernel())
-        time.sleep(0.1)
+    until(what, is_true, pause=0.1, details=lambda: (client_memory(), in_kernel()))
 
 
-admin = connect()
-replies = admin.makefile("rb")
-assert ask(b"SET k " + VALUE) == b"+OK\r\n"
+ask = Client(PORT)
+assert ask("SET", "k", VALUE) == b"OK"
 
 # A socket takes only a part of 5 MB, and the client still gets all of them.
 late = connect()
 late.sendall(b"GET k\r\n" * 500)
-wait_until("all are executed", lambda: b"cmdstat_get:calls=500," in ask(b"INFO commandstats"))
+wait_until("all are executed", lambda: b"cmdstat_get:calls=500," in ask("INFO", "commandstats"))
 assert 0 < max(in_kernel()) < 400000, in_kernel()
 expected = b"$10000\r\n%s\r\n" % VALUE * 500
 assert late.makefile("rb").read(len(expected)) == expected
@@ -59,7 +53,7 @@ crowd = [connect() for _ in range(CLIENTS)]
 for client in crowd:
     client.sendall(b"GET k\r\n" * 20)
 wait_until("the sockets count", lambda: client_memory() >= sum(in_kernel()) > CLIENTS * 100000)
-assert ask(b"CONFIG SET maxmemory-clients 1mb") == b"+OK\r\n"
+assert ask("CONFIG", "SET", "maxmemory-clients", "1mb") == b"OK"
 wait_until("the kernel keeps the limit", lambda: sum(in_kernel()) <= 1 << 20)
 for client in crowd:
     client.close()

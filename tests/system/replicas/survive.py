@@ -6,12 +6,15 @@ import itertools
 import os
 import random
 import signal
-import socket
 import sys
 import threading
-import time
+from pathlib import Path
 
-PATIENCE = 120
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client, MemcachedClient  # noqa: E402
+from lib.resp import ReplyError  # noqa: E402
+from lib.waiting import until  # noqa: E402
+
 HOUR_MS = 3600 * 1000
 MEMBERS = 100000
 QUEUE_LENGTH = 2000
@@ -19,58 +22,12 @@ QUEUE_LENGTH = 2000
 QUOTA_OF_FOUR = 269
 
 
-class Refused(Exception):
-    pass
-
-
-class Client:
-    def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port), PATIENCE)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.replies = self.socket.makefile("rb")
-
-    def send(self, commands):
-        parts = []
-        for command in commands:
-            parts.append(b"*%d\r\n" % len(command))
-            parts += [b"$%d\r\n%s\r\n" % (len(word), word) for word in map(as_bytes, command)]
-        self.socket.sendall(b"".join(parts))
-
-    def read(self):
-        line = self.replies.readline()
-        kind, rest = line[:1], line[1:-2]
-        if kind == b"-":
-            raise Refused(rest.decode())
-        if kind == b"+":
-            return rest
-        number = int(rest)
-        if kind == b":":
-            return number
-        if number < 0:
-            return None
-        return self.replies.read(number + 2)[:-2] if kind == b"$" else [self.read() for _ in range(number)]
-
+class Node(Client):
     def all(self, commands):
         commands, replies = iter(commands), []
         while batch := list(itertools.islice(commands, 100)):
-            self.send(batch)
-            replies += [self.read() for _ in batch]
+            replies += self.pipeline(batch)
         return replies
-
-    def ask(self, *words):
-        return self.all([words])[0]
-
-    def info(self, field):
-        return self.ask("INFO").decode().split(f"\n{field}:")[1].split("\r")[0]
-
-    def memcached(self, request, reply):
-        self.socket.sendall(request + b"\r\n")
-        lines = [self.replies.readline() for _ in range(reply.count(b"\r\n") + 1)]
-        expect(request, b"".join(lines), reply + b"\r\n")
-
-
-def as_bytes(word):
-    return word if isinstance(word, bytes) else str(word).encode()
 
 
 def expect(what, got, wanted):
@@ -81,23 +38,19 @@ def expect(what, got, wanted):
 def state_of(client):
     fields = ("tcp_port", "kept_protected", "cluster_members_alive", "cluster_granules_held", "cluster_granules_moving",
               "cluster_granules_pulling", "cluster_seats_vouching", "cluster_joined_away", "cluster_joined_guests")
-    return " ".join(f"{field.removeprefix('cluster_')}={client.info(field)}" for field in fields)
+    return " ".join(f"{field.removeprefix('cluster_')}={client.info()[field]}" for field in fields)
 
 
 def eventually(what, is_true):
-    deadline = time.monotonic() + PATIENCE
-    while not is_true():
-        if time.monotonic() > deadline:
-            sys.exit("\n".join([f"never came true: {what}", *map(state_of, nodes)]))
-        time.sleep(0.02)
+    until(what, is_true, pause=0.02, details=lambda: "\n".join(map(state_of, nodes)))
 
 
 def total(field):
-    return sum(int(each.info(field)) for each in nodes)
+    return sum(int(each.info()[field]) for each in nodes)
 
 
 def wait_for_protection():
-    eventually("all nodes are protected", lambda: all(each.info("kept_protected") == "yes" for each in nodes))
+    eventually("all nodes are protected", lambda: all(each.info()["kept_protected"] == "yes" for each in nodes))
 
 
 def crash():
@@ -110,9 +63,9 @@ def crash():
 def tag_of_victim():
     for number in itertools.count():
         try:
-            victim.ask("EXISTS", number)
+            victim("EXISTS", number)
             return "{%d}" % number
-        except Refused as error:
+        except ReplyError as error:
             expect("the victim's refusal", str(error)[:5], "MOVED")
 
 
@@ -158,10 +111,10 @@ def large_collections(at):
     node.all([("LPOP", f"{at}:list"), ("SREM", f"{at}:set", members[0]), ("HDEL", f"{at}:hash", members[0]),
               ("ZPOPMIN", f"{at}:sorted")])
     yield
-    expect("the list", node.ask("LRANGE", f"{at}:list", 0, -1), members[1:])
-    expect("the set", sorted(node.ask("SMEMBERS", f"{at}:set")), members[1:])
-    expect("the hash", sorted(node.ask("HVALS", f"{at}:hash")), members[1:])
-    expect("the sorted set", node.ask("ZRANGE", f"{at}:sorted", 0, -1), members[1:])
+    expect("the list", node("LRANGE", f"{at}:list", 0, -1), members[1:])
+    expect("the set", sorted(node("SMEMBERS", f"{at}:set")), members[1:])
+    expect("the hash", sorted(node("HVALS", f"{at}:hash")), members[1:])
+    expect("the sorted set", node("ZRANGE", f"{at}:sorted", 0, -1), members[1:])
 
 
 def stream(at):
@@ -170,9 +123,9 @@ def stream(at):
     node.all([("XGROUP", "CREATE", key, "workers", 0), ("XREADGROUP", "GROUP", "workers", "ann", "COUNT", 5, "STREAMS", key, ">"),
               ("XACK", key, "workers", "1-0"), ("XCLAIM", key, "workers", "bob", 0, "2-0"), ("XDEL", key, "300-0")])
     yield
-    expect("the entries", node.ask("XRANGE", key, "-", "+"), [[b"%d-0" % i, [b"job", b"%d" % i]] for i in range(1, 300)])
-    expect("the pending ones", node.ask("XPENDING", key, "workers"), [4, b"2-0", b"5-0", [[b"ann", b"3"], [b"bob", b"1"]]])
-    expect("the next one", node.ask("XREADGROUP", "GROUP", "workers", "ann", "COUNT", 1, "STREAMS", key, ">")[0][1][0][0], b"6-0")
+    expect("the entries", node("XRANGE", key, "-", "+"), [[b"%d-0" % i, [b"job", b"%d" % i]] for i in range(1, 300)])
+    expect("the pending ones", node("XPENDING", key, "workers"), [4, b"2-0", b"5-0", [[b"ann", b"3"], [b"bob", b"1"]]])
+    expect("the next one", node("XREADGROUP", "GROUP", "workers", "ann", "COUNT", 1, "STREAMS", key, ">")[0][1][0][0], b"6-0")
 
 
 def fields_with_ttls(at):
@@ -180,7 +133,7 @@ def fields_with_ttls(at):
     node.all([("HSET", key, "long", 1, "short", 2, "lasting", 3), ("HPEXPIRE", key, HOUR_MS, "FIELDS", 2, "long", "lasting"),
               ("HPERSIST", key, "FIELDS", 1, "lasting"), ("HPEXPIRE", key, 1, "FIELDS", 1, "short")])
     yield
-    long, short, lasting = node.ask("HPTTL", key, "FIELDS", 3, "long", "short", "lasting")
+    long, short, lasting = node("HPTTL", key, "FIELDS", 3, "long", "short", "lasting")
     expect("the TTLs of the fields", [HOUR_MS // 2 < long < 2 * HOUR_MS, short, lasting], [True, -2, -1])
 
 
@@ -189,8 +142,8 @@ def filters(at):
     node.all([("BF.RESERVE", f"{at}:bloom", 0.001, 100), ("BF.MADD", f"{at}:bloom", *items)])
     node.all(("QF.ADD", f"{at}:quotient", item) for item in [*items[:100], 7, 7])
     yield
-    expect("the Bloom filter", set(node.ask("BF.MEXISTS", f"{at}:bloom", *items)), {1})
-    expect("the quotient filter", node.ask("QF.COUNT", f"{at}:quotient", 7), 3)
+    expect("the Bloom filter", set(node("BF.MEXISTS", f"{at}:bloom", *items)), {1})
+    expect("the quotient filter", node("QF.COUNT", f"{at}:quotient", 7), 3)
 
 
 def tags(at):
@@ -198,18 +151,18 @@ def tags(at):
     store(red, "TAGS", "red")
     store(green | blue, "TAGS", "green")
     node.all(("TAG", key, "blue") for key in blue)
-    node.ask("INVALIDATE", "TAG", "red")
+    node("INVALIDATE", "TAG", "red")
     store({f"{at}:red:0": b"again"}, "TAGS", "red")
     yield
     expect_values(dict.fromkeys(red) | {f"{at}:red:0": b"again"} | green | blue)
-    node.ask("INVALIDATE", "TAG", "blue")
+    node("INVALIDATE", "TAG", "blue")
     expect_values(green | dict.fromkeys(blue))
 
 
 def databases(at):
     def in_each(command):
         replies = [node.all([("SELECT", db), command(db)])[1] for db in (1, 2, 3, 15)]
-        node.ask("SELECT", 0)
+        node("SELECT", 0)
         return replies
 
     in_each(lambda db: ("SET", f"{at}:same", db))
@@ -220,12 +173,12 @@ def databases(at):
 
 
 def memcached(at):
-    client, key = Client(memcache_port), as_bytes(f"{at}:memcached")
-    client.memcached(b"set %s 77 3600 2\r\n40" % key, b"STORED")
-    client.memcached(b"incr %s 2" % key, b"42")
-    client.memcached(b"append %s 0 0 1\r\n!" % key, b"STORED")
+    client, key = MemcachedClient(memcache_port), f"{at}:memcached"
+    expect("set", client(f"set {key} 77 3600 2", "40"), b"STORED")
+    expect("incr", client(f"incr {key} 2"), b"42")
+    expect("append", client(f"append {key} 0 0 1", "!"), b"STORED")
     yield
-    client.memcached(b"get " + key, b"VALUE %s 77 3\r\n42!\r\nEND" % key)
+    expect("get", client(f"get {key}"), f"VALUE {key} 77 3\r\n42!\r\nEND".encode())
 
 
 # ---- the stories ----
@@ -255,15 +208,15 @@ def large_copies():
 
 def set_forward_timeout(ms):
     for each in nodes:
-        each.ask("CONFIG", "SET", "cluster-forward-timeout", ms)
+        each("CONFIG", "SET", "cluster-forward-timeout", ms)
 
 
 def drop_tags(numbers):
     for first in numbers[::100]:
         def is_dropped():
             try:
-                return node.ask("INVALIDATE", "TAG", *(f"tag:{i}" for i in range(first, first + 100)))
-            except Refused as error:
+                return node("INVALIDATE", "TAG", *(f"tag:{i}" for i in range(first, first + 100)))
+            except ReplyError as error:
                 expect("the refusal of INVALIDATE", str(error)[:11], "CLUSTERDOWN")
                 return False
 
@@ -291,7 +244,7 @@ def full_nodes():
     def add_pages():
         store({f"page:{next(pages)}": page for _ in range(1000)})
 
-    while not all(int(each.info("evicted_keys")) for each in nodes):
+    while not all(int(each.info()["evicted_keys"]) for each in nodes):
         add_pages()
     for turn in range(8):
         store(new := values(f"kept:{turn}", 1000, 1000))
@@ -306,14 +259,14 @@ def full_nodes():
 
 def fill_nodes():
     page, pages = random.randbytes(4000), itertools.count()
-    while not all(int(each.info("evicted_keys")) for each in nodes):
+    while not all(int(each.info()["evicted_keys"]) for each in nodes):
         store({f"page:{next(pages)}": page for _ in range(1000)})
 
 
 def push_until(over, port, queues):
     """Adds one job to each queue in each round, and returns the number of rounds. Each reply must be exact."""
-    client, listener = Client(port), Client(port)
-    client.ask("CLIENT", "TRACKING", "ON", "REDIRECT", listener.ask("CLIENT", "ID"))
+    client, listener = Node(port), Node(port)
+    client("CLIENT", "TRACKING", "ON", "REDIRECT", listener("CLIENT", "ID"))
     push_both = "redis.call('RPUSH', KEYS[1], 'job') return redis.call('RPUSH', KEYS[2], 'job')"
     for turn in itertools.count(1):
         commands = [("EVAL", push_both, 2, *queues[:2]), *(("RPUSH", queue, "job") for queue in queues[2:])]
@@ -324,7 +277,7 @@ def push_until(over, port, queues):
 
 
 def has_fourth_node_joined():
-    return (all(int(each.info("cluster_granules_held")) <= QUOTA_OF_FOUR for each in nodes) and
+    return (all(int(each.info()["cluster_granules_held"]) <= QUOTA_OF_FOUR for each in nodes) and
             total("cluster_granules_moving") == 0)
 
 
@@ -347,8 +300,8 @@ def busy_join():
 
 
 victim_pid, memcache_port, victim_port, *ports = map(int, sys.argv[2:])
-nodes = [Client(port) for port in ports]
-node, victim = nodes[0], Client(victim_port)
+nodes = [Node(port) for port in ports]
+node, victim = nodes[0], Node(victim_port)
 random.seed(1)
 wait_for_protection()
 {story.__name__: story for story in (all_types, large_copies, many_tags, full_nodes, busy_join)}[sys.argv[1]]()

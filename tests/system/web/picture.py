@@ -4,14 +4,15 @@
 Three nodes from bin/ start empty, and fill up under a cache-aside load with a few stampedes. After ten minutes, Chromium
 takes the top of the page. Everything runs in a network namespace, so that the default ports are free."""
 import base64
-import contextlib
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
 from pathlib import Path
 
 from browser import Browser, wait_for
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.process import Process  # noqa: E402
 
 BIN = Path(__file__).resolve().parents[3] / "bin"
 WIDTH = 1120
@@ -24,15 +25,6 @@ READERS = ("corral-load --key-prefix product: --keys 200000 --distribution zipf:
 
 def command(line: str) -> list[str]:
     return [str(BIN / line.split()[0]), *line.split()[1:]]
-
-
-@contextlib.contextmanager
-def running(line: str, output: int = subprocess.DEVNULL) -> Iterator[subprocess.Popen[str]]:
-    with subprocess.Popen(command(line), stdout=output, text=True) as process:
-        try:
-            yield process
-        finally:
-            process.terminate()
 
 
 def take_picture() -> bytes:
@@ -64,16 +56,16 @@ def main() -> None:
                                   *sys.argv[1:]]))
     file, *minutes = sys.argv[2:]
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    with running(CLUSTER, subprocess.PIPE) as cluster:
-        if not any("one set of keys" in line for line in cluster.stdout or []):
-            sys.exit("the cluster did not start")
-        with running(STAMPEDES):
+    with Process(*command(CLUSTER)) as cluster:
+        cluster.until("the cluster has started", lambda: "one set of keys" in cluster.log())
+        with Process(*command(STAMPEDES)):
             for minute in range(int(minutes[0]) if minutes else len(RATES)):
                 rate = RATES[minute % len(RATES)]
                 subprocess.run(command(f"{READERS} --rate {rate} --seconds 60 --seed {minute + 1}"),
                                stdout=subprocess.DEVNULL, check=True)
-            with running(f"{READERS} --rate {RATES[-1]} --seconds 120 --seed 100"):
+            with Process(*command(f"{READERS} --rate {RATES[-1]} --seconds 120 --seed 100")):
                 Path(file).write_bytes(take_picture())
+        cluster.stop()
 
 
 if __name__ == "__main__":
