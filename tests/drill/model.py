@@ -3,7 +3,7 @@
 A key is (database, name). The type of its value is the first word of its name."""
 import collections
 
-from nodes import Error
+from nodes import ReplyError
 
 ITEMS = [b"item%d" % i for i in range(24)]  # all that filters may contain
 GROUP = b"workers"
@@ -229,7 +229,7 @@ def read_states(connection, db, names):
     """Returns the states of existing keys, without their tags, which no command shows."""
     def many(requests):
         replies = [reply for at in range(0, len(requests), 500) for reply in connection.pipeline(db, requests[at:at + 500])]
-        assert not (errors := [reply for reply in replies if isinstance(reply, Error)]), errors[0]
+        assert not (errors := [reply for reply in replies if isinstance(reply, ReplyError)]), errors[0]
         return replies
 
     strings = [name for name in names if type_of(name) == b"string"]

@@ -2,7 +2,7 @@
 import base64
 
 from model import GROUP, ITEMS, TIME_STEP, type_of
-from nodes import Error
+from nodes import ReplyError
 
 # Sessions share database 0 with the cache. All keys of the others are kept, and database 3 is sometimes flushed.
 KEEP, DATABASES = "session:* db:1 db:2 db:3", range(4)
@@ -21,7 +21,7 @@ redis.register_function{function_name='seed', callback=function() return %d end,
 
 
 def is_refusal(reply):
-    return isinstance(reply, Error) and reply.startswith("OOM ")
+    return isinstance(reply, ReplyError) and str(reply).startswith("OOM ")
 
 
 class Workload:
@@ -53,7 +53,7 @@ class Workload:
             if is_refusal(reply):
                 refusals += 1
             else:
-                assert not isinstance(reply, Error), (db, request[:2], reply)
+                assert not isinstance(reply, ReplyError), (db, request[:2], reply)
                 self.model.execute(db, request, reply)
         self.writes += len(requests) - refusals
         self.refusals += refusals

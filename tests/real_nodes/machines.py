@@ -2,16 +2,20 @@
 import binascii
 import contextlib
 import os
-import pathlib
 import shutil
-import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
-BIN = os.path.abspath(os.environ.get("CORRAL_BIN", pathlib.Path(__file__).parent / "../../bin"))
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
+from lib import waiting  # noqa: E402
+from lib.client import Client  # noqa: E402
+from lib.process import Process, flags  # noqa: E402
+from lib.resp import info_fields  # noqa: E402
+from lib.servers import BIN, agree  # noqa: E402
+
 ADDRESS, PORT = "10.77.0.%d", 6379
 MACHINES = 6
 
@@ -42,11 +46,12 @@ def isolate():
 
 
 def until(what, condition, seconds=90, pause=0.1):
-    limit = time.monotonic() + seconds
-    while not (result := condition()):
-        assert time.monotonic() < limit, "it took more than %d s until %s" % (seconds, what)
-        time.sleep(pause)
-    return result
+    return waiting.until(what, condition, seconds, pause)
+
+
+def start_on(k, home, *command):
+    """Machine 0 is that of the script."""
+    return Process(*command, prefix=["ip", "netns", "exec", "node%d" % k] * (k > 0), home=home).start(wait=False)
 
 
 def slot_of(key):
@@ -59,42 +64,27 @@ class Error(str):
 
 class Connection:
     def __init__(self, k, timeout, port=PORT):
-        self.k, self.port, self.timeout, self.socket, self.file = k, port, timeout, None, None
-
-    def read(self):
-        line = self.file.readline().decode()
-        if not line.endswith("\r\n"):
-            raise OSError("the connection is closed")
-        kind, rest = line[0], line[1:-2]
-        if rest == "-1" and kind in "$*":
-            return None
-        if kind == "$":
-            return self.file.read(int(rest) + 2)[:-2].decode()
-        if kind == "*":
-            return [self.read() for _ in range(int(rest))]
-        return int(rest) if kind == ":" else Error(rest) if kind == "-" else rest
+        self.address, self.timeout, self.client = (ADDRESS % k, port), timeout, None
 
     def pipeline(self, requests):
         """Returns one reply for each request. Connects again if the last call has failed."""
         replies = []
         try:
-            if self.socket is None:
-                self.socket = socket.create_connection((ADDRESS % self.k, self.port), self.timeout)
-                self.file = self.socket.makefile("rb")
-            self.socket.sendall("".join("*%d\r\n" % len(words) + "".join("$%d\r\n%s\r\n" % (len(word), word) for word in words)
-                                        for words in requests).encode())
+            if self.client is None:
+                self.client = Client(self.address, self.timeout, text=True)
+                self.client.decoder.error = lambda text: Error(text.decode())
+            self.client.send(*requests)
             for _ in requests:
-                replies.append(self.read())
+                replies += self.client.receive(1)
         except OSError as error:
             self.close()
             replies += [Error(error)] * (len(requests) - len(replies))
         return replies
 
     def close(self):
-        if self.socket is not None:
-            self.file.close()
-            self.socket.close()
-        self.socket = None
+        if self.client is not None:
+            self.client.close()
+        self.client = None
 
 
 class Cluster:
@@ -102,10 +92,10 @@ class Cluster:
 
     def __init__(self, count, options):
         self.places, self.options, self.processes = range(1, count + 1), options, {}
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="corral-nodes."))
+        self.folder = Path(tempfile.mkdtemp(prefix="corral-nodes."))
         run(BIN + "/corral", "keygen", self.folder / "secret")
         for k in self.places:
-            self.directory(k).mkdir()
+            self.directory(k).mkdir(parents=True)
 
     def __enter__(self):
         return self
@@ -121,7 +111,7 @@ class Cluster:
             print("The logs of the nodes are in %s" % self.folder, flush=True)
 
     def directory(self, k):
-        return self.folder / str(k)
+        return self.folder / str(k) / "data"
 
     # ---- processes ----
 
@@ -130,10 +120,7 @@ class Cluster:
                    "cluster-enabled": "yes", "cluster-config-file": self.directory(k) / "state",
                    "cluster-secret-file": self.folder / "secret", "cluster-seeds": " ".join(ADDRESS % seed for seed in (1, 2, 3)),
                    **self.options}
-        words = [str(word) for name, value in options.items() for word in ("--" + name, value)]
-        with open(self.folder / ("log.%d" % k), "ab") as log:
-            self.processes[k] = subprocess.Popen(["ip", "netns", "exec", "node%d" % k, programs + "/corrald", *words],
-                                                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.processes[k] = start_on(k, self.folder / str(k), programs + "/corrald", *flags(options))
 
     def start_all(self, programs=BIN):
         for k in self.places:
@@ -141,21 +128,19 @@ class Cluster:
         self.until_protected()
 
     def stop(self, k):
-        self.processes[k].terminate()
-        code = self.processes[k].wait(150)
+        code = self.processes[k].stop(150)
         del self.processes[k]
         assert code == 0, "the planned stop of node %d has exited with %d" % (k, code)
 
     def kill(self, k):
-        self.processes[k].kill()
-        self.processes.pop(k).wait()
+        self.processes.pop(k).close()
 
     # ---- faults ----
 
     def freeze(self, k, seconds):
-        self.processes[k].send_signal(signal.SIGSTOP)
+        self.processes[k].freeze()
         time.sleep(seconds)
-        self.processes[k].send_signal(signal.SIGCONT)
+        self.processes[k].resume()
 
     @contextlib.contextmanager
     def losing_packets(self, k, percent):
@@ -176,7 +161,7 @@ class Cluster:
             return connection.pipeline([words])[0]
 
     def info(self, k):
-        return dict(line.split(":", 1) for line in self.ask(k, "INFO", "all").split("\r\n") if ":" in line)
+        return info_fields(self.ask(k, "INFO", "all"))
 
     def homes(self):
         """Returns for each slot the node to which a cluster client would send it."""
@@ -184,11 +169,7 @@ class Cluster:
         return {slot: int(node[0].rpartition(".")[2]) for first, last, node, *_ in ranges for slot in range(first, last + 1)}
 
     def is_settled(self):
-        every = [self.info(k) for k in self.processes]
-        wanted = {"cluster_state": "ok", "cluster_members_alive": str(len(every)), "cluster_granules_moving": "0",
-                  "cluster_granules_pulling": "0"}
-        return all(wanted.items() <= info.items() for info in every) and sum(
-            int(info["cluster_granules_held"]) for info in every) == 1024
+        return agree([self.info(k) for k in self.processes])
 
     def is_protected(self):
         return self.is_settled() and all(

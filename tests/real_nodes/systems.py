@@ -4,10 +4,9 @@ All have the same interface: `addresses(mode)`, `victim`, `processes_of(k)`, `st
 import contextlib
 import os
 import socket
-import subprocess
 import urllib.request
 
-from machines import ADDRESS, BIN, Connection, run, until
+from machines import ADDRESS, BIN, Connection, run, start_on, until
 
 REDIS = os.environ.get("REDIS", "redis-server")
 PLACES = (1, 2, 3)
@@ -37,20 +36,14 @@ class System:
 
     def spawn(self, k, name, *command):
         """Machine 0 is that of the applications."""
-        directory = self.folder / ("%s.%d" % (name, k))
-        directory.mkdir(exist_ok=True)
-        with open(directory / "log", "ab") as log:
-            self.processes[k, name] = subprocess.Popen(
-                [*["ip", "netns", "exec", "node%d" % k] * (k > 0), *map(str, command)],
-                cwd=directory, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.processes[k, name] = start_on(k, self.folder / ("%s.%d" % (name, k)), *command)
 
     def stop(self, k, name):
-        self.processes[k, name].terminate()
-        code = self.processes[k, name].wait(150)
+        code = self.processes[k, name].stop(150)
         assert code == 0, "the planned stop of %s on machine %d has exited with %d" % (name, k, code)
 
     def processes_of(self, k):
-        return [process for (place, _), process in self.processes.items() if place == k]
+        return [process.popen for (place, _), process in self.processes.items() if place == k]
 
     def places(self):
         return sorted(PLACES, key=lambda k: k != self.victim)
@@ -80,8 +73,7 @@ class System:
 
     def end(self):
         for process in self.processes.values():
-            process.kill()
-            process.wait()
+            process.close()
 
 
 class Corral(System):

@@ -5,22 +5,23 @@ steps.py SUBJECT [single|cluster]
 
 A client changes the key all the time, and a cache is beside it. After each step, the key must be complete, the cache
 must be there, and the kernel must not have seen any node above 1.1 times its maxmemory. Prints one line for each step."""
-import atexit
 import hashlib
 import os
-import random
-import shutil
 import signal
-import socket
 import subprocess
 import sys
-import tempfile
 import threading
 import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
+from lib.client import Client  # noqa: E402
+from lib.process import flags  # noqa: E402
+from lib.resp import ReplyError  # noqa: E402
+from lib.servers import BIN, Cluster, Corral  # noqa: E402
+from lib.waiting import until  # noqa: E402
 
 MB = 1 << 20
-BIN = os.environ.get("CORRAL_BIN", "bin")
-FOLDER = tempfile.mkdtemp(prefix="corral-size-")
 WAIT_S = int(os.environ.get("WAIT_S", 300))
 PEAK_MOST = 1.1
 CACHE_PART = 0.3  # of maxmemory. During a move, a node has the key and a replica of it
@@ -28,87 +29,30 @@ PAGE_BYTES = 4000
 nodes = []
 
 
-@atexit.register
-def clean_up():
-    for node in nodes:
-        node.process.kill()
-        node.process.wait()
-    shutil.rmtree(FOLDER)
+def eventually(what, condition):
+    until(what, condition, WAIT_S, 0.1, (OSError, ReplyError), logs)
 
 
-class Refused(Exception):
-    pass
+def logs():
+    return "".join(node.server.log_tail() for node in nodes)
 
 
-class Client:
-    def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port), WAIT_S)
-        self.file = self.socket.makefile("rb")
-
-    def reply(self):
-        line = self.file.readline()
-        kind, rest = line[:1], line[1:-2]
-        if not line:
-            raise ConnectionError("the node has closed the connection")
-        if kind == b"-":
-            raise Refused(rest.decode())
-        if kind == b"$" and rest != b"-1":
-            return self.file.read(int(rest) + 2)[:-2]
-        if kind == b"*" and rest != b"-1":
-            return [self.reply() for _ in range(int(rest))]
-        return int(rest) if kind == b":" else rest if kind == b"+" else None
-
-    def many(self, requests):
-        texts = [[word if isinstance(word, bytes) else str(word).encode() for word in words] for words in requests]
-        self.socket.sendall(b"".join(b"*%d\r\n" % len(t) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in t) for t in texts))
-        return [self.reply() for _ in texts]
-
-    def __call__(self, *words):
-        return self.many([words])[0]
-
-    def info(self, name):
-        return dict(line.split(":", 1) for line in self("INFO", "everything").decode().splitlines() if ":" in line)[name]
-
-
-def eventually(condition):
-    end = time.monotonic() + WAIT_S
-    while True:
-        try:
-            if condition():
-                return
-        except (OSError, Refused):
-            pass
-        assert time.monotonic() < end, "waited in vain\n" + "".join(node.log()[-2000:] for node in nodes)
-        time.sleep(0.1)
-
-
-def free_port(taken=set()):
-    while True:
-        port = random.randrange(20000, 32000)
-        with socket.socket() as probe:
-            if port not in taken and probe.connect_ex(("127.0.0.1", port)) != 0:
-                taken.add(port)
-                return port
+def options_for(subject, **more):
+    return flags({"memcache_port": 0, "threads": 2, "keep": "kept:*", "pack": "no", "maxmemory": subject.memory,
+                  **subject.options, **more})
 
 
 class Node:
-    def __init__(self, subject, **options):
-        self.port, self.folder, self.peak = free_port(), tempfile.mkdtemp(dir=FOLDER), 0
-        self.options = {"bind": "127.0.0.1", "port": self.port, "memcache_port": 0, "threads": 2, "dir": self.folder,
-                        "keep": "kept:*", "pack": "no", "maxmemory": subject.memory, **subject.options, **options}
+    """A server with its client and its peak memory."""
+
+    def __init__(self, server):
+        self.server, self.port, self.peak = server, server.port, 0
         self.start()
         nodes.append(self)
 
     def start(self):
-        words = [word for name, value in self.options.items() for word in ("--" + name.replace("_", "-"), str(value))]
-        with open(self.folder + "/log", "a") as log:
-            self.process = subprocess.Popen([BIN + "/corrald", *words], stdout=log, stderr=log)
-        eventually(lambda: Client(self.port)("PING"))
-        self.ask = Client(self.port)
-
-    def log(self):
-        with open(self.folder + "/log") as log:
-            return log.read()
+        self.server.start(wait=False).until_ready(WAIT_S)
+        self.process, self.ask = self.server.popen, Client(self.port, WAIT_S)
 
     def look(self):
         """Returns False if the process has ended. The peak begins again."""
@@ -129,7 +73,7 @@ class Node:
         self.process.send_signal(how)
         while self.look():
             time.sleep(0.005)
-        assert self.process.wait() == (0 if how == signal.SIGTERM else -how), self.log()[-2000:]
+        assert self.process.wait() == (0 if how == signal.SIGTERM else -how), self.server.log_tail()
 
 
 def text(number, length):
@@ -165,7 +109,7 @@ class Collection(Subject):
 
     def fill(self, ask):
         while (ask("MEMORY", "USAGE", self.key) or 0) < getattr(self, "bytes", self.memory // 4):
-            ask.many(self.add(number) for number in range(self.end, self.end + self.batch))
+            ask.pipeline(self.add(number) for number in range(self.end, self.end + self.batch))
             self.end += self.batch
         self.length = self.end - self.first
 
@@ -305,7 +249,7 @@ class Filter(Subject):
         while not ask("EXISTS", self.key):
             try:
                 ask(self.family + ".RESERVE", self.key, 0.001, int(capacity := capacity * 0.99))
-            except Refused:
+            except ReplyError:
                 assert capacity > 1e6
         assert ask("MEMORY", "USAGE", self.key) > 31 * MB
 
@@ -315,7 +259,7 @@ class Filter(Subject):
 
     def check(self, ask):
         for first in range(0, self.end, 1000):
-            assert all(ask.many((self.family + ".EXISTS", self.key, n) for n in range(first, min(first + 1000, self.end))))
+            assert all(ask.pipeline((self.family + ".EXISTS", self.key, n) for n in range(first, min(first + 1000, self.end))))
 
 
 class LongKey(List):
@@ -349,7 +293,7 @@ class Trial:
     def fill_cache(self, node, tag):
         pages = int(self.subject.memory * self.subject.cache_part / PAGE_BYTES)
         for first in range(0, pages, 200):
-            node.ask.many(("SET", f"page:{tag}{n}", text(n % 64, PAGE_BYTES)) for n in range(first, min(first + 200, pages)))
+            node.ask.pipeline(("SET", f"page:{tag}{n}", text(n % 64, PAGE_BYTES)) for n in range(first, min(first + 200, pages)))
         self.caches[tag] = pages
 
     def cached(self, ask):
@@ -357,15 +301,15 @@ class Trial:
                    for tag, pages in self.caches.items() for first in range(0, pages, 1000))
 
     def keep_busy(self, port, done, waits, errors):
-        ask = Client(port)
+        ask = Client(port, WAIT_S)
         while not done.wait(0.001):
             began = time.monotonic()
             try:
                 self.subject.change(ask)
-            except (OSError, Refused) as error:
+            except (OSError, ReplyError) as error:
                 errors.append(error)
-                eventually(lambda: self.subject.recover(Client(port)) is None)
-                ask = Client(port)
+                eventually("the key is served again", lambda: self.subject.recover(Client(port, WAIT_S)) is None)
+                ask = Client(port, WAIT_S)
             waits.append(time.monotonic() - began)
         waits.append(0)
 
@@ -393,9 +337,9 @@ class Trial:
 
 
 def compact(node):
-    before = os.stat(node.folder + "/journal.corral").st_ino
-    eventually(lambda: node.ask("BGREWRITEAOF"))
-    eventually(lambda: os.stat(node.folder + "/journal.corral").st_ino != before)
+    before = os.stat(node.server.directory / "journal.corral").st_ino
+    eventually("a compaction begins", lambda: node.ask("BGREWRITEAOF"))
+    eventually("the journal is replaced", lambda: os.stat(node.server.directory / "journal.corral").st_ino != before)
 
 
 def corral(node, *words):
@@ -413,8 +357,9 @@ def restore(node, file):
 
 
 def play_single(trial):
-    node = Node(trial.subject, appendonly="yes", appendfsync="everysec", save_file="saved", dbfilename="backup.corral")
-    file = FOLDER + "/backup.corral"
+    node = Node(Corral(*options_for(trial.subject, appendonly="yes", appendfsync="everysec", save_file="saved",
+                                    dbfilename="backup.corral")))
+    file = node.server.home / "backup.corral"
     trial.fill(node, "")
     trial.fill_cache(node, "")
     trial.step("compaction", node, lambda: compact(node))
@@ -422,8 +367,8 @@ def play_single(trial):
     trial.step("backup", node, lambda: corral(node, "backup", file))
     trial.step("journal", node, lambda: restart(node), is_busy=False)
     node.ask("CONFIG", "SET", "appendonly", "no")
-    node.options["appendonly"] = "no"
-    eventually(lambda: not os.path.exists(node.folder + "/journal.corral"))
+    node.server.arguments += ["--appendonly", "no"]
+    eventually("the journal is removed", lambda: not os.path.exists(node.server.directory / "journal.corral"))
     trial.step("save-file", node, lambda: restart(node), is_busy=False)
     os.unlink(file)
     corral(node, "backup", file)
@@ -433,11 +378,11 @@ def play_single(trial):
 
 
 def slots_of(node):
-    return Client(node.options["cluster_client_port"])("CLUSTER", "SLOTS")
+    return Client(node.server.client_port)("CLUSTER", "SLOTS")
 
 
 def tag_of(node):
-    rows = [row for row in slots_of(node) if row[2][1] == node.options["cluster_client_port"]]
+    rows = [row for row in slots_of(node) if row[2][1] == node.server.client_port]
     own = {slot for row in rows for slot in range(row[0], row[1] + 1)}
     return next("{%d}" % i for i in range(1000) if node.ask("CLUSTER", "KEYSLOT", "{%d}" % i) in own)
 
@@ -445,22 +390,19 @@ def tag_of(node):
 def is_calm(members):
     """Two nodes have replicas, but not the voters for a failover."""
     gap = "none" if len(members) == 3 else "voters"
-    return ({row[2][1] for row in slots_of(members[0])} == {node.options["cluster_client_port"] for node in members} and
-            all(node.ask.info("cluster_granules_moving") == node.ask.info("cluster_granules_pulling") == "0" and
-                node.ask.info("kept_unprotected_reason") == gap for node in members))
+    return ({row[2][1] for row in slots_of(members[0])} == {node.server.client_port for node in members} and
+            all(node.ask.info("all")["cluster_granules_moving"] == node.ask.info("all")["cluster_granules_pulling"] == "0" and
+                node.ask.info("all")["kept_unprotected_reason"] == gap for node in members))
 
 
 def settle(members):
     """A standby is replaced a moment after the slots have moved."""
-    eventually(lambda: is_calm(members) and (time.sleep(1.5) or is_calm(members)))
+    eventually("the cluster has settled", lambda: is_calm(members) and (time.sleep(1.5) or is_calm(members)))
 
 
 def play_cluster(trial):
-    ports = [free_port() for _ in range(3)]
-    *others, home = members = [
-        Node(trial.subject, cluster_enabled="yes", cluster_port=port, cluster_link_port=free_port(), standby="kept",
-             cluster_client_port=free_port(), cluster_config_file="state", cluster_drain_timeout=WAIT_S,
-             cluster_seeds=" ".join(f"127.0.0.1:{seed}" for seed in ports)) for port in ports]
+    cluster = Cluster(3, *options_for(trial.subject, standby="kept", cluster_drain_timeout=WAIT_S))
+    *others, home = members = [Node(server) for server in cluster.nodes]
     settle(members)
     trial.caches = {}
     trial.fill(home, tag_of(home))
@@ -469,7 +411,7 @@ def play_cluster(trial):
     settle(members)
     trial.step("planned stop", others[0], lambda: (home.end(signal.SIGTERM), settle(others)))
     trial.step("join", others[0], lambda: (home.start(), settle(members)))
-    trial.step("backup", others[0], lambda: corral(others[0], "backup", FOLDER + "/cluster.corral"))
+    trial.step("backup", others[0], lambda: corral(others[0], "backup", home.server.home / "cluster.corral"))
     trial.step("failover", others[0], lambda: (home.end(signal.SIGKILL), settle(others)), may_fail=True)
 
 
@@ -480,7 +422,7 @@ def main(name, *parts):
         {"single": play_single, "cluster": play_cluster}[part](trial)
         failures += trial.failures
     if failures:
-        print("".join(line for node in nodes for line in node.log().splitlines(True)[-25:]), file=sys.stderr)
+        print(logs(), file=sys.stderr)
         sys.exit("failed: " + ", ".join(failures))
 
 
