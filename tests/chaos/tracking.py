@@ -4,6 +4,7 @@ Each client has its own keys, which it changes over a second connection, often a
 real client, it does not read a key while it has a copy. Such a read would hide that an invalidation is missing."""
 import itertools
 
+from any_node import Push
 from history import OK, Operation
 from machine import now
 from tracking_history import DROP, PING, READ, WRITE, check
@@ -26,26 +27,16 @@ WAYS = {
 
 
 class Reader(Client):
-    """A client that also understands RESP3, and gives each invalidation to `drop`."""
+    """A client that gives each invalidation to `drop`."""
     drop = None
 
     def read(self):
-        while self.file.peek(1)[:1] == b">":
-            kind, keys, *_ = self.elements(1) + [None]
+        while isinstance(reply := super().read(), Push):
+            kind, keys, *_ = reply + [None]
             if kind == "invalidate":
                 for key in keys or [None]:
                     self.drop(key)
-        first = self.file.peek(1)[:1]
-        if first == b"_":
-            self.file.readline()
-            return None
-        return self.elements(2) if first == b"%" else super().read()
-
-    def elements(self, width):
-        line = self.file.readline()
-        if not line.endswith(b"\r\n"):
-            raise OSError("closed")
-        return [self.read() for _ in range(width * int(line[1:]))]
+        return reply
 
 
 class Tracker:

@@ -2,25 +2,16 @@
 
 A workload only sends requests and notes what happens. The module that judges it uses no sockets and no clocks."""
 import collections
-import os
-import sys
 
 import machine
+from any_node import Client, Gone, Refused
 from history import OK, REFUSED, UNKNOWN, Operation
 from machine import ADDRESS, now
 from probe import PORT
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../system/joint"))
-import jobs_client  # noqa: E402
-from jobs_client import Gone, Refused  # noqa: E402
-
 PATIENCE = 5  # seconds until a client connects to another node
 ENDING = 60   # seconds until all clients have ended. If no node runs, they try to connect for ever
 SHOWN = 3     # violations of each kind
-
-
-class Client(jobs_client.Client):
-    dial, sleep = staticmethod(machine.connect), staticmethod(machine.sleep)
 
 
 class Workload:

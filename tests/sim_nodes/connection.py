@@ -10,14 +10,6 @@ class Connection(Client):
         super().__init__(0, [port], [ADDRESS % k], patience)
         self.connect()
 
-    def read(self):
-        """RESP3 maps and pushes are lists, too."""
-        kind = self.file.peek(1)[:1]
-        if not kind or kind not in b"_%>":
-            return super().read()
-        rest = self.file.readline()[1:-2]
-        return None if kind == b"_" else [self.read() for _ in range(int(rest) * (2 if kind == b"%" else 1))]
-
     def pipeline(self, requests):
         requests = list(requests)
         self.send(*requests)

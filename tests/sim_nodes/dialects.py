@@ -4,26 +4,17 @@ A dialect turns a request into bytes. Its `read` gets the kind of the request an
 after a GET, the value. After an error, the second result is its text."""
 import hashlib
 import struct
+import sys
+from pathlib import Path
 
 from cluster import MEMCACHE_PORT
 from history import DEL, GET, MISS, OK, REFUSED, SET, UNKNOWN
 from workload import PORT
 
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
+from lib.resp import Decoder, encode as resp, read_bytes as bytes_of, read_line as line_of  # noqa: E402
+
 SCRIPT = "return KEYS[1] and redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))"
-
-
-def line_of(file):
-    line = file.readline()
-    if not line.endswith(b"\r\n"):
-        raise OSError("closed")
-    return line[:-2]
-
-
-def bytes_of(file, length):
-    data = file.read(length)
-    if len(data) < length:
-        raise OSError("closed")
-    return data
 
 
 def failure(text):
@@ -37,21 +28,7 @@ class Error(bytes):
     pass
 
 
-def resp(*words):
-    words = [word if isinstance(word, bytes) else str(word).encode() for word in words]
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
-
-
-def read_resp(file):
-    line = line_of(file)
-    kind, rest = line[:1], line[1:]
-    if kind == b"_" or rest == b"-1" and kind in b"$*":
-        return None
-    if kind in b"$=":
-        return bytes_of(file, int(rest) + 2)[:-2]
-    if kind in b"*%":
-        return [read_resp(file) for _ in range(int(rest) * (2 if kind == b"%" else 1))]
-    return Error(rest) if kind == b"-" else rest
+read_resp = Decoder(integer=bytes, error=Error).read
 
 
 class Dialect:

@@ -1,4 +1,6 @@
 """The keys on their way to other nodes take nothing from maxmemory-clients. So clients may use all of it meanwhile."""
+from dialects import resp
+
 SETUP = {"nodes": 4, "socket_buffer": 16 * 1024, "options": {"maxmemory-clients": "1mb"}}
 
 
@@ -8,7 +10,7 @@ def play(s):
         assert client("SET", next(keys), "x" * 30000) == "OK"
     clients = {key: s.client(1) for key in s.some_keys_of(2, 7)}
     for key, client in clients.items():
-        client.socket.sendall(b"*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$100000\r\n%s" % (len(key), key.encode(), b"x" * 100000))
+        client.socket.sendall(resp("SET", key, "x" * 100000)[:-2])  # without the last CRLF
     s.nodes.stop(1)
     s.until_logged(1, "event=cluster_drained")
     for client in clients.values():
