@@ -6,17 +6,19 @@ drops fewer than 10,000 tags a second."""
 import argparse
 import contextlib
 import dataclasses
-import io
 import itertools
 import os
 import random
 import selectors
-import socket
-import subprocess
 import sys
-import tempfile
 import time
+from pathlib import Path
 from typing import Callable, Iterator, Sequence
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "tests"))
+from lib.client import Client  # noqa: E402
+from lib.resp import encode  # noqa: E402
+from lib.servers import Cluster, Corral  # noqa: E402
 
 RATIO_MOST, STALL_MOST_MS, TAGS_LEAST = 1.5, 20, 10000
 BYTES_PER_KEY, NODE_BYTES = 81, 6 << 20
@@ -25,83 +27,19 @@ NAMES_PER_KEY = 1.25  # the application uses more keys than the node can hold
 BLOCK, PIPELINE = 1000, 250
 
 Word = bytes | str | int
-Reply = bytes | list["Reply"] | None
-
-
-def encode(*words: Word) -> bytes:
-    parts = [w if isinstance(w, bytes) else str(w).encode() for w in words]
-    return b"*%d\r\n" % len(parts) + b"".join([b"$%d\r\n%s\r\n" % (len(p), p) for p in parts])
-
-
-class Client:
-    def __init__(self, port: int) -> None:
-        self.socket = socket.create_connection(("127.0.0.1", port), 60)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.file = io.BufferedReader(socket.SocketIO(self.socket, "rb"), 1 << 18)
-
-    def read(self) -> Reply:
-        """Skips the messages of tracking. An error raises an exception."""
-        line = self.file.readline()
-        kind, rest = line[:1], line[1:-2]
-        if kind in (b"", b"-"):
-            raise OSError(rest.decode() or "the connection has ended")
-        if kind == b"_" or rest == b"-1":
-            return None
-        if kind in b"$=":
-            return self.file.read(int(rest) + 2)[:-2]
-        if kind not in b"*%>":
-            return rest
-        parts = [self.read() for _ in range(int(rest) * (2 if kind == b"%" else 1))]
-        return self.read() if kind == b">" else parts
-
-    def call(self, *words: Word) -> Reply:
-        self.socket.sendall(encode(*words))
-        return self.read()
-
-    def number(self, *words: Word) -> int:
-        reply = self.call(*words)
-        assert isinstance(reply, bytes)
-        return int(reply)
-
-    def info(self, name: str) -> str:
-        text = self.call("INFO", "everything")
-        assert isinstance(text, bytes)
-        return text.decode().split("\n%s:" % name)[1].split()[0]
-
-
-def free_ports(count: int) -> list[int]:
-    with contextlib.ExitStack() as stack:
-        ports = [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
-    return ports
-
-
-def wait_for(condition: Callable[[], object]) -> None:
-    end = time.monotonic() + 60
-    while time.monotonic() < end:
-        with contextlib.suppress(OSError):
-            if condition():
-                return
-        time.sleep(0.05)
-    sys.exit("size.py: the nodes did not become ready")
 
 
 class Node:
-    def __init__(self, stack: contextlib.ExitStack, programs: str, port: int, options: Sequence[Word]) -> None:
-        folder = stack.enter_context(tempfile.TemporaryDirectory())
-        words = ["--port", port, "--memcache-port", 0, "--threads", 1, "--dir", folder, *options]
-        self.process = stack.enter_context(subprocess.Popen([os.path.join(programs, "corrald"), *map(str, words)],
-                                                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
-        stack.callback(self.process.kill)
-        wait_for(lambda: Client(port).call("PING"))
-        self.port, self.client, self.stall_ms = port, Client(port), 0.0
+    def __init__(self, server: Corral) -> None:
+        self.pid, self.port, self.client, self.stall_ms = server.pid, server.port, Client(server.port), 0.0
 
     def cpu(self) -> float:
         """The CPU time of all its threads in seconds, according to the kernel."""
-        return time.clock_gettime(~self.process.pid << 3 | 2)
+        return time.clock_gettime(~self.pid << 3 | 2)
 
     def worker_cpu(self) -> float:
         """The same for its only worker, which is the main thread."""
-        with open("/proc/%d/schedstat" % self.process.pid) as times:
+        with open("/proc/%d/schedstat" % self.pid) as times:
             return int(times.read().split()[0]) / 1e9
 
     @contextlib.contextmanager
@@ -110,13 +48,13 @@ class Node:
         yield
         self.stall_ms = max(self.stall_ms, (self.worker_cpu() - before) * 1000)
 
-    def ask(self, requests: list[bytes]) -> list[Reply]:
+    def ask(self, requests: list[bytes]) -> list[object]:
         data = b"".join(requests)
         with self.waiting():
             self.client.socket.sendall(data)
             self.client.file.peek(1)
         with self.waiting():
-            return [self.client.read() for _ in requests]
+            return self.client.receive(len(requests))
 
     def repeat(self, request: Callable[[bytes], bytes], count: int) -> None:
         """Sends the request for the first numbers, without decoding the replies."""
@@ -179,12 +117,12 @@ class Application:
         if self.row.sessions:
             self.node.repeat(self.store_session, self.keys // 10)
         self.node.repeat(self.store, int(self.keys * NAMES_PER_KEY))
-        if self.node.client.info("evicted_keys") == "0":
+        if self.node.client.info()["evicted_keys"] == "0":
             sys.exit("size.py: the node is not full")
 
     def begin_tracking(self) -> None:
-        self.node.client.call("HELLO", 3)
-        self.node.client.call("CLIENT", "TRACKING", "ON")
+        self.node.client("HELLO", 3)
+        self.node.client("CLIENT", "TRACKING", "ON")
         self.node.repeat(lambda number: encode("EXISTS", b"page:" + number), self.keys // 10)
 
     def pick(self, share: float = NAMES_PER_KEY) -> bytes:
@@ -212,7 +150,7 @@ def share_one_core(stack: contextlib.ExitStack, nodes: list[Node]) -> None:
     cores = os.sched_getaffinity(0)
     stack.callback(os.sched_setaffinity, 0, cores)
     os.sched_setaffinity(0, [max(cores)])
-    for thread in (int(name) for node in nodes for name in os.listdir("/proc/%d/task" % node.process.pid)):
+    for thread in (int(name) for node in nodes for name in os.listdir("/proc/%d/task" % node.pid)):
         os.sched_setaffinity(thread, [max(cores)])
         os.sched_setscheduler(thread, os.SCHED_IDLE, os.sched_param(0))
 
@@ -220,9 +158,10 @@ def share_one_core(stack: contextlib.ExitStack, nodes: list[Node]) -> None:
 def compare(row: Row, args: argparse.Namespace) -> bool:
     """Both nodes get their requests at the same time, so that other load on the machine affects both."""
     with contextlib.ExitStack() as stack:
-        apps = [Application(Node(stack, args.bin, free_ports(1)[0],
-                                 ["--maxmemory", keys * BYTES_PER_KEY + NODE_BYTES, *row.options]), row, keys)
-                for keys in (args.keys, args.keys // 10)]
+        apps = []
+        for keys in args.keys, args.keys // 10:
+            server = Corral("--maxmemory", keys * BYTES_PER_KEY + NODE_BYTES, *row.options, program=args.bin + "/corrald")
+            apps.append(Application(Node(stack.enter_context(server)), row, keys))
         share_one_core(stack, [app.node for app in apps])
         for app in apps:
             app.fill()
@@ -234,7 +173,7 @@ def compare(row: Row, args: argparse.Namespace) -> bool:
                 app.step(step)
             time.sleep(max(0, began + (step + 1) / STEPS_PER_SECOND - time.monotonic()))
         large, small = [(app.node.cpu() - cpu) / app.requests * 1e6 for app, cpu in zip(apps, before)]
-        held = " and ".join("%.2f" % (app.node.client.number("DBSIZE") / 1e6) for app in apps[::-1])
+        held = " and ".join("%.2f" % (app.node.client("DBSIZE") / 1e6) for app in apps[::-1])
         stall_ms = max(app.node.stall_ms for app in apps)
     print("| %s | %s | %.2f us | %.2f us | %.2f | %.0f ms |" % (row.title, held, small, large, large / small, stall_ms),
           flush=True)
@@ -242,17 +181,6 @@ def compare(row: Row, args: argparse.Namespace) -> bool:
 
 
 # ---- tags per second ----
-
-
-def start_cluster(stack: contextlib.ExitStack, programs: str, options: Sequence[Word]) -> list[Node]:
-    ports = free_ports(12)
-    seeds = " ".join("127.0.0.1:%d" % port for port in ports[3:6])
-    nodes = [Node(stack, programs, ports[i],
-                  ["--maxmemory", "256mb", "--cluster-enabled", "yes", "--cluster-seeds", seeds, "--cluster-port", ports[3 + i],
-                   "--cluster-link-port", ports[6 + i], "--cluster-client-port", ports[9 + i], *options]) for i in range(3)]
-    wait_for(lambda: all(node.client.call("SET", "probe:%d" % i, "") and node.client.info("cluster_granules_moving") == "0"
-                         for node in nodes for i in range(30)) and all(node.client.info("db0") for node in nodes))
-    return nodes
 
 
 def drop_tags(nodes: list[Node], clients: int, at_once: int, seconds: int) -> tuple[int, float]:
@@ -269,7 +197,7 @@ def drop_tags(nodes: list[Node], clients: int, at_once: int, seconds: int) -> tu
     began = time.monotonic()
     while selector.get_map():
         for key, _ in selector.select():
-            key.data.read()
+            key.data.receive(1)
             elapsed = time.monotonic() - began
             sent += at_once * (seconds / 3 < elapsed <= seconds)
             if elapsed <= seconds:
@@ -283,12 +211,12 @@ def count_tags(title: str, options: Sequence[Word], args: argparse.Namespace) ->
     """The first third does not count, because the nodes still have room for names."""
     keys, rates = 1000 * BLOCK, []
     for clients, at_once in (50, 1), (1, 100):
-        with contextlib.ExitStack() as stack:
-            nodes = start_cluster(stack, args.bin, options)
+        with Cluster(3, "--maxmemory", "256mb", "--cluster-config-file", "", *options, program=args.bin + "/corrald") as cluster:
+            nodes = [Node(server) for server in cluster.nodes]
             nodes[0].repeat(lambda n: encode("SET", b"page:" + n, "v" * 50, "TAGS", b"product:" + n), keys // 2)
             dropped, rate = drop_tags(nodes, clients, at_once, 3 * args.seconds // 2)
             sample = random.sample(range(keys // 2), BLOCK)
-            if nodes[1].ask([encode("EXISTS", b"page:%09d" % n) for n in sample]) != [b"%d" % (n >= dropped) for n in sample]:
+            if nodes[1].ask([encode("EXISTS", b"page:%09d" % n) for n in sample]) != [int(n >= dropped) for n in sample]:
                 sys.exit("size.py: the wrong keys were dropped")
             rates.append(rate)
     print("| %s | %s |" % (title, " | ".join("{:,.0f}".format(round(rate, -1)) for rate in rates)), flush=True)

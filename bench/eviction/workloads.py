@@ -12,13 +12,13 @@ a part of the workload, which shows how far its resident memory is from 64 MiB. 
 import contextlib
 import os
 import random
-import socket
-import subprocess
 import sys
-import tempfile
-import time
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests"))
+from lib.client import Client, Connection, MemcachedClient  # noqa: E402
+from lib.process import Process  # noqa: E402
 
 ROOT = Path(__file__).resolve().parents[2]
 RESIDENT_MIB, VALUE = 64, 4000
@@ -29,36 +29,25 @@ NOISE = random.Random(1).randbytes(1 << 18)
 class Cache:
     """A connection that speaks RESP or memcached's text protocol."""
 
-    def __init__(self, connection: socket.socket, is_memcached: bool) -> None:
-        self.connection, self.is_memcached = connection, is_memcached
-        self.replies = connection.makefile("rb", 1 << 18)
+    def __init__(self, path: Path, is_memcached: bool) -> None:
+        self.client: Client | MemcachedClient = MemcachedClient(path) if is_memcached else Client(path, raises=False)
+        self.is_memcached = is_memcached
+
+    def send(self, command: str, keys: Iterable[str]) -> list[bytes]:
+        return self.client.pipeline([[f"{command} {key}"] if self.is_memcached else [command, key] for key in keys])
 
     def missing(self, keys: Iterable[str]) -> list[str]:
-        distinct, missed = list(dict.fromkeys(keys)), []
-        self.connection.sendall("".join(f"get {key}\r\n" for key in distinct).encode())
-        for key in distinct:
-            line = self.replies.readline()
-            if line in (b"$-1\r\n", b"END\r\n"):
-                missed.append(key)
-            else:
-                self.replies.read(int(line.split()[3]) + 7 if self.is_memcached else int(line[1:]) + 2)
-        return missed
-
-    def send(self, requests: list[bytes]) -> None:
-        self.connection.sendall(b"".join(requests))
-        for _ in requests:
-            self.replies.readline()
+        distinct = list(dict.fromkeys(keys))
+        return [key for key, reply in zip(distinct, self.send("get", distinct)) if not reply or reply.startswith(b"END")]
 
     def store(self, keys: Iterable[str], size_of: Callable[[str], int] = lambda _: VALUE) -> None:
-        def request(key: bytes, size: int) -> bytes:
-            if self.is_memcached:
-                return b"set %s 0 0 %d\r\n%s\r\n" % (key, size, NOISE[:size])
-            return b"*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n" % (len(key), key, size, NOISE[:size])
+        def request(key: str, size: int) -> list[str | bytes]:
+            return [f"set {key} 0 0 {size}", NOISE[:size]] if self.is_memcached else ["SET", key, NOISE[:size]]
 
-        self.send([request(key.encode(), size_of(key)) for key in keys])
+        self.client.pipeline([request(key, size_of(key)) for key in keys])
 
     def delete(self, keys: Iterable[str]) -> None:
-        self.send([f"{'delete' if self.is_memcached else 'del'} {key}\r\n".encode() for key in keys])
+        self.send("delete" if self.is_memcached else "del", keys)
 
     def load(self, keys: Iterable[str], size_of: Callable[[str], int] = lambda _: VALUE) -> int:
         """Reads the keys, stores the missing ones, and returns their number."""
@@ -145,25 +134,12 @@ def command(server: str, path: str, mib: float) -> list[str]:
 @contextlib.contextmanager
 def running(server: str, mib: float) -> Iterator[tuple[Cache, Callable[[], float]]]:
     """Yields a connection to a new server, and a function that returns its resident memory in MiB."""
-    with tempfile.TemporaryDirectory() as directory, socket.socket(socket.AF_UNIX) as connection:
-        path = directory + "/socket"
-        process = subprocess.Popen(command(server, path, mib), cwd=directory, stdout=subprocess.DEVNULL,
-                                   stderr=subprocess.DEVNULL)
-
+    with Process(*command(server, "socket", mib)) as process:
         def resident() -> float:
             return int(Path(f"/proc/{process.pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 2**20
 
-        try:
-            deadline = time.monotonic() + 30
-            while connection.connect_ex(path) != 0:
-                if process.poll() is not None or time.monotonic() > deadline:
-                    sys.exit(f"{server} did not start")
-                time.sleep(.05)
-            connection.settimeout(60)
-            yield Cache(connection, server == "memcached"), resident
-        finally:
-            process.terminate()
-            process.wait()
+        process.until(f"{server} listens", lambda: Connection(process.directory / "socket"))
+        yield Cache(process.directory / "socket", server == "memcached"), resident
 
 
 def measure(server: str, workload: Callable[[Cache, random.Random], Phases]) -> dict[str, str]:

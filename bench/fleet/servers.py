@@ -1,50 +1,26 @@
 """servers.py - starts Redis, a Corral node or a Corral cluster on 127.0.0.1."""
-import random
-import socket
+import contextlib
 import subprocess
-import time
+import sys
 from pathlib import Path
 
 from options import Case, Options
-from wire import resp
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests"))
+from lib.client import Client  # noqa: E402
+from lib.process import Process  # noqa: E402
+from lib.resp import ReplyError  # noqa: E402
+from lib.servers import agree  # noqa: E402
 
 START_TIMEOUT_S = 30
-# A server binds its ports only some time after they were chosen, so no port is chosen twice.
-chosen_ports: set[int] = set()
 
 
-def free_ports(count: int) -> range:
-    """Returns consecutive ports below those that Linux gives to outgoing connections."""
-    for first in random.sample(range(10000, 32000), 1000):
-        ports = range(first, first + count)
-        try:
-            for port in ports:
-                socket.create_server(("127.0.0.1", port)).close()
-        except OSError:
-            continue
-        if chosen_ports.isdisjoint(ports):
-            chosen_ports.update(ports)
-            return ports
-    raise OSError(f"there are no {count} consecutive free ports")
-
-
-def info(port: int) -> dict[str, str]:
-    with socket.create_connection(("127.0.0.1", port), timeout=5) as sock, sock.makefile("rb") as replies:
-        sock.sendall(resp("INFO", "cluster"))
-        header = replies.readline()
-        if not header.startswith(b"$"):
-            raise ConnectionError(header)
-        return dict(line.split(":", 1) for line in replies.read(int(header[1:])).decode().splitlines() if ":" in line)
-
-
-class Server:
-    def __init__(self, options: Options, case: Case, directory: Path) -> None:
-        self.case, self.directory = case, directory
-        self.ports, self.memcached_ports = free_ports(case.nodes), free_ports(case.nodes)
-        command = [*self.command(options), "--bind", "127.0.0.1", "--port", self.ports[0]]
-        with open(directory / "output.log", "wb") as log:
-            self.process = subprocess.Popen([str(word) for word in command], cwd=directory, stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log)
+class Server(Process):
+    def __init__(self, options: Options, case: Case) -> None:
+        super().__init__(case.server)
+        self.case, self.ports, self.memcached_ports = case, self.take_ports(case.nodes), self.take_ports(case.nodes)
+        program, *arguments = self.command(options)
+        self.program, self.arguments = str(program), [*arguments, "--bind", "127.0.0.1", "--port", self.ports[0]]
 
     def command(self, options: Options) -> list[object]:
         server, nodes, programs = self.case.server, self.case.nodes, options.bin.resolve()
@@ -53,8 +29,8 @@ class Server:
             return [path / "redis-server" if path.is_dir() else path if path.exists() else options.redis, "--save", ""]
         words: list[object] = [programs / "corrald"]
         if nodes > 1:
-            words = [programs / "corral", "up", nodes, "--dir", self.directory, "--cluster-port", free_ports(2 * nodes)[0],
-                     "--cluster-client-port", free_ports(nodes)[0]]
+            words = [programs / "corral", "up", nodes, "--dir", self.directory, "--cluster-port", self.take_ports(2 * nodes)[0],
+                     "--cluster-client-port", self.take_ports(nodes)[0]]
         words += ["--memcache-port", self.memcached_ports[0], "--threads", options.threads, "--maxmemory", "128mb"]
         if server != "none":
             words += ["--herd-protect", "page:*" if server == "rule" else f"page:* {server}"]
@@ -62,27 +38,23 @@ class Server:
 
     def is_ready(self) -> bool:
         try:
-            nodes = [info(port) for port in self.ports]
-        except OSError:
+            nodes = [Client(port, 5).info("cluster") for port in self.ports]
+        except (OSError, ReplyError):
             return False
-        return len(nodes) == 1 or all(node.get("cluster_state") == "ok" and node["cluster_granules_held"] != "0" and
-                                      node["cluster_granules_moving"] == "0" for node in nodes)
+        return len(nodes) == 1 or agree(nodes) and all(node["cluster_granules_held"] != "0" for node in nodes)
 
     def wait_until_ready(self) -> None:
-        deadline = time.monotonic() + START_TIMEOUT_S
-        while not self.is_ready():
-            if self.process.poll() is not None or time.monotonic() > deadline:
-                raise ChildProcessError(f"the server '{self.case.server}' does not start")
-            time.sleep(0.025)
+        try:
+            self.until_ready(START_TIMEOUT_S)
+        except OSError:
+            raise ChildProcessError(f"the server '{self.case.server}' does not start") from None
 
     def log_tails(self) -> str:
-        return "\n".join(f"{self.case}: {log.name}: {line}" for log in sorted(self.directory.glob("*.log"))
+        return "\n".join(f"{self.case}: {log.name}: {line}" for log in sorted(self.home.rglob("*log"))
                          for line in log.read_text(errors="replace").splitlines()[-20:])
 
-    def stop(self) -> None:
-        self.process.terminate()
-        try:
-            self.process.wait(30)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
+    def close(self) -> None:
+        if self.is_running():
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                self.stop(30)  # so that `corral up` waits for its nodes
+        super().close()

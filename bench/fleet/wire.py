@@ -1,13 +1,17 @@
 """wire.py - connections and pools for RESP and for memcached's text protocol."""
 import socket
+import sys
 from collections import deque
+from pathlib import Path
 from typing import Any
 
 from loop import Callback, Incomplete, Loop, Parser, RequestError, Stream, Task
 
+sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests"))
+from lib import resp as codec  # noqa: E402
 
-def resp(*words: object) -> bytes:
-    return (f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in map(str, words))).encode()
+resp = codec.encode
+DECODER = codec.Decoder(string=bytes.decode, integer=bytes.decode, error=lambda text: RequestError(text.decode()))
 
 
 def parse_line(data: bytes, at: int, min_length: int = 0) -> tuple[str, int]:
@@ -18,17 +22,10 @@ def parse_line(data: bytes, at: int, min_length: int = 0) -> tuple[str, int]:
 
 
 def parse_resp(data: bytes, at: int) -> tuple[Any, int]:
-    line, at = parse_line(data, at)
-    kind, rest = line[0], line[1:]
-    if kind == "$":
-        return (None, at) if rest == "-1" else parse_line(data, at, int(rest))
-    if kind == "*":
-        items = []
-        for _ in range(int(rest)):
-            item, at = parse_resp(data, at)
-            items.append(item)
-        return items, at
-    return RequestError(rest) if kind == "-" else rest, at
+    try:
+        return DECODER.parse(data, at)
+    except codec.Incomplete:
+        raise Incomplete from None
 
 
 def parse_memcached(data: bytes, at: int) -> tuple[Any, int]:

@@ -16,6 +16,10 @@ import os
 import statistics
 import sys
 import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests"))
+from lib.resp import Decoder, Incomplete, ReplyError, encode  # noqa: E402
 
 READERS, APART_S, POOL, LEAST_HERDS, LONG_PARK_MS, SLOW_MS = 100, 0.0001, 8, 4, 4000, 1000
 RULES = f"ruled-*; parked-* park {LONG_PARK_MS}"
@@ -26,25 +30,30 @@ class Connection(asyncio.Protocol):
 
     def __init__(self) -> None:
         self.replies: collections.deque[asyncio.Future[bool]] = collections.deque()
-        self.rest = b""
+        self.decoder, self.rest = Decoder(), b""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         assert isinstance(transport, asyncio.Transport)
         self.transport = transport
 
     def data_received(self, data: bytes) -> None:
-        *lines, self.rest = (self.rest + data).split(b"\r\n")
-        for line in lines:
-            if line.startswith(b"-"):
-                self.replies.popleft().set_exception(RuntimeError(line))
-            elif line == b"$-1" or not line.startswith(b"$"):
-                self.replies.popleft().set_result(line != b"$-1")
+        self.rest += data
+        while self.rest:
+            try:
+                reply, end = self.decoder.parse(self.rest)
+            except Incomplete:
+                return
+            self.rest = self.rest[end:]
+            if isinstance(reply, ReplyError):
+                self.replies.popleft().set_exception(reply)
+            else:
+                self.replies.popleft().set_result(reply is not None)
 
     async def ask(self, *words: str) -> bool:
         """Returns false for a miss."""
         reply: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
         self.replies.append(reply)
-        self.transport.write((f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)).encode())
+        self.transport.write(encode(*words))
         return await reply
 
 

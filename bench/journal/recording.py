@@ -8,7 +8,7 @@
     BENCH_EARLIER       an earlier corrald with the journal, for the files              (none)
     BENCH_REDIS         the folder with redis-server                                    (that of PATH)
     BENCH_DIR           a folder on the disk to measure                                 (obj)
-    BENCH_PORT          the first of four ports                                         (20000)
+    BENCH_PORT          the first of four ports                                         (free ones)
     BENCH_MB            megabytes of values in the backup                               (1000)
 
 records:      bytes and CPU time of a command on a collection of 100,000 members, in pipelines of 100. The servers take
@@ -19,20 +19,23 @@ backup:       how long single GET and SET requests take before BGSAVE and during
 files:        their sizes, for sessions of 1 KB of JSON that all differ, and what overwriting a session costs, in pipelines
               of 100. The instructions are those of the worker alone, and need valgrind."""
 import contextlib
-import glob
 import json
 import os
 import random
-import socket
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests"))
+from lib.client import Client  # noqa: E402
+from lib.resp import encode  # noqa: E402
+from lib.servers import Server  # noqa: E402
 
 os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../.."))
-PORT, MEGABYTES = int(os.environ.get("BENCH_PORT", "20000")), int(os.environ.get("BENCH_MB", "1000"))
+MEGABYTES = int(os.environ.get("BENCH_MB", "1000"))
 OPTIONS = ["--threads", "1", "--memcache-port", "0", "--keep", "k:*", "--pack", "no"]
 CORRAL = [os.path.abspath(os.environ.get("BENCH_CORRALD", "bin/corrald")), *OPTIONS]
 REDIS = [os.path.join(os.environ.get("BENCH_REDIS", ""), "redis-server"), "--save", ""]
@@ -41,63 +44,26 @@ MEMBERS, JOB = 100000, "j" * 100
 dice = random.Random(1)
 
 
-def encode(*words: object) -> bytes:
-    texts = [word if isinstance(word, bytes) else str(word).encode() for word in words]
-    return b"*%d\r\n" % len(texts) + b"".join(b"$%d\r\n%s\r\n" % (len(text), text) for text in texts)
+class Target(Server):
+    """A server with the one connection over which it is measured."""
 
+    def __init__(self, command: list[str], prefix: Iterable[str] = ()) -> None:
+        super().__init__(*command, prefix=prefix, parent=os.environ.get("BENCH_DIR", "obj"))
 
-class Server:
-    def __init__(self, command: list[str], port: int, folder: str) -> None:
-        self.folder = folder
-        self.process = subprocess.Popen([*command, "--bind", "127.0.0.1", "--port", str(port), "--dir", folder],
-                                        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        while True:
-            with contextlib.suppress(OSError):
-                self.socket = socket.create_connection(("127.0.0.1", port))
-                break
-            if self.process.poll() is not None:
-                sys.exit("%s has ended" % " ".join(command))
-            time.sleep(0.02)
-        self.replies = self.socket.makefile("rb")
-
-    def reply(self) -> bytes:
-        line = self.replies.readline()
-        if line[:1] in (b"", b"-"):
-            sys.exit("the server has answered %r" % line)
-        if line[:1] == b"*":
-            return b"".join(self.reply() for _ in range(int(line[1:])))
-        return self.replies.read(int(line[1:]) + 2) if line[:1] == b"$" and line[1:2] != b"-" else line
+    def __enter__(self) -> "Target":
+        super().__enter__()
+        self.client = Client(self.port, timeout=None)
+        return self
 
     def send(self, requests: list[bytes], at_once: int = 100) -> None:
         """The replies are not parsed, so that this program needs little time. PING ends each pipeline."""
         for i in range(0, len(requests), at_once):
-            self.socket.sendall(b"".join(requests[i:i + at_once]) + b"PING\r\n")
-            got = b""
-            while not got.endswith(b"+PONG\r\n"):
-                got += self.socket.recv(1 << 20) or sys.exit("the server has hung up")
+            got = self.client.exchange(b"".join(requests[i:i + at_once]) + b"PING\r\n", b"+PONG\r\n")
             if got.startswith(b"-"):
                 sys.exit("the server has answered %r" % got[:200])
 
-    def ask(self, *words: object) -> bytes:
-        self.socket.sendall(encode(*words))
-        return self.reply()
-
-    def info(self, name: str) -> str:
-        return dict(line.split(":", 1) for line in self.ask("INFO", "persistence").decode().split() if ":" in line)[name]
-
-    def cpu_ns(self) -> int:
-        return sum(int(open(path).read().split()[0]) for path in glob.glob("/proc/%d/task/*/schedstat" % self.process.pid))
-
-
-@contextlib.contextmanager
-def running(command: list[str], number: int = 0) -> Iterator[Server]:
-    with tempfile.TemporaryDirectory(dir=os.path.abspath(os.environ.get("BENCH_DIR", "obj"))) as folder:
-        server = Server([word.replace("{folder}", folder) for word in command], PORT + number, folder)
-        try:
-            yield server
-        finally:
-            server.process.kill()
-            server.process.wait()
+    def persistence(self, name: str) -> str:
+        return self.client.info("persistence")[name]
 
 
 def print_table(heads: list[str], rows: Iterable[list[str]]) -> None:
@@ -131,25 +97,25 @@ def collections() -> list[bytes]:
     return requests
 
 
-def measure_change(name: str, servers: list[Server]) -> list[str]:
+def measure_change(name: str, servers: list[Target]) -> list[str]:
     rounds, each = 25, 2000
     sizes = [(servers[1], "journal_bytes"), (servers[3], "aof_current_size")]
-    before = [int(server.info(field)) for server, field in sizes]
-    times: dict[Server, list[float]] = {server: [] for server in servers}
+    before = [int(server.persistence(field)) for server, field in sizes]
+    times: dict[Target, list[float]] = {server: [] for server in servers}
     for _ in range(rounds):
         requests = [CHANGES[name]() for _ in range(each)]
         for server in dice.sample(servers, len(servers)):
             began = server.cpu_ns()
             server.send(requests)
             times[server].append((server.cpu_ns() - began) / each)
-    grown = [(int(server.info(field)) - size) / rounds / each for (server, field), size in zip(sizes, before)]
+    grown = [(int(server.persistence(field)) - size) / rounds / each for (server, field), size in zip(sizes, before)]
     return ["`%s`" % name, *["%.0f" % figure for figure in grown + [statistics.median(ns) for ns in times.values()]]]
 
 
 def records() -> None:
     with contextlib.ExitStack() as stack:
         commands = [CORRAL, CORRAL + WITH_FILE, REDIS, REDIS + WITH_FILE]
-        servers = [stack.enter_context(running(command, i)) for i, command in enumerate(commands)]
+        servers = [stack.enter_context(Target(command)) for command in commands]
         filling = collections()
         for server in servers:
             server.send(filling)
@@ -161,15 +127,15 @@ def records() -> None:
 
 def count_instructions(command: list[str]) -> list[float]:
     count = 16000
-    with running(["valgrind", "--tool=callgrind", "--callgrind-out-file={folder}/counts", *command]) as server:
+    with Target(command, ["valgrind", "--tool=callgrind", "--callgrind-out-file=counts"]) as server:
         def counted(*words: str) -> float:
             requests = [encode(*[word.replace("#", str(i)) for word in words]) for i in range(count)]
             if words[0] in ("SET", "INCR", "HSET"):
                 server.send(requests)
-            subprocess.run(["callgrind_control", "-z", str(server.process.pid)], capture_output=True, check=True)
+            subprocess.run(["callgrind_control", "-z", str(server.pid)], capture_output=True, check=True)
             server.send(requests, 16)
-            subprocess.run(["callgrind_control", "-d", str(server.process.pid)], capture_output=True, check=True)
-            dump = max(glob.glob(server.folder + "/counts.*"), key=os.path.getmtime)
+            subprocess.run(["callgrind_control", "-d", str(server.pid)], capture_output=True, check=True)
+            dump = max(server.directory.glob("counts.*"), key=os.path.getmtime)
             return next(int(line.split()[1]) for line in open(dump) if line.startswith("summary:")) / count
 
         return [counted(*words.replace("JOB", JOB).split()) for words in OF_CACHE]
@@ -191,7 +157,7 @@ def instructions() -> None:
 
 # ---- backup ----
 
-def latencies(server: Server, keys: int, value: bytes, goes_on: Callable[[], bool]) -> list[str]:
+def latencies(server: Target, keys: int, value: bytes, goes_on: Callable[[], bool]) -> list[str]:
     """Also times the request behind `goes_on`, so that no delay can hide."""
     took: list[float] = []
     more = True
@@ -199,7 +165,7 @@ def latencies(server: Server, keys: int, value: bytes, goes_on: Callable[[], boo
         for _ in range(500):
             key = "k:%d" % dice.randrange(keys)
             began = time.perf_counter()
-            server.ask(*(("SET", key, value) if len(took) % 2 else ("GET", key)))
+            server.client(*(("SET", key, value) if len(took) % 2 else ("GET", key)))
             took.append(time.perf_counter() - began)
         began = time.perf_counter()
         more = goes_on()
@@ -211,23 +177,22 @@ def latencies(server: Server, keys: int, value: bytes, goes_on: Callable[[], boo
 def measure_backup(name: str, command: list[str]) -> Iterator[list[str]]:
     value = dice.randbytes(1000)
     keys = MEGABYTES * 1000
-    with running(command) as server:
+    with Target(command) as server:
         for first in range(0, keys, 1000):
-            server.send([b"*3\r\n$3\r\nSET\r\n$%d\r\nk:%d\r\n$1000\r\n%s\r\n" % (len(str(i)) + 2, i, value)
-                         for i in range(first, first + 1000)])
+            server.send([encode("SET", "k:%d" % i, value) for i in range(first, first + 1000)])
         end = time.monotonic() + 2
         yield [name, "", "", *latencies(server, keys, value, lambda: time.monotonic() < end)]
         began, is_running = time.monotonic(), [False]
 
         def goes_on() -> bool:
             if not is_running[0]:
-                is_running[0] = bool(server.ask("BGSAVE"))
-            return server.info("rdb_bgsave_in_progress") == "1"
+                is_running[0] = bool(server.client("BGSAVE"))
+            return server.persistence("rdb_bgsave_in_progress") == "1"
 
         figures = latencies(server, keys, value, goes_on)
-        if server.info("rdb_last_bgsave_status") != "ok":
+        if server.persistence("rdb_last_bgsave_status") != "ok":
             sys.exit("the backup of %s has failed" % name)
-        megabytes = sum(map(os.path.getsize, glob.glob(server.folder + "/*"))) / 1e6
+        megabytes = sum(map(os.path.getsize, server.directory.glob("*"))) / 1e6
         yield [name + ", `BGSAVE`", "%.1f" % (time.monotonic() - began), "%.0f" % megabytes, *figures]
 
 
@@ -246,43 +211,42 @@ def session(number: int) -> bytes:
     return encode("SET", "k:%d" % number, json.dumps(value), "EX", 9999)
 
 
-def field(server: Server, name: str) -> int:
-    return int(server.ask("INFO", "all").decode().split("\n%s:" % name)[1].split()[0])
+def field(server: Target, name: str) -> int:
+    return int(server.client.info("all")[name])
 
 
-def fill(server: Server, requests: list[bytes], packs: bool) -> None:
+def fill(server: Target, requests: list[bytes], packs: bool) -> None:
     server.send(requests)
     while packs and field(server, "packed_items") < len(requests):
         time.sleep(0.1)
 
 
-def sizes(server: Server, requests: list[bytes]) -> list[str]:
+def sizes(server: Target, requests: list[bytes]) -> list[str]:
     """Returns the memory, and compares these with it: the appended bytes, a compacted journal, a backup and a save-file."""
     memory, before = field(server, "kept_bytes"), field(server, "aof_current_size")
     server.send(requests[:1000], 1)
     found = [(field(server, "aof_current_size") - before) * len(requests) // 1000]
-    server.ask("BGREWRITEAOF")
+    server.client("BGREWRITEAOF")
     while field(server, "aof_rewrite_in_progress"):
         time.sleep(0.02)
     found.append(field(server, "aof_current_size"))
-    server.ask("SAVE")
-    server.ask("CONFIG", "SET", "appendonly", "no")
-    while os.path.exists(server.folder + "/journal.corral"):
+    server.client("SAVE")
+    server.client("CONFIG", "SET", "appendonly", "no")
+    while os.path.exists(server.directory / "journal.corral"):
         time.sleep(0.02)
-    server.process.terminate()
-    server.process.wait()
-    found += [os.path.getsize(os.path.join(server.folder, name)) for name in ("backup.corral", "items")]
+    server.stop()
+    found += [os.path.getsize(server.directory / name) for name in ("backup.corral", "items")]
     return ["%.1f" % (memory / 1e6), *["%.2f" % (size / memory) for size in found]]
 
 
 def worker_instructions(command: list[str], requests: list[bytes]) -> str:
-    valgrind = ["valgrind", "--tool=callgrind", "--separate-threads=yes", "--callgrind-out-file={folder}/counts"]
-    with running([*valgrind, *command, "--hz", "1", "--io-uring", "no", "--maxmemory", "64mb"]) as server:
+    valgrind = ["valgrind", "--tool=callgrind", "--separate-threads=yes", "--callgrind-out-file=counts"]
+    with Target([*command, "--hz", "1", "--io-uring", "no", "--maxmemory", "64mb"], valgrind) as server:
         server.send(requests)
-        subprocess.run(["callgrind_control", "-z", str(server.process.pid)], capture_output=True, check=True)
+        subprocess.run(["callgrind_control", "-z", str(server.pid)], capture_output=True, check=True)
         server.send(requests)
-        subprocess.run(["callgrind_control", "-d", str(server.process.pid)], capture_output=True, check=True)
-        with open(server.folder + "/counts.1-01") as dump:
+        subprocess.run(["callgrind_control", "-d", str(server.pid)], capture_output=True, check=True)
+        with open(server.directory / "counts.1-01") as dump:
             return "%.0f" % (next(int(line.split()[1]) for line in dump if line.startswith("summary:")) / len(requests))
 
 
@@ -291,8 +255,8 @@ def file_rows(packs: bool, requests: list[bytes]) -> Iterator[list[str]]:
     commands = [[program, *OPTIONS, *WITH_FILE, "--pack", "yes" if packs else "no", "--save-file", "items"]
                 for program in programs.values()]
     with contextlib.ExitStack() as stack:
-        servers = [stack.enter_context(running(command, i)) for i, command in enumerate(commands)]
-        times: dict[Server, list[float]] = {server: [] for server in servers}
+        servers = [stack.enter_context(Target(command)) for command in commands]
+        times: dict[Target, list[float]] = {server: [] for server in servers}
         for server in servers:
             fill(server, requests, packs)
         for first in range(0, len(requests), 2000):

@@ -6,7 +6,7 @@
     BENCH_BIN      the folder with corrald and corral-load                       (bin)
     BENCH_BEFORE   the same for an earlier version; `upgrade` needs it           (none)
     BENCH_REDIS    the folder with redis-server                                  (that of PATH)
-    BENCH_PORT     the first of 100 ports                                        (20000)
+    BENCH_PORT     the first of 100 ports                                        (free ones)
     BENCH_ROUNDS   `writes` and `far` print the medians of so many rounds        (15)
 
 Each table takes a minute or two. All servers run on 127.0.0.1, with one worker.
@@ -22,37 +22,33 @@ import asyncio
 import binascii
 import collections
 import contextlib
-import glob
 import itertools
 import json
 import multiprocessing
 import os
 import re
 import selectors
-import socket
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests"))
+from lib.client import Client  # noqa: E402
+from lib.process import Process  # noqa: E402
+from lib.resp import ReplyError, encode  # noqa: E402
+from lib.servers import Cluster, Member, Redis  # noqa: E402
+from lib.waiting import until  # noqa: E402
 
 os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../.."))
 BIN, BEFORE = os.path.abspath(os.environ.get("BENCH_BIN", "bin")), os.environ.get("BENCH_BEFORE")
-PORT, ROUNDS = int(os.environ.get("BENCH_PORT", "20000")), int(os.environ.get("BENCH_ROUNDS", "15"))
-GOSSIP, LINK, CLIENT, PROXY = PORT + 20, PORT + 40, PORT + 60, PORT + 80
+ROUNDS = int(os.environ.get("BENCH_ROUNDS", "15"))
 HOST, JOB, ONE_WAY_S = "127.0.0.1", "j" * 100, 0.01
-REDIS = 10  # the number of the primary among the servers
+REDIS = os.path.join(os.environ.get("BENCH_REDIS", ""), "redis-server")
 PIPELINED = "`WAIT 1` in the same pipeline"
 KEPT = ["--standby", "kept", "--keep", "kept:*"]
-Process = subprocess.Popen[bytes]
-
-
-def encode(*words: object) -> bytes:
-    texts = [str(word).encode() for word in words]
-    return b"*%d\r\n" % len(texts) + b"".join(b"$%d\r\n%s\r\n" % (len(text), text) for text in texts)
-
-
 WAIT = encode("WAIT", 1, 5000)
 
 
@@ -63,115 +59,18 @@ def print_table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> None:
     print()
 
 
-def until(what: str, condition: Callable[[], bool], seconds: float = 60) -> None:
-    end = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > end:
-            sys.exit("replicas.py: it took more than %g s until %s" % (seconds, what))
-        time.sleep(0.05)
-
-
 # ---- servers ----
 
-class Client:
-    def __init__(self, port: int) -> None:
-        self.socket = socket.create_connection((HOST, port), 30)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.replies = self.socket.makefile("rb")
-
-    def reply(self) -> bytes:
-        line = self.replies.readline()
-        if not line or line.startswith(b"-"):
-            raise OSError(line.decode() or "the connection is closed")
-        return self.replies.read(int(line[1:]) + 2) if line.startswith(b"$") and line != b"$-1\r\n" else line
-
-    def send(self, requests: Sequence[bytes]) -> bytes:
-        """Returns the last reply."""
-        self.socket.sendall(b"".join(requests))
-        return [self.reply() for _ in requests][-1]
-
-    def close(self) -> None:
-        self.replies.close()
-        self.socket.close()
+def new_cluster(count: int, options: list[str], programs: str = BIN) -> Cluster:
+    return Cluster(count, "--memcache-port", 0, "--maxmemory", "256mb", *options, program=programs + "/corrald")
 
 
-def ask(port: int, *words: object) -> str:
-    with contextlib.suppress(OSError), contextlib.closing(Client(port)) as client:
-        return client.send([encode(*words)]).decode()
-    return ""
-
-
-def info(port: int) -> dict[str, str]:
-    return dict(re.findall(r"^(\w+):(.*)\r$", ask(port, "INFO", "everything"), re.MULTILINE))
-
-
-class Servers:
-    """Server k has the port PORT + k."""
-
-    def __init__(self) -> None:
-        self.folder = tempfile.TemporaryDirectory()
-        self.processes: dict[int, Process] = {}
-
-    def log(self, k: int) -> str:
-        return "%s/log.%d" % (self.folder.name, k)
-
-    def run(self, k: int, command: list[str]) -> None:
-        with open(self.log(k), "ab") as log:
-            self.processes[k] = subprocess.Popen([*command, "--bind", HOST, "--port", str(PORT + k)],
-                                                 stdout=log, stderr=log, cwd=self.folder.name)
-
-    def kill(self, k: int) -> None:
-        self.processes[k].kill()
-        self.processes.pop(k).wait()
-
-    def cpu_seconds(self) -> float:
-        total = 0
-        for process in self.processes.values():
-            for path in glob.glob("/proc/%d/task/*/schedstat" % process.pid):
-                with open(path) as figures:
-                    total += int(figures.read().split()[0])
-        return total / 1e9
-
-    def close(self) -> None:
-        for k in list(self.processes):
-            self.kill(k)
-        self.folder.cleanup()
-
-
-class Cluster(Servers):
-    def __init__(self, options: list[str], is_far: bool = False) -> None:
-        super().__init__()
-        self.options, self.is_far = options, is_far
-
-    def start(self, k: int, programs: str = BIN, under: Sequence[str] = ()) -> None:
-        self.run(k, [*under, os.path.abspath(programs) + "/corrald", "--threads", "1", "--memcache-port", "0",
-                     "--maxmemory", "256mb", "--cluster-enabled", "yes", "--cluster-config-file", "state.%d" % k,
-                     "--cluster-port", str(GOSSIP + k), "--cluster-link-port", str(LINK + k),
-                     "--cluster-client-port", str(CLIENT + k),
-                     "--cluster-seeds", " ".join("%s:%d" % (HOST, GOSSIP + seed) for seed in range(3)),
-                     *(["--cluster-announce-link-port", str(PROXY + k)] if self.is_far else []), *self.options])
-
-    def is_settled(self) -> bool:
-        every = [info(PORT + k) for k in self.processes]
-        wanted = {"cluster_state": "ok", "cluster_members_alive": str(len(every)), "cluster_granules_moving": "0",
-                  "cluster_granules_pulling": "0"}
-        return all(wanted.items() <= fields.items() and fields["cluster_granules_held"] != "0" and
-                   int(fields["cluster_seats_vouching"]) >= min(3, len(every)) for fields in every)
-
-    def is_protected(self) -> bool:
-        """Earlier versions, and nodes without standby, have nothing to wait for."""
-        return all(info(PORT + k).get("kept_unprotected_reason", "none") in ("none", "standby-off") for k in self.processes)
-
-    def until_protected(self) -> None:
-        until("the nodes agree", self.is_settled)
-        until("the nodes are protected", self.is_protected)
-
-    def keys_of(self, k: int, prefix: str) -> Iterator[str]:
-        line = next(line for line in ask(PORT + k, "CLUSTER", "NODES").splitlines() if "myself" in line)
-        ranges = [part.partition("-") for part in line.split()[8:]]
-        slots = {slot for first, _, last in ranges for slot in range(int(first), int(last or first) + 1)}
-        names = (prefix + str(n) for n in itertools.count())
-        return (name for name in names if binascii.crc_hqx(name.encode(), 0) % 16384 in slots)
+def keys_of(node: Member, prefix: str) -> Iterator[str]:
+    line = next(line for line in node.ask("CLUSTER", "NODES").splitlines() if "myself" in line)
+    ranges = [part.partition("-") for part in line.split()[8:]]
+    slots = {slot for first, _, last in ranges for slot in range(int(first), int(last or first) + 1)}
+    names = (prefix + str(n) for n in itertools.count())
+    return (name for name in names if binascii.crc_hqx(name.encode(), 0) % 16384 in slots)
 
 
 def run_proxy(targets: dict[int, int]) -> None:
@@ -215,19 +114,19 @@ def proxy(targets: dict[int, int]) -> Iterator[None]:
 def latency_us(port: int, steps: list[list[bytes]], seconds: float) -> float:
     """The client sends the requests of each step together, and waits for their replies."""
     took, end = [], time.monotonic() + seconds
-    with contextlib.closing(Client(port)) as client:
+    with Client(port) as client:
         while (began := time.monotonic()) < end:
-            last = [client.send(step) for step in steps][-1]
+            last = [client.pipeline_encoded(step) for step in steps][-1][-1]
             took.append(time.monotonic() - began)
-            assert steps[-1][-1] != WAIT or last == b":1\r\n", "WAIT has failed"
+            assert steps[-1][-1] != WAIT or last == 1, "WAIT has failed"
     return statistics.median(took) * 1e6
 
 
-def cpu_us(servers: Servers, port: int, steps: list[list[bytes]], seconds: float) -> float:
+def cpu_us(servers: Sequence[Process], port: int, steps: list[list[bytes]], seconds: float) -> float:
     """Each reply is one line."""
     selector, messages, writes = selectors.DefaultSelector(), [b"".join(step) for step in steps], 0
     clients = [Client(port) for _ in range(50)]
-    before, end = servers.cpu_seconds(), time.monotonic() + seconds
+    before, end = sum(server.cpu_ns() for server in servers), time.monotonic() + seconds
     for client in clients:
         selector.register(client.socket, selectors.EVENT_READ, [client.socket, 0, len(steps[0])])
         client.socket.sendall(messages[0])
@@ -245,23 +144,19 @@ def cpu_us(servers: Servers, port: int, steps: list[list[bytes]], seconds: float
                 else:
                     connection.sendall(messages[step])
             key.data[1:] = step, missing
-    used = servers.cpu_seconds() - before
+    used = sum(server.cpu_ns() for server in servers) - before
     for client in clients:
         client.close()
-    return used / writes * 1e6
+    return used / writes / 1000
 
 
-def start_redis(servers: Servers, is_far: bool) -> None:
-    command = [os.path.join(os.environ.get("BENCH_REDIS", ""), "redis-server"), "--save", "", "--repl-diskless-sync-delay", "0"]
-    primary, replica = PORT + REDIS, PORT + REDIS + 1
-    servers.run(REDIS, command)
-    servers.run(REDIS + 1, [*command, "--replicaof", HOST, str(PROXY + REDIS if is_far else primary)])
-    until("redis has its replica", lambda: "state=online" in info(primary).get("slave0", ""))
-    ask(primary, "SET", "first", "write")
-    until("the replica has a write", lambda: ask(replica, "EXISTS", "first") == ":1\r\n")
+def until_replicated(primary: Redis, replica: Redis) -> None:
+    until("redis has its replica", lambda: "state=online" in primary.info().get("slave0", ""))
+    primary.ask("SET", "first", "write")
+    until("the replica has a write", lambda: bool(replica.ask("EXISTS", "first")), ignoring=(ReplyError,))
 
 
-def measure_writes(targets: dict[str, tuple[Servers, int, str]]) -> Iterator[list[str]]:
+def measure_writes(targets: dict[str, tuple[Sequence[Process], int, str]]) -> Iterator[list[str]]:
     """Each round measures all rows, so that a machine whose speed drifts affects them alike."""
     figures = collections.defaultdict(list)
     for _, (name, (servers, port, key)) in itertools.product(range(ROUNDS), targets.items()):
@@ -269,7 +164,7 @@ def measure_writes(targets: dict[str, tuple[Servers, int, str]]) -> Iterator[lis
         ways = {"without `WAIT`": [[push]], PIPELINED: [[push, WAIT]], "`WAIT 1` as a second request": [[push], [WAIT]]}
         for way, steps in ways.items():
             figures[name, way].append((latency_us(port, steps, 0.15), cpu_us(servers, port, steps, 0.3)))
-            ask(port, "DEL", key)
+            Client(port, raises=False)("DEL", key)
     for row, rounds in figures.items():
         ratios = [(latency / peer[0], cpu / peer[1]) for (latency, cpu), peer in zip(rounds, figures["redis", PIPELINED])]
         latency, cpu, latency_ratio, cpu_ratio = map(statistics.median, [*zip(*rounds), *zip(*ratios)])
@@ -277,16 +172,20 @@ def measure_writes(targets: dict[str, tuple[Servers, int, str]]) -> Iterator[lis
 
 
 def writes(is_far: bool = False) -> None:
-    proxies = {PROXY + REDIS: PORT + REDIS} | {PROXY + k: LINK + k for k in range(3)}
-    with contextlib.closing(Cluster(KEPT, is_far)) as cluster, contextlib.closing(Servers()) as redis, proxy(proxies):
-        for k in range(3):
-            cluster.start(k)
-        start_redis(redis, is_far)
-        cluster.until_protected()
+    cluster = new_cluster(3, KEPT)
+    primary, replica = redis = [Redis("--repl-diskless-sync-delay", 0, program=REDIS) for _ in range(2)]
+    targets = [primary.port, *(node.link_port for node in cluster.nodes)]
+    delayed = primary.take_ports(len(targets))
+    replica.arguments += ["--replicaof", HOST, delayed[0] if is_far else primary.port]
+    for node, port in zip(cluster.nodes, delayed[1:]):
+        node.arguments += ["--cluster-announce-link-port", port] * is_far
+    with proxy(dict(zip(delayed, targets))), primary, replica, cluster:
+        until_replicated(primary, replica)
+        cluster.until_settled(protected=True)
         print_table(["Server", "Write", "Latency, µs", "Latency ratio", "CPU time, µs", "CPU ratio"], measure_writes({
-            "Corral": (cluster, PORT, next(cluster.keys_of(0, "kept:"))),
-            "redis": (redis, PORT + REDIS, "kept:1"),
-            "Corral, key of another node": (cluster, PORT, next(cluster.keys_of(1, "kept:")))}))
+            "Corral": (cluster.nodes, cluster.port, next(keys_of(cluster.nodes[0], "kept:"))),
+            "redis": (redis, primary.port, "kept:1"),
+            "Corral, key of another node": (cluster.nodes, cluster.port, next(keys_of(cluster.nodes[1], "kept:")))}))
 
 
 # ---- instructions ----
@@ -296,24 +195,24 @@ CASES = list(itertools.product(["page:", "kept:"], ["SET", "GET"], [1, 16]))
 
 def count_once(cluster: Cluster, requests: list[bytes], pipeline: int) -> float:
     """Each ECHO makes callgrind write its counts, and begin again. callgrind_control would stall the node for longer."""
-    with contextlib.closing(Client(PORT)) as client:
-        client.send([encode("ECHO", "begin")])
+    with Client(cluster.port) as client:
+        client("ECHO", "begin")
         for at in range(0, len(requests), pipeline):
-            client.send(requests[at:at + pipeline])
-        client.send([encode("ECHO", "end")])
-    with open(max(glob.glob(cluster.folder.name + "/counts.*-01"), key=os.path.getmtime)) as dump:
+            client.pipeline_encoded(requests[at:at + pipeline])
+        client("ECHO", "end")
+    with open(max(cluster.nodes[0].directory.glob("counts.*-01"), key=os.path.getmtime)) as dump:
         return next(int(line.split()[1]) for line in dump if line.startswith("summary:")) / len(requests)
 
 
 def count_case(cluster: Cluster, prefix: str, command: str, pipeline: int) -> float:
     """On a busy machine, the node under valgrind may be declared dead. Such an attempt does not count."""
     def own_keys() -> list[str]:
-        return list(itertools.islice(cluster.keys_of(0, prefix), 4000))
+        return list(itertools.islice(keys_of(cluster.nodes[0], prefix), 4000))
 
     for _ in range(5):
-        cluster.until_protected()
+        cluster.until_settled(protected=True)
         keys = own_keys()
-        with contextlib.suppress(OSError):
+        with contextlib.suppress(OSError, ReplyError):
             count_once(cluster, [encode("SET", key, JOB) for key in keys], 16)
             requests = [encode(command, key, *[JOB] * (command == "SET")) for key in keys]
             count = min(count_once(cluster, requests, pipeline) for _ in range(2))
@@ -326,15 +225,14 @@ def count_instructions(programs: str, standby: str) -> list[float]:
     """The only worker is the first thread. The allocator's statistics, which it reads once a second, do not count."""
     options = ["--standby", standby, "--keep", "kept:*", "--pack", "no", "--hz", "1", "--slowlog-log-slower-than", "-1",
                "--io-uring", "no", "--cluster-lease-ms", "8000"]
-    with contextlib.closing(Cluster(options)) as cluster:
-        cluster.start(0, programs, ["valgrind", "--tool=callgrind", "--separate-threads=yes", "--callgrind-out-file=counts",
-                                    "--toggle-collect=memory_measure", "--collect-atstart=yes", "--dump-before=cmd_echo",
-                                    "--fair-sched=yes", "--instr-atstart=no"])
-        until("valgrind has started", lambda: ask(PORT, "PING") != "")
-        for k in 1, 2:
-            cluster.start(k, programs)
-        cluster.until_protected()
-        subprocess.run(["callgrind_control", "--instr=on", str(cluster.processes[0].pid)], capture_output=True, check=True)
+    cluster = new_cluster(3, options, programs)
+    cluster.nodes[0].prefix = ["valgrind", "--tool=callgrind", "--separate-threads=yes", "--callgrind-out-file=counts",
+                               "--toggle-collect=memory_measure", "--collect-atstart=yes", "--dump-before=cmd_echo",
+                               "--fair-sched=yes", "--instr-atstart=no"]
+    cluster.nodes[0].start()
+    with cluster:
+        cluster.until_settled(protected=True)
+        subprocess.run(["callgrind_control", "--instr=on", str(cluster.nodes[0].pid)], capture_output=True, check=True)
         return [count_case(cluster, *case) for case in CASES]
 
 
@@ -351,8 +249,8 @@ def instructions() -> None:
 
 # ---- a crash ----
 
-def application(*options: object) -> dict[str, float]:
-    words = ["--host", HOST, "--port", PORT, "--keys", 500000, "--value-size", 1000, "--ratio", "20:1", "--fill", "--json",
+def application(port: int, *options: object) -> dict[str, float]:
+    words = ["--host", HOST, "--port", port, "--keys", 500000, "--value-size", 1000, "--ratio", "20:1", "--fill", "--json",
              "--seed", time.monotonic_ns() % 10**9, *options]
     figures: dict[str, float] = json.loads(subprocess.run([BIN + "/corral-load", *map(str, words)], capture_output=True).stdout)
     return figures
@@ -360,28 +258,27 @@ def application(*options: object) -> dict[str, float]:
 
 def measure_crash(name: str, programs: str) -> list[str]:
     def phase(seconds: int) -> list[str]:
-        before = cluster.cpu_seconds()
-        figures = application("--rate", 5000, "--seconds", seconds)
+        before = cluster.cpu_ns()
+        figures = application(cluster.port, "--rate", 5000, "--seconds", seconds)
         return ["%.1f %%" % (100 * figures["hits"] / (figures["hits"] + figures["misses"])),
                 "%.0f" % figures["p50_us"], "%.0f" % figures["p99_us"],
-                "%.0f" % ((cluster.cpu_seconds() - before) / figures["requests"] * 1e6)]
+                "%.0f" % ((cluster.cpu_ns() - before) / figures["requests"] / 1000)]
 
     def serve_all() -> bool:
-        return all("cluster_state:ok" in ask(PORT + k, "CLUSTER", "INFO") and
-                   not re.search(r":%d@.* \d+(-\d+)?$" % (CLIENT + 9), ask(CLIENT + k, "CLUSTER", "NODES"), re.MULTILINE)
-                   for k in cluster.processes)
+        has_slots = re.compile(rb":%d@.* \d+(-\d+)?$" % victim.client_port, re.MULTILINE)
+        return all("cluster_state:ok" in node.ask("CLUSTER", "INFO") and
+                   not has_slots.search(Client(node.client_port)("CLUSTER", "NODES")) for node in others)
 
-    with contextlib.closing(Cluster(["--standby", "yes", "--maxmemory", "16mb", "--pack", "no"])) as cluster:
-        for k in range(10):
-            cluster.start(k, programs)
-        cluster.until_protected()
-        application("--requests", 600000, "--pipeline", 16)
-        assert all(info(PORT + k)["evicted_keys"] != "0" for k in range(10)), "the cache is not full"
+    with new_cluster(10, ["--standby", "yes", "--maxmemory", "16mb", "--pack", "no"], programs) as cluster:
+        others, victim = cluster.nodes[:-1], cluster.nodes[-1]
+        cluster.until_settled(protected=True)
+        application(cluster.port, "--requests", 600000, "--pipeline", 16)
+        assert all(node.info("everything")["evicted_keys"] != "0" for node in cluster.nodes), "the cache is not full"
         phase(8)  # the copies catch up
         healthy = phase(6)
-        copied = statistics.mean(int(info(PORT + k)["cluster_standby_percent"]) for k in range(10))
+        copied = statistics.mean(int(node.info("everything")["cluster_standby_percent"]) for node in cluster.nodes)
         killed = time.monotonic()
-        cluster.kill(9)
+        victim.kill()
         until("all keys are served", serve_all)
         took = time.monotonic() - killed
         return [name, "%.0f %%" % copied, *healthy, "%.1f" % took, *phase(3), *phase(6)]
@@ -400,25 +297,23 @@ def crash() -> None:
 def replace_nodes(cluster: Cluster) -> None:
     """Kills a new node while the others are old, an old one while the others are new, and one after the upgrade."""
     for k, is_killed in (0, False), (0, True), (1, False), (2, True), (1, True):
+        node = cluster.nodes[k]
         if is_killed:
-            cluster.kill(k)
+            node.kill()
         else:
-            cluster.processes[k].terminate()
-            assert cluster.processes.pop(k).wait(60) == 0, "a planned stop has failed"
-        until("the others serve all keys", cluster.is_settled)
-        cluster.start(k)
-        until("the node is back", cluster.is_settled)
+            assert node.stop(60) == 0, "a planned stop has failed"
+        cluster.until_settled(without=[node])
+        node.program = BIN + "/corrald"
+        cluster.start()
         time.sleep(1)
-    cluster.until_protected()
+    cluster.until_settled(protected=True)
 
 
 def measure_upgrade(old: str, options: list[str]) -> list[str]:
-    ports = [str(PORT + k) for k in range(3)]
-    with contextlib.closing(Cluster(options)) as cluster:
-        stop, ready = cluster.folder.name + "/stop", cluster.folder.name + "/ready"
-        for k in range(3):
-            cluster.start(k, old)
-        cluster.until_protected()
+    with new_cluster(3, options, old) as cluster:
+        ports = [str(node.port) for node in cluster.nodes]
+        stop, ready = cluster.nodes[0].home / "stop", cluster.nodes[0].home / "ready"
+        cluster.until_settled(protected=True)
         with subprocess.Popen([sys.executable, "tests/system/cluster/loop.py", "--stop", stop, "--ready", ready,
                                "--keys", "6000", "--threads", "2", "--lossy", "--mortal", ",".join(ports), *ports],
                               stdout=subprocess.PIPE) as client:
@@ -429,10 +324,7 @@ def measure_upgrade(old: str, options: list[str]) -> list[str]:
                 figures = dict(pair.split("=") for pair in client.communicate(timeout=30)[0].decode().split())
             finally:
                 client.kill()
-        events: collections.Counter[str] = collections.Counter()
-        for k in range(3):
-            with open(cluster.log(k)) as log:
-                events.update(re.findall(r" event=(\w+)", log.read()))
+        events = collections.Counter(event for node in cluster.nodes for event in re.findall(r" event=(\w+)", node.log()))
     return ["`standby %s`" % options[1], *(figures[name] for name in ("gets", "misses", "stale", "errors", "slowest_ms")),
             str(events.total()), ", ".join("%d `%s`" % (count, name) for name, count in events.most_common(2))]
 

@@ -5,23 +5,24 @@
 
     BENCH_BIN           the folder with corrald and corral           (bin)
     BENCH_DIR           a folder for the files                       (obj)
-    BENCH_PORT          the port to use                              (20000)
+    BENCH_PORT          the port to use                              (a free one)
     BENCH_MB            the size of the keys                         (1000)
 
 The file is a backup, except for `changed`. That is a journal in which each key has a second record, as if all keys
 had changed during a backup. `queue` has 30% of the bytes in one list.
 The memory is the peak RSS of the tool."""
-import contextlib
 import os
-import socket
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests"))
+from lib.servers import Corral  # noqa: E402
 
 os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../.."))
-BIN, PORT = os.path.abspath(os.environ.get("BENCH_BIN", "bin")), os.environ.get("BENCH_PORT", "20000")
+BIN = os.path.abspath(os.environ.get("BENCH_BIN", "bin"))
 BYTES = int(os.environ.get("BENCH_MB", "1000")) * 10 ** 6
 PART = b'{"product": 4711, "name": "a thing in the cart", "price": "12.90", "currency": "EUR", "count": 1}, '
 
@@ -47,8 +48,8 @@ def requests(case: str) -> Iterator[bytes]:
         yield from (b"EXPIRE session:%d 86400" % i for i in range(count))
 
 
-def send(lines: Iterable[bytes]) -> None:
-    with subprocess.Popen(["redis-cli", "-p", PORT, "--pipe", "--pipe-timeout", "0"], stdin=subprocess.PIPE,
+def send(node: Corral, lines: Iterable[bytes]) -> None:
+    with subprocess.Popen(["redis-cli", "-p", str(node.port), "--pipe", "--pipe-timeout", "0"], stdin=subprocess.PIPE,
                           stdout=subprocess.DEVNULL) as pipe:
         assert pipe.stdin is not None
         pipe.stdin.writelines(line + b"\r\n" for line in lines)
@@ -56,32 +57,22 @@ def send(lines: Iterable[bytes]) -> None:
         sys.exit("the node has refused a request")
 
 
-@contextlib.contextmanager
-def node(folder: str, *options: str) -> Iterator[None]:
-    with subprocess.Popen([BIN + "/corrald", "--bind", "127.0.0.1", "--port", PORT, "--memcache-port", "0", "--threads", "1",
-                           "--dir", folder, "--maxmemory", "4gb", "--keep", "*", "--pack", "no", *options],
-                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-        try:
-            while process.poll() is None:
-                with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", int(PORT))):
-                    break
-                time.sleep(0.01)
-            yield
-        finally:
-            process.terminate()
+def new_node(home: Path, *options: str) -> Corral:
+    return Corral("--memcache-port", 0, "--maxmemory", "4gb", "--keep", "*", "--pack", "no", *options,
+                  program=BIN + "/corrald", home=home)
 
 
 def measure(case: str) -> None:
     journal = ["--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0"] * (case == "changed")
     with tempfile.TemporaryDirectory(dir=os.path.abspath(os.environ.get("BENCH_DIR", "obj"))) as folder:
-        with node(folder, *journal):
-            send(requests(case))
-            send([b"PING" if journal else b"SAVE"])
-        os.mkdir(folder + "/new")
-        with node(folder + "/new"):
+        with new_node(Path(folder, "old"), *journal) as source:
+            send(source, requests(case))
+            send(source, [b"PING" if journal else b"SAVE"])
+            source.stop()
+        with new_node(Path(folder, "new")) as node:
             # GNU time starts the tool, because a child of this process would inherit its peak RSS.
-            done = subprocess.run(["time", "-f", "%M %U %S", BIN + "/corral", "-p", PORT, "restore",
-                                   folder + ("/journal.corral" if journal else "/backup.corral")],
+            done = subprocess.run(["time", "-f", "%M %U %S", BIN + "/corral", "-p", str(node.port), "restore",
+                                   source.directory / ("journal.corral" if journal else "backup.corral")],
                                   capture_output=True, text=True, check=True)
     peak_kb, user, system = map(float, done.stderr.split()[-3:])
     print(f"| {case} | {int(done.stdout.split()[0]):,} | {peak_kb / 1024:.0f} MB | {user + system:.1f} s |", flush=True)
