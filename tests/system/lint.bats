@@ -82,6 +82,16 @@ END
     [[ $output != *tests/untyped* ]]
 }
 
+@test "the lint refuses hand-written RESP in Python, unless the line has a reason or the file is exempt" {
+    needs flake8
+    write tests/a.py 'print(b"*%d\r\n" % 1)' 'print(f"${len([])}\r\n")' 'print("*" + str(len([])) + "\r\n")' \
+        'print(b"*1\r\n$4\r\nPING\r\n")'
+    reports '^tests/a.py:'{1,2,3,4}': hand-written RESP'
+    echo tests/a.py >tests/lint/exempt.txt
+    write tests/b.py 'print(b"*%d\r\n" % -7)  # raw RESP: a bad length' 'print(b"get %s\r\n" % b"key")'
+    lint
+}
+
 @test "the lint finds checks that cannot fail, also in exempt files" {
     needs shfmt
     echo tests/a.bats >tests/lint/exempt.txt
