@@ -541,7 +541,7 @@ END
     run bash -c "ulimit -v 262144; seq 1 1000000000 | '$CORRAL_BIN/corral-sim' - --quiet"
     [ "$status" -eq 1 ]
     [[ "$output" == "corral-sim: stdin:"*": column 1: memory is short after "*" distinct keys"*"--sample 0.01" ]]
-    run bash -c "ulimit -v 262144; seq 1 3000000 | '$CORRAL_BIN/corral-sim' - --quiet --sample 0.1 --policies lru,lirs"
+    run bash -c "ulimit -v 262144; seq 1 3000000 | '$CORRAL_BIN/corral-sim' - --quiet --sample 0.1 --policies lru,lirs --threads 2"
     [ "$status" -eq 0 ]
     [[ "$output" == *"a sample of 0.1 of the keys"* ]]
 }

@@ -202,6 +202,7 @@ one_line()
 {
     local checked
 
+    set -- "$@" --maxclients 100 # the default adds a warning if ulimit -n is low
     refused "$@" --check-config 1
     checked=$output
     [ "$status" -eq 1 ]
@@ -480,7 +481,7 @@ PY
 
 # bats test_tags=extended
 @test "bind accepts the default of redis, all IPv6 addresses, and a name with two addresses" {
-    nc -z ::1 1 2>&1 | grep -q "not available\|not supported" && skip "there is no IPv6"
+    grep -qs '^0*1 ' /proc/net/if_inet6 || skip "there is no IPv6"
     start_node --bind '* -::*'
     is PONG cli PING
     is PONG redis-cli -h ::1 -p "$PORT" PING

@@ -211,6 +211,8 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
     int (*real)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
 
     *(void **)&real = dlsym(RTLD_NEXT, "getaddrinfo");
+    if (strcmp(host, "no-such-host.invalid") == 0)
+        return EAI_NONAME; /* a real name server may be slow or unreachable */
     if (strcmp(host, "started-later") != 0)
         return real(host, port, hints, found);
     /* No name server has this port, so the next lookup finds it only if /etc/resolv.conf was not read again.
