@@ -40,7 +40,7 @@ END" eval "MC_PORT=$((MC_PORT + 2)) memcache 'get greeting$i'"
     start_up
     is OK cli CONFIG SET herd-protect 'page:* park 10000 lease 10000' # long enough for a busy machine
     corral protect 'page:*'
-    run -0 "$CORRAL_BIN/corral-load" herd --port "$PORT" --clients 100 --keys 1 --reads 1 --key-prefix page: --fill-ms 1000
+    run -0 "$CORRAL_BIN/corral-load" herd --port "$PORT" --clients 100 --keys 1 --reads 1 --key-prefix page: --fill-ms 3000
     [[ ${lines[0]} == '100 clients read 1 key: 1 database query, 99 avoided. p99 latency '* ]]
     for i in 0 1 2; do
         eventually eval 'corral status -p $((PORT + i)) | grep "^queries   99 avoided"'

@@ -163,17 +163,20 @@ LONG_WAITS='few:* fetches 3 park 100000 lease 100000; * park 100000 lease 100000
     scene shared_connection "${PORTS[0]}"
 }
 
+# The queries for the menu are counted, so its readers must wait even if the client that loads it is slow.
+COPY_RULES='menu:* park 60000 lease 60000; *'
+
 @test "programs that keep sessions, codes and locks work as with redis, and no old copy stays with a rule" {
     start_node
     python3 "$CORRAL_ROOT/tests/system/herds/programs.py" originals "$PORT" "$MC_PORT"
     stop_all
-    start_node --herd-protect '*'
+    start_node --herd-protect "$COPY_RULES"
     python3 "$CORRAL_ROOT/tests/system/herds/programs.py" copies "$PORT" "$MC_PORT"
 }
 
 @test "the same programs work with a cluster" {
     start_cluster 3
     python3 "$CORRAL_ROOT/tests/system/herds/programs.py" originals "${PORTS[0]}" "${MC_PORTS[1]}"
-    for i in 0 1 2; do is OK at $i CONFIG SET herd-protect '*' keep ''; done
+    for i in 0 1 2; do is OK at $i CONFIG SET herd-protect "$COPY_RULES" keep ''; done
     python3 "$CORRAL_ROOT/tests/system/herds/programs.py" copies "${PORTS[0]}" "${MC_PORTS[1]}"
 }

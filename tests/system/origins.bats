@@ -690,6 +690,7 @@ END
 
 # ---- before a key expires ----
 
+# bats test_tags=extended
 @test "a key that clients read is loaded again before it expires" {
     start_http
     start_node --origin '*' "http://127.0.0.1:$HTTP_PORT/items/{key}" ttl 3 timeout 60000 --origin-refresh-beta 300

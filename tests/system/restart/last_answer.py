@@ -28,6 +28,7 @@ def ask_on(link, begun):
         quiet = time.monotonic() - looked
         try:
             link.sendall(b"PING\r\n")
+            quiet = time.monotonic() - looked  # the pause may also come just before the system call
             answer = link.recv(100)
         except OSError as error:
             answer = repr(error)
