@@ -305,11 +305,20 @@ nodes_at()
     printf %s "${SAID//myself,/}"
 }
 
+# split_lines TEXT: sets the array `lines`. mapfile would need a system call for each character.
+split_lines()
+{
+    local - IFS=$'\n'
+
+    set -f
+    lines=($1)
+}
+
 # together N [I...]: these nodes (by default 0 to N-1) are the whole cluster, know each other, serve their shares, and
 # have the same list of nodes. No slot will move before a node joins, leaves or fails.
 together()
 {
-    local n=$1 all=({0..99}) first= held sum=0 i line lines
+    local LC_ALL=C n=$1 all=({0..99}) first= held sum=0 i line lines
 
     shift
     [ $# -gt 0 ] || set -- "${all[@]:0:n}"
@@ -326,7 +335,7 @@ together()
         answer_from "${PORTS[$i]}" CLUSTER NODES || return 1
         SAID=${SAID//myself,/}
         first=${first:-$'\n'$SAID}
-        mapfile -t lines <<<"${SAID%$'\n'}"
+        split_lines "$SAID"
         [ "${#lines[@]}" = "$n" ] || return 1
         for line in "${lines[@]}"; do # the order may differ
             [[ $first == *$'\n'"$line"$'\n'* ]] || return 1
