@@ -1,4 +1,4 @@
-// The jobs of kills.py for BullMQ: the worker of the queue in the argument, or else the producer.
+// The jobs of kills.py for BullMQ: the worker of the queues in the arguments, or else the producer.
 const { setTimeout: sleep } = require('node:timers/promises')
 const { Queue, Worker } = require('node:module').createRequire(`${process.env.MODULES}/`)('bullmq')
 
@@ -20,5 +20,5 @@ async function produce () {
   }
 }
 
-if (process.argv[2]) work(process.argv[2])
+if (process.argv[2]) process.argv.slice(2).forEach(work)
 else produce()

@@ -3,7 +3,8 @@
 
 Each library adds jobs to two queues. A worker empties the queue `now` all the time. The queue `later` gets its worker
 only after the last kill. The server is killed as soon as each library has added and done a job since the last start,
-and a random moment has passed. A job is lost if its producer has got the reply, and no worker ever does it.
+and a random moment has passed. A job is lost if its producer has got the reply, and no worker has done it by
+the time that the queues at the server are empty.
 
 Sidekiq and Celery take jobs with BRPOP, so no server can keep a job that is on its way to a worker. The table shows these
 two cases apart, and they do not change the exit code:
@@ -14,6 +15,7 @@ import collections
 import itertools
 import os
 import random
+import re
 import socket
 import subprocess
 import sys
@@ -26,8 +28,9 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.join(HERE, "../../..")
 PATIENCE = 40  # seconds for a library to go on after a kill, or to do one more job at the end
 RETURNS = 1    # seconds after which Celery returns a job that a worker has not acknowledged
-QUIET = 6      # seconds without a job after which the others are lost. BullMQ returns such jobs sooner
 QUEUES = "now", "later"
+# The database of each library, and the lists that hold the jobs of a queue. An active job of BullMQ returns by itself.
+LISTS = {"sidekiq": (0, ["queue:%s"]), "celery": (1, ["%s"]), "bullmq": (2, ["bull:%s:wait", "bull:%s:active"])}
 
 
 def arguments() -> argparse.Namespace:
@@ -73,6 +76,15 @@ class Server:
         except OSError:
             return ""
 
+    def count_jobs(self, library: str) -> int:
+        database, lists = LISTS[library]
+        script = "redis.call('SELECT', %d) local n = 0 for _, k in ipairs(KEYS) do n = n + redis.call('LLEN', k) end return n"
+        keys = [name % queue for name in lists for queue in QUEUES]
+        return int(self.ask('EVAL "%s" %d %s' % (script % database, len(keys), " ".join(keys))).lstrip(":"))
+
+    def count_waiting_workers(self, library: str) -> int:
+        return len(re.findall(r" flags=\w*b\w* db=%d " % LISTS[library][0], self.ask("CLIENT LIST")))
+
     def kill(self) -> None:
         self.process.kill()
         self.process.wait()
@@ -83,7 +95,8 @@ class Library:
     news = threading.Condition()
 
     def __init__(self, name: str, args: argparse.Namespace, folder: str) -> None:
-        self.name, self.processes, self.log = name, [], open(os.path.join(folder, name + ".log"), "a+")
+        self.name, self.log = name, open(os.path.join(folder, name + ".log"), "a+")
+        self.processes: dict[subprocess.Popen[str], threading.Thread] = {}  # each with the thread that reads its output
         self.jobs: dict[tuple[str, str], collections.Counter[int]] = collections.defaultdict(collections.Counter)
         self.environment = {**os.environ, "REDIS_PORT": str(args.port), "RATE": str(args.rate), "C_FORCE_ROOT": "1",
                             "MODULES": os.path.abspath(args.modules), "PYTHONDONTWRITEBYTECODE": "1"}
@@ -91,17 +104,18 @@ class Library:
         self.producer = self.run({"sidekiq": ["ruby", "sidekiq_kills.rb"], "celery": [sys.executable, "celery_kills.py"],
                                   "bullmq": ["node", "bullmq_kills.cjs"]}[name])
 
-    def work(self, queue: str) -> subprocess.Popen[str]:
-        return self.run({"sidekiq": ["sidekiq", "-r", "./sidekiq_kills.rb", "-c", "4", "-q", queue],
+    def work(self, *queues: str) -> subprocess.Popen[str]:
+        # Each thread of Sidekiq has its own BRPOP, so with more threads, one kill could take several jobs.
+        return self.run({"sidekiq": ["sidekiq", "-r", "./sidekiq_kills.rb", "-c", "1", *("--queue=" + name for name in queues)],
                          "celery": [sys.executable, "-m", "celery", "-q", "-A", "celery_kills", "worker", "-P", "solo",
-                                    "-Q", queue, "-n", queue, "-l", "FATAL", "--without-mingle", "--without-gossip",
-                                    "--without-heartbeat"],
-                         "bullmq": ["node", "bullmq_kills.cjs", queue]}[self.name])
+                                    "-Q", ",".join(queues), "-n", queues[-1], "-l", "FATAL", "--without-mingle",
+                                    "--without-gossip", "--without-heartbeat"],
+                         "bullmq": ["node", "bullmq_kills.cjs", *queues]}[self.name])
 
     def run(self, command: list[str]) -> subprocess.Popen[str]:
         process = subprocess.Popen(command, cwd=HERE, env=self.environment, stdout=subprocess.PIPE, stderr=self.log, text=True)
-        self.processes.append(process)
-        threading.Thread(target=self.listen, args=[process], daemon=True).start()
+        self.processes[process] = threading.Thread(target=self.listen, args=[process], daemon=True)
+        self.processes[process].start()
         return process
 
     def listen(self, process: subprocess.Popen[str]) -> None:
@@ -115,7 +129,8 @@ class Library:
         return [len(self.jobs[what, "now"]) for what in ("added", "done")]
 
     def await_progress(self, before: list[int], server: Server) -> None:
-        """A Celery worker sometimes does not get over a kill. It is started again, as a supervisor would do it."""
+        """A Celery worker can hang after a kill: if redis-py silently replaces the connection for BRPOP, kombu
+        stops polling. Such a worker is started again, as a supervisor would do it."""
         for _ in range(2):
             if self.news.wait_for(lambda: all(map(int.__gt__, self.progress(), before)), PATIENCE):
                 return
@@ -130,6 +145,32 @@ class Library:
     def missing(self, queue: str) -> list[int]:
         return sorted(self.jobs["added", queue].keys() - self.jobs["done", queue].keys())
 
+    def is_idle(self, server: Server) -> bool:
+        """Empty queues are not enough, because the last job may still be on its way to a worker."""
+        workers = sum(process.poll() is None for process in self.processes)
+        return server.count_jobs(self.name) == 0 and server.count_waiting_workers(self.name) >= workers
+
+    def await_last_job(self, server: Server) -> None:
+        """A worker that hangs never becomes idle. So this also ends if no job has been done for long."""
+        deadline = time.monotonic() + PATIENCE
+        while time.monotonic() < deadline:
+            if self.is_idle(server):
+                return
+            with self.news:
+                if not any(map(self.missing, QUEUES)):
+                    return
+                if self.news.wait(0.1):
+                    deadline = time.monotonic() + PATIENCE
+        if jobs := server.count_jobs(self.name):
+            sys.exit("The server still has %d jobs, but %s does not take them. The server's clients are:\n%s\n%s"
+                     % (jobs, self.name, server.ask("CLIENT LIST"), end_of(self.log)))
+
+    def stop(self, process: subprocess.Popen[str]) -> None:
+        """Kills the process, and reads the rest of its output."""
+        process.kill()
+        process.wait()
+        self.processes[process].join()
+
 
 def kill_often(server: Server, libraries: list[Library], kills: int) -> None:
     for _ in range(kills):
@@ -141,16 +182,16 @@ def kill_often(server: Server, libraries: list[Library], kills: int) -> None:
         server.start()
 
 
-def finish(libraries: list[Library]) -> None:
+def finish(server: Server, libraries: list[Library]) -> None:
     for library in libraries:
-        library.producer.kill()
+        library.stop(library.producer)
     time.sleep(RETURNS)  # a Celery worker looks for such jobs when it starts, and then seldom
     for library in libraries:
-        library.work("later")
-    with Library.news:
-        Library.news.wait_for(lambda: all(library.jobs["done", "later"] for library in libraries), PATIENCE)
-        while any(library.missing(queue) for library in libraries for queue in QUEUES) and Library.news.wait(QUIET):
-            pass
+        library.work(*QUEUES)  # also for `now`, because its worker may hang since the last kill
+    for library in libraries:
+        library.await_last_job(server)
+        for process in library.processes:
+            library.stop(process)
 
 
 def report(libraries: list[Library], kills: int) -> bool:
@@ -176,7 +217,7 @@ def main() -> int:
         try:
             libraries += (Library(name, args, folder) for name in args.libraries.split(","))
             kill_often(server, libraries, args.kills)
-            finish(libraries)
+            finish(server, libraries)
         finally:
             for process in [server.process] + [process for library in libraries for process in library.processes]:
                 process.kill()
