@@ -402,7 +402,7 @@ static bool open_claimer(struct exec *x, const struct request *rq, struct writin
 static bool claim(struct exec *x, struct group_member *m, struct stream_id id, const struct claim *c)
 {
     struct stream_pending *row = stream_pending_find(m->w->image, m->group, id);
-    uint64_t times = row != NULL ? row->times : 0;
+    uint64_t times = row != NULL ? row->times : 1; /* as in Redis, FORCE counts as a delivery */
 
     if (row == NULL ? !c->force
                     : idle_of(x, row) < c->idle_ms && !stream_pending_is_released(m->w->image, m->group, row))

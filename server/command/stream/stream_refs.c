@@ -27,7 +27,7 @@ static bool is_needed(uint8_t *image, struct stream_id id)
 static void drop_pending(struct writing *w, struct stream_id id)
 {
     for (const struct stream_group *g = NULL; (g = stream_group_next(w->image, g)) != NULL;)
-        stream_drop_pending(w, stream_group_find(w->image, stream_group_name(g)), id);
+        w->changed |= stream_drop_pending(w, stream_group_find(w->image, stream_group_name(g)), id);
 }
 
 bool stream_refs_let_go(struct writing *w, enum stream_refs refs, struct stream_id id)

@@ -65,12 +65,15 @@ static void remove_entries(struct exec *x, const struct request *rq, const struc
         int result = REMOVED;
 
         parse_stream_id(rq->argv[r->first + i], 0, &id);
-        if (group == NULL ? !stream_has(w.image, id) : g == NULL || !stream_drop_pending(&w, g, id)) {
+        if (group != NULL && (g == NULL || !stream_drop_pending(&w, g, id))) {
             reply_integer(x, NO_ENTRY);
             continue;
         }
+        /* The groups come first, because an entry may still be pending after it was deleted. */
         if (!stream_refs_let_go(&w, r->refs, id))
             result = STILL_NEEDED;
+        else if (group == NULL && !stream_has(w.image, id))
+            result = NO_ENTRY;
         else
             removed |= stream_drop_entry(&w, id);
         w.changed |= group != NULL || result == REMOVED;
