@@ -25,6 +25,8 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/support/manual_clock.h"
+
 enum { WAIT_MS = 60000, LOOK_EVERY_MS = 5 };
 enum { FIRST_PORT = 10240, PORTS_EACH = 200, RANGES = 100 };
 
@@ -190,6 +192,7 @@ bool spawn_start(struct spawned *server, char *const argv[], int port, const cha
 {
     pid_t parent = getpid();
 
+    manual_clock_run();
     server->port = port;
     server->pid = fork();
     if (server->pid == 0)
@@ -227,6 +230,7 @@ int spawn_stop(struct spawned *server)
     server->pid = 0;
     if (pid <= 0)
         return 0;
+    manual_clock_run();
     kill(pid, SIGTERM);
     for (int waited = 0; waited < WAIT_MS; waited += LOOK_EVERY_MS) {
         if (waitpid(pid, &status, WNOHANG) == pid)
