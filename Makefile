@@ -306,6 +306,11 @@ endif
 $(TESTS): $(OBJ)/tests/%: $(OBJ)/tests/unit/%.o $(TEST_SUPPORT) $(SIM_SUPPORT) $(LIB)
 	$(call SAY,link)$(CC) $(LDFLAGS) $(TEST_LDFLAGS) -o $@ $^ $(CMOCKA_LIBS) $(HIREDIS_LIBS) $(LIBS)
 
+# These tests load a library into their servers, so that they can stop the clock.
+$(filter $(OBJ)/tests/wire/%,$(TESTS)): | $(OBJ)/tests/wire/shared_clock.so
+$(OBJ)/tests/wire/shared_clock.so: tests/unit/preload/shared_clock.c tests/unit/preload/shared_clock.h config.mk
+	$(call SAY,link)$(CC) $(CPPFLAGS) -std=gnu11 -O2 $(WARNINGS) -shared -fPIC -o $@ $<
+
 $(OBJ)/tests/bench/sim/test_replay_compiled: $(COMPILED) $(OBJ)/bench/sim/belady.o $(OBJ)/bench/sim/optimum.o
 
 # The clients are written in C. The program that causes the faults is written in Python.
