@@ -19,6 +19,7 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/support/manual_clock.h"
 #include "tests/unit/support/spawn.h"
 
 enum { RESP = 500, MEMCACHE = 500, CROWD = RESP + MEMCACHE, TEXT_MAX = 4096, MAX_WAIT_MS = 60000 };
@@ -125,12 +126,15 @@ static void await(const char *name, int64_t value)
     }
 }
 
-static void await_more(const char *name, int64_t least)
+/* Advances the stopped clock meanwhile, but not beyond `latest_ms`. */
+static void await_more(const char *name, int64_t least, int64_t latest_ms)
 {
     int64_t until = now_ms() + MAX_WAIT_MS;
 
     while (herd(name) < least) {
         assert_true(now_ms() < until);
+        if (manual_clock_now_ms() < latest_ms)
+            manual_clock_advance(1);
         nap();
     }
 }
@@ -336,18 +340,20 @@ static void test_leases_are_short_if_loads_are_quick(void **state)
 
     (void)state;
     rule("q:* park 600000");
+    manual_clock_stop();
     for (unsigned i = 0; i < 10; i++) {
         snprintf(request, sizeof request, "GET q:quick%u\r\n", i);
         ask(request, "$-1\r\n");
+        manual_clock_advance(1);
         snprintf(request, sizeof request, "SET q:quick%u 1\r\n", i);
         ask(request, "+OK\r\n");
     }
-    from = now_ms();
+    from = manual_clock_now_ms();
     all_get("q:4");
-    await_more("herd_fetches", 12);
-    assert_true(now_ms() - from < 10000); /* lease-default-ms and the time that the clients need */
+    await("herd_parked_now", CROWD - 1);
+    await_more("herd_fetches", 12, from + 500);
     /* A lease that has expired is not counted if the node removes its item before the next client asks. */
-    await_more("herd_leases_expired", 1);
+    await_more("herd_leases_expired", 1, INT64_MAX);
     assert_in_range(herd("herd_fetches"), 12,
                     30); /* after each lease that expires, the next one is twice as long */
     ask("SET q:4 value\r\n", "+OK\r\n");
@@ -513,6 +519,7 @@ static void test_a_client_that_does_not_read_delays_no_other(void **state)
     hear(first, "\r\n", text);
     id = atoll(text + 1);
     leave_unread(first, id, NEARLY - BIG_REPLY);
+    manual_clock_stop();
     say(first, "GET big\r\nGET big\r\nGET h:20\r\n");
     await("herd_parked_now", 1);
     assert_true(unread(id) > NEARLY);
@@ -529,8 +536,11 @@ static void test_a_client_that_does_not_read_delays_no_other(void **state)
 static void test_the_waiting_time_is_limited(void **state)
 {
     (void)state;
-    rule("w:* park 2000 lease 600000"); /* all requests must begin within this time */
+    rule("w:* park 2000 lease 600000");
+    manual_clock_stop();
     all_get("w:7");
+    await("herd_parked_now", CROWD - 1);
+    manual_clock_advance(2001);
     for (unsigned i = 0; i < CROWD; i++)
         expect(crowd[i], miss(i));
     assert_int_equal(herd("herd_fetches"), CROWD);
@@ -787,16 +797,17 @@ static void test_one_reader_refreshes_early(void **state)
 
     (void)state;
     rule("h:* park 600000 lease 600000 early on");
+    manual_clock_stop();
     ask("GET h:e\r\n", "$-1\r\n");
-    for (from = now_ms(); now_ms() - from < FETCH_MS;)
-        nap();
+    manual_clock_advance(FETCH_MS);
     ask("SET h:e value PX 4000\r\n", "+OK\r\n");
-    from = now_ms();
+    from = manual_clock_now_ms();
     do {
+        manual_clock_advance(5);
         say(crowd[0], "GET h:e\r\n");
         hear(crowd[0], "\r\n", text);
     } while (strcmp(text, "$-1\r\n") != 0);
-    assert_true(now_ms() - from < TTL_MS);
+    assert_true(manual_clock_now_ms() - from < TTL_MS);
     for (unsigned i = 1; i < 5; i++) { /* the others still get the value */
         get(i, "h:e");
         expect(crowd[i], "$5\r\nvalue\r\n");
@@ -838,10 +849,11 @@ static void test_a_stopping_node_answers_waiting_clients(void **state)
 
 /* ---- setup ---- */
 
-/* Each test begins with new connections. */
+/* Each test begins with new connections and a running clock. */
 static int fresh(void **state)
 {
     (void)state;
+    manual_clock_run();
     disperse();
     if (control >= 0)
         close(control);
@@ -860,6 +872,7 @@ static int start(void **state)
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &files), 0);
     files.rlim_cur = files.rlim_max < 4096 ? files.rlim_max : 4096;
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &files), 0);
+    manual_clock_install();
     assert_true(spawn_find_corrald(program));
     snprintf(port, sizeof port, "%d", spawn_free_port());
     memcache_port = spawn_free_port();

@@ -422,6 +422,7 @@ static void test_clients_keep_no_old_copies(void **state)
     struct client *writers[4], *observer;
     void *(*const run[])(void *) = {run_resp_writer, run_resp_writer, run_memcache_writer, run_filler};
     unsigned long told = 0;
+    time_t end = time(NULL) + MAX_WAIT_S;
     pthread_t threads[4];
 
     (void)state;
@@ -432,7 +433,8 @@ static void test_clients_keep_no_old_copies(void **state)
         cache_open(&caches[i], i);
     for (unsigned i = 0; i < 4; i++)
         writers[i] = client_new(i == 2 ? memcache_port : node.port, 10 + i);
-    for (int round = 0; round < ROUNDS; round++) {
+    /* A slow machine needs more rounds for the same number of invalidations. */
+    for (int round = 0; round < ROUNDS || (told <= CACHES * ROUNDS && time(NULL) < end); round++) {
         atomic_store(&stop, false);
         for (unsigned i = 0; i < 4; i++)
             assert_int_equal(pthread_create(&threads[i], NULL, run[i], writers[i]), 0);
@@ -445,11 +447,12 @@ static void test_clients_keep_no_old_copies(void **state)
         for (unsigned i = 0; i < CACHES; i++)
             pthread_join(caches[i].thread, NULL);
         check_caches(caches, observer);
+        told = 0;
+        for (unsigned i = 0; i < CACHES; i++)
+            told += caches[i].told;
     }
-    for (unsigned i = 0; i < CACHES; i++) {
-        told += caches[i].told;
+    for (unsigned i = 0; i < CACHES; i++)
         client_free(caches[i].client);
-    }
     assert_true(told > CACHES * ROUNDS); /* the test has really caused invalidations */
     for (unsigned i = 0; i < 4; i++)
         client_free(writers[i]);

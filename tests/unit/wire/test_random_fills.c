@@ -60,7 +60,7 @@ static uint32_t roll(uint32_t n)
 
 static void connect_resp(struct client *c, int port)
 {
-    struct timeval max_wait = {.tv_sec = 10};
+    struct timeval max_wait = {.tv_sec = 60};
 
     c->resp = redisConnectWithTimeout("127.0.0.1", port, max_wait);
     assert_non_null(c->resp);

@@ -5,8 +5,7 @@
  * checks three rules without the model: a token is granted only if no other one is valid, only a valid token
  * can store a value, and a read that does not accept old values gets the last stored value or none.
  *
- * All times are short. The test sends a request only if nothing expires within the next milliseconds. If the
- * machine was so slow that something may have expired, the test ignores the reply and deletes the key.
+ * The node's clock is stopped, and the test advances it between requests. So a seed repeats exactly.
  *
  * CORRAL_BIN   directory of corrald   bin
  * CORRAL_SEED  the seed, which is printed if a test fails
@@ -29,6 +28,7 @@
 #include <cmocka.h>
 
 #include "server/base/clock.h"
+#include "tests/unit/support/manual_clock.h"
 #include "tests/unit/support/spawn.h"
 
 enum {
@@ -38,7 +38,6 @@ enum {
     TTL_MS = 70,    /* of values that are stored with one */
     RECACHE_S = 30, /* argument of the flag R */
     VIVIFY_S = 600, /* argument of the flag N; too long to end during the test */
-    MARGIN_MS = 6,  /* nothing may expire so soon after a request */
     TOKENS = 6,     /* how many of the latest tokens are remembered */
     WORD = 64,
     REPLY = 512,
@@ -56,7 +55,7 @@ static char corrald_path[SPAWN_PATH_MAX];
 
 static void connect_all(int port, int text_port)
 {
-    struct timeval max_wait = {.tv_sec = 10};
+    struct timeval max_wait = {.tv_sec = 60};
 
     resp = redisConnectWithTimeout("127.0.0.1", port, max_wait);
     assert_non_null(resp);
@@ -102,6 +101,7 @@ static int start(bool with_fence)
                         port, "/dev/null")) {
             connect_all(port, text_port);
             stop_automatic_protection();
+            manual_clock_stop();
             return 0;
         }
     }
@@ -215,7 +215,7 @@ static void forget(void)
 
 static void let_time_pass(void)
 {
-    now = clock_now().ms;
+    now = manual_clock_now_ms();
     if (m.expires != 0 && now >= m.expires + m.kept)
         forget();
 }
@@ -305,7 +305,7 @@ static void note_plain_read(const char *value)
 
 /* ---- comparing ---- */
 
-static unsigned step, steps, skipped;
+static unsigned step, steps;
 static uint64_t seed;
 static char expected[REPLY], got[REPLY];
 static char story[STORY][REPLY]; /* the latest steps */
@@ -823,37 +823,13 @@ static int64_t next_end(int64_t from)
     return next;
 }
 
-static void sleep_until(int64_t moment)
+/* Sometimes jumps to the next expiry, or to the millisecond before it. */
+static void advance_clock(void)
 {
-    int64_t ms = moment - clock_now().ms;
+    int64_t from = manual_clock_now_ms(), left_ms = next_end(from) - from;
 
-    if (ms > 0)
-        nanosleep(&(struct timespec){ms / 1000, ms % 1000 * 1000000}, NULL);
-}
-
-/* Waits until nothing can expire during the next request. */
-static void wait_for_a_calm(void)
-{
-    int64_t from, end;
-
-    if (one_in(60) && (end = next_end(clock_now().ms)) != INT64_MAX && end - clock_now().ms < 1000)
-        sleep_until(end); /* otherwise nothing would ever expire */
-    for (;;) {
-        from = clock_now().ms;
-        end = next_end(from - MARGIN_MS);
-        if (end > from + MARGIN_MS)
-            break;
-        sleep_until(end + MARGIN_MS + 1);
-    }
+    manual_clock_advance(one_in(30) && left_ms < 1000 ? left_ms - roll(2) : roll(2));
     let_time_pass();
-}
-
-/* Returns false if the request took so long that something may have expired. */
-static bool was_quick(int64_t began, int64_t end_before)
-{
-    int64_t ended = clock_now().ms;
-
-    return ended >= began && ended - began < MARGIN_MS / 2 && ended + 1 < end_before;
 }
 
 static void begin_anew(void)
@@ -862,7 +838,6 @@ static void begin_anew(void)
     forget();
     latest[0] = '\0';
     memset(tokens, 0, sizeof tokens);
-    skipped++;
 }
 
 /* ---- the test ---- */
@@ -883,18 +858,11 @@ static void tell_story(void)
 
 static void take_step(void)
 {
-    int64_t end;
-    bool quick;
-
-    wait_for_a_calm();
-    end = next_end(now);
+    advance_clock();
     broken = NULL;
     deeds[roll(sizeof deeds / sizeof *deeds)]();
-    quick = was_quick(now, end);
     snprintf(story[step % STORY], REPLY, "%lld: %.200s -> %.200s", (long long)now, asked, got);
-    if (!quick) {
-        begin_anew();
-    } else if (broken != NULL || strcmp(expected, got) != 0) {
+    if (broken != NULL || strcmp(expected, got) != 0) {
         tell_story();
         fail_msg("%s", broken != NULL ? broken : "wrong reply");
     }
@@ -910,14 +878,13 @@ static void test_one_key(void **state)
     seed = given != NULL ? strtoull(given, NULL, 10) : (uint64_t)clock_now_us() | 1;
     rng = seed;
     steps = how_many != NULL ? (unsigned)strtoul(how_many, NULL, 10) : STEPS;
-    grants = fills = late_fills = stale_reads = skipped = 0;
+    grants = fills = late_fills = stale_reads = 0;
     begin_anew();
     for (step = 0; step < steps; step++)
         take_step();
-    print_message("%u steps: %u grants, %u fills, %u late ones, %u stale values, %u steps too slow\n", steps,
-                  grants, fills, late_fills, stale_reads, skipped);
+    print_message("%u steps: %u grants, %u fills, %u late ones, %u stale values\n", steps, grants, fills,
+                  late_fills, stale_reads);
     assert_true(grants > 0 && fills > 0 && late_fills > 0 && stale_reads > 0);
-    assert_true(skipped < steps / 2);
 }
 
 int main(void)
@@ -927,5 +894,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_one_key, start_fenced, stop),
     };
 
+    manual_clock_install();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
