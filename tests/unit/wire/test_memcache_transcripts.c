@@ -1,13 +1,15 @@
 /* test_memcache_transcripts.c - plays tests/wire/(name).mc.txt against Corral and memcached.
  *
- * Each transcript gets a new node and a new memcached. Both get the text behind `>`, and must send the same
- * bytes. If there is text behind `<`, the reply must be that. MEMCACHE.md beside the transcripts describes
+ * Each transcript gets a new node and a new memcached. Both get the text behind `>`, and must reply with
+ * the text behind `<`. MEMCACHE.md beside the transcripts describes
  * the format, and the differences that are removed before comparing.
  *
  * After each step, the test reads a key that never exists, to find the end of the reply. Each step waits for
  * the one before, because memcached sometimes handles a pipeline differently: it changes a number in place
  * only if no reply or thread uses the item at that moment. For the same reason, the thread that maintains its
  * LRU lists is turned off.
+ *
+ * The clock of both servers is stopped. Time passes only where the transcript says so.
  *
  * CORRAL_BIN             directory of corrald     bin
  * CORRAL_MC_TRANSCRIPTS  a glob                   tests/wire/(any).mc.txt
@@ -28,15 +30,19 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/support/manual_clock.h"
+#include "tests/unit/support/reference.h"
 #include "tests/unit/support/spawn.h"
 #include "tests/unit/support/buffer.h"
 
-#define SENTINEL_ASKED "mg the-end-of-a-step k\r\n"
-#define SENTINEL_SAID  "EN kthe-end-of-a-step\r\n"
+/* The key is new each time, because Corral may let a client wait that misses the same key again. */
+#define SENTINEL_ASKED "mg the-end-of-step-%u Othe-end-of-a-step\r\n"
+#define SENTINEL_SAID  "EN Othe-end-of-a-step\r\n"
 
 enum {
     CAS_MAX = 256, /* different cas numbers in a transcript */
     SHOWN_MAX = 600,
+    MAX_WAIT_S = 60,
     READ_BYTES = 256 * 1024,
 };
 
@@ -62,6 +68,7 @@ struct peer {
 
 static char corrald_path[SPAWN_PATH_MAX];
 static char memcached_path[SPAWN_PATH_MAX];
+static struct reference reference;
 
 static void peer_dial(struct peer *p)
 {
@@ -107,13 +114,15 @@ static bool peer_hear(struct peer *p, bool closes)
 
 static bool peer_step(struct peer *p, const struct buffer *request, bool closes)
 {
+    static unsigned steps;
     struct buffer all = {0};
+    char sentinel[64];
 
     buffer_clear(&p->raw);
     peer_dial(p);
     buffer_add(&all, request->data, request->len);
     if (!closes)
-        buffer_add(&all, SENTINEL_ASKED, strlen(SENTINEL_ASKED));
+        buffer_add(&all, sentinel, (size_t)sprintf(sentinel, SENTINEL_ASKED, steps++));
     spawn_send(p->fd, all.data, all.len);
     buffer_free(&all);
     return peer_hear(p, closes);
@@ -304,6 +313,7 @@ struct step {
     bool only_corral;
     bool differs;
     bool closes;
+    bool eventually;
     size_t line;
 };
 
@@ -371,7 +381,7 @@ static void show(const char *whose, const struct buffer *t)
     buffer_free(&shown);
 }
 
-static bool ask(struct peer *p, const struct step *step)
+static bool ask_once(struct peer *p, const struct step *step)
 {
     struct buffer request = {0};
     bool complete;
@@ -385,17 +395,29 @@ static bool ask(struct peer *p, const struct step *step)
     return complete;
 }
 
+static bool ask(struct peer *p, const struct step *step)
+{
+    time_t deadline = time(NULL) + MAX_WAIT_S;
+
+    while (ask_once(p, step)) {
+        if (!step->eventually || buffer_equal(&p->plain, &step->expected) || time(NULL) > deadline)
+            return true;
+        usleep(1000);
+    }
+    return false;
+}
+
 static void play_step(struct play *play)
 {
     struct step *step = &play->step;
     struct peer *corral = &play->corral, *memcached = &play->memcached;
     bool ask_memcached = memcached->present && !step->only_corral;
     const struct peer *said = corral->present ? corral : memcached;
-    bool ok = true;
+    bool ok = step->has_expected; /* otherwise, only some versions of memcached would check the reply */
 
     play->steps++;
     if (corral->present)
-        ok = ask(corral, step);
+        ok &= ask(corral, step);
     if (ask_memcached)
         ok &= ask(memcached, step);
     if (step->has_expected && (corral->present || ask_memcached))
@@ -422,7 +444,38 @@ static void next_step(struct play *play)
     play_step(play);
     buffer_clear(&play->step.request);
     buffer_clear(&play->step.expected);
-    play->step.has_expected = play->step.only_corral = play->step.differs = play->step.closes = false;
+    play->step = (struct step){.request = play->step.request, .expected = play->step.expected};
+}
+
+/* Uses a new connection, because this wakes the thread of memcached that reads the clock. */
+static long uptime_s(const struct peer *p)
+{
+    struct peer other = {.process = p->process, .fd = -1};
+    struct buffer request = {0};
+    const char *at;
+    long seconds;
+
+    buffer_add_string(&request, "stats\r\nquit\r\n");
+    assert_true(peer_step(&other, &request, true));
+    assert_non_null(at = strstr(other.raw.data, "STAT uptime "));
+    seconds = atol(at + strlen("STAT uptime "));
+    buffer_free(&request);
+    buffer_free(&other.raw);
+    return seconds;
+}
+
+/* memcached reads the clock in a timer, once a second. So wait until it has noticed the new time. */
+static void let_time_pass(const struct play *play, long ms)
+{
+    const struct peer *memcached = &play->memcached;
+    long before = memcached->present ? uptime_s(memcached) : 0;
+    time_t deadline = time(NULL) + MAX_WAIT_S;
+
+    manual_clock_advance(ms);
+    while (memcached->present && uptime_s(memcached) < before + ms / 1000) {
+        assert_true(time(NULL) < deadline);
+        usleep(1000);
+    }
 }
 
 static void directive(struct play *play, const char *word, size_t number)
@@ -433,12 +486,18 @@ static void directive(struct play *play, const char *word, size_t number)
     next_step(play);
     if (strcmp(word, "corral") == 0)
         step->only_corral = true;
+    else if (starts(word, "before "))
+        step->only_corral |= !reference_is_before(&reference, word + strlen("before "));
+    else if (starts(word, "changed "))
+        step->differs |= !reference_is_before(&reference, word + strlen("changed "));
+    else if (strcmp(word, "eventually") == 0)
+        step->eventually = true;
     else if (starts(word, "differs "))
         step->differs = true;
     else if (strcmp(word, "closes") == 0)
         step->closes = true;
     else if (sscanf(word, "sleep %ld", &ms) == 1)
-        nanosleep(&(struct timespec){ms / 1000, ms % 1000 * 1000000}, NULL);
+        let_time_pass(play, ms);
     else if (!starts(word, "options ")) /* these were read before the server was started */
         fail_msg("%s:%zu: no such directive: %s", play->file, number, word);
 }
@@ -521,7 +580,7 @@ static void start_both(struct play *play, const char *dir)
     play->corral = (struct peer){.name = "corral", .present = corrald_path[0] != '\0', .fd = -1};
     play->memcached = (struct peer){.name = "memcached", .present = memcached_path[0] != '\0', .fd = -1};
     if (play->corral.present) {
-        /* Leases must not end between two steps, even on a slow machine. */
+        /* Leases outlast the pauses of a transcript, because those of memcached never expire. */
         char *argv[32] = {corrald_path, "--memcache-port", NULL,   "--port",    "0", "--max-item-size",
                           "1mb",        "--maxmemory",     "64mb", "--threads", "2", "--lease-default-ms",
                           "10000",      "--lease-min-ms",  "10000"};
@@ -594,6 +653,7 @@ static void play_transcript(void **state)
         skip();
     assert_non_null(mkdtemp(dir));
     start_both(&play, dir);
+    manual_clock_stop();
     play_file(&play);
     stop(&play.corral);
     stop(&play.memcached);
@@ -755,6 +815,9 @@ static void find_programs(void)
     if (!spawn_find(spawn_setting("MEMCACHED", "memcached"), memcached_path)) {
         memcached_path[0] = '\0';
         print_message("memcached is not installed: nothing to compare with\n");
+    } else if (!(reference = reference_identify(memcached_path)).is_known) {
+        memcached_path[0] = '\0';
+        print_message("the transcripts do not know this version of memcached, so they only check Corral\n");
     }
 }
 
@@ -771,6 +834,7 @@ int main(void)
         return 1;
     }
     find_programs();
+    manual_clock_install();
     assert_non_null(tests = calloc(found.gl_pathc + 1, sizeof *tests));
     for (size_t i = 0; i < found.gl_pathc; i++)
         tests[i] = (struct CMUnitTest){found.gl_pathv[i], play_transcript, NULL, NULL, found.gl_pathv[i]};

@@ -4,8 +4,7 @@
  * in the transcript, and must send the same bytes, unless the transcript says otherwise. tests/wire/README.md
  * describes the format.
  *
- * Some replies depend on the time. If one is wrong after a delay, which happens on a busy machine, the
- * transcript is played again.
+ * The clock of both servers is stopped. Time passes only where the transcript says so.
  *
  * Without redis-server, the test only checks the replies of Corral. Without corrald, it only checks those of
  * redis-server, which is useful for a new transcript.
@@ -31,14 +30,14 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/support/manual_clock.h"
+#include "tests/unit/support/reference.h"
 #include "tests/unit/support/spawn.h"
 #include "tests/unit/support/buffer.h"
 
 enum {
     CLIENTS_MAX = 3,
     TOKENS_MAX = 64,
-    DELAY_MS = 10, /* a step that takes longer may be the reason for a wrong reply */
-    TRIES = 5,
     EVENTUALLY_MS = 60000,
     SCAN_CALLS_MAX = 1000000,
     SHOWN_MAX = 200, /* how many bytes of a line are printed after a failure */
@@ -296,7 +295,7 @@ struct step {
     enum how how;
     int client;
     int replies;
-    bool unordered, scan, corral_only, differs, closes, eventually;
+    bool unordered, scan, corral_only, differs, closes, eventually, waits;
     struct lines expected;
 };
 
@@ -552,7 +551,8 @@ static bool play_step(const char *file, struct step *s, struct peer *corral, str
         if (judged && !(answered[i] && lines_fit(&s->expected, &p->lines))) {
             print_error("%s:%zu: > %.*s\n", file, s->line_number, SHOWN_MAX, s->text);
             if (!answered[i])
-                print_error("    %s: connection closed, or no answer in time\n", p->name);
+                print_error("    %s: connection closed, or no answer in time. Does the step need @waits?\n",
+                            p->name);
             show("expected", &s->expected);
             show(p->name, &p->lines);
             fine = false;
@@ -577,27 +577,20 @@ struct play {
     struct step step; /* the step that is being read; text == NULL: none */
     struct step next; /* the directives for the next step */
     unsigned failures, steps;
-    int64_t longest_ms; /* the longest step, or what a pause took too long */
 };
-
-static void note_delay(struct play *play, int64_t began_ms, int64_t intended_ms)
-{
-    int64_t took = now_ms() - began_ms - intended_ms;
-
-    play->longest_ms = took > play->longest_ms ? took : play->longest_ms;
-}
 
 static void play_flush(struct play *play)
 {
     struct step *s = &play->step;
-    int64_t began = now_ms();
 
     if (s->text != NULL) {
         play->steps++;
+        if (s->waits)
+            manual_clock_run();
         if (!(s->corral_only && !play->corral.present) &&
             !play_step(play->file, s, &play->corral, &play->redis))
             play->failures++;
-        note_delay(play, began, 0);
+        manual_clock_stop();
     }
     lines_clear(&s->expected);
     *s = (struct step){0};
@@ -626,7 +619,7 @@ static void expect_closed(struct play *play, int client, size_t number)
     }
 }
 
-static double redis_version; /* 0: not redis, or not installed */
+static struct reference reference;
 
 static void read_directive(struct play *play, const char *line, size_t number)
 {
@@ -640,7 +633,11 @@ static void read_directive(struct play *play, const char *line, size_t number)
     } else if (starts(line, "@corral", &rest)) {
         next->corral_only = true;
     } else if (starts(line, "@since", &rest)) {
-        next->corral_only = redis_version < atof(rest);
+        next->corral_only |= reference_is_before(&reference, rest);
+    } else if (starts(line, "@before", &rest)) {
+        next->corral_only |= !reference_is_before(&reference, rest);
+    } else if (starts(line, "@changed", &rest)) {
+        next->differs |= !reference_is_before(&reference, rest);
     } else if (starts(line, "@differs", &rest)) {
         next->differs = true;
     } else if (starts(line, "@replies", &rest)) {
@@ -658,10 +655,9 @@ static void read_directive(struct play *play, const char *line, size_t number)
         peer_end(&play->corral, rest[0] - '1');
         peer_end(&play->redis, rest[0] - '1');
     } else if (starts(line, "@sleep", &rest)) {
-        int64_t began = now_ms();
-
-        sleep_ms(atol(rest));
-        note_delay(play, began, atol(rest));
+        manual_clock_advance(atol(rest));
+    } else if (starts(line, "@waits", &rest)) {
+        next->waits = true;
     } else if (starts(line, "@reconnect", &rest)) {
         peer_disconnect(&play->corral);
         peer_disconnect(&play->redis);
@@ -793,8 +789,8 @@ static void remove_dir(const char *dir)
     rmdir(dir);
 }
 
-/* Returns true if all replies were right. Otherwise, *again says whether a delay may be the reason. */
-static bool play_once(const char *file, bool *again)
+/* Returns true if all replies were right. */
+static bool play_file(const char *file)
 {
     struct play play = {.file = file, .next.replies = 1};
     char dir[] = "/tmp/corral-wire-XXXXXX";
@@ -819,6 +815,7 @@ static bool play_once(const char *file, bool *again)
     fclose(f);
 
     start_both(&play, dir);
+    manual_clock_stop();
     for (size_t i = 0; i < text.n; i++)
         play_line(&play, text.text[i], i + 1);
     play_flush(&play);
@@ -831,43 +828,23 @@ static bool play_once(const char *file, bool *again)
     if (play.failures == 0)
         remove_dir(dir);
     lines_clear(&text);
-    *again = play.failures > 0 && play.longest_ms >= DELAY_MS;
     if (play.failures > 0)
-        print_error("%s: %u of %u answers are wrong; the longest delay was %lld ms; logs in %s\n", file,
-                    play.failures, play.steps, (long long)play.longest_ms, dir);
+        print_error("%s: %u of %u answers are wrong; logs in %s\n", file, play.failures, play.steps, dir);
     return play.failures == 0;
 }
 
 static void play_transcript(void **state)
 {
-    bool again = true, right = false;
-
     if (corrald_path[0] == '\0' && redis_path[0] == '\0')
         skip();
 #ifdef __SANITIZE_THREAD__
     if (strstr(*state, "script_abuse") != NULL) /* the thread sanitizer ends a node with so deep calls */
         skip();
 #endif
-    for (int tries = 0; again && tries < TRIES; tries++)
-        right = play_once(*state, &again);
-    assert_true(right);
+    assert_true(play_file(*state));
 }
 
 /* ---- all of them ---- */
-
-/* Asks redis_path for its version. Valkey has numbers of its own. */
-static void find_version(void)
-{
-    char command[sizeof redis_path + 16];
-    FILE *answer;
-
-    snprintf(command, sizeof command, "'%s' --version", redis_path);
-    if (redis_path[0] == '\0' || (answer = popen(command, "r")) == NULL)
-        return;
-    if (fscanf(answer, "Redis server v=%lf", &redis_version) != 1)
-        redis_version = 0;
-    pclose(answer);
-}
 
 int main(void)
 {
@@ -887,8 +864,11 @@ int main(void)
     if (!spawn_find(spawn_setting("REDIS_SERVER", "redis-server"), redis_path)) {
         redis_path[0] = '\0';
         print_message("redis-server is not installed: nothing to compare with\n");
+    } else if (!(reference = reference_identify(redis_path)).is_known) {
+        redis_path[0] = '\0';
+        print_message("the transcripts do not know this version of Redis, so they only check Corral\n");
     }
-    find_version();
+    manual_clock_install();
 
     assert_non_null(tests = calloc(found.gl_pathc, sizeof *tests));
     for (size_t i = 0; i < found.gl_pathc; i++)
