@@ -37,13 +37,7 @@ missing()
 }
 
 @test "REDIS.md names all commands that only Corral or only redis 7.0 has" {
-    needs redis-server
-    redis-server --port 0 --unixsocket "$BATS_TEST_TMPDIR/redis" --save '' --daemonize no >/dev/null 2>&1 3>&- &
-    STARTED+=("$!")
-    eventually redis-cli -s "$BATS_TEST_TMPDIR/redis" PING
-    redis-cli -s "$BATS_TEST_TMPDIR/redis" INFO server | grep -q '^redis_version:7\.0\.' ||
-        skip "redis-server is not 7.0"
-    redis-cli -s "$BATS_TEST_TMPDIR/redis" COMMAND LIST | names >"$BATS_TEST_TMPDIR/real"
+    cut -d' ' -f1 tests/wire/redis-7.0/commands.txt | names >"$BATS_TEST_TMPDIR/real"
     start_node
     cli COMMAND LIST | names >"$BATS_TEST_TMPDIR/node"
     [ "$(wc -l <"$BATS_TEST_TMPDIR/node")" -gt 300 ]

@@ -4,6 +4,7 @@ command does.
 REAL_PORT is the port of redis-server."""
 
 import os
+import re
 import sys
 
 sys.modules["hiredis"] = None  # hiredis cannot read replies that are nested as deeply as COMMAND DOCS
@@ -41,7 +42,13 @@ def names(connection, *words):
 
 
 ours, theirs = names(corral), names(real)
-both = sorted((ours & theirs) - NEWER)
+# Each later version of Redis changes some flags, categories and tips, and adds arguments. So the first eight fields come
+# from a recording of 7.0, and the running server provides the rest.
+version = tuple(map(int, re.search(rb"redis_version:(\d+)\.(\d+)", ask(real, "INFO", "server")).groups()))
+is_later = version > (7, 0)
+with open(os.path.join(os.path.dirname(__file__), "../../wire/redis-7.0/commands.txt"), "rb") as file:
+    recorded = {words[0].decode(): words for words in map(bytes.split, file)}
+both = sorted((ours & theirs & set(recorded)) - NEWER)
 
 
 def told(connection, name):
@@ -50,22 +57,33 @@ def told(connection, name):
     return [sorted(part) if isinstance(part, list) and i in (2, 6, 7) else part for i, part in enumerate(info[:9])]
 
 
+def as_in_redis_7_0(name):
+    info = told(real, name)
+    if is_later:
+        info[1:8] = [sorted(set(word.split(b",")) - {b"-"}) if i in (2, 6, 7) else int(word)
+                     for i, word in enumerate(recorded[name]) if i > 0]
+        if name == "sinterstore":
+            info[8][0][1] = [b"RW", b"update"]
+    return info
+
+
 def info():
     true("most of redis's commands", len(both) > 250)
     for name in both:
-        same(name, told(corral, name), told(real, name))
+        same(name, told(corral, name), as_in_redis_7_0(name))
 
 
 def by_category():
     for category in ask(real, "ACL", "CAT"):
         filter = "FILTERBY", "ACLCAT", category
-        same(category, sorted(names(corral, *filter) & set(both)), sorted(names(real, *filter) & set(both)))
+        same(category, sorted(names(corral, *filter) & set(both)),
+             [name for name in both if b"@" + category in recorded[name][6].split(b",")])
 
 
 def keys():
     for line in LINES:
         words = line.split(" ")
-        if words[0].lower() not in ours and words[0] != "NOTHING":
+        if words[0].lower() not in ours and words[0] != "NOTHING" or is_later and len(words) == 1:
             continue
         for verb in "GETKEYS", "GETKEYSANDFLAGS":
             got, want = (ask(one, "COMMAND", verb, *words) for one in (corral, real))
@@ -101,7 +119,9 @@ def docs():
     for name in set(mine) & set(other):
         arguments, wanted = mine[name].get(b"arguments", []), other[name].get(b"arguments", [])
         true(f"{name}: arguments", arguments or not wanted)
-        same(f"{name}: missing words", words_of(wanted) - words_of(arguments) - {b"SLAVE", b"$"}, set())
+        if version <= (8, 8):  # Corral cannot know the arguments of later versions
+            left_out = {b"SLAVE", b"$", b"IDMP", b"IDMPAUTO"} | ({b"SLOTS", b"SAMPLE"} if name == "hotkeys|start" else set())
+            same(f"{name}: missing words", words_of(wanted) - words_of(arguments) - left_out, set())
     for name in set(mine) - set(other):
         most = ask(corral, "COMMAND", "INFO", name)[0][1]
         true(f"{name}: arguments", b"arguments" in mine[name] or b"subcommands" in mine[name] or

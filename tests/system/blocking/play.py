@@ -40,6 +40,7 @@ class Place:
     def __init__(self, ports):
         self.ports = ports
         self.watchers = [Client(port) for port in ports]
+        self.server = self.watchers[0].ask("INFO", "server")
         self.clients = {}
 
     def client(self, name):
@@ -50,6 +51,8 @@ class Place:
     def waits(self):
         """Returns how many clients wait for keys. The node that has a key counts them."""
         infos = [watcher.ask("INFO", "clients") for watcher in self.watchers]
+        if "server_name:corral" not in self.server:  # Redis counts a key only once in total_blocking_keys
+            return int(re.search(r"blocked_clients:(\d+)", infos[0])[1])
         return sum(int(re.search(r"total_blocking_keys:(\d+)|$", i)[1] or re.search(r"blocked_clients:(\d+)", i)[1])
                    for i in infos)
 

@@ -44,6 +44,9 @@ XREADGROUP GROUP g c STREAMS k >, XREADGROUP GROUP g c BLOCK 10 STREAMS k >, XAC
 XAUTOCLAIM k g c 0 0, XINFO STREAM k, XINFO GROUPS k, XINFO CONSUMERS k g
 """
 
+STREAM_FIELDS = b"""length radix-tree-keys radix-tree-nodes last-generated-id max-deleted-entry-id entries-added
+recorded-first-entry-id groups first-entry last-entry""".split()
+
 VALUES = {
     "string": "SET k text",
     "number": "SET k 7",
@@ -96,6 +99,18 @@ def first_byte(outcome):
     return [type(outcome[0])] + list(outcome[1:])
 
 
+def as_in_redis_7_0(request, outcome):
+    """Redis 8 writes coordinates with fewer digits, has more fields in XINFO STREAM, and may not sort a set of numbers."""
+    reply = outcome[0]
+    if isinstance(reply, list) and request.startswith("GEOPOS"):
+        reply = [place and [(b"%.17f" % float(number)).rstrip(b"0") for number in place] for place in reply]
+    if isinstance(reply, list) and request.startswith("XINFO STREAM"):
+        reply = [word for pair in zip(reply[::2], reply[1::2]) if pair[0] in STREAM_FIELDS for word in pair]
+    if isinstance(reply, list) and request.startswith(("SDIFF", "SINTER")):
+        reply = sorted(reply)
+    return (reply, *outcome[1:])
+
+
 def main():
     corral, redis = Server(int(sys.argv[1])), Server(int(sys.argv[2]))
     requests = [r.strip() for line in REQUESTS.strip().split("\n") for r in line.split(",")]
@@ -108,7 +123,7 @@ def main():
             if loose:
                 ours, expected = first_byte(ours), first_byte(theirs[name])
             else:
-                expected = theirs[name]
+                expected = as_in_redis_7_0(request, theirs[name])
             if ours != expected:
                 wrong += 1
                 print(f"{name}: {request}\n  Corral: {ours}\n  redis:  {expected}")

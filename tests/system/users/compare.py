@@ -5,6 +5,7 @@ compare.py REDIS_PORT PORT [SEED [USERS]]
 
 Each user gets random rules. The program then asks about random requests with ACL DRYRUN, and also sends some as this
 user. Both servers must refuse the same requests for the same reason. The same seed repeats a run."""
+import os
 import random
 import socket
 import sys
@@ -122,8 +123,12 @@ def compare(redis_port, port, seed, users):
     dice = random.Random(seed)
     redis, corral = Client(redis_port), Client(port)
     theirs, ours = known(redis), known(corral)
-    commands = sorted(name for name in theirs if ours.get(name) == theirs[name])
-    categories = sorted(redis.ask("ACL", "CAT"))
+    # Later versions of Redis have more commands and categories, and have put WAIT into another one.
+    with open(os.path.join(os.path.dirname(__file__), "../../wire/redis-7.0/commands.txt")) as file:
+        recorded = {words[0]: words[6].split(",") for words in map(str.split, file)}
+    commands = sorted(name for name in theirs if ours.get(name) == theirs[name] and
+                      recorded.get(name) == sorted(word[1:] for word in redis.ask("COMMAND", "INFO", name)[0][6]))
+    categories = sorted({word[1:] for words in recorded.values() for word in words})
     asked = refused = 0
     assert len(commands) > 250 and categories == sorted(corral.ask("ACL", "CAT"))
     for _ in range(users):

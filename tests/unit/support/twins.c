@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/support/reference.h"
 #include "tests/unit/support/spawn.h"
 #include "tests/unit/support/buffer.h"
 
@@ -41,6 +42,58 @@ static void ask(struct server *s, const struct buffer *requests)
         assert_true(n > 0);
         buffer_add(&s->replies, some, (size_t)n);
     }
+}
+
+/* ---- later versions of Redis ---- */
+
+static struct reference reference;
+const char *(*as_in_redis_7_0)(const char *text);
+
+bool redis_is_before(const char *version)
+{
+    return reference_is_before(&reference, version);
+}
+
+void tell_redis(const char *request)
+{
+    struct buffer bytes = {0};
+
+    buffer_add_string(&bytes, request);
+    ask(&redis, &bytes);
+    buffer_free(&bytes);
+}
+
+/* Adds the line or bulk string at `at` to `out`, and returns the start of the next one. */
+static const char *translate_one(const char *at, const char *end, struct buffer *out)
+{
+    const char *line_end = memmem(at, (size_t)(end - at), "\r\n", 2), *old = NULL;
+    bool is_bulk = at[0] == '$' && at[1] != '-';
+    const char *body = is_bulk ? line_end + 2 : at + 1;
+    size_t len = is_bulk ? strtoul(at + 1, NULL, 10) : (size_t)(line_end - body);
+    char plain[64] = "", header[32] = {at[0]};
+
+    if (len < sizeof plain)
+        old = as_in_redis_7_0(memcpy(plain, body, len));
+    if (old == NULL) {
+        buffer_add(out, at, (size_t)(body + len - at));
+    } else {
+        if (is_bulk)
+            snprintf(header, sizeof header, "$%zu\r\n", strlen(old));
+        buffer_add_string(out, header);
+        buffer_add_string(out, old);
+    }
+    buffer_add_string(out, "\r\n");
+    return body + len + 2;
+}
+
+static void translate(struct buffer *replies)
+{
+    struct buffer old = {0};
+
+    for (const char *at = replies->data, *end = at + replies->len; at < end;)
+        at = translate_one(at, end, &old);
+    buffer_free(replies);
+    *replies = old;
 }
 
 /* ---- random numbers ---- */
@@ -114,6 +167,8 @@ void compare(unsigned round)
 
     ask(&corral, &batch);
     ask(&redis, &batch);
+    if (as_in_redis_7_0 != NULL && !redis_is_before("7.2"))
+        translate(&redis.replies);
     if (corral.replies.len == redis.replies.len &&
         memcmp(corral.replies.data, redis.replies.data, redis.replies.len) == 0) {
         batch.len = 0;
@@ -126,6 +181,10 @@ void compare(unsigned round)
     print_some("requests", &batch, 0, 6000);
     print_some("corral", &corral.replies, from, 600);
     print_some("redis", &redis.replies, from, 600);
+    if (!reference.is_known) {
+        print_message("skipped: this version of Redis is unknown, so it may have changed the reply\n");
+        skip();
+    }
     fail_msg("round %u: the replies differ at byte %zu", round, same);
 }
 
@@ -165,7 +224,8 @@ int start_both(void **state)
 {
     char log[SPAWN_PATH_MAX];
     char *ours[] = {corrald_path, "--port", NULL, "--memcache-port", "0", "--threads", "2", NULL};
-    char *theirs[] = {redis_path, "--port", NULL, "--save", "", "--appendonly", "no", "--dir", logs, NULL};
+    char *theirs[] = {redis_path, "--port",       NULL, "--bind", "127.0.0.1", "--save",
+                      "",         "--appendonly", "no", "--dir",  logs,        NULL};
 
     (void)state;
     if (!spawn_find_corrald(corrald_path))
@@ -174,6 +234,7 @@ int start_both(void **state)
         redis_path[0] = '\0';
     if (corrald_path[0] == '\0' || redis_path[0] == '\0')
         return 0;
+    reference = reference_identify(redis_path);
     assert_non_null(mkdtemp(logs));
     spawn_server(&corral.process, ours, 2, log_of("corral", log));
     spawn_server(&redis.process, theirs, 2, log_of("redis", log));

@@ -20,6 +20,17 @@ int stop_both(void **state);
 /* Skips the test if one of the two servers is missing. */
 void skip_alone(void);
 
+/* ---- later versions of Redis ---- */
+
+bool redis_is_before(const char *version);
+/* Sends an inline request, with its CR LF, only to Redis, and ignores the reply. */
+void tell_redis(const char *request);
+/* If this is set, it gets each short string, error and number that Redis returns, without the byte of the
+ * type. It returns what Redis 7.0 would have sent instead, or NULL if that is the same. */
+extern const char *(*as_in_redis_7_0)(const char *text);
+
+/* ---- random numbers ---- */
+
 extern uint64_t rng; /* the seed; not 0 */
 uint32_t roll(uint32_t n);
 bool one_in(uint32_t n);

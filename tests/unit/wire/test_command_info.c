@@ -1,6 +1,7 @@
-/* test_command_info.c - COMMAND returns the same as redis-server for each command.
+/* test_command_info.c - COMMAND returns the same as Redis 7.0 for each command.
  *
- * The test starts a new Corral node and a new redis-server, and compares the commands that both have.
+ * Each version of Redis changes some flags, and adds fields to INFO. So Corral is compared with the replies
+ * in tests/wire/redis-7.0. If redis-server has that version, it is compared with them, too.
  * `differs` below has the reason for each intended difference. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,6 +16,8 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/support/buffer.h"
+#include "tests/unit/support/reference.h"
 #include "tests/unit/support/spawn.h"
 
 enum { FIELDS = 8, NAME = 0, ARITY, FLAGS, FIRST_KEY, LAST_KEY, KEY_STEP, CATEGORIES, TIPS, SUBCOMMANDS = 9 };
@@ -39,12 +42,13 @@ static const struct {
 
 static struct spawned corral, redis;
 static redisContext *ours, *theirs;
+static bool is_redis_7_0;
 
 /* ---- starting both ---- */
 
 static redisContext *open_link(int port)
 {
-    struct timeval max_wait = {.tv_sec = 10};
+    struct timeval max_wait = {.tv_sec = 60};
     redisContext *link = redisConnectWithTimeout("127.0.0.1", port, max_wait);
 
     assert_non_null(link);
@@ -56,6 +60,7 @@ static redisContext *open_link(int port)
 static int start_both(void **state)
 {
     static char corrald[SPAWN_PATH_MAX], server[SPAWN_PATH_MAX];
+    struct reference reference;
     char ports[2][16];
     int port = spawn_free_port(), other;
 
@@ -73,6 +78,8 @@ static int start_both(void **state)
                                 "127.0.0.1", NULL},
                      other, "/dev/null"))
         return -1;
+    reference = reference_identify(server);
+    is_redis_7_0 = strncmp(reference.version, "7.0.", 4) == 0;
     ours = open_link(port);
     theirs = open_link(other);
     return 0;
@@ -133,56 +140,92 @@ static bool may_differ(const char *command, int field)
     return false;
 }
 
-static unsigned compare(const redisReply *mine, const redisReply *other)
+static int by_text(const void *a, const void *b)
 {
+    return strcmp((*(redisReply *const *)a)->str, (*(redisReply *const *)b)->str);
+}
+
+/* Writes a field as commands.txt has it. */
+static void write_field(redisReply *field, struct buffer *out)
+{
+    char digits[32];
+
+    buffer_clear(out);
+    if (field->type == REDIS_REPLY_INTEGER)
+        buffer_add(out, digits, (size_t)sprintf(digits, "%lld", field->integer));
+    else if (field->elements == 0)
+        buffer_add_string(out, field->type == REDIS_REPLY_ARRAY ? "-" : field->str);
+    else
+        qsort(field->element, field->elements, sizeof *field->element, by_text);
+    for (size_t i = 0; i < field->elements; i++) {
+        buffer_add(out, ",", i > 0);
+        buffer_add_string(out, field->element[i]->str);
+    }
+}
+
+/* `recorded` is the command's line in commands.txt, without the name. Returns the number of wrong fields. */
+static unsigned compare(const redisReply *command, char *recorded)
+{
+    const char *name = command->element[NAME]->str;
+    struct buffer got = {0};
     unsigned wrong = 0;
 
-    for (int field = 0; field < FIELDS; field++) {
-        if (same(mine->element[field], other->element[field]) || may_differ(mine->element[NAME]->str, field))
+    for (int field = ARITY; field < FIELDS; field++) {
+        const char *wanted = strsep(&recorded, " \n");
+
+        write_field(command->element[field], &got);
+        if (strcmp(got.data, wanted) == 0 || may_differ(name, field))
             continue;
-        print_error("%s: %s differs\n", mine->element[NAME]->str, field_names[field]);
+        print_error("%s: %s: %s instead of %s\n", name, field_names[field], got.data, wanted);
         wrong++;
     }
+    buffer_free(&got);
     return wrong;
 }
 
 static const redisReply *find(const redisReply *commands, const char *name)
 {
-    for (size_t i = 0; i < commands->elements; i++) {
-        if (strcmp(commands->element[i]->element[NAME]->str, name) == 0)
-            return commands->element[i];
+    const redisReply *found = NULL;
+
+    for (size_t i = 0; i < commands->elements && found == NULL; i++) {
+        const redisReply *one = commands->element[i];
+
+        found = strcmp(one->element[NAME]->str, name) == 0 ? one : find(one->element[SUBCOMMANDS], name);
     }
-    return NULL;
+    return found;
+}
+
+static void check_commands(redisContext *server)
+{
+    FILE *recorded = fopen("tests/wire/redis-7.0/commands.txt", "r");
+    redisReply *all = ask(server, "COMMAND");
+    unsigned wrong = 0, shared = 0;
+    char line[512];
+
+    assert_non_null(recorded);
+    while (fgets(line, sizeof line, recorded) != NULL) {
+        char *rest = line;
+        const redisReply *command = find(all, strsep(&rest, " "));
+
+        if (command == NULL)
+            continue; /* REDIS.md lists these */
+        shared++;
+        wrong += compare(command, rest);
+    }
+    fclose(recorded);
+    freeReplyObject(all);
+    assert_int_equal(wrong, 0);
+    assert_true(shared > 250);
 }
 
 static void command_info_agrees_with_redis(void **state)
 {
-    redisReply *mine, *all;
-    unsigned wrong = 0, shared = 0;
-
     (void)state;
     if (ours == NULL)
         skip();
-    mine = ask(ours, "COMMAND");
-    all = ask(theirs, "COMMAND");
-    for (size_t i = 0; i < mine->elements; i++) {
-        const redisReply *one = mine->element[i], *other = find(all, one->element[NAME]->str), *subs, *sub;
-
-        if (other == NULL)
-            continue; /* only Corral has it, or it is newer */
-        shared++;
-        wrong += compare(one, other);
-        subs = one->element[SUBCOMMANDS];
-        for (size_t j = 0; j < subs->elements; j++) {
-            sub = find(other->element[SUBCOMMANDS], subs->element[j]->element[NAME]->str);
-            if (sub != NULL)
-                wrong += compare(subs->element[j], sub);
-        }
-    }
-    assert_int_equal(wrong, 0);
-    assert_true(shared > 50);
-    freeReplyObject(mine);
-    freeReplyObject(all);
+    check_commands(ours);
+    if (is_redis_7_0)
+        check_commands(theirs);
 }
 
 /* COMMAND must list exactly the subcommands that the handlers know. With a wrong number of words, a known
@@ -235,6 +278,8 @@ static void keys_are_found_as_redis_finds_them(void **state)
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
         static const char *const verbs[] = {"GETKEYS", "GETKEYSANDFLAGS"};
 
+        if (!is_redis_7_0 && strcmp(lines[i], "PING") == 0)
+            continue; /* the error has changed, so server.resp.txt checks it */
         for (size_t v = 0; v < 2; v++) {
             char line[128];
             redisReply *mine, *other;
@@ -261,7 +306,7 @@ static void keys_are_found_as_redis_finds_them(void **state)
 }
 
 /* INFO must have every field of redis exactly once, because dashboards may look for it. */
-static void info_has_every_field_of_redis(void **state)
+static void check_info(redisContext *server)
 {
     static const char *const left_out[] = {
         "expire_cycle_cpu_milliseconds", /* Corral does not remove expired items in cycles */
@@ -269,24 +314,22 @@ static void info_has_every_field_of_redis(void **state)
         "total_writes_processed",        "used_cpu_sys_main_thread", /* all worker threads are equal */
         "used_cpu_user_main_thread",
     };
-    redisReply *mine, *other;
+    FILE *recorded = fopen("tests/wire/redis-7.0/info_fields.txt", "r");
+    redisReply *info = ask(server, "INFO all");
+    char name[100];
 
-    (void)state;
-    if (ours == NULL)
-        skip();
-    mine = ask(ours, "INFO all");
-    other = ask(theirs, "INFO default");
-    for (char *at = strtok(other->str, "\r\n"); at != NULL; at = strtok(NULL, "\r\n")) {
+    assert_non_null(recorded);
+    while (fscanf(recorded, "%99s", name) == 1) {
         char sought[128];
-        bool skipped = at[0] == '#' || strchr(at, ':') == NULL;
+        bool skipped = false;
         const char *there;
 
         for (size_t i = 0; i < sizeof left_out / sizeof left_out[0]; i++)
-            skipped |= strncmp(at, left_out[i], strlen(left_out[i])) == 0;
+            skipped |= strncmp(name, left_out[i], strlen(left_out[i])) == 0;
         if (skipped)
             continue;
-        snprintf(sought, sizeof sought, "\n%.*s:", (int)strcspn(at, ":"), at);
-        there = strstr(mine->str, sought);
+        snprintf(sought, sizeof sought, "\n%s:", name);
+        there = strstr(info->str, sought);
         if (there == NULL)
             print_error("INFO lacks %s\n", sought + 1);
         assert_non_null(there);
@@ -294,8 +337,18 @@ static void info_has_every_field_of_redis(void **state)
             print_error("INFO has %s twice\n", sought + 1);
         assert_null(strstr(there + 1, sought));
     }
-    freeReplyObject(mine);
-    freeReplyObject(other);
+    fclose(recorded);
+    freeReplyObject(info);
+}
+
+static void info_has_every_field_of_redis(void **state)
+{
+    (void)state;
+    if (ours == NULL)
+        skip();
+    check_info(ours);
+    if (is_redis_7_0)
+        check_info(theirs);
 }
 
 int main(void)

@@ -177,6 +177,8 @@ static void hashes_are_the_same(void **state)
 
     (void)state;
     skip_alone();
+    if (!redis_is_before("7.4")) /* it would sort the fields by their TTL */
+        tell_redis("ACL SETUSER default -hexpire -hpexpire\r\n");
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
         rng = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
         times = round % 4 >= 2;

@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -189,12 +190,30 @@ static void make_request(void)
     send_request();
 }
 
+/* Redis 8 writes a coordinate with as few digits as possible. Distances still have four decimals. */
+static const char *with_17_decimals(const char *reply)
+{
+    static char digits[400];
+    const char *point = strchr(reply, '.');
+    char *end;
+    double coordinate = strtod(reply, &end);
+    int len;
+
+    if (*end != '\0' || point == NULL || strlen(point + 1) <= 4)
+        return NULL;
+    len = snprintf(digits, sizeof digits, "%.17f", coordinate);
+    while (digits[len - 1] == '0')
+        digits[--len] = '\0';
+    return digits;
+}
+
 static void places_are_the_same(void **state)
 {
     static const double sizes[] = {0.01, 0.5, 8, 40};
 
     (void)state;
     skip_alone();
+    as_in_redis_7_0 = with_17_decimals;
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
         rng = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
         spread = sizes[round % 4];

@@ -44,14 +44,23 @@ static void element(void)
     text(name);
 }
 
-static void position(void)
+static void position_of(unsigned bits)
 {
-    if (one_in(60))
+    bool is_odd = one_in(60);
+
+    if (is_odd && bits == 64)
         ONE_OF("", "x", "1.5", "9223372036854775807", "-9223372036854775808", "9223372036854775808");
+    else if (is_odd)
+        ONE_OF("", "x", "1.5", "2147483647", "-2147483648", "9223372036854775808");
     else if (one_in(2))
         ONE_OF("0", "-1", "1", "-2", "5");
     else
         number((int64_t)roll(2 * length) - length);
+}
+
+static void position(void)
+{
+    position_of(64);
 }
 
 static void ask_pushing(void)
@@ -78,7 +87,7 @@ static void ask_position(void)
     case 0:
         text("LSET");
         key();
-        position();
+        position_of(redis_is_before("7.2") ? 64 : 32); /* later versions drop the upper bits */
         element();
         break;
     case 1:
@@ -105,9 +114,13 @@ static void ask_range(void)
 
 static void ask_removing(void)
 {
+    /* Later versions refuse the lowest integer. lists.resp.txt checks it with any version. */
+    const char *lowest = redis_is_before("7.2") ? "-9223372036854775808" : "-9223372036854775807";
+    const char *counts[] = {"0", "1", "-1", "2", "-3", "x", lowest};
+
     text("LREM");
     key();
-    ONE_OF("0", "1", "-1", "2", "-3", "x", "-9223372036854775808");
+    text(counts[roll(sizeof counts / sizeof *counts)]);
     element();
 }
 

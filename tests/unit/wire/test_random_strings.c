@@ -552,12 +552,20 @@ static void replies_are_the_same(void **state)
     }
 }
 
+static const char *with_empty_arguments(const char *reply)
+{
+    if (strcmp(reply, "ERR unknown command 'NOSUCH'") != 0)
+        return NULL;
+    return "ERR unknown command 'NOSUCH', with args beginning with: ";
+}
+
 /* Each client ends its MULTI at the end of its turn. Otherwise the word that marks the end of the replies
  * would be queued, too. Its watched keys stay watched while the other client has its turn. */
 static void keys_are_the_same(void **state)
 {
     (void)state;
     skip_alone();
+    as_in_redis_7_0 = with_empty_arguments;
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
         rng = UINT64_C(1181783497276652981) + round * UINT64_C(1000003);
         for (speaker = 0; speaker < 2; speaker++) {
