@@ -289,7 +289,8 @@ $(BIN)/corral-sim: $(SIM_OBJECTS) $(VERSION_OBJECT) $(LIB)
 # These libraries are loaded into other programs, so they must not need any other library.
 $(OBJ)/fast_clock.so: bench/fast_clock.c
 $(OBJ)/save_counts.so: tests/coverage/save_counts.c
-$(OBJ)/fast_clock.so $(OBJ)/save_counts.so: config.mk
+$(OBJ)/tests/wire/shared_clock.so: tests/unit/preload/shared_clock.c tests/unit/preload/shared_clock.h
+$(OBJ)/fast_clock.so $(OBJ)/save_counts.so $(OBJ)/tests/wire/shared_clock.so: config.mk
 	$(call SAY,link)$(CC) $(CPPFLAGS) -std=gnu11 -O2 $(WARNINGS) -shared -fPIC -o $@ $(filter %.c,$^)
 
 # Link the many test programs without debug information, because this is much faster. `make VARIANT=debug` keeps the
@@ -308,8 +309,6 @@ $(TESTS): $(OBJ)/tests/%: $(OBJ)/tests/unit/%.o $(TEST_SUPPORT) $(SIM_SUPPORT) $
 
 # These tests load a library into their servers, so that they can stop the clock.
 $(filter $(OBJ)/tests/wire/%,$(TESTS)): | $(OBJ)/tests/wire/shared_clock.so
-$(OBJ)/tests/wire/shared_clock.so: tests/unit/preload/shared_clock.c tests/unit/preload/shared_clock.h config.mk
-	$(call SAY,link)$(CC) $(CPPFLAGS) -std=gnu11 -O2 $(WARNINGS) -shared -fPIC -o $@ $<
 
 $(OBJ)/tests/bench/sim/test_replay_compiled: $(COMPILED) $(OBJ)/bench/sim/belady.o $(OBJ)/bench/sim/optimum.o
 
@@ -382,10 +381,8 @@ run: all ## build, and run three nodes until Ctrl-C. Clients connect to port 637
 # With ONLY, `make test` runs the programs and files that have this text in their path, and builds only what they need.
 with_only = $(foreach path,$(1),$(if $(findstring $(ONLY),$(path)),$(path)))
 # The programs that take the longest time start first: the simulator, and those that compare nodes with other servers.
-# The transcripts contain keys that expire soon, so they run last, when there is less load.
-SLOW_TESTS    = $(filter-out %/test_transcripts,$(filter $(OBJ)/tests/wire/%,$(TESTS)))
-TEST_PROGRAMS = $(SIM) $(SLOW_TESTS) $(filter-out $(SIM) $(SLOW_TESTS) %/test_transcripts,$(TESTS)) $(FUZZ_TARGETS) \
-                $(filter %/test_transcripts,$(TESTS))
+SLOW_TESTS    = $(filter $(OBJ)/tests/wire/%,$(TESTS))
+TEST_PROGRAMS = $(SIM) $(SLOW_TESTS) $(filter-out $(SLOW_TESTS),$(TESTS)) $(FUZZ_TARGETS)
 CHOSEN_PROGRAMS := $(if $(ONLY),$(call with_only,$(TEST_PROGRAMS)),$(TEST_PROGRAMS))
 CHOSEN_FILES    := $(if $(ONLY),$(call with_only,$(SYSTEM_TESTS)),$(SYSTEM_TESTS))
 # The thread sanitizer does not see that only one thread of a simulated node runs at a time.
