@@ -392,7 +392,8 @@ RUN_TESTS = $(if $(strip $(CMOCKA_LIBS)),,$(error The tests need libcmocka-dev: 
             CORRAL_BIN="$(CURDIR)/$(BIN)" OBJ="$(OBJ)" VARIANT="$(VARIANT)" ONLY="$(ONLY)" $(TEST_RUNNER) tests/run
 
 # `make test` leaves out these programs, and the system tests with the tag `extended`. ONLY finds them, too.
-EXTENDED = sim_cluster/sim cluster/test_replication_model cluster/voters/test_voter_game server/evict/test_traces wire/test_crowd
+EXTENDED = sim_cluster/sim cluster/test_replication_model $(addprefix cluster/voters/test_,leases voter_game) \
+           $(addprefix server/evict/test_,shadow traces) $(addprefix server/store/test_,memory packing) wire/test_crowd
 EXTENDED_PROGRAMS = $(filter $(addprefix $(OBJ)/tests/,$(EXTENDED)),$(CHOSEN_PROGRAMS))
 
 test-programs: all $(CHOSEN_PROGRAMS) $(if $(CHOSEN_FILES),$(CHAOS) $(OBJ)/fast_clock.so) $(CHOSEN_SIM_NODES)
