@@ -28,23 +28,23 @@ enum {
 /* OpenSSL has random numbers of its own, so the hash of the run gets only the lengths from such a process. */
 static bool uses_tls;
 
-static struct packet *packet_new(enum packet_kind kind, const void *data, size_t len)
+static struct net_packet *packet_new(enum packet_kind kind, const void *data, size_t len)
 {
-    struct packet *p = world_alloc(sizeof *p + len);
+    struct net_packet *p = world_alloc(sizeof *p + len);
 
-    *p = (struct packet){.kind = kind, .len = len};
+    *p = (struct net_packet){.kind = kind, .len = len};
     if (len > 0)
         memcpy(p->data, data, len);
     world_note(uses_tls ? len : XXH3_64bits(p->data, len));
     return p;
 }
 
-void packet_free(struct packet *packet)
+void packet_free(struct net_packet *packet)
 {
     world_free(packet, sizeof *packet + packet->len);
 }
 
-static void packets_add(struct packets *list, struct packet *p)
+static void packets_add(struct packets *list, struct net_packet *p)
 {
     p->next = NULL;
     *(list->first != NULL ? &list->last->next : &list->first) = p;
@@ -53,9 +53,9 @@ static void packets_add(struct packets *list, struct packet *p)
     list->len++;
 }
 
-struct packet *packets_take(struct packets *list)
+struct net_packet *packets_take(struct packets *list)
 {
-    struct packet *p = list->first;
+    struct net_packet *p = list->first;
 
     if (p != NULL) {
         list->first = p->next;
@@ -112,7 +112,7 @@ int net_bind(struct file *s, uint16_t port)
 
 /* ---- UDP ---- */
 
-static void launch(struct packet *p, struct place from, struct place to)
+static void launch(struct net_packet *p, struct place from, struct place to)
 {
     p->from = from;
     p->to = to;
@@ -125,7 +125,7 @@ void net_send_datagram(struct file *s, struct place to, const void *data, size_t
     launch(packet_new(PACKET_DATAGRAM, data, len), s->own, to);
 }
 
-static void land(struct packet *p)
+static void land(struct net_packet *p)
 {
     bool arrives = passes(p->from, p->to);
     struct file *s = arrives ? bound_to(FILE_DATAGRAM, p->to) : NULL;
@@ -149,7 +149,7 @@ static void plan(struct file *s, int64_t at)
     s->is_due = true;
 }
 
-static void queue(struct file *s, struct packet *p)
+static void queue(struct file *s, struct net_packet *p)
 {
     p->arrives = world->now + trip(s->own, s->other, p->len);
     packets_add(&s->out, p);
@@ -245,7 +245,7 @@ struct file *net_accept(struct file *listener)
     return s;
 }
 
-static void receive(struct file *s, struct packet *p)
+static void receive(struct file *s, struct net_packet *p)
 {
     if (p->kind == PACKET_DATA && !s->is_dead && !s->is_closed) {
         packets_add(&s->in, p);
@@ -335,7 +335,7 @@ ssize_t net_receive(struct file *s, void *to, size_t room)
 
     if (s->in.first == NULL)
         return s->is_dead ? -take_error(s, 0) : s->has_fin ? 0 : -EAGAIN;
-    for (struct packet *p; len < room && (p = s->in.first) != NULL;) {
+    for (struct net_packet *p; len < room && (p = s->in.first) != NULL;) {
         size_t size = p->len - p->taken < room - len ? p->len - p->taken : room - len;
 
         memcpy((uint8_t *)to + len, p->data + p->taken, size);

@@ -121,7 +121,7 @@ static bool is_earlier(const struct event *a, const struct event *b)
     return a->at != b->at ? a->at < b->at : a->number < b->number;
 }
 
-void world_plan(int64_t at, struct file *file, struct packet *packet)
+void world_plan(int64_t at, struct file *file, struct net_packet *packet)
 {
     struct event event = {at, world->events_ever++, file, packet}, *heap = world->events;
     size_t i = world->events_len++;

@@ -39,8 +39,8 @@ struct place {
 
 enum packet_kind { PACKET_DATA, PACKET_FIN, PACKET_RESET, PACKET_DATAGRAM, PACKET_UNREACHABLE };
 
-struct packet {
-    struct packet *next;
+struct net_packet {
+    struct net_packet *next;
     enum packet_kind kind;
     struct place from, to;
     int64_t arrives;
@@ -49,7 +49,7 @@ struct packet {
 };
 
 struct packets {
-    struct packet *first, *last;
+    struct net_packet *first, *last;
     size_t bytes, len;
 };
 
@@ -124,7 +124,7 @@ struct event {
     int64_t at;
     uint64_t number;
     struct file *file;
-    struct packet *packet;
+    struct net_packet *packet;
 };
 
 struct world {
@@ -167,7 +167,7 @@ void world_note(uint64_t value); /* adds it to the hash of the run */
 /* The memory is not cleared. */
 void *world_alloc(size_t size);
 void world_free(void *block, size_t size);
-void world_plan(int64_t at, struct file *file, struct packet *packet);
+void world_plan(int64_t at, struct file *file, struct net_packet *packet);
 /* Handles the events that are due. Returns the time of the next one. */
 int64_t world_run_events(void);
 
@@ -218,7 +218,7 @@ void net_reset(struct file *socket);
 uint32_t net_events(const struct file *socket);
 void net_handle(const struct event *event);
 /* Returns NULL if there is none. The caller frees it with packet_free(). */
-struct packet *packets_take(struct packets *packets);
-void packet_free(struct packet *packet);
+struct net_packet *packets_take(struct packets *packets);
+void packet_free(struct net_packet *packet);
 
 #endif

@@ -191,7 +191,7 @@ WRAP(ssize_t, sendto, int fd, const void *data, size_t len, int flags, const str
 }
 
 /* Fills in the message, with one note of the kernel. Frees the packet, and returns its length. */
-static unsigned deliver(struct packet *p, struct msghdr *message, int level, int type, const void *note,
+static unsigned deliver(struct net_packet *p, struct msghdr *message, int level, int type, const void *note,
                         size_t size)
 {
     struct cmsghdr *c = CMSG_FIRSTHDR(message);
@@ -210,7 +210,7 @@ WRAP(ssize_t, recvmsg, int fd, struct msghdr *message, int flags)
 {
     static const struct sock_extended_err refused = {.ee_errno = ECONNREFUSED,
                                                      .ee_origin = SO_EE_ORIGIN_ICMP};
-    struct packet *p = packets_take(&socket_of(fd)->errors);
+    struct net_packet *p = packets_take(&socket_of(fd)->errors);
 
     if (!(flags & MSG_ERRQUEUE))
         world_fail("recvmsg() is only simulated for errors");
@@ -223,7 +223,7 @@ WRAP(int, recvmmsg, int fd, struct mmsghdr *messages, unsigned most, int flags, 
     unsigned n = 0;
 
     (void)flags, (void)timeout;
-    for (struct packet *p; n < most && (p = packets_take(&socket_of(fd)->in)) != NULL; n++) {
+    for (struct net_packet *p; n < most && (p = packets_take(&socket_of(fd)->in)) != NULL; n++) {
         struct timespec at = timespec_of(p->arrives + own_host()->wall);
 
         messages[n].msg_len = deliver(p, &messages[n].msg_hdr, SOL_SOCKET, SCM_TIMESTAMPNS, &at, sizeof at);
