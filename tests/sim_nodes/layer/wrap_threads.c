@@ -1,4 +1,6 @@
 /* wrap_threads.c - the process, threads, locks, clocks and random numbers of a simulated node. */
+#include "tests/sim_nodes/layer/wrap_threads.h"
+
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,7 +24,18 @@ enum {
 
 static __thread unsigned readings;
 static __thread uint64_t switches_seen;
-static __thread bool is_in_once;
+static __thread unsigned preemption_disabled; /* the depth of the calls */
+static unsigned mutexes_held;
+
+void preemption_disable(void)
+{
+    preemption_disabled++;
+}
+
+void preemption_enable(void)
+{
+    preemption_disabled--;
+}
 
 /* ---- the process ---- */
 
@@ -31,7 +44,7 @@ void __gcov_dump(void) __attribute__((weak));
 
 static void write_counts(void)
 {
-    is_in_once = true; /* it takes a lock, and no other thread may run meanwhile */
+    preemption_disable(); /* it takes a lock, and no other thread may run meanwhile */
     if (__gcov_dump != NULL)
         __gcov_dump();
 }
@@ -132,7 +145,7 @@ static int64_t read_clock(void)
 {
     if (switches_seen != world->switches)
         readings = 0;
-    if (++readings > BUSY_READINGS && !is_in_once)
+    if (++readings > BUSY_READINGS && preemption_disabled == 0)
         thread_wait(world->now + 100 * US);
     switches_seen = world->switches;
     return world->now += READING_NS;
@@ -231,17 +244,30 @@ WRAP(int, pthread_once, pthread_once_t *once, void (*run)(void))
 {
     int error;
 
-    is_in_once = true;
+    preemption_disable();
     error = __real_pthread_once(once, run);
-    is_in_once = false;
+    preemption_enable();
     return error;
 }
 
 /* ---- locks ---- */
 
+bool is_any_mutex_held(void)
+{
+    return mutexes_held > 0;
+}
+
+WRAP(int, pthread_mutex_trylock, pthread_mutex_t *m)
+{
+    int error = __real_pthread_mutex_trylock(m);
+
+    mutexes_held += error == 0;
+    return error;
+}
+
 static int lock_until(pthread_mutex_t *m, int64_t until)
 {
-    while (pthread_mutex_trylock(m) != 0) {
+    while (__wrap_pthread_mutex_trylock(m) != 0) {
         if (world->now >= until)
             return ETIMEDOUT;
         thread_wait_for(m, until);
@@ -251,7 +277,7 @@ static int lock_until(pthread_mutex_t *m, int64_t until)
 
 WRAP(int, pthread_mutex_lock, pthread_mutex_t *m)
 {
-    if (!is_in_once)
+    if (preemption_disabled == 0)
         thread_may_be_preempted();
     return lock_until(m, NEVER);
 }
@@ -263,6 +289,8 @@ WRAP(int, pthread_mutex_clocklock, pthread_mutex_t *m, clockid_t which, const st
 
 WRAP(int, pthread_mutex_unlock, pthread_mutex_t *m)
 {
+    if (mutexes_held-- == 0)
+        world_fail("a mutex was locked by a call that has no WRAP");
     thread_wake(m, true);
     return __real_pthread_mutex_unlock(m);
 }
