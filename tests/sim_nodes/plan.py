@@ -74,7 +74,7 @@ class Plan:
         self.steps = [self.step(number, choose(kinds)) for number in range(1, self.random.randint(3, 8) + 1)]
         if "values" not in self.clients and any(step.kind == "no_majority" for step in self.steps):
             self.clients.append("values")  # they notice requests that hang
-        self.has_journal, self.uptimes = False, {}
+        self.has_journal, self.tight_limits, self.uptimes = False, False, {}
         self.choose_disks()
         if self.nodes == 1 and self.happens(0.7):
             self.choose_journal()
@@ -220,7 +220,7 @@ class Plan:
 
     def describe(self):
         files = ["state files"] * self.state_files + ["save-files"] * self.save_files + ["full"] * self.is_full
-        files += ["no vote files"] * (self.state_files and not self.vote_files)
+        files += ["no vote files"] * (self.state_files and not self.vote_files) + ["tight limits"] * self.tight_limits
         far = ["a latency of %g ms" % (1000 * self.latency)] * (self.latency > 0)
         return "\n".join([
             "nodes:   %s" % ", ".join(["%d and %d more" % (self.nodes, self.spares), "%d zones" % self.zones, *files, *far]),

@@ -5,6 +5,7 @@ flushes and invalidates a cache beside them, which must not harm them."""
 import collections
 import itertools
 
+import limits
 from caller import Callers
 from history import DEL, OK, UNKNOWN
 from session_history import ADD, READ, REMOVE, check
@@ -17,6 +18,7 @@ DELETED = 3      # keys that it still reads after their DEL
 PAUSE = 0.08     # seconds at most between two requests of a client
 SWEEP_PAUSE = 1  # the same for the client of the cache
 LONG_TAGS = [str(n).ljust(400, "x") for n in range(45)]  # a standby applies so much by a scan
+KEY_PADDING = "_"
 CALL = "return redis.call(unpack(ARGV))"
 
 # In the requests, K is the key, N a number, and M a member, which begins with this number. `members` parses a reply.
@@ -48,13 +50,14 @@ def undeclared(words, other):
 
 
 def transaction(words, other):
-    return [["MULTI"], words, ["STRLEN", other + ":text"], ["EXEC"]]
+    return [["MULTI"], words, ["STRLEN", other.rstrip(KEY_PADDING) + ":text"], ["EXEC"]]
 
 
 class Session:
-    def __init__(self, name, dice):
+    def __init__(self, name, dice, key_length):
         kind = dice.choice(list(TYPES))
-        self.key, self.type, self.padding = "%s:%s" % (name, kind), TYPES[kind], "x" * dice.choice([0, 100, 600])
+        self.name, self.type, self.padding = "%s:%s" % (name, kind), TYPES[kind], "x" * dice.choice([0, 100, 600])
+        self.key = self.name.ljust(key_length, KEY_PADDING)
         self.history, self.known, self.numbers = [], [], itertools.count(1)
 
     def words(self, request, number=0):
@@ -77,7 +80,7 @@ class Sessions(Callers):
     def play(self, call, every, prefix, travels):
         """`travels` is the share of the requests that need a second key."""
         def new():
-            every.append(Session("%s:%d" % (prefix, next(self.names)), dice))
+            every.append(Session("%s:%d" % (prefix, next(self.names)), dice, limits.key_length(self.plan, dice)))
             return every[-1]
 
         dice = call.dice
@@ -91,7 +94,7 @@ class Sessions(Callers):
             if kind == READ:
                 self.read(call, dice.choice([*live, *deleted]), way, other.key)
             elif kind == "EXPIRE":
-                call(kind, session.key, *way(session.words("EXPIRE K 3600"), other.key))
+                call(kind, session.name, *way(session.words("EXPIRE K 3600"), other.key))
             else:
                 self.change(call, session, kind, way, other.key)
             if kind == DEL:
@@ -105,12 +108,12 @@ class Sessions(Callers):
             request, number = session.type.remove, session.known.pop(call.dice.randrange(len(session.known)))
         else:
             kind, request, number = ADD, session.type.add, next(session.numbers)
-        o = call(kind, session.key, *way(session.words(request, number), other))
+        o = call(kind, session.name, *way(session.words(request, number), other))
         session.history.append(o._replace(value=number, outcome=UNKNOWN if o.value is None else o.outcome))
         session.known += [number] * (kind == ADD and o.outcome == OK)
 
     def read(self, call, session, way=script, other=None):
-        o = call(READ, session.key, *way(session.words(session.type.read), other))
+        o = call(READ, session.name, *way(session.words(session.type.read), other))
         if o.outcome != OK:
             return
         reply = o.value[0] if way is transaction else o.value

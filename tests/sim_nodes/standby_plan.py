@@ -1,5 +1,6 @@
 """standby_plan.py - the plan of every fourth seed: a cluster with `keep` and `standby`, whose nodes crash."""
 import illness_steps  # noqa: F401
+import limits
 import locks
 import sentinels
 import sessions
@@ -22,6 +23,7 @@ def plan_of(seed):
     plan = next((kind for is_about, kind in kinds if is_about(seed)), Plan)(seed)
     sentinels.switch_on(plan, may_add_step=type(plan) is Plan)
     time_steps.switch_on(plan, may_add_step=type(plan) in (Plan, StandbyPlan))
+    limits.switch_on(plan)
     return plan
 
 

@@ -3,6 +3,7 @@ import itertools
 import random
 
 import history
+import limits
 import machine
 import value_history
 from dialects import DIALECTS, MIXED, Error, read_resp
@@ -67,7 +68,7 @@ class Values(Workload):
         operations, requests, dialects = [], [], dice.choices(connection.dialects, k=len(pipeline))
         for (kind, key), dialect in zip(pipeline, dialects):
             number = next(self.numbers) if kind == SET else None
-            size = dice.choice(self.sizes) if key != KEYS[0] else 1
+            size = limits.value_length(self.weather.plan, dice, dice.choice(self.sizes)) if key != KEYS[0] else 1
             requests.append(dialect.request(kind, key, (b"%d:" % (number or 0)).ljust(size, b"x")))
             operations.append(Operation(kind, key, number, now(), None, UNKNOWN, connection.who, connection.number))
         try:

@@ -5,6 +5,7 @@ Each case has new keys and changes them only once, because a later change could 
 import contextlib
 import itertools
 
+import limits
 import machine
 from caller import PATIENCE, Callers
 from cluster import MEMCACHE_PORT
@@ -18,7 +19,7 @@ KEEP = "write:*"
 CLIENTS = 3
 PAUSE = 0.2   # seconds at most between two cases of a client
 ROUNDS = 2    # how often each case is sent at most
-PAD = "x" * 2500
+PAD_LENGTH = 2500
 # Replies of a request that has done nothing: a pop has timed out, or a token has become invalid while its key moved.
 IN_VAIN = (None, b"EXISTS", b"NOT_STORED", b"NOT_FOUND")
 # Returns all that clients can see of a key, without what depends on the node or its clock.
@@ -66,13 +67,15 @@ def ask_memcached(host, words):
 class Trial:
     """A case with its keys. Each method gets a Caller of the cluster or of the model."""
 
-    def __init__(self, name, kind, case, is_large):
+    def __init__(self, name, kind, case, is_large, key_length=0, pad_length=PAD_LENGTH):
         self.name, self.kind, self.case, self.is_large = name, kind, case, is_large
-        self.keys = {word: "%s:%s" % (name, word) for word in "KJN" if word in case.replace(";", "").split()}
+        self.keys = {word: ("%s:%s" % (name, word)).ljust(key_length, "_")
+                     for word in "KJN" if word in case.replace(";", "").split()}
+        self.pad = "x" * pad_length
         self.write, self.looks = None, []
 
     def words(self, request, **more):
-        meanings = {**WORDS, **self.keys, "T": self.name, "PAD": PAD, **more}
+        meanings = {**WORDS, **self.keys, "T": self.name, "PAD": self.pad, **more}
         return [meanings.get(word, word) for word in request.split()]
 
     def ask(self, call, kind, requests):
@@ -107,7 +110,7 @@ class Trial:
         if "OTHER" in self.case:
             requests += [["SELECT", OTHER_DB], *requests, ["SELECT", 0]]
         try:
-            return str(self.ask(call, LOOK, requests)).replace(PAD, "PAD")
+            return str(self.ask(call, LOOK, requests)).replace(self.pad, "PAD")
         except Failed:
             call.close()  # a SELECT may have failed
             raise
@@ -151,10 +154,12 @@ class Writes(Callers):
     def play(self, call, model, cases):
         """Without a hash tag, the keys of a case usually meet at the joint node."""
         dice, large = call.dice, 0.1 if self.plan.is_full else 0.7
-        for number, case in cases:
+        for number, (kind, case) in cases:
             if self.over.wait(dice.uniform(0, PAUSE)):
                 return
-            trial = Trial(dice.choice(["write:%d", "write:{%d}"]) % number, *case, dice.random() < large)
+            longest = limits.MEMCACHE_KEY_MAX if case[0].islower() else limits.STORE_KEY_MAX
+            trial = Trial(dice.choice(["write:%d", "write:{%d}"]) % number, kind, case, dice.random() < large,
+                          limits.key_length(self.plan, dice, longest), limits.value_length(self.plan, dice, PAD_LENGTH))
             with contextlib.suppress(Failed):
                 trial.play(call, model)
                 self.trials.append(trial)
