@@ -18,7 +18,7 @@ endif
 DEPS_BUILD = gcc libc6-dev make pkg-config libjemalloc-dev libxxhash-dev libhiredis-dev libcurl4-openssl-dev \
              libsodium-dev uthash-dev zlib1g-dev libzstd-dev liblua5.1-0-dev lua-bitop-dev libssl-dev \
              libmicrohttpd-dev
-DEPS_TEST  = libcmocka-dev redis-server redis-tools memcached libmemcached-tools zstd \
+DEPS_TEST  = libcmocka-dev redis-server redis-tools memcached libmemcached-tools zstd xz-utils \
              netcat-openbsd iproute2 procps strace python3 man-db curl openssl postgresql
 # The client libraries for tests/clients. The tests install those from npm. Packages that a release does not have are skipped.
 DEPS_CLIENTS = python3-redis python3-pymemcache python3-pylibmc python3-django python3-django-redis python3-limits python3-dogpile.cache \

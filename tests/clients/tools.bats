@@ -158,6 +158,7 @@ standard_set()
     is 2 eval "memcache 'set a 0 0 1' 1 'set b 0 0 1' 2 >/dev/null; memcdump --servers=127.0.0.1:$MC_PORT | grep -c '^[ab]$'"
 }
 
+# bats test_tags=extended
 @test "memcslap and memcaslap run to the end" {
     needs memcaslap
     serve

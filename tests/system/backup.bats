@@ -133,6 +133,7 @@ back_up_moving_jobs() # [options]
     is 7 cli FCALL f 0
 }
 
+# bats test_tags=extended
 @test "a backup has values that are longer than client-output-buffer-limit" {
     start_node --keep 'k:*' --client-output-buffer-limit 1mb
     is 30000000 cli SETRANGE k:large 29999999 x
@@ -142,6 +143,7 @@ back_up_moving_jobs() # [options]
     is x cli GETRANGE k:large 29999999 -1
 }
 
+# bats test_tags=extended
 @test "a backup does not count for maxmemory-clients" {
     start_node --maxmemory 200mb --maxmemory-clients 2mb --keep 'k*'
     is OK cli BF.RESERVE k:filter 0.001 8000000

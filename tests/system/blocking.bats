@@ -120,6 +120,7 @@ wait_at_third_node()
     eventually is "${#queues[@]}" info_at 2 total_blocking_keys
 }
 
+# bats test_tags=extended
 @test "BLPOP goes on waiting at a third node after the node in between has stopped" {
     local queue queues=() clients=()
 

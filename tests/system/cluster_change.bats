@@ -91,6 +91,7 @@ brought()
     is 600 grep -c -x 0 "$BATS_TEST_TMPDIR/out"
 }
 
+# bats test_tags=extended
 @test "many large values move to a new node" {
     start_cluster 1 --maxmemory 512mb
     head -c 3000000 /dev/zero | tr '\0' x >"$BATS_TEST_TMPDIR/large"
@@ -105,6 +106,7 @@ brought()
     done
 }
 
+# bats test_tags=extended
 @test "a value whose transfer takes longer than cluster-forward-timeout is not lost" {
     start_cluster 1 --maxmemory 1gb
     # so many that the new node gets some of them

@@ -63,6 +63,7 @@ total()
     sed -n 's/^127.0.0.1:[0-9]*: \(([a-z]*) \)\{0,1\}//p' "$1" | awk '{ n += $1 } END { print n }'
 }
 
+# bats test_tags=extended
 @test "clients get host names instead of addresses with cluster-preferred-endpoint-type hostname" {
     start_cluster 2 --announce-host cache.example --cluster-preferred-endpoint-type hostname
     is cache.example eval 'slots 0 CLUSTER SLOTS | sed -n 3p'
@@ -287,6 +288,7 @@ count_keys() # NODE: prints how many keys KEYS returns
     [ "$(node 1 DBSIZE)" -gt 0 ]
 }
 
+# bats test_tags=extended
 @test "SCAN continues when a node dies, and lists all keys of the other nodes" {
     serve_cluster
     local cursor=0 before n=0 i

@@ -174,6 +174,7 @@ there() { is 1 cli HGET h a; }
     is "$(printf 'OK\n0\nOK\nQUEUED\n\n2')" cat "$BATS_TEST_TMPDIR/said"
 }
 
+# bats test_tags=extended
 @test "any node executes commands on collections, and collections move when nodes join or leave" {
     carried()
     {
@@ -301,6 +302,7 @@ grow_beyond_64mb()
         return 1" 0
 }
 
+# bats test_tags=extended
 @test "collections grow beyond 64 MB, and survive a restart, unless max-item-size is set" {
     start_node --maxmemory 400mb --save-file "$BATS_TEST_TMPDIR/items"
     is 1 grow_beyond_64mb

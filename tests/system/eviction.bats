@@ -147,6 +147,7 @@ estimate()
     false
 }
 
+# bats test_tags=extended
 @test "wtinylfu-doorkeeper can be changed at any time, and affects only allkeys-wtinylfu" {
     start_node --maxmemory 16mb --maxmemory-policy allkeys-wtinylfu --wtinylfu-doorkeeper yes
     is wtinylfu-doorkeeper info eviction_policy
@@ -207,6 +208,7 @@ left()
     cli --scan --pattern "$1:*" | wc -l
 }
 
+# bats test_tags=extended
 @test "allkeys-cost divides the time of a query among the keys of one MGET" {
     start_node --maxmemory 8mb --maxmemory-policy allkeys-cost --threads 1 --pack no
     filled_together row 1
@@ -221,6 +223,7 @@ left()
     [ "$(left list)" -ge 90 ]
 }
 
+# bats test_tags=extended
 @test "allkeys-cost keeps keys that took long to load" {
     start_node --maxmemory 8mb --maxmemory-policy allkeys-cost --threads 1 --pack no
     filled slow 500 0.3

@@ -34,6 +34,7 @@ load follow/program
     eventually left "other:1"
 }
 
+# bats test_tags=extended
 @test "a large transaction drops all keys of its tables" {
     start_node
     follow
@@ -45,6 +46,7 @@ load follow/program
     is 1 cli EXISTS other:7
 }
 
+# bats test_tags=extended
 @test "the command connects again when the database or its node restarts" {
     start_node --save-file "$BATS_TEST_TMPDIR/items"
     follow
@@ -91,6 +93,7 @@ load follow/program
     for i in {1..20}; do eventually lacks "product:$i"; done
 }
 
+# bats test_tags=extended
 @test "keys are deleted only after COMMIT, also if the transaction is long or large" {
     start_node
     follow
@@ -152,6 +155,7 @@ load follow/program
     not follows 2 # it has read the log all the time
 }
 
+# bats test_tags=extended
 @test "a table may have partitions" {
     start_node
     sql "CREATE TABLE sales (id int, year int, PRIMARY KEY (id, year)) PARTITION BY LIST (year)" \

@@ -66,6 +66,7 @@ load follow/program
     mistake 'Raise `max_wal_senders`, and restart PostgreSQL' --rule "$RULE"
 }
 
+# bats test_tags=extended
 @test "the server must be the primary one, and no connection pooler" {
     start_node
     postgres_stop

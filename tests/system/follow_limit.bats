@@ -60,6 +60,7 @@ begin()
     is 1 drops
 }
 
+# bats test_tags=extended
 @test "tickets stop while a commit is not confirmed, and while the database is frozen" {
     begin
     sql "ALTER SYSTEM SET synchronous_standby_names = 'nobody'" "SELECT pg_reload_conf()"
@@ -79,6 +80,7 @@ begin()
     change 1
 }
 
+# bats test_tags=extended
 @test "after a failover, the command follows the new server" {
     begin
     postgres_stop QUIT
@@ -92,6 +94,7 @@ begin()
     change 1
 }
 
+# bats test_tags=extended
 @test "the command notices when a table changes" {
     begin
     sql "ALTER PUBLICATION corral DROP TABLE products"
@@ -118,6 +121,7 @@ begin()
     eventually lacks product:1
 }
 
+# bats test_tags=extended
 @test "a command that waits connects again, and no key is dropped" {
     begin
     FOLLOWED=$FOLLOWED.2
@@ -144,6 +148,7 @@ begin()
     eventually grep "127.0.0.1:$closed does not answer this command, so it will hide its keys: Connection refused" "$FOLLOWED"
 }
 
+# bats test_tags=extended
 @test "all nodes of a cluster have the limit, also one that joins later" {
     start_cluster 3
     LOG=${LOGS[0]}

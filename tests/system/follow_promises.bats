@@ -28,6 +28,7 @@ obey()
     return 1
 }
 
+# bats test_tags=extended
 @test "the command confirms no commit in place of a synchronous standby" {
     start_node
     sql "INSERT INTO products VALUES (1, 1, '')"
@@ -174,6 +175,7 @@ obey()
     stops 'CREATE TABLE other.products (id int PRIMARY KEY)' 'for example public.products and other.products' 'DROP TABLE other.products'
 }
 
+# bats test_tags=extended
 @test "a command reports only for its own rules and its own database" {
     start_node
     limited

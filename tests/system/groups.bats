@@ -201,6 +201,7 @@ ledger_is()
 }
 
 # Otherwise, self-check stops the node (server/store/visits.h).
+# bats test_tags=extended
 @test "writes in a full node do not search for the keys of a small group" {
     start_node --maxmemory 32mb --pack no
     "$CORRAL_BIN/corral-load" --port "$PORT" --preload --seconds 0 --keys 700000 --value-size 1 >/dev/null
@@ -215,6 +216,7 @@ unblocks()
     is 1 cli CLIENT UNBLOCK "$DROPPER" ERROR
 }
 
+# bats test_tags=extended
 @test "a client that drops too many groups has to wait, and CLIENT UNBLOCK ends this" {
     start_node --threads 2 --hz 1 --maxmemory 48mb
     "$CORRAL_BIN/corral-load" --port "$PORT" --preload --seconds 0 --keys 500000 --value-size 1 >/dev/null

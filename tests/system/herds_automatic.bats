@@ -174,6 +174,7 @@ COPY_RULES='menu:* park 60000 lease 60000; *'
     python3 "$CORRAL_ROOT/tests/system/herds/programs.py" copies "$PORT" "$MC_PORT"
 }
 
+# bats test_tags=extended
 @test "the same programs work with a cluster" {
     start_cluster 3
     python3 "$CORRAL_ROOT/tests/system/herds/programs.py" originals "${PORTS[0]}" "${MC_PORTS[1]}"

@@ -324,6 +324,7 @@ answer_at_once()
     printf '%s\n' "$answer"
 }
 
+# bats test_tags=extended
 @test "the node does not compare each of a hundred thousand words with all others" {
     start_node --client-watch-limit 1000000 --watch-limit 1000000 --tracking-max-prefixes 200000
     is +OK answer_at_once 100000 'watched:%d watched:%d' WATCH

@@ -358,6 +358,7 @@ with_writers() # SOURCE_PORTS [OPTIONS]
     with_writers "$OLD"
 }
 
+# bats test_tags=extended
 @test "seeded writers at both servers: a redis cluster" {
     start_old_cluster
     with_writers "${MASTERS[*]}"

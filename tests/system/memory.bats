@@ -268,6 +268,7 @@ start_node_with_only()
     grep -q event=memory_short "$LOG"
 }
 
+# bats test_tags=extended
 @test "a worker thread without clients can start to serve when the system has no more memory" {
     sanitized && skip "sanitizers need the addresses"
     start_node_with_only 100000 --threads 2
@@ -351,6 +352,7 @@ rss_below()
     [ "$(rss_kb)" -lt "$1" ]
 }
 
+# bats test_tags=extended
 @test "a value of 60 MB is the same in both protocols" {
     start_node --maxmemory 256mb
     head -c 60000000 /dev/urandom >"$BATS_TEST_TMPDIR/big"

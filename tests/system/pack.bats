@@ -176,6 +176,7 @@ has_plain_copies() { read_pages && [ "$(info packed_plain_copies_bytes)" -gt 100
     is "$before" cli GET user:1234
 }
 
+# bats test_tags=extended
 @test "nodes send each other plain values, so some can pack while others do not" {
     wait_for_nodes
     start_cluster 2 --pack yes

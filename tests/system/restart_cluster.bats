@@ -40,6 +40,7 @@ count_keys()
     is 2000 count_keys 2
 }
 
+# bats test_tags=extended
 @test "corral restart --all waits for a node that is silent for a moment, or says that it has left it out" {
     local frozen tool
 

@@ -31,6 +31,7 @@ push()
     seq -f "RPUSH $1 %01000g" "$2" | cli --pipe | grep -q 'errors: 0'
 }
 
+# bats test_tags=extended
 @test "large keys of all types arrive in parts, with their TTLs, flags, tags and consumer groups" {
     start_source
     large_keys make "$PORT" "$MC_PORT"
@@ -63,6 +64,7 @@ push()
     done
 }
 
+# bats test_tags=extended
 @test "a key that is too large for the node is named and leaves nothing, and the other keys arrive" {
     start_source
     push queue 3000
@@ -162,6 +164,7 @@ push()
     is 0 cli DBSIZE
 }
 
+# bats test_tags=extended
 @test "the program needs much less memory than the keys, also if they have changed" {
     [ "$SLOW" = 1 ] || skip "a sanitizer needs memory itself"
     start_source --appendonly yes --appendfsync no --pack no
@@ -171,6 +174,7 @@ push()
     [ "$(large_keys peak "$CORRAL_BIN/corral" restore --check --batch=4mb "$JOURNAL")" -lt 30 ]
 }
 
+# bats test_tags=extended
 @test "collections that were written in pieces need no passes of their own" {
     local n
 

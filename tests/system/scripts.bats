@@ -270,6 +270,7 @@ knows()
     is 1 redis-cli -p "${CLIENT_PORTS[$1]}" SCRIPT EXISTS "$2"
 }
 
+# bats test_tags=extended
 @test "a script at another node may take longer than cluster-forward-timeout" {
     start_cluster 2 --cluster-forward-timeout 200
     local key

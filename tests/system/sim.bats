@@ -536,6 +536,7 @@ END
 }
 
 # The limit of the shell or the container counts, not the memory of the machine.
+# bats test_tags=extended
 @test "a thousand million keys in little memory are refused or sampled" {
     ! grep -q -e __asan_init -e __tsan_init "$CORRAL_BIN/corral-sim" || skip "sanitizers need more address space than this test leaves"
     run bash -c "ulimit -v 262144; seq 1 1000000000 | '$CORRAL_BIN/corral-sim' - --quiet"

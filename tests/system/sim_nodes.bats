@@ -43,7 +43,7 @@ fixed_seeds()
 
 # bats test_tags=long
 @test "a sample of the fixed seeds holds" {
-    play --seed 5 --seeds 3 # these have short plans
+    play --seeds fixed --part 7/15 # these have short plans
 }
 
 # bats test_tags=computes,extended

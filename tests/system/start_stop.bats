@@ -163,6 +163,7 @@ refused_in_4_gb()
 }
 
 # LimitDATA= in a systemd unit has the same effect. Reserved addresses do not count, so this is enough.
+# bats test_tags=extended
 @test "a node starts if the system limits the memory that a process may write" {
     ! sanitized || skip "sanitizers write more than this test allows"
     local policy

@@ -218,6 +218,7 @@ END
     get /keys | grep -q '"clients":\[\["127.0.0.1:[0-9]*","","keys","[0-9]*","0"\]'
 }
 
+# bats test_tags=extended
 @test "a node remembers the figures of the last hour" {
     export REDISCLI_AUTH=secret
     start_node --http-port "$HTTP_PORT" --requirepass secret
