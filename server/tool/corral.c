@@ -332,29 +332,38 @@ static bool read_port(const char *text, int *port)
     return true;
 }
 
-/* As in redis-cli, the URL replaces earlier options, apart from a user or a password that it does not have.
- */
+/* The server of `-u URL`. */
+static struct side url = {.only_db = -1};
+
+/* As in redis-cli, the URL replaces earlier options, and a single word before its '@' is the password. */
 static bool read_url(char *word, struct node *node)
 {
-    static struct side url;
-
     if (!source_read(word, &url))
         return false;
-    if (url.only_db > 0) {
-        fprintf(stderr, "corral: commands cannot be limited to database %d; remove it from the URL\n",
-                url.only_db);
-        return false;
-    }
     node->path = url.node.path;
     if (node->path == NULL) {
         node->host = url.node.host;
         node->port = url.node.port;
     }
-    if (url.node.user[0] != '\0')
-        setenv("CORRAL_USER", url.node.user, 1);
-    if (url.node.password != NULL)
+    if (url.node.password != NULL) {
         node->password = url.node.password;
+        if (url.node.user[0] != '\0')
+            setenv("CORRAL_USER", url.node.user, 1);
+    } else if (url.node.user[0] != '\0') {
+        node->password = url.node.user;
+    }
     nodes_have_tls |= url.node.tls == TLS_ALWAYS;
+    return true;
+}
+
+/* No command can be limited to a database. Many URLs end with /0 out of habit, so only `flush` refuses that.
+ */
+static bool refuse_database(const char *command)
+{
+    if (url.only_db < 0 || (url.only_db == 0 && strcmp(command, "flush") != 0))
+        return false;
+    fprintf(stderr, "corral: %s cannot be limited to database %d; remove it from the URL\n",
+            LOG_STRING(command), url.only_db);
     return true;
 }
 
@@ -457,7 +466,7 @@ static int read_options(struct node *node, char **password, int argc, char **arg
         default: return refuse_option(argv[optind - 1]);
         }
     }
-    if (refuse_address_as_user(node, user))
+    if (optind < argc && (refuse_address_as_user(node, user) || refuse_database(argv[optind])))
         return 1;
     if (optind < argc)
         return strcmp(argv[optind], "help") == 0 ? explain(optind + 1 < argc ? argv[optind + 1] : "") : -1;

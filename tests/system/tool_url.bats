@@ -26,7 +26,7 @@ flushes_named()
 
 @test "flush empties the server of the URL" {
     flushes_named -u "redis://127.0.0.1:$NAMED" flush
-    flushes_named flush -u "valkey://127.0.0.1:$NAMED/0"
+    flushes_named flush -u "valkey://127.0.0.1:$NAMED"
     flushes_named -u "unix://$BATS_TEST_TMPDIR/socket" flush
     flushes_named -s /nonexistent -u "redis://127.0.0.1:$NAMED" flush
 }
@@ -36,6 +36,7 @@ flushes_named()
     is OK named CONFIG SET requirepass sesame
     is PONG corral -u "redis://team%3Aops:p%40ss@127.0.0.1:$NAMED" ping
     is PONG corral -u "redis://:sesame@127.0.0.1:$NAMED" ping
+    is PONG corral -u "redis://sesame@127.0.0.1:$NAMED/0" ping
     is PONG corral -u team:ops -a p@ss -u "redis://127.0.0.1:$NAMED" ping
     run -1 corral -u "redis://:mistaken@127.0.0.1:$NAMED" ping
     [[ $output == *WRONGPASS* && $output != *mistaken* ]]
@@ -43,7 +44,7 @@ flushes_named()
 
 @test "if the URL cannot be followed, no server is emptied" {
     is OK named SET k named
-    for url in "redis://127.0.0.1:$NAMED/2" "http://127.0.0.1:$NAMED" "rediss://127.0.0.1:$NAMED" "127.0.0.1:$NAMED" \
+    for url in "redis://127.0.0.1:$NAMED"/{0,2} "http://127.0.0.1:$NAMED" "rediss://127.0.0.1:$NAMED" "127.0.0.1:$NAMED" \
         redis:// redis://127.0.0.1:99999; do
         run -1 corral -u "$url" flush
         [[ $output == 'corral: '* ]]
