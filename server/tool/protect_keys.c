@@ -16,7 +16,7 @@ const char protect_usage[] =
     "Protects these keys from cache stampedes and stale sets: only one client loads a missing key, and\n"
     "its value is refused if the key was deleted meanwhile. Use it only for copies, for example of\n"
     "database rows. The command adds a rule to the option herd-protect on all nodes of the cluster, and\n"
-    "writes their configuration files. A rule does not apply to keys that the option keep names.\n";
+    "writes their configuration files. A rule does not apply to kept keys (option keep).\n";
 
 /* Returns true if one of the rules has exactly this pattern. */
 static bool is_named(const char *rules, const char *glob)
@@ -134,7 +134,7 @@ static bool is_in_cluster(struct node *node)
     return is;
 }
 
-/* Kept keys are no copies, so Corral does not protect them. Names the words of `keep` that limit the rule.
+/* Kept keys are not copies, so Corral does not protect them. Names the words of `keep` that limit the rule.
  * Returns true if one of them covers all its keys. */
 static bool warn_of_kept_keys(struct node *node, const char *glob)
 {
@@ -146,14 +146,16 @@ static bool warn_of_kept_keys(struct node *node, const char *glob)
 
     while (keep_word_next(&words, &word)) {
         if (keep_word_read(word, &db, &prefix) == KEEP_DATABASE)
-            fprintf(stderr,
-                    "corral: the rule does not apply in database %u, which the option keep names. "
-                    "Make sure that your cache uses another database\n",
-                    db);
+            fprintf(
+                stderr,
+                "corral: the rule does not apply in database %u, because its keys are kept (option keep). "
+                "Make sure that your cache uses another database\n",
+                db);
         else if (prefix <= literal && memcmp(glob, word.data, prefix) == 0)
             are_all_kept = true;
-        else if (prefix > literal && glob[literal] != '\0' && memcmp(glob, word.data, literal) == 0)
-            fprintf(stderr, "corral: the rule does not apply to %s, which the option keep names\n",
+        else if (prefix > literal && glob[literal] == '*' && memcmp(glob, word.data, literal) == 0)
+            fprintf(stderr,
+                    "corral: the rule does not apply to %s, because these keys are kept (option keep)\n",
                     LOG_TEXT(word));
     }
     freeReplyObject(reply);
@@ -187,7 +189,9 @@ int do_protect(struct node *node, int argc, char **argv)
     visit_others(&members, node->password, &p, protect_at);
     free(members.all);
     if (warn_of_kept_keys(node, glob)) {
-        fprintf(stderr, "corral: the rule protects nothing as long as the option keep names all keys of %s\n",
+        fprintf(stderr,
+                "corral: the rule was added, but it protects nothing, because all keys of %s are kept "
+                "(option keep)\n",
                 LOG_STRING(glob));
         return 1;
     }

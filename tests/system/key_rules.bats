@@ -104,7 +104,7 @@ line_of() # I EVENT
     [[ $output == *'does not apply to page:draft:*'* && $output == *'page:* is protected'* ]]
     for glob in 'session:*' session:1; do
         run -1 corral protect "$glob"
-        [[ $output == *'the rule protects nothing'* && $output != *'is protected'* ]]
+        [[ $output == *'it protects nothing'* && $output != *'is protected'* ]]
     done
     is OK cli CONFIG SET keep db:1
     run -0 corral protect 'user:*'
