@@ -35,7 +35,8 @@ export async function cached(redis, key, seconds, load) {
 /** Returns the result of load() as later callers will read it, so that a miss and a hit give the same value. */
 function asStored(value) {
   if (value === null || value === undefined) return null;
-  if (['string', 'number', 'bigint'].includes(typeof value) || value instanceof String) return String(value);
+  if (['string', 'number', 'bigint', 'boolean'].includes(typeof value)) return String(value);
+  if ([String, Date, URL].some((type) => value instanceof type)) return String(value);
   if (Buffer.isBuffer(value) && value.equals(Buffer.from(String(value)))) return String(value);
   throw new TypeError('cached(): load() must return a string or null. Convert other values, for example with JSON.stringify()');
 }

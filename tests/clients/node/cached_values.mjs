@@ -8,7 +8,8 @@ const redis = new Redis(REDIS_PORT);
 await redis.config('SET', 'lease-default-ms', '60000');
 
 await life(async function storable() {
-  const cases = [['text', 'text'], ['', ''], [42, '42'], [Buffer.from('é'), 'é'], [null, null], [undefined, null]];
+  const cases = [['text', 'text'], ['', ''], [42, '42'], [true, 'true'], [new Date(0), String(new Date(0))],
+    [Buffer.from('é'), 'é'], [null, null], [undefined, null]];
   for (const [i, [loaded, wanted]] of cases.entries()) {
     same(`the miss of ${loaded}`, await cached(redis, `row:${i}`, 60, () => loaded), wanted);
     same(`the hit of ${loaded}`, await cached(redis, `row:${i}`, 60, () => 'loaded again'), wanted);
@@ -16,7 +17,7 @@ await life(async function storable() {
     same(`${loaded} after a delete`, await cached(redis, `row:${i}`, 60, () => 'new'), 'new');
   }
 }, async function refused() {
-  for (const [i, loaded] of [{ name: 'Ada' }, ['a'], false, Buffer.from([0xff])].entries()) {
+  for (const [i, loaded] of [{ name: 'Ada' }, ['a'], Buffer.from([0xff])].entries()) {
     await rejects(JSON.stringify(loaded), cached(redis, `object:${i}`, 60, () => loaded), /JSON\.stringify/);
     same('the next caller loads', await cached(redis, `object:${i}`, 60, () => 'text'), 'text');
   }
