@@ -63,7 +63,7 @@ python()
     local port
 
     python_with redis python3-redis
-    needs redis-server
+    needs_known_redis
     port=$(free_port)
     redis-server --port "$port" --bind 127.0.0.1 --save '' --dir "$BATS_TEST_TMPDIR" >"$BATS_TEST_TMPDIR/real" 2>&1 \
         3>&- </dev/null &

@@ -17,6 +17,7 @@ teardown()
 plays()
 {
     local port
+    needs_known_redis
     port=$(free_port)
     redis-server --port "$port" --bind 127.0.0.1 --save '' --dir "$BATS_TEST_TMPDIR" >/dev/null 3>&- &
     REDIS_PID=$!

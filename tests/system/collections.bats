@@ -245,7 +245,7 @@ finish()
 
 # bats test_tags=extended
 @test "keys disappear by eviction, and all other replies are those of redis-server" {
-    needs redis-server
+    needs_known_redis
     needs python3
     start_node --threads 2 --maxmemory 8mb
     KEYS=3000 MISSED=1 compare "$PORT"
@@ -256,7 +256,7 @@ finish()
 
 # bats test_tags=extended
 @test "all replies are those of redis-server while nodes join and leave" {
-    needs redis-server
+    needs_known_redis
     needs python3
     start_cluster 3
     compare "${PORTS[1]}" "${PORTS[2]}"
@@ -416,7 +416,8 @@ read_slowly()
 @test "each command accepts and refuses the same types of values as redis-server" {
     local redis
 
-    needs python3 redis-server
+    needs python3
+    needs_known_redis
     start_node
     redis=$(free_port)
     redis-server --port "$redis" --bind 127.0.0.1 --save '' --dir "$BATS_TEST_TMPDIR" >/dev/null 3>&- &

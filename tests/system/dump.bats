@@ -6,7 +6,7 @@ setup()
 {
     load helper
     needs python3
-    needs redis-server
+    needs_known_redis
 }
 
 teardown() { stop_all; }

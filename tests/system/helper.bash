@@ -639,6 +639,14 @@ needs()
     type -P "$1" >/dev/null || skip "$1 is not installed"
 }
 
+# For tests that expect the very replies of redis-server. tests/unit/support/reference.c names the same versions.
+needs_known_redis()
+{
+    needs redis-server
+    [[ ${ANY_REFERENCE:-} = yes || $(redis-server --version) =~ ^Redis\ server\ v=(7|8\.[0-8])\. ]] ||
+        skip "the replies of this redis-server are not known; set ANY_REFERENCE=yes to compare them"
+}
+
 # For tests of http-port. Sets $HTTP_PORT to a free port.
 needs_web()
 {

@@ -24,7 +24,7 @@ stranger()
     local port
 
     needs python3
-    needs redis-server
+    needs_known_redis
     port=$(free_port)
     redis-server --port "$port" --bind 127.0.0.1 --save '' --dir "$BATS_TEST_TMPDIR" >/dev/null 3>&- &
     REDIS_PID=$!
