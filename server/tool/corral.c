@@ -356,7 +356,7 @@ static bool read_url(char *word, struct node *node)
     return true;
 }
 
-/* No command can be limited to a database. Many URLs end with /0 out of habit, so only `flush` refuses that.
+/* No command can be limited to a database. Many URLs end with /0 by default, so only `flush` refuses that.
  */
 static bool refuse_database(const char *command)
 {
