@@ -335,7 +335,7 @@ static bool read_port(const char *text, int *port)
 /* The server of `-u URL`. */
 static struct side url = {.only_db = -1};
 
-/* As in redis-cli, the URL replaces earlier options, and a single word before its '@' is the password. */
+/* As in redis-cli, the URL replaces earlier options, but only with the parts that it has. */
 static bool read_url(char *word, struct node *node)
 {
     if (!source_read(word, &url))
@@ -345,13 +345,10 @@ static bool read_url(char *word, struct node *node)
         node->host = url.node.host;
         node->port = url.node.port;
     }
-    if (url.node.password != NULL) {
+    if (url.node.user[0] != '\0')
+        setenv("CORRAL_USER", url.node.user, 1);
+    if (url.node.password != NULL)
         node->password = url.node.password;
-        if (url.node.user[0] != '\0')
-            setenv("CORRAL_USER", url.node.user, 1);
-    } else if (url.node.user[0] != '\0') {
-        node->password = url.node.user;
-    }
     nodes_have_tls |= url.node.tls == TLS_ALWAYS;
     return true;
 }

@@ -36,7 +36,7 @@ flushes_named()
     is OK named CONFIG SET requirepass sesame
     is PONG corral -u "redis://team%3Aops:p%40ss@127.0.0.1:$NAMED" ping
     is PONG corral -u "redis://:sesame@127.0.0.1:$NAMED" ping
-    is PONG corral -u "redis://sesame@127.0.0.1:$NAMED/0" ping
+    is PONG corral -a sesame -u "redis://127.0.0.1:$NAMED/0" ping
     is PONG corral -u team:ops -a p@ss -u "redis://127.0.0.1:$NAMED" ping
     run -1 corral -u "redis://:mistaken@127.0.0.1:$NAMED" ping
     [[ $output == *WRONGPASS* && $output != *mistaken* ]]
