@@ -101,7 +101,7 @@ hears_strangers()
 # Lets every user enter the test's folder. bats has made the folders above it for root only.
 open_folder()
 {
-    chmod 755 "$(dirname "$(dirname "$BATS_TEST_TMPDIR")")" "$(dirname "$BATS_TEST_TMPDIR")" "$BATS_TEST_TMPDIR"
+    chmod 755 "$BATS_RUN_TMPDIR" "$(dirname "$BATS_TEST_TMPDIR")" "$BATS_TEST_TMPDIR"
 }
 
 as_nobody()
