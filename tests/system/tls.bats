@@ -48,7 +48,7 @@ sealed_memcache_as()
 # Prints the name in the certificate that new clients get.
 shown()
 {
-    openssl s_client -connect "127.0.0.1:$TLS_PORT" </dev/null 2>/dev/null | sed -n 's/^subject=.*CN = //p'
+    openssl s_client -connect "127.0.0.1:$TLS_PORT" </dev/null 2>/dev/null | sed -n 's/^subject=.*CN *= *//p'
 }
 
 shows() { [ "$(shown)" = "$1" ]; }
