@@ -83,7 +83,7 @@ has_sent_to_nodes() { [ "$(figure_at 0 cluster_link_output_bytes)" -gt "$1" ]; }
 
     start_three --cluster-forward-timeout 60000
     key=$(key_at 1)
-    printf -v value %03000d 0
+    printf -v value %0500d 0 # if several clients are ready, the node reads only 8 KB from each
     eventually is OK at 0 ACL SETUSER web on nopass "~a:*" +@all
     eventually is OK at 0 SET "a:{$key}" first
     is OK at 1 CLIENT PAUSE 600000 WRITE
@@ -97,7 +97,7 @@ has_sent_to_nodes() { [ "$(figure_at 0 cluster_link_output_bytes)" -gt "$1" ]; }
     } >"$BATS_TEST_TMPDIR/requests"
     exec {client}<>"/dev/tcp/127.0.0.1/${PORTS[0]}"
     cat "$BATS_TEST_TMPDIR/requests" >&"$client"
-    eventually has_sent_to_nodes $((before + 25000))
+    eventually has_sent_to_nodes $((before + 4500))
     is OK at 1 CLIENT UNPAUSE
     is $'11 +OK\n1 -NOPERM No permissions to access a key\n1 $5\n1 first\n1 +OK' \
         sed 's/^ *//' <(tr -d '\r' <&"$client" | uniq -c)
