@@ -20,13 +20,17 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/support/manual_clock.h"
 #include "tests/unit/support/spawn.h"
 
 enum { CROWD = 1000, REPLY = 256, FETCH_MS = 30, RETRY_MS = 5, MAX_WAIT_MS = 60000 };
 #define PARK_MS 15000 /* after this time, each client loads the key itself */
-/* The node's clock advances only when a client dies, so a living client never loses its lease. */
-#define LEASE_MS        1500
+/* A lease lasts longer than a fetch, even on a slow machine. But the others must not wait long for a dead
+ * client. */
+#ifdef CORRAL_SANITIZED
+#define LEASE_MS 6000
+#else
+#define LEASE_MS 1500
+#endif
 #define TEXT(number)    TEXT_OF(number)
 #define TEXT_OF(number) #number
 
@@ -156,29 +160,11 @@ static bool has_stored(const struct client *c)
     return ends(c, "OK\r\n") || strcmp(c->reply, "STORED\r\n") == 0 || strcmp(c->reply, "HD\r\n") == 0;
 }
 
-/* Each takeover doubles the time for which a dead client keeps its lease. A worker reads the clock once in
- * each turn, and a lease that it granted with the old time would have expired already. So send PINGs over
- * enough connections to reach both workers. */
-static void outlast_lease(void)
-{
-    int fds[32];
-    char reply[16];
-
-    manual_clock_advance((LEASE_MS << (fetches - 1)) + 1);
-    for (size_t i = 0; i < sizeof fds / sizeof *fds; i++) {
-        fds[i] = spawn_connect(node.port);
-        assert_true(spawn_send(fds[i], "PING\r\n", 6) && spawn_receive(fds[i], reply, sizeof reply) > 0);
-    }
-    for (size_t i = 0; i < sizeof fds / sizeof *fds; i++)
-        close(fds[i]);
-}
-
 static void finish(struct client *c, enum doing how)
 {
     c->doing = how;
     done++;
     if (how == DEAD) {
-        outlast_lease();
         close(c->fd);
         c->fd = -1;
     }
@@ -286,13 +272,24 @@ static void run(unsigned first)
 
 /* ---- tests ---- */
 
+/* Each death costs the time of a lease. If all took longer, this program or the node may not have run for so
+ * long that a living client lost its lease, too. Then this begins again, with another key. */
 static void crowd_at(const char *name, unsigned first, unsigned deaths)
 {
+    char other[16];
+    int64_t began;
+
     deaths_wanted = deaths;
-    gather(name);
-    manual_clock_stop();
-    run(first);
-    disperse();
+    for (unsigned tries = 1; tries <= 10; tries++) {
+        snprintf(other, sizeof other, "%s:%u", name, tries);
+        gather(other);
+        began = now_ms();
+        run(first);
+        disperse();
+        if (fetches == 1 + deaths ||
+            (now_ms() - began < (int64_t)(1 + deaths) * LEASE_MS && now_ms() - began < PARK_MS))
+            break;
+    }
     assert_int_equal(fetches, 1 + deaths);
 }
 
@@ -369,6 +366,5 @@ int main(void)
         cmocka_unit_test(test_one_more_client_loads_for_each_that_dies),
     };
 
-    manual_clock_install();
     return cmocka_run_group_tests(tests, start, stop);
 }
