@@ -408,10 +408,11 @@ test-extended: test-programs ## run only what test-all adds to test
 	@export SUITE=extended; $(RUN_TESTS) $(EXTENDED_PROGRAMS) $(CHOSEN_FILES)
 
 # The quick tier leaves out the programs that need other servers, or that search or simulate for seconds.
-NOT_QUICK = wire/% cluster/test_replication_model cluster/real/test_real_transport \
-            $(addprefix cluster/voters/test_,failover leases voter_game) $(addprefix server/evict/test_,shadow traces) \
-            $(addprefix server/store/test_,memory packing store store_threads)
-QUICK_PROGRAMS = $(filter-out $(addprefix $(OBJ)/tests/,$(NOT_QUICK)),$(TESTS)) $(FUZZ_TARGETS)
+NOT_QUICK = wire/% bench/sim/test_replay_compiled $(addprefix cluster/test_,placement_figures replication_model) \
+            cluster/real/test_real_transport $(addprefix cluster/voters/test_,failover leases paxos voter_game) \
+            server/base/test_moderation $(addprefix server/evict/test_,shadow traces) \
+            $(addprefix server/store/test_,adaptive dropped expire memory new_keys packing scan small_shards store store_threads)
+QUICK_PROGRAMS = $(filter-out $(addprefix $(OBJ)/tests/,$(NOT_QUICK)) $(WHOLE_NODE_TARGETS),$(TESTS) $(FUZZ_TARGETS))
 
 check: all $(QUICK_PROGRAMS) ## build, and run the quick tests: unit tests, and the README's three uses
 	@$(RUN_TESTS) $(QUICK_PROGRAMS) tests/system/first_minute.bats tests/system/lab.bats
