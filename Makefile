@@ -547,8 +547,9 @@ lab: $(BIN)/corral-sim ## compare eviction policies on synthetic workloads, or o
 
 # ---- documents ----
 
-docs: ## write docs/OPTIONS.md and docs/COUNTERS.md from the source code, and the charts from the tables in bench/
+docs: $(BIN)/corral ## write docs/OPTIONS.md, COUNTERS.md and TOOL.md from the source code, and the charts from the tables in bench/
 	@docs/reference.sh options >docs/OPTIONS.md && docs/reference.sh counters >docs/COUNTERS.md
+	@$(BIN)/corral help --markdown >docs/TOOL.md
 	@bench/charts/draw.py
 
 # ---- lint -------------------------------------------------------------

@@ -1,4 +1,4 @@
-# Completion in bash for corral, corrald, corral-load and corral-sim. It reads their --help, so it knows the commands
+# Completion in bash for corral, corrald, corral-load and corral-sim. It asks the programs, so it knows the commands
 # and options of the installed version. It never connects to a node.
 # shellcheck shell=bash
 
@@ -8,33 +8,20 @@ _corral_options()
     "$@" --help 2>/dev/null | grep -E '^( |usage)' | grep -oE '(^|[[ ])--[a-z][a-z0-9-]+' | tr -d ' ['
 }
 
-# corral's options come first, and then a command with its own words.
+# Bash splits words at "=" and ":". This joins addresses again, and turns --name=value into two words.
 _corral_tool_words()
 {
-    local program=$1 word=$2 at=1 commands
+    local program=$1 word=$2 part last='' before=()
 
-    while ((at < COMP_CWORD)) && [[ ${COMP_WORDS[at]} == -* ]]; do
-        [[ ${COMP_WORDS[at]} == --tls || ${COMP_WORDS[at]} == --insecure ]] || at=$((at + 1))
-        [[ ${COMP_WORDS[at]} != = ]] || at=$((at + 1))
-        at=$((at + 1))
+    for part in "${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
+        if [[ -n $last && ($part == [:@] || $last == [:@]) ]]; then
+            before[-1]+=$part
+        elif [[ $part != = ]]; then
+            before+=("$part")
+        fi
+        last=$part
     done
-    commands=$("$program" --help 2>/dev/null | sed -n 's/^  \([a-z][a-z-]*\) .*/\1/p')
-    if ((at > COMP_CWORD)); then
-        return # the value of an option
-    elif ((at == COMP_CWORD)) && [[ $word == -* ]]; then
-        "$program" --help 2>/dev/null | sed -n '/^The long forms/,$p' | grep -oE -e '--[a-z]+'
-    elif ((at == COMP_CWORD)); then
-        echo "$commands"
-    elif ! grep -qxF -e "${COMP_WORDS[at]}" <<<"$commands"; then
-        return
-    elif [[ $word == -* ]]; then
-        _corral_options "$program" "${COMP_WORDS[at]}"
-        [[ ${COMP_WORDS[at]} != up ]] || _corral_options "${program}d"
-    elif [[ ${COMP_WORDS[at]} == config ]] && ((COMP_CWORD == at + 1)); then
-        echo get set
-    elif [[ ${COMP_WORDS[at]} == config ]] && ((COMP_CWORD == at + 2)); then
-        "${program}d" --help 2>/dev/null | sed -n 's/^  --\([a-z0-9-]*\) (.*/\1/p'
-    fi
+    "$program" help --complete "${before[@]}" "$word" 2>/dev/null
 }
 
 _corral()

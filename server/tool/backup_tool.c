@@ -15,13 +15,6 @@
 #include "server/journal/backup_file.h"
 #include "server/tool/node_list.h"
 
-const char backup_usage[] =
-    "usage: corral backup <file> [--quiet]\n\n"
-    "Writes the kept keys and the functions of a node to a file on this machine. If the node is in a\n"
-    "cluster, the file has the keys of all nodes, as they were at one moment. `corral restore` loads it.\n\n"
-    "  --quiet  shows no progress\n\n"
-    "If the backup fails, the command exits with 1, and the previous file stays.\n";
-
 enum {
     ANSWER_S = 20,
     SETTLE_MS = 15 * 1000, /* for so long, the program looks for cuts that fit */
@@ -432,28 +425,15 @@ static void interrupt(int number)
     signal(number, SIG_DFL);
 }
 
-int do_backup(struct node *node, int argc, char **argv)
+int do_backup(struct node *node, const struct args *args)
 {
     static struct backing backing = {.file.writer.fd = -1};
     struct backing *b = &backing;
-    const char *path = NULL;
+    const char *path = args->words[0];
 
-    for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--quiet") == 0) {
-            b->is_quiet = true;
-        } else if (path == NULL && argv[i][0] != '-' && argv[i][0] != '\0') {
-            path = argv[i];
-        } else {
-            fprintf(stderr, "corral: backup: '%s' was not expected; see corral backup --help\n",
-                    LOG_STRING(argv[i]));
-            return 1;
-        }
-    }
-    if (path == NULL) {
-        fprintf(stderr,
-                "corral: backup needs the name of a file, for example: corral backup backup.corral\n");
-        return 1;
-    }
+    if (path[0] == '\0')
+        return WRONG_ARGUMENTS;
+    b->is_quiet = args->backup_quiet.is_set;
     if (fnmatch("*.rdb", path, 0) == 0 || fnmatch("*.aof", path, 0) == 0) {
         fprintf(stderr,
                 "corral: backup: Redis would take this file for its own, and refuse to start. Choose a "

@@ -3,10 +3,10 @@
 #ifndef CORRAL_TOOL_BACKUP_TOOL_H
 #define CORRAL_TOOL_BACKUP_TOOL_H
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
-extern const char backup_usage[];
 /* `node` is not connected yet. Returns the exit code. */
-int do_backup(struct node *node, int argc, char **argv);
+int do_backup(struct node *node, const struct args *args);
 
 #endif

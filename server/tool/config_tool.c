@@ -8,15 +8,8 @@
 #include "cluster/slot.h"
 #include "server/base/escape.h"
 #include "server/base/process/secret_file.h"
-#include "server/options/options.h"
+#include "server/options/options_table.h"
 #include "server/tool/node_list.h"
-
-const char config_usage[] =
-    "usage: corral config get <glob>\n"
-    "       corral config set [--all] <option> <value>\n"
-    "\n"
-    "Shows options of the running node, or changes one until the next start. With --all, it changes all\n"
-    "nodes of the cluster, and exits with 1 if one of them refuses or does not answer.\n";
 
 static void print_option(const char *name, const char *between, const char *value)
 {
@@ -129,6 +122,22 @@ static int set_at_one(struct node *node, const char *name, const char *value)
     return 0;
 }
 
+/* memcached's -m counts megabytes, so it is easy to forget the unit. */
+static void warn_of_missing_unit(const char *name, const char *value)
+{
+    const struct option_row *row = option_row_find(name);
+    uint64_t bytes, usual;
+
+    if (row == NULL || (row->kind != KIND_SIZE && row->kind != KIND_SHARE) ||
+        !option_parse_digits(value, strlen(value), 10, &bytes))
+        return;
+    if (!option_parse_size(row->value, &usual) || usual == 0)
+        usual = 64 << 20;
+    if (bytes > 0 && bytes <= usual / 1024)
+        fprintf(stderr, "corral: warning: %s %s means %s bytes. For megabytes, write %smb\n", row->name,
+                value, value, value);
+}
+
 /* A secret value is not printed, and is hidden in the list of processes. */
 static int set_option(struct node *node, const char *name, char *value, bool everywhere)
 {
@@ -139,21 +148,20 @@ static int set_option(struct node *node, const char *name, char *value, bool eve
         return 1;
     if (options_is_secret(name))
         secret_word_hide(value);
+    warn_of_missing_unit(name, copy);
     code = everywhere ? set_everywhere(node, name, copy) : set_at_one(node, name, copy);
     free(copy);
     return code;
 }
 
-int do_config(struct node *node, int argc, char **argv)
+int do_config(struct node *node, const struct args *args)
 {
-    bool gets = argc == 3 && strcasecmp(argv[1], "get") == 0;
-    bool all_first = strcmp(argv[2], "--all") == 0;
-    bool everywhere = all_first || (argc == 5 && strcmp(argv[4], "--all") == 0);
+    bool gets = args->count == 2 && strcasecmp(args->words[0], "get") == 0 && !args->config_all.is_set;
 
-    if (!gets && (argc != 4 + everywhere || strcasecmp(argv[1], "set") != 0))
+    if (!gets && (args->count != 3 || strcasecmp(args->words[0], "set") != 0))
         return WRONG_ARGUMENTS;
     open_link(node);
     if (gets)
-        return get_option(node, argv[2]);
-    return set_option(node, argv[2 + all_first], argv[3 + all_first], everywhere);
+        return get_option(node, args->words[1]);
+    return set_option(node, args->words[1], args->words[2], args->config_all.is_set);
 }

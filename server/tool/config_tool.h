@@ -2,9 +2,9 @@
 #ifndef CORRAL_TOOL_CONFIG_TOOL_H
 #define CORRAL_TOOL_CONFIG_TOOL_H
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
-int do_config(struct node *node, int argc, char **argv);
-extern const char config_usage[];
+int do_config(struct node *node, const struct args *args);
 
 #endif

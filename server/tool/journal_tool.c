@@ -15,19 +15,6 @@
 #include "server/base/process/pidfile.h"
 #include "server/save/saved_chunks.h"
 
-const char journal_usage[] =
-    "usage: corral journal check <file>\n"
-    "       corral journal cut <file>\n"
-    "       corral journal decompress <file>\n"
-    "\n"
-    "check says whether the file of appendonly or a backup is damaged, and exits with 1 if it is.\n"
-    "\n"
-    "cut removes the damaged place of a journal and all changes behind it, so that the node starts\n"
-    "again. The kept keys go back to one earlier moment. The removed bytes are saved as <file>.cut.\n"
-    "\n"
-    "decompress rewrites a journal or a save-file so that version 0.2.0 can read it. A build without\n"
-    "zstd needs this for backups, too. The disk needs room for the plain file.\n";
-
 /* Returns the exit code. */
 static int complain(const char *path, const char *why)
 {
@@ -231,23 +218,22 @@ static int change_with_lock(const char *path, int fd, int (*change)(const char *
     return code;
 }
 
-int do_journal(struct node *node, int argc, char **argv)
+int do_journal(struct node *node, const struct args *args)
 {
-    bool cuts = strcmp(argv[1], "cut") == 0, checks = strcmp(argv[1], "check") == 0;
+    bool cuts = strcmp(args->words[0], "cut") == 0, checks = strcmp(args->words[0], "check") == 0;
     struct frame_reader r;
     int fd, code;
 
     (void)node;
-    (void)argc;
-    if (!cuts && !checks && strcmp(argv[1], "decompress") != 0) {
+    if (!cuts && !checks && strcmp(args->words[0], "decompress") != 0) {
         fprintf(stderr, "corral: journal knows 'check', 'cut' and 'decompress', not '%s'\n",
-                LOG_STRING(argv[1]));
+                LOG_STRING(args->words[0]));
         return 1;
     }
-    if ((fd = open(argv[2], (cuts ? O_RDWR : O_RDONLY) | O_CLOEXEC | O_NONBLOCK)) < 0)
-        return complain(argv[2], strerror(errno));
-    code = checks ? describe(argv[2], &r, read_all(&r, fd))
-                  : change_with_lock(argv[2], fd, cuts ? cut : decompress);
+    if ((fd = open(args->words[1], (cuts ? O_RDWR : O_RDONLY) | O_CLOEXEC | O_NONBLOCK)) < 0)
+        return complain(args->words[1], strerror(errno));
+    code = checks ? describe(args->words[1], &r, read_all(&r, fd))
+                  : change_with_lock(args->words[1], fd, cuts ? cut : decompress);
     close(fd);
     return code;
 }

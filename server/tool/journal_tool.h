@@ -2,10 +2,10 @@
 #ifndef CORRAL_TOOL_JOURNAL_H
 #define CORRAL_TOOL_JOURNAL_H
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
-extern const char journal_usage[];
 /* A command of the tool: see manage_cluster.h. */
-int do_journal(struct node *node, int argc, char **argv);
+int do_journal(struct node *node, const struct args *args);
 
 #endif

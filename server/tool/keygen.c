@@ -48,10 +48,12 @@ static void warn_if_open(void)
                 st.st_mode & 07777);
 }
 
-int do_keygen(struct node *node, int argc, char **argv)
+int do_keygen(struct node *node, const struct args *args)
 {
+    const char *path = args->words[0];
+
     (void)node;
-    if (argc < 2) {
+    if (path == NULL) {
         if (!print_key(stdout)) {
             fprintf(stderr, "corral: cannot write a key: %s\n", strerror(errno));
             return 1;
@@ -59,17 +61,12 @@ int do_keygen(struct node *node, int argc, char **argv)
         warn_if_open();
         return 0;
     }
-    if (argv[1][0] == '-') {
-        fprintf(stderr, "corral: keygen has no option %s; for a file with this name, write ./%s\n",
-                LOG_STRING(argv[1]), LOG_STRING(argv[1]));
-        return 1;
-    }
-    if (keygen_write(argv[1]))
+    if (keygen_write(path))
         return 0;
     if (errno == EEXIST)
         fprintf(stderr, "corral: %s is there already; to add a key to it: corral keygen >>%s\n",
-                LOG_STRING(argv[1]), LOG_STRING(argv[1]));
+                LOG_STRING(path), LOG_STRING(path));
     else
-        fprintf(stderr, "corral: cannot write %s: %s\n", LOG_STRING(argv[1]), strerror(errno));
+        fprintf(stderr, "corral: cannot write %s: %s\n", LOG_STRING(path), strerror(errno));
     return 1;
 }

@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
 /* Creates a file with a new key, which only its owner can read. Returns false on errors, and errno is the
@@ -11,6 +12,6 @@
 bool keygen_write(const char *path);
 
 /* A command of the tool: see manage_cluster.h. */
-int do_keygen(struct node *node, int argc, char **argv);
+int do_keygen(struct node *node, const struct args *args);
 
 #endif

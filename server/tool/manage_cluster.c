@@ -83,13 +83,12 @@ static bool serves_nothing(const redisReply *info)
     return figure(info, "cluster_granules") > 0 && figure(info, "cluster_granules_held") == 0;
 }
 
-int do_nodes(struct node *node, int argc, char **argv)
+int do_nodes(struct node *node, const struct args *args)
 {
     struct listed_members members = members_ask_named(node, SLOTS);
     redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"});
 
-    (void)argc;
-    (void)argv;
+    (void)args;
     printf("%-40s  %-21s %-12s %6s  %s\n", "id", "node", "cluster-port", "slots", "cluster clients");
     for (size_t i = 0; i < members.len; i++) {
         struct listed_member *m = &members.all[i];
@@ -110,17 +109,16 @@ int do_nodes(struct node *node, int argc, char **argv)
     return 0;
 }
 
-int do_ring(struct node *node, int argc, char **argv)
+int do_ring(struct node *node, const struct args *args)
 {
-    redisReply *reply = ask(node, 3, (const char *[]){"CLUSTER", "KEYSLOT", argv[1]});
+    redisReply *reply = ask(node, 3, (const char *[]){"CLUSTER", "KEYSLOT", args->words[0]});
     unsigned slot = (unsigned)reply->integer;
     struct listed_members members = members_ask_named(node, slot);
     redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"});
     int code = 1;
 
-    (void)argc;
     freeReplyObject(reply);
-    escape_print(stdout, slice_of(argv[1]), false);
+    escape_print(stdout, slice_of(args->words[0]), false);
     printf(" is in slot %u", slot);
     for (size_t i = 0; i < members.len; i++) {
         const struct listed_member *m = &members.all[i];
@@ -142,11 +140,10 @@ int do_ring(struct node *node, int argc, char **argv)
 
 /* ---- adding and removing nodes ---- */
 
-int do_join(struct node *node, int argc, char **argv)
+int do_join(struct node *node, const struct args *args)
 {
-    char *host = argv[1], *port = strrchr(host, ':');
+    char *host = args->words[0], *port = strrchr(host, ':');
 
-    (void)argc;
     if (host[0] == '[' && port != NULL && port[-1] == ']') { /* an IPv6 address and a port */
         port[-1] = '\0';
         host++;
@@ -254,40 +251,69 @@ static bool drain_if_safe(struct node *to, const struct listed_members *members,
     return ok;
 }
 
-int do_drain(struct node *node, int argc, char **argv)
+int do_drain(struct node *node, const struct args *args)
 {
-    bool force_first = strcmp(argv[1], "--force") == 0, force = argc == 3, ok;
     struct listed_members members;
     const struct listed_member *m;
     struct node to;
+    bool ok;
 
-    if (force ? !force_first && strcmp(argv[2], "--force") != 0 : force_first)
-        return WRONG_ARGUMENTS;
     members = members_ask_named(node, SLOTS);
-    if ((m = members_find(&members, argv[1 + force_first], node->password)) == NULL) {
+    if ((m = members_find(&members, args->words[0], node->password)) == NULL) {
         free(members.all);
         return 1;
     }
     to = member_node(m, node->password);
     open_link(&to);
-    ok = drain_if_safe(&to, &members, m, force);
+    ok = drain_if_safe(&to, &members, m, args->drain_force.is_set);
     redisFree(to.link);
     free(members.all);
     return !ok;
 }
 
-const char voters_usage[] =
-    "usage: corral voters --lost\n"
-    "\n"
-    "Use this only if 'corral status' says that too few voters answer, and if the others have stopped\n"
-    "for good. The cluster chooses new voters among the nodes that are left, and begins without keys.\n"
-    "If an old voter still runs somewhere, its clients may read old values.\n";
-
-int do_voters(struct node *node, int argc, char **argv)
+/* Replaces a voter's cluster address with its label, if the node is known. */
+static void label_voter(const redisReply *info, const redisReply *names, const struct listed_members *members,
+                        const char *id, char address[LABEL_LEN])
 {
-    if (argc != 2 || strcmp(argv[1], "--lost") != 0)
-        return WRONG_ARGUMENTS;
-    open_link(node);
+    struct absent_member m;
+
+    for (unsigned i = 0; absent_member_read(info, names, i, &m); i++) {
+        if (strcmp(m.id, id) == 0 || strcmp(m.cluster_address, address) == 0)
+            strcpy(address, m.label);
+    }
+    for (size_t i = 0; i < members->len; i++) {
+        if (strcmp(members->all[i].id, id) == 0)
+            strcpy(address, members->all[i].label);
+    }
+}
+
+static int list_voters(struct node *node)
+{
+    struct listed_members members = members_ask_named(node, SLOTS);
+    redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"}), *names = names_ask(node);
+    char line[VALUE_MAX], id[ID_LEN + 1], address[LABEL_LEN], state[16];
+
+    if (figure(info, "cluster_seats") > 0)
+        printf("%-40s  %-21s %s\n", "id", "voter", "state");
+    else
+        printf("this node knows no voters\n");
+    for (unsigned i = 0; nth_field(info, "cluster_seat", i, line); i++) {
+        if (sscanf(line, "node=%40[^,],addr=%63[^,],state=%15[^,]", id, address, state) != 3)
+            continue;
+        label_voter(info, names, &members, id, address);
+        printf("%-40s  %-21s %s\n", id, address, state);
+    }
+    print_advice(info);
+    freeReplyObject(names);
+    freeReplyObject(info);
+    free(members.all);
+    return 0;
+}
+
+int do_voters(struct node *node, const struct args *args)
+{
+    if (!args->voters_lost.is_set)
+        return list_voters(node);
     freeReplyObject(ask(node, 3, (const char *[]){"CLUSTER", "VOTERS", "LOST"}));
     printf("the cluster gets new voters, and begins without keys: see 'corral nodes'\n");
     return 0;
@@ -306,13 +332,12 @@ static bool forget_at(struct node *node, const char *id)
     return ok;
 }
 
-int do_forget(struct node *node, int argc, char **argv)
+int do_forget(struct node *node, const struct args *args)
 {
     struct listed_members members = members_ask_named(node, SLOTS);
     size_t done = 0;
 
-    (void)argc;
-    if (strlen(argv[1]) != ID_LEN) {
+    if (strlen(args->words[0]) != ID_LEN) {
         fprintf(stderr, "corral: forget needs the whole id of the node, which 'corral nodes' shows\n");
         free(members.all);
         return 1;
@@ -323,7 +348,7 @@ int do_forget(struct node *node, int argc, char **argv)
 
         if (!member_is_asked(&members.all[i]))
             open_link(&one);
-        done += forget_at(&one, argv[1]);
+        done += forget_at(&one, args->words[0]);
         if (!member_is_asked(&members.all[i]))
             redisFree(one.link);
     }

@@ -8,13 +8,6 @@ enum {
     OVERHEAD = 22, /* bytes that Corral needs for an item besides its key and value, when memory is full */
 };
 
-const char pack_try_usage[] =
-    "usage: corral pack-try [redis://[user:password@]]host:port\n"
-    "       corral pack-try memcached://host:port\n"
-    "\n"
-    "Reads up to 4000 random keys of a running Redis, Valkey, memcached or Corral, and says how much\n"
-    "memory they would take in Corral with the option pack. It changes nothing on that server.\n";
-
 /* Prints what the node would do with these values. */
 static void report(const struct server_sample *found, double share)
 {
@@ -52,7 +45,7 @@ static double try_packing(const struct sample *sample)
     return share;
 }
 
-int do_pack_try(struct node *node, int argc, char **argv)
+int do_pack_try(struct node *node, const struct args *args)
 {
     bool is_memcached;
     /* `found` and `side` are used until the program ends, like those of `corral import`. */
@@ -63,13 +56,11 @@ int do_pack_try(struct node *node, int argc, char **argv)
 
     (void)node;
     found.sample = sample_new();
-    if (argc > 2 || argv[1][0] == '-')
-        return WRONG_ARGUMENTS;
     if (missing != NULL || found.sample == NULL) {
         fprintf(stderr, "corral: %s\n", missing != NULL ? missing : "out of memory");
         return 1;
     }
-    if (!server_read_address(argv[1], &side, &is_memcached))
+    if (!server_read_address(args->words[0], &side, &is_memcached))
         return 1;
     if (is_memcached) {
         server_sample_memcached(&side, &found);

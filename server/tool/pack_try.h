@@ -3,9 +3,9 @@
 #ifndef CORRAL_TOOL_PACK_TRY_H
 #define CORRAL_TOOL_PACK_TRY_H
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
-extern const char pack_try_usage[];
-int do_pack_try(struct node *node, int argc, char **argv);
+int do_pack_try(struct node *node, const struct args *args);
 
 #endif

@@ -10,14 +10,6 @@
 #include "server/options/options.h"
 #include "server/tool/node_list.h"
 
-const char protect_usage[] =
-    "usage: corral protect <glob>\n"
-    "\n"
-    "Protects these keys from cache stampedes and stale sets: only one client loads a missing key, and\n"
-    "its value is refused if the key was deleted meanwhile. Use it only for copies, for example of\n"
-    "database rows. The command adds a rule to the option herd-protect on all nodes of the cluster, and\n"
-    "writes their configuration files. A rule does not apply to kept keys (option keep).\n";
-
 /* Returns true if one of the rules has exactly this pattern. */
 static bool is_named(const char *rules, const char *glob)
 {
@@ -162,13 +154,12 @@ static bool warn_of_kept_keys(struct node *node, const char *glob)
     return are_all_kept;
 }
 
-int do_protect(struct node *node, int argc, char **argv)
+int do_protect(struct node *node, const struct args *args)
 {
     struct protection p = {.nodes = 1};
     struct listed_members members = {NULL, 0};
-    const char *glob = argv[1];
+    const char *glob = args->words[0];
 
-    (void)argc;
     if (glob[0] == '\0' || strpbrk(glob, " \t\r\n;") != NULL || strcmp(glob, "no") == 0 ||
         strcmp(glob, "auto") == 0)
         return WRONG_ARGUMENTS;

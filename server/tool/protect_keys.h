@@ -2,10 +2,10 @@
 #ifndef CORRAL_PROTECT_KEYS_H
 #define CORRAL_PROTECT_KEYS_H
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
-/* Returns the exit code of the program. argv[1] is the pattern. */
-int do_protect(struct node *node, int argc, char **argv);
-extern const char protect_usage[];
+/* Returns the exit code of the program. */
+int do_protect(struct node *node, const struct args *args);
 
 #endif

@@ -17,29 +17,7 @@
 #include "server/tool/survey/share.h"
 #include "server/tool/survey/voters.h"
 
-enum { LOOK_US = 50 * 1000, WAIT_S = 300, VOTERS_WAIT_S = 5, SOME_MISSING_S = 5, ALL_MISSING_S = 15 };
-
-const char restart_usage[] =
-    "usage: corral restart --all | <node>  [--command <text>] [--timeout <seconds>] [--force]\n"
-    "\n"
-    "Restarts one node, or one after the other. Each node hands its keys to the others, stops,\n"
-    "starts again with the version that is installed now, and gets its share of the keys back.\n"
-    "Then the next one follows. A node whose configuration has an error is not stopped.\n"
-    "If a node does not come back, the command exits and leaves the other nodes as they are.\n"
-    "If a node has failed earlier, --all restarts the others, and exits with 1 unless --force is set.\n"
-    "\n"
-    "If the other nodes are full, the command says how much of the cache they will evict. If kept\n"
-    "keys would be lost, it restarts the node only with --force. If some were lost, it exits with 1.\n"
-    "With standby, it waits before and after each node until all kept keys have their replica.\n"
-    "\n"
-    "A node keeps its command line, its limits (ulimit), its priority and its user. If systemd\n"
-    "runs the nodes, --command sets the shell command that restarts a node. $CORRAL_HOST is the\n"
-    "address of the node:\n"
-    "\n"
-    "  corral restart --all --command 'ssh \"$CORRAL_HOST\" systemctl restart corrald'\n"
-    "\n"
-    "$CORRAL_PORT is its port for cluster clients, and $CORRAL_NODE its id. Each step may take 300\n"
-    "seconds, or the time in --timeout.\n";
+enum { LOOK_US = 50 * 1000, VOTERS_WAIT_S = 5, SOME_MISSING_S = 5, ALL_MISSING_S = 15 };
 
 struct plan {
     const char *name;    /* NULL: all nodes */
@@ -487,29 +465,6 @@ static enum outcome restart(const struct listed_members *members, const struct l
 
 /* ---- the command ---- */
 
-static bool read_words(struct plan *plan, int argc, char **argv)
-{
-    bool all = false;
-
-    for (int i = 1; i < argc; i++) {
-        const char *next = i + 1 < argc ? argv[i + 1] : NULL;
-
-        if (strcmp(argv[i], "--all") == 0)
-            all = true;
-        else if (strcmp(argv[i], "--force") == 0)
-            plan->force = true;
-        else if (strcmp(argv[i], "--command") == 0 && next != NULL)
-            plan->command = argv[++i];
-        else if (strcmp(argv[i], "--timeout") == 0 && next != NULL)
-            plan->timeout_s = strtol(argv[++i], NULL, 10);
-        else if (argv[i][0] != '-' && plan->name == NULL)
-            plan->name = argv[i];
-        else
-            return false;
-    }
-    return all == (plan->name == NULL) && plan->timeout_s > 0;
-}
-
 static bool restart_all(const struct listed_members *members, const char *password, const struct plan *plan,
                         unsigned *gaps_said)
 {
@@ -634,14 +589,17 @@ static struct listed_members find_members(struct node *node, bool *is_complete)
     return members;
 }
 
-int do_restart(struct node *node, int argc, char **argv)
+int do_restart(struct node *node, const struct args *args)
 {
-    struct plan plan = {.timeout_s = WAIT_S};
+    struct plan plan = {.name = args->words[0],
+                        .command = args->restart_command.text,
+                        .timeout_s = (long)((args->restart_timeout.ms + 999) / 1000),
+                        .force = args->restart_force.is_set};
     struct listed_members members;
     unsigned gaps_said = 0;
     bool ok, is_complete = true;
 
-    if (!read_words(&plan, argc, argv))
+    if (args->restart_all.is_set == (plan.name != NULL))
         return WRONG_ARGUMENTS;
     open_link(node);
     members = find_members(node, plan.name == NULL ? &is_complete : NULL);

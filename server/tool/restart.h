@@ -3,9 +3,9 @@
 #ifndef CORRAL_TOOL_RESTART_H
 #define CORRAL_TOOL_RESTART_H
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
-extern const char restart_usage[];
-int do_restart(struct node *node, int argc, char **argv);
+int do_restart(struct node *node, const struct args *args);
 
 #endif

@@ -337,12 +337,11 @@ static void show_cluster(struct node *node, const redisReply *info, const redisR
         show_stats(&own);
 }
 
-int do_status(struct node *node, int argc, char **argv)
+int do_status(struct node *node, const struct args *args)
 {
     redisReply *info = ask_info(node), *names = NULL, *nodes = NULL;
 
-    (void)argc;
-    (void)argv;
+    (void)args;
     if (figure(info, "cluster_members_alive") > 0) {
         struct node second = *node; /* a connection that can be given up */
 

@@ -3,8 +3,9 @@
 #ifndef CORRAL_TOOL_STATUS_H
 #define CORRAL_TOOL_STATUS_H
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
-int do_status(struct node *node, int argc, char **argv);
+int do_status(struct node *node, const struct args *args);
 
 #endif

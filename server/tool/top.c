@@ -216,12 +216,11 @@ static void print_table(const struct node *node, const redisReply *nodes, const 
     fflush(stdout);
 }
 
-int do_top(struct node *node, int argc, char **argv)
+int do_top(struct node *node, const struct args *args)
 {
     redisReply *before = NULL, *nodes;
 
-    (void)argc;
-    (void)argv;
+    (void)args;
     if (!isatty(STDOUT_FILENO))
         return print_lines(node);
     listen_to_keys();

@@ -22,21 +22,6 @@ enum {
 /* The format of a node's name, with its redis port. */
 #define NAME "127.0.0.1:%d"
 
-const char up_usage[] =
-    "usage: corral up <nodes> [--dir <directory>] [--<option> <value>]...\n"
-    "\n"
-    "Runs a cluster with this number of nodes on this machine, until Ctrl-C.\n"
-    "\n"
-    "The first node has the default ports, unless you set --port, --memcache-port, --cluster-port\n"
-    "or --cluster-client-port. Each further node uses the next higher ports. The same applies to\n"
-    "--http-port, --tls-port, --memcache-tls-port, --sentinel-port and --sentinel-replica-port.\n"
-    "They add their port to the names in --dbfilename, --save-file, --unixsocket and\n"
-    "--memcache-unixsocket. So SAVE writes backup.corral, backup-6380.corral and so on, into the\n"
-    "current directory. All other options apply to every node.\n"
-    "\n"
-    "The directory has the configuration, the log and the state of each node. Without --dir, it is a\n"
-    "new directory, which is removed at the end.\n";
-
 /* ---- starting ---- */
 
 static bool start(struct up *up, unsigned i)
@@ -308,15 +293,20 @@ static bool watch(struct up *up, const sigset_t *signals)
     return false;
 }
 
-int do_up(struct node *node, int argc, char **argv)
+int do_up(struct node *node, const struct args *args)
 {
-    struct up up = {.port = 6379, .memcache_port = 11211};
+    struct up up = {0};
     sigset_t signals;
     bool ok;
 
     (void)node;
-    if (!up_read_words(&up, argc, argv))
+    if (!up_take_args(&up, args))
         return WRONG_ARGUMENTS;
+    if (!up_choose_ports(&up))
+        return 1;
+    if (args->any_port.is_set && !args->up_port.is_set)
+        fprintf(stderr, "corral: a port before 'up' has no effect. Write: corral up %u --port %d\n", up.nodes,
+                (int)args->any_port.integer);
     if (!are_free(up.port, up.nodes, "--port") || !are_free(up.memcache_port, up.nodes, "--memcache-port"))
         return 1;
     if (!up_prepare(&up)) {
@@ -324,7 +314,7 @@ int do_up(struct node *node, int argc, char **argv)
             up_clean(&up);
         return 1;
     }
-    options_hide_secrets(argc, argv);
+    options_hide_secrets(args->node_argc, args->node_argv);
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGTERM);

@@ -2,10 +2,10 @@
 #ifndef CORRAL_TOOL_UP_H
 #define CORRAL_TOOL_UP_H
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
 /* A command of the tool: see manage_cluster.h. */
-extern const char up_usage[];
-int do_up(struct node *node, int argc, char **argv);
+int do_up(struct node *node, const struct args *args);
 
 #endif

@@ -193,6 +193,10 @@ static bool write_config(const struct up *up, unsigned i, double opens)
         fprintf(file, "dbfilename backup-%d.corral\n", up->port + (int)i);
     if (up->is_new)
         fprintf(file, "cluster-opens %.3f\n", opens);
+    if (up->nodes_dir != NULL) {
+        fputs("dir", file);
+        write_word(file, up->nodes_dir);
+    }
     write_more(up, file, i);
     ok = !ferror(file);
     return (fclose(file) == 0 && ok) || up_fail("cannot write", path);
@@ -238,18 +242,8 @@ static bool make_dir(struct up *up)
     return true;
 }
 
-static bool read_port(const char *word, int *port)
-{
-    char *end;
-    long n = strtol(word, &end, 10);
-
-    *port = (int)n;
-    return *word != '\0' && *end == '\0' && n > 0 && n <= PORT_MAX;
-}
-
-/* Chooses the ports that the user did not set. Their distance from the redis port is the same as for the
- * default ports. */
-static bool choose_ports(struct up *up)
+/* The distance from the redis port is the same as for the default ports. */
+bool up_choose_ports(struct up *up)
 {
     int n = (int)up->nodes;
 
@@ -257,53 +251,37 @@ static bool choose_ports(struct up *up)
         up->cluster_port = up->port + CLUSTER_ABOVE;
     if (up->client_port == 0)
         up->client_port = up->port + CLIENT_ABOVE;
-    return up->port + n <= PORT_MAX && up->memcache_port + n <= PORT_MAX &&
-           up->cluster_port + 2 * n <= PORT_MAX && up->client_port + n <= PORT_MAX;
-}
-
-/* Returns true if the option is one of the ports. *ok becomes false if the next word is not a port. */
-static bool takes_port(struct up *up, const char *name, const char *word, bool *ok)
-{
-    const struct {
-        const char *name;
-        int *port;
-    } ports[] = {{"--port", &up->port},
-                 {"--memcache-port", &up->memcache_port},
-                 {"--cluster-port", &up->cluster_port},
-                 {"--cluster-client-port", &up->client_port}};
-
-    for (size_t i = 0; i < sizeof ports / sizeof *ports; i++) {
-        if (strcmp(name, ports[i].name) == 0) {
-            *ok &= read_port(word, ports[i].port);
-            return true;
-        }
-    }
+    if (up->port + n <= PORT_MAX && up->memcache_port + n <= PORT_MAX &&
+        up->cluster_port + 2 * n <= PORT_MAX && up->client_port + n <= PORT_MAX)
+        return true;
+    fprintf(stderr,
+            "corral: up: some ports would be above %d. Unless you set --cluster-client-port, it is %d above "
+            "--port\n",
+            PORT_MAX, CLIENT_ABOVE);
     return false;
 }
 
-/* Reads the options of `corral up`. All other words stay for the nodes. */
-bool up_read_words(struct up *up, int argc, char **argv)
+bool up_take_args(struct up *up, const struct args *args)
 {
-    bool ok = true;
     char *end;
+    unsigned long nodes = strtoul(args->words[0], &end, 10);
 
-    up->nodes = (unsigned)strtoul(argv[1], &end, 10);
-    if (*end != '\0' || up->nodes < 1 || up->nodes > UP_NODES_MAX)
-        return false;
-    up->more = argv + 2;
-    for (int i = 2; i < argc; i++) {
-        const char *next = i + 1 < argc ? argv[i + 1] : "";
-
-        if (strcmp(argv[i], "--dir") == 0 && next[0] != '\0')
-            up->asked_dir = argv[++i];
-        else if (takes_port(up, argv[i], next, &ok))
-            i++;
-        else if (up->more_len == 0 && strncmp(argv[i], "--", 2) != 0)
-            return false;
-        else
-            up->more[up->more_len++] = argv[i];
+    up->nodes = (unsigned)nodes;
+    up->port = (int)args->up_port.integer;
+    up->memcache_port = (int)args->up_memcache_port.integer;
+    up->cluster_port = (int)args->up_cluster_port.integer;
+    up->client_port = (int)args->up_cluster_client_port.integer;
+    up->more = args->node_argv + 1;
+    up->more_len = args->node_argc - 1;
+    for (const struct given_option *o = args->given; o < args->given + args->given_len; o++) {
+        if (o->id != OPT_up_dir || o->text[0] == '\0')
+            continue;
+        if (o->is_joined) /* scripts use this spelling to reach the option of corrald */
+            up->nodes_dir = o->text;
+        if (!o->is_joined || up->asked_dir == NULL)
+            up->asked_dir = o->text;
     }
-    return ok && choose_ports(up);
+    return *end == '\0' && nodes >= 1 && nodes <= UP_NODES_MAX;
 }
 
 /* Finds the password of the nodes, in whatever form the user has set it. */

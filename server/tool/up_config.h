@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include "server/options/options.h"
+#include "server/tool/args/args.h"
 
 enum { UP_NODES_MAX = 32, UP_DIR_MAX = PATH_MAX - 64 };
 
@@ -14,6 +15,7 @@ struct up {
     unsigned nodes;
     int port, memcache_port, cluster_port, client_port; /* the ports of the first node */
     const char *asked_dir;                              /* NULL: the program creates its own folder */
+    const char *nodes_dir;                              /* their option `dir`; may be NULL */
     char dir[UP_DIR_MAX];
     bool own_dir;
     bool is_new; /* the secret is new, so no node has ever used it */
@@ -24,8 +26,10 @@ struct up {
     pid_t pids[UP_NODES_MAX];        /* 0 if the node has ended */
 };
 
-/* Reads the words after `corral up`. Returns false if they are wrong. */
-bool up_read_words(struct up *up, int argc, char **argv);
+/* Returns false if the number of nodes is wrong. */
+bool up_take_args(struct up *up, const struct args *args);
+/* Chooses the ports that the user did not set. Prints an error and returns false if they are too high. */
+bool up_choose_ports(struct up *up);
 /* Finds the program `corrald`, creates the folder, and writes the files of all nodes, which only their owner
  * can read. Prints an error and returns false if this fails. */
 bool up_prepare(struct up *up);

@@ -273,7 +273,7 @@ wrong_values()
     done <"$BATS_TEST_TMPDIR/commands"
 
     # None of these reaches a node.
-    for command in ring drain join forget voters import 'import --follow' up 'up 33' config 'config get' 'config set hz' restart backup restore 'restore --replace' pack-try record protect 'protect no' 'protect a;b'; do
+    for command in ring drain join forget import 'import --follow' up 'up 33' config 'config get' 'config set hz' restart backup restore 'restore --replace' pack-try record protect 'protect no' 'protect a;b'; do
         # shellcheck disable=SC2086
         run "$CORRAL_BIN/corral" -p 1 $command
         [ "$status" -eq 1 ]
@@ -298,7 +298,7 @@ wrong_values()
     run corral frobnicate
     [ "$status" -eq 1 ]
     [[ $output == *"what is 'frobnicate'?"* ]]
-    for command in nodes 'ring key' 'join 127.0.0.1'; do
+    for command in nodes voters 'ring key' 'join 127.0.0.1'; do
         run corral $command
         [ "$status" -eq 1 ]
         [ "$output" = "corral: this node is alone (cluster-enabled is no)" ]

@@ -61,6 +61,10 @@ missing()
     [ "$(wc -l <"$BATS_TEST_TMPDIR/page")" -gt 100 ]
 }
 
+@test "TOOL.md is up to date" {
+    "$CORRAL_BIN/corral" help --markdown | diff docs/TOOL.md -
+}
+
 @test "the charts show the figures of the tables in bench/" {
     needs python3
     bench/charts/draw.py --check
@@ -153,7 +157,7 @@ plays()
 
 # If this fails, say each thing once, or move details to a page beside the code. Do not compress the sentences.
 @test "the manual has at most 25,000 words, without its generated tables" {
-    words=$(awk 'FILENAME ~ /(OPTIONS|COUNTERS)\.md$/ && /\|/ { next } { words += NF } END { print words }' docs/*.md)
+    words=$(awk 'FILENAME ~ /(OPTIONS|COUNTERS)\.md$/ && /\|/ || FILENAME ~ /TOOL\.md$/ { next } { words += NF } END { print words }' docs/*.md)
     echo "$words words"
     [ "$words" -le 25000 ]
     [ "$words" -gt 10000 ]

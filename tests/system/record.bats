@@ -189,10 +189,10 @@ delete last@2 0 0' rows
     run -1 "$CORRAL_BIN/corral" record "127.0.0.1:$PORT" -a sesame
     [[ $output == *'trace.csv: this file exists already'* ]]
     is precious cat trace.csv
-    for wrong in '--seconds 0' '--seconds 5m' '--sample 2' --frob --out another; do
+    for wrong in '--seconds 0' '--seconds 5x' '--sample 2' --frob --out another; do
         read -ra words <<<"$wrong"
         run -1 "$CORRAL_BIN/corral" record "127.0.0.1:$PORT" "${words[@]}"
-        [[ $output == 'corral: record: '* ]]
+        [[ $output == 'corral: record'[:\ ]*"${words[0]}"* ]]
     done
 }
 

@@ -11,36 +11,15 @@
 #include "server/base/clock.h"
 #include "server/base/escape.h"
 #include "server/base/process/secret_file.h"
+#include "server/groups/age_limits.h"
 #include "server/tool/follow/deletes.h"
 #include "server/tool/follow/all_nodes.h"
 #include "server/tool/follow/rounds.h"
 
 enum { RULES_MAX = 200, RETRY_MS = 500, TURN_MS = 20, TROUBLE_MS = 1000 };
 
-const char follow_usage[] =
-    "usage: corral follow postgres://user@host/database --rule <rule>... [--max-age 10s]\n"
-    "                     [--publication corral] [--name <database>] [--db 0] [--delete-kept]\n"
-    "\n"
-    "Deletes keys when their rows change in PostgreSQL, until Ctrl-C, whichever program changes them.\n"
-    "A rule says which keys and tags belong to a row of a table:\n"
-    "\n"
-    "    --rule 'products: product:{id} tag:category-{category_id} on page:'\n"
-    "\n"
-    "When the row 17 changes, this deletes the key product:17, and all keys with the tag category-3.\n"
-    "`on` names the prefix that all keys with this tag share.\n"
-    "At times, all keys that begin with product: or page: are deleted. If the option keep names some of\n"
-    "them, the command refuses to start without --delete-kept. --db is the database of the nodes that has\n"
-    "the keys, as in SELECT.\n"
-    "\n"
-    "With --max-age, no answer is older than this time, even if this command, a connection or a node\n"
-    "fails. While no changes arrive, these keys are misses. Start the same command on a second machine,\n"
-    "which then takes over if the first one fails. --name is the name of this limit at the nodes.\n"
-    "\n"
-    "PostgreSQL 14 or later needs wal_level = logical, and a publication with these tables. If\n"
-    "something is missing, the command says what to do.\n";
-
 static struct rule rules[RULES_MAX];
-static struct followed followed = {.publication = "corral", .rules = rules};
+static struct followed followed = {.rules = rules};
 
 static struct rule_keys keys = {.rules = rules};
 static struct limit limit;
@@ -244,66 +223,39 @@ static bool add_rule(const char *text)
     return false;
 }
 
-static bool read_db(const char *word)
+/* Returns false after an error. */
+static bool take_args(const struct args *args)
 {
-    int64_t db;
+    char *url = args->words[0];
 
-    if (!slice_to_i64(slice_of(word), &db) || db < 0 || db > UINT8_MAX) {
-        fprintf(stderr, "corral: --db is the number of a database of the nodes, for example 1\n");
-        return false;
+    followed.url = strdup(url);
+    if (strchr(url, '@') != NULL || strstr(url, "password") != NULL)
+        secret_word_hide(url);
+    followed.publication = args->follow_publication.text;
+    keys.db = (unsigned)args->follow_db.integer;
+    keys.even_kept = args->follow_delete_kept.is_set;
+    for (int i = 0; i < args->given_len; i++) {
+        if (args->given[i].id == OPT_follow_rule && !add_rule(args->given[i].text))
+            return false;
     }
-    keys.db = (unsigned)db;
-    return true;
-}
-
-enum { RIGHT = -2 };
-
-static const char *name, *age; /* --name and --max-age, or NULL */
-
-/* Returns RIGHT, or what the program returns. */
-static int read_words(int argc, char **argv)
-{
-    for (int i = 1; i < argc; i++) {
-        const char *next = i + 1 < argc ? argv[i + 1] : NULL;
-
-        if (strcmp(argv[i], "--rule") == 0 && next != NULL) {
-            if (!add_rule(argv[++i]))
-                return 1;
-        } else if (strcmp(argv[i], "--publication") == 0 && next != NULL) {
-            followed.publication = argv[++i];
-        } else if (strcmp(argv[i], "--max-age") == 0 && next != NULL) {
-            age = argv[++i];
-        } else if (strcmp(argv[i], "--name") == 0 && next != NULL) {
-            name = argv[++i];
-        } else if (strcmp(argv[i], "--db") == 0 && next != NULL) {
-            if (!read_db(argv[++i]))
-                return 1;
-        } else if (strcmp(argv[i], "--delete-kept") == 0) {
-            keys.even_kept = true;
-        } else if (argv[i][0] != '-' && followed.url == NULL) {
-            followed.url = strdup(argv[i]);
-            if (strchr(argv[i], '@') != NULL || strstr(argv[i], "password") != NULL)
-                secret_word_hide(argv[i]);
-        } else {
-            return WRONG_ARGUMENTS;
-        }
-    }
-    if (followed.url == NULL)
-        return WRONG_ARGUMENTS;
-    if (followed.len > 0)
-        return RIGHT;
-    fprintf(stderr, "corral: Which keys belong to the rows? For example --rule 'products: product:{id}'\n");
-    return 1;
+    if (followed.len == 0)
+        fprintf(stderr,
+                "corral: Which keys belong to the rows? For example --rule 'products: product:{id}'\n");
+    return followed.len > 0;
 }
 
 /* Sets the limit, and returns false if it is wrong. */
-static bool read_limit(void)
+static bool read_limit(const struct args *args)
 {
-    char database[LIMIT_NAME_MAX * 2];
-    const char *wrong;
+    const char *name = args->follow_name.text, *age = args->follow_max_age.text, *wrong;
+    char database[LIMIT_NAME_MAX * 2], in_ms[32];
 
     if (age == NULL)
         return true;
+    if (followed_read_age(slice_of(age), 1) == 0) { /* the nodes know fewer spellings */
+        snprintf(in_ms, sizeof in_ms, "%lldms", (long long)args->follow_max_age.ms);
+        age = in_ms;
+    }
     postgres_database(followed.url, database, sizeof database);
     if ((wrong = limit_read(&limit, name != NULL ? name : database, age, &keys)) != NULL)
         fprintf(stderr, "corral: %s\n", wrong);
@@ -326,19 +278,18 @@ static void choose_names(void)
     snprintf(id + strlen(id), sizeof id - strlen(id), "-%.4s", slot);
 }
 
-int do_follow(struct node *node, int argc, char **argv)
+int do_follow(struct node *node, const struct args *args)
 {
     const char *missing;
-    int code = read_words(argc, argv);
 
-    if (code != RIGHT)
-        return code;
+    if (!take_args(args))
+        return 1;
     if ((missing = postgres_missing()) != NULL) {
         fprintf(stderr, "corral: %s\n", missing);
         return 1;
     }
     keys.len = followed.len;
-    if (!read_limit())
+    if (!read_limit(args))
         return 1;
     choose_names();
     signal(SIGPIPE, SIG_IGN);

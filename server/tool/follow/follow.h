@@ -2,9 +2,9 @@
 #ifndef CORRAL_TOOL_FOLLOW_H
 #define CORRAL_TOOL_FOLLOW_H
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
-extern const char follow_usage[];
-int do_follow(struct node *node, int argc, char **argv);
+int do_follow(struct node *node, const struct args *args);
 
 #endif

@@ -17,21 +17,6 @@
 
 enum { CONNECT_MS = 60 * 1000, RETRY_US = 200 * 1000, CHECK_MS = 1000, POLL_MS = 200 };
 
-const char import_usage[] =
-    "usage: corral import [redis://][[user]:password@]host[:port][/database] [--follow]\n"
-    "\n"
-    "Copies all keys of that server, or of one database, to the node, with their TTLs,\n"
-    "and the libraries of FUNCTION LOAD. For a Redis Cluster, name any of its nodes.\n"
-    "Existing keys are not overwritten. Clients can use both servers meanwhile.\n"
-    "Write rediss:// for TLS, and unix:///path for a Unix socket. The exit code is 1 if the node\n"
-    "has refused some keys or libraries, or has evicted keys meanwhile.\n"
-    "\n"
-    "With --follow, the command then copies all changes from each server to the other, until\n"
-    "Ctrl-C. So you can move your clients one by one. Begin when the command says that clients\n"
-    "can move: keys that are deleted at the node before that may come back. Move all clients\n"
-    "of a queue, counter or lock together. At the end, the command compares all keys. The exit\n"
-    "code is 1 if it has named keys that differ, or that clients changed at both servers at once.\n";
-
 static volatile sig_atomic_t stopped;
 
 static void stop(int signal)
@@ -299,14 +284,12 @@ static void pair_free(struct pair *p)
     known_free(&p->known);
 }
 
-int do_import(struct node *node, int argc, char **argv)
+int do_import(struct node *node, const struct args *args)
 {
     struct pair *p = &pair;
-    bool follows = argc == 3 && strcmp(argv[2], "--follow") == 0, complete, functions;
+    bool follows = args->import_follow.is_set, complete, functions;
 
-    if (argc > (follows ? 3 : 2) || argv[1][0] == '-')
-        return WRONG_ARGUMENTS;
-    if (!source_read(argv[1], &p->source))
+    if (!source_read(args->words[0], &p->source))
         return 1;
     p->source.is_source = true;
     p->here.only_db = p->source.only_db;

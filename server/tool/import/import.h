@@ -3,9 +3,9 @@
 #ifndef CORRAL_TOOL_IMPORT_H
 #define CORRAL_TOOL_IMPORT_H
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
-extern const char import_usage[];
-int do_import(struct node *node, int argc, char **argv);
+int do_import(struct node *node, const struct args *args);
 
 #endif

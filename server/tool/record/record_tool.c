@@ -1,6 +1,5 @@
 #include "server/tool/record/record_tool.h"
 
-#include <getopt.h>
 #include <poll.h>
 #include <signal.h>
 #include <sodium.h>
@@ -15,74 +14,6 @@
 #include "server/tool/node_list.h"
 #include "server/tool/record/record_report.h"
 #include "server/tool/server_sample.h"
-
-const char record_usage[] =
-    "usage: corral record [redis://[user:password@]]host:port [option]...\n"
-    "       corral record memcached://host:port [option]...\n"
-    "\n"
-    "Writes the reads, writes and deletes of a running Corral, Redis or memcached to a trace for\n"
-    "corral-sim, with sizes and TTLs, but without values. In a cluster, it records all nodes.\n"
-    "\n"
-    "It uses MONITOR or memcached's watch, which cost the server CPU time, and reports this cost. It\n"
-    "changes no key and no option. If the server has to buffer too much for it, it stops, and exits\n"
-    "with 1.\n"
-    "\n"
-    "  --out <file>       the trace, which must not exist yet (trace.csv)\n"
-    "  --seconds <n>      how long to record. Ctrl-C ends it sooner (600)\n"
-    "  --hash             writes hashes instead of the keys. They differ in each recording\n"
-    "  --sample <share>   writes only this share of the keys, for example 0.1. The file is smaller,\n"
-    "                     but the server has the same work (1)\n"
-    "  --no-lookups       does not ask for the size and the TTL of keys that are only read\n";
-
-/* ---- the command line ---- */
-
-static bool read_number(const char *option, const char *text, double least, double most, double *number)
-{
-    char *end;
-
-    *number = strtod(text, &end);
-    if (end != text && *end == '\0' && *number >= least && *number <= most)
-        return true;
-    fprintf(stderr, "corral: record: %s takes a number from %g to %g, not '%s'\n", option, least, most,
-            LOG_STRING(text));
-    return false;
-}
-
-static bool refuse(const char *word, const char *what)
-{
-    fprintf(stderr, "corral: record: '%s' %s; see corral record --help\n", LOG_STRING(word), what);
-    return false;
-}
-
-static bool read_options(struct recorder *r, char **address, int argc, char **argv)
-{
-    static const struct option options[] = {
-        {"out", required_argument, NULL, 'o'},    {"seconds", required_argument, NULL, 't'},
-        {"sample", required_argument, NULL, 'r'}, {"hash", no_argument, NULL, 'x'},
-        {"no-lookups", no_argument, NULL, 'n'},   {0}};
-    bool ok = true;
-
-    optind = 0;
-    for (int option; ok && (option = getopt_long(argc, argv, ":", options, NULL)) != -1;) {
-        switch (option) {
-        case 'o': r->path = optarg; break;
-        case 't': ok = read_number("--seconds", optarg, 1, 604800, &r->seconds); break;
-        case 'r': ok = read_number("--sample", optarg, 0.0001, 1, &r->sample); break;
-        case 'x': r->hashes_keys = true; break;
-        case 'n': r->setup.looks_up = false; break;
-        default: ok = refuse(argv[optind - 1], option == ':' ? "needs a value" : "is no option");
-        }
-    }
-    if (!ok)
-        return false;
-    if (optind == argc) {
-        fprintf(stderr,
-                "corral: record needs the address of a server, for example: corral record 10.0.0.1:6379\n");
-        return false;
-    }
-    *address = argv[optind];
-    return optind + 1 == argc || refuse(argv[optind + 1], "was not expected");
-}
 
 /* ---- connecting ---- */
 
@@ -271,20 +202,19 @@ static struct node with_options(struct node server, const struct node *options)
     return server;
 }
 
-int do_record(struct node *node, int argc, char **argv)
+int do_record(struct node *node, const struct args *args)
 {
     static struct side side; /* its texts are used until the program ends */
-    struct recorder r = {.setup = {.server = RECORD_MEMCACHED, .looks_up = true},
-                         .path = "trace.csv",
-                         .seconds = 600,
-                         .sample = 1};
+    struct recorder r = {.setup = {.server = RECORD_MEMCACHED, .looks_up = !args->record_no_lookups.is_set},
+                         .path = args->record_out.text,
+                         .seconds = (double)args->record_seconds.ms / 1000,
+                         .sample = args->record_sample.number,
+                         .hashes_keys = args->record_hash.is_set};
     struct listed_members members = {NULL, 0};
     bool is_memcached, ok;
-    char *address;
     int signals;
 
-    if (!read_options(&r, &address, argc, argv) || sodium_init() < 0 ||
-        !server_read_address(address, &side, &is_memcached))
+    if (sodium_init() < 0 || !server_read_address(args->words[0], &side, &is_memcached))
         return 1;
     r.name = side.name;
     signals = catch_signals(); /* before TLS starts a thread */

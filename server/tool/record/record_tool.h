@@ -10,9 +10,9 @@
 #ifndef CORRAL_RECORD_TOOL_H
 #define CORRAL_RECORD_TOOL_H
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
-extern const char record_usage[];
-int do_record(struct node *node, int argc, char **argv);
+int do_record(struct node *node, const struct args *args);
 
 #endif

@@ -11,15 +11,13 @@ static void add(void *coverage, const struct backup_cut *cut)
 }
 
 /* The caller reports the files that cannot be read. */
-bool coverage_check(int argc, char **argv)
+bool coverage_check(int count, char **paths)
 {
     struct backup_coverage c = {0};
     bool may_lack_keys;
 
-    for (int i = 1; i < argc; i++) {
-        if (argv[i][0] != '-')
-            (void)backup_file_each_cut(argv[i], add, &c);
-    }
+    for (int i = 0; i < count; i++)
+        (void)backup_file_each_cut(paths[i], add, &c);
     if (c.parts == 0)
         return true;
     if (c.has_overlap)

@@ -4,9 +4,9 @@
 
 #include <stdbool.h>
 
-/* Looks at the files among the words of the command, and prints warnings. Returns false if the files seem to
+/* Looks at the files, and prints warnings. Returns false if the files seem to
  * be those of all nodes, but may lack keys. It is no failure if nodes are missing, because the user may want
  * to restore only some. */
-bool coverage_check(int argc, char **argv);
+bool coverage_check(int count, char **paths);
 
 #endif

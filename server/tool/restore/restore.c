@@ -10,23 +10,9 @@
 
 #include "server/base/escape.h"
 #include "server/nodes/loss/aside.h"
-#include "server/options/options_table.h"
 #include "server/tool/restore/batches.h"
 #include "server/tool/restore/coverage.h"
 #include "server/tool/restore/upload.h"
-
-const char restore_usage[] =
-    "usage: corral restore <file>... [--replace] [--check] [--kind=K] [--batch=SIZE]\n\n"
-    "Stores the keys and the functions of a backup or a journal. Keys that have expired since then are left\n"
-    "out. If the nodes of a cluster have written their own files with BGSAVE or SAVE, name all of them.\n\n"
-    "For a directory in which a node has set lost keys aside, it reads all these files. If\n"
-    "several have the same key, the node's own copy wins over a replica, and then the latest file.\n\n"
-    "  --replace     also overwrites keys and libraries that already exist\n"
-    "  --check       only reads the files, and needs no node\n"
-    "  --kind=K      reads only the files of this kind from a directory: own, unconfirmed or replica\n"
-    "  --batch=SIZE  holds about this many bytes of keys in memory: 16mb, or 1/64 of a file above 1 GB.\n"
-    "                A larger batch is faster if many keys changed while the file was written\n\n"
-    "The command exits with 1 if a file is damaged, or if a key was not stored.\n";
 
 struct restoring {
     struct upload upload;
@@ -160,48 +146,20 @@ static void restore_file_or_directory(struct restoring *r, const char *path)
     free(files);
 }
 
-/* Returns false if the option is wrong. */
-static bool take_option(struct restoring *r, const char *word)
-{
-    static const char batch[] = "--batch=";
-
-    if (strcmp(word, "--replace") == 0)
-        r->upload.replaces = true;
-    else if (strcmp(word, "--check") == 0)
-        r->upload.only_counts = true;
-    else if (strncmp(word, ASIDE_KIND_OPTION, strlen(ASIDE_KIND_OPTION)) == 0)
-        r->kind = word + strlen(ASIDE_KIND_OPTION);
-    else
-        return strncmp(word, batch, strlen(batch)) == 0 &&
-               option_parse_size(word + strlen(batch), &r->batch_bytes);
-    return true;
-}
-
-int do_restore(struct node *node, int argc, char **argv)
+int do_restore(struct node *node, const struct args *args)
 {
     static struct restoring restoring;
     struct restoring *r = &restoring;
-    int files = 0;
 
-    for (int i = 1; i < argc; i++) {
-        files += argv[i][0] != '-';
-        if (argv[i][0] == '-' && !take_option(r, argv[i])) {
-            fprintf(stderr, "corral: restore: '%s' was not expected; see corral restore --help\n",
-                    LOG_STRING(argv[i]));
-            return 1;
-        }
-    }
-    if (files == 0) {
-        fprintf(stderr, "corral: restore needs a file, for example: corral restore backup.corral\n");
-        return 1;
-    }
+    r->upload.replaces = args->restore_replace.is_set;
+    r->upload.only_counts = args->restore_check.is_set;
+    r->kind = args->restore_kind.text;
+    r->batch_bytes = args->restore_batch.bytes;
     if (!r->upload.only_counts)
         upload_connect(&r->upload, node);
-    r->has_unread = !coverage_check(argc, argv);
-    for (int i = 1; i < argc; i++) {
-        if (argv[i][0] != '-')
-            restore_file_or_directory(r, argv[i]);
-    }
+    r->has_unread = !coverage_check(args->count, args->words);
+    for (int i = 0; i < args->count; i++)
+        restore_file_or_directory(r, args->words[i]);
     if (r->has_read)
         report(&r->upload);
     upload_close(&r->upload);

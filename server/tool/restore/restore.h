@@ -5,9 +5,9 @@
 #ifndef CORRAL_TOOL_RESTORE_H
 #define CORRAL_TOOL_RESTORE_H
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
-extern const char restore_usage[];
-int do_restore(struct node *node, int argc, char **argv);
+int do_restore(struct node *node, const struct args *args);
 
 #endif

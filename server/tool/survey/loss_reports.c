@@ -9,12 +9,6 @@
 #include "server/nodes/loss/aside.h"
 #include "server/tool/node_list.h"
 
-const char losses_usage[] =
-    "usage: corral losses [--clear]\n\n"
-    "Shows what the nodes report about lost kept keys, and the commands that restore them. It exits with\n"
-    "1 if there is a report, or if a node cannot be asked.\n\n"
-    "  --clear  ends the reports and their alerts. The files stay, but get the ending .cleared\n";
-
 /* Returns NULL after it has printed an error. */
 static redisReply *ask_member(const struct listed_member *m, redisContext *link, const char *command)
 {
@@ -57,7 +51,7 @@ static bool visit(const struct listed_member *m, redisContext *link, bool clears
     return is_clear;
 }
 
-int do_losses(struct node *node, int argc, char **argv)
+int do_losses(struct node *node, const struct args *args)
 {
     struct listed_members members;
     bool is_clear = true;
@@ -65,11 +59,6 @@ int do_losses(struct node *node, int argc, char **argv)
     size_t len;
     FILE *later;
 
-    if (argc > 1 && strcmp(argv[1], "--clear") != 0) {
-        fprintf(stderr, "corral: losses: '%s' was not expected; see corral losses --help\n",
-                LOG_STRING(argv[1]));
-        return 1;
-    }
     if ((later = open_memstream(&last_lines, &len)) == NULL) {
         perror("corral: losses");
         return 1;
@@ -82,7 +71,7 @@ int do_losses(struct node *node, int argc, char **argv)
                           member_is_asked(m) ? node->link
                           : try_link(&other) ? other.link
                                              : NULL,
-                          argc > 1, later);
+                          args->losses_clear.is_set, later);
         redisFree(other.link);
     }
     if (fclose(later) == 0 && last_lines != NULL)

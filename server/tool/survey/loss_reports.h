@@ -2,10 +2,10 @@
 #ifndef CORRAL_LOSS_REPORTS_H
 #define CORRAL_LOSS_REPORTS_H
 
+#include "server/tool/args/args.h"
 #include "server/tool/node.h"
 
-/* argv[0] is the name of the command. Returns the exit code of the program. */
-int do_losses(struct node *node, int argc, char **argv);
-extern const char losses_usage[];
+/* Returns the exit code of the program. */
+int do_losses(struct node *node, const struct args *args);
 
 #endif
