@@ -12,7 +12,7 @@ endif
 .DELETE_ON_ERROR:
 .SUFFIXES:
 .PHONY: all deps run check test test-all test-extended test-programs test-long test-size test-drill sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction bench-workloads bench-predict bench-size placement \
-        test-faults test-upgrade bench-failover bench-clients lab docs install \
+        compare test-faults test-upgrade bench-failover bench-clients lab docs install \
         deb dist manifest test-bats clean help FORCE
 
 DEPS_BUILD = gcc libc6-dev make pkg-config libjemalloc-dev libxxhash-dev libhiredis-dev libcurl4-openssl-dev \
@@ -424,6 +424,9 @@ test-bats: all ## play a few quick files of the system tests with the real bats:
 
 test-size: all ## test with a million keys, and with collections of a million members (some minutes)
 	@CORRAL_BIN="$(CURDIR)/$(BIN)" CORRAL_ROOT="$(CURDIR)" tests/bats $(if $(ONLY),-f "$(ONLY)") tests/size/size.bats
+
+compare: $(BIN)/corrald ## run small applications in every form on Redis, one node and three nodes, and with BEFORE=DIRECTORY on an earlier build
+	@CORRAL_BIN="$(CURDIR)/$(BIN)" tests/compare/compare $(if $(BEFORE),--before "$(BEFORE)") $(if $(ONLY),--only "$(ONLY)")
 
 test-faults: all ## test that crashes and bad networks of real nodes lose no kept key (some minutes)
 	@CORRAL_BIN="$(CURDIR)/$(BIN)" tests/real_nodes/faults $(ONLY)
