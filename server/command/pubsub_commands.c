@@ -329,7 +329,7 @@ static void pubsub_numpat(struct exec *x, struct request *rq)
     static const struct walk_kind number = {.step = look_on, .answer = answer_number, .end = end_names};
     struct slice answer;
 
-    if (x->asked != NULL)
+    if (x->asked != NULL && x->gathered == NULL)
         list_names(x, rq, PUBSUB_PATTERN);
     else if (hooks.answer_of_node(x, 0, &answer))
         walk_names(x, PUBSUB_PATTERN, slice_of("*"), &number);

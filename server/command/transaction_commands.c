@@ -114,6 +114,7 @@ static void answer_queued(struct exec *x, struct queued *q, struct progress *p)
 {
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
 
+    x->db = server_db(x->server, x->session->db);
     if (x->gathered == NULL) {
         run_queued(x, q, p);
     } else if (hooks.begin_queued(x, q->command, &q->request)) {

@@ -16,6 +16,23 @@ struct transaction *transaction_of(struct session *s)
     return s->transaction;
 }
 
+struct previous_db transaction_enter_db(struct exec *x, const struct queued *q)
+{
+    struct previous_db previous = {x, x->db};
+
+    x->db = server_db(x->server, q->db);
+    return previous;
+}
+
+bool transaction_has(const struct transaction *t, bool (*is_such)(const struct queued *q))
+{
+    const struct queued *q = t != NULL ? t->first : NULL;
+
+    while (q != NULL && !is_such(q))
+        q = q->next;
+    return q != NULL;
+}
+
 size_t transaction_holds(const struct session *s, size_t *blobs)
 {
     const struct transaction *t = s->transaction;
@@ -95,6 +112,7 @@ void transaction_begin(struct session *s)
 {
     s->modes |= SESSION_MULTI;
     s->transaction->spoilt = false;
+    s->transaction->db = s->db;
     show(s);
 }
 
@@ -226,6 +244,16 @@ static bool subcommand_is_right(struct exec *x, const struct command *command, c
     return out_mark(x->out) == before; /* there is only a reply if something is wrong */
 }
 
+static void follow_select(const struct exec *x, struct transaction *t, struct queued *q)
+{
+    int64_t db;
+
+    q->db = t->db;
+    q->is_select = q->command->first_key == 0 && strcmp(q->command->name, "select") == 0;
+    if (q->is_select && slice_to_i64(q->request.argv[1], &db) && db >= 0 && db < x->options->databases)
+        t->db = (int)db;
+}
+
 void transaction_queue(struct exec *x, const struct command *command, const struct request *rq)
 {
     struct transaction *t = x->session->transaction;
@@ -247,6 +275,7 @@ void transaction_queue(struct exec *x, const struct command *command, const stru
         t->spoilt = true;
         return;
     }
+    follow_select(x, t, q);
     if (t->last != NULL)
         t->last->next = q;
     else

@@ -20,6 +20,8 @@ struct queued {
     struct blob *backing; /* the blob that contains the bytes of the request, or NULL */
     /* The script whose text the request contains, or NULL; remote/ask/script_text.h */
     struct script *script;
+    int db; /* the session's database at this request, after the SELECTs before it */
+    bool is_select;
     struct slice words[]; /* followed by the bytes of the words, if there is no blob */
 };
 
@@ -40,10 +42,27 @@ struct transaction {
     uint32_t len;
     size_t bytes, blobs; /* used memory, and the part of it that is in blobs */
     bool spoilt;         /* a request could not be queued, so EXEC will fail */
+    int db;              /* of the next request that is queued */
     struct watch_list watched;
     struct expected *expected;
     uint32_t expected_len;
 };
+
+/* Sets x->db to the database of a queued request, until the end of the block. */
+#define IN_DB_OF(x, q)                                                                                       \
+    struct previous_db previous_db __attribute__((cleanup(restore_db), unused)) = transaction_enter_db(x, q)
+struct previous_db {
+    struct exec *x;
+    uint8_t db;
+};
+struct previous_db transaction_enter_db(struct exec *x, const struct queued *q);
+static inline void restore_db(const struct previous_db *previous)
+{
+    previous->x->db = previous->db;
+}
+
+/* Returns true if `is_such` holds for one of the queued requests. */
+bool transaction_has(const struct transaction *t, bool (*is_such)(const struct queued *q));
 
 /* Returns the transaction of a session, and creates it if necessary. Returns NULL if memory is short. */
 struct transaction *transaction_of(struct session *session);

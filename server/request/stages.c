@@ -131,25 +131,6 @@ static void end_transaction(const struct passage *p)
 
 /* ---- the stages ---- */
 
-/* Returns true if the transaction contains a script. Another node may execute the whole transaction, and that
- * node does not know the user. */
-static bool has_script(const struct passage *p)
-{
-    const struct routes *routes = p->x->worker->routes.routes;
-    const struct transaction *t = p->x->session->transaction;
-    const struct command *c = p->e->command;
-
-    if (!(p->modes & SERVER_CLUSTER) || !(p->modes & SESSION_MULTI) || routes_all_here(p->x->server, routes))
-        return false;
-    if (c->asks != ASK_BY_QUEUE)
-        return command_is_script(c);
-    for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next) {
-        if (command_is_script(q->command))
-            return true;
-    }
-    return false;
-}
-
 static enum verdict check_user(struct passage *p)
 {
     const struct command *c = p->e->command;
@@ -159,11 +140,6 @@ static enum verdict check_user(struct passage *p)
     if (!has_begun &&
         (!permit(p->x, c, &p->e->request) || (c->asks == ASK_BY_QUEUE && !permit_queue(p->x)))) {
         refused(p);
-        return DONE;
-    }
-    if (!has_begun && has_script(p)) {
-        reply_error(p->x, "NOPERM in a cluster, scripts of a user with limits cannot be in a transaction");
-        transaction_spoil(p->x->session);
         return DONE;
     }
     /* If another node executes the script, it must know the user; see inbound/frames.c. */
@@ -302,7 +278,7 @@ static enum verdict pass_on(struct passage *p)
 {
     if (p->plan.where != PLAN_NODE)
         return GO_ON;
-    if (forward_request(p->x, p->e, &p->plan) == FORWARD_MISS)
+    if (forward_request(p->x, p->e, &p->plan) != FORWARD_DONE)
         return RUN_NOW;
     wait_elsewhere(p->x);
     if ((p->modes & SERVER_MONITORED) && p->plan.of_one_key) /* others are shown where they are executed */

@@ -201,8 +201,9 @@ no_web_clients()
         [[ $(as web EVAL "return redis.call('FLUSHDB')" 1 "a:$i") == *"User web has no permissions to run the 'flushdb' command"* ]]
         eventually is OK cli EVAL "return redis.call('SET', 'b:{a:$i}', 'x')" 1 "a:$i"
     done
-    # For such users, a transaction cannot contain scripts. BLMPOP counts its keys in the same way as EVAL, but is no
-    # script.
-    is $'OK\nQUEUED\nOK' as web <<<$'MULTI\nBLMPOP 0 1 a:list LEFT\nDISCARD'
-    [[ $(as web <<<$'MULTI\nEVAL "return 1" 1 a:1') == *"NOPERM in a cluster, scripts"* ]]
+    # The same holds in a transaction.
+    for i in {1..20}; do
+        is $'OK\nQUEUED\nv' as web <<<$'MULTI\n'"EVAL \"return redis.call('GET', KEYS[1])\" 1 a:$i"$'\nEXEC'
+        [[ $(as web <<<$'MULTI\n'"EVAL \"return redis.call('GET', 'b:{a:$i}')\" 2 a:$i a:x$i"$'\nEXEC') == *"ACL failure in script"* ]]
+    done
 }

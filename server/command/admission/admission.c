@@ -191,15 +191,6 @@ bool admission_needs_to_be_alone(const struct exec *x, const struct request *rq)
 
 /* ---- transactions ---- */
 
-static void follow_select(struct estimate *e, const struct queued *q)
-{
-    int64_t db;
-
-    if (q->command->handler == cmd_select && slice_to_i64(q->request.argv[1], &db) && db >= 0 &&
-        db < e->x->options->databases)
-        e->db = server_db(e->x->server, (int)db);
-}
-
 /* Returns the room for the commands of one kind. */
 static enum store_room room_for_queue(struct exec *x, const struct transaction *t,
                                       bool (*kind)(const struct command *, const struct request *),
@@ -214,7 +205,7 @@ static enum store_room room_for_queue(struct exec *x, const struct transaction *
         const struct command *c = q->command;
         bool counts = kind(c, &q->request);
 
-        follow_select(&e, q);
+        e.db = server_db(x->server, q->db);
         if (counts && kind == adds)
             estimate_adding(&e, c, &q->request);
         else if (counts)

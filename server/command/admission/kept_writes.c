@@ -46,11 +46,13 @@ static bool may_use_kept_key(const struct exec *x, const struct command *command
     return !(command->flags & CMD_PUBSUB) && names_key(x, command, rq, is_kept);
 }
 
-bool transaction_may_use_kept_key(const struct exec *x)
+bool transaction_may_use_kept_key(struct exec *x)
 {
     const struct transaction *t = x->session->transaction;
 
     for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next) {
+        IN_DB_OF(x, q);
+
         if (may_use_kept_key(x, q->command, &q->request))
             return true;
     }
@@ -66,8 +68,7 @@ static bool is_concerned(const struct exec *x, const struct command *c, const st
 
 /* If `counts` is NULL, each write counts. A transaction is looked at when EXEC comes. A request that already
  * waits for an element has passed, and must keep its place in the queue. */
-static bool writes(const struct exec *x, const struct command *c, const struct request *rq,
-                   key_counts *counts)
+static bool writes(struct exec *x, const struct command *c, const struct request *rq, key_counts *counts)
 {
     const struct transaction *t = x->session->transaction;
 
@@ -77,6 +78,8 @@ static bool writes(const struct exec *x, const struct command *c, const struct r
         return is_concerned(x, c, rq, counts);
     for (const struct queued *q = t != NULL && c->asks == ASK_BY_QUEUE ? t->first : NULL; q != NULL;
          q = q->next) {
+        IN_DB_OF(x, q);
+
         if (is_concerned(x, q->command, &q->request, counts))
             return true;
     }

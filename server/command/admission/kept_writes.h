@@ -16,7 +16,7 @@
 /* Returns true if one of the keys of the request is kept. */
 bool request_names_kept_key(const struct exec *x, const struct command *command, const struct request *rq);
 /* The same for the requests in the queue of a transaction. A script always counts. */
-bool transaction_may_use_kept_key(const struct exec *x);
+bool transaction_may_use_kept_key(struct exec *x);
 
 /* For the mode SERVER_PAUSED. Returns false if the request has to wait, because `corral backup` needs a
  * moment in which no kept key changes or moves. `command` is NULL if it is unknown. */

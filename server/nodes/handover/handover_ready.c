@@ -104,8 +104,11 @@ static enum handover_key look_for_queued(struct exec *x, const struct command *e
     if (s->transaction == NULL)
         return HANDOVER_HERE;
     s->modes &= ~(unsigned)SESSION_MULTI;
-    for (const struct queued *q = s->transaction->first; q != NULL; q = q->next)
+    for (const struct queued *q = s->transaction->first; q != NULL; q = q->next) {
+        IN_DB_OF(x, q);
+
         worst = worse(worst, look_for_keys(x, q->command, &q->request, s->gather == NULL));
+    }
     for (const struct expected *e = s->transaction->expected; e != NULL; e = e->next)
         worst = worse(worst, handover_look_for(x, (struct slice){e->name, e->len}, true));
     if (worst == HANDOVER_COMES)

@@ -2,11 +2,12 @@
 
 #include <stdlib.h>
 
+#include "server/command/handlers.h"
 #include "server/core/state.h"
 #include "server/core/transaction.h"
 #include "server/nodes/inbound/peer_commands.h"
-#include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/expected.h"
+#include "server/nodes/remote/transaction_frame.h"
 #include "server/request/batch_run.h"
 #include "server/request/dispatch.h"
 #include "server/request/origin_writes.h"
@@ -39,7 +40,7 @@ static bool queue_part(struct exec *x, const struct request *rq)
     size_t mark = out_mark(x->out);
 
     if (command == NULL || !command_arity_ok(command->arity, rq->argc) ||
-        !peer_command_is_for_nodes(command, rq)) {
+        (!peer_command_is_for_nodes(command, rq) && command->handler != cmd_select)) {
         reply_error(
             x, "EXECABORT the node that has the keys does not know a command of the transaction, or does "
                "not do it for others");
@@ -63,7 +64,7 @@ static bool queue_all(struct exec *x, struct slice body)
     while (ok && peer_next_part(&body, &part)) {
         if (!(ok = read_part(part, &rq, &x->asked->writer)))
             x->asked->status = PEER_OVERLOADED;
-        else if (slice_equals(rq.argv[0], slice_of(EVERYWHERE_WORD)))
+        else if (transaction_frame_is_mark(&rq))
             continue;
         else if (!expected_take(x, &rq, &ok))
             ok = queue_part(x, &rq);

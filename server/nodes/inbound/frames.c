@@ -27,6 +27,7 @@
 #include "server/nodes/remote/ask/script_text.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/transaction_frame.h"
 #include "server/net/memory.h"
 #include "server/push/park.h"
 #include "server/push/push.h"
@@ -63,13 +64,15 @@ static void assume(struct session *s, const struct peer_header *h)
 static void assume_user(struct worker *w, struct inbound *h, struct session *s,
                         const struct peer_header *asked, const struct request *rq)
 {
+    struct slice line = asked->kind == PEER_TRANSACTION ? transaction_frame_user(rq->data) : rq->data;
+
     user_unpin(&s->user);
-    if (asked->kind != PEER_REQUEST || s->dialect != DIALECT_RESP || rq->data.len == 0)
+    if (asked->kind == PEER_BUNDLE || s->dialect != DIALECT_RESP || line.len == 0)
         return;
     if (h->script_user == NULL || h->script_user->line == NULL ||
-        !slice_equals(slice_of(h->script_user->line), rq->data)) {
+        !slice_equals(slice_of(h->script_user->line), line)) {
         user_unpin(&h->script_user);
-        h->script_user = user_from_line(w->server->users->catalogue, rq->data);
+        h->script_user = user_from_line(w->server->users->catalogue, line);
     }
     s->user = user_pin(h->script_user);
     s->modes |= SESSION_LIMITED;
@@ -681,6 +684,8 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
     b->entries[0].begin = 0;
     b->entries[0].end = in->len;
     prefetch(w, &c->session);
+    if (c->session.user != NULL) /* prefetch() has reset the modes */
+        c->session.modes |= SESSION_LIMITED;
     if (g->before != NULL) { /* the request was woken, but others of its line are before it */
         c->session.parked = PARK_WAITING;
         return DISPATCH_PARKED;

@@ -12,21 +12,27 @@
 #include "server/nodes/remote/gather/split_transaction.h"
 #include "server/nodes/remote/plan.h"
 
-/* Returns true if another node may execute the command for the client's session, because the command does
- * not change the session. */
-static bool is_about_keys(const struct queued *q)
+/* Returns true if the request changes the protocol or the tracking for the requests behind it. */
+static bool changes_later_reads(const struct queued *q)
 {
-    return keys_count(command_keys(q->command, &q->request)) > 0 || (q->command->flags & CMD_PASSABLE) ||
-           q->command->asks == ASK_ALL_TELL || command_asks_all(q->command);
+    const struct request *rq = &q->request;
+
+    if (q->next == NULL || rq->argc < 2 || q->command->first_key != 0)
+        return false;
+    return strcmp(q->command->name, "hello") == 0 ||
+           (strcmp(q->command->name, "client") == 0 &&
+            (slice_is(rq->argv[1], "tracking") || slice_is(rq->argv[1], "caching")));
 }
 
-static bool all_about_keys(const struct transaction *t)
+/* A frame has the protocol and the tracking only once, for all its requests. */
+static bool may_be_sent(const struct transaction *t)
 {
-    for (const struct queued *q = t->first; q != NULL; q = q->next) {
-        if (!is_about_keys(q))
-            return false;
-    }
-    return true;
+    return !transaction_has(t, changes_later_reads);
+}
+
+static bool is_select(const struct queued *q)
+{
+    return q->is_select;
 }
 
 /* Returns where the keys of all queued requests are. A request that concerns all nodes counts as one with
@@ -37,6 +43,8 @@ static struct key_place place_of(struct exec *x, const struct transaction *t)
 
     place.some = place.many_holders = everywhere_in_queue(t);
     for (const struct queued *q = t->first; q != NULL; q = q->next) {
+        IN_DB_OF(x, q);
+
         if (!(q->command->flags & CMD_PUBSUB)) /* a published message goes to all nodes anyway */
             keys_place(x, q->command, &q->request, &place);
     }
@@ -57,9 +65,9 @@ static const char *refusal(struct exec *x, const struct transaction *t, const st
     if ((t->watched.len > 0 || t->expected != NULL) && !hooks.joint_node(x->worker, &node))
         return "CROSSSLOT watched keys are on this node, those of the transaction on another one; watch and "
                "change keys with a common part in braces, or use the cluster-client-port";
-    if (!all_about_keys(t))
-        return "ERR the keys of the transaction are on another node, where only commands on keys can be "
-               "executed; leave out the others";
+    if (!may_be_sent(t))
+        return "ERR the keys of the transaction are on another node, so send HELLO, CLIENT TRACKING and "
+               "CLIENT CACHING before MULTI";
     return NULL;
 }
 
@@ -159,7 +167,8 @@ static bool prefers_split(const struct exec *x, const struct transaction *t)
 static bool may_be_split(struct exec *x, const struct transaction *t)
 {
     return transactions_may_join(x) && t->watched.len == 0 && t->expected == NULL &&
-           !everywhere_in_queue(t) && all_about_keys(t) && split_is_possible(x, t);
+           !everywhere_in_queue(t) && !transaction_has(t, is_select) && may_be_sent(t) &&
+           split_is_possible(x, t);
 }
 
 /* Returns true if the joint node can execute the transaction. It does not know what the client watches here,
@@ -172,7 +181,7 @@ static bool may_be_joint(struct exec *x, const struct transaction *t, const stru
     if (x->asked == NULL && place->many_holders &&
         (!transactions_may_join(x) || (prefers_split(x, t) && may_be_split(x, t))))
         return false;
-    return (place->many_holders || place->joint_keys) && !(modes & SERVER_ORIGINS) && all_about_keys(t) &&
+    return (place->many_holders || place->joint_keys) && !(modes & SERVER_ORIGINS) && may_be_sent(t) &&
            hooks.joint_node(x->worker, node);
 }
 

@@ -100,10 +100,16 @@ static struct plan plan_of_exec(struct exec *x)
 
     if (!in_multi(x) || t->spoilt || keys_are_broken(x, t))
         return (struct plan){.where = PLAN_HERE};
-    for (const struct queued *q = t->first; q != NULL; q = q->next)
+    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+        IN_DB_OF(x, q);
+
         keys_place(x, q->command, &q->request, &place);
-    for (const struct queued *q = t->first; q != NULL; q = q->next)
+    }
+    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+        IN_DB_OF(x, q);
+
         take_home(x, q->command, &q->request, &place);
+    }
     if (is_here(&place) || is_on_the_way(x, &place))
         return plan_at(place.some ? place.holder : ROUTE_HERE);
     counter_add(x->counters, transactions_aborted, 1);

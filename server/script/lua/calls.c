@@ -294,7 +294,10 @@ static void perform(struct interpreter *i, const struct command *c, struct reque
     if (s->resp != i->run.resp)
         s->resp = i->run.resp;
     admission_step_begin(x, &i->run.admission);
-    run_command(x, c, rq);
+    if (i->run.everywhere == EVERYWHERE_GATHERED)
+        everywhere_run_queued(x, c, rq);
+    else
+        run_command(x, c, rq);
     admission_step_end(x, &i->run.admission, c);
     if (s->resp != resp)
         s->resp = resp;
@@ -348,7 +351,7 @@ static int call(lua_State *lua, bool raises)
         if (i->run.x->session->parked != PARK_NOT)
             interpreter_end(lua, i, "ERR the script waits");
         counted = failed = i->reply.len > 0 && i->reply.data[0] == '-';
-        if (i->run.everywhere != EVERYWHERE_REFUSED && !failed &&
+        if (i->run.everywhere != EVERYWHERE_REFUSED && i->run.everywhere != EVERYWHERE_GATHERED && !failed &&
             !everywhere_now(i->run.x, i->run.everywhere, &rq, &i->reply))
             wrong = no_answer;
         lua_settop(lua, 0); /* frees the stack, because the words may have filled it */

@@ -17,10 +17,10 @@
 #include "server/nodes/remote/ask/script_text.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/ask/wait_left.h"
-#include "server/nodes/remote/gather/everywhere_now.h"
-#include "server/nodes/remote/gather/expected.h"
+#include "server/nodes/remote/gather/split_transaction.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/transaction_frame.h"
 
 enum { ATTEMPTS = 4 /* number of attempts in the time of a request */ };
 
@@ -69,26 +69,13 @@ struct forward_notes *forward_prepare(struct exec *x, const struct entry *e, con
 static struct call *call_transaction(struct exec *x, uint16_t node, const struct call_options *o)
 {
     struct transaction *t = x->session->transaction;
-    struct slice word = slice_of(EVERYWHERE_WORD);
-    const struct request mark = {.argv = &word, .argc = 1};
-    bool marked = everywhere_in_queue(t);
-    size_t size = expected_size(t) + (marked ? PEER_LENGTH + peer_request_size(&mark) : 0);
     struct call *call;
     uint8_t *at;
 
     script_text_in_queue(x->worker, t, true);
-    for (const struct queued *q = t->first; q != NULL; q = q->next)
-        size += PEER_LENGTH + peer_request_size(&q->request);
-    call = call_room(x->worker, node, size, o, &at);
-    if (at == NULL)
-        return call;
-    at = expected_put(at, t);
-    if (marked)
-        at = peer_put_part(at, &mark, 0);
-    for (const struct queued *q = t->first; q != NULL; q = q->next) {
-        at = peer_put_part(at, &q->request, address_of(x->session));
-        x->session->forwarded_lease |= q->command->leases;
-    }
+    call = call_room(x->worker, node, transaction_frame_put(x, NULL), o, &at);
+    if (at != NULL)
+        (void)transaction_frame_put(x, at);
     return call;
 }
 
@@ -411,11 +398,18 @@ static bool send_or_pause(struct exec *x, struct forward *f, const struct entry 
 
 static enum forward_verdict give_reply(struct exec *x, struct entry *e)
 {
+    if (is_transaction(e) && split_has_rest(x, queue_first(x->session)->ask->reply)) {
+        queue_pop(x->session);
+        return FORWARD_HERE;
+    }
     if (!queue_give(x))
         return fail(x, e);
     if (is_transaction(e)) {
-        for (const struct queued *q = x->session->transaction->first; q != NULL; q = q->next)
+        for (const struct queued *q = x->session->transaction->first; q != NULL; q = q->next) {
+            IN_DB_OF(x, q);
+
             remote_misses_forget_queued(x, q->command, &q->request);
+        }
     }
     return FORWARD_DONE;
 }

@@ -37,7 +37,7 @@ enum elsewhere {
 enum elsewhere forward_progress(struct exec *x, const struct entry *e);
 
 enum forward_verdict {
-    FORWARD_HERE, /* only from forward_void() */
+    FORWARD_HERE, /* execute it here: the rest of a transaction, or see forward_void() */
     FORWARD_DONE, /* the request was answered, or it waits: see session->parked */
     /* The reply is unknown, so the client gets a miss: execute the request on this node. x->db and
      * x->first_key were set so that it finds nothing. */

@@ -52,8 +52,11 @@ void keys_each(struct exec *x, const struct command *c, const struct request *rq
     struct key target;
 
     if (c->asks == ASK_BY_QUEUE) {
-        for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next)
+        for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next) {
+            IN_DB_OF(x, q);
+
             keys_each(x, q->command, &q->request, each, arg);
+        }
         for (const struct expected *e = t != NULL ? t->expected : NULL; e != NULL; e = e->next)
             each(arg, (struct slice){e->name, e->len});
         return;

@@ -293,8 +293,11 @@ static bool is_queue_lent(struct exec *x, struct loans_due *due)
     const struct transaction *t = x->session->transaction;
     bool some = false;
 
-    for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next)
+    for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next) {
+        IN_DB_OF(x, q);
+
         some |= is_lent(x, q->command, &q->request, due);
+    }
     return some;
 }
 

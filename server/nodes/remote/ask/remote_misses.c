@@ -133,6 +133,7 @@ uint8_t remote_misses_flag_queue(struct exec *x, uint16_t member)
     for (const struct queued *q = x->session->transaction->first; q != NULL && owner_of(x)->misses != NULL;
          q = q->next) {
         struct key_words keys = command_keys(q->command, &q->request);
+        IN_DB_OF(x, q);
 
         for (uint32_t k = 0; stores(x->session, q->command) && k < keys_count(keys); k++) {
             struct slice key = q->request.argv[keys_word(keys, k)];

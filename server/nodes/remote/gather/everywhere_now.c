@@ -9,6 +9,7 @@
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/gather/everywhere.h"
+#include "server/nodes/remote/gather/gather.h"
 #include "server/nodes/remote/link/link_now.h"
 
 enum { MAX_WAIT_MS = 1000 };
@@ -17,7 +18,11 @@ enum everywhere_kind everywhere_now_kind(const struct command *c, const struct r
 {
     if (c->asks == ASK_ALL_SUM)
         return EVERYWHERE_SUM;
-    if (c->asks == ASK_ALL_LIST && !(c->flags & CMD_PUBSUB))
+    if (c->family != NULL && rq->argc > 1 && slice_is(rq->argv[1], "debug"))
+        return EVERYWHERE_REFUSED; /* SCRIPT DEBUG must reach the client's session */
+    if (c->family != NULL || c->asks == ASK_ALL_THERE)
+        return EVERYWHERE_GATHERED;
+    if (c->asks == ASK_ALL_LIST)
         return EVERYWHERE_KEYS;
     if (c->asks == ASK_ANY)
         return EVERYWHERE_ANY;
@@ -88,6 +93,7 @@ static bool add(struct sum *s, enum everywhere_kind kind, struct slice reply)
 }
 
 struct asked_now {
+    struct exec *x;
     enum everywhere_kind kind;
     struct sum *sum;
 };
@@ -98,14 +104,16 @@ static void on_answer(void *arg, struct call *call, const struct call_answer *an
 
     (void)call;
     a->sum->answered = true;
-    a->sum->valid = answer->end == CALL_ANSWERED && add(a->sum, a->kind, answer->bytes);
+    a->sum->valid = answer->end == CALL_ANSWERED &&
+                    (a->kind == EVERYWHERE_GATHERED ? gather_add_reply(a->x, gather_of(a->x), answer->bytes)
+                                                    : add(a->sum, a->kind, answer->bytes));
 }
 
 /* Returns false if the node does not answer. */
 static bool ask(struct exec *x, uint16_t member, enum everywhere_kind kind, const struct request *rq,
                 struct sum *s)
 {
-    struct asked_now asked = {kind, s};
+    struct asked_now asked = {x, kind, s};
     struct call_options o = {.kind = PEER_REQUEST,
                              .dialect = PEER_RESP2,
                              .db = (uint8_t)x->session->db,
@@ -158,18 +166,25 @@ static bool has_stopped(const struct exec *x, uint16_t member)
     return r->view->members[member].state == VIEW_LEAVING && l != NULL && l->down_since_ms != 0;
 }
 
-bool everywhere_now(struct exec *x, enum everywhere_kind kind, const struct request *rq, struct out *reply)
+static bool ask_others(struct exec *x, enum everywhere_kind kind, const struct request *rq, struct sum *s)
 {
     const struct routes *r = x->worker->routes.routes;
+    bool ok = true;
+
+    for (uint16_t i = 0; i < r->view->member_count && ok; i++)
+        ok = i == r->self || !view_lives(r->view, i) || ask(x, i, kind, rq, s) || has_stopped(x, i);
+    return ok;
+}
+
+bool everywhere_now(struct exec *x, enum everywhere_kind kind, const struct request *rq, struct out *reply)
+{
     struct sum s = {.bytes.limit = reply->limit};
     uint8_t *copy;
     struct slice here = out_whole(reply, &copy);
     bool ok = add(&s, kind, here);
 
     free(copy);
-    for (uint16_t i = 0; i < r->view->member_count && ok; i++)
-        ok = i == r->self || !view_lives(r->view, i) || ask(x, i, kind, rq, &s) || has_stopped(x, i);
-    if (ok)
+    if ((ok = ok && ask_others(x, kind, rq, &s)))
         write_sum(kind, &s, reply);
     out_free(&s.bytes);
     return ok;
@@ -177,26 +192,41 @@ bool everywhere_now(struct exec *x, enum everywhere_kind kind, const struct requ
 
 /* ---- transactions ---- */
 
-bool everywhere_in_queue(const struct transaction *t)
+static bool asks_all(const struct queued *q)
 {
-    for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next)
-        if (command_asks_all(q->command))
-            return true;
-    return false;
+    return command_asks_all(q->command);
 }
 
-void everywhere_run_queued(struct exec *x, const struct command *command, struct request *rq)
+bool everywhere_in_queue(const struct transaction *t)
 {
-    const struct routes *r = x->worker->routes.routes;
-    enum everywhere_kind kind = EVERYWHERE_REFUSED;
+    return transaction_has(t, asks_all);
+}
+
+static void reply_unanswered(struct exec *x)
+{
+    reply_error(x, "CLUSTERDOWN a node of the cluster does not answer");
+}
+
+static void run_gathered(struct exec *x, const struct command *command, struct request *rq)
+{
+    struct slice error;
+
+    if ((x->gathered = gather_new(x, 0, 0)) == NULL)
+        return;
+    if (!ask_others(x, EVERYWHERE_GATHERED, rq, &(struct sum){0}))
+        reply_unanswered(x);
+    else if ((error = gather_error(x->gathered)).len > 0)
+        reply_raw(x, error.data, error.len);
+    else
+        command_run_queued(x, command, rq);
+    gather_end(x->session);
+}
+
+static void run_and_add(struct exec *x, enum everywhere_kind kind, const struct command *command,
+                        struct request *rq)
+{
     struct out reply = {.limit = x->out->limit}, *out = x->out;
 
-    if (!routes_all_here(x->server, r) && !x->session->redirects)
-        kind = everywhere_now_kind(command, rq);
-    if (kind == EVERYWHERE_REFUSED) {
-        command_run_queued(x, command, rq);
-        return;
-    }
     everywhere_now_begin(kind, &command, rq);
     x->out = &reply;
     command_run_queued(x, command, rq);
@@ -204,6 +234,26 @@ void everywhere_run_queued(struct exec *x, const struct command *command, struct
     if (reply.failed || reply.data[0] == '-' || everywhere_now(x, kind, rq, &reply))
         out_move(out, &reply);
     else
-        reply_error(x, "CLUSTERDOWN a node of the cluster does not answer");
+        reply_unanswered(x);
     out_free(&reply);
+}
+
+/* The handler must not take the gather of a split transaction for its own. */
+void everywhere_run_queued(struct exec *x, const struct command *command, struct request *rq)
+{
+    struct session *s = x->session;
+    struct gather *of_transaction = s->gather;
+    enum everywhere_kind kind = EVERYWHERE_REFUSED;
+
+    if (!routes_all_here(x->server, x->worker->routes.routes) && !s->redirects)
+        kind = everywhere_now_kind(command, rq);
+    s->gather = x->gathered = NULL;
+    if (kind == EVERYWHERE_REFUSED)
+        command_run_queued(x, command, rq);
+    else if (kind == EVERYWHERE_GATHERED)
+        run_gathered(x, command, rq);
+    else
+        run_and_add(x, kind, command, rq);
+    if ((s->gather = x->gathered = of_transaction) != NULL)
+        s->holding |= HOLDS_GATHER;
 }

@@ -1,5 +1,4 @@
-/* everywhere_now.h - KEYS, SCAN, DBSIZE and RANDOMKEY in scripts and transactions, where they concern all
- * nodes, too.
+/* everywhere_now.h - requests for all nodes, such as KEYS, DBSIZE and PUBSUB, in scripts and transactions.
  *
  * The script or EXEC waits for the other nodes (link_now.h). If a key moves to another node at this moment,
  * it may be missing or appear twice. Only the joint node waits in this way, because two nodes could otherwise
@@ -10,7 +9,16 @@
 #include "server/core/command.h"
 #include "server/core/transaction.h"
 
-enum everywhere_kind { EVERYWHERE_REFUSED, EVERYWHERE_SUM, EVERYWHERE_KEYS, EVERYWHERE_SCAN, EVERYWHERE_ANY };
+enum everywhere_kind {
+    EVERYWHERE_REFUSED,
+    EVERYWHERE_SUM,
+    EVERYWHERE_KEYS,
+    EVERYWHERE_SCAN,
+    EVERYWHERE_ANY,
+    /* Requests that use no keys, such as PUBSUB and SCRIPT. The handler gets the replies of the other nodes.
+     */
+    EVERYWHERE_GATHERED
+};
 
 /* Returns whether a script or transaction can use this request, which concerns all nodes. */
 enum everywhere_kind everywhere_now_kind(const struct command *command, const struct request *rq);
@@ -19,9 +27,6 @@ void everywhere_now_begin(enum everywhere_kind kind, const struct command **comm
 /* `reply` is the reply of this node. Adds those of the others. Returns false if a node does not answer. */
 bool everywhere_now(struct exec *x, enum everywhere_kind kind, const struct request *rq, struct out *reply);
 
-/* If a transaction contains such requests, another node gets this word before them. Nodes of older versions
- * do not know it, and refuse the transaction. They would only use their own keys. */
-#define EVERYWHERE_WORD "everywhere"
 /* Returns true if some queued requests concern all nodes. */
 bool everywhere_in_queue(const struct transaction *t);
 /* Executes such a request of an EXEC at all nodes. Implements hooks.run_everywhere. */

@@ -91,6 +91,16 @@ struct ask *gather_part(struct exec *x, struct gather *g, uint16_t to)
     return p;
 }
 
+bool gather_add_reply(struct exec *x, struct gather *g, struct slice reply)
+{
+    struct ask *p = gather_part(x, g, 0);
+
+    if (p != NULL && ask_answer(p, reply))
+        return true;
+    x->out->failed = true;
+    return false;
+}
+
 uint16_t gather_from(struct exec *x, struct gather *g, uint32_t round, uint16_t holder)
 {
     const struct view *view = x->worker->routes.routes->view;

@@ -84,6 +84,9 @@ struct gather *gather_new(struct exec *x, uint32_t keys, uint32_t words);
 /* Adds a part for the member `to` of the worker's routes. Returns NULL if there are too many parts, or if
  * memory is short. */
 struct ask *gather_part(struct exec *x, struct gather *g, uint16_t to);
+/* Adds a part with a reply that has arrived in another way. Returns false if memory is short; the client's
+ * connection is then closed. */
+bool gather_add_reply(struct exec *x, struct gather *g, struct slice reply);
 /* Returns where the reply for a key of this holder comes from: FROM_HERE, or the index of a part. Only parts
  * from index `round` on count; if there is none, a new one is added. Returns FROM_OPEN if no node serves the
  * key now, or if no part can be added. */

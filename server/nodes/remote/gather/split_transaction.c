@@ -5,7 +5,7 @@
 #include "protocol/cut.h"
 #include "server/base/check.h"
 #include "server/command/admission/kept_writes.h"
-#include "server/core/post.h"
+#include "server/command/handlers.h"
 #include "server/core/state.h"
 #include "server/core/transaction.h"
 #include "server/nodes/remote/ask/key_places.h"
@@ -14,6 +14,7 @@
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/gather/gather.h"
 #include "server/nodes/remote/gather/several_nodes.h"
+#include "server/nodes/remote/transaction_frame.h"
 
 /* The array `from` of a gather has one place for each request. If several nodes can answer a request, it
  * has one place for each key of the request instead. */
@@ -43,7 +44,7 @@ static uint16_t holder_of_whole(struct exec *x, const struct queued *q)
 {
     struct key_place place = {0};
 
-    if (!(q->command->flags & CMD_PUBSUB))
+    if (!(q->command->flags & CMD_PUBSUB) && !queued_is_for_session(q))
         keys_place(x, q->command, &q->request, &place);
     if (place.many_holders)
         return ROUTE_NOBODY;
@@ -77,17 +78,14 @@ static uint16_t holder_of(struct exec *x, const struct queued *q, uint32_t place
 static size_t write_body(struct exec *x, struct gather *g, const struct transaction *t, uint16_t part,
                          uint8_t *at)
 {
-    size_t size = 0;
+    size_t size = transaction_frame_put_user(x, at);
     uint32_t place = 0;
 
     for (const struct queued *q = t->first; q != NULL; q = q->next) {
         several_nodes_write(g, q->command, &q->request, place, part, &g->words);
         place += places_of(q->command, &q->request);
-        if (g->words.argc == 0)
-            continue;
-        size += PEER_LENGTH + peer_request_size(&g->words);
-        if (at != NULL)
-            at = peer_put_part(at, &g->words, address_of(x->session));
+        if (g->words.argc > 0)
+            size = transaction_frame_add(x, at, size, &g->words);
     }
     return size;
 }
@@ -176,7 +174,39 @@ bool split_ready(struct exec *x)
     return true;
 }
 
+bool split_has_rest(struct exec *x, struct slice reply)
+{
+    struct transaction *t = x->session->transaction;
+    uint32_t max_words, at = 0;
+    struct gather *g;
+
+    if (x->asked != NULL || !transaction_has(t, queued_is_for_session) ||
+        !cut_array(&(struct slice){reply.data, reply.len}, &(size_t){0}) ||
+        (g = gather_new(x, places_of_all(t, &max_words), 0)) == NULL)
+        return false;
+    if (!gather_add_reply(x, g, reply)) {
+        gather_end(x->session);
+        return false;
+    }
+    g->is_split = g->once = true;
+    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+        for (uint32_t k = places_of(q->command, &q->request); k > 0; k--)
+            g->from[at++] = queued_is_for_session(q) ? FROM_HERE : 0;
+    }
+    transaction_unwatch(x->server, x->session); /* the other node has compared the keys */
+    (void)several_nodes_begin(g, at, true);
+    gather_use(x, g);
+    return true;
+}
+
 /* ---- one request after another ---- */
+
+/* Each node has executed the SELECT. */
+static void skip_replies(struct gather *g)
+{
+    for (uint32_t i = 0; i < g->parts_len; i++)
+        (void)cut_reply(&g->parts[i]->left, &(struct slice){0});
+}
 
 static void put_answer(struct exec *x, const struct gather *g, uint16_t from)
 {
@@ -225,6 +255,8 @@ bool split_begin(struct exec *x, const struct command *command, struct request *
 
     g->keys = g->at + places;
     g->mark = out_mark(x->out);
+    if (command->handler == cmd_select)
+        skip_replies(g);
     if (several_nodes_has(g, FROM_NOBODY))
         tracked_unanswered(x, command, rq);
     else

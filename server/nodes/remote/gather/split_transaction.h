@@ -19,6 +19,9 @@ struct transaction;
 bool split_is_possible(struct exec *x, const struct transaction *t);
 /* Returns true if EXEC should run, and false if it has to wait or was answered. */
 bool split_ready(struct exec *x);
+/* Call it with the reply of a node that has got the whole transaction. Returns true if EXEC should also run
+ * here, for the requests that concern the session (transaction_frame.h). */
+bool split_has_rest(struct exec *x, struct slice reply);
 
 /* ---- for EXEC, while x->gathered is set ---- */
 
