@@ -2,6 +2,7 @@
 #include "server/core/hooks.h"
 
 #include "server/core/blocked_pops.h"
+#include "server/core/change_times.h"
 #include "server/core/changes.h"
 #include "server/core/state.h"
 #include "server/core/transaction.h"
@@ -198,6 +199,8 @@ static void before_routes(struct server *server, const struct routes *before, st
     standby_before_routes(server, next);
     handover_before(server, before, next);
     standby_opens(server, next);
+    if (routes_have_more(next, before))
+        change_times_note_all(server->change_times, clock_ticks_ns());
     if (followed != NULL && routes_have_more(next, before))
         followed_all_deleted(followed, clock_items());
 }

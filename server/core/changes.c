@@ -10,6 +10,7 @@
 
 #include "server/base/check.h"
 #include "server/core/blocked_pops.h"
+#include "server/core/change_times.h"
 #include "server/core/hooks.h"
 #include "server/core/state.h"
 #include "server/core/watch.h"
@@ -25,6 +26,8 @@ struct changes {
     _Atomic bool some_shards;
     /* Under the lock: when changes_tick() last saw that a module needs the observer. */
     int64_t last_use_ms;
+    /* Until when the times of changes are needed, or 0. It changes only under the lock. */
+    _Atomic int64_t times_until_ms;
     _Atomic uint64_t wants[CHANGES_KINDS];
     void (*tracking_changed)(struct server *server, struct exec *by, uint8_t db, struct slice name,
                              struct store_change change);
@@ -48,6 +51,8 @@ static void on_change(void *arg, void *by, uint8_t db, struct slice name, struct
             hooks.hidden_key_expired(server, db, name);
         return;
     }
+    if (is_wanted(c, CHANGES_TIMES) && (change.kind == CHANGE_WRITTEN || change.kind == CHANGE_REMOVED))
+        change_times_note(server->change_times, store_key_in(server->store, db, name).hash, clock_ticks_ns());
     if (is_wanted(c, CHANGES_WATCH))
         watch_changed(server, db, name);
     if (is_wanted(c, CHANGES_TRACKING) && c->tracking_changed != NULL)
@@ -84,6 +89,11 @@ void changes_moved(struct server *server, const struct key *key)
         blocked_pops_look_again(server);
 }
 
+void changes_arrived(struct server *server, const struct key *key)
+{
+    change_times_note(server->change_times, key->hash, clock_ticks_ns());
+}
+
 static void on_lease_lost(void *arg, uint8_t db, struct slice name)
 {
     struct server *server = arg;
@@ -101,7 +111,7 @@ bool changes_init(struct server *server)
     pthread_mutex_init(&c->lock, NULL);
     c->observer = (struct store_observer){.changed = on_change, .lease_lost = on_lease_lost, .arg = server};
     server->changes = c;
-    return true;
+    return (server->change_times = change_times_new()) != NULL;
 }
 
 /* The store may have been freed already. */
@@ -110,6 +120,7 @@ void changes_free(struct server *server)
     if (server->changes == NULL)
         return;
     pthread_mutex_destroy(&server->changes->lock);
+    change_times_free(&server->change_times);
     free(server->changes);
     server->changes = NULL;
 }
@@ -145,6 +156,22 @@ void changes_unwant(struct server *server, enum changes_kind kind)
     CHECK(atomic_fetch_sub_explicit(&c->wants[kind], 1, memory_order_relaxed) > 0);
 }
 
+void changes_note_times(struct server *server, instant steady)
+{
+    struct changes *c = server->changes;
+
+    if (c->times_until_ms > steady.ms + LINGER_MS / 2)
+        return;
+    LOCKED(&c->lock);
+    if (c->times_until_ms == 0) {
+        atomic_fetch_add(&c->wants[CHANGES_TIMES], 1);
+        store_observe(server->store, &c->observer); /* in any case, as for CHANGES_TRACKING */
+        c->installed = true;
+        change_times_start(server->change_times, clock_ticks_ns());
+    }
+    c->times_until_ms = steady.ms + LINGER_MS;
+}
+
 static bool is_any_wanted(void *arg)
 {
     const struct changes *c = arg;
@@ -174,6 +201,11 @@ void changes_tick(struct server *server, instant steady)
     bool wanted = is_any_wanted(c);
     LOCKED(&c->lock);
 
+    if (c->times_until_ms != 0 && c->times_until_ms < steady.ms) {
+        c->times_until_ms = 0;
+        change_times_stop(server->change_times);
+        changes_unwant(server, CHANGES_TIMES);
+    }
     if (wanted || c->last_use_ms == 0)
         c->last_use_ms = steady.ms;
     if ((c->installed || atomic_load_explicit(&c->some_shards, memory_order_relaxed)) &&
@@ -230,6 +262,8 @@ void changes_flushed(struct server *server, struct exec *by, int db)
         blocked_pops_look_again(server);
     if (is_wanted(c, CHANGES_WATCH))
         watch_flushed(server, db);
+    if (is_wanted(c, CHANGES_TIMES))
+        change_times_note_all(server->change_times, clock_ticks_ns());
     flush_tracked(server, by, db);
     if (is_wanted(c, CHANGES_HERD))
         hooks.keys_flushed(server, db);

@@ -4,8 +4,8 @@
  * installed while a module wants to know about changes. It is removed a few seconds later than necessary, so
  * that a client that often repeats WATCH and EXEC does not install and remove it each time.
  *
- * Five modules use it: WATCH (watch.h), BLPOP and similar commands (blocked_pops.h), requests that wait for a
- * fill (herd.h), keyspace events (push/events.h) and client tracking (push/tracking.h). */
+ * Six modules use it: WATCH (watch.h), BLPOP and similar commands (blocked_pops.h), requests that wait for a
+ * fill (herd.h), keyspace events (push/events.h), client tracking (push/tracking.h) and change_times.h. */
 #ifndef CORRAL_CHANGES_H
 #define CORRAL_CHANGES_H
 
@@ -17,6 +17,7 @@ enum changes_kind {
     CHANGES_HERD,
     CHANGES_EVENTS,
     CHANGES_POPS,
+    CHANGES_TIMES,
     CHANGES_KINDS
 };
 
@@ -33,6 +34,9 @@ void changes_unwant(struct server *server, enum changes_kind kind);
 /* The same, but only for changes in the shard of `edit`. Call this while the edit is open. */
 void changes_want_here(struct server *server, enum changes_kind kind, const struct store_edit *edit);
 
+/* Keeps server->change_times up to date for the next seconds. Hold no lock of a shard. */
+void changes_note_times(struct server *server, instant steady);
+
 /* Worker 0 calls this regularly. Removes the observer if no module has needed it for some seconds. */
 void changes_tick(struct server *server, instant steady);
 
@@ -48,6 +52,8 @@ void changes_set_tracking_hook(struct server *server,
 /* Call this when another node begins to serve a key instead of this one, and when the key comes back. Clients
  * that wait for it, watch it or track it then look again. */
 void changes_moved(struct server *server, const struct key *key);
+/* Call this before this node serves a key that another one had, even if there is no item. */
+void changes_arrived(struct server *server, const struct key *key);
 
 /* Call this after a flush, while you hold no lock, because the store does not report flushes. `db` is the
  * store's number, or CHANGES_ALL_DATABASES. */

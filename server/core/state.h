@@ -47,6 +47,8 @@ struct herd_rules;
 struct origins;
 struct handover;
 struct loans;
+struct read_locks;
+struct change_times;
 struct borrowed;
 struct joint_keys;
 struct notes;
@@ -152,6 +154,9 @@ struct server {
     struct fetching *_Atomic herd_fetching;
     struct store_shaper herd_shaper; /* also owned by herd/protect_rules.c */
     struct handover *handover;       /* moves granules between nodes; handover/handover.h */
+    /* For transactions that read keys of several nodes: remote/snapshot/snapshot.h */
+    struct change_times *change_times;
+    struct read_locks *read_locks;
     struct loans *loans; /* keys of this node of which other nodes have near copies; near/loans.h */
     /* Near copies that this node has of keys of other nodes; near/borrowed.h */
     struct borrowed *borrowed;

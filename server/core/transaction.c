@@ -112,6 +112,8 @@ void transaction_begin(struct session *s)
 {
     s->modes |= SESSION_MULTI;
     s->transaction->spoilt = false;
+    s->transaction->needs_joint_node = s->transaction->is_share = false;
+    s->transaction->read_ns = 0;
     s->transaction->db = s->db;
     show(s);
 }

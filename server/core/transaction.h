@@ -46,6 +46,10 @@ struct transaction {
     struct watch_list watched;
     struct expected *expected;
     uint32_t expected_len;
+    /* For remote/snapshot/snapshot.h: */
+    bool needs_joint_node; /* the snapshot has failed */
+    bool is_share;         /* of another node's snapshot */
+    int64_t read_ns;       /* when that share was executed */
 };
 
 /* Sets x->db to the database of a queued request, until the end of the block. */

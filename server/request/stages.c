@@ -20,6 +20,7 @@
 #include "server/herd/herd.h"
 #include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/near/loans.h"
+#include "server/nodes/near/read_locks.h"
 #include "server/push/events.h"
 #include "server/push/monitor.h"
 #include "server/push/park.h"
@@ -28,6 +29,7 @@
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/remote/snapshot/share.h"
 #include "server/request/round.h"
 #include "server/request/memcached.h"
 #include "server/request/origin_reads.h"
@@ -300,9 +302,11 @@ static enum verdict bring_keys(struct passage *p)
                : GO_ON;
 }
 
-/* Ends the near copies of other nodes before the key changes. */
+/* Before a key changes, waits for the transactions that have locked it, and ends its near copies. */
 static enum verdict call_in_loans(struct passage *p)
 {
+    if (!share_admits(p->x, p->e->command, &p->e->request))
+        return DONE;
     return lend_ready(p->x, p->e->command, &p->e->request) ? GO_ON : DONE;
 }
 
@@ -425,8 +429,9 @@ static inline __attribute__((always_inline)) bool is_simply_here(const struct ex
         return false;
     slot = entry_slot(e);
     return routes_holder(routes, slot) == ROUTE_HERE && !joint_keys_in_slot(server->joint_keys, slot) &&
-           (!(command_flags(e->command, &e->request) & CMD_WRITE) || !loans_some(server->loans) ||
-            !loans_have(server->loans, e->key.hash, x->steady));
+           (!(command_flags(e->command, &e->request) & CMD_WRITE) ||
+            (!read_locks_cover(server->read_locks, e->key.hash) &&
+             (!loans_some(server->loans) || !loans_have(server->loans, e->key.hash, x->steady))));
 }
 
 bool stages_run_here(struct exec *x, struct entry *e, unsigned modes)

@@ -88,6 +88,8 @@ static void check_answer(struct worker *w, const struct sent_call *call, struct 
         break;
     case PEER_REQUEST:
     case PEER_TRANSACTION:
+        if (memmem(call->body.data, call->body.len, "snapshot", 8) != NULL)
+            break; /* see fuzz_snapshot.c */
         HOLDS(call->header.dialect > PEER_RESP3 || (cut_reply(&answer, &reply) && answer.len == 0));
         break;
     default: break;

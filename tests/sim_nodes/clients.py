@@ -23,6 +23,7 @@ from scans import Scans
 from sentinels import Sentinels
 from sessions import Sessions
 from tracking import Tracking
+from snapshots import Snapshots
 from values import Values
 from watches import Watches
 from wholes import Wholes
@@ -31,7 +32,7 @@ from writes import Writes
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
     Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes, LastCopies, Sentinels,
-    Pushes, Impatient)}
+    Pushes, Impatient, Snapshots)}
 # Only for the seeds about kept keys, or with an option or a step of their own
 SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes", "last_copies", "sentinels",
-           "impatient"]
+           "impatient", "snapshots"]

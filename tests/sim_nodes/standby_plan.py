@@ -3,6 +3,7 @@ import illness_steps  # noqa: F401
 import limits
 import locks
 import sentinels
+import snapshots
 import sessions
 import steps
 import time_steps
@@ -23,6 +24,7 @@ def plan_of(seed):
     plan = next((kind for is_about, kind in kinds if is_about(seed)), Plan)(seed)
     sentinels.switch_on(plan, may_add_step=type(plan) is Plan)
     time_steps.switch_on(plan, may_add_step=type(plan) in (Plan, StandbyPlan))
+    snapshots.switch_on(plan)
     limits.switch_on(plan)
     return plan
 

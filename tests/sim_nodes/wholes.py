@@ -48,6 +48,15 @@ def mset(keys, value):
     return [["MULTI"], ["MSET", *(word for key in keys for word in (key, value))], ["EXEC"]]
 
 
+def reading_transaction(write, keys):
+    reads = [["GET", key] for key in keys[:2]] if write is mset else [["LINDEX", keys[0], 0], ["HGET", keys[1], "job"]]
+    return [["MULTI"], *reads, ["GET", keys[2]], ["EXEC"]]
+
+
+def number_in(value):
+    return value and int(value.split(b":")[0])
+
+
 class Wholes(Callers):
     NAME = "wholes"
 
@@ -63,8 +72,9 @@ class Wholes(Callers):
     def play(self, call, write, name, keys):
         while not self.over.wait(call.dice.uniform(0, PAUSE)):
             if call.dice.random() < 0.5:
-                o = call(GET, name, ["EVAL", READ, 3, *keys])
-                self.history.append(o._replace(value=tuple(n and int(n) for n in o.value)) if o.outcome == OK else o)
+                in_place = self.plan.options.get("cluster-transactions") != "split" and call.dice.random() < 0.5
+                o = call(GET, name, *(reading_transaction(write, keys) if in_place else [["EVAL", READ, 3, *keys]]))
+                self.history.append(o._replace(value=tuple(map(number_in, o.value))) if o.outcome == OK else o)
                 continue
             if write is undeclared and self.weather.declares_keys:
                 continue

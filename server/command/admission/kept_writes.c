@@ -66,9 +66,7 @@ static bool is_concerned(const struct exec *x, const struct command *c, const st
            (counts == NULL || names_key(x, c, rq, counts));
 }
 
-/* If `counts` is NULL, each write counts. A transaction is looked at when EXEC comes. A request that already
- * waits for an element has passed, and must keep its place in the queue. */
-static bool writes(struct exec *x, const struct command *c, const struct request *rq, key_counts *counts)
+bool request_writes_key(struct exec *x, const struct command *c, const struct request *rq, key_counts *counts)
 {
     const struct transaction *t = x->session->transaction;
 
@@ -122,10 +120,10 @@ bool disk_admits(struct exec *x, const struct command *c, const struct request *
     enum aof_room room;
     bool all;
 
-    if (!writes(x, c, rq, NULL))
+    if (!request_writes_key(x, c, rq, NULL))
         return true;
     room = aof_room(x->server->aof, &all, reason);
-    if (room == AOF_HAS_ROOM || !writes(x, c, rq, all ? NULL : is_kept))
+    if (room == AOF_HAS_ROOM || !request_writes_key(x, c, rq, all ? NULL : is_kept))
         return true;
     if (room == AOF_BEHIND && waits_for_disk(x))
         return false;
@@ -196,14 +194,14 @@ static bool waits_for_standby(struct exec *x)
 bool standby_delays(struct exec *x, const struct command *c, const struct request *rq,
                     key_counts *is_kept_here)
 {
-    return journal_is_behind(x->server->journal) && !x->worker->finishing && writes(x, c, rq, is_kept_here) &&
-           waits_for_standby(x);
+    return journal_is_behind(x->server->journal) && !x->worker->finishing &&
+           request_writes_key(x, c, rq, is_kept_here) && waits_for_standby(x);
 }
 
 bool standby_admits(struct exec *x, const struct command *c, const struct request *rq,
                     key_counts *is_kept_here)
 {
-    if (!writes(x, c, rq, is_kept_here))
+    if (!request_writes_key(x, c, rq, is_kept_here))
         return true;
     if (!lacks_replica(x->server)) {
         if (!journal_is_behind(x->server->journal) || x->worker->finishing)

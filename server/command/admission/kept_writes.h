@@ -24,6 +24,11 @@ bool backup_admits(struct exec *x, const struct command *command, const struct r
 
 /* Returns true if the key in x->db counts for a request. */
 typedef bool key_counts(const struct exec *x, struct slice name);
+/* Returns true if the request writes such a key. If `counts` is NULL, each write counts. A transaction is
+ * looked at when EXEC comes. A request that already waits for an element has passed, and must keep its place
+ * in the queue. */
+bool request_writes_key(struct exec *x, const struct command *command, const struct request *rq,
+                        key_counts *counts);
 /* For the modes SERVER_DISK and SERVER_STANDBY. They return false if the request has got an error, or waits.
  * `is_kept_here` leaves out the keys of other nodes, because those nodes decide for themselves. */
 bool disk_admits(struct exec *x, const struct command *command, const struct request *rq);

@@ -8,6 +8,7 @@
 #include "server/nodes/handover/move.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/wait_left.h"
+#include "server/nodes/remote/gather/gather.h"
 
 struct sources {
     struct worker *worker;
@@ -94,7 +95,7 @@ static enum handover_key look_for_keys(struct exec *x, const struct command *c, 
 }
 
 /* EXEC may wait, because none of its commands has been executed yet. If it is split between nodes, it is not
- * atomic. */
+ * atomic, unless it is a snapshot. */
 static enum handover_key look_for_queued(struct exec *x, const struct command *exec, const struct request *rq)
 {
     struct session *s = x->session;
@@ -107,7 +108,8 @@ static enum handover_key look_for_queued(struct exec *x, const struct command *e
     for (const struct queued *q = s->transaction->first; q != NULL; q = q->next) {
         IN_DB_OF(x, q);
 
-        worst = worse(worst, look_for_keys(x, q->command, &q->request, s->gather == NULL));
+        worst = worse(worst, look_for_keys(x, q->command, &q->request,
+                                           s->gather == NULL || s->gather->snapshot != NULL));
     }
     for (const struct expected *e = s->transaction->expected; e != NULL; e = e->next)
         worst = worse(worst, handover_look_for(x, (struct slice){e->name, e->len}, true));

@@ -7,6 +7,7 @@
 #include "server/core/transaction.h"
 #include "server/nodes/inbound/peer_commands.h"
 #include "server/nodes/remote/gather/expected.h"
+#include "server/nodes/remote/snapshot/share.h"
 #include "server/nodes/remote/transaction_frame.h"
 #include "server/request/batch_run.h"
 #include "server/request/dispatch.h"
@@ -41,9 +42,7 @@ static bool queue_part(struct exec *x, const struct request *rq)
 
     if (command == NULL || !command_arity_ok(command->arity, rq->argc) ||
         (!peer_command_is_for_nodes(command, rq) && command->handler != cmd_select)) {
-        reply_error(
-            x, "EXECABORT the node that has the keys does not know a command of the transaction, or does "
-               "not do it for others");
+        reply_error(x, TRANSACTION_FRAME_UNKNOWN " of the transaction, or does not do it for others");
         return false;
     }
     if ((modes & SERVER_ORIGINS) && !origins_may_queue(x, command, rq))
@@ -55,7 +54,7 @@ static bool queue_part(struct exec *x, const struct request *rq)
     return true;
 }
 
-static bool queue_all(struct exec *x, struct slice body)
+static bool queue_all(struct exec *x, struct slice body, struct share_terms *terms)
 {
     struct request rq = {.argv = malloc(WORDS_AT_FIRST * sizeof *rq.argv), .argv_max = WORDS_AT_FIRST};
     struct slice part;
@@ -66,6 +65,8 @@ static bool queue_all(struct exec *x, struct slice body)
             x->asked->status = PEER_OVERLOADED;
         else if (transaction_frame_is_mark(&rq))
             continue;
+        else if (share_read_terms(&rq, terms))
+            x->session->transaction->is_share = true;
         else if (!expected_take(x, &rq, &ok))
             ok = queue_part(x, &rq);
         else if (!ok)
@@ -84,6 +85,9 @@ void inbound_transaction(struct exec *x, const struct entry *frame)
                          .begin = frame->begin,
                          .end = frame->end};
     struct session *s = x->session;
+    bool needs_joint_node =
+        x->asked->has_waited && s->transaction != NULL && s->transaction->needs_joint_node;
+    struct share_terms terms = {0};
 
     /* removes the commands that were queued before the transaction had to wait */
     transaction_end(x->server, s);
@@ -92,11 +96,15 @@ void inbound_transaction(struct exec *x, const struct entry *frame)
         return;
     }
     transaction_begin(s);
+    s->transaction->needs_joint_node = needs_joint_node;
     x->backing = NULL;
-    if (queue_all(x, frame->request.data)) {
+    if (queue_all(x, frame->request.data, &terms)) {
         if (x->declares)
             (void)batch_declare(x, &exec);
-        entry_run(x, &exec);
+        if (s->transaction->is_share)
+            share_serve(x, &terms, &exec, entry_run);
+        else
+            entry_run(x, &exec);
     }
     if (s->parked == PARK_NOT)
         transaction_end(x->server, s);

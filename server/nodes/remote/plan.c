@@ -15,6 +15,7 @@
 #include "server/nodes/remote/gather/split_transaction.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/redirect.h"
+#include "server/nodes/remote/snapshot/snapshot.h"
 
 struct plan plan_at(uint16_t node)
 {
@@ -160,8 +161,10 @@ static struct plan plan_for_client(struct exec *x, const struct entry *e, bool j
 /* ---- all requests ---- */
 
 /* A request whose parts are under way keeps its plan. */
-static struct plan plan_of_gather(const struct command *command)
+static struct plan plan_of_gather(const struct gather *g, const struct command *command)
 {
+    if (g->snapshot != NULL)
+        return (struct plan){.where = PLAN_SNAPSHOT};
     if (command->asks == ASK_BY_QUEUE || command->asks == ASK_HERE_ONLY)
         return (struct plan){.where = command->asks == ASK_BY_QUEUE ? PLAN_SPLIT : PLAN_WATCH};
     return (struct plan){.where = command_asks_all(command) ? PLAN_ALL : PLAN_PARTS};
@@ -224,7 +227,7 @@ static struct plan choose(struct exec *x, struct entry *e)
     struct plan plan;
 
     if (x->session->gather != NULL)
-        return plan_of_gather(e->command);
+        return plan_of_gather(x->session->gather, e->command);
     if (f != NULL && stays_forwarded(x, e))
         return (struct plan){.where = PLAN_NODE, .of_one_key = f->of_one_key};
     if (f != NULL && f->ask->tries > 0)
@@ -246,6 +249,7 @@ static bool is_ready(struct exec *x, const struct command *command, struct reque
     case PLAN_JOINT: return hooks.joint_ready(x, command, *rq);
     case PLAN_PARTS: return several_nodes_ready(x, command, rq);
     case PLAN_SPLIT: return split_ready(x);
+    case PLAN_SNAPSHOT: return snapshot_ready(x);
     case PLAN_ALL: return everywhere_ready(x, command, rq);
     case PLAN_WATCH: return expected_watch(x, *rq);
     case PLAN_REFUSED: return false;
@@ -267,6 +271,8 @@ bool plan_begin(struct exec *x, struct entry *e, struct request **rq, struct pla
         protection_news_note_write(x, NOBODY);
     if (is_ready(x, e->command, rq, plan->where))
         return true;
+    if (plan->where == PLAN_SNAPSHOT && x->session->transaction->needs_joint_node)
+        return plan_begin(x, e, rq, plan);
     if (x->session->parked == PARK_NOT) /* the request was answered */
         gather_end(x->session);
     return false;

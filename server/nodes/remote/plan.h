@@ -10,13 +10,14 @@
 struct plan {
     enum plan_where {
         PLAN_HERE,
-        PLAN_NODE,   /* one other node executes the request: ask/forward.h */
-        PLAN_JOINT,  /* this node is the joint node, and first gets the keys of others: joint/joint.h */
-        PLAN_PARTS,  /* each node executes the part with its own keys: gather/several_nodes.h */
-        PLAN_SPLIT,  /* the same for a transaction: gather/split_transaction.h */
-        PLAN_ALL,    /* gather/everywhere.h */
-        PLAN_WATCH,  /* WATCH of keys at other nodes: gather/expected.h */
-        PLAN_REFUSED /* the client has got an error or MOVED, or the asking node has to look for the keys */
+        PLAN_NODE,     /* one other node executes the request: ask/forward.h */
+        PLAN_JOINT,    /* this node is the joint node, and first gets the keys of others: joint/joint.h */
+        PLAN_PARTS,    /* each node executes the part with its own keys: gather/several_nodes.h */
+        PLAN_SPLIT,    /* the same for a transaction: gather/split_transaction.h */
+        PLAN_SNAPSHOT, /* the same, but atomic, for one that only reads: snapshot/snapshot.h */
+        PLAN_ALL,      /* gather/everywhere.h */
+        PLAN_WATCH,    /* WATCH of keys at other nodes: gather/expected.h */
+        PLAN_REFUSED   /* the client has got an error or MOVED, or the asking node has to look for the keys */
     } where;
     /* For PLAN_NODE: */
     uint16_t node; /* a member, or ROUTE_NOBODY if no node serves the keys at the moment */

@@ -11,6 +11,7 @@
 #include "server/nodes/remote/gather/expected.h"
 #include "server/nodes/remote/gather/split_transaction.h"
 #include "server/nodes/remote/plan.h"
+#include "server/nodes/remote/snapshot/snapshot.h"
 
 /* Returns true if the request changes the protocol or the tracking for the requests behind it. */
 static bool changes_later_reads(const struct queued *q)
@@ -35,13 +36,12 @@ static bool is_select(const struct queued *q)
     return q->is_select;
 }
 
-/* Returns where the keys of all queued requests are. A request that concerns all nodes counts as one with
- * keys of several nodes. */
-static struct key_place place_of(struct exec *x, const struct transaction *t)
+/* Returns where the keys of all queued requests are. With `needs_all_nodes`, they count as keys of several
+ * nodes. */
+static struct key_place place_of(struct exec *x, const struct transaction *t, bool needs_all_nodes)
 {
-    struct key_place place = {0};
+    struct key_place place = {.some = needs_all_nodes, .many_holders = needs_all_nodes};
 
-    place.some = place.many_holders = everywhere_in_queue(t);
     for (const struct queued *q = t->first; q != NULL; q = q->next) {
         IN_DB_OF(x, q);
 
@@ -168,7 +168,7 @@ static bool may_be_split(struct exec *x, const struct transaction *t)
 {
     return transactions_may_join(x) && t->watched.len == 0 && t->expected == NULL &&
            !everywhere_in_queue(t) && !transaction_has(t, is_select) && may_be_sent(t) &&
-           split_is_possible(x, t);
+           split_is_possible(x, NULL);
 }
 
 /* Returns true if the joint node can execute the transaction. It does not know what the client watches here,
@@ -196,6 +196,23 @@ static struct plan send_to(struct exec *x, struct transaction *t, uint16_t node)
     return plan_refuse(x, "EXECABORT too many watched keys (client-watch-limit)");
 }
 
+/* Another thread may have sent a key away since share_serve() has found it here. */
+static struct plan plan_of_share(struct exec *x, const struct transaction *t)
+{
+    struct key_place place = place_of(x, t, false);
+
+    if (!keys_are_here(&place) ||
+        (everywhere_in_queue(t) && x->worker->routes.routes->holders[0] != ROUTE_HERE))
+        return plan_hand_back(x);
+    return (struct plan){.where = PLAN_HERE};
+}
+
+static bool may_be_snapshot(struct exec *x, const struct transaction *t)
+{
+    return (x->asked == NULL || (x->asked->header.flags & PEER_HOPS) < PEER_HOPS) &&
+           snapshot_is_possible(x, t);
+}
+
 struct plan plan_of_transaction(struct exec *x)
 {
     struct transaction *t = x->session->transaction;
@@ -205,13 +222,19 @@ struct plan plan_of_transaction(struct exec *x)
 
     if (!(x->session->modes & SESSION_MULTI) || t->spoilt || keys_are_broken(x, t))
         return (struct plan){.where = PLAN_HERE};
-    place = place_of(x, t);
+    if (t->is_share)
+        return plan_of_share(x, t);
+    place = place_of(x, t, everywhere_in_queue(t));
     if (x->asked == NULL && option_live(x->options, cluster_transactions) == REFUSE)
         place.many_holders |= place.many_homes; /* also if the joint node has all keys at the moment */
-    if (keys_are_here(&place))
-        return (struct plan){.where = place.joint_keys ? PLAN_JOINT : PLAN_HERE};
-    if (may_be_joint(x, t, &place, &node))
+    if (keys_are_here(&place))                  /* with PLAN_JOINT, borrowed keys stay longer */
+        return (struct plan){.where =
+                                 place.joint_keys && !snapshot_is_possible(x, t) ? PLAN_JOINT : PLAN_HERE};
+    if (may_be_joint(x, t, &place, &node)) {
+        if (may_be_snapshot(x, t))
+            return (struct plan){.where = PLAN_SNAPSHOT};
         return node != ROUTE_HERE ? send_to(x, t, node) : (struct plan){.where = PLAN_JOINT};
+    }
     if (x->asked != NULL)
         return plan_hand_back(x);
     if ((why = refusal(x, t, &place)) == NULL)

@@ -4,6 +4,7 @@
  *
  *   user         the rights of a limited user, in the data. The transaction's scripts need them
  *   watched      a watched key: gather/expected.h
+ *   snapshot     the requests are a share of a snapshot: snapshot/share.h
  *   everywhere   some requests concern all nodes: gather/everywhere_now.h
  *   gathered     the same, and some of them use no keys
  *
@@ -13,6 +14,9 @@
 
 #include "server/core/command.h"
 #include "server/core/transaction.h"
+
+/* The beginning of that refusal, in all versions. */
+#define TRANSACTION_FRAME_UNKNOWN "EXECABORT the node that has the keys does not know a command"
 
 /* Returns true for a request that concerns the client's session or node, such as CLIENT, INFO or TIME. That
  * node executes it after the others. Only SELECT is also sent along. */

@@ -49,6 +49,23 @@ uint64_t store_room_for_unevictable(struct store *store, uint64_t beyond)
     return most > used ? most - used : 0;
 }
 
+/* Writes are refused a little below the limits. With noeviction, keep-memory does not apply. */
+bool store_is_full_of_unevictable(struct store *store)
+{
+    enum { MARGIN_PART = 64 };
+    uint64_t kept = atomic_load(&store->kept.weight), used = 0, capacity = 0;
+
+    if (!store_may_be_full(store))
+        return false;
+    if (store_has_both_kinds(store) && kept + kept / MARGIN_PART > store_keep_max(store))
+        return true;
+    for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;) {
+        capacity += s->capacity;
+        used += unevictable_weight(s);
+    }
+    return used + used / MARGIN_PART > capacity;
+}
+
 void store_note_lost_key(struct store *store, const struct key *key, instant now)
 {
     struct shard *s = shard_of(store, key->hash);

@@ -25,6 +25,8 @@ bool store_has_both_kinds(const struct store *store);
 /* Returns how many more bytes of unevictable items fit if all other items are evicted, and if the store may
  * exceed its limit by `beyond`. keep-memory does not count. The caller must have no open edit. */
 uint64_t store_room_for_unevictable(struct store *store, uint64_t beyond);
+/* Returns true if they fill keep-memory or the whole store. The caller must have no open edit. */
+bool store_is_full_of_unevictable(struct store *store);
 
 /* Notes for CORRAL WHY that the item of this key was lost on its way to this node. */
 void store_note_lost_key(struct store *store, const struct key *key, instant now);

@@ -48,6 +48,7 @@ bool hosting_store(struct worker *w, const struct key *key, const struct wire_it
     struct server *server = w->server;
     struct note note = {.party = host, .number = stay};
 
+    changes_arrived(server, key);
     retention_make_way(server, w->exec.local, key);
     drop_item(server, w->exec.local, key);
     if (host != 0 && !notes_record(server, w->exec.local, NOTE_GUEST, key, &note,

@@ -19,6 +19,7 @@
 #include "server/nodes/remote/ask/wait_left.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/split_transaction.h"
+#include "server/nodes/remote/snapshot/snapshot.h"
 #include "server/nodes/handover/joint/hosting.h"
 #include "server/core/hooks.h"
 
@@ -524,12 +525,14 @@ bool joint_still_here(struct exec *x)
         return true;
     if (joint_script_waits(x, links->joint->placed.command, links->joint->placed.request))
         return false;
-    if (joint_keys_version(j) == links->joint->placed.version && joint_keys_sizes(j).guests == 0)
+    if (links->joint->placed.command->asks == ASK_BY_QUEUE && !snapshot_may_read(x))
+        check.all = false;
+    else if (joint_keys_version(j) == links->joint->placed.version && joint_keys_sizes(j).guests == 0)
         return true;
-    if (empties(links->joint->placed.command))
+    else if (empties(links->joint->placed.command))
         check.all = joint_keys_sizes(j).away == 0;
     else if (x->session->gather != NULL && links->joint->placed.command->asks == ASK_BY_QUEUE)
-        check.all = split_is_here(x, x->session->transaction);
+        check.all = split_is_here(x);
     else if (!executes_nothing(x, links->joint->placed.command))
         keys_each(x, links->joint->placed.command, links->joint->placed.request, check_key, &check);
     if (check.all)

@@ -4,6 +4,7 @@
 #include <utlist.h>
 
 #include "server/base/gate.h"
+#include "server/core/changes.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/joint/joint_inside.h"
 #include "server/nodes/loss/losses.h"
@@ -128,6 +129,7 @@ void joint_store_item(struct worker *w, const struct key *key, const struct wire
 {
     struct store_edit edit;
 
+    changes_arrived(w->server, key);
     store_edit_begin(w->server->store, w->exec.local, key, w->now, &edit);
     store_edit_drop_moved(&edit);
     store_edit_end(&edit);

@@ -18,12 +18,17 @@
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/handover/joint/hosting.h"
 #include "server/nodes/locations/move_notes.h"
+#include "server/store/eviction/moved.h"
 
 enum {
     LOOKED_THROUGH = 256,      /* number of guests that are checked in each turn */
     IDLE_MS = 1000,            /* a key goes home when no joint request has needed it for this time */
     IDLE_BYTES = 4096,         /* a large key stays for one more second for each of these bytes */
     IDLE_MOST_MS = 600 * 1000, /* no key stays longer than this without being needed */
+    /* While the node is full, an unevictable key stays only about as long as its move takes. */
+    FULL_IDLE_MS = 50,
+    FULL_BYTES_PER_MS = 128 * 1024,
+    FULL_LOOKED_THROUGH = 4096,
     SILENCES = 10, /* a joint node has gone if it is silent for this multiple of cluster-lease-ms */
 };
 
@@ -40,7 +45,8 @@ static bool has_gone(void *arg, const struct node_id *recipient)
 /* The guests of one turn that are not needed any more. */
 struct tidying {
     struct worker *worker;
-    bool all; /* this node is not the joint node any more */
+    bool all;     /* this node is not the joint node any more */
+    bool is_full; /* of unevictable items */
     struct question *spared, *lost;
     uint64_t homes; /* a bit for each home of a guest, by the last bits of its index */
 };
@@ -58,7 +64,8 @@ static bool tidy(void *arg, uint8_t db, struct slice name, const struct node_id 
         return false;
     if (state == GUEST_NOT || !node_id_equals(&r->view->members[holder].id, home))
         question_add(&t->lost, t->worker, holder, db, name);
-    else if (t->all || !is_before(t->worker->steady, after(needed, (span){IDLE_MS})))
+    else if (t->all ||
+             !is_before(t->worker->steady, after(needed, (span){t->is_full ? FULL_IDLE_MS : IDLE_MS})))
         question_add(&t->spared, t->worker, holder, db, name);
     t->homes |= (uint64_t)1 << holder % 64;
     return false;
@@ -90,20 +97,24 @@ static void delete_lost(struct worker *w, const struct question *q)
 /* A large value stays longer, because moving it takes long. Keys for which clients wait stay, too, and so
  * does the list to which a waiting BLMOVE will move its element. Otherwise the client would have to wait for
  * that list once more when the element arrives. */
-static bool is_idle(struct worker *w, const struct key *key, instant needed)
+static bool is_idle(struct worker *w, const struct key *key, instant needed, bool is_full)
 {
     struct store_peek peek;
     int64_t ms = IDLE_MS;
+    bool exists = store_look(w->exec.store, w->exec.local, key, w->now, false, &peek) != PEEK_MISS;
 
     if (blocked_pops_has(w->server, key) || blocked_pops_may_fill(w->server, key))
         return false;
-    if (store_look(w->exec.store, w->exec.local, key, w->now, false, &peek) != PEEK_MISS)
+    if (exists && is_full &&
+        store_is_unevictable(w->exec.store, key->db, key_slice(key), peek.expires.ms != 0))
+        ms = FULL_IDLE_MS + (int64_t)peek.len / FULL_BYTES_PER_MS;
+    else if (exists)
         ms += (int64_t)peek.len / IDLE_BYTES * 1000;
     return !is_before(w->steady, after(needed, (span){ms < IDLE_MOST_MS ? ms : IDLE_MOST_MS}));
 }
 
 /* Tells a node which of its keys the joint node does not need any more. That node then takes them back. */
-static void send_spared(struct worker *w, struct question *q, bool all)
+static void send_spared(struct worker *w, struct question *q, const struct tidying *t)
 {
     struct question *idle = question_new(w, q->member, joint_keys_process(w->server->joint_keys));
     struct slice keys = {q->body + JOINT_PROCESS_BYTES, q->len - JOINT_PROCESS_BYTES}, name;
@@ -112,7 +123,7 @@ static void send_spared(struct worker *w, struct question *q, bool all)
     while (idle != NULL && key_name_cut(&keys, &db, &name)) {
         struct key key = store_key_in(w->server->store, db, name);
 
-        if (all || is_idle(w, &key, joint_keys_needed(w->server->joint_keys, db, name)))
+        if (t->all || is_idle(w, &key, joint_keys_needed(w->server->joint_keys, db, name), t->is_full))
             question_key(idle, db, name);
     }
     if (idle != NULL)
@@ -123,6 +134,7 @@ static void tidy_up(struct worker *w)
 {
     struct clock_sample now;
     struct tidying t = {.worker = w,
+                        .is_full = store_is_full_of_unevictable(w->exec.store),
                         .all = w->routes.routes->holders[0] != ROUTE_HERE ||
                                control_drains(w->server->control) ||
                                option_live(w->exec.options, joined_keys_max) == 0 ||
@@ -131,7 +143,11 @@ static void tidy_up(struct worker *w)
     struct question *q, *next;
 
     clock_sample_now(&now);
-    joint_keys_look_through(w->server->joint_keys, t.all ? UINT_MAX : LOOKED_THROUGH, tidy, &t);
+    joint_keys_look_through(w->server->joint_keys,
+                            t.all       ? UINT_MAX
+                            : t.is_full ? FULL_LOOKED_THROUGH
+                                        : LOOKED_THROUGH,
+                            tidy, &t);
     for (uint16_t i = 0; i < w->routes.routes->view->member_count; i++) {
         if ((t.homes >> i % 64 & 1) && i != w->routes.routes->self) {
             joint_renew(w, i, &now);
@@ -146,7 +162,7 @@ static void tidy_up(struct worker *w)
     for (q = t.spared; q != NULL; q = next) {
         next = q->next;
         if (!pause_is_on_kept_keys(w->server, w->steady)) /* a backup waits until no key moves */
-            send_spared(w, q, t.all);
+            send_spared(w, q, &t);
         question_free(q);
     }
 }

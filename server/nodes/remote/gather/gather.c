@@ -54,11 +54,40 @@ void gather_end(struct session *s)
     s->holding &= ~(unsigned)HOLDS_GATHER;
     if (g->ended != NULL)
         atomic_fetch_add(g->ended, 1);
+    if (g->snapshot != NULL)
+        g->free_snapshot(g->snapshot);
     for (uint32_t i = 0; i < g->parts_len; i++)
         ask_release(g->parts[i]);
     free(g->parts);
     free(g->words.argv);
     free(g);
+}
+
+void gather_renew(const struct exec *x, struct gather *g)
+{
+    g->deadline = after(x->steady, (span){option_live(x->options, cluster_forward_timeout)});
+    g->again = (instant){0};
+}
+
+void gather_restart(const struct exec *x, struct gather *g)
+{
+    bool lost = false;
+
+    for (uint32_t i = 0; i < g->parts_len; i++) {
+        lost |= g->parts[i]->lost;
+        ask_release(g->parts[i]);
+    }
+    for (uint32_t i = 0; i < g->keys; i++)
+        g->from[i] = FROM_OPEN;
+    g->parts_len = g->under_way = 0;
+    g->bytes = 0;
+    if (!lost)
+        gather_renew(x, g);
+}
+
+void gather_pause(struct gather *g, instant steady)
+{
+    g->again = after(steady, (span){LOOK_AGAIN_MS});
 }
 
 size_t gather_holds(const struct session *s, size_t *blobs)
@@ -178,7 +207,7 @@ static void on_changed(struct ask *p)
     set_time(c->worker, g, p);
     check_length(g, p);
     if (p->state == ASK_OPEN) {
-        g->again = after(c->worker->steady, (span){LOOK_AGAIN_MS});
+        gather_pause(g, c->worker->steady);
         g->failures++;
     }
     CHECK(g->under_way > 0);

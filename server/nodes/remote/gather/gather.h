@@ -24,6 +24,8 @@
 /* Where the reply for a key comes from: one of these values, or else the index of a part. */
 enum { FROM_HERE = 0xffff, FROM_NOBODY = 0xfffe, FROM_OPEN = 0xfffd, PARTS_MAX = 0xfff0 };
 
+struct snapshot;
+
 struct gather {
     /* the end of the waiting time. It moves while an asked node is busy or lets the request wait */
     instant deadline;
@@ -49,6 +51,9 @@ struct gather {
     bool is_split;           /* for split_transaction.c: this gather belongs to a transaction, ... */
     bool is_cut_up;          /* ... and several nodes, including this one, answer its current request */
     _Atomic uint64_t *ended; /* a count that gather_end() raises, or NULL */
+    /* The state of a transaction that only reads, or NULL; snapshot/snapshot.h */
+    struct snapshot *snapshot;
+    void (*free_snapshot)(struct snapshot *snapshot);
     uint32_t under_way;
     uint32_t failures; /* how many calls have ended without a reply */
     struct ask **parts;
@@ -80,6 +85,12 @@ static inline struct gather *gather_of(const struct exec *x)
 /* Creates a gather for `keys` keys, which all begin as FROM_OPEN, and for a request with `words` words. If
  * memory is short, it answers the client and returns NULL. */
 struct gather *gather_new(struct exec *x, uint32_t keys, uint32_t words);
+/* Gives the request its whole time again, for a further step. */
+void gather_renew(const struct exec *x, struct gather *g);
+/* Drops all parts, so that the request begins again. It gets new time only if no reply was lost. */
+void gather_restart(const struct exec *x, struct gather *g);
+/* Delays the next questions for a moment, or until the routes change. */
+void gather_pause(struct gather *g, instant steady);
 
 /* Adds a part for the member `to` of the worker's routes. Returns NULL if there are too many parts, or if
  * memory is short. */

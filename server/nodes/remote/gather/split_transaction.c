@@ -14,6 +14,7 @@
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/gather/gather.h"
 #include "server/nodes/remote/gather/several_nodes.h"
+#include "server/nodes/remote/snapshot/locate.h"
 #include "server/nodes/remote/transaction_frame.h"
 
 /* The array `from` of a gather has one place for each request. If several nodes can answer a request, it
@@ -23,104 +24,112 @@ static uint32_t places_of(const struct command *command, const struct request *r
     return several_nodes_divide(command, rq) ? keys_count(command_keys(command, rq)) : 1;
 }
 
-static uint32_t places_of_all(const struct transaction *t, uint32_t *most_words)
-{
-    uint32_t n = 0;
-
-    *most_words = 0;
-    for (const struct queued *q = t->first; q != NULL; q = q->next) {
-        n += places_of(q->command, &q->request);
-        if (q->request.argc > *most_words)
-            *most_words = q->request.argc;
-    }
-    return n;
-}
-
 /* ---- asking ---- */
 
-/* Returns the holder of a request that is not split. Channels do not count as keys. If a request has no
- * keys, this node executes it. */
-static uint16_t holder_of_whole(struct exec *x, const struct queued *q)
-{
-    struct key_place place = {0};
+/* The holder of a request that cannot be divided, but has keys of several nodes. */
+enum { SEVERAL_HOLDERS = -1 };
 
-    if (!(q->command->flags & CMD_PUBSUB) && !queued_is_for_session(q))
-        keys_place(x, q->command, &q->request, &place);
-    if (place.many_holders)
-        return ROUTE_NOBODY;
-    return place.some ? place.holder : ROUTE_HERE;
+struct lookup {
+    struct exec *x;
+    struct redirected_key *redirected;
+    bool some;
+    int holder;
+};
+
+static void look_up(void *arg, struct slice name)
+{
+    struct lookup *l = arg;
+    int holder = locate_holder(l->redirected, l->x, name);
+
+    l->holder = l->some && holder != l->holder ? SEVERAL_HOLDERS : holder;
+    l->some = true;
 }
 
-bool split_is_possible(struct exec *x, const struct transaction *t)
+static void each_key_of(struct exec *x, const struct queued *q, uint32_t place,
+                        void (*each)(void *arg, struct slice name), void *arg)
 {
-    for (const struct queued *q = t->first; q != NULL; q = q->next) {
-        struct key_place place = {0};
+    IN_DB_OF(x, q);
 
-        if (several_nodes_divide(q->command, &q->request) || (q->command->flags & CMD_PUBSUB))
-            continue;
-        keys_place(x, q->command, &q->request, &place);
-        if (place.many_holders)
-            return false;
-    }
-    return true;
+    if (several_nodes_divide(q->command, &q->request))
+        each(arg, q->request.argv[keys_word(command_keys(q->command, &q->request), place)]);
+    else if (!queued_is_for_session(q))
+        keys_each(x, q->command, &q->request, each, arg);
 }
 
-static uint16_t holder_of(struct exec *x, const struct queued *q, uint32_t place)
+/* This node executes the requests without keys. But only the joint node may wait for all others. */
+static int holder_of(struct exec *x, struct redirected_key *redirected, const struct queued *q,
+                     uint32_t place)
 {
-    if (!several_nodes_divide(q->command, &q->request))
-        return holder_of_whole(x, q);
-    return keys_holder(x->worker, x->db,
-                       q->request.argv[keys_word(command_keys(q->command, &q->request), place)]);
+    struct lookup l = {.x = x, .redirected = redirected, .holder = ROUTE_HERE};
+
+    if (command_asks_all(q->command))
+        return x->worker->routes.routes->holders[0];
+    each_key_of(x, q, place, look_up, &l);
+    return l.holder;
 }
 
-/* Writes the requests for one node to `at`, and returns their length. If `at` is NULL, it only returns the
- * length. */
-static size_t write_body(struct exec *x, struct gather *g, const struct transaction *t, uint16_t part,
-                         uint8_t *at)
+bool split_is_possible(struct exec *x, struct redirected_key *redirected)
 {
-    size_t size = transaction_frame_put_user(x, at);
+    const struct queued *q = x->session->transaction->first;
+
+    while (q != NULL && holder_of(x, redirected, q, 0) != SEVERAL_HOLDERS)
+        q = q->next;
+    return q == NULL;
+}
+
+/* Writes the requests of one share to `body`, and returns their length. If `body` is NULL, it only returns
+ * the length. Each share gets all SELECTs. */
+static size_t write_body(struct exec *x, struct gather *g, uint16_t share, const struct request *extra,
+                         uint8_t *body)
+{
+    size_t size = transaction_frame_put_user(x, body);
     uint32_t place = 0;
 
-    for (const struct queued *q = t->first; q != NULL; q = q->next) {
-        several_nodes_write(g, q->command, &q->request, place, part, &g->words);
+    if (extra != NULL)
+        size = transaction_frame_add(x, body, size, extra);
+    for (const struct queued *q = x->session->transaction->first; q != NULL; q = q->next) {
+        several_nodes_write(g, q->command, &q->request, place, q->is_select ? FROM_HERE : share, &g->words);
         place += places_of(q->command, &q->request);
         if (g->words.argc > 0)
-            size = transaction_frame_add(x, at, size, &g->words);
+            size = transaction_frame_add(x, body, size, &g->words);
     }
     return size;
 }
 
-static void ask_part(struct exec *x, struct gather *g, const struct transaction *t, uint16_t part)
+void split_send(struct exec *x, struct gather *g, uint16_t share, const struct request *extra,
+                struct ask *ask)
 {
-    size_t size = write_body(x, g, t, part, NULL);
+    size_t size = write_body(x, g, share, extra, NULL);
     uint8_t *body = malloc(size);
 
     if (body == NULL)
         return;
-    write_body(x, g, t, part, body);
-    gather_ask_body(x, g->parts[part], (struct slice){body, size});
+    write_body(x, g, share, extra, body);
+    gather_ask_body(x, ask, (struct slice){body, size});
     free(body);
 }
 
-/* Finds the holder of each share, and sends the shares that were not sent yet. Returns true if some shares
- * have no holder or could not be sent. */
-static bool ask(struct exec *x, struct gather *g, const struct transaction *t)
+bool split_ask(struct exec *x, struct gather *g, struct redirected_key *redirected,
+               const struct request *extra)
 {
     uint32_t round = g->parts_len, at = 0;
     bool open = false;
 
-    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+    for (const struct queued *q = x->session->transaction->first; q != NULL; q = q->next) {
         uint32_t places = places_of(q->command, &q->request);
 
         for (uint32_t k = 0; k < places; k++, at++) {
+            int holder;
+
             if (gather_is_settled(g, g->from[at]))
                 continue;
-            g->from[at] = gather_from(x, g, round, holder_of(x, q, k));
+            holder = holder_of(x, redirected, q, k);
+            g->from[at] = holder == SEVERAL_HOLDERS ? FROM_OPEN : gather_from(x, g, round, (uint16_t)holder);
             open |= g->from[at] == FROM_OPEN;
         }
     }
     for (uint32_t i = round; i < g->parts_len; i++) {
-        ask_part(x, g, t, (uint16_t)i);
+        split_send(x, g, (uint16_t)i, extra, g->parts[i]);
         open |= g->parts[i]->state == ASK_OPEN;
     }
     return open;
@@ -133,43 +142,64 @@ bool split_is_in_share(struct exec *x, struct slice name)
     return keys_holder(x->worker, x->db, name) == ROUTE_HERE;
 }
 
-bool split_is_here(struct exec *x, const struct transaction *t)
+void split_each_own_key(struct exec *x, void (*each)(void *arg, struct slice name), void *arg)
 {
     const struct gather *g = gather_of(x);
     uint32_t at = 0;
 
-    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+    for (const struct queued *q = x->session->transaction->first; q != NULL; q = q->next) {
         uint32_t places = places_of(q->command, &q->request);
 
-        for (uint32_t k = 0; k < places; k++, at++) {
-            if (g->from[at] == FROM_HERE && holder_of(x, q, k) != ROUTE_HERE)
-                return false;
+        for (uint32_t k = 0; k < places; k++) {
+            if (g->from[at++] == FROM_HERE)
+                each_key_of(x, q, k, each, arg);
         }
     }
-    return true;
+}
+
+bool split_is_here(struct exec *x)
+{
+    struct lookup l = {.x = x, .some = true, .holder = ROUTE_HERE};
+
+    split_each_own_key(x, look_up, &l);
+    return l.holder == ROUTE_HERE;
+}
+
+struct gather *split_new(struct exec *x)
+{
+    uint32_t places = 0, max_words = 0;
+    struct gather *g;
+
+    for (const struct queued *q = x->session->transaction->first; q != NULL; q = q->next) {
+        places += places_of(q->command, &q->request);
+        if (q->request.argc > max_words)
+            max_words = q->request.argc;
+    }
+    if ((g = gather_new(x, places, max_words)) == NULL)
+        return NULL;
+    g->is_split = true;
+    counter_add(x->counters, gather_requests, 1);
+    return g;
 }
 
 bool split_ready(struct exec *x)
 {
-    struct transaction *t = x->session->transaction;
     struct gather *g = gather_of(x);
-    uint32_t most_words, places = places_of_all(t, &most_words);
 
     if (g == NULL) {
-        if ((g = gather_new(x, places, most_words)) == NULL)
+        if ((g = split_new(x)) == NULL)
             return false;
-        g->is_split = g->once = true;
+        g->once = true;
         if (transaction_may_use_kept_key(x)) {
             atomic_fetch_add(&x->server->backups.splits_begun, 1);
             g->ended = &x->server->backups.splits_ended;
         }
-        script_text_in_queue(x->worker, t, false);
-        counter_add(x->counters, gather_requests, 1);
+        script_text_in_queue(x->worker, x->session->transaction, false);
     }
-    if (gather_waits_in_multi(x, g, ask(x, g, t)) || gather_is_too_long(x, g))
+    if (gather_waits_in_multi(x, g, split_ask(x, g, NULL, NULL)) || gather_is_too_long(x, g))
         return false;
     /* EXEC may have to wait for items that are still on another node, and then runs again */
-    (void)several_nodes_begin(g, places, true);
+    (void)several_nodes_begin(g, g->keys, true);
     gather_use(x, g);
     return true;
 }
@@ -177,18 +207,16 @@ bool split_ready(struct exec *x)
 bool split_has_rest(struct exec *x, struct slice reply)
 {
     struct transaction *t = x->session->transaction;
-    uint32_t max_words, at = 0;
+    uint32_t at = 0;
     struct gather *g;
 
     if (x->asked != NULL || !transaction_has(t, queued_is_for_session) ||
-        !cut_array(&(struct slice){reply.data, reply.len}, &(size_t){0}) ||
-        (g = gather_new(x, places_of_all(t, &max_words), 0)) == NULL)
+        !cut_array(&(struct slice){reply.data, reply.len}, &(size_t){0}) || (g = split_new(x)) == NULL)
         return false;
     if (!gather_add_reply(x, g, reply)) {
         gather_end(x->session);
         return false;
     }
-    g->is_split = g->once = true;
     for (const struct queued *q = t->first; q != NULL; q = q->next) {
         for (uint32_t k = places_of(q->command, &q->request); k > 0; k--)
             g->from[at++] = queued_is_for_session(q) ? FROM_HERE : 0;

@@ -13,10 +13,12 @@
 #include "server/core/command.h"
 #include "server/core/exec.h"
 
-struct transaction;
+struct ask;
+struct gather;
+struct redirected_key; /* snapshot/locate.h. NULL: the routes say where the keys are */
 
 /* Returns false if one of the transaction's requests has keys on several nodes and cannot be split. */
-bool split_is_possible(struct exec *x, const struct transaction *t);
+bool split_is_possible(struct exec *x, struct redirected_key *redirected);
 /* Returns true if EXEC should run, and false if it has to wait or was answered. */
 bool split_ready(struct exec *x);
 /* Call it with the reply of a node that has got the whole transaction. Returns true if EXEC should also run
@@ -33,6 +35,20 @@ void split_end(struct exec *x, const struct command *command);
 /* Returns true if the key belongs to this node's share. */
 bool split_is_in_share(struct exec *x, struct slice name);
 /* Returns false if a key of this node's share has moved to another node. */
-bool split_is_here(struct exec *x, const struct transaction *t);
+bool split_is_here(struct exec *x);
+
+/* ---- for snapshots, which validate the shares before EXEC runs ---- */
+
+/* Like gather_new(), for the session's transaction. */
+struct gather *split_new(struct exec *x);
+/* Finds the holder of each share, and sends the shares that were not sent yet, with the part `extra` unless
+ * it is NULL. Returns true if some shares have no holder or could not be sent. */
+bool split_ask(struct exec *x, struct gather *g, struct redirected_key *redirected,
+               const struct request *extra);
+/* Sends the share of the gather's part with this index. `ask` gets the answer. */
+void split_send(struct exec *x, struct gather *g, uint16_t share, const struct request *extra,
+                struct ask *ask);
+/* Like keys_each(), for this node's share. */
+void split_each_own_key(struct exec *x, void (*each)(void *arg, struct slice name), void *arg);
 
 #endif

@@ -1,0 +1,342 @@
+#include "server/nodes/remote/snapshot/snapshot.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "server/base/check.h"
+#include "server/command/atomic/used_keys.h"
+#include "server/command/refuse.h"
+#include "server/core/changes.h"
+#include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/gather/gather.h"
+#include "server/nodes/remote/gather/several_nodes.h"
+#include "server/nodes/remote/gather/split_transaction.h"
+#include "server/nodes/remote/snapshot/locate.h"
+#include "server/nodes/remote/snapshot/share.h"
+#include "server/nodes/remote/transaction_frame.h"
+
+enum {
+    CONFLICTS_MAX = 16,
+    REDIRECTS_MAX = 32,
+    /* Further redirects mean that nodes disagree about a key, so the next question comes after a pause. */
+    QUICK_REDIRECTS = 4,
+    LOCK_MIN_MS = 20,
+    DRIFT_PART = 4 /* the clock of another node may be faster by one part in so many */
+};
+
+struct snapshot {
+    enum { READS, CHECKS, IS_VALID } step;
+    unsigned conflicts, redirects;
+    uint32_t failures; /* of the gather, when the redirects were last forgotten */
+    uint32_t reads;    /* the gather's first parts are READs, and the others CHECKs */
+    uint32_t skipped;  /* the READ that needs no CHECK, or FROM_NOBODY */
+    int64_t first_ns;  /* when the first attempt began */
+    int64_t since_ns;  /* the keys of this node must not change from then on */
+    struct clock_sample began;
+    struct share_terms terms;
+    struct share_keys own;
+    bool has_locks;
+    struct redirected_key *redirected;
+};
+
+/* ---- which transactions ---- */
+
+static bool only_reads(struct exec *x, const struct queued *q)
+{
+    const struct command *c = q->command;
+    struct key_place place = {0};
+    IN_DB_OF(x, q);
+
+    if (queued_is_for_session(q) || (c->flags & CMD_PASSABLE))
+        return true;
+    if (command_asks_all(c))
+        return c->asks != ASK_ALL_OK && c->asks != ASK_ALL_AGREED;
+    if (!(command_flags(c, &q->request) & CMD_READONLY) || !used_keys_are_named(c, &q->request))
+        return false;
+    if (keys_count(command_keys(c, &q->request)) > 1 && !several_nodes_divide(c, &q->request))
+        keys_place(x, c, &q->request, &place);
+    return !place.many_homes && !place.many_holders;
+}
+
+bool snapshot_is_possible(struct exec *x, const struct transaction *t)
+{
+    const struct queued *q = t->first;
+
+    if (t->needs_joint_node || t->expected != NULL)
+        return false;
+    while (q != NULL && only_reads(x, q))
+        q = q->next;
+    return q == NULL;
+}
+
+/* ---- attempts ---- */
+
+static void unlock_own(struct snapshot *s)
+{
+    if (s->has_locks)
+        share_unlock(s->own.x, s->terms.token);
+    s->has_locks = false;
+}
+
+static void snapshot_free(struct snapshot *s)
+{
+    unlock_own(s);
+    locate_forget(&s->redirected);
+    out_free(&s->own.hashes);
+    free(s);
+}
+
+/* The time so far shows how long a round trip may take. */
+static struct share_terms locking_terms(const struct snapshot *s)
+{
+    int64_t ample_ns = 4 * (clock_ticks_ns() - s->first_ns);
+
+    return (struct share_terms){.token = s->terms.token,
+                                .lock_ms = (uint16_t)MIN(LOCK_MIN_MS + ample_ns / 1000000, SHARE_LOCK_MAX_MS),
+                                .recent_ns = s->conflicts > 1 ? INT64_MAX : ample_ns};
+}
+
+static void lock_own(struct snapshot *s)
+{
+    struct share_terms terms = locking_terms(s);
+
+    share_lock(&s->own, &terms);
+    s->has_locks = true;
+}
+
+static void begin_attempt(struct exec *x, struct snapshot *s)
+{
+    changes_note_times(x->server, x->steady);
+    s->step = READS;
+    clock_sample_now(&s->began);
+    s->since_ns = clock_ticks_ns();
+}
+
+static void after_conflict(struct exec *x, struct gather *g, struct snapshot *s)
+{
+    counter_add(x->counters, gather_conflicts, 1);
+    s->conflicts++;
+    s->terms = locking_terms(s);
+    lock_own(s);
+    gather_restart(x, g);
+    begin_attempt(x, s);
+}
+
+static struct gather *begin(struct exec *x)
+{
+    struct gather *g = split_new(x);
+    struct snapshot *s;
+
+    if (g == NULL || (s = calloc(1, sizeof *s)) == NULL) {
+        x->out->failed = true;
+        return NULL;
+    }
+    g->snapshot = s;
+    g->free_snapshot = snapshot_free;
+    s->own.x = &x->worker->exec;
+    begin_attempt(x, s);
+    s->first_ns = s->since_ns;
+    s->terms.token = joint_keys_process(x->server->joint_keys) + (uint64_t)s->first_ns;
+    return g;
+}
+
+/* ---- the steps ---- */
+
+enum outcome { GOES_ON, WAITS_OR_ANSWERED, CONFLICT, GIVES_UP };
+
+/* Returns true if some shares have to go to other nodes. */
+static bool follow_redirects(struct exec *x, struct gather *g, struct snapshot *s)
+{
+    bool some = false;
+
+    for (uint32_t i = 0; i < g->parts_len; i++) {
+        if (!locate_learn(&s->redirected, g->parts[i]->reply))
+            continue;
+        gather_again(g->parts[i]);
+        some = true;
+    }
+    if (some && ++s->redirects > QUICK_REDIRECTS)
+        gather_pause(g, x->steady);
+    return some;
+}
+
+/* Returns the time since the attempt began. A paused machine may stop some of its clocks. */
+static int64_t elapsed_ns(const struct snapshot *s)
+{
+    struct clock_sample now;
+    int64_t us = 0;
+
+    clock_sample_now(&now);
+    for (unsigned clock = 0; clock < SERVING_CLOCKS; clock++)
+        us = MAX(us, now.us[clock] - s->began.us[clock]);
+    return (us + 1) * 1000;
+}
+
+/* Returns how many shares of other nodes are not quiet. *last is one of them. */
+static unsigned count_busy(const struct gather *g, int64_t age_ns, uint32_t *last)
+{
+    unsigned count = 0;
+    struct share_stamp stamp;
+
+    for (uint32_t i = 0; i < g->parts_len; i++) {
+        if (g->parts[i]->state != ASK_ANSWERED ||
+            (share_read_stamp(g->parts[i]->reply, &stamp) && stamp.now_ns - stamp.changed_ns > age_ns))
+            continue;
+        *last = i;
+        count++;
+    }
+    return count;
+}
+
+static bool needs_check(const struct gather *g, const struct snapshot *s, uint32_t read)
+{
+    return g->parts[read]->state == ASK_ANSWERED && read != s->skipped;
+}
+
+static enum outcome send_checks(struct exec *x, struct gather *g, struct snapshot *s)
+{
+    struct share_terms terms = s->terms;
+    struct share_part part;
+
+    terms.is_check = true;
+    share_put_terms(&part, &terms);
+    s->step = CHECKS;
+    s->reads = g->parts_len;
+    for (uint32_t i = 0; i < s->reads; i++) {
+        struct ask *check;
+
+        if (!needs_check(g, s, i))
+            continue;
+        if ((check = gather_part(x, g, 0)) == NULL)
+            return CONFLICT;
+        check->to = g->parts[i]->to;
+        split_send(x, g, (uint16_t)i, &part.request, check);
+    }
+    return GOES_ON;
+}
+
+/* All shares have been read. Chooses the moment of the snapshot. If there are locks, CHECK also ends them. */
+static enum outcome choose_moment(struct exec *x, struct gather *g, struct snapshot *s)
+{
+    int64_t age_ns = elapsed_ns(s);
+    unsigned busy = count_busy(g, age_ns + age_ns / DRIFT_PART, &s->skipped);
+    bool is_own_quiet;
+
+    out_clear(&s->own.hashes, SIZE_MAX);
+    split_each_own_key(x, share_add_key, &s->own);
+    is_own_quiet = share_changed_ns(&s->own) < s->since_ns;
+    if (busy > 1 || !is_own_quiet || s->terms.lock_ms > 0) {
+        if (!is_own_quiet)
+            lock_own(s);
+        s->skipped = FROM_NOBODY;
+        s->since_ns = clock_ticks_ns();
+    } else if (busy == 0) {
+        s->step = IS_VALID;
+        return GOES_ON;
+    }
+    gather_renew(x, g);
+    return send_checks(x, g, s);
+}
+
+static enum outcome read_shares(struct exec *x, struct gather *g, struct snapshot *s)
+{
+    struct share_part part;
+    struct slice error;
+    bool open;
+
+    if (s->failures != g->failures) /* the node of a redirect may be gone */
+        locate_forget(&s->redirected);
+    s->failures = g->failures;
+    if (follow_redirects(x, g, s) && s->redirects > REDIRECTS_MAX)
+        return GIVES_UP;
+    share_put_terms(&part, &s->terms);
+    open = split_ask(x, g, s->redirected, &part.request);
+    if (open && !split_is_possible(x, s->redirected))
+        return GIVES_UP;
+    if (gather_waits_in_multi(x, g, open) || gather_is_too_long(x, g))
+        return WAITS_OR_ANSWERED;
+    error = gather_error(g);
+    if (slice_begins_with(error, slice_of("-" TRANSACTION_FRAME_UNKNOWN)))
+        return GIVES_UP;
+    if (error.len == 0 && !open)
+        return choose_moment(x, g, s);
+    counter_add(x->counters, gather_lost, error.len == 0);
+    if (error.len > 0)
+        reply_raw(x, error.data, error.len);
+    else
+        reply_error(
+            x, "CLUSTERDOWN %s",
+            refuse_undone(x, "a node that has keys of the request does not answer; nothing was done"));
+    return WAITS_OR_ANSWERED;
+}
+
+static bool is_unchanged(const struct ask *read, const struct ask *check)
+{
+    struct share_stamp then, now;
+
+    return share_read_stamp(read->reply, &then) && share_read_stamp(check->reply, &now) &&
+           now.process == then.process && now.changed_ns < then.read_ns;
+}
+
+static enum outcome check_shares(struct exec *x, struct gather *g, struct snapshot *s)
+{
+    uint32_t check = s->reads;
+
+    if (gather_waits_in_multi(x, g, false) || gather_is_too_long(x, g))
+        return WAITS_OR_ANSWERED;
+    for (uint32_t i = 0; i < s->reads; i++) {
+        if (needs_check(g, s, i) && !is_unchanged(g->parts[i], g->parts[check++]))
+            return CONFLICT;
+    }
+    CHECK(check == g->parts_len);
+    s->step = IS_VALID;
+    return GOES_ON;
+}
+
+static bool is_own_valid(struct exec *x, const struct gather *g)
+{
+    return split_is_here(x) &&
+           (g->parts_len == 0 || share_changed_ns(&g->snapshot->own) < g->snapshot->since_ns);
+}
+
+/* Returns GOES_ON if only the share of this node is left. */
+static enum outcome attempt(struct exec *x, struct gather *g, struct snapshot *s)
+{
+    enum outcome outcome = s->step == READS ? read_shares(x, g, s) : GOES_ON;
+
+    if (outcome == GOES_ON && s->step == CHECKS)
+        outcome = check_shares(x, g, s);
+    return outcome == GOES_ON && !is_own_valid(x, g) ? CONFLICT : outcome;
+}
+
+bool snapshot_ready(struct exec *x)
+{
+    struct gather *g = gather_of(x) != NULL ? gather_of(x) : begin(x);
+    enum outcome outcome;
+
+    if (g == NULL)
+        return false;
+    x->session->modes |= SESSION_MULTI; /* see gather_waits_in_multi() */
+    while ((outcome = attempt(x, g, g->snapshot)) == CONFLICT && g->snapshot->conflicts < CONFLICTS_MAX)
+        after_conflict(x, g, g->snapshot);
+    if (outcome == GOES_ON) {
+        CHECK(g->snapshot->step == IS_VALID);
+        CHECK(!several_nodes_begin(g, g->keys, true));
+        gather_use(x, g);
+    } else if (outcome != WAITS_OR_ANSWERED) {
+        counter_add(x->counters, gather_reads_joined, 1);
+        x->session->transaction->needs_joint_node = true;
+        gather_end(x->session);
+    }
+    return outcome == GOES_ON;
+}
+
+bool snapshot_may_read(struct exec *x)
+{
+    struct transaction *t = x->session->transaction;
+    const struct gather *g = gather_of(x);
+
+    if (t != NULL && t->is_share)
+        t->read_ns = clock_ticks_ns();
+    return g == NULL || g->snapshot == NULL || is_own_valid(x, g);
+}

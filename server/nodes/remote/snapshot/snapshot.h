@@ -1,0 +1,36 @@
+/* snapshot.h - executes a transaction that only reads, and leaves its keys at their nodes.
+ *
+ * The transaction is split into shares (gather/split_transaction.h). Its replies are used only if all values
+ * were current at one moment, as in optimistic concurrency control. An attempt has up to three steps:
+ *
+ * 1. READ. Each other node executes its share, and says for how long none of its keys has changed. If that is
+ *    longer than the attempt has taken, the share is *quiet*. If all are, the moment is the attempt's start.
+ * 2. CHECK, unless all are quiet. The nodes say whether their keys have changed since READ. If not, the
+ * moment lies between the two steps. If only one share is not quiet, its own READ serves as the moment, so it
+ *    needs no CHECK. So keys that change all the time cause no conflict if they are at one other node.
+ * 3. This node executes its own share, if those keys have not changed since that moment.
+ *
+ * Rules:
+ * (1) The arrival of a key at a node counts as a change, even without an item. Expiry, eviction and dropped
+ *     groups do not: the key then only seems to have vanished a round trip earlier.
+ * (2) After a conflict, READ locks the keys until CHECK (near/read_locks.h). At first it locks only those
+ *     that have changed lately. A key whose writers wait is not among them, so its locks run out.
+ * (3) A node that lacks some keys of its share executes nothing, and says where they are.
+ * (4) After too many attempts, or if a node runs an older version, the joint node executes the transaction.
+ *
+ * tests/system/forms/snapshot_model.py searches these steps. */
+#ifndef CORRAL_SNAPSHOT_H
+#define CORRAL_SNAPSHOT_H
+
+#include "server/core/command.h"
+#include "server/core/transaction.h"
+
+/* Returns true if the transaction only reads, and none of its requests combines keys of several nodes. */
+bool snapshot_is_possible(struct exec *x, const struct transaction *t);
+/* Returns true if EXEC should run. Otherwise it waits, was answered, or needs another plan. In the last case,
+ * the transaction's `needs_joint_node` is set. */
+bool snapshot_ready(struct exec *x);
+/* Call it when any EXEC is alone with its keys. Returns false if they have changed since snapshot_ready(). */
+bool snapshot_may_read(struct exec *x);
+
+#endif

@@ -1,0 +1,13 @@
+#!/usr/bin/env bats
+# Three nodes behave like one, however a library wraps its requests.
+
+setup() { load helper; }
+
+@test "every command has the same reply at one node and at three, in every form" {
+    wait_for_nodes
+    python3 -B "$BATS_TEST_DIRNAME/forms/every_command.py" 3>&-
+}
+
+@test "the model of snapshots holds, and finds planted mistakes" {
+    python3 -B "$BATS_TEST_DIRNAME/forms/snapshot_model.py"
+}
