@@ -147,9 +147,12 @@ static bool choose_node(const struct args *args, struct node *node)
         }
     }
     nodes_have_tls |= args->any_tls.is_set;
-    tunnel_trust.ca_file = args->any_cacert.text;
-    tunnel_trust.cert_file = args->any_cert.text;
-    tunnel_trust.key_file = args->any_key.text;
+    if (args->any_cacert.is_set)
+        tunnel_trust.ca_file = args->any_cacert.text;
+    if (args->any_cert.is_set)
+        tunnel_trust.cert_file = args->any_cert.text;
+    if (args->any_key.is_set)
+        tunnel_trust.key_file = args->any_key.text;
     tunnel_trust.everybody = args->any_insecure.is_set;
     return !refuse_address_as_user(node, user) && !refuse_database(args->command->name);
 }
