@@ -130,6 +130,7 @@ struct command {
     /* It adds to a list, stream or sorted set. Other clients may take this as a sign that the client's
      * earlier writes are done; see request/round.h. */
     bool pushes;
+    bool trims; /* it removes a range of a list, stream or sorted set */
     enum command_asks asks;
     enum command_writes writes;
     /* Returns the flags for these arguments. */
@@ -160,6 +161,12 @@ static inline uint32_t command_flags(const struct command *command, const struct
 static inline bool command_is_script(const struct command *command)
 {
     return (command->flags & CMD_MOVABLE_KEYS) && strcmp(command->group, "scripting") == 0;
+}
+
+/* Returns true for the writes with which clients limit the length or the lifetime of a key. */
+static inline bool command_limits_key(const struct command *command)
+{
+    return command->trims || command->writes == WRITES_TIME;
 }
 
 /* Returns true for commands that concern all nodes of a cluster, for example KEYS. */

@@ -206,6 +206,7 @@ struct session {
     bool got_lease;       /* this node has granted a lease over this connection; herd/lessees.h */
     bool forwarded_lease; /* another node may have granted one; see calls_client_gone() */
     uint32_t asked_nodes; /* a bit for each node that got its requests; several nodes may share one */
+    uint32_t pushed_key;  /* low bits of the hash of the last key that a round pushed to; request/round.h */
     struct waiter waiter; /* the place in the queue for a key that another client fills; herd.h */
     /* The keys for which its first request waits, for example BLPOP; blocked_pops.h */
     struct blocked_pop *pop;

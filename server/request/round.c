@@ -20,7 +20,9 @@ enum { BUNDLED_BYTES = 4096 /* a longer request is sent by itself, because the s
 struct step {
     uint64_t hash;           /* of its key */
     uint16_t node;           /* that served the key at this moment */
-    bool is_open_write;      /* it is a write, and may not have been executed yet */
+    bool is_open_write;      /* it is a write that pushes wait for, and may not have been executed yet */
+    bool limits_key;         /* it is a trim, or changes a TTL */
+    bool is_pushed_to;       /* its key is that of a push */
     struct forward *forward; /* NULL unless the request is for another node and has no reply yet */
 };
 
@@ -51,7 +53,8 @@ struct kind {
     bool quick;   /* they may be bundled */
     bool repeats; /* they may be executed twice */
     bool pushes;  /* see rule 4 */
-    bool blocks;  /* they may wait for an element, unlike GETLEASE (WRITES_TIME), which waits like GET */
+    bool limits_key;
+    bool blocks; /* they may wait for an element, unlike GETLEASE (WRITES_TIME), which waits like GET */
 };
 
 /* Adds a request to the queue, as the last user of the ask. Returns NULL if memory is short. */
@@ -79,9 +82,31 @@ static inline const struct step *last_with_key(const struct round *r, const stru
     return NULL;
 }
 
-static inline void add_step(struct round *r, const struct key *key, uint16_t node, const struct kind *kind)
+/* A trim may also come before the push to its key, as in a sliding window. */
+static void stop_awaiting_limits(struct round *r, const struct key *key)
 {
-    r->steps[r->steps_len++] = (struct step){key->hash, node, kind->flags & CMD_WRITE, NULL};
+    for (struct step *s = r->steps; s < r->steps + r->steps_len; s++) {
+        if (s->hash == key->hash && s->limits_key)
+            s->is_open_write = false;
+    }
+}
+
+/* `last` is what last_with_key() has returned. */
+static inline void add_step(struct round *r, const struct key *key, uint16_t node, const struct kind *kind,
+                            const struct step *last)
+{
+    struct session *s = r->x->session;
+    struct step step = {.hash = key->hash, .node = node, .limits_key = kind->limits_key};
+
+    if (kind->pushes) {
+        s->pushed_key = (uint32_t)key->hash; /* its trim may be in the next round */
+        if (last != NULL && !last->is_pushed_to)
+            stop_awaiting_limits(r, key);
+    }
+    step.is_pushed_to = s->pushed_key == (uint32_t)key->hash || (last != NULL && last->is_pushed_to);
+    step.is_open_write =
+        (kind->flags & CMD_WRITE) && !kind->pushes && !(step.limits_key && step.is_pushed_to);
+    r->steps[r->steps_len++] = step;
     r->hashes |= (uint64_t)1 << key->hash % 64;
 }
 
@@ -340,6 +365,7 @@ static inline struct key examine(const struct exec *x, const struct entry *e, st
     kind->flags = command_flags(c, &e->request);
     kind->blocks = (kind->flags & CMD_BLOCKING) && c->writes != WRITES_TIME;
     kind->pushes = c->pushes;
+    kind->limits_key = command_limits_key(c);
     kind->repeats = forward_repeats(x, kind->flags);
     kind->quick =
         (kind->flags & (CMD_FAST | CMD_BRIEF)) && !(c->flags & CMD_BLOCKING) && key.data == e->key.data;
@@ -377,7 +403,7 @@ static bool look_through(struct round *r, struct entry *e)
         /* Another worker may have moved the key to the joint node or back. */
         if ((last = last_with_key(r, &key)) != NULL && last->node != node)
             break;
-        add_step(r, &key, node, &kind);
+        add_step(r, &key, node, &kind, last);
         if (node == ROUTE_HERE) {
             r->runs = r->runs && run_here(r, e, &kind);
             if (kind.blocks)
@@ -449,50 +475,69 @@ static bool may_need_miss_notes(struct exec *x, const struct entry *e)
                              misses_find(x->session, e->key.hash, places_owner(x)) != NULL);
 }
 
-/* Finds the deferred requests for the node of `e` that need not wait any longer, because all other requests
- * before them have their replies. Sets r->entries for them, and returns their number. */
-static unsigned find_ready(struct round *r, struct entry *e, uint16_t node)
+/* Returns true if a deferred request can go to this node in a bundle, without passing the stages. */
+static bool may_resume(struct exec *x, const struct entry *e, uint16_t node)
 {
-    const struct session *s = r->x->session;
-    const struct queue *q = s->queue;
-    unsigned n = 0;
-
-    for (unsigned i = q->at; i < q->len && e < r->end && q->of[i].ends == queue_place(s, e->end); i++, e++) {
-        const struct forward *f = &q->of[i];
-
-        if (!f->is_deferred && !queue_has_reply(f))
-            break;
-        if (!f->is_deferred)
-            continue;
-        if (e->key.data == NULL || key_holder(r->x->worker, &e->key, entry_slot(e)) != node ||
-            may_need_miss_notes(r->x, e))
-            break;
-        r->entries[i] = e;
-        n++;
-    }
-    return n;
+    return node < ROUTE_HERE && detour_to(x->worker, node, 0) == node && takes_bundles(x, node) &&
+           !may_need_miss_notes(x, e) &&
+           (!(x->session->modes & SESSION_LIMITED) || permit_at_once(x, e->command, &e->request));
 }
 
-/* Puts the first `n` deferred requests into the bundle. */
-static void fill_bundle(struct round *r, struct ask *bundle, unsigned n)
+/* Moves the deferred request of the last step into a bundle. Returns false if it has to wait longer. */
+static bool resume(struct round *r, struct forward *f, const struct entry *e, const struct kind *kind)
+{
+    struct exec *x = r->x;
+    struct step *step = &r->steps[r->steps_len - 1];
+    struct ask *bundle = bundle_for(r, step->node);
+
+    if (!may_resume(x, e, step->node) || (kind->pushes && may_overtake_write(r, bundle)))
+        return false;
+    if (bundle != NULL) {
+        bundle->users++;
+        bundle->repeats &= kind->repeats;
+    } else if ((bundle = queue_ask(x)) != NULL) {
+        bundle->node = step->node;
+        bundle->repeats = kind->repeats;
+        r->bundles[r->bundles_len++] = bundle;
+    } else {
+        return false;
+    }
+    ask_release(f->ask);
+    f->ask = bundle;
+    f->nth = bundle->users;
+    f->is_deferred = false;
+    step->forward = f;
+    r->entries[f - x->session->queue->of] = e;
+    if (f->writes && x->server->standby != NULL)
+        protection_news_note_write(x, step->node);
+    return true;
+}
+
+/* Examines the rest of the round again, up to the first request that is under way or still has to wait. */
+static void resume_ready(struct round *r, struct entry *e)
 {
     struct exec *x = r->x;
     struct queue *q = x->session->queue;
+    uint8_t room[COMMAND_KEY_ROOM];
+    struct kind kind = {.again = false};
 
-    bundle->users = 0;
-    bundle->repeats = true;
-    for (struct forward *f = &q->of[q->at]; bundle->users < n; f++) {
-        const struct entry *e = r->entries[f - q->of];
+    for (unsigned i = q->at; i < q->len && e < r->end; e++) {
+        /* A request without a place in the queue was left for its turn at this node. */
+        struct forward *f = q->of[i].ends == queue_place(x->session, e->end) ? &q->of[i++] : NULL;
+        struct key key = examine(x, e, &kind, room);
+        const struct step *last;
+        uint16_t node;
 
-        if (!f->is_deferred)
+        if (f != NULL && !f->is_deferred && queue_has_reply(f))
             continue;
-        ask_release(f->ask);
-        f->ask = bundle;
-        f->nth = ++bundle->users;
-        f->is_deferred = false;
-        bundle->repeats &= forward_repeats(x, command_flags(e->command, &e->request));
-        if (f->writes && x->server->standby != NULL)
-            protection_news_note_write(x, bundle->node);
+        if ((f != NULL && !f->is_deferred) || key.data == NULL)
+            break;
+        node = f != NULL ? key_holder(x->worker, &key, entry_key_slot(e, &key)) : ROUTE_HERE;
+        if ((last = last_with_key(r, &key)) != NULL && last->node != node)
+            break;
+        add_step(r, &key, node, &kind, last);
+        if (f != NULL && !resume(r, f, e, &kind))
+            break;
     }
 }
 
@@ -501,20 +546,16 @@ void round_resume(struct exec *x, struct entry *e)
     struct session *s = x->session;
     const struct batch *b = x->worker->batch;
     struct round r = {.x = x, .end = b->entries + b->len, .sent = s->queue->at};
-    uint16_t node = ROUTE_NOBODY;
-    struct ask *bundle;
-    unsigned n;
+    uint32_t pushed_key = s->pushed_key;
 
     if (queue_first(s)->ends != queue_place(s, e->end))
         return;
-    if (e->key.data != NULL && queue_is_plain(x, 0))
-        node = key_holder(x->worker, &e->key, entry_slot(e));
-    if (node >= ROUTE_HERE || detour_to(x->worker, node, 0) != node || !takes_bundles(x, node) ||
-        (n = find_ready(&r, e, node)) < 2 || (bundle = queue_ask(x)) == NULL) {
+    /* The last request of the queue leaves it, so that it can begin the next round. */
+    if (s->queue->at + 1 < s->queue->len && queue_is_plain_if_permitted(x, 0) && !session_waits_no_more(s))
+        resume_ready(&r, e);
+    s->pushed_key = pushed_key;
+    if (r.bundles_len > 0)
+        send_bundles(&r);
+    else
         queue_pop(s);
-        return;
-    }
-    bundle->node = node;
-    fill_bundle(&r, bundle, n);
-    send_bundle(&r, bundle);
 }

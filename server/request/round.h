@@ -21,8 +21,10 @@
  * 4. A push to a list, stream or sorted set is executed after the client's earlier writes, because a worker
  *    that gets the id of a job expects its data to exist. If these writes are in the bundle of the push, the
  *    other node keeps this order. Otherwise the push is *deferred*, and so are later requests for its key.
- * The round goes on with other keys. At the turn of the first deferred request, those that need not wait any
- *    longer leave in one bundle. PUBLISH has no key, so rule 1 gives it the same order. */
+ *    The round goes on with other keys. At the turn of the first deferred request, those that need not wait
+ *    any longer leave in one bundle for each node. A push does not wait for pushes to other keys, or for the
+ *    trims and TTLs of these keys, because a fan-out would then take a round trip for each key. PUBLISH has
+ *    no key, so by rule 1 it waits for all earlier writes. */
 #ifndef CORRAL_ROUND_H
 #define CORRAL_ROUND_H
 

@@ -9,6 +9,7 @@ from history import GET, OK, SET, Violation
 PRODUCERS, WORKERS, QUEUES = 2, 2, 2
 PAUSE = 0.3  # seconds at most between two pipelines of a producer
 POP_SECONDS = 0.3
+LIMITS = [[], [], [["EXPIRE", 600]], [["LTRIM", 0, 999], ["EXPIRE", 600]]]  # of a queue, after each push
 
 
 def check(writes, reads):
@@ -34,9 +35,12 @@ class Pushes(Callers):
             call.pipeline([(SET, job, [["SET", job, 1, "EX", 20]]) for job in jobs])
             self.over.wait(call.dice.uniform(0, PAUSE))  # so that a delay of a node can begin between the two writes
             queues = ["push:queue:%d" % call.dice.randrange(QUEUES) for _ in range(call.dice.choice([1, len(jobs)]))]
-            done = call.pipeline([one for job, queue in zip(jobs, itertools.cycle(queues)) for one in (
-                (SET, job, [["SET", job, 2, "EX", 20]]), (SET, queue, [["LPUSH", queue, job]]))])
-            self.writes.update(zip(jobs, done[::2]))
+            limits = call.dice.choice(LIMITS)
+            stores = [(SET, job, [["SET", job, 2, "EX", 20]]) for job in jobs]
+            pushes = [(SET, queue, [["LPUSH", queue, job], *([command, queue, *words] for command, *words in limits)])
+                      for job, queue in zip(jobs, itertools.cycle(queues))]
+            done = call.pipeline(call.dice.choice([stores + pushes, list(itertools.chain(*zip(stores, pushes)))]))
+            self.writes.update((o.key, o) for o in done if o.key in jobs)
 
     def work(self, call, queue):
         while not self.over.is_set():

@@ -8,11 +8,14 @@ enum {
         256 * 1024 /* if the replies have more bytes than this, the remaining requests are left out */
 };
 
-/* A request stays behind those for the same key, and a push also behind all writes. */
+/* A request stays behind those for the same key, and a push also behind writes other than pushes. This
+ * includes TTLs, because only the client's node knows to which keys the client has pushed. */
 static bool must_follow(const struct entry *e, const struct entry *earlier)
 {
+    const struct command *c = earlier->command;
+
     return e->key.hash == earlier->key.hash ||
-           (e->command->pushes && earlier->command != NULL && (earlier->command->flags & CMD_WRITE));
+           (e->command->pushes && c != NULL && (c->flags & CMD_WRITE) && !c->pushes);
 }
 
 /* Returns true if this request must not overtake another one of its client. `first` is the first one that was

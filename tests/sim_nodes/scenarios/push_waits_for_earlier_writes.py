@@ -9,6 +9,10 @@ PUSHES = [(lambda queue, job: ["RPUSH", queue, job], lambda queue: ["LLEN", queu
           (lambda queue, job: ["ZADD", queue, 1, job], lambda queue: ["ZCARD", queue]),
           (lambda queue, job: ["XADD", queue, "*", "job", job], lambda queue: ["XLEN", queue]),
           (lambda queue, job: ["RPUSH", queue, job.ljust(5000)], lambda queue: ["LLEN", queue])]  # too long for a bundle
+FAN_OUTS = [lambda key: [["LPUSH", key, "post"]],
+            lambda key: [["ZADD", key, 1, "post"], ["EXPIRE", key, 60]],
+            lambda key: [["LPUSH", key, "post"], ["LTRIM", key, 0, 99], ["EXPIRE", key, 60]],
+            lambda key: [["ZREMRANGEBYSCORE", key, 0, 0], ["ZADD", key, 1, "post"], ["PEXPIRE", key, 60000]]]
 
 
 def push_behind_paused_node(s, name, queue_node, push, length):
@@ -67,12 +71,66 @@ def many_jobs_share_round_trips(s):
     assert s.ask(2, "LRANGE", queue, 0, -1) == jobs
 
 
+def fan_outs_share_round_trips(s):
+    """Each post is stored first. The user has limited rights, which the rounds have to check."""
+    client = s.client(1)
+    client("ACL", "SETUSER", "feeds", "on", "nopass", "~fan:*", "+@all", "-@dangerous")
+    assert client("AUTH", "feeds", "any") == "OK"
+    for number, fan_out in enumerate(FAN_OUTS):
+        requests = []
+        for post in s.some_keys_of(2, 4, "fan:%d:" % number):
+            requests += [["SET", post, 1], *(words for n in range(60) for words in fan_out("%s:%d" % (post, n)))]
+        with s.routes([(1, 2), (1, 3)], latency=0.01), s.within(len(requests) / 6 * 0.01):
+            client.send(*requests)
+            assert {client.receive() for _ in requests} <= {"OK", 0, 1}
+
+
+def push_beside_paused_push(s):
+    """The push at node 3 overtakes the one at node 2, but PUBLISH does not."""
+    for number, fan_out in enumerate(FAN_OUTS):
+        name, client, subscriber = "beside:%d:" % number, s.client(1), s.client(1)
+        paused, free = s.key_of(2, name), s.key_of(3, name)
+        subscriber("SUBSCRIBE", name)
+        assert s.ask(2, "CLIENT", "PAUSE", 500, "WRITE") == "OK"
+        client.send(*fan_out(paused), *fan_out(free), ["PUBLISH", name, "done"])
+        s.until(lambda: s.ask(3, "EXISTS", free) == 1, look=0.01)
+        assert s.ask(2, "EXISTS", paused) == 0
+        subscriber.receive()
+        assert s.ask(2, "EXISTS", paused) == 1
+
+
+def push_behind_other_writes(s):
+    """The client has not pushed to the key of these writes, so even a trim or a TTL may belong to the job."""
+    for number, write in enumerate([["SET", 1], ["EXPIRE", 60], ["LTRIM", 0, 9], ["ZREM", "job"], ["DEL"]]):
+        name, client = "other:%d:" % number, s.client(1)
+        (key, between), queue = s.some_keys_of(2, 2, name), s.key_of(3, name)
+        assert s.ask(2, "CLIENT", "PAUSE", 10000, "WRITE") == "OK"
+        client.send([write[0], key, *write[1:]], ["LPUSH", between, "job"], ["LPUSH", queue, "job"])
+        sleep(0.2)
+        assert s.ask(3, "LLEN", queue) == 0
+        assert s.ask(2, "CLIENT", "UNPAUSE") == "OK"
+        assert [client.receive() for _ in range(3)][1:] == [1, 1]
+
+
+def push_behind_deferred_write(s):
+    """The second SET is deferred, because it follows a deferred push to its key. The last push must wait for it, too."""
+    (first, queue), reused, client = s.some_keys_of(3, 2, "deferred:"), s.key_of(2, "deferred:"), s.client(1)
+    with s.routes([(1, 2)], latency=0.05):
+        client.send(["SET", first, 1], ["LPUSH", reused, first], ["SET", reused, "data"], ["LPUSH", queue, reused])
+        s.until(lambda: s.ask(3, "LLEN", queue) == 1, look=0.001)
+        assert s.ask(2, "GET", reused) == "data"
+
+
 def play(s):
     for number, (push, length) in enumerate(PUSHES):
         for queue_node in 1, 3:
             push_behind_paused_node(s, "%d:%d:" % (number, queue_node), queue_node, push, length)
     push_behind_write_at_the_same_node(s)
     many_jobs_share_round_trips(s)
+    fan_outs_share_round_trips(s)
+    push_beside_paused_push(s)
+    push_behind_other_writes(s)
+    push_behind_deferred_write(s)
     push_behind_unknown_script(s)
     for in_transaction in False, True:
         publish_behind_paused_node(s, "SUBSCRIBE", "PUBLISH", in_transaction)
