@@ -38,6 +38,19 @@ node_script()
     passes node "$MODULES/queues.mjs" "${PORTS[@]:0:2}"
 }
 
+@test "BullMQ's flows on three nodes, as the user of SECURITY.md" {
+    serve_cluster --keep db:0
+    for port in "${PORTS[@]}"; do
+        is OK redis-cli -p "$port" ACL SETUSER shop on '>secret' '~shop:*' +@all -@dangerous
+    done
+    passes node "$MODULES/flows.mjs" "${PORTS[@]}"
+}
+
+@test "rsmq on three nodes" {
+    serve_cluster --keep db:0
+    passes node "$MODULES/rsmq.mjs" "${PORTS[@]}"
+}
+
 @test "BullMQ loses no job when a node with appendonly is killed" {
     passes python3 "$HERE/kills/kills.py" --libraries bullmq --kills 10 --rate 50 --port "$(free_port)" \
         --corrald "$CORRAL_BIN/corrald" --modules "$MODULES"

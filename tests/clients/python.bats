@@ -93,6 +93,11 @@ cluster_python()
     cluster_python redis_any_node.py
 }
 
+@test "the default pipelines of redis-py on three nodes" {
+    python_with redis python3-redis
+    cluster_python redis_pipelines.py
+}
+
 @test "Django with Corral's adapter" {
     python_with django,django_redis "python3-django python3-django-redis"
     python django_cache.py adapter
