@@ -15,12 +15,14 @@
 
 /* With the default of watch-limit, each bucket has at most one or two keys. */
 enum { BUCKETS = 1 << 16 };
+enum { NOTE_MS = 5 * 60 * 1000 /* how long a missing key keeps its cas number */ };
 
 struct watch {
     struct watch *next, **prev; /* links of the bucket; under the table's lock */
     struct watch *next_of_list; /* only the session's own worker uses this */
     struct watch_list *list;
     uint64_t hash;
+    uint64_t cas; /* with which the key has left this node, or 0; under the table's lock */
     uint8_t db;   /* the store's number */
     bool present; /* true if the key existed when it was added */
     uint32_t len;
@@ -212,6 +214,7 @@ void watch_end(struct server *server, struct watch_list *list)
     list->len = 0;
     list->bytes = 0;
     atomic_store_explicit(&list->changed, false, memory_order_relaxed);
+    atomic_store_explicit(&list->has_left, false, memory_order_relaxed);
 }
 
 /* Finds a key in the database with this number of the store. Do not call this under the table's lock, because
@@ -253,7 +256,7 @@ bool watch_is_broken(struct exec *x, struct watch_list *list)
         if (has_expired(x, w))
             return true;
     }
-    return atomic_load_explicit(&list->changed, memory_order_relaxed);
+    return atomic_load_explicit(&list->changed, memory_order_relaxed) || list->has_left;
 }
 
 void watch_each(const struct watch_list *list, void (*each)(void *arg, struct slice name), void *arg)
@@ -279,6 +282,78 @@ void watch_lost_of(struct watch_list *list, bool (*lost)(void *arg, struct slice
     }
 }
 
+/* ---- keys that leave ---- */
+
+/* Returns the first watch of this key from `w` on, unless the key has left since. The table must be locked.
+ */
+static struct watch *next_of_key(struct watch *w, const struct key *key)
+{
+    while (w != NULL && !(w->hash == key->hash && w->db == key->db && w->cas == 0 &&
+                          slice_equals((struct slice){w->name, w->len}, key_slice(key))))
+        w = w->next;
+    return w;
+}
+
+uint64_t watch_cas(struct store_edit *edit)
+{
+    if (!edit->graced && (!edit->found || edit->state == ITEM_PENDING))
+        (void)store_edit_note(edit, (span){NOTE_MS});
+    return store_edit_cas(edit);
+}
+
+static void note_cas(struct watches *t, const struct key *key, bool exists, uint64_t cas)
+{
+    LOCKED(&t->lock);
+
+    for (struct watch *w = first_of(bucket_of(t->buckets, key->hash)); (w = next_of_key(w, key)) != NULL;
+         w = w->next) {
+        if (w->present == exists && (w->cas = cas) != 0)
+            w->list->has_left = true;
+    }
+}
+
+void watch_leaves(struct worker *w, const struct key *key)
+{
+    struct watches *t = w->server->watches;
+    struct watch_bucket *buckets = atomic_load_explicit(&t->published, memory_order_acquire);
+    struct store_edit edit;
+    bool exists;
+
+    if (buckets == NULL || first_of(bucket_of(buckets, key->hash)) == NULL)
+        return;
+    store_edit_begin(w->server->store, w->exec.local, key, w->now, &edit);
+    exists = edit.found && state_exists(edit.state);
+    note_cas(t, key, exists, watch_cas(&edit));
+    store_edit_end(&edit);
+}
+
+void watch_take_left(struct exec *x, struct watch_list *list,
+                     bool (*take)(struct exec *x, struct slice name, uint64_t cas))
+{
+    struct watches *t = x->server->watches;
+
+    if (!list->has_left)
+        return;
+    LOCKED(&t->lock);
+    list->has_left = false;
+    for (struct watch **at = &list->first, *w; (w = *at) != NULL;) {
+        if (w->cas != 0 &&
+            (list->changed || w->db != x->db || !take(x, (struct slice){w->name, w->len}, w->cas)))
+            break_list(list);
+        if (w->cas == 0 || list->changed) {
+            at = &w->next_of_list;
+            continue;
+        }
+        *at = w->next_of_list;
+        unlink_watch(t, w);
+        t->len--;
+        list->bytes -= sizeof *w + w->len;
+        if (--list->len == 0)
+            changes_unwant(x->server, CHANGES_WATCH);
+        free(w);
+    }
+}
+
 /* ---- changes of keys ---- */
 
 void watch_changed(struct server *server, uint8_t db, struct slice name)
@@ -295,11 +370,8 @@ void watch_changed(struct server *server, uint8_t db, struct slice name)
     if (first_of(b) == NULL)
         return;
     LOCKED(&t->lock);
-    for (struct watch *w = first_of(b); w != NULL; w = w->next) {
-        if (w->hash == key.hash && w->db == db && w->len == name.len &&
-            (name.len == 0 || memcmp(w->name, name.data, name.len) == 0))
-            break_list(w->list);
-    }
+    for (struct watch *w = first_of(b); (w = next_of_key(w, &key)) != NULL; w = w->next)
+        break_list(w->list);
 }
 
 void watch_flushed(struct server *server, int db)

@@ -220,7 +220,10 @@ struct plan plan_of_transaction(struct exec *x)
     const char *why;
     uint16_t node;
 
-    if (!(x->session->modes & SESSION_MULTI) || t->spoilt || keys_are_broken(x, t))
+    if (!(x->session->modes & SESSION_MULTI) || t->spoilt)
+        return (struct plan){.where = PLAN_HERE};
+    expected_follow(x, t);
+    if (keys_are_broken(x, t))
         return (struct plan){.where = PLAN_HERE};
     if (t->is_share)
         return plan_of_share(x, t);

@@ -5,6 +5,7 @@
 #include "server/base/gate.h"
 #include "server/base/lock.h"
 #include "server/core/changes.h"
+#include "server/core/watch.h"
 #include "server/journal/core/standby_records.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/retention.h"
@@ -125,7 +126,10 @@ static void give_back(struct worker *w, const struct node_question *q, const str
         (void)move_give_retained(w, q, key, out, begun);
     } else if (joint_keys_has_just_arrived(j, key->db, key_slice(key), w->steady)) {
         move_give_no_item(q, out, TAKEN_LATER);
-    } else if (move_give_noted(w, q, key, out, begun)) {
+    } else {
+        watch_leaves(w, key);
+        if (!move_give_noted(w, q, key, out, begun))
+            return;
         changes_moved(w->server, key);
         joint_keys_item_left(j, key->db, key_slice(key));
     }

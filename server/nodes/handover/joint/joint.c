@@ -515,6 +515,15 @@ static bool executes_nothing(struct exec *x, const struct command *c)
            (!(x->session->modes & SESSION_MULTI) || t->spoilt || watch_is_broken(x, &t->watched));
 }
 
+/* Returns true if a watched key has left since EXEC got its plan, and a new plan would follow it. */
+static bool lacks_watched_key(const struct exec *x)
+{
+    const struct session *s = x->session;
+
+    return (s->modes & SESSION_MULTI) && s->transaction->watched.has_left && !s->transaction->spoilt &&
+           !s->redirects && s->gather == NULL && !routes_all_here(x->server, x->worker->routes.routes);
+}
+
 bool joint_still_here(struct exec *x)
 {
     const struct links *links = x->worker->links;
@@ -525,7 +534,7 @@ bool joint_still_here(struct exec *x)
         return true;
     if (joint_script_waits(x, links->joint->placed.command, links->joint->placed.request))
         return false;
-    if (links->joint->placed.command->asks == ASK_BY_QUEUE && !snapshot_may_read(x))
+    if (links->joint->placed.command->asks == ASK_BY_QUEUE && (!snapshot_may_read(x) || lacks_watched_key(x)))
         check.all = false;
     else if (joint_keys_version(j) == links->joint->placed.version && joint_keys_sizes(j).guests == 0)
         return true;

@@ -5,6 +5,7 @@
 #include "server/core/changes.h"
 #include "server/core/node_question.h"
 #include "server/core/state.h"
+#include "server/core/watch.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint/joint_inside.h"
@@ -282,11 +283,12 @@ void joint_doubt(struct exec *x, struct slice name)
 
 /* ---- answering other nodes ---- */
 
-/* Sends the item to another node. The caller is alone with the key. Clients that wait for the key, watch it
+/* Sends the item to another node. The caller is alone with the key. Clients that wait for the key
  * or track it have to look for it at that node. Returns false if the item stays; see move_give(). */
 static bool send_item(struct worker *w, const struct node_question *q, const struct key *key, struct out *out,
                       size_t begun)
 {
+    watch_leaves(w, key);
     if (!move_give(w, q, key, out, begun))
         return false;
     changes_moved(w->server, key);
@@ -302,6 +304,7 @@ static bool send_noted(struct worker *w, const struct node_question *q, const st
                         r->generation[routes_granule(r, slot_of_key(key_slice(key)))]};
     bool leaves = notes_set(w->server->notes, NOTE_AWAY, key, &note);
 
+    watch_leaves(w, key);
     if (!leaves)
         move_give_no_item(q, out, TAKEN_LATER);
     if (!leaves || !move_give_noted(w, q, key, out, begun)) {

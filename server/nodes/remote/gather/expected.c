@@ -9,8 +9,6 @@
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/gather/gather.h"
 
-enum { NOTE_MS = 5 * 60 * 1000 /* how long a missing key can be watched */ };
-
 /* In a TRANSACTION frame, the parts about watched keys begin with this word. */
 static const char word[] = "watched";
 
@@ -57,9 +55,7 @@ static struct expected_mark mark_here(struct exec *x, struct slice name)
     struct store_edit edit;
 
     store_edit_begin(x->store, x->local, &key, x->now, &edit);
-    if (!edit.graced && (!edit.found || edit.state == ITEM_PENDING))
-        (void)store_edit_note(&edit, (span){NOTE_MS});
-    mark.cas = store_edit_cas(&edit);
+    mark.cas = watch_cas(&edit);
     store_edit_end(&edit);
     return mark;
 }
@@ -214,6 +210,16 @@ bool expected_watch(struct exec *x, const struct request *rq)
 }
 
 /* ---- EXEC ---- */
+
+static bool expect_cas(struct exec *x, struct slice name, uint64_t cas)
+{
+    return transaction_expect(x, name, (struct expected_mark){.cas = cas});
+}
+
+void expected_follow(struct exec *x, struct transaction *t)
+{
+    watch_take_left(x, &t->watched, expect_cas);
+}
 
 struct leaving {
     struct exec *x;

@@ -22,6 +22,8 @@
 bool expected_watch(struct exec *x, const struct request *rq);
 /* Implements hooks.tell_mark. */
 void expected_tell(struct exec *x, struct slice name);
+/* Call it before EXEC gets its plan. Replaces the watched keys that have left this node by their numbers. */
+void expected_follow(struct exec *x, struct transaction *t);
 /* EXEC will run at another node. Replaces the keys that this node watches by their numbers. Returns false if
  * one of them has changed. */
 bool expected_leave(struct exec *x, struct transaction *t);
