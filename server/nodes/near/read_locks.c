@@ -2,22 +2,26 @@
 
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "server/base/check.h"
 #include "server/base/lock.h"
 #include "server/base/pages.h"
 #include "server/core/change_times.h"
 
+enum { BACKOFF_MAX_MS = 50 };
+
 struct read_lock {
     struct read_lock *next;
     uint64_t token;
-    instant until;
+    instant taken, until;
     size_t cells_len;
     uint16_t cells[];
 };
 
 struct read_locks {
     _Atomic uint32_t len;
+    _Atomic int64_t backoff_ms;
     pthread_mutex_t mutex; /* for all changes */
     struct read_lock *first;
     size_t waiters_len;
@@ -36,6 +40,11 @@ struct read_locks *read_locks_new(void)
     return l;
 }
 
+static void back_off(struct read_locks *l, instant now, span held)
+{
+    l->backoff_ms = MAX(l->backoff_ms, now.ms + MIN(2 * held.ms + 1, BACKOFF_MAX_MS));
+}
+
 /* Removes the locks that have expired, and those with this token unless it is NULL. */
 static void remove_locks(struct read_locks *l, const uint64_t *token, instant now)
 {
@@ -44,6 +53,8 @@ static void remove_locks(struct read_locks *l, const uint64_t *token, instant no
             at = &lock->next;
             continue;
         }
+        if (token != NULL && lock->token == *token)
+            back_off(l, now, since(now, lock->taken));
         for (size_t i = 0; i < lock->cells_len; i++)
             CHECK(atomic_fetch_sub(&l->counts[lock->cells[i]], 1) > 0);
         *at = lock->next;
@@ -74,7 +85,7 @@ bool read_locks_take(struct read_locks *l, uint64_t token, const uint64_t *hashe
     remove_locks(l, NULL, now);
     if (l->len == READ_LOCKS_MAX || (lock = malloc(sizeof *lock + count * sizeof *lock->cells)) == NULL)
         return false;
-    *lock = (struct read_lock){l->first, token, after(now, length), count};
+    *lock = (struct read_lock){l->first, token, now, after(now, length), count};
     for (size_t i = 0; i < count; i++) {
         lock->cells[i] = change_first_cell(hashes[i]);
         l->counts[lock->cells[i]]++;
@@ -99,6 +110,11 @@ size_t read_locks_release(struct read_locks *l, uint64_t token, instant now,
     }
     l->waiters_len = left;
     return woken_len;
+}
+
+instant read_locks_backoff(const struct read_locks *l)
+{
+    return (instant){l->backoff_ms};
 }
 
 bool read_locks_some(const struct read_locks *l)

@@ -28,6 +28,9 @@ bool read_locks_take(struct read_locks *locks, uint64_t token, const uint64_t *h
 /* Ends the locks with this token. Returns how many waiters can go on, and writes them to `woken`. */
 size_t read_locks_release(struct read_locks *locks, uint64_t token, instant now,
                           uint64_t woken[READ_LOCKS_WAITERS_MAX]);
+/* Returns until when transactions should take no new locks. Writers so get about twice as much time as
+ * readers, even if these never stop. */
+instant read_locks_backoff(const struct read_locks *locks);
 
 /* Two quick checks, which take no mutex. They may also count locks that have expired. */
 bool read_locks_some(const struct read_locks *locks);

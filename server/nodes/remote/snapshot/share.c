@@ -110,9 +110,9 @@ void share_lock(struct share_keys *keys, const struct share_terms *terms)
             hashes[recent++] = hash;
         }
     }
-    if (recent > 0)
-        (void)read_locks_take(x->server->read_locks, terms->token, hashes, recent, x->steady,
-                              (span){MIN(terms->lock_ms, SHARE_LOCK_MAX_MS)});
+    /* even without keys, so that this node backs off together with the others */
+    (void)read_locks_take(x->server->read_locks, terms->token, hashes, recent, x->steady,
+                          (span){MIN(terms->lock_ms, SHARE_LOCK_MAX_MS)});
 }
 
 void share_unlock(struct exec *x, uint64_t token)

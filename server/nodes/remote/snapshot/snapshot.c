@@ -7,6 +7,7 @@
 #include "server/command/atomic/used_keys.h"
 #include "server/command/refuse.h"
 #include "server/core/changes.h"
+#include "server/nodes/near/read_locks.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/gather/gather.h"
 #include "server/nodes/remote/gather/several_nodes.h"
@@ -14,6 +15,7 @@
 #include "server/nodes/remote/snapshot/locate.h"
 #include "server/nodes/remote/snapshot/share.h"
 #include "server/nodes/remote/transaction_frame.h"
+#include "server/push/park.h"
 
 enum {
     CONFLICTS_MAX = 16,
@@ -25,7 +27,8 @@ enum {
 };
 
 struct snapshot {
-    enum { READS, CHECKS, IS_VALID } step;
+    enum { BACKS_OFF, READS, CHECKS, IS_VALID } step;
+    instant backoff;
     unsigned conflicts, redirects;
     uint32_t failures; /* of the gather, when the redirects were last forgotten */
     uint32_t reads;    /* the gather's first parts are READs, and the others CHECKs */
@@ -116,10 +119,10 @@ static void after_conflict(struct exec *x, struct gather *g, struct snapshot *s)
 {
     counter_add(x->counters, gather_conflicts, 1);
     s->conflicts++;
-    s->terms = locking_terms(s);
-    lock_own(s);
+    s->step = BACKS_OFF;
+    s->backoff = read_locks_backoff(x->server->read_locks);
+    unlock_own(s);
     gather_restart(x, g);
-    begin_attempt(x, s);
 }
 
 static struct gather *begin(struct exec *x)
@@ -143,6 +146,17 @@ static struct gather *begin(struct exec *x)
 /* ---- the steps ---- */
 
 enum outcome { GOES_ON, WAITS_OR_ANSWERED, CONFLICT, GIVES_UP };
+
+static enum outcome back_off(struct exec *x, struct snapshot *s)
+{
+    if (is_before(x->steady, s->backoff) && is_before(s->backoff, gather_of(x)->deadline) &&
+        exec_park_early(x, (span){0}, s->backoff, "another-node"))
+        return WAITS_OR_ANSWERED;
+    s->terms = locking_terms(s);
+    lock_own(s);
+    begin_attempt(x, s);
+    return GOES_ON;
+}
 
 /* Returns true if some shares have to go to other nodes. */
 static bool follow_redirects(struct exec *x, struct gather *g, struct snapshot *s)
@@ -226,7 +240,7 @@ static enum outcome choose_moment(struct exec *x, struct gather *g, struct snaps
     split_each_own_key(x, share_add_key, &s->own);
     is_own_quiet = share_changed_ns(&s->own) < s->since_ns;
     if (busy > 1 || !is_own_quiet || s->terms.lock_ms > 0) {
-        if (!is_own_quiet)
+        if (!is_own_quiet && !is_before(x->steady, read_locks_backoff(x->server->read_locks)))
             lock_own(s);
         s->skipped = FROM_NOBODY;
         s->since_ns = clock_ticks_ns();
@@ -302,8 +316,10 @@ static bool is_own_valid(struct exec *x, const struct gather *g)
 /* Returns GOES_ON if only the share of this node is left. */
 static enum outcome attempt(struct exec *x, struct gather *g, struct snapshot *s)
 {
-    enum outcome outcome = s->step == READS ? read_shares(x, g, s) : GOES_ON;
+    enum outcome outcome = s->step == BACKS_OFF ? back_off(x, s) : GOES_ON;
 
+    if (outcome == GOES_ON && s->step == READS)
+        outcome = read_shares(x, g, s);
     if (outcome == GOES_ON && s->step == CHECKS)
         outcome = check_shares(x, g, s);
     return outcome == GOES_ON && !is_own_valid(x, g) ? CONFLICT : outcome;

@@ -51,7 +51,7 @@ static void writes_of_other_keys_leave_a_locked_one_unchanged(void **state)
             change_times_note(t, hash_of(key), 20);
     }
     assert_int_equal(change_times_last_ns(t, locked), 10);
-    assert_in_range(delayed, 1, 50);
+    assert_in_range(delayed, 1, 10 * CHANGE_CELLS / 1000);
     read_locks_free(&l);
     change_times_free(&t);
 }
@@ -67,7 +67,8 @@ static void the_last_release_wakes_a_waiter_once(void **state)
         assert_true(read_locks_wait(l, key, 77, start));
     }
     assert_int_equal(read_locks_release(l, 2, start, woken), 0);
-    assert_int_equal(read_locks_release(l, 1, start, woken), 1);
+    assert_int_equal(read_locks_release(l, 1, after(start, (span){3}), woken), 1);
+    assert_int_equal(since(read_locks_backoff(l), start).ms, 3 + 2 * 3 + 1);
     assert_int_equal(woken[0], 77);
     assert_false(read_locks_some(l));
     read_locks_free(&l);
