@@ -13,22 +13,22 @@
 #include "server/nodes/remote/plan.h"
 #include "server/nodes/remote/snapshot/snapshot.h"
 
-/* Returns true if the request changes the protocol or the tracking for the requests behind it. */
-static bool changes_later_reads(const struct queued *q)
+/* Returns true if the request changes the user, the protocol or the tracking for the requests behind it. */
+static bool changes_settings(const struct queued *q)
 {
     const struct request *rq = &q->request;
 
     if (q->next == NULL || rq->argc < 2 || q->command->first_key != 0)
         return false;
-    return strcmp(q->command->name, "hello") == 0 ||
+    return strcmp(q->command->name, "hello") == 0 || strcmp(q->command->name, "auth") == 0 ||
            (strcmp(q->command->name, "client") == 0 &&
             (slice_is(rq->argv[1], "tracking") || slice_is(rq->argv[1], "caching")));
 }
 
-/* A frame has the protocol and the tracking only once, for all its requests. */
+/* A frame has these settings only once, for all its requests. */
 static bool may_be_sent(const struct transaction *t)
 {
-    return !transaction_has(t, changes_later_reads);
+    return !transaction_has(t, changes_settings);
 }
 
 static bool is_select(const struct queued *q)
@@ -66,7 +66,8 @@ static const char *refusal(struct exec *x, const struct transaction *t, const st
         return "CROSSSLOT watched keys are on this node, those of the transaction on another one; watch and "
                "change keys with a common part in braces, or use the cluster-client-port";
     if (!may_be_sent(t))
-        return "ERR the keys of the transaction are on another node, so send HELLO, CLIENT TRACKING and "
+        return "ERR the keys of the transaction are on another node, so send AUTH, HELLO, CLIENT TRACKING "
+               "and "
                "CLIENT CACHING before MULTI";
     return NULL;
 }

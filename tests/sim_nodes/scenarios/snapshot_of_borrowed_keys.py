@@ -22,7 +22,7 @@ def borrowed_key_goes_home(s, joint, home, third):
             assert execute(client, ["MGET", *keys]) == [keys]
             assert execute(client, ["GET", borrowed], ["GET", beside]) == keys[:2]
             assert execute(client, ["GET", borrowed]) == [borrowed]
-            assert execute(client, ["KEYS", beside], ["MGET", *keys], ["TIME"])[:2] == [[beside], keys]
+            assert execute(client, ["DBSIZE"], ["MGET", *keys], ["TIME"])[1] == keys
         return s.info(home, "cluster_joined_away") == 0
     s.until(is_home, 3, look=0.2)
     assert s.total("cluster_joined_keys_taken") == 1

@@ -63,6 +63,26 @@ def locks_of_a_frozen_reader_expire(s):
     assert 0 <= first - second <= 1
 
 
+def expired_key_is_not_seen_beside_a_later_write(s):
+    keys = later, lock, _ = [s.key_of(k, "expiry:") for k in (1, 2, 3)]
+    s.ask(2, "SET", lock, 1, "PX", 50)
+    s.ask(3, "CLIENT", "PAUSE", 200, "ALL")
+    result = s.meanwhile(lambda: read(s.client(1), keys))
+    s.until(lambda: s.ask(2, "GET", lock) is None)
+    s.ask(1, "SET", later, 1)
+    assert result() == [1, 0, 0]
+
+
+def joint_node_reads_behind_a_cut(s):
+    here, other = (k for k in (1, 2, 3) if k != s.joint_node())
+    keys = [s.key_of(k, "cut:") for k in (here, other)]
+    with s.cut([here], [other]):
+        client = s.client(here)
+        assert read(client, keys) == [0, 0]
+        with s.within(0.1):
+            assert read(client, keys) == [0, 0]
+
+
 def play(s):
     quiet_keys_take_one_round_trip(s)
     with s.routes([(1, 3), (3, 1)], latency=0.003):
@@ -72,4 +92,6 @@ def play(s):
             assert read_beside(s, busy) < 0.03, busy
     assert s.total("cluster_gather_conflicts") > 0
     locks_of_a_frozen_reader_expire(s)
+    expired_key_is_not_seen_beside_a_later_write(s)
+    joint_node_reads_behind_a_cut(s)
     assert s.total("cluster_joined_keys_taken") == 0

@@ -28,7 +28,7 @@ READS = {
 }
 
 WITHOUT_KEYS = [
-    "PING", "ECHO a", "TIME", "INFO memory", "UNWATCH", "AUTH default any", "HELLO", "HELLO 2",
+    "PING", "ECHO a", "TIME", "INFO memory", "UNWATCH", "AUTH limited any", "HELLO", "HELLO 2",
     "CLIENT SETNAME K; CLIENT GETNAME", "CLIENT ID", "CLIENT TRACKING OFF", "WAIT 0 0", "WAITAOF 0 0 0", "COMMAND COUNT",
     "CONFIG GET maxmemory", "CONFIG SET slowlog-max-len 100", "DEBUG SLEEP 0", "SCRIPT LOAD return(2)", "SCRIPT EXISTS SHA",
     "FUNCTION LIST", "PUBLISH nobody a", "SPUBLISH nobody a", "PUBSUB CHANNELS", "PUBSUB NUMSUB news", "PUBSUB NUMPAT",
@@ -51,7 +51,7 @@ VARYING = {"SPOP", "SRANDMEMBER", "HRANDFIELD", "ZRANDMEMBER", "RANDOMKEY", "SCA
 # What three nodes refuse in a transaction or script although one accepts it, by the beginning of the request.
 REFUSED = {
     **dict.fromkeys(["FLUSHALL", "FLUSHDB", "INVALIDATEGROUP", "INVALIDATE PREFIX"], "it may have to wait for a failover"),
-    **dict.fromkeys(["HELLO 2", "CLIENT TRACKING"], "other nodes use the settings that the connection had at MULTI"),
+    **dict.fromkeys(["AUTH", "HELLO 2", "CLIENT TRACKING"], "other nodes use the settings that the connection had at MULTI"),
     "SCAN 0 TYPE": "SCAN runs as KEYS there, which has no such filter",
     "SWAPDB": "nodes cannot swap at the same moment, so it is refused in all forms",
 }

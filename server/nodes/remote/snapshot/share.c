@@ -11,7 +11,7 @@
 #include "server/nodes/remote/snapshot/locate.h"
 #include "server/push/park.h"
 
-enum { STAMP_BYTES = 32, LOOK_MS = 10 /* how often a waiting write checks whether the locks have expired */ };
+enum { STAMP_BYTES = 36, LOOK_MS = 10 /* how often a waiting write checks whether the locks have expired */ };
 
 static const char word[] = "snapshot";
 
@@ -51,6 +51,7 @@ static void put_stamp(const struct share_keys *keys, int64_t read_ns)
     number_put(stamp + 8, (uint64_t)read_ns, 8);
     number_put(stamp + 16, (uint64_t)share_changed_ns(keys), 8);
     number_put(stamp + 24, (uint64_t)clock_ticks_ns(), 8);
+    number_put(stamp + 32, keys->existing, 4);
     out_append(keys->x->out, stamp, sizeof stamp);
 }
 
@@ -61,7 +62,8 @@ bool share_read_stamp(struct slice answer, struct share_stamp *stamp)
     if (answer.len <= STAMP_BYTES || answer.data[0] != '*')
         return false;
     at = answer.data + answer.len - STAMP_BYTES;
-    *stamp = (struct share_stamp){number_get(at, 8), get_ns(at + 8), get_ns(at + 16), get_ns(at + 24)};
+    *stamp = (struct share_stamp){number_get(at, 8), get_ns(at + 8), get_ns(at + 16), get_ns(at + 24),
+                                  (uint32_t)number_get(at + 32, 4)};
     return true;
 }
 
@@ -146,6 +148,21 @@ bool share_admits(struct exec *x, const struct command *command, const struct re
 
 /* ---- answering another node ---- */
 
+static void add_and_count(void *arg, struct slice name)
+{
+    struct share_keys *keys = arg;
+    struct exec *x = keys->x;
+    struct key key = store_key_in(x->store, x->db, name);
+    struct store_peek peek;
+    enum peek_status status;
+
+    do
+        status = store_look(x->store, x->local, &key, x->now, false, &peek);
+    while (status == PEEK_HIT && !store_peek_ok(&peek));
+    keys->existing += status == PEEK_HIT && state_exists(peek.state);
+    out_append(&keys->hashes, &key.hash, sizeof key.hash);
+}
+
 /* Clients can see a change a moment before its time is noted. The shard is locked meanwhile. */
 static void await_writer(void *arg, struct slice name)
 {
@@ -173,7 +190,7 @@ void share_serve(struct exec *x, const struct share_terms *terms, struct entry *
     bool is_here = !locate_redirect(x, exec->command, &exec->request);
 
     changes_note_times(x->server, x->steady);
-    keys_each(x, exec->command, &exec->request, share_add_key, &keys);
+    keys_each(x, exec->command, &exec->request, add_and_count, &keys);
     if (is_here && terms->is_check) {
         check(&keys, exec);
     } else if (is_here) {

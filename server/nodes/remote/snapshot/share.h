@@ -7,7 +7,7 @@
  * The answer is an error, a list of the keys that other nodes have (locate.h), or the reply of EXEC followed
  * by a stamp. For a CHECK, that reply is an empty array.
  *
- *   8 process   8 read_ns   8 changed_ns   8 now_ns */
+ *   8 process   8 read_ns   8 changed_ns   8 now_ns   4 existing */
 #ifndef CORRAL_SNAPSHOT_SHARE_H
 #define CORRAL_SNAPSHOT_SHARE_H
 
@@ -28,6 +28,7 @@ struct share_terms {
 struct share_stamp {
     uint64_t process;
     int64_t read_ns, changed_ns, now_ns;
+    uint32_t existing; /* the number of keys with a value */
 };
 
 enum { SHARE_TERMS_BYTES = 19 };
@@ -46,6 +47,7 @@ bool share_read_stamp(struct slice answer, struct share_stamp *stamp);
 struct share_keys {
     struct exec *x;
     struct out hashes;
+    uint32_t existing; /* only counted for a stamp */
 };
 /* For keys_each(). If memory is short, the keys count as changed. */
 void share_add_key(void *keys, struct slice name);

@@ -12,6 +12,7 @@
 #include "server/nodes/remote/gather/gather.h"
 #include "server/nodes/remote/gather/several_nodes.h"
 #include "server/nodes/remote/gather/split_transaction.h"
+#include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/snapshot/locate.h"
 #include "server/nodes/remote/snapshot/share.h"
 #include "server/nodes/remote/transaction_frame.h"
@@ -19,6 +20,7 @@
 
 enum {
     CONFLICTS_MAX = 16,
+    STRICT_ATTEMPTS = 4, /* see rule 2 */
     REDIRECTS_MAX = 32,
     /* Further redirects mean that nodes disagree about a key, so the next question comes after a pause. */
     QUICK_REDIRECTS = 4,
@@ -52,8 +54,8 @@ static bool only_reads(struct exec *x, const struct queued *q)
 
     if (queued_is_for_session(q) || (c->flags & CMD_PASSABLE))
         return true;
-    if (command_asks_all(c))
-        return c->asks != ASK_ALL_OK && c->asks != ASK_ALL_AGREED;
+    if (command_asks_all(c)) /* a list of keys could contradict the other replies */
+        return c->asks == ASK_ALL_SUM || (c->asks == ASK_ALL_LIST && c->family != NULL);
     if (!(command_flags(c, &q->request) & CMD_READONLY) || !used_keys_are_named(c, &q->request))
         return false;
     if (keys_count(command_keys(c, &q->request)) > 1 && !several_nodes_divide(c, &q->request))
@@ -252,6 +254,21 @@ static enum outcome choose_moment(struct exec *x, struct gather *g, struct snaps
     return send_checks(x, g, s);
 }
 
+/* Returns true if this node reaches the joint node, but not all others. That node then takes the snapshot. */
+static bool needs_detour(const struct exec *x)
+{
+    const struct routes *r = x->worker->routes.routes;
+    struct links *links = x->worker->links;
+
+    if (x->asked != NULL || r->holders[0] >= ROUTE_HERE || link_is_bad(links_to(links, r->holders[0])))
+        return false;
+    for (uint16_t i = 0; i < r->view->member_count; i++) {
+        if (i != r->self && view_lives(r->view, i) && link_is_bad(links_to(links, i)))
+            return true;
+    }
+    return false;
+}
+
 static enum outcome read_shares(struct exec *x, struct gather *g, struct snapshot *s)
 {
     struct share_part part;
@@ -261,7 +278,7 @@ static enum outcome read_shares(struct exec *x, struct gather *g, struct snapsho
     if (s->failures != g->failures) /* the node of a redirect may be gone */
         locate_forget(&s->redirected);
     s->failures = g->failures;
-    if (follow_redirects(x, g, s) && s->redirects > REDIRECTS_MAX)
+    if ((follow_redirects(x, g, s) && s->redirects > REDIRECTS_MAX) || (g->parts_len == 0 && needs_detour(x)))
         return GIVES_UP;
     share_put_terms(&part, &s->terms);
     open = split_ask(x, g, s->redirected, &part.request);
@@ -270,7 +287,7 @@ static enum outcome read_shares(struct exec *x, struct gather *g, struct snapsho
     if (gather_waits_in_multi(x, g, open) || gather_is_too_long(x, g))
         return WAITS_OR_ANSWERED;
     error = gather_error(g);
-    if (slice_begins_with(error, slice_of("-" TRANSACTION_FRAME_UNKNOWN)))
+    if (slice_begins_with(error, slice_of("-" TRANSACTION_FRAME_UNKNOWN)) || (open && needs_detour(x)))
         return GIVES_UP;
     if (error.len == 0 && !open)
         return choose_moment(x, g, s);
@@ -284,12 +301,13 @@ static enum outcome read_shares(struct exec *x, struct gather *g, struct snapsho
     return WAITS_OR_ANSWERED;
 }
 
-static bool is_unchanged(const struct ask *read, const struct ask *check)
+static bool is_unchanged(const struct snapshot *s, const struct ask *read, const struct ask *check)
 {
     struct share_stamp then, now;
 
     return share_read_stamp(read->reply, &then) && share_read_stamp(check->reply, &now) &&
-           now.process == then.process && now.changed_ns < then.read_ns;
+           now.process == then.process && now.changed_ns < then.read_ns &&
+           (now.existing == then.existing || s->conflicts >= STRICT_ATTEMPTS);
 }
 
 static enum outcome check_shares(struct exec *x, struct gather *g, struct snapshot *s)
@@ -299,7 +317,7 @@ static enum outcome check_shares(struct exec *x, struct gather *g, struct snapsh
     if (gather_waits_in_multi(x, g, false) || gather_is_too_long(x, g))
         return WAITS_OR_ANSWERED;
     for (uint32_t i = 0; i < s->reads; i++) {
-        if (needs_check(g, s, i) && !is_unchanged(g->parts[i], g->parts[check++]))
+        if (needs_check(g, s, i) && !is_unchanged(s, g->parts[i], g->parts[check++]))
             return CONFLICT;
     }
     CHECK(check == g->parts_len);
@@ -322,6 +340,8 @@ static enum outcome attempt(struct exec *x, struct gather *g, struct snapshot *s
         outcome = read_shares(x, g, s);
     if (outcome == GOES_ON && s->step == CHECKS)
         outcome = check_shares(x, g, s);
+    if (outcome == GOES_ON && x->session->transaction->watched.has_left)
+        return GIVES_UP;
     return outcome == GOES_ON && !is_own_valid(x, g) ? CONFLICT : outcome;
 }
 

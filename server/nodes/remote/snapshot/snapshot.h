@@ -11,12 +11,14 @@
  * 3. This node executes its own share, if those keys have not changed since that moment.
  *
  * Rules:
- * (1) The arrival of a key at a node counts as a change, even without an item. Expiry, eviction and dropped
- *     groups do not: the key then only seems to have vanished a round trip earlier.
- * (2) After a conflict, READ locks the keys until CHECK (near/read_locks.h). At first it locks only those
+ * (1) The arrival of a key at a node counts as a change, even without an item.
+ * (2) Expiry, eviction and dropped groups have no time. If a key vanishes between the moment and READ, it
+ * only seems to have vanished a round trip earlier. CHECK counts the keys, to notice one that has vanished
+ *     since READ. No lock prevents this, so later attempts of a large transaction accept it.
+ * (3) After a conflict, READ locks the keys until CHECK (near/read_locks.h). At first it locks only those
  *     that have changed lately. A key whose writers wait is not among them, so its locks run out.
- * (3) A node that lacks some keys of its share executes nothing, and says where they are.
- * (4) After too many attempts, or if a node runs an older version, the joint node executes the transaction.
+ * (4) A node that lacks some keys of its share executes nothing, and says where they are.
+ * (5) After too many attempts, or if a node runs an older version, the joint node executes the transaction.
  *
  * tests/system/forms/snapshot_model.py searches these steps. */
 #ifndef CORRAL_SNAPSHOT_H
