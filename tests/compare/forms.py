@@ -53,9 +53,13 @@ def transaction(client, requests):
     return for_each(requests, client.transaction(*requests) or ReplyError("EXEC has returned null without a WATCH"))
 
 
-def script(client, requests):
+def as_script(requests):
     arguments = [word for command, _, *rest in requests for word in (command, len(rest), *rest)]
-    return for_each(requests, client("EVAL", SCRIPT, len(requests), *(words[1] for words in requests), *arguments))
+    return ["EVAL", SCRIPT, len(requests), *(words[1] for words in requests), *arguments]
+
+
+def script(client, requests):
+    return for_each(requests, client(*as_script(requests)))
 
 
 FORMS = {"plain": plain, "multi-key": multi_key, "pipeline": pipeline, "MULTI": transaction, "script": script}

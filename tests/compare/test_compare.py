@@ -5,14 +5,14 @@ import unittest
 from forms import FORMS
 from lib.servers import CORRALD
 from trial import Trial
-from verdict import BEFORE, ERRORS, LOST, MESSAGES, MISSES, ONE, REDIS, STALE, THREE, Result, failures
+from verdict import BEFORE, ERRORS, LOST, MESSAGES, MISSES, ONE, REDIS, STALE, THREE, TRAFFIC, Result, failures
 from words import gets, sets
 
 
-def judge(count, *numbers, limit=None):
+def judge(count, *numbers, limit=None, has_borrowed=False):
     """The numbers are those of the table's columns."""
     limits = {} if limit is None else {count: limit}
-    return list(failures({server: Result(collections.Counter({count: number}), limits)
+    return list(failures({server: Result(collections.Counter({count: number}), limits, has_borrowed=has_borrowed)
                           for server, number in zip([REDIS, ONE, THREE, *BEFORE.values()], numbers)}, count))
 
 
@@ -33,6 +33,11 @@ class Compare(unittest.TestCase):
             self.assertEqual(judge(count, 0, 0, tolerated, 0, before), [])
             self.assertEqual(judge(count, 0, 0, tolerated + 1, 0, before), ["3 nodes: worse than before"])
             self.assertEqual(judge(count, 0, tolerated + 1, 0, before, 0), ["1 node: worse than before"])
+
+    def test_borrowing_widens_only_the_margin_of_messages(self):
+        self.assertFalse(judge(MESSAGES, 0, 0, 2000, 0, 1000, has_borrowed=True))
+        self.assertTrue(judge(MESSAGES, 0, 0, 2001, 0, 1000, has_borrowed=True))
+        self.assertTrue(judge(TRAFFIC, 0, 0, 1501, 0, 1000, has_borrowed=True))
 
     def test_all_forms_count_alike(self):
         for name, form in FORMS.items():

@@ -2,7 +2,6 @@
 import contextlib
 import itertools
 import random
-import time
 
 import forms
 from lib.client import Client
@@ -13,7 +12,7 @@ from lib.waiting import until
 from verdict import ERRORS, MESSAGES, MISSES, STALE, TRAFFIC, Result
 
 MEMORY_MB = 96  # of all nodes together
-BORROWED_S = 2.5  # by then, the joint node has returned a small key
+RETURNS_S = 25  # by then, the joint node has returned all keys of up to 50 KB
 # On a busy machine, a late answer must not count as an error or a miss.
 PATIENCE = flags({"cluster_forward_timeout": 60000, "cluster_hold_ms": 60000})
 
@@ -113,6 +112,9 @@ class Trial(contextlib.ExitStack):
             return
         before = totals()
         yield
-        time.sleep(BORROWED_S)
+        with contextlib.suppress(TimeoutError):  # a very large key may stay for minutes
+            until("the borrowed keys have returned", lambda: self.nodes[0].info("everything")["cluster_joined_guests"] == "0",
+                  RETURNS_S, pause=0.3)
         calls, request_bytes, answer_bytes = (now - then for now, then in zip(totals(), before))
         self.counts.update({MESSAGES: calls, TRAFFIC: (request_bytes + answer_bytes) // 1000})
+        self.result.has_borrowed = self.nodes[0].info("everything")["cluster_joined_keys_taken"] != "0"

@@ -16,13 +16,14 @@ class Result:
     counts: collections.Counter = dataclasses.field(default_factory=collections.Counter)
     limits: dict = dataclasses.field(default_factory=dict)
     first_error: str = ""
+    has_borrowed: bool = False  # keys have moved to the joint node
 
 
-def is_clearly_worse(count, now, before):
+def is_clearly_worse(count, now, before, has_borrowed):
     """Each cluster places its keys differently, so this allows for three standard deviations of a difference of counts."""
     if count in (ERRORS, STALE):
         return now > before
-    factor = 1.5 if count in (MESSAGES, TRAFFIC) else 1.25
+    factor = {MESSAGES: 2 if has_borrowed else 1.5, TRAFFIC: 1.5}.get(count, 1.25)
     return now > max(factor * before, before + 3 * math.sqrt(now + before))
 
 
@@ -34,5 +35,5 @@ def failures(results, count):
             yield f"{server}: more than Redis"
         elif now > limit:
             yield f"{server}: more than {limit}"
-        if earlier in results and is_clearly_worse(count, now, results[earlier].counts[count]):
+        if earlier in results and is_clearly_worse(count, now, results[earlier].counts[count], results[server].has_borrowed):
             yield f"{server}: worse than before"
