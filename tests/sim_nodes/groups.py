@@ -1,8 +1,9 @@
 """groups.py - clients that drop a group of keys at all nodes, while other clients read some of these keys all the time.
 
-Each client has a database of its own. No value may be read after its drop."""
+Each client has a database of its own, and two forms for its batches. No value may be read after its drop."""
 import itertools
 
+import batch_forms
 import history
 from caller import Callers
 from history import DEL, GET, MISS, OK, SET, UNKNOWN
@@ -25,20 +26,21 @@ class Groups(Callers):
             name = "group:%d:" % db
             keys = [name + str(n) for n in range(KEYS)]
             drop = self.dice.choice([["INVALIDATE", "PREFIX", name], ["INVALIDATE", "TAG", name]])
-            self.run(self.play, self.caller(["SELECT", db]), name, keys, drop)
+            self.run(self.play, self.caller(["SELECT", db]), name, keys, drop, self.dice.choices(batch_forms.ALL, k=2))
             for key in keys[:READERS]:
                 self.run(self.heat, self.caller(["SELECT", db]), key)
 
-    def play(self, call, name, keys, drop):
+    def play(self, call, name, keys, drop, forms):
         while not self.over.is_set():
-            number = next(self.numbers)
-            writes = call.pipeline([(SET, key, [["SET", key, number, "TAGS", name]]) for key in keys])
+            number, form = next(self.numbers), call.dice.choice(forms)
+            tags = [] if form == "multi-key" and "PREFIX" in drop else ["TAGS", name]  # MSET takes none
+            writes = batch_forms.send(call, form, SET, [["SET", key, number, *tags] for key in keys])
             self.history += [o._replace(value=number) for o in writes]
             self.over.wait(call.dice.uniform(0, PAUSE))
             call.close()  # any node may drop the group
             o = call(DEL, name, drop)
             self.history += [o._replace(key=key, outcome=OK if o.outcome == OK else UNKNOWN) for key in keys]
-            self.note(call.pipeline([(GET, key, [["GET", key]]) for key in keys]))
+            self.note(batch_forms.send(call, call.dice.choice(forms), GET, [["GET", key] for key in keys]))
 
     def heat(self, call, key):
         while not self.over.wait(call.dice.uniform(0, HOT_PAUSE)):

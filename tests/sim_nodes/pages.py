@@ -1,16 +1,23 @@
 """pages.py - a part of the clients `herds`: applications that steadily read a key with a plain rule. See page_history.py."""
 import collections
+import random
 
+import batch_forms
 from dialects import read_resp, resp
 from herd_history import FILL, QUERY, old_versions
 from history import DEL, GET, OK, UNKNOWN, Operation
 from job_history import is_upset
 from machine import Event, now, sleep
-from page_history import LEASE_MAX, OTHER, SOFT, costly_reload, endless, held_up, not_soft
+from page_history import LEASE_MAX, OTHER, SOFT, costly_reload, endless, held_up, not_soft, without_early_reads
 
 QUICK, SLOW = 0.06, [0.3, 1.2]  # seconds that a query takes
 APART = 0.025                   # seconds between two readers
 POOL = 4                        # connections
+
+
+def form_of(seed):
+    """All pages of a seed have one form, because the nodes learn from each page how to treat the next one."""
+    return random.Random("pages: %d" % seed).choice(["plain", *batch_forms.ALL])
 
 
 def value_of(version, differs):
@@ -64,20 +71,20 @@ class Shared:
     def serve(self, task):
         task(self.call)
 
-    def call(self, kind, key, words):
+    def call(self, kind, key, *requests):
         caller, before, sent, received = self.caller, self.last, Event(), Event()
         self.last = sent, received
         if before:
             before[0].wait()
         caller.connect()
         socket, o = caller.socket, Operation(kind, key, None, now(), None, UNKNOWN, caller.host)
-        self.attempt(socket, lambda: socket.sendall(resp(*words)))
+        self.attempt(socket, lambda: socket.sendall(b"".join(resp(*words) for words in requests)))
         sent.set()
         if before:
             before[1].wait()
-        o = self.attempt(socket, lambda: caller.answered(o, read_resp(caller.file))) or o._replace(end=now())
+        replies = self.attempt(socket, lambda: [read_resp(caller.file) for _ in requests])
         received.set()
-        return o
+        return caller.answered(o, replies[-1]) if replies else o._replace(end=now())
 
     def attempt(self, socket, action):
         """Returns None if this connection has broken."""
@@ -101,22 +108,34 @@ class Page:
         self.key = "%s:%d" % ("soft" if self.is_soft else "page", number)
         self.ttl = max(1.5, 5 * load) if cause == "expiry" else 600
         self.version, self.operations, self.missed_at = 1, [], now()
+        self.form, self.menu, self.index = form_of(workload.plan.seed), "menu:%d" % number, "index:%d" % number
+
+    def get(self, call):
+        if self.form == "plain" and self.shape == "shared" and self.workload.dice.random() < 0.3:
+            return batch_forms.send(call, "multi-key", GET, [["GET", self.key]])[0]
+        return batch_forms.send_beside(call, self.form, GET, ["GET", self.key], ["GET", self.menu])
+
+    def store(self, call, value):
+        """SADD keeps a transaction from being split, so the page moves to the joint node."""
+        if self.form == "multi-key" and self.cause != "expiry":
+            requests = ["SET", self.key, value], ["SET", self.index, self.key]
+        else:
+            requests = ["SET", self.key, value, "PX", round(1000 * self.ttl)], ["SADD", self.index, self.key]
+        return batch_forms.send_beside(call, self.form, FILL, *requests)
 
     def read(self, call):
-        several = self.shape == "shared" and self.workload.dice.random() < 0.3
-        o = call(GET, self.key, ["MGET" if several else "GET", self.key])
+        o = self.get(call)
         if o.outcome != OK:
             self.operations.append(o)
-        elif (value := o.value[0] if several else o.value) is not None:
-            self.operations.append(o._replace(value=version_of(value)))
+        elif o.value is not None:
+            self.operations.append(o._replace(value=version_of(o.value)))
         else:
             version, self.missed_at = self.version, now()
             self.operations.append(o._replace(kind=QUERY, value=version))
             sleep(self.load)
             value = value_of(version, "timestamps" in self.workload.features)
             if now() - o.begin < LEASE_MAX / 2:  # the application's own timeout
-                o = call(FILL, self.key, ["SET", self.key, value, "PX", round(1000 * self.ttl)])
-                self.operations.append(o._replace(value=version))
+                self.operations.append(self.store(call, value)._replace(value=version))
 
     def read_other(self, call):
         self.operations.append(call(OTHER, self.key, ["EXISTS", "unrelated"]))
@@ -124,7 +143,8 @@ class Page:
     def change(self, call):
         sleep(call.dice.uniform(0, 1.5 * self.load))
         self.version += 1
-        self.operations.append(call(DEL, self.key, ["DEL", self.key])._replace(value=self.version))
+        o = batch_forms.send_beside(call, self.form, DEL, ["DEL", self.key], ["DEL", self.index])
+        self.operations.append(o._replace(value=self.version))
 
     def goes_on(self, began):
         if self.cause == "expiry":
@@ -157,13 +177,25 @@ class Page:
     def needless_work(self):
         if self.is_soft:
             return not_soft(self.operations)
-        return costly_reload(self.operations, 2) if self.cause == "expiry" else endless(self.operations, self.load)
+        if self.cause != "expiry":
+            return endless(self.operations, self.load)
+        return [] if self.form in batch_forms.ATOMIC else costly_reload(self.operations, 2)
+
+    def overlaps(self, times):
+        return is_upset(times, min(o.begin for o in self.operations), max(o.end for o in self.operations))
+
+    def stale_reads(self):
+        if self.form in batch_forms.ATOMIC and self.overlaps(self.workload.weather.faulty):
+            return []
+        may_hide_threads = self.shape != "threads" and self.form in ("pipeline", *batch_forms.ATOMIC)
+        page = without_early_reads(self.operations) if may_hide_threads else self.operations
+        return old_versions(page, SOFT if self.is_soft else 0)
 
     def wrong(self, disturbances):
-        page = self.operations
-        found = old_versions(page, SOFT if self.is_soft else 0)
-        if not is_upset(disturbances, min(o.begin for o in page), max(o.end for o in page)):
+        page, found = self.operations, self.stale_reads()
+        if not self.overlaps(disturbances):
             found += held_up(page)
             if all(o.outcome == OK for o in page) and not self.workload.plan.may_evict(self.key):
                 found += self.needless_work()
-        return [v._replace(key="%s (%s, %s, queries of %g s)" % (self.key, self.shape, self.cause, self.load)) for v in found]
+        name = "%s (%s, %s, %s, queries of %g s)" % (self.key, self.form, self.shape, self.cause, self.load)
+        return [v._replace(key=name) for v in found]

@@ -254,6 +254,11 @@ class Pages(Judge):
         self.finds("an old value outlived its reload", page_history.not_soft([*page, op(GET, 6, 1, length=0)]))
         self.finds("a late fill was kept", herd_history.old_versions([*page, op(GET, 13, 1)], 10))
 
+    def test_no_stale_value_outlives_the_last_fill(self):
+        page = [op(QUERY, 0, 1), op(DEL, 2, 2), op(QUERY, 4, 2), op(FILL, 6, 1), op(FILL, 10, 2)]
+        for begin, why in (8, None), (12, "a late fill was kept"):
+            self.finds(why, herd_history.old_versions(page_history.without_early_reads([*page, op(GET, begin, 1)])))
+
     def test_unrelated_reads_do_not_wait(self):
         self.finds("an unrelated read was held up", page_history.held_up([op(page_history.OTHER, 0)]))
         self.finds(None, page_history.held_up([op(GET, 0), op(page_history.OTHER, 0, length=0.1)]))
