@@ -27,6 +27,7 @@ bool aof_file_note(const struct aof *a, struct aof_file *f)
     uint8_t bytes[AOF_NOTE_BYTES];
 
     f->note = aof_note_now(a->process, is_lazy(a));
+    f->note.last_loss_us = last_loss_settle(&a->server->last_loss, (uint64_t)clock_now_us());
     aof_note_put(&f->note, bytes);
     return frame_writer_append(&f->writer, FILE_FRAME_OPENED, &(struct iovec){bytes, sizeof bytes}, 1) &&
            (f->writer.beside != NULL || frame_writer_sync(&f->writer));

@@ -7,6 +7,7 @@
 
 enum {
     CLOCK_AT = 1 + MACHINE_BOOT_ID,
+    LAST_LOSS_AT = CLOCK_AT + 4 * 8,
     ROUNDING_MS = 20, /* two clocks cannot be read at the same moment */
 };
 #define TIME_MOST (INT64_C(1) << 50) /* so that sums cannot overflow */
@@ -43,7 +44,8 @@ void aof_note_put(const struct aof_writer_note *note, uint8_t bytes[AOF_NOTE_BYT
     at = number_put(at, note->process, 8);
     at = number_put(at, (uint64_t)note->now_ms, 8);
     at = number_put(at, (uint64_t)note->up_ms, 8);
-    number_put(at, (uint64_t)note->ahead_ms, 8);
+    at = number_put(at, (uint64_t)note->ahead_ms, 8);
+    number_put(at, note->last_loss_us, 8);
 }
 
 static bool take_time(const uint8_t *at, int64_t *ms)
@@ -60,12 +62,14 @@ bool aof_note_take(struct slice bytes, struct aof_writer_note *note)
         return false;
     *note = (struct aof_writer_note){.is_lazy = bytes.data[0] != 0};
     memcpy(note->boot, bytes.data + 1, sizeof note->boot);
-    if (bytes.len < AOF_NOTE_BYTES)
+    if (bytes.len < LAST_LOSS_AT)
         return true;
     at = bytes.data + CLOCK_AT;
     note->process = number_get(at, 8);
     note->has_clock = take_time(at + 8, &note->now_ms) && take_time(at + 16, &note->up_ms) &&
                       take_time(at + 24, &note->ahead_ms);
+    if (bytes.len >= AOF_NOTE_BYTES)
+        note->last_loss_us = number_get(bytes.data + LAST_LOSS_AT, 8);
     return true;
 }
 

@@ -9,7 +9,8 @@
  *
  *   1   0 for `appendfsync always`, otherwise 1
  *   36  the boot id. Version 0.2.0 ends here
- *   8   each: `process`, `now_ms`, `up_ms` and `ahead_ms`, little-endian */
+ *   8   each: `process`, `now_ms`, `up_ms` and `ahead_ms`, little-endian. Version 0.3.0 ends here
+ *   8   `last_loss_us` */
 #ifndef CORRAL_AOF_NOTE_H
 #define CORRAL_AOF_NOTE_H
 
@@ -19,13 +20,14 @@
 struct aof_writer_note {
     bool is_lazy; /* it has committed groups before they were synced */
     char boot[MACHINE_BOOT_ID];
-    bool has_clock;   /* the other fields are known */
-    uint64_t process; /* a random number */
-    int64_t now_ms;   /* its clock of items */
-    int64_t up_ms;    /* the time since the machine was started */
-    int64_t ahead_ms; /* how far Unix time is ahead of `now_ms` */
+    bool has_clock;        /* the other fields are known */
+    uint64_t process;      /* a random number */
+    int64_t now_ms;        /* its clock of items */
+    int64_t up_ms;         /* the time since the machine was started */
+    int64_t ahead_ms;      /* how far Unix time is ahead of `now_ms` */
+    uint64_t last_loss_us; /* core/last_loss.h */
 };
-enum { AOF_NOTE_BYTES = 1 + MACHINE_BOOT_ID + 4 * 8 };
+enum { AOF_NOTE_BYTES = 1 + MACHINE_BOOT_ID + 5 * 8 };
 
 /* Returns the note of this process. */
 struct aof_writer_note aof_note_now(uint64_t process, bool is_lazy);

@@ -37,6 +37,11 @@ bool worker_may_log(struct worker *w)
     return log_limit_allows(&w->log, w->ticks_ms);
 }
 
+void server_note_loss(struct server *server)
+{
+    last_loss_note(&server->last_loss, (uint64_t)clock_now_us());
+}
+
 void server_wake_workers(struct server *server)
 {
     for (unsigned i = 0; i < server->workers_len; i++)

@@ -16,6 +16,7 @@
 #include "server/base/process/stop_signals.h"
 #include "server/base/timers.h"
 #include "server/core/exec.h"
+#include "server/core/last_loss.h"
 #include "server/core/post.h"
 #include "server/core/serving.h"
 #include "server/core/session.h"
@@ -234,6 +235,7 @@ struct server {
     _Atomic int64_t flush_at_ms;
     /* Owned by memcache_auth.c, under options_lock; NULL: there is no such file. */
     struct memcache_auth *memcache_auth;
+    struct last_loss last_loss;
     /* access/users.h; read inside the gate, and changed while no other worker is inside. */
     struct users *users;
     struct user *default_user; /* one of `users`, and always the same struct */
@@ -414,5 +416,7 @@ void worker_notice_overload(struct worker *worker);
 /* Returns true if one more line about clients may be written to the log. This keeps clients from filling
  * it. */
 bool worker_may_log(struct worker *worker);
+/* Kept keys may have been lost, so the next backup must not replace the previous one. */
+void server_note_loss(struct server *server);
 
 #endif

@@ -279,6 +279,8 @@ static bool read_file(struct loading *l, int fd)
     int64_t began_ms = clock_ticks_ms();
     bool ok = replay_file(l, fd) || (l->lacks_memory && replay_with_more_memory(l, fd));
 
+    if (ok && l->report.mismatches == 0)
+        last_loss_merge(&l->server->last_loss, l->note.last_loss_us, (uint64_t)clock_now_us());
     if (ok && l->until_ms == 0)
         log_result(l, began_ms);
     return ok;
@@ -392,6 +394,7 @@ static bool preserve_unkept(const struct loading *l)
 
     if (!l->report.has_unkept || (unkept = count_unkept(l->server)) == 0)
         return true;
+    server_note_loss(l->server);
     if (!file_set_aside(AOF_PATH, AOF_OLD_PATH, true))
         return refuse(l->server, strerror(errno),
                       "it has keys that keep no longer names, and cannot be set aside as " AOF_OLD_PATH);

@@ -188,7 +188,8 @@ static const char *write_file(struct backup *b, struct backup_file *file, int64_
 {
     const char *why = backup_file_create(file, b->path, "set dbfilename to another name");
 
-    if (why != NULL || (b->redis_path[0] != '\0' && (why = backup_file_vacate(file, b->redis_path)) != NULL))
+    if (why != NULL ||
+        (b->redis_path[0] != '\0' && (why = backup_file_add_name(file, b->redis_path)) != NULL))
         return why;
     if (!wait_for_sweep(b))
         return "the node stops";

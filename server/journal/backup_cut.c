@@ -63,6 +63,7 @@ struct backup_cut backup_cut_take(struct server *server, struct journal_reader *
 
     if (server->control == NULL && !server->options.appendonly)
         cut.flags |= CUT_VOLATILE;
+    cut.last_loss_us = last_loss_settle(&server->last_loss, (uint64_t)clock_now_us());
     name_node(&server->options, cut.node);
     store_stats(server->store, &stats);
     cut.keys = stats.kept - stats.kept_hidden;
@@ -85,6 +86,7 @@ void backup_cut_put(const struct backup_cut *cut, struct out *out)
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         record_put_number(out, numbers[i]);
     record_put_text(out, (struct slice){cut->slots, sizeof cut->slots});
+    record_put_number(out, cut->last_loss_us);
 }
 
 /* The node's name becomes a part of a file name. */
@@ -99,6 +101,8 @@ bool backup_cut_read(struct slice bytes, struct backup_cut *cut)
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         *numbers[i] = record_number(&in);
     slots = record_text(&in);
+    if (in.rest.len > 0)
+        cut->last_loss_us = record_number(&in);
     if (in.is_damaged || node.len == 0 || node.len >= sizeof cut->node || slots.len != sizeof cut->slots)
         return false;
     memcpy(cut->node, node.data, node.len);
@@ -116,6 +120,11 @@ bool backup_cuts_agree(const struct backup_cut *a, const struct backup_cut *b)
 
 void backup_coverage_add(struct backup_coverage *c, const struct backup_cut *cut)
 {
+    if (c->parts == 0 || cut->last_loss_us == 0 ||
+        (c->last_loss_us != 0 && cut->last_loss_us > c->last_loss_us))
+        c->last_loss_us = cut->last_loss_us;
+    if (c->parts == 0 || cut->unix_ms < c->unix_ms)
+        c->unix_ms = cut->unix_ms;
     c->parts++;
     c->flags |= cut->flags;
     c->keys += cut->keys;

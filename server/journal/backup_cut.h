@@ -26,7 +26,7 @@ enum backup_cut_flags {
     CUT_LEFTOVERS = 8,     /* it may have old items of keys that other nodes serve */
     CUT_RULES_CHANGE = 16, /* the option keep has just changed */
     CUT_SPLITS = 32,       /* a transaction that is split over several nodes is under way */
-    CUT_VOLATILE = 64,     /* it has neither a cluster nor appendonly, so a crash loses all its keys */
+    CUT_VOLATILE = 64,     /* for the `corral` of 0.3.0: it has neither a cluster nor appendonly */
 };
 
 enum { BACKUP_NODE_MAX = 96 };
@@ -41,6 +41,7 @@ struct backup_cut {
     uint64_t changes;      /* rises with each change of a kept key, and with each split transaction */
     uint64_t away, guests; /* see joint_keys_sums() */
     uint8_t slots[SLOTS / 8];
+    uint64_t last_loss_us; /* core/last_loss.h; 0 in the cuts of version 0.3.0 */
 };
 
 /* Returns the node's cut. It fits the reader's frames if no atomic request runs, and if the caller seals them
@@ -57,11 +58,13 @@ struct backup_coverage {
     size_t parts;
     uint64_t flags; /* of any part */
     uint64_t keys;
-    uint64_t history;   /* differs if a node has restarted, or if keys were lost */
-    uint64_t losses;    /* the highest of any part */
-    uint64_t imbalance; /* 0: each key that was away from its home is in one other part */
-    unsigned slots;     /* of at least one part */
-    bool has_overlap;   /* several parts have the same slot */
+    uint64_t history;      /* differs if a node has restarted, or if keys were lost */
+    uint64_t losses;       /* the highest of any part */
+    uint64_t last_loss_us; /* the latest of any part; 0: some part does not know it */
+    uint64_t unix_ms;      /* the earliest of any part */
+    uint64_t imbalance;    /* 0: each key that was away from its home is in one other part */
+    unsigned slots;        /* of at least one part */
+    bool has_overlap;      /* several parts have the same slot */
     uint8_t has_slot[SLOTS / 8];
 };
 void backup_coverage_add(struct backup_coverage *coverage, const struct backup_cut *cut);

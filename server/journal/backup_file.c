@@ -8,6 +8,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "server/base/disk/set_aside.h"
+#include "server/base/process/file_beside.h"
+
 enum {
     WRITERS_MOST = 100, /* of backups with the same name, at the same time */
     LOCK_MS = 60 * 1000,
@@ -202,11 +205,22 @@ static void name_for_old(const char *path, char name[PATH_MAX])
  * a loss, because a node has only a small part of a large cluster, and clients write new keys. */
 static const char *why_last_copy(const struct backup_coverage *earlier, const struct backup_coverage *now)
 {
-    if (earlier->history != now->history && now->keys < earlier->keys - earlier->keys / SHRINKS_BY)
+    bool has_restarted = earlier->history != now->history;
+    bool knows_losses = earlier->last_loss_us != 0 && now->last_loss_us != 0;
+
+    if (earlier->keys == 0)
+        return NULL;
+    if (now->losses > earlier->losses)
+        return "the cluster has lost keys since";
+    /* Without a restart, the node may only have learnt of a loss that came before the earlier backup. */
+    if (knows_losses && earlier->last_loss_us != now->last_loss_us &&
+        (has_restarted || now->last_loss_us / 1000 >= earlier->unix_ms))
+        return "a node has started empty or lost keys since";
+    if (has_restarted && now->keys < earlier->keys - earlier->keys / SHRINKS_BY)
         return "it has more keys than the new one, and a node has restarted or lost keys since";
-    if (earlier->history != now->history && earlier->keys > 0 && (earlier->flags & CUT_VOLATILE))
-        return "the node has restarted since, and had no appendonly";
-    return earlier->keys > 0 && now->losses > earlier->losses ? "the cluster has lost keys since" : NULL;
+    if (has_restarted && !knows_losses)
+        return "a node has restarted since, and version 0.3.0 does not record whether keys were lost";
+    return NULL;
 }
 
 static bool move(const char *from, struct backup_moved *to, const char *reason)
@@ -217,14 +231,13 @@ static bool move(const char *from, struct backup_moved *to, const char *reason)
     return true;
 }
 
-const char *backup_file_vacate(struct backup_file *f, const char *redis_path)
+const char *backup_file_add_name(struct backup_file *f, const char *redis_path)
 {
     const char *why = why_not_replace(f, redis_path, false);
 
-    if (why != NULL || access(redis_path, F_OK) != 0)
-        return why;
-    name_for_old(f->path, f->moved[2].path);
-    return move(redis_path, &f->moved[2], "Redis would not start with it") ? NULL : strerror(errno);
+    if (why == NULL && access(redis_path, F_OK) == 0)
+        f->second_path = redis_path;
+    return why;
 }
 
 static const char *replace(struct backup_file *f)
@@ -270,8 +283,25 @@ static const char *replace(struct backup_file *f)
     return why;
 }
 
+/* Without hard links, the second name disappears, so that no script copies an outdated backup. */
+static const char *replace_both(struct backup_file *f)
+{
+    bool was_link = file_is_same(f->second_path, f->path);
+    const char *why = why_not_replace(f, f->second_path, false);
+
+    if (why != NULL || (why = replace(f)) != NULL)
+        return why;
+    name_for_old(f->path, f->moved[2].path);
+    if (was_link ? unlink(f->second_path) != 0
+                 : !move(f->second_path, &f->moved[2], "an earlier version has written it"))
+        return strerror(errno);
+    return link(f->path, f->second_path) == 0 && file_sync_folder(f->path) ? NULL : strerror(errno);
+}
+
 /* The long sync comes first, so that the directory is locked only briefly. */
 const char *backup_file_publish(struct backup_file *f)
 {
-    return frame_writer_sync(&f->writer) ? with_directory(f, replace) : strerror(errno);
+    if (!frame_writer_sync(&f->writer))
+        return strerror(errno);
+    return with_directory(f, f->second_path != NULL ? replace_both : replace);
 }

@@ -7,9 +7,9 @@
  * The *owner* of a backup is the node that has written it, or `corral backup`. Rules:
  * 1. The given name is always that of the latest backup. If the previous one has another owner, it gets a
  * name with that owner in it. So each owner has one backup in the directory.
- * 2. The owner's previous backup is set aside as NAME.old-TIME if the cluster has lost keys since, or if
- * nodes have restarted and the new one has clearly fewer keys, or if a single node without appendonly has
- * restarted. So is a backup that does not name its owner.
+ * 2. The owner's previous backup is set aside as NAME.old-TIME if the cluster has begun empty or lost keys
+ * since (core/last_loss.h), or if nodes have restarted and the new one has clearly fewer keys. So is a backup
+ * that does not name its owner.
  * 3. No file is replaced that is no backup. */
 #ifndef CORRAL_JOURNAL_BACKUP_FILE_H
 #define CORRAL_JOURNAL_BACKUP_FILE_H
@@ -27,7 +27,8 @@ struct backup_moved {
 
 struct backup_file {
     const char *path;
-    const char *remedy; /* if the path is that of another kind of file */
+    const char *second_path; /* see backup_file_add_name(); NULL: none */
+    const char *remedy;      /* if the path is that of another kind of file */
     struct frame_writer writer;
     struct backup_coverage coverage;
     char owner[BACKUP_NODE_MAX];
@@ -37,9 +38,10 @@ struct backup_file {
 
 /* These return NULL, or why they have failed. In each case, call frame_writer_close() in the end. */
 const char *backup_file_create(struct backup_file *file, const char *path, const char *remedy);
-/* A backup avoids the name of Redis's file, but a script may still copy that file after SAVE. So it must not
- * exist. Version 0.2.0 has written its backups there, and such a file is set aside. */
-const char *backup_file_vacate(struct backup_file *file, const char *redis_path);
+/* A backup avoids the name of Redis's file, but a script may still copy that file after SAVE. So this fails
+ * if Redis has written it. If it is a backup, as version 0.2.0 wrote them, it becomes a hard link to the new
+ * one. */
+const char *backup_file_add_name(struct backup_file *file, const char *redis_path);
 /* Call this after the records of each part were appended to `writer`. */
 const char *backup_file_end_part(struct backup_file *file, const struct backup_cut *cut);
 const char *backup_file_publish(struct backup_file *file);

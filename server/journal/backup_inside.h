@@ -19,6 +19,7 @@ struct backup_stream {
     uint64_t drops;     /* see store_hurry_drops() */
     size_t frames_left; /* up to the cut */
     int64_t cut_unix_ms;
+    uint64_t keep_set_us;             /* key_rules_keep_set_us() before the rights were checked for BEGIN */
     instant pause_began, pause_until; /* 0 ms: there is no pause */
     int64_t longest_pause_ms;
 };

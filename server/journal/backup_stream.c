@@ -15,10 +15,16 @@
 #include "protocol/resp.h"
 #include "server/base/escape.h"
 #include "server/command/handlers.h"
+#include "server/command/operator/key_rules_sync.h"
 #include "server/command/run.h"
+#include "server/command/users/permit.h"
+#include "server/core/login/denied.h"
+#include "server/core/login/session_user.h"
 #include "server/core/pause.h"
 #include "server/journal/backup_cut.h"
 #include "server/journal/backup_inside.h"
+#include "server/options/keep_words.h"
+#include "server/store/eviction/keep_watch.h"
 
 enum { REPLY_BYTES = 2 << 20, REPLY_FRAMES = 16, SILENT_MS = 30 * 1000 };
 
@@ -84,6 +90,39 @@ void backup_stream_tick(struct server *server, instant steady)
         end(b, "the program has been silent for 30 s");
 }
 
+/* ---- rights ---- */
+
+static bool reads_all_keys(const struct exec *x, const struct request *rq)
+{
+    return !(x->session->modes & SESSION_LIMITED) || permit_reads_prefix(x, rq, slice_of(""));
+}
+
+/* Returns false if it has replied with an error. Rights apply to all databases, so a kept database needs the
+ * right to all names. */
+static bool permit_kept_keys(struct exec *x, const struct request *rq)
+{
+    const char *user = session_user_name(x->session);
+    char keep[OPTION_VALUE_MAX];
+    struct slice word;
+
+    pthread_mutex_lock(&x->server->options_lock);
+    snprintf(keep, sizeof keep, "%s", x->server->options.keep);
+    pthread_mutex_unlock(&x->server->options_lock);
+    for (struct slice rest = slice_of(keep); keep_word_next(&rest, &word);) {
+        struct slice prefix = word;
+        unsigned db;
+
+        if (keep_word_read(word, &db, &prefix.len) != KEEP_PREFIX)
+            prefix.len = 0;
+        if (permit_reads_prefix(x, rq, prefix))
+            continue;
+        denied(x, DENIED_KEY, word, slice_of(user));
+        return reply_error(x, "NOPERM User %s may not read all kept keys. A backup needs the rule %%R~%.*s*",
+                           user, EXEC_QUOTED(prefix));
+    }
+    return !store_has_moves(x->store) || reply_error(x, "TRYAGAIN the option keep has just changed");
+}
+
 /* ---- subcommands. The caller holds `starting`. ---- */
 
 static void wake_nobody(void *arg)
@@ -105,7 +144,7 @@ static int64_t reply_cut(struct exec *x, struct journal_reader *reader)
 }
 
 /* A client that has got all frames, but is still writing its file, does not delay the next backup. */
-static void begin(struct exec *x, struct backup *b)
+static void begin(struct exec *x, struct backup *b, uint64_t keep_set_us)
 {
     const char *error = backup_refusal(x->server);
     struct backup_stream *s = &b->stream;
@@ -118,6 +157,7 @@ static void begin(struct exec *x, struct backup *b)
         s->client = address_of(x->session);
         s->began = s->heard = x->steady;
         s->longest_pause_ms = 0;
+        s->keep_set_us = keep_set_us;
         s->has_walked = s->has_cut = s->is_finished = false;
         s->drops = store_hurry_drops(x->store); /* the cut must not count dropped keys */
         x->server->backups.began_ms = x->steady.ms;
@@ -159,6 +199,21 @@ static void read_frames(struct exec *x, struct backup *b)
         stop_reading(b);
 }
 
+/* If keep has had another value meanwhile, the frames may have keys that the user must not see. Another
+ * worker can change it at any moment, so this looks afterwards. */
+static void read_permitted_frames(struct exec *x, struct backup *b, const struct request *rq)
+{
+    static const char why[] = "the option keep has changed, and the user may not read all keys";
+    size_t mark = out_mark(x->out), pins = x->out->pins_len;
+
+    read_frames(x, b);
+    if (reads_all_keys(x, rq) || key_rules_keep_set_us(x->server) == b->stream.keep_set_us)
+        return;
+    out_cut(x->out, mark, pins);
+    end(b, why);
+    reply_err(x, why);
+}
+
 static void cut(struct exec *x, struct backup_stream *s, struct slice word)
 {
     int64_t ms;
@@ -190,7 +245,7 @@ static void go_on(struct exec *x, struct backup *b, const struct request *rq)
         end(b, why);
         reply_err(x, why);
     } else if (slice_is(rq->argv[2], "read")) {
-        read_frames(x, b);
+        read_permitted_frames(x, b, rq);
     } else if (slice_is(rq->argv[2], "cut")) {
         cut(x, s, rq->argv[3]);
     } else if (finishes && !s->has_cut) {
@@ -220,10 +275,14 @@ static void run(struct exec *x, const struct request *rq)
 {
     struct backup *b = x->server->backup;
     char why[BACKUP_WHY_MAX];
-    LOCKED(&b->starting);
+    uint64_t keep_set_us = key_rules_keep_set_us(x->server);
 
+    /* A job that lacks the right must still be able to raise the alert. */
+    if (!slice_is(rq->argv[2], "failed") && !reads_all_keys(x, rq) && !permit_kept_keys(x, rq))
+        return;
+    LOCKED(&b->starting);
     if (slice_is(rq->argv[2], "begin")) {
-        begin(x, b);
+        begin(x, b, keep_set_us);
     } else if (slice_is(rq->argv[2], "done")) {
         take_result(x, b, NULL);
     } else if (slice_is(rq->argv[2], "failed")) {

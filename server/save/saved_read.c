@@ -141,6 +141,12 @@ static uint32_t store_chunk(struct reader *me, unsigned kind, struct slice bytes
     return stored;
 }
 
+static void take_last_loss(struct server *server, struct slice bytes)
+{
+    if (bytes.len == 8)
+        last_loss_merge(&server->last_loss, number_get(bytes.data, 8), (uint64_t)clock_now_us());
+}
+
 /* A thread that reads chunks of the file until none is left. */
 static void *read_chunks(void *arg)
 {
@@ -160,6 +166,8 @@ static void *read_chunks(void *arg)
             saved_take_libraries(r->server, text);
         else if (valid && chunk.kind == SAVED_REPORTS)
             last_report_take(r->server, text, since(clock_items(), r->written));
+        else if (valid && chunk.kind == SAVED_LAST_LOSS)
+            take_last_loss(r->server, text);
         else if (valid)
             stored = store_chunk(me, chunk.kind & ~(unsigned)SAVED_COMPRESSED, text, was_kept);
         pthread_mutex_lock(&r->lock);
@@ -404,6 +412,8 @@ static bool read_file(struct server *server, saved_secure *secure, void *arg)
     } else {
         if ((why = judge(&r, &file)) == NULL)
             read_items(&r, path);
+        if (r.kept_lost + r.unkept + r.summary.kept_left_out > 0)
+            server_note_loss(server);
         /* If the process is killed before this, the next one reads the file again. Remove it also if it was
          * not used, because its values would be too old later. */
         if (secure != NULL && !secure(arg, r.has_kept)) {
@@ -414,6 +424,7 @@ static bool read_file(struct server *server, saved_secure *secure, void *arg)
             ok = secure == NULL;
             why = "it cannot be removed, and would be read again after a crash";
             store_flush(server->store);
+            server_note_loss(server);
         }
         if (why == NULL && r.kept != NULL)
             ask_voters(&r);

@@ -401,6 +401,15 @@ static void begin(struct writing *w)
         w->head.flush_ms = flush_at > w->steady.ms ? flush_at - w->steady.ms : 1;
 }
 
+static void put_last_loss(struct server *server, struct out *out)
+{
+    uint8_t bytes[8];
+
+    number_put(bytes, server->last_loss.us, sizeof bytes);
+    if (server->last_loss.us != 0)
+        out_append(out, bytes, sizeof bytes);
+}
+
 struct summary_chunk {
     struct saved_chunk chunk;
     struct saved_summary summary;
@@ -463,8 +472,10 @@ static bool write_to(struct writing *w, const char *path)
             put_out(w, &(struct saved_chunk){.kind = SAVED_JOURNAL}, sizeof(struct saved_chunk));
         w->summary_at = w->head.bytes;
         put_out(w, &(struct summary_chunk){0}, sizeof(struct summary_chunk));
-        if (!w->has_journal)
+        if (!w->has_journal) {
             save_text(w, SAVED_LIBRARIES, saved_put_libraries);
+            save_text(w, SAVED_LAST_LOSS, put_last_loss);
+        }
         save_text(w, SAVED_REPORTS, last_report_put);
         save_items(w);
     }

@@ -13,7 +13,7 @@
 #include "server/groups/age_limits.h"
 #include "server/options/keep_words.h"
 
-enum { GENERATION_BYTES = 8, RULE_HEAD = 12 };
+enum { GENERATION_BYTES = 8, RULE_HEAD = 12, RULE_KEEP = 0, ENTRY_LAST_LOSS = 128 };
 
 /* Where a value comes from. The numbers are in messages. */
 enum origin {
@@ -39,6 +39,7 @@ struct rule {
 
 struct key_rules {
     uint64_t started_us, generation;
+    uint64_t last_loss_us; /* as of this generation */
     struct rule of[KEY_RULES];
 };
 
@@ -107,7 +108,8 @@ static const struct {
     bool is_fixed; /* rule 5 */
     const char *remedy;
 } kinds[KEY_RULES] = {
-    {"keep", digest_of_words, false, "CONFIG SET keep changes all nodes. Write the same into their files"},
+    [RULE_KEEP] = {"keep", digest_of_words, false,
+                   "CONFIG SET keep changes all nodes. Write the same into their files"},
     {"herd-protect", digest_of_protect, false,
      "CONFIG SET herd-protect changes all nodes. Write the same into their files"},
     {"max-age", digest_of_limits, false, "Set the same at each node, as corral follow does"},
@@ -176,25 +178,49 @@ struct rules_summary key_rules_summary(struct server *server)
     return summary;
 }
 
+uint64_t key_rules_keep_set_us(struct server *server)
+{
+    LOCKED(&server->options_lock);
+
+    return server->key_rules->of[RULE_KEEP].version.set_us;
+}
+
 /* ---- messages ---- */
+
+static void follow_last_loss(struct server *server)
+{
+    struct key_rules *k = server->key_rules;
+    uint64_t us = server->last_loss.us;
+
+    k->generation += us != k->last_loss_us;
+    k->last_loss_us = us;
+}
+
+static void put_entry(struct out *to, unsigned number, enum origin origin, uint64_t us, const char *value)
+{
+    uint8_t head[RULE_HEAD] = {(uint8_t)number, (uint8_t)origin};
+
+    number_put(number_put(head + 2, us, 8), strlen(value), 2);
+    out_append(to, head, sizeof head);
+    out_append(to, value, strlen(value));
+}
 
 uint64_t key_rules_put(struct server *server, struct out *to)
 {
     const struct key_rules *k = server->key_rules;
-    uint8_t head[RULE_HEAD];
+    uint8_t head[GENERATION_BYTES];
     char value[OPTION_VALUE_MAX];
     LOCKED(&server->options_lock);
 
+    follow_last_loss(server);
     number_put(head, k->generation, GENERATION_BYTES);
     out_append(to, head, GENERATION_BYTES);
     for (unsigned i = 0; i < KEY_RULES; i++) {
         CHECK(options_get(&server->options, kinds[i].name, value));
-        head[0] = (uint8_t)i;
-        head[1] = (uint8_t)k->of[i].version.origin;
-        number_put(number_put(head + 2, k->of[i].version.set_us, 8), strlen(value), 2);
-        out_append(to, head, sizeof head);
-        out_append(to, value, strlen(value));
+        put_entry(to, i, k->of[i].version.origin, k->of[i].version.set_us, value);
     }
+    if (k->last_loss_us != 0)
+        put_entry(to, ENTRY_LAST_LOSS, FROM_NOWHERE, k->last_loss_us, "");
     return k->generation;
 }
 
@@ -278,6 +304,11 @@ bool key_rules_take(struct server *server, struct slice message, struct rules_su
         if (len > message.len - at - RULE_HEAD)
             return false;
         at += RULE_HEAD + len;
+        if (rule == ENTRY_LAST_LOSS) {
+            last_loss_merge(&server->last_loss, number_get(head + 2, 8), (uint64_t)clock_now_us());
+            follow_last_loss(server);
+            continue;
+        }
         if (rule >= KEY_RULES || head[1] >= ORIGINS || len >= sizeof value)
             continue; /* from a later version */
         snprintf(value, sizeof value, "%.*s", (int)len, (const char *)head + RULE_HEAD);

@@ -16,6 +16,8 @@
  *   RULES   8 generation, then for each option: 1 number   1 origin   8 microseconds   2 length   value
  *           answer: the same, with the values that the answering node has afterwards
  *
+ * The entry with the number 128 is no option. It has the time of core/last_loss.h, and older nodes skip it.
+ *
  * All functions take server->options_lock, unless they say otherwise. */
 #ifndef CORRAL_KEY_RULES_SYNC_H
 #define CORRAL_KEY_RULES_SYNC_H
@@ -38,6 +40,8 @@ void key_rules_free(struct key_rules **rules);
  * before. */
 void key_rules_were_set(struct server *server, const char *name, bool at_all_nodes);
 struct rules_summary key_rules_summary(struct server *server);
+/* Returns when the option keep got its present value. */
+uint64_t key_rules_keep_set_us(struct server *server);
 
 /* Appends the message, and returns its generation. */
 uint64_t key_rules_put(struct server *server, struct out *to);

@@ -160,6 +160,20 @@ bool permit(struct exec *x, const struct command *command, const struct request 
     return false;
 }
 
+bool permit_reads_prefix(const struct exec *x, const struct request *rq, struct slice prefix)
+{
+    const struct request_word keys = {.word = 1, .name = prefix, .use = KEY_READ, .is_prefix = true};
+    struct needs needs;
+    uint32_t word;
+    bool may = needs_find(&needs, command_find(rq->argv[0]), rq) && rights_of(x) != NULL;
+
+    needs.rights.keys = &keys;
+    needs.rights.keys_len = 1;
+    may = may && rights_check(rights_of(x), &needs.rights, &word) == ACCESS_GIVEN;
+    needs_free(&needs);
+    return may;
+}
+
 bool permit_queue(struct exec *x)
 {
     const struct transaction *t = x->session->transaction;

@@ -19,6 +19,9 @@ bool permit_at_once(const struct exec *x, const struct command *command, const s
  * one is refused. Then the transaction has ended, and the error was sent. */
 bool permit_queue(struct exec *x);
 
+/* Returns true if the user may read, with this request, all keys that begin with `prefix`. Sends no reply. */
+bool permit_reads_prefix(const struct exec *x, const struct request *rq, struct slice prefix);
+
 enum { PERMIT_TEXT_MAX = 320 };
 /* Like permit(), but for scripts and ACL DRYRUN. They send no reply. If they return false, `why` contains the
  * reason. With `verbose`, it also names the key or channel. */

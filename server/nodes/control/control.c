@@ -240,7 +240,10 @@ static bool on_lost(void *owner, unsigned granule, bool had_holder)
 {
     struct control *c = owner;
 
-    if (!store_has_keep_rules(c->server->store) || !(had_holder || c->was_in_cluster))
+    if (!store_has_keep_rules(c->server->store))
+        return false;
+    server_note_loss(c->server); /* a node without its files cannot tell a new cluster from a lost one */
+    if (!had_holder && !c->was_in_cluster)
         return false;
     losses_add_granule(c->losses, granule);
     return true;

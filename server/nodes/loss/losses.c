@@ -105,6 +105,7 @@ void losses_add_key(struct losses *l, unsigned db, struct slice name)
     if (l == NULL || !store_keeps(l->server->store, db, name))
         return;
     LOCKED(&l->lock);
+    server_note_loss(l->server);
     l->keys++;
     l->unlogged_keys++;
     l->report.keys++;
@@ -115,6 +116,8 @@ void losses_add_dropped(struct losses *l, const bool *granules, uint64_t keys)
 {
     LOCKED(&l->lock);
 
+    if (keys > 0)
+        server_note_loss(l->server);
     l->keys += keys;
     l->report.keys += keys;
     for (unsigned g = 0; g < GRANULES_DEFAULT; g++)

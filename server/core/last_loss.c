@@ -1,0 +1,37 @@
+#include "server/core/last_loss.h"
+
+#include <stdatomic.h>
+
+static void raise_to(struct last_loss *loss, uint64_t us)
+{
+    uint64_t known = loss->us;
+
+    while (known < us && !atomic_compare_exchange_weak(&loss->us, &known, us))
+        ;
+}
+
+void last_loss_note(struct last_loss *loss, uint64_t now_us)
+{
+    loss->has_noted = true;
+    loss->us++;
+    raise_to(loss, now_us);
+}
+
+void last_loss_merge(struct last_loss *loss, uint64_t other_us, uint64_t now_us)
+{
+    bool is_first, hides_own_loss;
+
+    if (other_us == 0 || other_us > INT64_MAX)
+        return;
+    /* A node whose clock is behind may have noted a loss before it knew which time it had to exceed. */
+    is_first = !atomic_exchange(&loss->has_merged, true);
+    hides_own_loss = is_first && loss->has_noted && other_us >= now_us;
+    raise_to(loss, other_us + hides_own_loss);
+}
+
+uint64_t last_loss_settle(struct last_loss *loss, uint64_t now_us)
+{
+    uint64_t known = 0;
+
+    return atomic_compare_exchange_strong(&loss->us, &known, now_us) ? now_us : known;
+}
