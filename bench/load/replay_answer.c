@@ -45,7 +45,9 @@ static void take_miss(struct replayer *r, const struct asked *a)
 /* Returns false if this cannot be the reply to that request. */
 static bool take_reply(struct replayer *r, const struct asked *a, const struct herd_reply *reply)
 {
-    if (reply->kind == HERD_REFUSED || (a->deed == SET && reply->kind == HERD_NOT_STORED)) {
+    bool is_null = reply->kind == HERD_NOTHING && r->options->protocol == LOAD_RESP;
+
+    if (reply->kind == HERD_REFUSED || (a->deed == SET && (is_null || reply->kind == HERD_NOT_STORED))) {
         if (r->refusal[0] == '\0')
             snprintf(r->refusal, sizeof r->refusal, "%.*s", (int)reply->text.len,
                      (const char *)reply->text.data);

@@ -153,6 +153,8 @@ static enum meaning resp_line(struct reply_parser *p, struct slice line, const s
     case '-': return p->in_array ? LINE_IS_STRANGE : refused(p, line, asked, tally);
     case '_':
     case '$':
+        if (asked->is_set && (line.data[0] == '_' || is_text(rest, "-1")))
+            return refused(p, slice_of("null: the value was not stored"), asked, tally);
         if (asked->is_set || p->in_array != wants_array)
             return LINE_IS_STRANGE;
         if (line.data[0] == '_' || is_text(rest, "-1"))

@@ -126,6 +126,7 @@ static void resp_replies_are_read(void **state)
     (void)state;
     expect(LOAD_RESP, &GET, "$5\r\n%A\r\n$-1\r\n$5\r\n%A\r\n_\r\n", 4, TALLY(.hits = 2, .misses = 2));
     expect(LOAD_RESP, &SET, "+OK\r\n+OK\r\n", 2, TALLY(.stored = 2));
+    expect(LOAD_RESP, &SET, "$-1\r\n_\r\n+OK\r\n", 3, TALLY(.stored = 1, .errors = 2));
     expect(LOAD_RESP, &MANY, "*3\r\n$5\r\n%A\r\n$-1\r\n$5\r\n%C\r\n*3\r\n$-1\r\n$5\r\n%B\r\n_\r\n", 2,
            TALLY(.hits = 3, .misses = 3));
     expect(LOAD_RESP, &SET, "-OOM no room\r\n+OK\r\n", 2, TALLY(.stored = 1, .errors = 1));
