@@ -355,7 +355,8 @@ static void list_sessions(struct exec *x, const struct id_list *ids, const struc
     for (struct session *s = clients_first(x->server->registry); s != NULL; s = clients_next(s)) {
         char *line;
 
-        if (!is_wanted(s, ids, type))
+        /* sentinel-port may have no password, so it must not reveal the clients of other ports. */
+        if (!is_wanted(s, ids, type) || (x->session->role == ROLE_SENTINEL && s->role != ROLE_SENTINEL))
             continue;
         line = (char *)out_room(&lines, SESSION_LINE_MAX);
         out_commit(&lines, (uint8_t *)line + session_line(s, x->steady, line, SESSION_LINE_MAX));

@@ -63,11 +63,12 @@ static bool is_one_of(struct slice word, const char *const *names)
     return *names != NULL;
 }
 
-/* Allows only the subcommands that concern nothing but the client's own connection. Some libraries set up
+/* Allows only the subcommands that concern nothing but the connections of this port. Some libraries set up
  * all their connections in the same way. Their settings about keys and memory have no effect here. */
 static void client(struct exec *x, struct request *rq)
 {
-    static const char *const allowed[] = {"capa", "getname", "id", "info", "setinfo", "setname", NULL};
+    static const char *const allowed[] = {"capa", "getname", "id",      "info",
+                                          "list", "setinfo", "setname", NULL};
     static const char *const ignored[] = {"caching", "no-evict", "no-touch", "tracking", NULL};
 
     if (is_one_of(rq->argv[1], allowed))

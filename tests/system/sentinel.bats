@@ -19,6 +19,8 @@ ask()
 @test "sentinel-port names the node as master and as replica, but only under its name" {
     start --sentinel-name shop
     is "*2 \$9 127.0.0.1 \$5 $PORT" ask "SENTINEL get-master-addr-by-name shop"
+    is "*2 \$9 127.0.0.1 \$5 $PORT" ask "SENTINEL get-primary-addr-by-name shop"
+    [[ $(ask "SENTINEL primaries" "SENTINEL primary shop") == '*1 *40 $4 name $4 shop '*' *40 $4 name $4 shop '* ]]
     is '*-1 -ERR No such master with that name *0' \
         ask "SENTINEL get-master-addr-by-name mymaster" "SENTINEL replicas mymaster" "SENTINEL sentinels shop"
     [[ $(ask "SENTINEL masters") == '*1 *40 $4 name $4 shop $2 ip $9 127.0.0.1 $4 port $5 '"$PORT "*' flags $6 master '* ]]
@@ -60,7 +62,12 @@ ask()
 
     start --notify-keyspace-events KEA
     [[ $(ask "GET key" "CONFIG GET port" MONITOR "PUBLISH +switch-master x") != *[*+:$][0-9O]* ]]
-    is "-ERR unknown subcommand 'LIST'. Try CLIENT HELP. +OK" ask "CLIENT LIST" "CLIENT SETNAME me"
+    is "-ERR unknown subcommand 'KILL'. Try CLIENT HELP. +OK" ask "CLIENT KILL TYPE normal" "CLIENT SETNAME me"
+    exec {socket}<>"/dev/tcp/127.0.0.1/$PORT"
+    resp CLIENT SETNAME application >&"$socket"
+    lines "$socket" 1
+    capture ask "CLIENT SETNAME me" "CLIENT LIST" "CLIENT LIST TYPE normal" "CLIENT LIST ID $(seq -s ' ' 50)"
+    [[ $CAPTURED == *name=me*name=me*name=me* && $CAPTURED != *application* ]]
 
     exec {socket}<>"/dev/tcp/127.0.0.1/$ASK_PORT"
     printf 'PSUBSCRIBE *\r\n' >&"$socket"
