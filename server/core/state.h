@@ -17,6 +17,7 @@
 #include "server/base/timers.h"
 #include "server/core/exec.h"
 #include "server/core/last_loss.h"
+#include "server/core/login/refused_clients.h"
 #include "server/core/post.h"
 #include "server/core/serving.h"
 #include "server/core/session.h"
@@ -235,6 +236,7 @@ struct server {
     _Atomic int64_t flush_at_ms;
     /* Owned by memcache_auth.c, under options_lock; NULL: there is no such file. */
     struct memcache_auth *memcache_auth;
+    struct refused_clients refused_clients[REFUSED_REASONS]; /* under options_lock */
     struct last_loss last_loss;
     /* access/users.h; read inside the gate, and changed while no other worker is inside. */
     struct users *users;

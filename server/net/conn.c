@@ -37,13 +37,18 @@ struct conn *conn_new(enum dialect dialect, int fd, const char *address, const c
     return c;
 }
 
+static bool needs_login(struct server *server, const struct session *s)
+{
+    if (s->dialect != DIALECT_MEMCACHE)
+        return server_password_set(server);
+    return memcache_auth_needed(server) || memcache_is_trusted(server, s->address);
+}
+
 bool conn_open(struct conn *c, struct worker *w)
 {
     c->worker = w;
     c->session.worker = w->index;
-    c->session.authenticated = c->session.standing == STANDING_ITSELF ||
-                               (c->session.dialect == DIALECT_MEMCACHE ? !memcache_auth_needed(w->server)
-                                                                       : !server_password_set(w->server));
+    c->session.authenticated = c->session.standing == STANDING_ITSELF || !needs_login(w->server, &c->session);
     if (c->session.role == ROLE_SENTINEL) {
         c->session.authenticated = false;
         c->session.knows_sentinel = !sentinel_password_set(w->server);

@@ -130,9 +130,11 @@ static const struct refusal protected = {
     "open both ports to everybody\r\n"};
 
 /* A password from memcache-auth-file does not protect the redis port, which serves the same keys. */
-static bool is_guarded(const struct listener *l)
+static bool is_guarded(const struct listener *l, const char *remote)
 {
-    return l->dialect == DIALECT_MEMCACHE ? memcache_auth_needed(l->server) : server_password_set(l->server);
+    if (l->dialect != DIALECT_MEMCACHE)
+        return server_password_set(l->server);
+    return memcache_auth_needed(l->server) || memcache_is_trusted(l->server, remote);
 }
 
 static void turn_away(struct listener *l, int fd, const struct refusal *refusal)
@@ -155,8 +157,8 @@ static uint32_t most_clients(const struct listener *l, enum standing standing)
 
 /* Returns NULL if the client may connect. Only one thread at a time adds clients, so the limits are never
  * exceeded. */
-static const struct refusal *refusal_for(struct listener *l, const struct sockaddr_storage *from,
-                                         enum standing standing, uint32_t from_there)
+static const struct refusal *refusal_for(struct listener *l, const char *remote, enum standing standing,
+                                         uint32_t from_there)
 {
     struct server *server = l->server;
     struct counters *counters = &l->acceptor->counters;
@@ -166,7 +168,11 @@ static const struct refusal *refusal_for(struct listener *l, const struct sockad
         counter_add(counters, connections_rejected, 1);
         return &too_many;
     }
-    if (option_live(&server->options, protected_mode) && !address_is_local(from) && !is_guarded(l)) {
+    if (option_live(&server->options, protected_mode) && standing == STANDING_REMOTE &&
+        !is_guarded(l, remote)) {
+        refused_clients_note(
+            server, l->dialect == DIALECT_MEMCACHE ? REFUSED_PROTECTED_MEMCACHED : REFUSED_PROTECTED_RESP,
+            remote, l->acceptor->steady);
         counter_add(counters, protected_mode_rejected, 1);
         return &protected;
     }
@@ -223,15 +229,15 @@ static void welcome(struct listener *l, int fd, const struct sockaddr_storage *f
     uint32_t from_there;
     struct address_count *peer = address_limit_enter(server->address_limit, from, &from_there);
     enum standing standing = standing_of(fd, from);
-    const struct refusal *refusal = refusal_for(l, from, standing, from_there);
+    const struct refusal *refusal;
     struct conn *c;
 
-    if (refusal != NULL) {
+    addresses(l, fd, from, remote, local);
+    if ((refusal = refusal_for(l, remote, standing, from_there)) != NULL) {
         address_limit_leave(server->address_limit, &peer);
         turn_away(l, fd, refusal);
         return;
     }
-    addresses(l, fd, from, remote, local);
     if ((c = conn_new(l->dialect, fd, remote, local, l->acceptor->steady)) == NULL || !may_encrypt(l, c)) {
         address_limit_leave(server->address_limit, &peer);
         if (c != NULL)

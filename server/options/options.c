@@ -18,6 +18,7 @@
 #define HOST         8U
 #define ADDS         16U
 #define COMMON       32U
+#define NETWORKS     64U
 #define KIB          (UINT64_C(1) << 10)
 #define MIB          (UINT64_C(1) << 20)
 #define TIB          (UINT64_C(1) << 40)
@@ -236,6 +237,11 @@ const char *options_relative_path(const struct options *o)
 bool option_is_host(const struct option_row *row)
 {
     return row->when & HOST;
+}
+
+bool option_is_networks(const struct option_row *row)
+{
+    return row->when & NETWORKS;
 }
 
 bool option_is_common(const struct option_row *row)

@@ -59,6 +59,7 @@ bool option_is_common(const struct option_row *row);
  * string. */
 void *option_field(const struct options *o, const struct option_row *row);
 bool option_is_host(const struct option_row *row);
+bool option_is_networks(const struct option_row *row);
 /* Returns true if each line of the file adds to the value of the earlier lines. */
 bool option_adds_up(const struct option_row *row);
 

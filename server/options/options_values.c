@@ -7,6 +7,7 @@
 
 #include "server/base/check.h"
 #include "server/options/event_classes.h"
+#include "server/options/networks.h"
 #include "server/options/options_table.h"
 
 #define KIB (UINT64_C(1) << 10)
@@ -362,6 +363,19 @@ static enum option_status set_text(struct options *o, const struct option_row *r
     return set_string(option_field(o, row), value, err);
 }
 
+static enum option_status set_words(struct options *o, const struct option_row *row, const char *value,
+                                    struct option_error *err)
+{
+    struct slice wrong;
+
+    if (option_is_networks(row) && !networks_check(value, &wrong)) {
+        option_say(err, "'%.*s' is neither an IP address nor the beginning of a network, such as 10.0.1.0/24",
+                   (int)(wrong.len < 60 ? wrong.len : 60), (const char *)wrong.data);
+        return OPTION_BAD_VALUE;
+    }
+    return set_string(option_field(o, row), value, err);
+}
+
 /* Stores the name in lower case, because the names of the policies are in lower case. */
 static enum option_status set_policy(struct options *o, const struct option_row *row, const char *value,
                                      struct option_error *err)
@@ -407,7 +421,7 @@ static enum option_status set_own(struct options *o, const struct option_row *ro
     case KIND_SHARE: return set_share(o, row, value, err);
     case KIND_CHOICE: return set_choice(option_field(o, row), row, value, err);
     case KIND_TEXT: return set_text(o, row, value, err);
-    case KIND_WORDS:
+    case KIND_WORDS: return set_words(o, row, value, err);
     case KIND_RULES: return set_string(option_field(o, row), value, err);
     case KIND_POLICY: return set_policy(o, row, value, err);
     case KIND_IDLE:

@@ -249,6 +249,8 @@ static inline void run_entry(struct exec *x, struct entry *e, unsigned modes)
 {
     const struct session *s = x->session;
 
+    if (s->dialect == DIALECT_MEMCACHE && __builtin_expect(!s->authenticated, 0) && !memcached_admit(x, e))
+        return;
     if (s->dialect == DIALECT_MEMCACHE && __builtin_expect((modes | s->modes) != 0, 0))
         run_line_specially(x, e, modes);
     else if (s->dialect == DIALECT_MEMCACHE)
@@ -473,12 +475,14 @@ static bool swallowing(const struct dispatch_input *in)
 /* For RESP, the parser itself refuses long requests from clients that have not logged in. */
 static bool is_memcache_stranger(struct worker *w, const struct session *session)
 {
-    return session->dialect == DIALECT_MEMCACHE && !session->authenticated && memcache_auth_needed(w->server);
+    return session->dialect == DIALECT_MEMCACHE && memcache_lacks_login(w->server, session) &&
+           !memcache_is_trusted(w->server, session->address);
 }
 
 static void refuse_stranger(struct worker *w, struct dispatch_input *in)
 {
     w->exec.session = in->session;
+    memcache_note_no_login(&w->exec);
     if (in->session->binary)
         binary_refuse_stranger(&w->exec, in->data + in->consumed);
     else

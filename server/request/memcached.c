@@ -9,36 +9,58 @@
 
 bool memcached_is_stranger(const struct exec *x)
 {
-    return !x->session->authenticated && memcache_auth_needed(x->server);
+    return !x->session->authenticated && memcache_lacks_login(x->server, x->session);
 }
 
-/* Handles a client that has not logged in. As in memcached's text protocol, its first request must be a `set`
- * with any key and the value "user password". */
-static void run_memcache_stranger(struct exec *x, struct entry *e)
+static bool is_set(const struct entry *e)
 {
-    const struct request *rq = &e->request;
-    const uint8_t *blank;
+    return e->status == PARSE_DONE && slice_equals(e->request.argv[0], slice_of("set"));
+}
 
-    if (e->status != PARSE_DONE || !slice_equals(rq->argv[0], slice_of("set"))) {
-        reply_line(x, "CLIENT_ERROR unauthenticated");
-        return;
+/* As in memcached's text protocol, a login is a `set` with any key and the value "user password". */
+static bool read_login(const struct entry *e, struct slice *user, struct slice *password)
+{
+    struct slice data = e->request.data;
+    const uint8_t *blank = is_set(e) && data.len > 0 ? memchr(data.data, ' ', data.len) : NULL;
+
+    if (blank == NULL)
+        return false;
+    *user = (struct slice){data.data, (size_t)(blank - data.data)};
+    *password = (struct slice){blank + 1, data.len - user->len - 1};
+    return user->len > 0 && password->len > 0;
+}
+
+/* A trusted client may log in all the same. Its password must not become the value of a key then. */
+bool memcached_admit(struct exec *x, const struct entry *e)
+{
+    struct slice user, password;
+
+    if (!memcache_is_trusted(x->server, x->session->address) ||
+        (x->session->binary && binary_needs_no_login(&e->request)))
+        return true;
+    if (!x->session->binary && read_login(e, &user, &password) && memcache_log_in(x, user, password)) {
+        reply_line(x, "STORED");
+        return false;
     }
-    blank = rq->data.len > 0 ? memchr(rq->data.data, ' ', rq->data.len) : NULL;
-    struct slice user = {0}, password = {0};
-    if (blank != NULL) {
-        user = (struct slice){rq->data.data, (size_t)(blank - rq->data.data)};
-        password = (struct slice){blank + 1, rq->data.len - user.len - 1};
-    }
-    if (user.len == 0 || password.len == 0) {
-        reply_line(x, "CLIENT_ERROR bad authentication token format");
-        return;
-    }
-    if (memcache_log_in(x, user, password)) {
+    memcache_log_in_trusted(x);
+    return true;
+}
+
+static void run_memcache_stranger(struct exec *x, const struct entry *e)
+{
+    struct slice user, password;
+
+    if (!read_login(e, &user, &password)) {
+        reply_line(x, is_set(e) ? "CLIENT_ERROR bad authentication token format"
+                                : "CLIENT_ERROR unauthenticated");
+    } else if (memcache_log_in(x, user, password)) {
         reply_line(x, "STORED");
         return;
+    } else {
+        password_refused(x, user);
+        reply_line(x, "CLIENT_ERROR authentication failure");
     }
-    password_refused(x, user);
-    reply_line(x, "CLIENT_ERROR authentication failure");
+    memcache_note_no_login(x);
 }
 
 bool memcached_may_fail(struct exec *x, const struct entry *e)

@@ -11,5 +11,8 @@ void memcached_run(struct exec *x, struct entry *e);
  * the request asked for. Returns false after an error reply. */
 bool memcached_may_fail(struct exec *x, const struct entry *e);
 bool memcached_is_stranger(const struct exec *x);
+/* Logs a client of memcache-trusted-networks in. Returns false if its request was a login, and has its reply.
+ */
+bool memcached_admit(struct exec *x, const struct entry *e);
 
 #endif

@@ -73,6 +73,9 @@ teardown()
     is OK redis-cli -s "$dir/s" CONFIG SET memcache-auth-file "$dir/blank"
     is STORED memcache "set x 0 0 12" "alice secret"
     is STORED memcache "set x 0 0 11" "bob secret "
+    is STORED memcache "set x 0 0 10" "bob secret"
+    is STORED memcache "set x 0 0 14" "alice secret  "
+    is "CLIENT_ERROR authentication failure" memcache "set x 0 0 10" "bob secre "
     grep "event=auth_file_blank file=\"$dir/blank\" line=3:" "$LOG"
 }
 

@@ -111,7 +111,8 @@ static bool may_go_on(struct exec *x, const struct binary_header *h, const struc
 {
     bool for_all = verb != NULL && verb->marks & FOR_ALL;
 
-    if (!x->session->authenticated && !for_all && memcache_auth_needed(x->server)) {
+    if (!x->session->authenticated && !for_all && memcache_lacks_login(x->server, x->session)) {
+        memcache_note_no_login(x);
         refuse_and_close(x, h, BINARY_AUTH_FAILURE);
     } else if (h->key_len > BINARY_KEY_MAX || (verb != NULL && !parts_suit(verb, h))) {
         refuse_and_close(x, h, BINARY_INVALID);
@@ -129,6 +130,13 @@ const struct command *binary_command(const struct request *rq)
     const struct verb *verb = verb_of(binary_header_decode(rq->argv[0].data).opcode);
 
     return verb != NULL ? &verb->command : NULL;
+}
+
+bool binary_needs_no_login(const struct request *rq)
+{
+    const struct verb *verb = verb_of(binary_header_decode(rq->argv[0].data).opcode);
+
+    return verb != NULL && verb->marks & FOR_ALL;
 }
 
 void binary_execute(struct exec *x, struct request *rq)

@@ -194,7 +194,7 @@ static void info_server(struct info *info)
 
 static void info_clients(struct info *info)
 {
-    char advice[HISTORY_ADVICE_MAX];
+    char advice[HISTORY_ADVICE_MAX], refused[REFUSED_ADVICE_MAX];
     struct tracking_stats tracking;
 
     tracking_stats(info->server->tracking, &tracking);
@@ -214,6 +214,10 @@ static void info_clients(struct info *info)
                     "client_recent_max_output_buffer:0");
     history_advice(info->server, advice);
     line(info, "clients_advice:%s", advice);
+    for (unsigned reason = 0, said = 0; reason < REFUSED_REASONS; reason++) {
+        if (refused_clients_advice(info->server, reason, info->x->steady, true, refused))
+            line(info, "clients_advice%u:%s", said++, refused);
+    }
 }
 
 static void policy_line(struct info *info)
@@ -426,7 +430,7 @@ static void info_stats(struct info *info)
     number(info, "evicted_keys", s->evicted);
     number(info, "dropped_keys", s->dropped);
     counters(info, "groups_dropped groups_refused keyspace_hits keyspace_misses expired_on_read oom_refused "
-                   "too_large protocol_errors auth_failures");
+                   "too_large protocol_errors auth_failures memcache_unauthenticated");
     number(info, "acl_access_denied_auth", c->auth_failures);
     counters(info,
              "acl_access_denied_cmd acl_access_denied_key acl_access_denied_channel transactions_executed "

@@ -169,6 +169,16 @@ static void say_backups(struct exec *x, struct out *text)
         say(text, "\n! %s", advice);
 }
 
+/* The status page shows this without a password, so it names no client. */
+static void say_refused_clients(struct exec *x, struct out *text)
+{
+    char advice[REFUSED_ADVICE_MAX];
+
+    for (unsigned reason = 0; reason < REFUSED_REASONS; reason++)
+        if (refused_clients_advice(x->server, reason, x->steady, false, advice))
+            say(text, "\n! %s", advice);
+}
+
 /* The same advice as in `corral status`. `voters` is NULL if another node
  * asks, because its own is enough. */
 static void say_advice(struct exec *x, const struct cluster_voters *voters, struct out *text)
@@ -188,6 +198,7 @@ static void say_advice(struct exec *x, const struct cluster_voters *voters, stru
             say(text, "\n! %s", about_rules);
     say_losses(x, text);
     say_backups(x, text);
+    say_refused_clients(x, text);
     keep_advice(x->store, x->now, about_kept);
     if (about_kept[0] != '\0')
         say(text, "\n! %s", about_kept);

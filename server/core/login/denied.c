@@ -34,6 +34,8 @@ void denied(struct exec *x, enum denial_reason reason, struct slice object, stru
              user.len > 0 ? (const char *)user.data : "");
     count(x, reason);
     denials_add(x->server->denials, &denial, x->now.ms, (unsigned)option_live(x->options, acllog_max_len));
+    if (reason != DENIED_AUTH && x->session->dialect == DIALECT_MEMCACHE)
+        refused_clients_note(x->server, REFUSED_NO_RIGHT, x->session->address, x->steady);
     if (reason != DENIED_AUTH && worker_may_log(x->worker))
         log_event(LOG_LEVEL_NOTICE, "access_denied", "addr=%s user=\"%s\" %s=\"%s\"", x->session->address,
                   LOG_TEXT(user), whats[reason], LOG_TEXT(object));

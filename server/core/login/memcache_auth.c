@@ -12,6 +12,7 @@
 #include "server/base/process/secret_file.h"
 #include "server/core/login/password.h"
 #include "server/core/login/session_user.h"
+#include "server/options/networks.h"
 
 enum { PAIRS_MAX = 8, PAIR_MAX_BYTES = 511 }; /* at least as much as memcached allows */
 
@@ -60,9 +61,10 @@ static void warn_of_blank(const char *path, unsigned number, const char *line)
     size_t len = strlen(line);
 
     if (len > 0 && strchr(" \t", line[len - 1]) != NULL && line[strspn(line, " \t")] != '\0')
-        log_event(LOG_LEVEL_WARNING, "auth_file_blank",
-                  "file=\"%s\" line=%u: it ends with a blank, which is a part of the password",
-                  LOG_STRING(path), number);
+        log_event(
+            LOG_LEVEL_WARNING, "auth_file_blank",
+            "file=\"%s\" line=%u: it ends with a blank, so the password is accepted with and without it",
+            LOG_STRING(path), number);
 }
 
 static const char *add_lines(struct memcache_auth *auth, const char *path, char *text)
@@ -152,9 +154,9 @@ bool memcache_auth_reload(struct server *server, char *err, size_t err_len)
 
 /* Takes the same time for all wrong pairs of the same length, so that an attacker cannot guess them letter by
  * letter. */
-static bool same_pair(struct slice user, struct slice password, const char *pair)
+static bool same_pair(struct slice user, struct slice password, const char *pair, size_t len)
 {
-    size_t len = strlen(pair), at = 0;
+    size_t at = 0;
     unsigned differs = user.len + 1 + password.len != len;
 
     for (size_t i = 0; i < user.len; i++, at++)
@@ -175,18 +177,65 @@ bool memcache_auth_needed(struct server *server)
     return needed || server_password_set(server);
 }
 
+bool memcache_is_trusted(struct server *server, const char *address)
+{
+    LOCKED(&server->options_lock);
+
+    return networks_contain(server->options.memcache_trusted_networks, address);
+}
+
+/* Protected mode may have admitted the client only because its network was trusted at that time. */
+bool memcache_lacks_login(struct server *server, const struct session *s)
+{
+    return !s->authenticated &&
+           (memcache_auth_needed(server) || memcache_is_trusted(server, s->address) ||
+            (s->standing == STANDING_REMOTE && option_live(&server->options, protected_mode)));
+}
+
+void memcache_log_in_trusted(struct exec *x)
+{
+    char name[OPTION_VALUE_MAX];
+
+    pthread_mutex_lock(&x->server->options_lock);
+    snprintf(name, sizeof name, "%s", x->server->options.memcache_trusted_user);
+    pthread_mutex_unlock(&x->server->options_lock);
+    session_log_in_as(x->server, x->session, slice_of(name));
+}
+
+void memcache_note_no_login(struct exec *x)
+{
+    const char *address = x->session->address;
+
+    counter_add(x->counters, memcache_unauthenticated, 1);
+    refused_clients_note(x->server,
+                         memcache_is_trusted(x->server, address) ? REFUSED_NO_TRUSTED_USER : REFUSED_NO_LOGIN,
+                         address, x->steady);
+}
+
+/* Returns the length of the text without the blanks at its end. */
+static size_t trimmed_len(struct slice text)
+{
+    while (text.len > 0 && (text.data[text.len - 1] == ' ' || text.data[text.len - 1] == '\t'))
+        text.len--;
+    return text.len;
+}
+
 static bool pair_known(struct server *server, struct slice user, struct slice password)
 {
     bool known = false;
     LOCKED(&server->options_lock);
     const struct memcache_auth *auth = server->memcache_auth;
 
-    for (unsigned i = 0; auth != NULL && i < auth->len; i++)
-        known |= same_pair(user, password, auth->pairs[i]);
+    for (unsigned i = 0; auth != NULL && i < auth->len; i++) {
+        const char *pair = auth->pairs[i];
+
+        known |= same_pair(user, password, pair, strlen(pair));
+        known |= password.len > 0 && same_pair(user, password, pair, trimmed_len(slice_of(pair)));
+    }
     return known;
 }
 
-bool memcache_log_in(struct exec *x, struct slice name, struct slice password)
+static bool log_in(struct exec *x, struct slice name, struct slice password)
 {
     struct server *server = x->server;
     struct user *user = users_find(server->users, name);
@@ -197,9 +246,20 @@ bool memcache_log_in(struct exec *x, struct slice name, struct slice password)
         if (user == NULL && server_password_set(server))
             user = server->default_user;
         if (user == NULL || !rights_open(user->rights, password))
-            return !memcache_auth_needed(server);
+            return false;
         session_set_user(server, x->session, user);
     }
     x->session->authenticated = true;
     return true;
+}
+
+/* memcached splits the login of a text client into words, so blanks behind the password do not count. */
+bool memcache_log_in(struct exec *x, struct slice name, struct slice password)
+{
+    struct slice trimmed = {password.data, trimmed_len(password)};
+
+    if (!memcache_auth_needed(x->server))
+        return false;
+    return log_in(x, name, password) ||
+           (!x->session->binary && trimmed.len < password.len && log_in(x, name, trimmed));
 }

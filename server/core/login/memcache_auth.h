@@ -6,7 +6,10 @@
  * (3) with a line of memcache-auth-file. This file has the format of memcached's option -Y: at most eight
  * lines with "user:password". A client that logs in like this may do everything.
  *
- * No login is necessary if the user `default` needs no password and there is no such file. */
+ * No login is necessary if the user `default` needs no password and there is no such file.
+ *
+ * A client of memcache-trusted-networks is logged in as memcache-trusted-user at its first request, unless
+ * that request is a login. */
 #ifndef CORRAL_MEMCACHE_AUTH_H
 #define CORRAL_MEMCACHE_AUTH_H
 
@@ -14,6 +17,7 @@
 
 struct exec;
 struct server;
+struct session;
 struct memcache_auth;
 
 /* Reads the lines of a file. If the path is empty, *out is NULL. Returns false if the file is invalid;
@@ -32,8 +36,16 @@ bool memcache_auth_reload(struct server *server, char *err, size_t err_len);
 
 /* Returns true if a memcached client has to log in first. */
 bool memcache_auth_needed(struct server *server);
+/* Returns true if this address of a client is in memcache-trusted-networks. */
+bool memcache_is_trusted(struct server *server, const char *address);
+/* Returns true if the session has no user yet, but needs one. */
+bool memcache_lacks_login(struct server *server, const struct session *session);
+/* Does nothing if memcache-trusted-user is missing or off. Call this inside the gate. */
+void memcache_log_in_trusted(struct exec *x);
+/* Records that a request was refused because of memcache_lacks_login(). The caller sends the reply. */
+void memcache_note_no_login(struct exec *x);
 /* Logs the client in. If there is a user of this name, the session belongs to this user. Returns false if the
- * name or the password is wrong. */
+ * name or the password is wrong, or if the node has no passwords. */
 bool memcache_log_in(struct exec *x, struct slice name, struct slice password);
 
 #endif

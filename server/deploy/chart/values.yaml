@@ -22,6 +22,13 @@ password:
   # A key that ends in .conf holds lines of the configuration instead, for example `requirepass ...` or `user ...`.
   key: password
 
+# Most memcached clients send no password, so they are refused unless you trust their network.
+memcached:
+  # For example the network of your pods: ["10.244.0.0/16"]. Use networkPolicy.clients to admit only some of them.
+  trustedNetworks: []
+  # The keys of database 0 that these clients may use, for example ["page:*"]. They cannot flush or configure a node.
+  trustedKeys: ["*"]
+
 # The key by which the nodes recognise each other, from `corral keygen`.
 clusterKey:
   # A Secret of yours. If empty, the chart makes one with a random key, which upgrades keep.

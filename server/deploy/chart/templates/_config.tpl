@@ -8,6 +8,11 @@ http-port 8080
 {{- if hasSuffix ".conf" .Values.password.key }}
 include /etc/corral/secret/password.conf
 {{- end }}
+{{- with (.Values.memcached).trustedNetworks }}
+memcache-trusted-networks {{ join " " . }}
+memcache-trusted-user memcached
+user memcached on {{ range $.Values.memcached.trustedKeys | default (list "*") }}{{ printf "~%s" . | quote }} {{ end }}+@read +@write -@dangerous +info
+{{- end }}
 {{- if include "corral.isCluster" . }}
 cluster-enabled yes
 cluster-secret-file /etc/corral/secret/cluster.key
