@@ -17,16 +17,15 @@ void last_loss_note(struct last_loss *loss, uint64_t now_us)
     raise_to(loss, now_us);
 }
 
+/* A node whose clock is behind may have noted a loss before it knew which time it had to exceed. It ignores
+ * small differences, because two such nodes would otherwise raise each other's time for ever. */
 void last_loss_merge(struct last_loss *loss, uint64_t other_us, uint64_t now_us)
 {
-    bool is_first, hides_own_loss;
+    enum { SMALL_US = 1000 };
+    bool hides_own_loss = loss->has_noted && other_us >= now_us && other_us > loss->us + SMALL_US;
 
-    if (other_us == 0 || other_us > INT64_MAX)
-        return;
-    /* A node whose clock is behind may have noted a loss before it knew which time it had to exceed. */
-    is_first = !atomic_exchange(&loss->has_merged, true);
-    hides_own_loss = is_first && loss->has_noted && other_us >= now_us;
-    raise_to(loss, other_us + hides_own_loss);
+    if (other_us <= INT64_MAX)
+        raise_to(loss, other_us + hides_own_loss);
 }
 
 uint64_t last_loss_settle(struct last_loss *loss, uint64_t now_us)

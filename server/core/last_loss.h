@@ -19,7 +19,7 @@
 /* It begins as zeros. */
 struct last_loss {
     _Atomic uint64_t us;
-    _Atomic bool has_noted, has_merged;
+    _Atomic bool has_noted;
 };
 
 /* Kept keys may have been lost just now. */

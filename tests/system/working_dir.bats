@@ -98,8 +98,17 @@ start_as_service() # [options]
         corral status | grep "^warning   dbfilename: backups go to $name.corral"
         run -1 corral backup "$name"
         [[ $output == *"ends in .corral" ]]
-        # Version 0.2.0 has written its backups under this name.
+        [ ! -e "$name" ]
+        # Version 0.2.0 has written its backups under this name, and scripts go on copying it.
         mv "$name.corral" "$name"
+        for keys in 2 3; do
+            is OK cli SET "k:$keys" 1
+            is OK cli SAVE
+            corral restore --check "$name" | grep "^$keys keys"
+            cmp "$name" "$name.corral"
+        done
+        corral restore --check "$name".corral.old-* | grep '^1 keys'
+        rm "$name"
         is OK cli SAVE
         [ ! -e "$name" ]
         stop_node
