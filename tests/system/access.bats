@@ -75,7 +75,7 @@ teardown()
     is STORED memcache "set x 0 0 11" "bob secret "
     is STORED memcache "set x 0 0 10" "bob secret"
     is STORED memcache "set x 0 0 14" "alice secret  "
-    is "CLIENT_ERROR authentication failure" memcache "set x 0 0 10" "bob secre "
+    is $'CLIENT_ERROR authentication failure\nSTORED' memcache "set x 0 0 10" "bob secre " "set x 0 0 10" "bob secret"
     grep "event=auth_file_blank file=\"$dir/blank\" line=3:" "$LOG"
 }
 

@@ -99,7 +99,7 @@ back_up_moving_jobs() # [options]
     eventually together 2
     fill 100
     for i in 0 1; do
-        is OK at "$i" ACL SETUSER saver on '>secret' '+corral|backup' '+corral|names' '+cluster|nodes'
+        is OK at "$i" ACL SETUSER saver on '>secret' '+corral|backup' '+corral|names' '+cluster|nodes' '%R~k:*'
         is OK at "$i" ACL SETUSER reader on '>secret' '~*' +@all -@admin
     done
     corral "${tls[@]}" --user saver -a secret backup "$BACKUP"
@@ -107,6 +107,38 @@ back_up_moving_jobs() # [options]
     is 1 info_at 1 tls_handshakes
     run -1 corral "${tls[@]}" --user reader -a secret backup "$BACKUP"
     [[ $output == *NOPERM* ]]
+}
+
+@test "a backup needs the right to read every kept key" {
+    local rules
+
+    start_node --keep 'k:* shop:*'
+    fill 10
+    for rules in '~shop:*' '~shop:* %W~k:*' '~shop:* ~k:' '~shop:* ~k:1*' '~shop:* (~k:* +get)'; do
+        is OK cli <<<"ACL SETUSER shop reset on >secret +@slow $rules"
+        run -1 corral --user shop -a secret backup "$BACKUP"
+        [[ $output == *"NOPERM"*"needs the rule %R~k:*"* ]]
+        [ ! -e "$BACKUP" ]
+    done
+    is OK cli ACL SETUSER shop '%R~k*'
+    eventually corral --user shop -a secret backup "$BACKUP"
+    has_keys 10 "$BACKUP"
+
+    # The rights fit keep before and afterwards, but not in between.
+    exec {FD}<>"/dev/tcp/127.0.0.1/$PORT"
+    { resp AUTH shop secret && resp CORRAL BACKUP BEGIN; } >&"$FD"
+    eventually is 1 info rdb_bgsave_in_progress
+    is OK cli CONFIG SET keep db:0
+    is OK cli SET other private
+    is OK cli CONFIG SET keep 'k:* shop:*'
+    has_ended() { resp CORRAL BACKUP READ >&"$FD" && is 0 info rdb_bgsave_in_progress; }
+    eventually has_ended
+    resp QUIT >&"$FD"
+    not grep -a private <&"$FD"
+
+    is OK cli CONFIG SET keep db:1
+    run -1 corral --user shop -a secret backup "$BACKUP"
+    [[ $output == *"needs the rule %R~*"* ]]
 }
 
 @test "a backup of one node has its kept keys and functions, needs its password, and changes LASTSAVE" {
@@ -333,6 +365,45 @@ waits_for_pause() # COMMAND...
     has_keys 100 "$BACKUP".old-*
 }
 
+@test "a restart sets the backup aside only if the node has begun empty since, also several restarts ago" {
+    local how
+
+    for how in "--save-file items" "--appendonly yes" "--appendonly yes --save-file items"; do
+        read -ra options <<<"--dir $DIR --keep k:* $how"
+        start_node "${options[@]}"
+        fill 100
+        corral backup "$BACKUP"
+        stop_node
+        start_node "${options[@]}"
+        corral backup "$BACKUP"
+        has_keys 100 "$BACKUP"*
+        stop_node
+        rm "$DIR/journal.corral" || rm "$DIR/items"
+        start_node "${options[@]}"
+        fill 101
+        stop_node
+        start_node "${options[@]}"
+        corral backup "$BACKUP"
+        has_keys 100 "$BACKUP".old-*
+        stop_node
+        rm -f "$BACKUP"* "$DIR"/{items,journal.corral}
+    done
+}
+
+@test "after a cluster has lost all its nodes and their files, the backup is set aside" {
+    local pid
+
+    start_cluster 3 --keep 'k:*'
+    fill 100
+    eventually corral backup "$BACKUP"
+    kill -KILL "${PIDS[@]}"
+    for pid in "${PIDS[@]}"; do eventually gone "$pid"; done
+    start_cluster 3 --keep 'k:*'
+    fill 101
+    eventually corral backup "$BACKUP"
+    has_keys 100 "$BACKUP".old-*
+}
+
 @test "a backup of an earlier version is set aside, but not one from before a restart that has kept the keys" {
     start_node --dir "$DIR" --keep 'k:*' --appendonly yes
     cp "$BATS_TEST_DIRNAME/journal/backups/version-1.corral" "$BACKUP"
@@ -378,4 +449,28 @@ waits_for_pause() # COMMAND...
     is OK at "$joint" SAVE
     run -0 corral restore --check "$DIR"/*.corral
     [ "$output" = "1 keys and 0 libraries of functions can be restored" ]
+}
+
+@test "restore names the keys that exist, and restores them beside the new ones with --suffix" {
+    start_node --keep 'k:*'
+    fill 3
+    is 2 cli RPUSH k:queue:small a b
+    cli EVAL "for i = 1, 1000 do redis.call('RPUSH', 'k:queue:large', string.rep(i, 400)) end" 0
+    corral backup "$BACKUP"
+    cli FLUSHALL
+    cli RPUSH k:queue:small new
+    cli RPUSH k:queue:large new
+    run -1 corral restore "$BACKUP"
+    [[ $output == *'"k:queue:small" was skipped'*--suffix* && $output == *'"k:queue:large" was skipped'* ]]
+    run -0 corral restore "$BACKUP" --match='k:queue:*' --suffix=:old
+    [[ $output == *'restored as "k:queue:small:old"'* ]]
+    is $'a\nb' cli LRANGE k:queue:small:old 0 -1
+    is 1000 cli LLEN k:queue:large:old
+    is new cli LRANGE k:queue:large 0 -1
+    run -1 corral restore "$BACKUP" --match='k:queue:*' --suffix=:old
+    [[ $output == *"also with the suffix"* ]]
+    run -1 corral restore "$BACKUP" --match='k:none:*'
+    run -1 corral restore "$BACKUP" --suffix=:old --replace
+    run -1 corral restore "$BACKUP" --suffix=
+    is 7 cli DBSIZE
 }

@@ -57,7 +57,7 @@ send_packets() { nc -N -w 60 127.0.0.1 "$MC_PORT" | tr -cd '[:print:]'; }
     not grep anna <(packet 0 session:1 | send_packets)
     corral status | grep 'their user lacks a right'
     is 1 cli ACL DELUSER cache
-    memcache "get page:1" | grep unauthenticated
+    printf 'get page:1\r\n' | send_packets | grep unauthenticated
     corral status | grep 'memcache-trusted-user is missing or off'
 }
 
@@ -90,6 +90,7 @@ send_packets() { nc -N -w 60 127.0.0.1 "$MC_PORT" | tr -cd '[:print:]'; }
 # bats test_tags=extended
 @test "protected mode reports whom it refuses, and admits a trusted network only at the memcached port" {
     get_from_afar() { printf 'get k\r\n' | "${INSIDE[@]}" nc -N -w 60 "$NET.1" "$1"; }
+    corral() { "${INSIDE[@]}" "$CORRAL_BIN/corral" -p "$PORT" "$@"; }
     go_inside
     start_node --bind "127.0.0.1 $NET.1"
     not grep END <(get_from_afar "$MC_PORT")

@@ -22,7 +22,8 @@ static const int stop_signals[] = {SIGINT, SIGTERM, SIGHUP};
 struct parts {
     struct side *side;
     struct item *item;
-    struct slice name, temporary;
+    struct slice source;          /* the key in the batch */
+    struct slice name, temporary; /* at the node */
     uint8_t temporary_bytes[STORE_KEY_MAX];
     struct out words, lens; /* of the request that is being written */
     size_t bytes, requests; /* of the current part */
@@ -464,7 +465,7 @@ static void send_collection(struct parts *p, struct exec *x, const struct key *k
 
 static void send_value(struct parts *p, struct exec *x)
 {
-    struct key key = store_key_in(x->store, x->db, p->name);
+    struct key key = store_key_in(x->store, x->db, p->source);
     struct store_edit edit;
     uint8_t state;
 
@@ -585,14 +586,14 @@ static enum parts_result send_key(struct parts *p, struct exec *x, bool replaces
 
 /* A signal ends the program only after the temporary key is removed, so that it leaves room for the next
  * attempt. */
-enum parts_result parts_send(struct side *side, struct exec *x, struct slice name, struct item *item,
-                             bool replaces)
+enum parts_result parts_send(struct side *side, struct exec *x, struct slice source, struct slice name,
+                             struct item *item, bool replaces)
 {
-    struct parts p = {.side = side, .item = item, .name = name};
+    struct parts p = {.side = side, .item = item, .source = source, .name = name};
     enum parts_result result;
     sigset_t stops, before;
 
-    if (!has_parts(x, name, item))
+    if (!has_parts(x, source, item))
         return PARTS_UNSUPPORTED;
     sigemptyset(&stops);
     for (size_t i = 0; i < sizeof stop_signals / sizeof *stop_signals; i++) {

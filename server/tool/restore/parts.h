@@ -22,8 +22,9 @@ enum parts_result {
     PARTS_UNSUPPORTED, /* no commands can build this value in parts */
 };
 
-/* Sends a key of x's store. `item` has everything but the payload. No replies may be outstanding. */
-enum parts_result parts_send(struct side *side, struct exec *x, struct slice name, struct item *item,
-                             bool replaces);
+/* Sends the key `source` of x's store as `name`. `item` has everything but the payload. No replies may be
+ * outstanding. */
+enum parts_result parts_send(struct side *side, struct exec *x, struct slice source, struct slice name,
+                             struct item *item, bool replaces);
 
 #endif

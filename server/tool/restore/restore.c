@@ -87,15 +87,23 @@ static bool restore(struct restoring *r, const char *path)
 
 /* ---- the command ---- */
 
+static bool matches_nothing(const struct upload *u)
+{
+    return u->match != NULL && u->keys + u->existing + u->refused == 0;
+}
+
 static void report(const struct upload *u)
 {
     printf("%llu keys and %llu libraries of functions %s\n", (unsigned long long)u->keys,
            (unsigned long long)u->libraries, u->only_counts ? "can be restored" : "were restored");
+    if (matches_nothing(u))
+        fprintf(stderr, "corral: no key matches '%s'\n", LOG_STRING(u->match));
     if (u->existing > 0)
-        fprintf(
-            stderr,
-            "corral: the node had %llu keys already, and keeps its own values; --replace overwrites them\n",
-            (unsigned long long)u->existing);
+        fprintf(stderr,
+                "corral: the node had %llu keys already, and keeps its own values. To restore such a key "
+                "beside the new one, repeat the command with --match=KEY --suffix=:restored. With --replace, "
+                "the new values would be lost\n",
+                (unsigned long long)u->existing);
     if (u->refused > 0)
         fprintf(stderr, "corral: %llu keys or libraries were not restored\n", (unsigned long long)u->refused);
     if (u->unkept > 0)
@@ -155,6 +163,13 @@ int do_restore(struct node *node, const struct args *args)
     r->upload.only_counts = args->restore_check.is_set;
     r->kind = args->restore_kind.text;
     r->batch_bytes = args->restore_batch.bytes;
+    r->upload.match = args->restore_match.text;
+    r->upload.suffix = args->restore_suffix.text;
+    if (r->upload.suffix != NULL && (r->upload.replaces || r->upload.suffix[0] == '\0')) {
+        fprintf(stderr, "corral: restore: --suffix %s\n",
+                r->upload.replaces ? "cannot be combined with --replace" : "needs a text, such as :restored");
+        return 1;
+    }
     if (!r->upload.only_counts)
         upload_connect(&r->upload, node);
     r->has_unread = !coverage_check(args->count, args->words);
@@ -163,5 +178,5 @@ int do_restore(struct node *node, const struct args *args)
     if (r->has_read)
         report(&r->upload);
     upload_close(&r->upload);
-    return r->has_unread || r->upload.existing + r->upload.refused > 0;
+    return r->has_unread || matches_nothing(&r->upload) || r->upload.existing + r->upload.refused > 0;
 }

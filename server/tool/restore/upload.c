@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include "server/base/escape.h"
+#include "server/base/glob.h"
 #include "server/base/machine.h"
 #include "server/command/collection/access.h"
 #include "server/command/dump/dump.h"
@@ -32,6 +33,9 @@ struct database {
     size_t sent_len, sent_bytes;
     bool may_wait;      /* keys that get OOM can be sent again */
     struct out waiting; /* their names */
+    struct out taken;   /* the names of keys that will be sent again with the suffix */
+    bool adds_suffix;
+    struct out target; /* see target_of() */
 };
 
 void upload_connect(struct upload *u, const struct node *node)
@@ -83,7 +87,7 @@ void upload_libraries(struct upload *u, struct slice all)
 {
     struct library *library;
 
-    while ((library = saved_next_library(&all)) != NULL) {
+    while (u->match == NULL && (library = saved_next_library(&all)) != NULL) {
         if (u->only_counts)
             u->libraries++;
         else
@@ -97,6 +101,38 @@ void upload_libraries(struct upload *u, struct slice all)
 static bool is_oom(const char *error)
 {
     return strncmp(error, "OOM ", 4) == 0;
+}
+
+/* Returns the name that a key gets at the node. It is valid until the next call. */
+static struct slice target_of(struct database *d, struct slice name)
+{
+    if (!d->adds_suffix)
+        return name;
+    out_clear(&d->target, BYTES_AT_ONCE);
+    out_append(&d->target, name.data, name.len);
+    out_append(&d->target, d->upload->suffix, strlen(d->upload->suffix));
+    if (d->target.failed)
+        must_have(NULL);
+    return (struct slice){d->target.data, d->target.len};
+}
+
+static void note_stored(struct database *d, struct slice name)
+{
+    d->upload->keys++;
+    if (d->adds_suffix)
+        printf("the key \"%s\" exists in database %u, so it was restored as \"%s\"\n", LOG_TEXT(name),
+               d->number, LOG_TEXT(target_of(d, name)));
+}
+
+static void note_existing(struct database *d, struct slice name)
+{
+    if (d->upload->suffix != NULL && !d->adds_suffix) {
+        record_put_text(&d->taken, name);
+        return;
+    }
+    fprintf(stderr, "corral: the key \"%s\" was skipped, because it exists in database %u%s\n",
+            LOG_TEXT(name), d->number, d->adds_suffix ? ", also with the suffix" : "");
+    d->upload->existing++;
 }
 
 static void note_refused(struct database *d, struct slice name, const char *why)
@@ -116,13 +152,13 @@ static bool receive_reply(struct database *d, struct slice name)
     struct upload *u = d->upload;
     redisReply *reply;
 
-    side_aim(&u->side, name);
+    side_aim(&u->side, target_of(d, name));
     if ((reply = side_receive(&u->side)) == NULL)
         return false;
     if (reply->type != REDIS_REPLY_ERROR)
-        u->keys++;
+        note_stored(d, name);
     else if (strncmp(reply->str, "BUSYKEY", 7) == 0)
-        u->existing++;
+        note_existing(d, name);
     else
         note_refused(d, name, reply->str);
     freeReplyObject(reply);
@@ -144,7 +180,7 @@ static void send_whole(struct database *d, struct exec *x, const struct key *key
     if (d->payload.failed)
         must_have(NULL);
     item->payload = (struct slice){d->payload.data, d->payload.len};
-    item_send(&d->upload->side, key_slice(key), item, d->upload->replaces);
+    item_send(&d->upload->side, target_of(d, key_slice(key)), item, d->upload->replaces);
     out_clear(&d->payload, 2 * PARTS_KEY_BYTES);
 }
 
@@ -171,9 +207,11 @@ static void send_large(struct database *d, struct exec *x, const struct key *key
     enum parts_result result;
 
     receive_replies(d);
-    result = parts_send(&u->side, x, name, item, u->replaces);
-    u->keys += result == PARTS_STORED;
-    u->existing += result == PARTS_EXISTS;
+    result = parts_send(&u->side, x, name, target_of(d, name), item, u->replaces);
+    if (result == PARTS_STORED)
+        note_stored(d, name);
+    else if (result == PARTS_EXISTS)
+        note_existing(d, name);
     if (u->side.lost)
         side_reconnect(&u->side);
     if (result == PARTS_UNSUPPORTED || (result == PARTS_REFUSED && may_succeed_whole(u, item, bytes))) {
@@ -225,7 +263,8 @@ static void send_key(struct database *d, struct slice name, bool is_first_try)
     struct item item;
     size_t bytes;
 
-    if (!read_item(x, &key, tags, &item, &bytes))
+    if ((u->match != NULL && !glob_matches(slice_of(u->match), name)) ||
+        !read_item(x, &key, tags, &item, &bytes))
         return;
     if (is_first_try && u->keep != NULL && !u->lacks_db[d->number])
         u->unkept += !store_keeps(x->store, d->number, name);
@@ -258,7 +297,7 @@ static void send_patiently(struct database *d, const struct out *names)
     struct upload *u = d->upload;
 
     d->may_wait = u->vain_waits < VAIN_WAITS_MOST;
-    send_names(d, names, true);
+    send_names(d, names, !d->adds_suffix);
     for (int pause_ms = PAUSE_FIRST_MS; d->waiting.len > 0 || d->waiting.failed;) {
         struct out again = d->waiting;
         uint64_t keys = u->keys, refused = u->refused;
@@ -271,6 +310,13 @@ static void send_patiently(struct database *d, const struct out *names)
         u->vain_waits += !d->may_wait && u->refused > refused;
         pause_ms = u->keys > keys ? PAUSE_FIRST_MS : 2 * pause_ms;
     }
+}
+
+static void send_with_suffix(struct database *d)
+{
+    d->adds_suffix = true;
+    send_patiently(d, &d->taken);
+    d->adds_suffix = false;
 }
 
 /* ---- databases ---- */
@@ -292,6 +338,9 @@ static void send_database(struct database *d)
         cursor = store_scan(x->store, x->db, cursor, KEYS_AT_ONCE, x->now, list_name, &names);
         send_patiently(d, &names);
     } while (cursor != 0);
+    send_with_suffix(d);
+    out_free(&d->taken);
+    out_free(&d->target);
     out_free(&names);
     out_free(&d->payload);
 }

@@ -8,15 +8,18 @@
 struct upload {
     struct side side;
     bool replaces;
-    bool only_counts; /* there is no node */
-    char *keep;       /* the node's option. NULL: it is not known */
+    const char *match;  /* a pattern as in KEYS. NULL: all keys, and the libraries */
+    const char *suffix; /* for keys whose names are taken. NULL: they are skipped */
+    bool only_counts;   /* there is no node */
+    char *keep;         /* the node's option. NULL: it is not known */
     bool lacks_db[STORE_DATABASES_MAX];
     unsigned vain_waits;      /* for memory at the node */
     uint64_t keys, libraries; /* that were stored */
     uint64_t existing, refused, unkept;
 };
 
-/* These functions end the program if the node cannot be reached. They print each key that it refuses. */
+/* These functions end the program if the node cannot be reached. They print each key that it refuses or
+ * already has. */
 void upload_connect(struct upload *upload, const struct node *node);
 void upload_libraries(struct upload *upload, struct slice libraries);
 void upload_batch(struct upload *upload, struct replay *batch);
