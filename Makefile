@@ -35,7 +35,7 @@ DEPS_CLIENTS += python3-memcache python3-celery python3-rq python3-channels-redi
 DEPS_TOOLS = clang clang-format cppcheck libclang-rt-14-dev debhelper \
              podman runc netavark aardvark-dns iptables docker-compose shellcheck shfmt flake8 mypy nodejs
 endif
-# These packages take over 1.5 GB, for two dozen tests. prometheus contains promtool. haproxy is for `make bench-clients`.
+# These packages take over 1.5 GB, for two dozen tests. prometheus contains promtool. haproxy is for the production recipe.
 ifneq ($(filter all,$(DEPS))$(filter test-all test-extended,$(MAKECMDGOALS)),)
 DEPS_TOOLS += chromium lintian prometheus haproxy
 DEPS_CLIENTS += default-jdk-headless libspymemcached-java golang-go golang-github-gomodule-redigo-dev golang-gopkg-redis.v5-dev \

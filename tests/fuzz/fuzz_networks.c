@@ -15,7 +15,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
     (void)networks_contain("10.0.0.0/8 fd00::/8", list);
     if (!networks_check(list, &wrong) || (first = strcspn(list, "/ ")) == 0)
         return 0;
-    snprintf(client, sizeof client, memchr(list, ':', first) != NULL ? "[%.*s]:1" : "%.*s:1", (int)first, list);
+    snprintf(client, sizeof client, memchr(list, ':', first) != NULL ? "[%.*s]:1" : "%.*s:1", (int)first,
+             list);
     HOLDS(networks_contain(list, client));
     return 0;
 }
