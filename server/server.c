@@ -502,8 +502,8 @@ static void say_ready(const struct server *server)
 
     log_event(LOG_LEVEL_NOTICE, "ready", "pid=%d workers=%u maxmemory=%zu policy=%s", (int)getpid(),
               server->workers_len, o->maxmemory, o->maxmemory_policy);
-    if (o->supervised >= SUPERVISED_SYSTEMD && !supervisor_tell("READY=1") &&
-        o->supervised == SUPERVISED_SYSTEMD)
+    /* Our unit waits for this, even if the operator has replaced its ExecStart. */
+    if (!supervisor_tell("READY=1") && o->supervised == SUPERVISED_SYSTEMD)
         log_event(LOG_LEVEL_WARNING, "supervisor_not_told",
                   "reason=\"%s\": the option supervised systemd needs a unit with Type=notify",
                   strerror(errno));

@@ -150,8 +150,12 @@ is_cached() # KEY VALUE
         compose up -d
         eventually has_all
     done
+    inside nc -N -w 60 127.0.0.1 11211 <<<"get key7" | grep unauthenticated
+    printf '%s\n' MEMCACHED_NETWORKS=10.0.0.0/8 'MEMCACHED_KEYS=key7*' >>"$PROJECT/.env"
     upgrade
     eventually has_all
+    inside nc -N -w 60 127.0.0.1 11211 <<<"get key7" | grep value7
+    inside nc -N -w 60 127.0.0.1 11211 <<<"get key8" | grep 'no permission'
 }
 
 @test "a single node of INSTALL.md has all its keys after down and up, and after an upgrade" {

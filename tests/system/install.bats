@@ -19,7 +19,7 @@ setup() { load helper; }
     grep -q 'ExecStart=/usr/bin/corrald' "$to/usr/lib/systemd/system/corrald.service"
     # The network may get its address late. By default, systemd would give up after 5 starts in 10 s.
     for line in Wants=network-online.target After=network-online.target StartLimitIntervalSec=0 \
-        Restart=on-failure RestartSec=2; do
+        Type=notify Restart=on-failure RestartSec=2; do
         grep -qx "$line" "$to/usr/lib/systemd/system/corrald.service"
     done
     run grep '@[A-Z]*@' "$to/usr/lib/systemd/system/corrald.service"

@@ -209,6 +209,16 @@ standby=false 0
 END
 }
 
+@test "the chart admits memcached clients without a password only if it trusts their network, and only to their keys" {
+    wants helm
+    not grep trusted <(render)
+    render --set 'memcached.trustedNetworks={127.0.0.0/8,fd00::/8},memcached.trustedKeys={page:*,user:*}' |
+        grep -E '^ *(memcache-trusted-|user )' >corral.conf
+    NODE_FILE=("$PWD/corral.conf")
+    start_node --requirepass secret
+    is $'STORED\nEND\nCLIENT_ERROR no permission' memcache "set page:1 0 0 1" x "get user:1" "get session:1"
+}
+
 @test "the chart refuses values that cannot work" {
     wants helm
     while IFS='|' read -r values reason; do

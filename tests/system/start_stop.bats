@@ -404,11 +404,11 @@ PY
 
 # systemd kills a node that takes longer than TimeoutStopSec, and the items would be lost.
 @test "a node that stops asks systemd for more time, and the unit lets systemd hear it" {
-    listen_as_systemd 1
+    listen_as_systemd 2
     NOTIFY_SOCKET=$BATS_TEST_TMPDIR/notify start_node
     stop_node
     wait "$listener"
-    is EXTEND_TIMEOUT_USEC=30000000 cat "$BATS_TEST_TMPDIR/told"
+    is $'READY=1\nEXTEND_TIMEOUT_USEC=30000000' cat "$BATS_TEST_TMPDIR/told"
     grep -qx NotifyAccess=main "$CORRAL_ROOT/server/deploy/corrald.service.in"
 }
 
