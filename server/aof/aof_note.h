@@ -25,7 +25,7 @@ struct aof_writer_note {
     int64_t now_ms;        /* its clock of items */
     int64_t up_ms;         /* the time since the machine was started */
     int64_t ahead_ms;      /* how far Unix time is ahead of `now_ms` */
-    uint64_t last_loss_us; /* core/last_loss.h */
+    uint64_t last_loss_us; /* core/stats/last_loss.h */
 };
 enum { AOF_NOTE_BYTES = 1 + MACHINE_BOOT_ID + 5 * 8 };
 

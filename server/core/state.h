@@ -16,7 +16,7 @@
 #include "server/base/process/stop_signals.h"
 #include "server/base/timers.h"
 #include "server/core/exec.h"
-#include "server/core/last_loss.h"
+#include "server/core/stats/last_loss.h"
 #include "server/core/login/refused_clients.h"
 #include "server/core/post.h"
 #include "server/core/serving.h"

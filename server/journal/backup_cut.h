@@ -41,7 +41,7 @@ struct backup_cut {
     uint64_t changes;      /* rises with each change of a kept key, and with each split transaction */
     uint64_t away, guests; /* see joint_keys_sums() */
     uint8_t slots[SLOTS / 8];
-    uint64_t last_loss_us; /* core/last_loss.h; 0 in the cuts of version 0.3.0 */
+    uint64_t last_loss_us; /* core/stats/last_loss.h; 0 in the cuts of version 0.3.0 */
 };
 
 /* Returns the node's cut. It fits the reader's frames if no atomic request runs, and if the caller seals them

@@ -8,8 +8,8 @@
  * 1. The given name is always that of the latest backup. If the previous one has another owner, it gets a
  * name with that owner in it. So each owner has one backup in the directory.
  * 2. The owner's previous backup is set aside as NAME.old-TIME if the cluster has begun empty or lost keys
- * since (core/last_loss.h), or if nodes have restarted and the new one has clearly fewer keys. So is a backup
- * that does not name its owner.
+ * since (core/stats/last_loss.h), or if nodes have restarted and the new one has clearly fewer keys. So is a
+ * backup that does not name its owner.
  * 3. No file is replaced that is no backup. */
 #ifndef CORRAL_JOURNAL_BACKUP_FILE_H
 #define CORRAL_JOURNAL_BACKUP_FILE_H

@@ -122,7 +122,7 @@ enum saved_kind {
     SAVED_USED,
     SAVED_LIBRARIES,
     SAVED_REPORTS,
-    SAVED_LAST_LOSS, /* the 8 bytes of core/last_loss.h */
+    SAVED_LAST_LOSS, /* the 8 bytes of core/stats/last_loss.h */
     SAVED_KINDS,
     SAVED_CLUSTER = 16,
     SAVED_JOURNAL,

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "server/core/last_loss.h"
+#include "server/core/stats/last_loss.h"
 
 enum { NODES = 3, BEFORE = 1000000, KINDS = 2 * NODES + NODES * NODES, STEPS = 4 };
 

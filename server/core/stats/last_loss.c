@@ -1,4 +1,4 @@
-#include "server/core/last_loss.h"
+#include "server/core/stats/last_loss.h"
 
 #include <stdatomic.h>
 
