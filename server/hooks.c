@@ -6,6 +6,7 @@
 #include "server/core/changes.h"
 #include "server/core/state.h"
 #include "server/core/transaction.h"
+#include "server/herd/moving_loads.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/joint/joint.h"
 #include "server/nodes/handover/stopping.h"
@@ -199,6 +200,7 @@ static void before_routes(struct server *server, const struct routes *before, st
     standby_before_routes(server, next);
     handover_before(server, before, next);
     standby_opens(server, next);
+    loads_follow_routes(server, before, next);
     if (routes_have_more(next, before))
         change_times_note_all(server->change_times, clock_ticks_ns());
     if (followed != NULL && routes_have_more(next, before))

@@ -258,6 +258,32 @@ instant followed_until(const struct followed *f, const struct grouped *item, uin
     return (instant){until};
 }
 
+bool followed_was_deleted(const struct followed *f, uint8_t db, struct slice key, uint64_t hash, instant now,
+                          span *ago)
+{
+    const struct rules *rules = rules_now(f);
+    const struct rule *rule;
+    unsigned i = 0;
+
+    while ((rule = next_rule(rules, db, key, &i)) != NULL) {
+        ago->ms = deleted_ago(f, &(struct grouped){.db = db, .key = key}, hash, now);
+        if (ago->ms < LOAD(rule->limit->max_age_ms) / 2)
+            return true;
+    }
+    return false;
+}
+
+/* Another key may share the place, and its later delete must stay. */
+void followed_deleted_earlier(struct followed *f, uint8_t db, struct slice key, uint64_t hash, span ago,
+                              instant now)
+{
+    uint32_t seen = LOAD(f->times[hash % TIMES]);
+
+    while (followed_has(f, db, key) && ago.ms < age_of(f, hash, now) &&
+           !atomic_compare_exchange_weak(&f->times[hash % TIMES], &seen, (uint32_t)(now.ms - ago.ms) | 1))
+        ;
+}
+
 /* ---- the time; under the lock ---- */
 
 /* Returns how long ago the last change can have arrived. */

@@ -58,6 +58,12 @@ instant followed_until(const struct followed *followed, const struct grouped *it
                        instant now);
 /* Notes that a client has deleted the key, whether it existed or not. */
 void followed_deleted(struct followed *followed, uint8_t db, struct slice key, uint64_t hash, instant now);
+/* These two are for a key that moves to another node. The first one returns true if the key or its prefix was
+ * deleted so recently that new values are brief. The second one notes such a delete at the other node. */
+bool followed_was_deleted(const struct followed *followed, uint8_t db, struct slice key, uint64_t hash,
+                          instant now, span *ago);
+void followed_deleted_earlier(struct followed *followed, uint8_t db, struct slice key, uint64_t hash,
+                              span ago, instant now);
 /* Notes that groups of keys were dropped. */
 void followed_dropped(struct followed *followed, const struct group_drop *drop);
 /* Treats all keys as if they had been deleted now. */

@@ -14,6 +14,7 @@
 #include "server/base/racy.h"
 #include "server/base/process/wrap.h"
 #include "server/groups/begun.h"
+#include "server/groups/drop_times.h"
 #include "server/groups/noted.h"
 
 enum {
@@ -37,6 +38,7 @@ struct groups {
     struct cursor {
         uint64_t name, number;
     } cursors[2];
+    struct drop_times times;
 };
 
 #define LOAD(at)     atomic_load_explicit(&(at), memory_order_relaxed)
@@ -183,6 +185,20 @@ uint64_t groups_number(const struct groups *g)
 uint64_t groups_settled(const struct groups *g)
 {
     return atomic_load_explicit(&g->settled, memory_order_acquire);
+}
+
+uint32_t groups_number_before(struct groups *g, instant steady)
+{
+    LOCKED(&g->lock);
+
+    return drop_times_before(&g->times, (uint32_t)LOAD(g->last_number), steady);
+}
+
+bool groups_are_calm(struct groups *g, uint64_t settled)
+{
+    LOCKED(&g->lock);
+
+    return g->begun.oldest == NULL && LOAD(g->settled) == settled;
 }
 
 bool groups_open_at(struct groups *g, const struct grouped *item, uint64_t settled)
@@ -334,6 +350,7 @@ uint64_t groups_drop(struct groups *g, const struct group_drop *drop)
         STORE(g->wants_room, true);
         return 0;
     }
+    drop_times_add(&g->times, (uint32_t)LOAD(g->last_number), clock_steady());
     begin_change(g);
     STORE(g->last_number, LOAD(g->last_number) + 1);
     if (begun == NULL)

@@ -94,8 +94,12 @@ instant groups_stale_until(struct groups *groups, const struct grouped *item, ui
 void groups_settle(struct groups *groups, uint64_t begun_by);
 /* Returns the number of the last drop that this node knows. */
 uint64_t groups_number(const struct groups *groups);
+/* Returns the lower half of what that was just before this time; see drop_times.h. */
+uint32_t groups_number_before(struct groups *groups, instant steady);
 /* Returns a number that increases each time a drop is settled. */
 uint64_t groups_settled(const struct groups *groups);
+/* Returns true if no drop has been open since groups_settled() returned `settled`. */
+bool groups_are_calm(struct groups *groups, uint64_t settled);
 /* Returns true if the item is concerned by a drop that was still open when groups_settled() returned
  * `settled`. */
 bool groups_open_at(struct groups *groups, const struct grouped *item, uint64_t settled);

@@ -7,6 +7,7 @@
 #include "server/core/post.h"
 #include "server/herd/herd_inside.h"
 #include "server/herd/known_key.h"
+#include "server/herd/open_misses.h"
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
 #include "server/push/park.h"
@@ -28,7 +29,8 @@ bool herd_init(struct server *server)
     if (getrandom(&h->seed, sizeof h->seed, GRND_NONBLOCK) != sizeof h->seed)
         h->seed = (uint64_t)clock_now_us();
     return (h->fill_profiles = fill_profiles_new()) != NULL && (h->waiters = waiters_new()) != NULL &&
-           (h->lessees = lessees_new()) != NULL && (h->tallies = calloc(TALLIES, sizeof *h->tallies)) != NULL;
+           (h->open_misses = open_misses_new()) != NULL && (h->lessees = lessees_new()) != NULL &&
+           (h->tallies = calloc(TALLIES, sizeof *h->tallies)) != NULL;
 }
 
 void herd_free(struct server *server)
@@ -41,6 +43,7 @@ void herd_free(struct server *server)
     fetching_free(&h->fetching);
     fill_profiles_free(&h->fill_profiles);
     fetch_times_free(&h->fetch_times);
+    open_misses_free(&h->open_misses);
     lessees_free(&h->lessees);
     waiters_free(&h->waiters);
     for (unsigned i = 0; h->tallies != NULL && i < TALLIES; i++)

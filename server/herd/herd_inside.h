@@ -20,6 +20,9 @@ struct herd {
     uint64_t seed; /* for prefix_of() */
     struct fill_profiles *fill_profiles;
     struct fetching *fetching; /* NULL as long as herd-protect has turned everything off */
+    struct open_misses *open_misses;
+    _Atomic uint64_t node;           /* node_id_mark() of this node; 0 without a cluster */
+    _Atomic int64_t serves_since_ms; /* it may have missed drops of groups before */
     struct waiters *waiters;
     struct max_wait_pools pools;
     struct lessees *lessees;

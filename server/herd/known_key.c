@@ -132,6 +132,9 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
         brief = LATE_UNKNOWN_MS;
     struct fetching_by by = {
         .key = key->hash,
+        .name = known_name(x, key),
+        .db = key->db,
+        .tagged = tags != NULL && tags->len > 0,
         .client = places_owner(x),
         .drops = store_last_drop(x->store),
         .dropped = store_last_drop_of(x->store, key, tags),
@@ -150,6 +153,8 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
         .began = x->session->parked_first,
         .looks_twice = fill_profile->looks_twice};
 
+    if (by.dropped != 0) /* so it is a copy, whose slow loads must be told apart, too */
+        by.longest.ms = option_live(x->options, lease_max_ms);
     if (store_followed(x->store) != NULL)
         by.limited = followed_has(store_followed(x->store), key->db, key_slice(key));
     if (rule != NULL || by.limited) {

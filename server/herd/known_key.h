@@ -23,6 +23,11 @@ int64_t known_max_wait_ms(const struct exec *x, const struct herd_rule *rule);
  * value, or NULL. */
 struct fetching_by known_fetch(struct exec *x, const struct key *key, const struct store_tags *tags,
                                const struct known *known);
+/* Returns fetching_by.name. */
+static inline struct slice known_name(const struct exec *x, const struct key *key)
+{
+    return x->worker->routes.routes != NULL ? key_slice(key) : (struct slice){0};
+}
 /* Gives the fetch at least this time before another client is sent. */
 void known_wait_longer(struct fetching_by *by, int64_t ms);
 

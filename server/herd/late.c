@@ -5,15 +5,75 @@
 #include "server/base/gate.h"
 #include "server/herd/known_key.h"
 #include "server/herd/misses.h"
+#include "server/herd/moving_loads.h"
+#include "server/herd/open_misses.h"
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
 #include "server/herd/refresh.h"
 
+bool protect_has_missed(const struct exec *x, const struct key *key)
+{
+    return protect_was_missed_elsewhere(x) || open_misses_has(x->worker, key->hash) ||
+           misses_find(misses_owner(x->session, x->asked), key->hash, places_owner(x)) != NULL;
+}
+
+bool protect_is_in_doubt_slow(const struct exec *x, const struct key *key)
+{
+    struct forgotten_load load = loads_uncounted(x->worker, key);
+
+    return load.is_deleted || (load.until.ms != 0 && load.drops != (uint32_t)store_last_drop(x->store));
+}
+
+/* Returns true if the value belongs to a load that the node counts. If several threads use the connection,
+ * that is only likely, and with a rule it is not enough while the uncounted values are still due. */
+static bool is_explained(const struct fetching_by *by, const struct fetching_value *v, bool is_shared,
+                         instant uncounted_until)
+{
+    if (is_shared && by->own != OWN_UNKNOWN &&
+        since(uncounted_until, by->now).ms > by->longest.ms - by->most.ms)
+        return false;
+    return (v->fills && (!v->strayed || is_shared)) || (by->own == OWN_FRESH && !by->own_dropped);
+}
+
+/* Returns true if the value may come from a load that the node does not count, and that was overtaken. */
+static bool is_doubtful(const struct exec *x, const struct key *key, const struct fetching_by *by,
+                        const struct fetching_value *v, enum protect_store how, bool is_shared)
+{
+    struct forgotten_load load = loads_uncounted(x->worker, key);
+
+    if (load.until.ms == 0 || is_explained(by, v, is_shared, load.until))
+        return false;
+    /* Readers wait for this value, and its connection looks like a writer's. */
+    if (v->fills && by->waiting > 0 && by->own == OWN_NONE &&
+        !pools_is_reader(x->server->herd->fetching->pools, by->client))
+        return false;
+    /* A lock is deleted all the time, and may match the rule of the key that it guards. */
+    return (load.is_deleted && how != PROTECT_CONDITIONAL) || fetching_was_dropped(by, load.drops);
+}
+
+/* Ends the misses of the client in both places of misses.h. Only its connection knows those that a previous
+ * holder has reported, or that no holder has seen. Returns false if there is none. */
+static bool take_both(struct exec *x, const struct key *key, uint64_t client, struct miss *miss)
+{
+    struct miss listed;
+    bool is_open = open_misses_take(x->worker, key->hash, client, miss);
+
+    if (!misses_take(x->worker, misses_owner(x->session, x->asked), key->hash, client, &listed))
+        return is_open;
+    if (listed.moved != misses_moved(x->worker, key_slice(key))) {
+        *miss = listed;
+        return true;
+    }
+    if (is_open && is_before(miss->old_at, listed.old_at))
+        miss->old_at = listed.old_at;
+    return is_open;
+}
+
 /* Ends a miss of the client, and describes its misses in *by. Returns false if it has none. */
-static bool take_miss(struct exec *x, struct fetching_by *by, struct miss *miss)
+static bool take_miss(struct exec *x, const struct key *key, struct fetching_by *by, struct miss *miss)
 {
     by->own = OWN_NONE;
-    if (!misses_take(x->worker, misses_owner(x->session, x->asked), by->key, by->client, miss))
+    if (!take_both(x, key, by->client, miss))
         return false;
     if (protect_is_atomic(x) && miss->cleared_at.ms == x->steady.ms)
         miss->when = miss->cleared;
@@ -103,33 +163,33 @@ static void refuse(struct exec *x, struct store_edit *edit, const struct fetchin
 }
 
 enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, struct store_value *value,
-                                    bool is_there, bool part)
+                                    bool is_there, enum protect_store how)
 {
     struct herd *h = x->server->herd;
     struct fetching_value v;
     struct fetching_by by;
     struct miss miss;
     struct known k;
-    bool own, accepts;
+    bool own, accepts, is_shared;
 
     if (!protect_has_rule(x, herd_name(edit)) &&
         fetching_stored_simply(h->fetching, edit->key.hash, places_owner(x), store_last_drop(x->store))) {
         counter_add(x->counters, herd_fills, 1);
         return PROTECT_IN_TIME;
     }
-    if (!fetching_knows(protect_fetching(x), edit->key.hash) && !protect_was_missed_elsewhere(x) &&
-        misses_find(misses_owner(x->session, x->asked), edit->key.hash, places_owner(x)) == NULL)
-        return PROTECT_IN_TIME; /* the client has only missed other keys */
     if (!known_find(x, &edit->key, &k))
         return PROTECT_IN_TIME;
     by = known_fetch(x, &edit->key, value != NULL ? value->tags : NULL, &k);
-    own = k.rule != NULL && take_miss(x, &by, &miss);
+    own = k.rule != NULL && take_miss(x, &edit->key, &by, &miss);
     /* max-age promises more than a guess can keep, and it stores a doubtful value anyway */
     by.trusts = !by.limited && (k.rule != NULL || !x->session->is_pooled);
     by.replaces = edit->found && !is_there;
     by.waiting = waiters_count(h->waiters, by.key, edit->key.db);
+    is_shared = by.pooled || pools_marks(h->fetching->pools, by.client) != 0;
     v = fetching_stored(h->fetching, &by, value != NULL ? value->head : (struct slice){0});
-    v.refused &= !(part && k.rule == NULL);
+    if (how != PROTECT_PART && (k.rule != NULL || !by.limited))
+        v.refused |= is_doubtful(x, &edit->key, &by, &v, how, is_shared);
+    v.refused &= !(how == PROTECT_PART && k.rule == NULL);
     if (k.rule != NULL) {
         v.late |= protect_was_missed_elsewhere(x) ||
                   (own && miss.moved != misses_moved(x->worker, herd_name(edit)));
@@ -177,15 +237,15 @@ void protect_drop_slow(struct exec *x, struct store_edit *edit)
 void protect_note_delete(struct exec *x, const struct key *key)
 {
     struct fetching *f = x->server->herd->fetching;
-    struct miss *own = protect_is_atomic(x)
-                           ? misses_find(misses_owner(x->session, x->asked), key->hash, places_owner(x))
-                           : NULL;
-    bool was_fresh = own != NULL && !fetching_has_changed(f, key->hash, own->when);
+    struct miss own;
+    bool was_fresh = protect_is_atomic(x) && open_misses_get(x->worker, key->hash, places_owner(x), &own) &&
+                     !fetching_has_changed(f, key->hash, own.when);
 
     fetching_changed(f, key->hash);
     if (was_fresh) {
-        own->cleared = fetching_time(f);
-        own->cleared_at = x->steady;
+        own.cleared = fetching_time(f);
+        own.cleared_at = x->steady;
+        open_misses_put(x->worker, &own);
     }
 }
 
@@ -226,6 +286,7 @@ void protect_leave(struct worker *w, struct session *s)
     for (unsigned i = 0; i < s->misses->len; i++) {
         const struct miss *miss = &s->misses->list[i];
 
+        open_misses_remove(w, miss->key, miss->client);
         if (miss->key != 0 && h->fetching != NULL &&
             fetching_disconnected(h->fetching, miss->key, miss->client))
             herd_wake(w->server, waiters_first(h->waiters, miss->key, miss->db));
@@ -244,12 +305,13 @@ void protect_leave(struct worker *w, struct session *s)
 static void note_change(struct server *server, const struct key *key)
 {
     struct worker *me = post_me();
-    struct miss *miss = NULL;
+    struct miss *miss;
 
     fetching_changed(server->herd->fetching, key->hash);
-    if (me != NULL && me->serving != NULL && me->exec.session != NULL)
-        miss =
-            misses_find(misses_owner(me->exec.session, me->exec.asked), key->hash, places_owner(&me->exec));
+    if (me == NULL || me->serving == NULL || me->exec.session == NULL)
+        return;
+    open_misses_remove(me, key->hash, places_owner(&me->exec));
+    miss = misses_find(misses_owner(me->exec.session, me->exec.asked), key->hash, places_owner(&me->exec));
     if (miss != NULL)
         miss->key = 0;
 }

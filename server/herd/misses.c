@@ -58,11 +58,18 @@ static struct miss *make_room(struct session *s)
     return &m->list[len];
 }
 
-/* Stores a single miss at `at`, or at a new place if that is NULL. */
-static void put(struct session *owner, struct miss *at, const struct miss *miss)
+/* Returns a free place, or NULL if memory is short. */
+static struct miss *free_place(struct session *owner)
 {
-    if (at == NULL && (at = misses_find(owner, 0, 0)) == NULL && (at = make_room(owner)) == NULL)
-        return;
+    struct miss *at = misses_find(owner, 0, 0);
+
+    if (at == NULL && (at = make_room(owner)) != NULL)
+        at->key = 0;
+    return at;
+}
+
+static void put_single(struct miss *at, const struct miss *miss)
+{
     *at = *miss;
     at->first_at = at->at;
     at->count = at->streak = 1;
@@ -74,25 +81,25 @@ static bool is_answered(const struct fetching *f, const struct miss *miss)
 }
 
 /* If no second value comes in time, a single thread has only read the key twice. */
-static bool is_recent(const struct worker *w, const struct miss *miss)
+bool miss_is_recent(const struct worker *w, const struct miss *miss)
 {
     if (is_answered(protect_fetching(&w->exec), miss) && !is_before(w->steady, miss->lapses))
         return false;
     return since(w->steady, miss->at).ms < option_live(w->exec.options, lease_max_ms);
 }
 
-void misses_add(const struct worker *w, struct session *owner, const struct miss *miss)
+void miss_add(const struct worker *w, struct miss *at, const struct miss *miss)
 {
     const struct fetching *f = protect_fetching(&w->exec);
-    struct miss *at = misses_find(owner, miss->key, miss->client), before;
+    struct miss before;
     bool overtaken;
 
-    if (at == NULL || f == NULL || !is_recent(w, at)) {
-        put(owner, at, miss);
+    if (at->key == 0 || f == NULL || !miss_is_recent(w, at)) {
+        put_single(at, miss);
         return;
     }
     before = *at;
-    overtaken = before.moved != miss->moved || before.link != miss->link ||
+    overtaken = before.moved != miss->moved || (miss->link != 0 && before.link != miss->link) ||
                 (miss->here && fetching_has_changed(f, miss->key, before.when));
     *at = *miss;
     at->old_at = overtaken ? before.at : before.old_at;
@@ -106,26 +113,38 @@ void misses_add(const struct worker *w, struct session *owner, const struct miss
     at->several = true;
 }
 
-bool misses_take(const struct worker *w, struct session *owner, uint64_t key, uint64_t client,
-                 struct miss *taken)
+void misses_add(const struct worker *w, struct session *owner, const struct miss *miss)
+{
+    struct miss *at = misses_find(owner, miss->key, miss->client);
+
+    if (at != NULL || (at = free_place(owner)) != NULL)
+        miss_add(w, at, miss);
+}
+
+bool miss_take(const struct worker *w, struct miss *at, struct miss *taken)
 {
     struct fetching *f = protect_fetching(&w->exec);
-    struct miss *at = misses_find(owner, key, client);
 
-    if (at == NULL || key == 0)
-        return false;
     *taken = *at;
     at->streak = 0;
     at->lapses =
         after(w->steady, (span){since(w->steady, at->first_at).ms * FETCHING_LOST_AFTER + LAPSE_LEAST_MS});
     at->awaited_s = 0;
-    if (--at->count == 0 || !is_recent(w, taken))
+    if (--at->count == 0 || !miss_is_recent(w, taken))
         at->key = 0;
-    if (!is_recent(w, taken))
+    if (!miss_is_recent(w, taken))
         return false;
     if (taken->streak == 0 && f != NULL)
-        pools_mark(f->pools, client, POOLS_SHARED);
+        pools_mark(f->pools, taken->client, POOLS_SHARED);
     return true;
+}
+
+bool misses_take(const struct worker *w, struct session *owner, uint64_t key, uint64_t client,
+                 struct miss *taken)
+{
+    struct miss *at = misses_find(owner, key, client);
+
+    return at != NULL && key != 0 && miss_take(w, at, taken);
 }
 
 void misses_put_back(struct session *owner, const struct miss *taken)
@@ -133,7 +152,8 @@ void misses_put_back(struct session *owner, const struct miss *taken)
     struct miss *at = misses_find(owner, taken->key, taken->client);
 
     if (at == NULL) {
-        put(owner, NULL, taken);
+        if ((at = free_place(owner)) != NULL)
+            put_single(at, taken);
         return;
     }
     at->count++;

@@ -1,13 +1,12 @@
 /* misses.h - the latest misses of each client, for keys with a rule.
  *
- * If a client stores a key that it has missed before, this is a fill. If the key has changed since the miss
- * (fetching_changed()), or has moved to another node, the fill is late. Several threads may share a
- * connection, so each miss counts. Clients of other nodes share the
- * list of the link between the nodes.
+ * If a client stores a key that it has missed before, this is a fill. Several threads may share a connection,
+ * so each miss counts. A miss is recorded twice:
  *
- * In a cluster, the node to which the client is connected also remembers the misses that other nodes have
- * reported. When the client stores the key, another node may serve it, which does not know about the miss. So
- * the request gets the flag PEER_MISSED; see remote/ask/remote_misses.h. */
+ * - With its key (open_misses.h). If the key has changed since (fetching_changed()), the fill is late.
+ * - In the list of its connection, even if another node has reported it. This list survives the failure of
+ *   that node. If the key has got another holder since, the fill is late, too, and is forwarded with the flag
+ *   PEER_MISSED (remote/ask/remote_misses.h). A node that relays requests uses the list of the link. */
 #ifndef CORRAL_MISSES_H
 #define CORRAL_MISSES_H
 
@@ -26,15 +25,22 @@ struct miss {
     instant cleared_at;
     instant lapses; /* if `streak` is 0: until when the value of another thread is expected */
     uint32_t moved; /* how often the key had moved to another node, as far as this node knew */
-    uint32_t link;  /* links_serial() of the read, if another node has answered it */
+    uint32_t link;  /* links_serial() of the read, if an older node may have answered it */
     uint32_t drops; /* the lower half of store_last_drop() at the first miss */
     uint32_t count;
     uint32_t streak;    /* how many have come since its last value */
     uint16_t awaited_s; /* for how many seconds at most other clients wait for this one */
     uint8_t db;
-    bool here;    /* this node has answered it */
+    bool here;    /* it is recorded with its key, so `when` and `drops` count */
     bool several; /* there was more than one */
 };
+
+/* Adds a miss to those of its key and client, or puts it into a free place. */
+void miss_add(const struct worker *w, struct miss *at, const struct miss *miss);
+/* Like misses_take(). The last one frees the place. */
+bool miss_take(const struct worker *w, struct miss *at, struct miss *taken);
+/* Returns true if a value is still expected. */
+bool miss_is_recent(const struct worker *w, const struct miss *miss);
 
 enum { MISSES_MOST = 64, MISSES_LINK_MOST = 512 };
 struct misses {

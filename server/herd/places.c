@@ -11,12 +11,19 @@ struct limit *places_limit(struct server *server, struct slice name)
     return rule != NULL && rule->fetches > 0 ? rule->tally->limit : NULL;
 }
 
-uint64_t places_owner_of(const struct session *s, const struct asked *asked)
+uint64_t places_owner_of(const struct server *server, const struct session *s, const struct asked *asked)
 {
     /* Each node counts its clients from 1, so the number of the node is needed, too. */
     if (asked != NULL && asked->writer != 0)
-        return (asked->writer & ~PEER_ASKER_FLAGS) ^ asked->node;
-    return address_of(s);
+        return (asked->writer ^ asked->node) & ~PEER_ASKER_FLAGS;
+    return (address_of(s) ^ server->herd->node) & ~PEER_ASKER_FLAGS;
+}
+
+uint64_t places_asker(const struct exec *x)
+{
+    uint64_t flags = x->asked != NULL ? x->asked->writer & PEER_ASKER_FLAGS : 0;
+
+    return ((places_owner(x) ^ x->server->herd->node) & ~PEER_ASKER_FLAGS) | flags;
 }
 
 bool places_take(struct exec *x, const struct store_edit *edit, uint32_t lease_ms)
@@ -51,7 +58,7 @@ void places_leave_all(struct server *server, const struct session *s, instant st
 
     for (unsigned i = 0; rules != NULL && i < rules->len; i++) {
         struct limit *limit = rules->rules[i].fetches > 0 ? rules->rules[i].tally->limit : NULL;
-        unsigned left = limit != NULL ? limit_leave_all(limit, address_of(s)) : 0;
+        unsigned left = limit != NULL ? limit_leave_all(limit, places_owner_of(server, s, NULL)) : 0;
 
         if (left > 0)
             herd_call_next(server, limit, steady, left);

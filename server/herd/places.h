@@ -12,13 +12,15 @@
 /* Returns the limit for this key, or NULL if there is none. */
 struct limit *places_limit(struct server *server, struct slice name);
 
-/* Returns a number for the client that sent the current request. Clients of other nodes have different
- * numbers, too. */
-uint64_t places_owner_of(const struct session *session, const struct asked *asked);
+/* Returns a number for the client that sent the current request. It is the same at all nodes. */
+uint64_t places_owner_of(const struct server *server, const struct session *session,
+                         const struct asked *asked);
 static inline uint64_t places_owner(const struct exec *x)
 {
-    return places_owner_of(x->session, x->asked);
+    return places_owner_of(x->server, x->session, x->asked);
 }
+/* Returns the asker with which this node must send the request on, so that the next node gets that number. */
+uint64_t places_asker(const struct exec *x);
 
 bool places_take(struct exec *x, const struct store_edit *edit, uint32_t lease_ms);
 /* Takes a place for the client that sent the current request. `several`: it loads other keys, too. */

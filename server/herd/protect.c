@@ -2,6 +2,7 @@
 
 #include "server/herd/known_key.h"
 #include "server/herd/misses.h"
+#include "server/herd/open_misses.h"
 #include "server/herd/places.h"
 #include "server/push/park.h"
 
@@ -137,20 +138,27 @@ static enum protect_verdict turn_away(struct exec *x, const struct herd_rule *ru
 
 /* ---- a client misses a key ---- */
 
+static struct miss miss_of(struct exec *x, const struct key *key, int64_t awaited_ms)
+{
+    return (struct miss){.key = key->hash,
+                         .client = places_owner(x),
+                         .when = fetching_time(x->server->herd->fetching),
+                         .at = x->steady,
+                         .moved = misses_moved(x->worker, key_slice(key)),
+                         .drops = (uint32_t)store_last_drop(x->store),
+                         .db = key->db,
+                         .awaited_s = (uint16_t)least((awaited_ms + 999) / 1000, UINT16_MAX)};
+}
+
 /* Remembers that the client may store a value that it reads from now on. */
 static void remember(struct exec *x, const struct key *key, int64_t awaited_ms)
 {
-    struct miss miss = {.key = key->hash,
-                        .client = places_owner(x),
-                        .when = fetching_time(x->server->herd->fetching),
-                        .at = x->steady,
-                        .moved = misses_moved(x->worker, key_slice(key)),
-                        .drops = (uint32_t)store_last_drop(x->store),
-                        .db = key->db,
-                        .here = true,
-                        .awaited_s = (uint16_t)least((awaited_ms + 999) / 1000, UINT16_MAX)};
+    struct miss miss = miss_of(x, key, awaited_ms);
 
-    misses_add(x->worker, misses_owner(x->session, x->asked), &miss);
+    if (x->asked == NULL)
+        misses_add(x->worker, x->session, &miss);
+    miss.here = true;
+    open_misses_add(x->worker, &miss);
 }
 
 /* The client gets the miss, and will load the key. `joins`: another client is loading it, too. */
@@ -231,12 +239,12 @@ static bool awaits_lease(const struct exec *x, const struct store_edit *edit, co
 /* Notes what a miss of a key with a rule shows about its connection. */
 static void watch_connection(struct exec *x, struct fetching_by *by)
 {
-    const struct miss *before = misses_find(misses_owner(x->session, x->asked), by->key, by->client);
+    struct miss before;
     bool cut_short = by->waits && by->blocked && exec_outcome(x) == PARK_TIMED_OUT &&
                      since(by->now, by->began).ms < by->max_wait.ms;
 
-    by->reuses =
-        before != NULL && before->streak > by->looks_twice && since(by->now, before->at).ms < by->longest.ms;
+    by->reuses = open_misses_get(x->worker, by->key, by->client, &before) &&
+                 before.streak > by->looks_twice && since(by->now, before.at).ms < by->longest.ms;
     pools_mark(x->server->herd->fetching->pools, by->client,
                POOLS_READER | (cut_short || x->session->multiplexes ? POOLS_SHARED | POOLS_MULTIPLEXED : 0));
 }
@@ -309,6 +317,8 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
 static enum protect_verdict send_first(struct exec *x, const struct key *key, const struct known *k)
 {
     struct fetching_by by = {.key = key->hash,
+                             .name = known_name(x, key),
+                             .db = key->db,
                              .client = places_owner(x),
                              .drops = store_last_drop(x->store),
                              .teaches = !k->fill_profile.busy,
@@ -327,21 +337,32 @@ static bool is_followed(instant steady)
     return (steady.ms >> SLICE_SHIFT) % SLICES == 0;
 }
 
-/* Returns true if a miss of a key without a rule needs no attention. If the key may have been invalidated
- * since an earlier miss, the new one must be noted, or else its value would be taken for the old one. */
-static bool is_ignored(struct exec *x, const struct key *key, const struct known *k)
+/* Returns true if no reader should wait because of this miss of a key without a rule. */
+static bool is_unlikely_load(const struct exec *x, const struct known *k)
 {
-    struct fetching *f = protect_fetching(x);
-    struct fetching_by by;
+    return x->scripted || (k->fill_profile.rarely && !is_followed(x->steady));
+}
 
-    if (x->session->hung_up)
-        return true;
-    if (!x->scripted && (!k->fill_profile.rarely || is_followed(x->steady)))
-        return false;
-    if (!fetching_knows(f, key->hash))
-        return true;
-    by = known_fetch(x, key, NULL, k);
-    return !fetching_may_be_old(f, &by);
+/* The key may still be invalidated before its value comes. Kinds that are rarely stored would flood the
+ * table, so their misses are forgotten at once. But after an invalidation, only the table can tell a new
+ * value from an old one. */
+static void note_unlikely_load(struct exec *x, const struct key *key, const struct known *k)
+{
+    struct fetching *f = x->server->herd->fetching;
+    struct forgotten_load load = {.until = forgotten_deadline(f->forgotten, x->steady),
+                                  .drops = (uint32_t)store_last_drop(x->store)};
+    bool counts = x->scripted || store_has_drops(x->store) ||
+                  forgotten_find(f->forgotten, key->hash, false, x->steady).is_deleted;
+
+    if (counts || fetching_knows(f, key->hash)) {
+        struct fetching_by by = known_fetch(x, key, NULL, k);
+
+        if (counts || fetching_may_be_old(f, &by)) {
+            fetching_missed_quietly(f, &by);
+            return;
+        }
+    }
+    forgotten_add(f->forgotten, key->hash, load, x->steady);
 }
 
 /* Starts to measure the time of the fetch for the eviction policy. A request for several keys knows only at
@@ -393,8 +414,12 @@ static enum protect_verdict missed(struct exec *x, const struct key *key, struct
     }
     if (protect_fetching(x) == NULL || !known_find(x, key, &k) || known_has_origin(x, key))
         return PROTECT_MISS;
-    if (k.rule == NULL && is_ignored(x, key, &k))
+    if (k.rule == NULL && x->session->hung_up)
         return PROTECT_MISS;
+    if (k.rule == NULL && is_unlikely_load(x, &k)) {
+        note_unlikely_load(x, key, &k);
+        return PROTECT_MISS;
+    }
     fetching_prefetch(protect_fetching(x), key->hash);
     if (several == NULL && k.rule == NULL && !fetching_knows(protect_fetching(x), key->hash))
         return send_first(x, key, &k);
@@ -426,7 +451,7 @@ bool protect_untold(struct exec *x, struct slice name, bool several, bool *has_p
 {
     struct key key = store_key_in(x->store, server_db(x->server, x->session->db), name);
     const struct herd_rule *rule = known_rule(x->server, name);
-    struct miss *miss;
+    struct miss miss;
 
     if (rule == NULL || protect_fetching(x) == NULL)
         return true;
@@ -434,9 +459,9 @@ bool protect_untold(struct exec *x, struct slice name, bool several, bool *has_p
         tally_add(&rule->tally->turned_away, 1);
         return false;
     }
-    remember(x, &key, 0);
-    if ((miss = misses_find(misses_owner(x->session, x->asked), key.hash, places_owner(x))) != NULL)
-        miss->moved--; /* as if the key had moved since then */
+    miss = miss_of(x, &key, 0);
+    miss.moved--; /* as if the key had moved since then */
+    misses_add(x->worker, misses_owner(x->session, x->asked), &miss);
     return true;
 }
 

@@ -135,32 +135,43 @@ enum protect_late {
     PROTECT_LATE,       /* do not store the value, and say so */
     PROTECT_LATE_UNSAID /* do not store the value, and send the usual reply */
 };
+enum protect_store {
+    PROTECT_WHOLE,
+    PROTECT_CONDITIONAL, /* for example with NX, so the value may be a lock */
+    /* It may be only a part of what the client stores. Then it is late only if a rule says so, because the
+     * other parts would remain alone. */
+    PROTECT_PART
+};
 /* Call this when a client stores a complete value. If the value is late, this usually deletes the one in the
  * cache, because nobody knows which of them is newer. `value` is NULL for a collection. `is_there` is true if
- * the key already has this value, so that it is never late. `part` is true if it may be only a part of what
- * the client stores: then it is late only if a rule says so, because the other parts would remain alone. */
+ * the key already has this value, so that it is never late. */
 enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, struct store_value *value,
-                                    bool is_there, bool part);
+                                    bool is_there, enum protect_store how);
 /* Returns true if the client's own node says that the client has missed this key, although this node does not
  * know it, because another node served the key then. See misses.h. */
 static inline bool protect_was_missed_elsewhere(const struct exec *x)
 {
     return x->asked != NULL && (x->asked->header.flags & PEER_MISSED);
 }
-/* Returns true if the client may have missed a key with a rule. */
-static inline bool protect_has_missed(const struct exec *x)
+/* Returns true if the client may have missed this key, and it has a rule. */
+bool protect_has_missed(const struct exec *x, const struct key *key);
+/* Returns true if a delete or a drop may have overtaken a load of this key that the node does not count. */
+bool protect_is_in_doubt_slow(const struct exec *x, const struct key *key);
+static inline bool protect_is_in_doubt(const struct exec *x, const struct fetching *fetching,
+                                       const struct key *key)
 {
-    return x->asked != NULL ? x->asked->link->misses != NULL || protect_was_missed_elsewhere(x)
-                            : x->session->misses != NULL;
+    return (!forgotten_is_empty(fetching->forgotten, x->steady) || x->steady.ms < fetching->lost_until_ms) &&
+           protect_is_in_doubt_slow(x, key);
 }
 /* Returns false if the value is certainly in time. */
 static inline bool protect_may_be_late(const struct exec *x, const struct key *key)
 {
     const struct fetching *fetching = protect_fetching(x);
 
-    return __builtin_expect(
-        fetching != NULL && ((protect_on(x) && protect_has_missed(x)) || fetching_knows(fetching, key->hash)),
-        0);
+    return __builtin_expect(fetching != NULL && (fetching_knows(fetching, key->hash) ||
+                                                 (protect_on(x) && protect_has_missed(x, key)) ||
+                                                 protect_is_in_doubt(x, fetching, key)),
+                            0);
 }
 /* Returns true if the key has a value, and some client is refreshing it. */
 static inline bool protect_is_refreshed(const struct exec *x, const struct store_edit *edit)
@@ -177,18 +188,18 @@ static inline void protect_came(struct exec *x, struct store_edit *edit, struct 
 {
     /* The value of a refresh would have been stored (refresh.h), so this is not that one. */
     if (protect_may_be_late(x, &edit->key) && !protect_is_refreshed(x, edit))
-        (void)protect_came_slow(x, edit, value, true, false);
+        (void)protect_came_slow(x, edit, value, true, PROTECT_CONDITIONAL);
 }
 /* If the request has a condition such as NX, tell its client that a late value was not stored, because the
  * value may be a lock. */
 static inline enum protect_late protect_is_late(struct exec *x, struct store_edit *edit,
-                                                struct store_value *value)
+                                                struct store_value *value, bool is_plain)
 {
     return protect_may_be_late(x, &edit->key)
                ? protect_came_slow(x, edit, value,
                                    edit->found && state_shows(edit->state) &&
                                        slice_equals(store_edit_value(edit), value->head),
-                                   false)
+                                   is_plain ? PROTECT_WHOLE : PROTECT_CONDITIONAL)
                : PROTECT_IN_TIME;
 }
 
@@ -205,6 +216,9 @@ static inline void protect_deleted(struct exec *x, const struct store_edit *edit
         protect_note_delete(x, &edit->key);
     if (__builtin_expect(fetching != NULL && fetching_knows(fetching, edit->key.hash), 0))
         protect_deleted_slow(x, edit, copy);
+    if (fetching != NULL && !forgotten_is_empty(fetching->forgotten, x->steady) &&
+        (copy || protect_has_rule(x, key_slice(&edit->key))))
+        forgotten_deleted(fetching->forgotten, edit->key.hash, x->steady);
 }
 void protect_drop_slow(struct exec *x, struct store_edit *edit);
 /* Like store_edit_drop(), for a client's delete. With `deletes soft`, the value is kept as a stale one. */

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "server/base/gate.h"
+#include "server/herd/open_misses.h"
 #include "server/nodes/control/routes.h"
 #include "server/herd/herd_inside.h"
 #include "server/herd/refresh.h"
@@ -106,6 +107,14 @@ static void put_into_effect(struct server *server, struct herd_rules *fresh)
     }
 }
 
+static void follow_lease_max(struct server *server)
+{
+    struct fetching *f = atomic_load_explicit(&server->herd_fetching, memory_order_acquire);
+
+    if (f != NULL)
+        f->forgotten->longest_ms = option_live(&server->options, lease_max_ms);
+}
+
 const char *protect_apply(struct server *server)
 {
     static _Thread_local char why[RULES_ERROR_MAX];
@@ -135,6 +144,7 @@ const char *protect_apply(struct server *server)
     if (fresh->limits)
         share_limits(server, fresh);
     put_into_effect(server, fresh);
+    follow_lease_max(server);
     return NULL;
 }
 
@@ -177,6 +187,9 @@ void protect_tick(struct server *server, instant steady)
     struct herd_rules *retired;
 
     tend_limits(server, steady);
+    follow_lease_max(server);
+    open_misses_tidy(server->herd->open_misses,
+                     after(steady, (span){-option_live(&server->options, lease_max_ms)}));
     advice_log(&server->herd->advice);
     pthread_mutex_lock(&server->options_lock);
     retired = server->herd->retired;

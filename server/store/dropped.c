@@ -428,6 +428,21 @@ uint64_t store_last_drop(const struct store *store)
     return groups_number(store->groups);
 }
 
+uint32_t store_last_drop_before(const struct store *store, instant steady)
+{
+    return groups_number_before(store->groups, steady);
+}
+
+bool store_drops_are_calm(const struct store *store, uint64_t settled)
+{
+    return groups_are_calm(store->groups, settled);
+}
+
+bool store_has_drops(const struct store *store)
+{
+    return may_have(&store->shards[0]);
+}
+
 uint64_t store_last_drop_of(const struct store *store, const struct key *key, const struct store_tags *tags)
 {
     struct grouped grouped = grouped_in(key, tags);

@@ -464,6 +464,11 @@ void store_settle_drops(struct store *store, uint64_t begun_by);
 /* Returns the number of the last drop that this node knows. It is an argument for
  * store_edit_dropped_since(). */
 uint64_t store_last_drop(const struct store *store);
+/* See groups_number_before() and groups_are_calm(). */
+uint32_t store_last_drop_before(const struct store *store, instant steady);
+bool store_drops_are_calm(const struct store *store, uint64_t settled);
+/* Returns true if some drop is still remembered. */
+bool store_has_drops(const struct store *store);
 /* Returns an argument for store_edit_may_be_void(). Call it before asking another node for an item. */
 uint64_t store_settled_drops(const struct store *store);
 /* Other nodes may send items that are older than a drop of a group, even when no such item is left here.

@@ -37,7 +37,8 @@ static bool refuse_if_late(struct exec *x, const struct request *rq, struct writ
     refreshes = w->image != NULL && refresh_runs(x, &w->edit);
     if (refreshes && rq->argc - 2 <= collection_count(w->image))
         return false; /* at most half of the fields, so it is a change and not the new copy */
-    if (protect_came_slow(x, &w->edit, NULL, has_pairs(w, rq), part) != PROTECT_IN_TIME) {
+    if (protect_came_slow(x, &w->edit, NULL, has_pairs(w, rq), part ? PROTECT_PART : PROTECT_WHOLE) !=
+        PROTECT_IN_TIME) {
         store_edit_end(&w->edit);
         return true;
     }

@@ -233,7 +233,7 @@ static enum memcache_outcome put_as_told(struct exec *x, struct store_edit *edit
         protect_came(x, edit, &whole);
         return PUT_NOT_STORED;
     }
-    late = is_whole(put) ? protect_is_late(x, edit, &whole) : PROTECT_IN_TIME;
+    late = is_whole(put) ? protect_is_late(x, edit, &whole, put->how != HOW_ADD) : PROTECT_IN_TIME;
     if (late != PROTECT_IN_TIME)
         return late == PROTECT_LATE_UNSAID && put->how == HOW_SET ? PUT_STORED : PUT_NOT_STORED;
     switch (put->how) {

@@ -28,7 +28,10 @@ static void name_client_elsewhere(const struct exec *x, char *name, size_t len)
     for (size_t i = 0; r != NULL && i < r->view->member_count; i++)
         if (node_id_mark(&r->view->members[i].id) == x->asked->node)
             routes_address(&r->view->members[i], address);
-    snprintf(name, len, "client %llu of %s", (unsigned long long)address_id(x->asked->asker), address);
+    if (x->asked->header.flags & PEER_HOPS) /* that node has only relayed the request */
+        snprintf(name, len, "a client via %s", address);
+    else
+        snprintf(name, len, "client %llu of %s", (unsigned long long)address_id(x->asked->asker), address);
 }
 
 bool why_name_actor(void *by, struct store_actor *actor, bool whole)

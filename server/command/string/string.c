@@ -104,7 +104,7 @@ static enum store_status set_value(struct exec *x, const struct key *key, struct
     enum protect_late late;
 
     store_edit_begin(x->store, x->local, key, x->now, &edit);
-    late = protect_is_late(x, &edit, &item);
+    late = protect_is_late(x, &edit, &item, true);
     status = late == PROTECT_IN_TIME ? store_edit_put(&edit, &item) : late_status(late);
     if (status == STORE_TOO_BIG || status == STORE_NO_SPACE)
         protect_refused(x, &edit.key);
@@ -145,7 +145,7 @@ static void set_carefully(struct exec *x, const struct key *key, struct slice va
         if (options->ttl.option == TTL_KEEP && edit_exists(&edit))
             item.expires = edit.expires;
         bool is_plain = options->when == IF_ANYTHING;
-        enum protect_late late = protect_is_late(x, &edit, &item);
+        enum protect_late late = protect_is_late(x, &edit, &item, is_plain);
 
         if (late == PROTECT_IN_TIME)
             status = store_edit_put(&edit, &item);
@@ -215,7 +215,7 @@ void cmd_setnx(struct exec *x, struct request *rq)
     exec_edit(x, rq, 1, &edit);
     if (edit_exists(&edit) && !refresh_runs(x, &edit))
         protect_came(x, &edit, &item);
-    else if ((stored = protect_is_late(x, &edit, &item) == PROTECT_IN_TIME))
+    else if ((stored = protect_is_late(x, &edit, &item, false) == PROTECT_IN_TIME))
         status = store_edit_put(&edit, &item);
     store_edit_end(&edit);
     reply_stored_count(x, status, stored);

@@ -14,6 +14,7 @@ enum {
     AGAIN_MOST = 3, /* so often a client may read a key again before it loads it */
     CROWD = 8,      /* if so many requests get the value, the wait has paid, whatever else has happened */
     VALUES_MOST = 15,
+    COPIES_STAY = 16, /* in a full table, loads of known copies stay so many times as long as others */
     NO_VALUE_MS = UINT16_MAX,
 };
 
@@ -22,9 +23,18 @@ struct set {
     unsigned remembered; /* a bit for each row without fetches that says how the key's last load ended */
     struct row rows[FETCHING_WAYS];
 };
+/* The key of a row. The next key in this place uses the memory again. */
+struct name {
+    uint8_t *bytes;
+    uint16_t len, room;
+    uint8_t db;
+    bool is_known;
+};
 struct fetching_rows {
     struct set sets[FETCHING_SETS];
+    struct name names[FETCHING_SETS][FETCHING_WAYS]; /* under the lock of the set */
     struct pools pools;
+    struct forgotten forgotten;
 };
 
 struct fetching *fetching_new(void)
@@ -37,6 +47,7 @@ struct fetching *fetching_new(void)
         return NULL;
     }
     f->pools = &f->rows->pools;
+    f->forgotten = &f->rows->forgotten;
     f->flushes = (uint32_t)wrap_start(16);
     return f;
 }
@@ -47,6 +58,8 @@ void fetching_free(struct fetching **fetching)
 
     if (f == NULL)
         return;
+    for (unsigned i = 0; i < FETCHING_SETS * FETCHING_WAYS; i++)
+        free(f->rows->names[i / FETCHING_WAYS][i % FETCHING_WAYS].bytes);
     pages_release(f->rows, sizeof *f->rows);
     free(f);
     *fetching = NULL;
@@ -131,13 +144,30 @@ static bool end_if_quiet(struct fetching *f, struct row *r)
     return true;
 }
 
+/* Call this before the oldest fetches of a row are removed although their values have not come. `missed` is
+ * the time of the last of them. */
+static void leave_to_forgotten(struct fetching *f, const struct row *r, instant missed, instant now)
+{
+    struct forgotten_load load = {.until = forgotten_deadline(f->forgotten, missed),
+                                  .drops = r->sent[0].drops,
+                                  .is_deleted = (r->stale.old > 0 && r->stale.copies) ||
+                                                (r->copies && r->stale.flushes != flushes_of(f))};
+
+    forgotten_add(f->forgotten, r->key, load, now);
+}
+
 /* Readers stop waiting for a fetch after by->most. It still counts for as long as its value may come. */
-static void forget_lost(struct row *r, const struct fetching_by *by)
+static void forget_lost(struct fetching *f, struct row *r, const struct fetching_by *by)
 {
     int64_t idle_ms = since(by->now, r->last_miss).ms, horizon_ms = stale_horizon(r, by).ms;
 
-    while (r->len > 0 && (idle_ms >= horizon_ms || row_age(r->sent[0].ms, by->now) >= horizon_ms))
+    while (r->len > 0 && (idle_ms >= horizon_ms || row_age(r->sent[0].ms, by->now) >= horizon_ms)) {
+        int64_t age_ms = row_age(r->sent[0].ms, by->now);
+
+        if (!r->copies) /* no record of its miss is left, and the load may only be slow */
+            leave_to_forgotten(f, r, after(by->now, (span){age_ms > idle_ms ? -age_ms : -idle_ms}), by->now);
         remove_at(r, 0);
+    }
     if (r->len == 0)
         r->more = 0; /* the other fetches are older */
     for (unsigned i = 0; i < r->len && row_age(r->sent[i].ms, by->now) >= by->most.ms; i++)
@@ -156,7 +186,7 @@ static struct row *find(struct fetching *f, const struct fetching_by *by)
 
     if (r == NULL)
         return NULL;
-    forget_lost(r, by);
+    forget_lost(f, r, by);
     stale_catch_up(r, by, flushes_of(f));
     return end_if_quiet(f, r) ? NULL : r;
 }
@@ -181,12 +211,34 @@ static unsigned choose_way(struct fetching *f, const struct fetching_by *by)
         const struct row *r = &set->rows[i];
         uint32_t age = r->len > 0 ? row_age(r->sent[r->len - 1].ms, by->now) : UINT32_MAX;
 
+        if (r->copies || r->stale.copies)
+            age /= COPIES_STAY;
         if (age > oldest) {
             best = i;
             oldest = age;
         }
     }
     return best;
+}
+
+static void set_name(struct name *name, const struct fetching_by *by)
+{
+    name->is_known = false;
+    if (by->name.len > FETCHING_NAME_MOST)
+        return;
+    if (name->room <= by->name.len) {
+        uint16_t room = (uint16_t)((by->name.len | 15) + 1);
+        uint8_t *bytes = realloc(name->bytes, room);
+
+        if (bytes == NULL)
+            return;
+        name->bytes = bytes;
+        name->room = room;
+    }
+    memcpy(name->bytes, by->name.data, by->name.len);
+    name->len = (uint16_t)by->name.len;
+    name->db = by->db;
+    name->is_known = true;
 }
 
 /* Returns a new row for the key. */
@@ -199,6 +251,10 @@ static struct row *make(struct fetching *f, const struct fetching_by *by)
     uint16_t slow_ms = known ? r->slow_ms : 0;
     bool unanswered = known && r->misses;
 
+    if (tag_at(f, by->key, way) != 0 && r->len > 0)
+        leave_to_forgotten(f, r, r->last_miss, by->now);
+    if (by->name.data != NULL)
+        set_name(&f->rows->names[by->key % FETCHING_SETS][way], by);
     memset(r, 0, offsetof(struct row, sent)); /* most loads need no further cache line */
     r->key = by->key;
     r->stale.flushes = flushes_of(f);
@@ -227,6 +283,7 @@ static void append(struct row *r, const struct fetching_by *by)
     r->last_miss = by->now;
     r->refreshes = by->refreshes;
     r->pooled = by->pooled;
+    r->copies = by->copies;
 }
 
 /* Notes that a client was sent to load the key. */
@@ -405,6 +462,19 @@ enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_b
     return r->round > 0 && r->sent_now == 1 ? FETCH_SENT_LATE : FETCH_SENT;
 }
 
+void fetching_missed_quietly(struct fetching *f, const struct fetching_by *by)
+{
+    LOCKED(&set_of(f, by->key)->lock);
+    struct row *r = find(f, by);
+
+    if (r == NULL) {
+        r = make(f, by);
+        r->missed_ms = (uint32_t)by->now.ms;
+        r->values = VALUES_MOST; /* so they are not reported as a herd */
+    }
+    append(r, by);
+}
+
 static bool leave(struct fetching *f, uint64_t key, uint64_t client, bool disconnects)
 {
     LOCKED(&set_of(f, key)->lock);
@@ -556,11 +626,61 @@ bool fetching_stored_simply(struct fetching *f, uint64_t key, uint64_t client, u
 
     if (r == NULL || r->len != 1 || r->more > 0 || r->teaches || r->stale.old > 0 || r->slow_ms > 0 ||
         r->stale.flushes != flushes_of(f) || r->sent[0].drops != (uint32_t)drops || r->sent[0].twin ||
-        r->in_vain || (r->sent[0].client != pools_client(client) && pools_marks(f->pools, client) == 0))
+        r->stale.lacks_drops || r->in_vain ||
+        (r->sent[0].client != pools_client(client) && pools_marks(f->pools, client) == 0))
         return false;
     r->len = 0;
     r->misses = false;
     return end_if_quiet(f, r);
+}
+
+/* ---- keys that move to another node ---- */
+
+static void remove_row(struct fetching *f, const struct row *r)
+{
+    set_tag(f, r->key, (unsigned)(r - set_of(f, r->key)->rows), 0);
+}
+
+bool fetching_extract(struct fetching *f, const struct fetching_by *by, struct row *row)
+{
+    LOCKED(&set_of(f, by->key)->lock);
+    const struct row *r = find(f, by);
+
+    if (r == NULL)
+        return false;
+    *row = *r;
+    remove_row(f, r);
+    return true;
+}
+
+void fetching_insert(struct fetching *f, const struct fetching_by *by, const struct row *row)
+{
+    LOCKED(&set_of(f, by->key)->lock);
+    struct row *r = row_of(f, by->key);
+
+    if (r == NULL)
+        r = make(f, by);
+    else if (r->len > 0)
+        leave_to_forgotten(f, r, r->last_miss, by->now);
+    *r = *row;
+    r->key = by->key;
+    r->stale.flushes = flushes_of(f);
+}
+
+void fetching_each_name(struct fetching *f, instant now, fetching_visitor *visit, void *arg)
+{
+    for (unsigned set = 0; set < FETCHING_SETS; set++) {
+        if (atomic_load_explicit(&f->tags[set], memory_order_relaxed) == 0)
+            continue;
+        LOCKED(&set_of(f, set)->lock);
+        for (unsigned way = 0; way < FETCHING_WAYS; way++) {
+            const struct name *name = &f->rows->names[set][way];
+
+            if (tag_at(f, set, way) != 0 && name->is_known &&
+                is_before(now, forgotten_deadline(f->forgotten, set_of(f, set)->rows[way].last_miss)))
+                visit(arg, name->db, (struct slice){name->bytes, name->len});
+        }
+    }
 }
 
 /* ---- deletes ---- */

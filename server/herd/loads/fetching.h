@@ -11,9 +11,9 @@
  * A *load* is all fetches of a key from its first miss to its first value. If a load brings no value, or
  * takes longer than usual for its kind, the table remembers this for the next load of the same key.
  *
- * The table has a fixed size. If too many keys are being loaded at the same time, it forgets the oldest, and
- * their values are stored like any other. Any thread may call these functions, also under the lock of a
- * shard. They take the lock of a set, and no other lock under it. */
+ * The table has a fixed size. If too many keys are being loaded at the same time, the oldest are left to
+ * forgotten.h. Any thread may call these functions, also under the lock of a shard. They take the lock of a
+ * set, and under it only that of forgotten.h. */
 #ifndef CORRAL_FETCHING_H
 #define CORRAL_FETCHING_H
 
@@ -23,11 +23,13 @@
 
 #include "protocol/bytes.h"
 #include "server/base/clock.h"
+#include "server/herd/loads/forgotten.h"
 #include "server/herd/loads/pools.h"
 
 enum {
     FETCHING_SETS = 4096,
-    FETCHING_WAYS = 4, /* keys in a set */
+    FETCHING_WAYS = 4,        /* keys in a set */
+    FETCHING_NAME_MOST = 512, /* see fetching_each_name() */
     FETCHING_CHANGES = 1 << 17,
     FETCHING_COUNTED = 4,    /* misses of one load that count for its kind */
     FETCHING_LOST_AFTER = 4, /* a fetch counts as lost after it has taken so many times as long as expected */
@@ -40,6 +42,8 @@ struct fetching {
     _Atomic uint32_t flushes; /* how often all keys were deleted at the same time */
     struct fetching_rows *rows;
     struct pools *pools;
+    struct forgotten *forgotten;
+    _Atomic int64_t lost_until_ms; /* until then, values may come for loads that only a failed node knew */
     /* For keys with a rule: how many changes there were, and the number of the last change of each key, by
      * its hash. If two keys share a place, a value may be refused for nothing. */
     _Atomic uint64_t time, flushed, changed[FETCHING_CHANGES];
@@ -61,7 +65,10 @@ enum fetching_own {
 
 /* What the callers know about a request, and about keys of this kind. */
 struct fetching_by {
-    uint64_t key; /* the hash of the key, which includes the database */
+    uint64_t key;      /* the hash of the key, which includes the database */
+    struct slice name; /* only needed if the key can move to another node, like `db` */
+    uint8_t db;
+    bool tagged; /* for a value: it has tags */
     uint64_t client;
     uint32_t turn; /* differs for each batch of requests of each client; 0: unknown */
     instant now;
@@ -141,6 +148,9 @@ void fetching_prefetch(struct fetching *fetching, uint64_t key);
 enum fetching_answer fetching_missed(struct fetching *fetching, const struct fetching_by *by, bool may_wait,
                                      struct fetching_miss *miss);
 
+/* The same for a miss that is unlikely to begin a load. Its value is judged, but no reader waits for it. */
+void fetching_missed_quietly(struct fetching *fetching, const struct fetching_by *by);
+
 /* Call this if the client will not load the key after all. */
 void fetching_left(struct fetching *fetching, uint64_t key, uint64_t client);
 /* Call this when the client's connection closes. Returns false if it was not loading the key. */
@@ -192,6 +202,17 @@ bool fetching_stored_simply(struct fetching *fetching, uint64_t key, uint64_t cl
 /* Call this when a client deletes the key, whether it exists or not. */
 void fetching_deleted(struct fetching *fetching, const struct fetching_by *by);
 
+/* ---- keys that move to another node ---- */
+
+struct row;
+/* Removes the row of the key, and copies it. Returns false if no value is expected. */
+bool fetching_extract(struct fetching *fetching, const struct fetching_by *by, struct row *row);
+/* Adds such a row. Loads that are left from an earlier stay of the key are forgotten. */
+void fetching_insert(struct fetching *fetching, const struct fetching_by *by, const struct row *row);
+/* Visits the keys whose values may still come, unless their names are longer than FETCHING_NAME_MOST. */
+typedef void fetching_visitor(void *arg, uint8_t db, struct slice name);
+void fetching_each_name(struct fetching *fetching, instant now, fetching_visitor *visit, void *arg);
+
 /* ---- changes of keys with a rule ---- */
 
 static inline uint64_t fetching_time(const struct fetching *fetching)
@@ -219,6 +240,7 @@ static inline void fetching_flushed(struct fetching *fetching)
 {
     atomic_store_explicit(&fetching->flushed, fetching_next_time(fetching), memory_order_release);
     atomic_fetch_add_explicit(&fetching->flushes, 1, memory_order_release);
+    forgotten_flushed(fetching->forgotten);
 }
 
 /* Returns the byte for a key. It is never 0. */

@@ -44,6 +44,7 @@ struct row {
     uint8_t counted : 3, owed : 3; /* misses that count for the kind, and those that no value has answered */
     bool refreshes : 1; /* a client was sent although the key has a value, and none has come since */
     bool pooled : 1;    /* see fetching_by */
+    bool copies : 1;    /* see fetching_by */
     uint8_t values : 4; /* how many have come since the first round began */
     struct stale_guard stale;
     struct pool_watch pool;

@@ -92,6 +92,10 @@ void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushe
     if (g->flushes != flushes)
         overtake(r, by, row_fetches(r), by->copies, false);
     g->flushes = flushes;
+    if (g->lacks_drops && by->tagged) {
+        overtake(r, by, row_fetches(r), true, false);
+        g->lacks_drops = false;
+    }
     if (fetching_was_dropped(by, g->dropped)) {
         if ((dropped = dropped_since(r, by)) > (g->copies ? g->old : 0))
             overtake(r, by, dropped, true, false);

@@ -15,6 +15,7 @@
 #include "server/base/pages.h"
 #include "server/core/changes.h"
 #include "server/core/state.h"
+#include "server/herd/moving_loads.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/wire_item.h"
@@ -175,6 +176,7 @@ static bool needs_no_pull(struct worker *w, const struct key *key, uint16_t sour
 static void give_up(struct worker *w, const struct key *key, uint64_t id)
 {
     hooks.spoils_source(w->server, routes_granule(w->routes.routes, slot_of_key(key_slice(key))));
+    loads_note_lost(w, key);
     pulls_settle(w->server->handover->pulls, id);
     hooks.bring_copy(w, key); /* waits for a worker that is just bringing it */
 }
@@ -256,6 +258,21 @@ static void store_arrival(void *arg)
     journal_end_notes(w->server->journal, w->exec.local);
 }
 
+/* If a request has stopped waiting for the key, the record lacks what has happened since. */
+static void take_loads(struct worker *w, const struct taking *t, const struct taken *taken,
+                       const struct wire_item_trip *trip, instant written)
+{
+    struct slice record;
+    struct key key;
+
+    if (!move_open_loads(w, trip, &key, &record) || key.hash != taken->hash)
+        return;
+    if (pull_id(w, &key) != taken->id || handover_has_had(w, &key))
+        loads_note_lost(w, &key);
+    else
+        loads_take(w, &key, record, written, t->settled);
+}
+
 /* Handles the answer for one key. Returns false if it is malformed, and so the rest cannot be read. */
 static bool arrive(struct worker *w, struct taking *t, const struct taken *key, struct slice *bytes,
                    const struct call_answer *answer)
@@ -267,6 +284,7 @@ static bool arrive(struct worker *w, struct taking *t, const struct taken *key, 
 
     if (!move_cut_item(w, bytes, answer, &what, &wire_item))
         return false;
+    take_loads(w, t, key, &wire_item.trip, answer->written);
     if (what == TAKEN_WIRE_ITEM) {
         if (wire_item.db != key->db ||
             store_key_in(w->server->store, wire_item.db, wire_item.key).hash != key->hash)

@@ -6,6 +6,7 @@
 #include "server/base/gate.h"
 #include "server/core/hooks.h"
 #include "server/core/node_question.h"
+#include "server/herd/moving_loads.h"
 #include "server/nodes/handover/retention.h"
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/hidden.h"
@@ -164,6 +165,12 @@ static bool find_owner(const struct server *server, uint8_t *db, unsigned *owner
     return *owner != HIDDEN_NOBODY;
 }
 
+static void list_name(struct listing *l, uint8_t db, struct slice name)
+{
+    out_commit(l->out, key_name_put(out_room(l->out, KEY_NAME_HEAD + name.len), db, name));
+    l->keys++;
+}
+
 /* Adds a key to the list that the asking node gets, if that node serves it now. */
 static void list(void *arg, const struct scan_item *item)
 {
@@ -176,8 +183,16 @@ static void list(void *arg, const struct scan_item *item)
     if (!is_in_pass(l, item) || routes_holder(l->routes, slot_of_key(item->key)) != l->asker ||
         (owner != HIDDEN_RETENTION && owner != offered_from(l->server, l->routes, item->key)))
         return;
-    out_commit(l->out, key_name_put(out_room(l->out, KEY_NAME_HEAD + item->key.len), db, item->key));
-    l->keys++;
+    list_name(l, db, item->key);
+}
+
+/* The same for a key that a client is loading. The TAKE for it brings its loads. */
+static void list_load(void *arg, uint8_t db, struct slice name)
+{
+    struct listing *l = arg;
+
+    if (routes_holder(l->routes, slot_of_key(name)) == l->asker)
+        list_name(l, db, name);
 }
 
 enum peer_status handover_serve_list(struct worker *w, const struct node_question *q, struct out *out)
@@ -206,6 +221,8 @@ enum peer_status handover_serve_list(struct worker *w, const struct node_questio
                             long_ago, list, &l);
         looked += LOOK;
     } while (cursor != 0 && looked < PAGE_SLOTS && l.keys < l.most && out->len - l.begun < PAGE_BYTES);
+    if (cursor == 0 && l.pass == PASS_ALL)
+        loads_each_key(w, list_load, &l);
     if (out->failed)
         return PEER_OVERLOADED;
     number_put(out->data + l.begun, cursor, 8);

@@ -19,6 +19,8 @@
  *
  * 6. If both nodes have the option standby, the donor also *retains* kept items until the recipient's standby
  *    has them (retention.h). The parts in brackets exist only then, and the highest bit of the kind says so.
+ * 7. If both nodes have PEER_KNOWS_LOADS, the open loads of a key move with it (herd/moving_loads.h). The
+ *    second highest bit of the kind asks for them.
  *
  * Nodes without PEER_KNOWS_MOVES get and send the bare question. Then none of these rules holds.
  *
@@ -31,7 +33,8 @@
  *   A MOVE that gives up the answer at the floor: 8 process   8 floor   1 zero. Older nodes refuse it
  *   Each key of these answers has one byte: enum taken_what, TAKEN_UNEVICTABLE, TAKEN_NOTED, and the rank in
  *   the upper half.
- *   After TAKEN_WIRE_ITEM, a wire item (wire_item.h) follows. */
+ *   After TAKEN_WIRE_ITEM, a wire item (wire_item.h) follows.
+ *   A key with loads ends with: 1 TAKEN_LOADS   4 length of the rest   its name (key_names.h)   the record */
 #ifndef CORRAL_MOVE_H
 #define CORRAL_MOVE_H
 
@@ -114,6 +117,9 @@ bool move_await(struct worker *w, uint64_t number, int64_t most_ms);
  * item's key with the one that it has asked for. wire_item->trip is also set if there is no item. */
 bool move_cut_item(struct worker *w, struct slice *bytes, const struct call_answer *answer,
                    enum taken_what *what, struct wire_item *wire_item);
+/* Returns the key and the record of the loads that came with it, or false if none came. */
+bool move_open_loads(struct worker *w, const struct wire_item_trip *trip, struct key *key,
+                     struct slice *record);
 /* Stores an item like wire_item_store(). If that fails, notes the loss and returns false. */
 bool move_store_item(struct worker *w, const struct wire_item *wire_item, uint64_t settled,
                      const _Atomic bool *refused);
@@ -138,6 +144,7 @@ struct move_terms {
     size_t pinned;                /* bytes of its large values */
     bool retains;                 /* both nodes have the option standby, and the next fields are set */
     uint64_t process, move, host; /* of the question */
+    bool takes_loads;
 };
 
 /* Writes what the answer says about one key, and takes its item out of the store. `begun` is the length of
@@ -152,6 +159,8 @@ bool move_give_retained(struct worker *w, const struct node_question *q, const s
                         struct out *out, size_t begun);
 /* Answers a BACK for a guest that has never arrived. */
 void move_give_never(struct out *out);
+/* Answers for a key whose item and loads this node should have, but has lost. */
+void move_give_lost(struct worker *w, const struct node_question *q, const struct key *key, struct out *out);
 /* Writes an answer without an item for one key. */
 void move_give_no_item(const struct node_question *q, struct out *out, enum taken_what what);
 

@@ -1,4 +1,5 @@
 /* move_give.c - answers a MOVE, and puts items into the answer; see move.h. */
+#include "server/herd/moving_loads.h"
 #include "server/nodes/handover/move_inside.h"
 #include "server/store/eviction/moved.h"
 #include "server/base/lock.h"
@@ -70,16 +71,33 @@ static bool retains(const struct node_question *q)
     return q->terms != NULL && q->terms->retains;
 }
 
-/* Writes what the answer says about the key of an open edit, which clients know in the database `db`. Returns
+static void put_loads(struct worker *w, const struct node_question *q, const struct key *key, struct out *out)
+{
+    struct out record = {0};
+    size_t name_bytes = KEY_NAME_HEAD + key->len;
+    uint8_t *to;
+
+    if (q->terms == NULL || !q->terms->takes_loads)
+        return;
+    loads_give(w, key, &record);
+    if (record.len > 0 && (to = out_room(out, LOADS_HEAD + name_bytes)) != NULL) {
+        to = number_put(number_put(to, TAKEN_LOADS, 1), name_bytes + record.len, 4);
+        out_commit(out, key_name_put(to, key->db, key_slice(key)));
+        out_append(out, record.data, record.len);
+    }
+    out_free(&record);
+}
+
+/* Writes what the answer says about the key of an open edit, which clients know as `key`. Returns
  * true unless the item stays. */
-static bool put_key(struct worker *w, const struct node_question *q, struct store_edit *e, uint8_t db,
-                    struct out *out, size_t begun)
+static bool put_key(struct worker *w, const struct node_question *q, struct store_edit *e,
+                    const struct key *key, struct out *out, size_t begun)
 {
     enum taken_what what = TAKEN_NONE;
     struct wire_item wire_item;
 
     if (wire_item_of(e, &wire_item)) {
-        wire_item.db = db;
+        wire_item.db = key->db;
         wire_item_age(&wire_item, since(q->began, w->now));
         what = put_item(e, q, &wire_item, out, out->len - begun);
     }
@@ -88,7 +106,10 @@ static bool put_key(struct worker *w, const struct node_question *q, struct stor
     counter_add(&w->counters, handover_given, what == TAKEN_WIRE_ITEM);
     if (what == TAKEN_NO_ROOM)
         atomic_store(&moves_of(w->server)->refused_until_ms, w->steady.ms + REFUSED_MS);
-    return what == TAKEN_WIRE_ITEM || what == TAKEN_NONE;
+    if (what != TAKEN_WIRE_ITEM && what != TAKEN_NONE)
+        return false;
+    put_loads(w, q, key, out);
+    return true;
 }
 
 /* The key's part of the answer begins at `mark`. */
@@ -108,7 +129,7 @@ static bool give_and_drop(struct worker *w, const struct node_question *q, const
     bool leaves;
 
     store_edit_begin(w->server->store, w->exec.local, key, w->now, &edit);
-    if ((leaves = put_key(w, q, &edit, key->db, out, begun)) && (edit.found || edit.graced))
+    if ((leaves = put_key(w, q, &edit, key, out, begun)) && (edit.found || edit.graced))
         store_edit_drop_moved(&edit);
     if (q->terms != NULL && !out->failed && (out->data[mark] & TAKEN_UNEVICTABLE))
         q->terms->load.last_copies++;
@@ -125,7 +146,7 @@ static bool give_and_retain(struct worker *w, const struct node_question *q, con
     bool leaves;
 
     store_edit_begin(w->server->store, w->exec.local, key, w->now, &edit);
-    leaves = put_key(w, q, &edit, key->db, out, begun);
+    leaves = put_key(w, q, &edit, key, out, begun);
     if (!leaves || !(edit.found || edit.graced || even_if_missing)) {
         store_edit_end(&edit);
         return leaves;
@@ -165,12 +186,19 @@ bool move_give_retained(struct worker *w, const struct node_question *q, const s
     bool leaves;
 
     store_edit_begin(w->server->store, w->exec.local, &retained, w->now, &edit);
-    leaves = put_key(w, q, &edit, key->db, out, begun);
+    leaves = put_key(w, q, &edit, key, out, begun);
     store_edit_end(&edit);
     if (leaves && retains(q))
         ship_retained(w, q, key, out, mark);
     journal_see_all(&w->exec);
     return leaves;
+}
+
+void move_give_lost(struct worker *w, const struct node_question *q, const struct key *key, struct out *out)
+{
+    move_give_no_item(q, out, TAKEN_NONE);
+    loads_note_lost(w, key);
+    put_loads(w, q, key, out);
 }
 
 void move_give_never(struct out *out)
@@ -223,7 +251,7 @@ struct move_question {
     struct cached_reply_id id;
     uint64_t floor, room, doubt, host;
     uint8_t kind; /* 0: it only confirms earlier answers */
-    bool retains;
+    bool retains, takes_loads;
     struct slice body;
 };
 
@@ -242,7 +270,8 @@ static bool read_question(struct slice body, struct move_question *m)
     }
     m->id.number = number_get(body.data + 16, 8);
     m->room = number_get(body.data + 24, 8);
-    m->kind = body.data[MOVE_HEAD - 1] & (MOVE_KIND_RETAINS - 1);
+    m->kind = body.data[MOVE_HEAD - 1] & MOVE_KIND;
+    m->takes_loads = body.data[MOVE_HEAD - 1] & MOVE_KIND_LOADS;
     if ((m->retains = body.data[MOVE_HEAD - 1] & MOVE_KIND_RETAINS)) {
         if (body.len < (head += MOVE_DOUBT + MOVE_HOST))
             return false;
@@ -287,6 +316,7 @@ static void ship(struct worker *w, const struct node_question *q, const struct m
                                .process = m->id.process,
                                .move = m->id.number,
                                .may_pin = true,
+                               .takes_loads = m->takes_loads,
                                .host = m->host};
     struct peer_header header = *q->header;
     struct node_question inner = *q;

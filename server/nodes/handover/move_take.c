@@ -173,6 +173,30 @@ void move_refuse(struct exec *x, const struct request *rq)
 
 /* ---- items ---- */
 
+static bool cut_loads(struct slice *bytes, struct slice *loads)
+{
+    if (bytes->len == 0 || bytes->data[0] != TAKEN_LOADS)
+        return true;
+    if (bytes->len < LOADS_HEAD || number_get(bytes->data + 1, 4) > bytes->len - LOADS_HEAD)
+        return false;
+    *loads = (struct slice){bytes->data + LOADS_HEAD, number_get(bytes->data + 1, 4)};
+    *bytes = (struct slice){loads->data + loads->len, bytes->len - LOADS_HEAD - loads->len};
+    return true;
+}
+
+bool move_open_loads(struct worker *w, const struct wire_item_trip *trip, struct key *key,
+                     struct slice *record)
+{
+    struct slice name;
+    uint8_t db;
+
+    *record = trip->loads;
+    if (!key_name_cut(record, &db, &name))
+        return false;
+    *key = store_key_in(w->server->store, db, name);
+    return true;
+}
+
 bool move_cut_item(struct worker *w, struct slice *bytes, const struct call_answer *answer,
                    enum taken_what *what, struct wire_item *wire_item)
 {
@@ -193,7 +217,7 @@ bool move_cut_item(struct worker *w, struct slice *bytes, const struct call_answ
         wire_item_age(wire_item, since(w->now, answer->written));
         wire_item->is_spendable = (wire_item->received = answer->blob) != NULL;
     }
-    return true;
+    return cut_loads(bytes, &wire_item->trip.loads);
 }
 
 /* The donor has given the item away, and this node never stores it. So no store reports its expiry. */
@@ -414,6 +438,7 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
                                  struct call_options *o)
 {
     bool retains = w->server->notes != NULL && link_knows(links_find(w->links, member), PEER_KNOWS_STANDBYS);
+    bool has_loads = link_knows(links_find(w->links, member), PEER_KNOWS_LOADS);
     uint64_t room = move_room(w->server, urge), floor;
     struct call *call;
     uint8_t *to;
@@ -428,7 +453,8 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
     call->dated = true;
     LOCKED(&moves_of(w->server)->lock);
     to = number_put(number_put(put_receipt(w->server, m->donor, to, &floor), m->number, 8), room, 8);
-    to = number_put(to, m->options.kind | (retains ? MOVE_KIND_RETAINS : 0), 1);
+    to = number_put(
+        to, m->options.kind | (retains ? MOVE_KIND_RETAINS : 0) | (has_loads ? MOVE_KIND_LOADS : 0), 1);
     if (retains)
         to = number_put(number_put(to, moves_of(w->server)->doubt, MOVE_DOUBT),
                         m->options.kind == PEER_TAKE ? m->donor->boots : m->options.host, MOVE_HOST);

@@ -29,6 +29,7 @@ struct wire_item_trip {
     bool is_noted; /* the sender has retained the item or noted the key, so the receiver needs a note, too */
     bool is_local; /* it comes from another database of this node, so it has seen all drops of groups */
     uint8_t rank;  /* bits of enum store_rank */
+    struct slice loads; /* the name of the key and the record of its loads (move.h); may be empty */
 };
 
 struct wire_item {

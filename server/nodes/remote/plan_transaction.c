@@ -155,7 +155,7 @@ static bool names_key_with_rule(const struct exec *x, const struct transaction *
 
 /* Returns true if each node should execute its part, although the joint node could execute the whole. This
  * takes less time and spreads the load, but other clients may see one part before another. A key with a rule
- * of herd-protect has to stay at its node, because only that one recognises a stale set. */
+ * of herd-protect is a copy, so it stays at its node, too. */
 static bool prefers_split(const struct exec *x, const struct transaction *t)
 {
     int how = option_live(x->options, cluster_transactions);

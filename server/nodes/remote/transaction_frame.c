@@ -3,6 +3,7 @@
 #include "protocol/peer.h"
 #include "server/access/users.h"
 #include "server/core/post.h"
+#include "server/herd/places.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/expected.h"
 
@@ -22,7 +23,7 @@ bool queued_is_for_session(const struct queued *q)
 size_t transaction_frame_add(const struct exec *x, uint8_t *body, size_t len, const struct request *part)
 {
     if (body != NULL)
-        peer_put_part(body + len, part, address_of(x->session));
+        peer_put_part(body + len, part, places_asker(x));
     return len + PEER_LENGTH + peer_request_size(part);
 }
 

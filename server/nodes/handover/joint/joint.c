@@ -343,6 +343,8 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
         uint64_t host = here && wire_item.trip.is_noted ? q->host : 0;
 
         if (here)
+            joint_take_loads(w, q, &key, &wire_item.trip, answer->written);
+        if (here)
             here = hosting_store(w, &key, what == TAKEN_WIRE_ITEM ? &wire_item : NULL, q->settled, host,
                                  grant.number);
         else if (valid && what == TAKEN_NO_ROOM)

@@ -6,6 +6,7 @@
 #include "server/core/node_question.h"
 #include "server/core/state.h"
 #include "server/core/watch.h"
+#include "server/herd/moving_loads.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint/joint_inside.h"
@@ -149,6 +150,10 @@ static void take_back(struct worker *w, void *arg, const struct call_answer *ans
         enum taken_what what = TAKEN_NONE;
 
         valid = valid && joint_cut_item(w, &bytes, answer, &key, &what, &wire_item);
+        if (gone)
+            loads_note_lost(w, &key);
+        else if (valid && what <= TAKEN_WIRE_ITEM && joint_keys_awaits(j, db, name, number))
+            joint_take_loads(w, q, &key, &wire_item.trip, answer->written);
         if (is_host(process) && (gone || (valid && what <= TAKEN_WIRE_ITEM))) {
             take_noted(q, &key, number, gone, what, &wire_item);
         } else if (!valid || what == TAKEN_LATER) {
@@ -348,6 +353,8 @@ static bool may_leave(struct worker *w, const struct node_question *q, const str
 
     if (place == JOINT_KEYS_AWAY && !node_id_equals(&recipient, asker))
         joint_keys_want_back(j, key->db, name);
+    else if (place == JOINT_KEYS_AWAY) /* the joint node has lost the first answer */
+        loads_note_lost(w, key);
     if (place != JOINT_KEYS_HOME)
         return place == JOINT_KEYS_AWAY && node_id_equals(&recipient, asker);
     return !joint_keys_is_closed(j, routes_granule(r, slot_of_key(name)), w->steady) &&
@@ -411,6 +418,7 @@ enum peer_status joint_serve_join(struct worker *w, const struct node_question *
     if (!joint_cut_number(&body, JOINT_PROCESS_BYTES, &process) || ms == 0 || !are_all_here(r, body) ||
         !joint_keys_give_grant(w->server->joint_keys, q->from, process, w->steady, ms, &grant))
         return PEER_NOT_MINE;
+    joint_report_lost(w); /* if the joint node has restarted */
     number_put(number_put(number_put(number_put(head, grant.process, 8), grant.since, 8), grant.number, 8),
                grant.ms, 4);
     out_append(out, head, sizeof head);
@@ -433,7 +441,7 @@ static void serve_back_key(struct worker *w, const struct node_question *q, cons
 
     joint_begin_alone(w, key);
     switch (joint_is_busy(w) ? RETURN_LATER : joint_keys_return(j, key->db, name, number, w->steady)) {
-    case RETURN_NONE: move_give_no_item(q, out, TAKEN_NONE); break;
+    case RETURN_NONE: move_give_lost(w, q, key, out); break;
     case RETURN_LATER: move_give_no_item(q, out, TAKEN_LATER); break;
     case RETURN_NOW:
         if (send_item(w, q, key, out, begun))

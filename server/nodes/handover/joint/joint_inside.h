@@ -50,7 +50,8 @@ struct question {
     bool ends_stays;  /* the answer to a BACK has ended the stay of some noted key */
     uint64_t host;    /* for a JOIN with kept keys: see hosting_for() */
     struct clock_sample sent;
-    bool failed; /* memory was short */
+    bool brings_loads; /* the other node has PEER_KNOWS_LOADS */
+    bool failed;       /* memory was short */
     size_t len, cap;
     uint8_t *body;
 };
@@ -74,6 +75,9 @@ void question_tell(struct question *q);
  * left from an earlier time, in which this node served its slot. */
 void joint_store_item(struct worker *w, const struct key *key, const struct wire_item *wire_item,
                       uint64_t settled);
+/* Takes over the open loads of a key that has arrived, before it is served. */
+void joint_take_loads(struct worker *w, const struct question *q, const struct key *key,
+                      const struct wire_item_trip *trip, instant written);
 /* Counts a key whose item, if it had one, is lost, and notes this for CORRAL WHY. */
 void joint_note_lost(struct worker *w, const struct key *key);
 /* Reads what another node has sent for one key. `written` is that of the answer, and the times of the wire
@@ -115,6 +119,11 @@ void joint_call_back(struct worker *w);
 /* The same for noted keys if this node serves granule 0 itself. Call it between requests. */
 void joint_call_back_here(struct worker *w);
 bool joint_any_key(void *arg, uint8_t db, struct slice name);
+
+/* ---- joint_tidy.c ---- */
+
+/* Calls joint_note_lost() for the keys that this node has given up. */
+void joint_report_lost(struct worker *w);
 
 /* ---- joint_script.c ---- */
 

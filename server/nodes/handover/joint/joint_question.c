@@ -5,6 +5,7 @@
 
 #include "server/base/gate.h"
 #include "server/core/changes.h"
+#include "server/herd/moving_loads.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/joint/joint_inside.h"
 #include "server/nodes/loss/losses.h"
@@ -107,6 +108,7 @@ uint64_t question_send(struct question *q, struct move_options options)
     options.host = q->host;
     options.bare = q->len == JOINT_PROCESS_BYTES;
     q->settled = store_settled_drops(q->worker->server->store);
+    q->brings_loads = link_knows(links_find(q->worker->links, q->member), PEER_KNOWS_LOADS);
     clock_sample_now(&q->sent);
     return move_begin(q->worker, q->member, (struct slice){q->body, q->len}, &options);
 }
@@ -137,11 +139,24 @@ void joint_store_item(struct worker *w, const struct key *key, const struct wire
         counter_add(&w->counters, joined_lost, 1);
 }
 
+void joint_take_loads(struct worker *w, const struct question *q, const struct key *key,
+                      const struct wire_item_trip *trip, instant written)
+{
+    struct slice record;
+    struct key named;
+
+    if (move_open_loads(w, trip, &named, &record) && named.hash == key->hash)
+        loads_take(w, key, record, written, q->settled);
+    else if (!q->brings_loads)
+        loads_note_untold(w, key);
+}
+
 void joint_note_lost(struct worker *w, const struct key *key)
 {
     counter_add(&w->counters, joined_lost, 1);
     losses_add_key(control_losses(w->server), key->db, key_slice(key));
     store_note_lost_key(w->server->store, key, w->now);
+    loads_note_lost(w, key);
 }
 
 /* Reads what another node has sent for one key. Returns false if the answer is malformed. */

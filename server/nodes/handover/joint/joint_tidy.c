@@ -175,7 +175,7 @@ static void note_lost(void *arg, uint8_t db, struct slice name)
     joint_note_lost(w, &key);
 }
 
-static void report_lost(struct worker *w)
+void joint_report_lost(struct worker *w)
 {
     size_t lost = joint_keys_each_lost(w->server->joint_keys, note_lost, w);
 
@@ -191,7 +191,7 @@ void joint_tick(struct worker *w)
 
     if (w->index != 0 || w->links == NULL)
         return;
-    report_lost(w);
+    joint_report_lost(w);
     sizes = joint_keys_sizes(j);
     if (sizes.away + sizes.guests + notes_count(w->server->notes, NOTE_GUEST) == 0)
         return;
@@ -200,7 +200,7 @@ void joint_tick(struct worker *w)
     if ((r = w->routes.routes) != NULL) {
         (void)joint_keys_give_up(j, has_gone, (void *)(uintptr_t)r->view, w->steady,
                                  (span){SILENCES * option_live(w->exec.options, cluster_lease_ms)});
-        report_lost(w);
+        joint_report_lost(w);
         if (control_drains(w->server->control))
             joint_keys_want_all_back(j, joint_any_key, NULL);
         hosting_tick(w);

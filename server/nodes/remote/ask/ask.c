@@ -5,6 +5,7 @@
 #include "protocol/memcache_binary.h"
 #include "server/base/check.h"
 #include "server/core/hooks.h"
+#include "server/herd/places.h"
 #include "server/net/conn.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/remote/ask/tracked.h"
@@ -194,7 +195,7 @@ struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_k
         o.marks = wait_budget_is_spent(x) ? PEER_NO_BUDGET : 0;
     if (x->asked != NULL) {
         o.hops = (uint8_t)((x->asked->header.flags & PEER_HOPS) + 1);
-        o.asker = x->asked->asker;
+        o.asker = places_asker(x);
         o.flags |= x->asked->header.flags & PEER_MISSED;
         o.marks |= x->asked->header.marks & (PEER_PART | PEER_WATCHES);
     } else if (atomic_load_explicit(&s->watched, memory_order_relaxed) > 0) {

@@ -114,6 +114,8 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
         o.flags |= remote_miss_flag(x->worker, &f->notes->miss, f->notes->reads, key_slice(key), node);
     if (is_transaction(e))
         o.flags |= remote_misses_flag_queue(x, node);
+    else if (command_is_script(e->command))
+        o.flags |= remote_misses_flag_request(x, e->command, rq, node);
     if (a->with_text)
         rq = script_text_begin(&text, x->server, e->command, rq);
     if (blocks)
@@ -410,6 +412,8 @@ static enum forward_verdict give_reply(struct exec *x, struct entry *e)
 
             remote_misses_forget_queued(x, q->command, &q->request);
         }
+    } else if (command_is_script(e->command)) {
+        remote_misses_forget_queued(x, e->command, &e->request);
     }
     return FORWARD_DONE;
 }

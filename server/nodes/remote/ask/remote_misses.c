@@ -18,11 +18,22 @@ static bool stores(const struct session *s, const struct command *c)
            (s->dialect == DIALECT_MEMCACHE || (c->flags & CMD_DENYOOM));
 }
 
+static bool may_store(const struct session *s, const struct command *c)
+{
+    return stores(s, c) || command_is_script(c);
+}
+
+/* Older nodes remember misses for each link, so they do not find those that took another way. */
+static bool files_by_link(struct worker *w, uint16_t member)
+{
+    return member >= ROUTE_HERE || !link_knows(links_find(w->links, member), PEER_KNOWS_LOADS);
+}
+
 bool remote_miss_begin(struct worker *w, struct session *s, const struct asked *asked,
                        const struct command *c, struct slice key, struct remote_miss *missed)
 {
     struct session *owner = misses_owner(s, asked);
-    uint64_t client = places_owner_of(s, asked);
+    uint64_t client = places_owner_of(w->server, s, asked);
     struct key at;
 
     if (owner->misses == NULL && !(c->flags & CMD_ASKS_LATE))
@@ -45,9 +56,16 @@ static bool may_be_older(struct worker *w, const struct miss *miss, struct slice
            since(w->steady, miss->old_at).ms < protect_lost_ms(&w->exec, key);
 }
 
+/* Before the first connection to a node, its version is unknown. */
+static bool needs_other_link(struct worker *w, const struct miss *miss, uint16_t member)
+{
+    return files_by_link(w, member) && miss->link != links_serial(w->links, member) &&
+           (miss->link != 0 || link_is_up(links_find(w->links, member)));
+}
+
 static bool is_late(struct worker *w, const struct miss *miss, struct slice key, uint16_t member)
 {
-    return (miss->moved != misses_moved(w, key) || miss->link != links_serial(w->links, member) ||
+    return (miss->moved != misses_moved(w, key) || needs_other_link(w, miss, member) ||
             may_be_older(w, miss, key)) &&
            is_before(w->steady, after(miss->at, (span){option_live(w->exec.options, lease_max_ms)}));
 }
@@ -58,7 +76,7 @@ uint8_t remote_miss_flag(struct worker *w, struct remote_miss *missed, bool read
     if (!reads)
         return is_late(w, &missed->miss, key, member) ? PEER_MISSED : 0;
     missed->miss.moved = misses_moved(w, key);
-    missed->miss.link = links_serial(w->links, member);
+    missed->miss.link = files_by_link(w, member) ? links_serial(w->links, member) : 0;
     return 0;
 }
 
@@ -108,8 +126,12 @@ void remote_misses_add(struct exec *x, struct slice key, const struct ask *part)
 
     if (!protect_on(x) || !protect_has_rule(x, key))
         return;
+    if (holder == r->self && !files_by_link(x->worker, r->holders[0]))
+        holder = r->holders[0]; /* the joint node has borrowed the key */
     if (holder == NOBODY || !node_id_equals(&r->view->members[holder].id, &part->to))
         miss.moved--; /* the key has moved to another node since then */
+    else if (!files_by_link(x->worker, holder))
+        miss.link = 0;
     misses_add(x->worker, owner_of(x), &miss);
 }
 
@@ -127,24 +149,40 @@ uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t fi
     return flag;
 }
 
-/* Keys of other holders do not count. Otherwise, no transaction at the joint node could fill them. */
-uint8_t remote_misses_flag_queue(struct exec *x, uint16_t member)
+/* At an older node, keys of other holders do not count. Otherwise, nothing could fill them at the joint node.
+ */
+uint8_t remote_misses_flag_request(struct exec *x, const struct command *command, const struct request *rq,
+                                   uint16_t member)
 {
-    for (const struct queued *q = x->session->transaction->first; q != NULL && owner_of(x)->misses != NULL;
-         q = q->next) {
-        struct key_words keys = command_keys(q->command, &q->request);
-        IN_DB_OF(x, q);
+    const struct routes *r = x->worker->routes.routes;
+    struct key_words keys;
+    bool takes_all;
 
-        for (uint32_t k = 0; stores(x->session, q->command) && k < keys_count(keys); k++) {
-            struct slice key = q->request.argv[keys_word(keys, k)];
-            const struct miss *miss = find(x, key);
+    if (owner_of(x)->misses == NULL || !may_store(x->session, command))
+        return 0;
+    keys = command_keys(command, rq);
+    takes_all = x->session->gather == NULL && !files_by_link(x->worker, member);
+    for (uint32_t k = 0; k < keys_count(keys); k++) {
+        struct slice key = rq->argv[keys_word(keys, k)];
+        const struct miss *miss = find(x, key);
 
-            if (miss != NULL && routes_holder(x->worker->routes.routes, slot_of_key(key)) == member &&
-                is_late(x->worker, miss, key, member))
-                return PEER_MISSED;
-        }
+        if (miss != NULL && (takes_all || routes_holder(r, slot_of_key(key)) == member) &&
+            is_late(x->worker, miss, key, member))
+            return PEER_MISSED;
     }
     return 0;
+}
+
+uint8_t remote_misses_flag_queue(struct exec *x, uint16_t member)
+{
+    uint8_t flag = 0;
+
+    for (const struct queued *q = x->session->transaction->first; q != NULL && flag == 0; q = q->next) {
+        IN_DB_OF(x, q);
+
+        flag = remote_misses_flag_request(x, q->command, &q->request, member);
+    }
+    return flag;
 }
 
 static void take(struct exec *x, struct slice key)
@@ -166,7 +204,7 @@ void remote_misses_forget_queued(struct exec *x, const struct command *command, 
 {
     struct key_words keys = command_keys(command, rq);
 
-    for (uint32_t k = 0; owner_of(x)->misses != NULL && stores(x->session, command) && k < keys_count(keys);
-         k++)
+    for (uint32_t k = 0;
+         owner_of(x)->misses != NULL && may_store(x->session, command) && k < keys_count(keys); k++)
         take(x, rq->argv[keys_word(keys, k)]);
 }

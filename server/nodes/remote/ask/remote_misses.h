@@ -3,9 +3,9 @@
  *
  * When a plain read misses a key with a rule, the client's session remembers the key, and how often the key
  * had moved to another node by then. If the client later stores the key, and the key has moved since, the
- * request gets the flag PEER_MISSED. The new holder does not know about the miss, so it must treat the value
- * as a late fill. A store also gets the flag if it uses a different link connection from the read, because
- * the holder remembers misses for each connection.
+ * request gets the flag PEER_MISSED. The new holder may not know about the miss, so it must treat the value
+ * as a late fill. A store also gets the flag if it uses a different link connection from the read, and
+ * the holder lacks PEER_KNOWS_LOADS.
  *
  * If a request stores several keys at one node and one of them is late, all of them count as late. */
 #ifndef CORRAL_REMOTE_MISSES_H
@@ -46,11 +46,14 @@ void remote_misses_add(struct exec *x, struct slice key, const struct ask *part)
 /* Returns the flag for a request that stores these keys, and is sent to this member: PEER_MISSED or 0. */
 uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t first, uint32_t step,
                            uint16_t member);
+/* The same for the declared keys of a script, or for one request of a transaction. */
+uint8_t remote_misses_flag_request(struct exec *x, const struct command *command, const struct request *rq,
+                                   uint16_t member);
 /* The same for the queued requests of a transaction. */
 uint8_t remote_misses_flag_queue(struct exec *x, uint16_t member);
 /* Forgets these keys after they were stored. */
 void remote_misses_forget(struct exec *x, const struct request *rq, uint32_t first, uint32_t step);
-/* The same for one request of a transaction that other nodes have executed. */
+/* The same for a script, or one request of a transaction, that other nodes have executed. */
 void remote_misses_forget_queued(struct exec *x, const struct command *command, const struct request *rq);
 
 #endif

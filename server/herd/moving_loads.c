@@ -1,0 +1,276 @@
+#include "server/herd/moving_loads.h"
+
+#include "cluster/slot.h"
+#include "server/groups/age_limits.h"
+#include "server/groups/drop_times.h"
+#include "server/herd/known_key.h"
+#include "server/herd/load_record.h"
+#include "server/herd/open_misses.h"
+#include "server/herd/protect.h"
+#include "server/nodes/control/routes.h"
+
+static bool has_rule(const struct worker *w, const struct key *key)
+{
+    return known_rule(w->server, key_slice(key)) != NULL;
+}
+
+static span longest_load(const struct worker *w)
+{
+    return (span){option_live(w->exec.options, lease_max_ms)};
+}
+
+/* ---- loads of which nothing is known ---- */
+
+static struct forgotten_load unknown_load(const struct worker *w, const struct key *key, instant until)
+{
+    return (struct forgotten_load){.until = until,
+                                   .drops = (uint32_t)store_last_drop(w->server->store) - DROP_TIMES_LONG_AGO,
+                                   .is_deleted = has_rule(w, key)};
+}
+
+static void note_delete(struct worker *w, const struct key *key, span ago)
+{
+    struct followed *limits = store_followed(w->server->store);
+
+    if (limits != NULL)
+        followed_deleted_earlier(limits, key->db, key_slice(key), key->hash, ago, clock_items());
+}
+
+void loads_note_untold(struct worker *w, const struct key *key)
+{
+    note_delete(w, key, (span){0});
+}
+
+void loads_note_lost(struct worker *w, const struct key *key)
+{
+    struct fetching *f = protect_fetching(&w->exec);
+
+    note_delete(w, key, (span){0});
+    if (f != NULL)
+        forgotten_add(f->forgotten, key->hash, unknown_load(w, key, after(w->steady, longest_load(w))),
+                      w->steady);
+}
+
+void loads_follow_routes(struct server *server, const struct routes *before, const struct routes *next)
+{
+    struct fetching *f = atomic_load_explicit(&server->herd_fetching, memory_order_acquire);
+
+    if (next->self != NOBODY)
+        server->herd->node = node_id_mark(&next->view->members[next->self].id);
+    if (!routes_have_more(before, NULL))
+        server->herd->serves_since_ms = clock_steady().ms;
+    if (f != NULL && next->failed_at.ms != 0)
+        f->lost_until_ms = forgotten_deadline(f->forgotten, next->failed_at).ms;
+}
+
+struct forgotten_load loads_uncounted(const struct worker *w, const struct key *key)
+{
+    const struct fetching *f = w->server->herd->fetching;
+    const struct routes *r = w->routes.routes;
+    instant lost_until = {f->lost_until_ms};
+    struct forgotten_load load = forgotten_find(f->forgotten, key->hash, false, w->steady);
+
+    if (load.until.ms != 0 && has_rule(w, key))
+        load = forgotten_find(f->forgotten, key->hash, true, w->steady);
+    if (!load.is_deleted && r != NULL && is_before(w->steady, lost_until) &&
+        r->failed_over[routes_granule(r, slot_of_key(key_slice(key)))])
+        return unknown_load(w, key, lost_until);
+    return load;
+}
+
+/* ---- the donor ---- */
+
+struct departure {
+    struct worker *worker;
+    struct fetching *fetching;
+    const struct key *key;
+    struct load_moment moment;
+    struct out *out;
+};
+
+static void put(const struct departure *d, const struct load_entry *entry)
+{
+    uint8_t bytes[LOAD_ENTRY_MOST];
+
+    out_append(d->out, bytes, (size_t)(load_entry_put(bytes, entry, d->moment) - bytes));
+}
+
+static void give_delete(const struct departure *d)
+{
+    const struct followed *limits = store_followed(d->worker->server->store);
+    const struct key *key = d->key;
+    span ago;
+
+    if (limits != NULL &&
+        followed_was_deleted(limits, key->db, key_slice(key), key->hash, clock_items(), &ago))
+        put(d, &(struct load_entry){.kind = LOAD_DELETE, .deleted_ms_ago = (uint32_t)ago.ms});
+}
+
+static void give_row(const struct departure *d)
+{
+    span longest = longest_load(d->worker);
+    struct fetching_by by = {.key = d->key->hash,
+                             .now = d->moment.now,
+                             .copies = has_rule(d->worker, d->key),
+                             .dropped = store_last_drop_of(d->worker->server->store, d->key, NULL),
+                             .late = longest,
+                             .most = longest};
+    struct load_entry entry = {.kind = LOAD_ROW};
+
+    if (fetching_extract(d->fetching, &by, &entry.row))
+        put(d, &entry);
+}
+
+static void give_miss(void *arg, const struct miss *miss)
+{
+    const struct departure *d = arg;
+
+    put(d, &(struct load_entry){.kind = LOAD_MISS,
+                                .miss = *miss,
+                                .is_overtaken = fetching_has_changed(d->fetching, miss->key, miss->when),
+                                .marks = (uint8_t)pools_marks(d->fetching->pools, miss->client)});
+}
+
+static void give_forgotten(const struct departure *d)
+{
+    struct forgotten_load load = loads_uncounted(d->worker, d->key);
+
+    if (load.until.ms != 0)
+        put(d, &(struct load_entry){.kind = LOAD_FORGOTTEN, .forgotten = load});
+}
+
+void loads_give(struct worker *w, const struct key *key, struct out *out)
+{
+    struct departure d = {w,
+                          protect_fetching(&w->exec),
+                          key,
+                          {clock_steady(), (uint32_t)store_last_drop(w->server->store)},
+                          out};
+
+    give_delete(&d);
+    if (d.fetching == NULL || store_keeps(w->server->store, key->db, key_slice(key)))
+        return;
+    if (fetching_knows(d.fetching, key->hash))
+        give_row(&d);
+    open_misses_extract(w, key->hash, give_miss, &d);
+    give_forgotten(&d);
+}
+
+void loads_each_key(struct worker *w, fetching_visitor *visit, void *arg)
+{
+    struct fetching *f = protect_fetching(&w->exec);
+
+    if (f != NULL)
+        fetching_each_name(f, w->steady, visit, arg);
+}
+
+/* ---- the recipient ---- */
+
+struct arrival {
+    struct worker *worker;
+    struct fetching *fetching;
+    const struct key *key;
+    struct load_moment moment;
+    bool is_calm; /* no drop was under way during the move, so the donor knew all that this node knows */
+    uint64_t
+        changed; /* fetching_time() of the change that stands for all changes at the donor; 0: none yet */
+};
+
+/* Returns this node's number of the last drop before a miss. Each node gets each drop, but perhaps in another
+ * order, so the time decides. `drops` is from the record, and only shows how many the donor has seen since.
+ */
+static uint32_t drops_before(const struct arrival *a, uint32_t drops, instant missed)
+{
+    enum { ROUNDING_MS = 2, USUAL_DRIFT = 1000, WORST_DRIFT = 6 }; /* two clocks differ by one in so many */
+    struct store *store = a->worker->server->store;
+    int64_t age_ms = since(a->moment.now, missed).ms;
+    bool donor_saw_some = drops != a->moment.drops;
+
+    if (!donor_saw_some && a->is_calm)
+        return drops;
+    drops = store_last_drop_before(store, after(missed, (span){-ROUNDING_MS - age_ms / USUAL_DRIFT}));
+    if (donor_saw_some && drops == a->moment.drops)
+        return store_last_drop_before(store, after(missed, (span){-ROUNDING_MS - age_ms / WORST_DRIFT}));
+    return drops;
+}
+
+static void take_row(const struct arrival *a, struct row *r)
+{
+    struct fetching_by by = {
+        .key = a->key->hash, .db = a->key->db, .name = key_slice(a->key), .now = clock_steady()};
+
+    for (unsigned i = 0; i < r->len; i++) {
+        /* The first fetch stands for those that are only counted, and its time may be a later one's. */
+        uint32_t ms = i == 0 && r->more > 0 ? r->stale.first_ms : r->sent[i].ms;
+        instant missed = after(by.now, (span){-(int64_t)row_age(ms, by.now)});
+        uint32_t drops = drops_before(a, r->sent[i].drops, missed);
+
+        r->stale.lacks_drops |=
+            missed.ms < a->worker->server->herd->serves_since_ms && (int32_t)(drops - r->sent[i].drops) > 0;
+        r->sent[i].drops = drops;
+    }
+    r->stale.dropped = r->len > 0 ? r->sent[0].drops : a->moment.drops;
+    r->stale.strayed |= r->pooled; /* this node may not have learned that yet */
+    fetching_insert(a->fetching, &by, r);
+}
+
+static void take_miss(struct arrival *a, const struct load_entry *entry)
+{
+    struct miss miss = entry->miss;
+
+    if (a->changed == 0) {
+        fetching_changed(a->fetching, a->key->hash);
+        a->changed = fetching_time(a->fetching);
+    }
+    miss.key = a->key->hash;
+    miss.db = a->key->db;
+    miss.here = true;
+    miss.when = entry->is_overtaken ? 0 : a->changed;
+    miss.moved = misses_moved(a->worker, key_slice(a->key));
+    miss.drops = drops_before(a, miss.drops, miss.first_at);
+    pools_mark(a->fetching->pools, miss.client, entry->marks | POOLS_READER);
+    open_misses_put(a->worker, &miss);
+}
+
+/* The time of its miss is unknown, so the oldest one is assumed whose value may still come. */
+static void take_forgotten(const struct arrival *a, struct forgotten_load load)
+{
+    span longest = longest_load(a->worker);
+
+    load.until.ms = least(load.until.ms, after(a->moment.now, longest).ms);
+    load.drops = drops_before(a, load.drops, after(a->moment.now, (span){-longest.ms}));
+    forgotten_add(a->fetching->forgotten, a->key->hash, load, a->worker->steady);
+}
+
+static void take_entry(struct arrival *a, struct load_entry *entry)
+{
+    if (a->fetching == NULL && entry->kind != LOAD_DELETE)
+        return;
+    switch (entry->kind) {
+    case LOAD_ROW: take_row(a, &entry->row); break;
+    case LOAD_MISS: take_miss(a, entry); break;
+    case LOAD_FORGOTTEN: take_forgotten(a, entry->forgotten); break;
+    case LOAD_DELETE: note_delete(a->worker, a->key, (span){entry->deleted_ms_ago});
+    }
+}
+
+void loads_take(struct worker *w, const struct key *key, struct slice record, instant written,
+                uint64_t settled)
+{
+    struct arrival a = {.worker = w, .fetching = protect_fetching(&w->exec), .key = key};
+    struct load_entry entry;
+
+    if (record.len == 0)
+        return;
+    a.moment.now = clock_steady();
+    a.moment.now.ms += least(since(written, clock_items()).ms, 0);
+    a.moment.drops = (uint32_t)store_last_drop(w->server->store);
+    a.is_calm = store_drops_are_calm(w->server->store, settled);
+    while (record.len > 0) {
+        if (!load_entry_cut(&record, &entry, a.moment)) {
+            loads_note_lost(w, key);
+            return;
+        }
+        take_entry(&a, &entry);
+    }
+}

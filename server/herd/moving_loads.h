@@ -1,0 +1,41 @@
+/* moving_loads.h - lets the protection against stale sets move with a key.
+ *
+ * A client may miss a key at one node and store it at another, because the key has moved to the joint node,
+ * back home, or to a new holder. So the donor adds a *record* to the key's item, or sends it alone. It has
+ * the open loads and misses, what has overtaken them, and the last delete for max-age (load_record.h). The
+ * recipient then judges the value as the donor would have.
+ *
+ * If a node fails, its records are lost. For lease-max-ms, its keys then count as forgotten loads that any
+ * delete may have overtaken (loads/forgotten.h). */
+#ifndef CORRAL_MOVING_LOADS_H
+#define CORRAL_MOVING_LOADS_H
+
+#include "server/core/state.h"
+#include "server/herd/loads/fetching.h"
+
+struct routes;
+
+/* ---- the donor ---- */
+
+/* Appends the record of a key that leaves, and forgets its loads. For most keys, the record is empty. */
+void loads_give(struct worker *w, const struct key *key, struct out *out);
+/* Visits the keys that clients are loading. Most have no item, so no scan finds them. */
+void loads_each_key(struct worker *w, fetching_visitor *visit, void *arg);
+
+/* ---- the recipient ---- */
+
+/* Call it before the key is served. `written` is the time of the donor's answer by the clock of items, and
+ * `settled` what store_settled_drops() returned before the question. */
+void loads_take(struct worker *w, const struct key *key, struct slice record, instant written,
+                uint64_t settled);
+/* Call it instead if the record is lost, or if the key was served without it. */
+void loads_note_lost(struct worker *w, const struct key *key);
+/* Call it instead if the donor is of a version that sends no records. */
+void loads_note_untold(struct worker *w, const struct key *key);
+
+/* The control thread calls it before it publishes new routes. `before` may be NULL. */
+void loads_follow_routes(struct server *server, const struct routes *before, const struct routes *next);
+/* Returns the loads of the key that this node has forgotten, or that were lost with another node. */
+struct forgotten_load loads_uncounted(const struct worker *w, const struct key *key);
+
+#endif
