@@ -1,4 +1,5 @@
 """copies.py - copies of database rows, and a program that follows the changes. copy_history.py checks their age."""
+import batch_forms
 from caller import Callers
 from copy_history import COMMIT, FILL, check
 from history import DEL, GET, MISS, OK, Operation
@@ -32,12 +33,14 @@ class Copies(Callers):
 
     def read(self, call):
         while not self.over.wait(call.dice.uniform(0, PAUSE)):
+            read, store = map(call.dice.choice, self.plan.forms)
+            gets = [["GET", key] for key in call.dice.sample(KEYS, 6)]
             reads = [o._replace(value=o.value and int(o.value), outcome=OK if o.value else MISS)
-                     for o in call.pipeline([(GET, key, [["GET", key]]) for key in call.dice.sample(KEYS, 6)]) if o.outcome == OK]
+                     for o in batch_forms.send(call, read, GET, gets) if o.outcome == OK]
             self.history += reads
             begin, rows = now(), {o.key: self.versions[o.key] for o in reads if o.outcome == MISS}
             sleep(call.dice.uniform(0, QUERY))
-            fills = call.pipeline([(FILL, key, [["SET", key, version]]) for key, version in rows.items()])
+            fills = batch_forms.send(call, store, FILL, [["SET", *row] for row in rows.items()]) if rows else []
             self.history += [o._replace(value=rows[o.key], begin=begin) for o in fills]
 
     def follow(self, call):

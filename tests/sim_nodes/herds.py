@@ -1,12 +1,14 @@
 """herds.py - clients that miss the same key at once: without a rule, with one, and with leases. See herd_history.py."""
 import itertools
 import random
+from functools import partial
 
+import batch_herds
 import pages
 from caller import Callers
 from herd_history import FILL, QUERY, load_time, not_taken_over, old_versions, too_many_queries, two_leases
 from history import DEL, GET, MISS, OK
-from machine import sleep
+from machine import Thread, sleep
 
 RULE = "ruled:* park 2000 lease 1000; page:*; soft:* deletes soft"
 # Each seed has about half of these. README.md explains them.
@@ -77,6 +79,9 @@ class Herds(Callers):
         self.features, self.pages = self.plan.herds, []
         self.applications = {name: [shape(self) for _ in range(3)] for name, shape in pages.SHAPES.items()}
         self.run(self.play, self.caller(), [self.caller() for _ in range(READERS)])
+        self.batches = []
+        if self.protection != "no":
+            self.run(self.play_batches, *(self.caller(["SELECT", batch_herds.DB]) for _ in range(1 + batch_herds.READERS)))
 
     def choose(self, usual, *features):
         return self.dice.choice([usual, *(feature for feature in features if feature in self.features)])
@@ -87,6 +92,19 @@ class Herds(Callers):
         page = pages.Page(self, number, shape, cause, load)
         page.play(self.applications[page.shape], writer)
         self.pages.append(page)
+
+    def play_batches(self, writer, *readers):
+        """Its threads are not in self.threads, because the other herds wait for those."""
+        while not self.over.wait(writer.dice.uniform(0, 2 * PAUSE)):
+            herd = batch_herds.BatchHerd(self, len(self.batches), self.protection == RULE and writer.dice.random() < 0.6)
+            tasks = [partial(herd.change, writer), *(partial(herd.read, call) for call in readers)]
+            threads = [Thread(task) for task in tasks]
+            for thread in threads:
+                thread.start()
+            for thread in threads:
+                thread.join()
+            herd.read(readers[0])
+            self.batches.append(herd)
 
     def play(self, writer, readers):
         for number in itertools.count():
@@ -130,6 +148,8 @@ class Herds(Callers):
                 too_slow.add(kind)
             found += old_versions(herd.operations) if kind != "herd" else []
             found += two_leases(herd.operations) if kind == "leased" else []
+        for herd in self.batches:
+            found += herd.wrong(self.weather.faulty)
         for page in self.pages:
             found += page.wrong(self.weather.faulty + self.weather.moves + self.weather.delays)
         return found

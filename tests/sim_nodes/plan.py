@@ -5,6 +5,7 @@ all of them never does."""
 import collections
 import random
 
+import batch_herds
 import copies
 import herds
 import journal_steps
@@ -49,7 +50,7 @@ class Plan:
         choose = self.random.choice
         self.options = {name: choose(values) for name, (share, values) in OPTIONS.items() if self.happens(share)}
         self.choose_clients()
-        self.herds = herds.features_of(seed)
+        self.herds, self.forms = herds.features_of(seed), batch_herds.forms_of(seed)
         self.has_drills = "standby" in self.options and "resting" in self.clients
         self.nodes = choose([3, 4, 4, 5] if self.has_drills else [1, 2, 2, 3, 3, 3, 4, 4, 5])
         self.spares = choose([1, 2] if self.has_drills else [0, 1, 2])
@@ -230,4 +231,5 @@ class Plan:
             "options: %s" % " ".join("--%s '%s'" % option for option in self.options.items()),
             "clients: %s" % ",".join(self.clients),
             *["herds:   %s" % ", ".join(self.herds)] * ("herds" in self.clients),
+            *["forms:   reads: %s; stores: %s" % tuple(map(", ".join, self.forms))] * bool({"herds", "copies"} & {*self.clients}),
             *("step %2d: after %.3f s, %s (%.3f s)" % (s.number, s.pause, s.kind, s.length) for s in self.steps)])
