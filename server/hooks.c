@@ -6,7 +6,7 @@
 #include "server/core/changes.h"
 #include "server/core/state.h"
 #include "server/core/transaction.h"
-#include "server/herd/moving_loads.h"
+#include "server/herd/moves/moving_loads.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/joint/joint.h"
 #include "server/nodes/handover/stopping.h"

@@ -5,7 +5,7 @@
 #include "server/base/gate.h"
 #include "server/herd/known_key.h"
 #include "server/herd/misses.h"
-#include "server/herd/moving_loads.h"
+#include "server/herd/moves/moving_loads.h"
 #include "server/herd/open_misses.h"
 #include "server/herd/places.h"
 #include "server/herd/protect.h"

@@ -1,6 +1,6 @@
 /* fuzz_load_record.c - the record of a key's loads, which another node sends. An entry is refused, or a third
  * node would get the same one. An accepted row does no harm to the table of loads. */
-#include "server/herd/load_record.h"
+#include "server/herd/moves/load_record.h"
 #include "tests/fuzz/target.h"
 
 static const struct load_moment moment = {{INT64_C(1) << 40}, 7}, elsewhere = {{INT64_C(1) << 41 | 5}, 0};

@@ -15,7 +15,7 @@
 #include "server/base/pages.h"
 #include "server/core/changes.h"
 #include "server/core/state.h"
-#include "server/herd/moving_loads.h"
+#include "server/herd/moves/moving_loads.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/wire_item.h"

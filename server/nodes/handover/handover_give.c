@@ -6,7 +6,7 @@
 #include "server/base/gate.h"
 #include "server/core/hooks.h"
 #include "server/core/node_question.h"
-#include "server/herd/moving_loads.h"
+#include "server/herd/moves/moving_loads.h"
 #include "server/nodes/handover/retention.h"
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/hidden.h"

@@ -19,7 +19,7 @@
  *
  * 6. If both nodes have the option standby, the donor also *retains* kept items until the recipient's standby
  *    has them (retention.h). The parts in brackets exist only then, and the highest bit of the kind says so.
- * 7. If both nodes have PEER_KNOWS_LOADS, the open loads of a key move with it (herd/moving_loads.h). The
+ * 7. If both nodes have PEER_KNOWS_LOADS, the open loads of a key move with it (herd/moves/). The
  *    second highest bit of the kind asks for them.
  *
  * Nodes without PEER_KNOWS_MOVES get and send the bare question. Then none of these rules holds.

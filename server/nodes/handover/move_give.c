@@ -1,5 +1,5 @@
 /* move_give.c - answers a MOVE, and puts items into the answer; see move.h. */
-#include "server/herd/moving_loads.h"
+#include "server/herd/moves/moving_loads.h"
 #include "server/nodes/handover/move_inside.h"
 #include "server/store/eviction/moved.h"
 #include "server/base/lock.h"

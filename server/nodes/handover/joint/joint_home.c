@@ -6,7 +6,7 @@
 #include "server/core/node_question.h"
 #include "server/core/state.h"
 #include "server/core/watch.h"
-#include "server/herd/moving_loads.h"
+#include "server/herd/moves/moving_loads.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint/joint_inside.h"

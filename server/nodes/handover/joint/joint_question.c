@@ -5,7 +5,7 @@
 
 #include "server/base/gate.h"
 #include "server/core/changes.h"
-#include "server/herd/moving_loads.h"
+#include "server/herd/moves/moving_loads.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/joint/joint_inside.h"
 #include "server/nodes/loss/losses.h"

@@ -1,10 +1,10 @@
-#include "server/herd/moving_loads.h"
+#include "server/herd/moves/moving_loads.h"
 
 #include "cluster/slot.h"
 #include "server/groups/age_limits.h"
 #include "server/groups/drop_times.h"
 #include "server/herd/known_key.h"
-#include "server/herd/load_record.h"
+#include "server/herd/moves/load_record.h"
 #include "server/herd/open_misses.h"
 #include "server/herd/protect.h"
 #include "server/nodes/control/routes.h"

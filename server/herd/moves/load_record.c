@@ -1,4 +1,4 @@
-#include "server/herd/load_record.h"
+#include "server/herd/moves/load_record.h"
 
 /* One list of fields serves both directions. Each function either writes its argument and returns it, or
  * returns what it has read. */
