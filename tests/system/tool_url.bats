@@ -5,6 +5,7 @@
 setup()
 {
     load helper
+    exec </dev/null # at a terminal, flush would ask
     start_node --unixsocket "$BATS_TEST_TMPDIR/socket"
     NAMED=$PORT PORT= MC_PORT=
     start_node
@@ -24,8 +25,22 @@ flushes_named()
     is local cli GET k
 }
 
+@test "at a terminal, flush names the server and asks first" {
+    needs python3
+    typing() { python3 "$BATS_TEST_DIRNAME/tool/at_terminal.py" "$1" "$CORRAL_BIN/corral" -p "$PORT" flush "${@:2}"; }
+    run -1 typing ''
+    [[ $output == *"from 127.0.0.1:$PORT? [y/N]"* ]]
+    is 1 cli DBSIZE
+    typing y
+    is 0 cli DBSIZE
+    is 'all keys are gone' typing no --yes
+}
+
 @test "flush empties the server of the URL" {
     flushes_named -u "redis://127.0.0.1:$NAMED" flush
+    flushes_named flush "redis://127.0.0.1:$NAMED"
+    flushes_named flush --url="redis://127.0.0.1:$NAMED"
+    flushes_named -h "redis://127.0.0.1:$NAMED" flush
     flushes_named flush -u "valkey://127.0.0.1:$NAMED"
     flushes_named -u "unix://$BATS_TEST_TMPDIR/socket" flush
     flushes_named -s /nonexistent -u "redis://127.0.0.1:$NAMED" flush

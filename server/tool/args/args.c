@@ -259,9 +259,9 @@ static bool is_data(const struct parser *p, char **at, struct match m)
         return true;
     if (m.option->id == OPT_any_help)
         return c->id == TOOL_config;
-    if (m.option->command != TOOL_any)
-        return only_common_options_follow(p, at + 1);
-    return at + 1 == p->end && c->least > 0 && !p->has_own_option;
+    if (!only_common_options_follow(p, at + 1))
+        return false;
+    return m.option->command != TOOL_any || (at + m.len == p->end && c->least > 0 && !p->has_own_option);
 }
 
 /* An option of corrald can have several values. Before the words of the command, it has only one. */
@@ -283,8 +283,7 @@ static bool asks_for_help(const struct parser *p, char **at)
 
     if (a->count > 0 || p->has_own_option || a->command->id == TOOL_ring)
         return false;
-    return is_word(*at, "-h") ? at + 1 == p->end
-                              : is_word(*at, "help") && only_common_options_follow(p, at + 1);
+    return (is_word(*at, "-h") || is_word(*at, "help")) && only_common_options_follow(p, at + 1);
 }
 
 static enum args_verdict take_word(struct parser *p, char *word)

@@ -99,7 +99,7 @@ static bool read_kind(const struct tool_option *o, const char *text, struct arg 
     switch (o->kind) {
     case ARG_FLAG: return text == NULL;
     case ARG_TEXT: return true;
-    case ARG_CHOICE: return is_listed(o->choices, text, strncmp);
+    case ARG_CHOICE: return false;
     case ARG_PORT:
         return read_integer(text, &value->integer) && value->integer >= 1 && value->integer <= UINT16_MAX;
     case ARG_INTEGER: return read_integer(text, &value->integer);
@@ -125,6 +125,9 @@ static double magnitude(const struct tool_option *o, const char *text)
 bool tool_option_read(const struct tool_option *o, const char *text, struct arg *value)
 {
     value->text = text;
+    value->is_choice = o->choices != NULL && is_listed(o->choices, text, strncmp);
+    if (value->is_choice)
+        return true;
     return read_kind(o, text, value) && (o->min == NULL || magnitude(o, text) >= magnitude(o, o->min)) &&
            (o->max == NULL || magnitude(o, text) <= magnitude(o, o->max));
 }
@@ -141,11 +144,13 @@ void tool_option_describe(const struct tool_option *o, char *text, size_t room)
         [ARG_TIME] = "a time with a unit (ms, s, m, h or d)",
         [ARG_SIZE] = "a size such as 16mb",
     };
+    const char *choices = o->choices != NULL ? o->choices : "";
 
     if (o->max != NULL)
-        snprintf(text, room, "%s from %s to %s", kinds[o->kind], o->min != NULL ? o->min : "0", o->max);
+        snprintf(text, room, "%s from %s to %s%s%s", kinds[o->kind], o->min != NULL ? o->min : "0", o->max,
+                 o->choices != NULL ? ", or " : "", choices);
     else if (o->min != NULL)
         snprintf(text, room, "%s of at least %s", kinds[o->kind], o->min);
     else
-        snprintf(text, room, "%s%s", kinds[o->kind], o->choices != NULL ? o->choices : "");
+        snprintf(text, room, "%s%s", kinds[o->kind], choices);
 }

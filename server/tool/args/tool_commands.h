@@ -54,7 +54,7 @@ struct tool_option {
     char letter;
     enum arg_kind kind;
     const char *value;              /* what the help calls the value, instead of its kind */
-    const char *choices;            /* with spaces between them */
+    const char *choices;            /* with spaces between them. A number can have some, too */
     const char *preset, *min, *max; /* written as a user would write them */
     bool needs_unit;                /* for a time. Otherwise, a bare number means seconds */
 };
@@ -68,6 +68,7 @@ const struct tool_command *tool_command_find(const char *name);
 /* The value of an option. If it is not set, this is its preset, or else NULL and 0. */
 struct arg {
     bool is_set;
+    bool is_choice; /* the text is one of the option's choices, and no number */
     const char *text;
     union {
         int64_t integer; /* also a port */
