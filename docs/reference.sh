@@ -210,6 +210,8 @@ Field | Meaning
 ---|---
 `parked_now` | Requests that are waiting for a value
 `turned_away` | `TRYAGAIN` errors because of `fetches` in a rule
+`disconnected` | Clients of this node that disconnected while a rule made them wait, usually after a timeout
+`herd_rules_in_arguments` | 1 if the command line has `--herd-protect`, whose rules return with each restart
 `herd_negatives` | Keys that are known to be absent
 `herd_negatives_refused` | Absent keys that were not cached because of `herd-negative-max-items`
 `herd_prefixes_stopped` | Kinds of keys for which no read waits
@@ -249,6 +251,7 @@ Field | Meaning
 `cluster_absent0` ... | Unreachable nodes
 `cluster_probation0` ... | Unstable nodes, which get no keys for a while
 `cluster_epoch` | Increases with each change. Equal on nodes that agree
+`cluster_down` | 1 if no keys are served through this node
 `cluster_granules_held` | How many of the 1024 granules (16 slots each) this node serves
 `cluster_granules_pulling` | Granules whose keys are still arriving
 `cluster_granules_moving` | Granules in the whole cluster that await rebalancing

@@ -13,6 +13,7 @@
 #include "server/nodes/handover/joint/joint_scan.h"
 #include "server/herd/herd.h"
 #include "server/herd/protect.h"
+#include "server/herd/rule_stats.h"
 #include "server/journal/backup.h"
 #include "server/nodes/inbound/inbound.h"
 #include "server/origin/origins.h"
@@ -190,6 +191,20 @@ static void lose_turn(struct worker *w, struct session *s)
     herd_leave(w->server, s);
 }
 
+/* Finds the rule because of which a read waits: here, at the node of its key, or at one of several nodes. */
+static void count_hang_up(const struct session *s)
+{
+    const struct forward_notes *notes = queue_waits_long(s) ? queue_first(s)->notes : NULL;
+    struct tally *tally = s->waiter.tally;
+
+    if (tally == NULL && notes != NULL && notes->reads && notes->has_miss)
+        tally = notes->miss.tally;
+    if (tally == NULL && s->gather != NULL && s->yields)
+        tally = s->gather->tally;
+    if (tally != NULL)
+        tally_add(&tally->disconnected, 1);
+}
+
 /* ---- routes ---- */
 
 /* This node does not know which keys were deleted lately at the node that served them. */
@@ -257,6 +272,7 @@ const struct hooks hooks = {
     .parts = parts,
     .parts_len = sizeof parts / sizeof *parts,
     .lose_turn = lose_turn,
+    .count_hang_up = count_hang_up,
     .link_open = inbound_open,
     .link_close = inbound_close,
     .link_is_idle = inbound_is_idle,

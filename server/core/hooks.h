@@ -118,6 +118,8 @@ struct hooks {
     /* The session's request was woken, but its connection cannot continue yet. So it gives up its place in
      * the queue for a key, and the next waiting request gets its turn. */
     void (*lose_turn)(struct worker *worker, struct session *session);
+    /* The client has disconnected while its request waits. Only for statistics. */
+    void (*count_hang_up)(const struct session *session);
 
     /* ---- net/, push/, remote/: connections from other nodes ("links"); inbound/inbound.h ---- */
     bool (*link_open)(struct conn *link);

@@ -89,6 +89,8 @@ static inline void herd_answered(struct exec *x)
     if (x->session->waiter.ticket != 0)
         herd_answered_slow(x);
 }
+/* Returns the statistics of the key's rule, or NULL. Their memory exists as long as the server. */
+struct tally *herd_tally(struct server *server, struct slice name);
 /* Call this when the connection closes. */
 void herd_leave(struct server *server, struct session *session);
 /* Call this when a connection, a client of another node or a whole node is gone; see lessees_leave(). Other

@@ -51,8 +51,6 @@ bool herd_has_lease(const struct exec *x, const struct key *key);
 /* The same as herd_lease_ms(), if the prefix is known already. */
 uint32_t herd_lease_for(struct exec *x, struct prefix prefix);
 
-/* Returns the statistics of the rule for this key, or NULL if there is no rule. */
-struct tally *herd_tally(struct server *server, struct slice name);
 /* Records that a client has not stored this key in time. */
 void herd_note_expired(struct exec *x, struct slice name);
 

@@ -65,6 +65,7 @@ size_t herd_rule_stats(struct server *server, unsigned i, const char **pattern,
         {"fetches_now", limit.taken},
         {"fetches_limit", limit.places},
         {"turned_away", tally_get(&t->turned_away)},
+        {"disconnected", tally_get(&t->disconnected)},
     };
 
     _Static_assert(sizeof all <= HERD_STATS_MAX * sizeof *all, "more figures than there is room for");

@@ -30,6 +30,7 @@ void tally_reset(struct tally *t)
     zero(&t->expired);
     zero(&t->not_parked);
     zero(&t->turned_away);
+    zero(&t->disconnected);
     for (unsigned i = 0; i < BINS; i++)
         zero(&t->waits[i]);
 }

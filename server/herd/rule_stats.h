@@ -23,6 +23,9 @@ struct tally {
     _Atomic uint64_t not_parked;
     /* Requests that got an error, because too many fetches were running. */
     _Atomic uint64_t turned_away;
+    /* Readers that disconnected while they waited. The node of the client counts them, not that of the key.
+     */
+    _Atomic uint64_t disconnected;
     _Atomic uint64_t waits[BINS];
     /* The limit of running fetches; NULL: the rule never had one. Exists as long as the server. */
     struct limit *limit;

@@ -529,6 +529,7 @@ static bool hang_up(struct conn *c)
         return true;
     if (c->session.waits_by_wish)
         return wake(c, PARK_TIMED_OUT);
+    hooks.count_hang_up(&c->session);
     if (atomic_load_explicit(&server->hung_up, memory_order_relaxed) >= most) {
         counter_add(c->worker->exec.counters, client_hung_up_closed, 1);
         return false;

@@ -76,6 +76,7 @@ struct options {
     char *file;   /* complete path of the configuration file; NULL: none */
     int replaces; /* --check-config: the process that has the ports until this node starts; 0: not known */
     bool file_has_secret;
+    bool rules_in_arguments; /* the command line sets herd-protect, which CONFIG REWRITE cannot undo */
     /* The command says redis-server or names a redis.conf, or the node has found data of Redis. */
     bool replaces_redis;
     char redis_snapshot[256]; /* the name in dbfilename at the start, if it ends in .rdb */

@@ -24,6 +24,7 @@
 #include "server/command/operator/key_rules_sync.h"
 #include "server/command/operator/max_age.h"
 #include "server/command/operator/why.h"
+#include "server/nodes/control/cluster_report.h"
 #include "server/nodes/control/consistency.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
@@ -62,9 +63,10 @@ static void say_place(struct exec *x, struct out *text)
 {
     const struct routes *r = x->worker->routes.routes;
     char id[NODE_ID_TEXT + 1] = "", address[ADDRESS_TEXT_MAX];
+    bool is_down = cluster_is_down(x->server, r);
     unsigned slots = 0;
 
-    if (!routes_of_several(r)) {
+    if (!routes_of_several(r) && !is_down) {
         say(text, "node=%s address=:%d state=ok slots=%d", x->server->run_id, x->options->port, SLOTS);
         return;
     }
@@ -73,7 +75,10 @@ static void say_place(struct exec *x, struct out *text)
     for (unsigned slot = 0; slot < SLOTS; slot++)
         slots += routes_holder(r, slot) == ROUTE_HERE;
     say(text, "node=%s address=%s state=%s slots=%u", id, address,
-        control_drains(x->server->control) ? "stopping" : "ok", slots);
+        control_drains(x->server->control) ? "stopping"
+        : is_down                          ? "down"
+                                           : "ok",
+        slots);
 }
 
 /* Counts the keys that clients can see, so without replicas. */

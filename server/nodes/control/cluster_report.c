@@ -105,6 +105,17 @@ static unsigned copied_percent(struct server *server, const struct routes *r, co
     return known && !s->voters.fragile ? hooks.copied_percent(server, r) : 0;
 }
 
+/* Without a quorum, the routes name other holders for a few more seconds, until these are declared dead. */
+static bool is_down(const struct routes *r, const struct cluster_voters *voters)
+{
+    unsigned pulling, unserved = 0;
+
+    for (unsigned g = 0; g < r->view->rules.granules; g++)
+        unserved += r->holders[g] == ROUTE_NOBODY;
+    return unserved == r->view->rules.granules || (unserved > 0 && granules_held(r, &pulling) == 0 &&
+                                                   voters->binding == CLUSTER_BOUND && !voters->enough);
+}
+
 size_t cluster_stats(struct server *server, const struct counters *counters,
                      struct cluster_figure stats[CLUSTER_STATS_MAX])
 {
@@ -118,6 +129,7 @@ size_t cluster_stats(struct server *server, const struct counters *counters,
     }
     control_status(server->control, &status);
     put_view(&sheet, routes);
+    put(&sheet, "down", is_down(routes, &status.voters));
     put(&sheet, "joined_away", joint_keys_sizes(server->joint_keys).away);
     put(&sheet, "joined_guests", joint_keys_sizes(server->joint_keys).guests);
     if (server->standby != NULL)
@@ -175,4 +187,14 @@ bool cluster_is_whole(struct server *server)
         whole = routes_holder(routes, slot) != ROUTE_NOBODY;
     routes_unpin(&routes);
     return whole;
+}
+
+bool cluster_is_down(struct server *server, const struct routes *routes)
+{
+    struct control_status status;
+
+    if (server->control == NULL || routes == NULL)
+        return false;
+    control_status(server->control, &status);
+    return is_down(routes, &status.voters);
 }

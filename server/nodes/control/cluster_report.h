@@ -22,5 +22,7 @@ bool cluster_line(struct server *server, size_t i, char *line, size_t len);
 
 /* Returns true if a node serves every slot. CLUSTER INFO reports this as cluster_state. */
 bool cluster_is_whole(struct server *server);
+/* Returns true if no key can be read or written through this node. */
+bool cluster_is_down(struct server *server, const struct routes *routes);
 
 #endif

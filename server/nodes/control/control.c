@@ -344,21 +344,23 @@ static void on_remember(void *owner, const struct voters_memory *memory, uint64_
 
 static void on_voters(void *owner, const struct voters_record *record)
 {
-    char text[VOTERS_MAX * (NODE_ID_TEXT + 2)] = "";
+    char text[VOTERS_MAX * (NODE_ID_TEXT + 2)] = "", endpoints[VOTERS_MAX * ADDRESS_TEXT_MAX] = "";
     size_t len = 0;
 
-    (void)owner;
     for (unsigned i = 0; i < record->count; i++) {
         if (!(record->voter[i].sets & VOTER_NOW))
             continue;
-        if (len > 0)
+        if (len > 0) {
             text[len++] = ' ';
+            strcat(endpoints, " ");
+        }
+        control_print_name(owner, &record->voter[i].id, endpoints + strlen(endpoints));
         node_id_to_text(&record->voter[i].id, text + len);
         len += NODE_ID_TEXT;
         text[len] = '\0';
     }
-    log_event(LOG_LEVEL_NOTICE, "cluster_voters", "record=%llu complete=%d voters=\"%s\"",
-              (unsigned long long)record->number, !voters_are_joint(record), text);
+    log_event(LOG_LEVEL_NOTICE, "cluster_voters", "record=%llu complete=%d voters=\"%s\" endpoints=\"%s\"",
+              (unsigned long long)record->number, !voters_are_joint(record), text, endpoints);
     if (record->number % VOTERS_LOST_STEP == 0)
         log_event(
             LOG_LEVEL_WARNING, "cluster_begins_empty",

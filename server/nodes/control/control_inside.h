@@ -168,6 +168,11 @@ void seeds_meet(struct control *control, const char *seed);
 /* Removes the address of a node that was forgotten, so that this node does not look for it there. */
 void seeds_drop(struct control *control, const struct address *address);
 
+/* mailbox.c: operators know a node by its address for redis clients. An unknown id, or NULL, is printed as
+ * "-". */
+struct address control_name_of(const struct record *record);
+void control_print_name(const struct control *c, const struct node_id *id, char text[ADDRESS_TEXT_MAX]);
+
 /* publish.c: publish_routes() and publish_let_go() are hooks of cluster.h */
 void publish_routes(void *owner, const struct cluster_state *state, enum cluster_cause cause,
                     const struct node_id *about);

@@ -262,14 +262,26 @@ void control_wake(struct control *c)
 
 /* ---- what other threads can read ---- */
 
-/* Operators know a node by its address for redis clients. */
-static struct address name_of(const struct record *r)
+struct address control_name_of(const struct record *r)
 {
     struct address name = r->address;
 
     if (r->services.port != 0)
         name.port = r->services.port;
     return name;
+}
+
+void control_print_name(const struct control *c, const struct node_id *id, char text[ADDRESS_TEXT_MAX])
+{
+    const struct record *r =
+        c->cluster != NULL && id != NULL ? membership_find(cluster_membership(c->cluster), id, NULL) : NULL;
+    struct address name;
+
+    strcpy(text, "-");
+    if (r == NULL)
+        return;
+    name = control_name_of(r);
+    address_print(&name, text);
 }
 
 /* A seed that this node has never met keeps the address of cluster-seeds as its name. */
@@ -280,7 +292,7 @@ static struct address name_at(struct membership *members, struct address at)
 
     while (at.port != 0 && (r = membership_next(members, &cursor)) != NULL) {
         if (address_equals(&r->address, &at))
-            return name_of(r);
+            return control_name_of(r);
     }
     return at;
 }
@@ -302,7 +314,7 @@ static void note(struct control_noted *noted, const struct record *r)
         return;
     noted->all[i].id = r->id;
     noted->all[i].address = r->address;
-    noted->all[i].name = name_of(r);
+    noted->all[i].name = control_name_of(r);
     noted->all[i].state = (enum member_state)r->state;
     noted->count++;
 }

@@ -154,21 +154,39 @@ static void count_moves(const struct routes *before, const struct routes *now, u
     }
 }
 
-static void log_placement(const struct routes *before, const struct routes *now, enum cluster_cause cause,
-                          const struct node_id *about)
+/* Returns true if a granule of this node has gone to no other one. */
+static bool has_orphans(const struct routes *before, const struct routes *now)
 {
-    char id[NODE_ID_TEXT + 1] = "-";
+    for (unsigned g = 0; g < now->view->rules.granules; g++) {
+        if (holds(before, g) && now->view->holder[g] == NOBODY)
+            return true;
+    }
+    return false;
+}
+
+static void log_placement(struct control *c, const struct routes *before, const struct routes *now,
+                          enum cluster_cause cause, const struct node_id *about)
+{
+    char id[NODE_ID_TEXT + 1] = "-", endpoint[ADDRESS_TEXT_MAX];
     unsigned here, gained, lost;
+    bool is_outage;
 
     if (about != NULL) {
         node_id_to_text(about, id);
         id[NODE_ID_TEXT] = '\0';
     }
     count_moves(before, now, &here, &gained, &lost);
-    log_event(lost > 0 ? LOG_LEVEL_NOTICE : LOG_LEVEL_VERBOSE, "placement",
-              "epoch=%llu cause=%s node=%s members=%zu slots_here=%u slots_gained=%u slots_lost=%u",
-              (unsigned long long)now->view->epoch, cluster_cause_name(cause), id, now->view->member_count,
-              here, gained, lost);
+    is_outage = lost > 0 && here == 0 && has_orphans(before, now) && !control_drains(c);
+    control_print_name(c, about, endpoint);
+    log_event(
+        is_outage  ? LOG_LEVEL_WARNING
+        : lost > 0 ? LOG_LEVEL_NOTICE
+                   : LOG_LEVEL_VERBOSE,
+        "placement",
+        "epoch=%llu cause=%s node=%s members=%zu slots_here=%u slots_gained=%u slots_lost=%u endpoint=%s%s",
+        (unsigned long long)now->view->epoch, cluster_cause_name(cause), id, now->view->member_count, here,
+        gained, lost, endpoint,
+        is_outage ? " advice=\"this node no longer serves any keys: see corral status\"" : "");
 }
 
 static size_t nodes_with_weight(const struct routes *r)
@@ -243,7 +261,7 @@ void publish_routes(void *owner, const struct cluster_state *state, enum cluster
     const struct routes *before = pin_before(c);
     struct routes *r = make_routes_at_last(state);
 
-    log_placement(before, r, cause, about);
+    log_placement(c, before, r, cause, about);
     log_size(before, r);
     for (unsigned g = 0; before != NULL && g < r->view->rules.granules; g++) {
         if (r->losses[g] != before->losses[g])
@@ -307,7 +325,8 @@ bool publish_let_go(void *owner, bool *granules)
 
 void publish_log_member(enum member_event event, const struct record *record)
 {
-    char name[32], id[NODE_ID_TEXT + 1] = "", address[ADDRESS_TEXT_MAX];
+    char name[32], id[NODE_ID_TEXT + 1] = "", address[ADDRESS_TEXT_MAX], endpoint[ADDRESS_TEXT_MAX];
+    struct address for_clients = control_name_of(record);
     enum log_level level =
         event == MEMBER_FAILED || event == MEMBER_CONFLICT ? LOG_LEVEL_WARNING : LOG_LEVEL_NOTICE;
 
@@ -316,7 +335,9 @@ void publish_log_member(enum member_event event, const struct record *record)
     snprintf(name, sizeof name, "member_%s", member_event_name(event));
     node_id_to_text(&record->id, id);
     address_print(&record->address, address);
-    log_event(level, name, "node=%s addr=%s state=%s incarnation=%llu weight=%u probation=%u zone=%s", id,
+    address_print(&for_clients, endpoint);
+    log_event(level, name,
+              "node=%s addr=%s state=%s incarnation=%llu weight=%u probation=%u zone=%s endpoint=%s", id,
               address, member_state_name(record->state), (unsigned long long)record->incarnation,
-              record->weight, record->probation, record->zone);
+              record->weight, record->probation, record->zone, endpoint);
 }

@@ -218,8 +218,10 @@ static bool put_guests_away(struct server *server, struct store_local *local)
 static void log_dropped(unsigned granules, uint64_t keys)
 {
     if (keys > 0)
-        log_event(LOG_LEVEL_NOTICE, "leftovers_dropped", "granules=%u keys=%llu", granules,
-                  (unsigned long long)keys);
+        log_event(
+            LOG_LEVEL_WARNING, "leftovers_dropped",
+            "granules=%u keys=%llu reason=\"this node has lost their slots, so these keys may be outdated\"",
+            granules, (unsigned long long)keys);
 }
 
 /* Ends a sweep. Returns true if this node can now serve some of the granules. */

@@ -100,8 +100,9 @@ static void log_lost(const struct feed *f)
     char id[NODE_ID_TEXT + 1] = "";
 
     node_id_to_text(&f->standby_node.id, id);
-    log_event(LOG_LEVEL_NOTICE, "standby_lost", "node=%s copies=%llu reason=\"%s\": a new replica is made",
-              id, (unsigned long long)async_copy_copies(f->server), f->failure);
+    log_event(LOG_LEVEL_NOTICE, "standby_lost",
+              "node=%s copies=%llu reason=\"%s\" endpoint=%s: a new replica is made", id,
+              (unsigned long long)async_copy_copies(f->server), f->failure, f->address);
 }
 
 static struct feed *fenced_feed(struct standby *s)

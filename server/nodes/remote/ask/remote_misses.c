@@ -43,8 +43,8 @@ bool remote_miss_begin(struct worker *w, struct session *s, const struct asked *
     if (stores(s, c) && misses_take(w, owner, at.hash, client, &missed->miss))
         return true;
     *missed = (struct remote_miss){
-        owner, {.key = at.hash, .client = client, .db = at.db}, places_limit(w->server, key) != NULL};
-    return (c->flags & CMD_ASKS_LATE) && protect_has_rule(&w->exec, key);
+        owner, {.key = at.hash, .client = client, .db = at.db}, places_limit(w->server, key) != NULL, NULL};
+    return (c->flags & CMD_ASKS_LATE) && (missed->tally = herd_tally(w->server, key)) != NULL;
 }
 
 /* On a shared connection, a miss after the move does not show that the value belongs to it. */

@@ -21,7 +21,8 @@ struct ask;
 struct remote_miss {
     struct session *owner; /* remembers the miss */
     struct miss miss;
-    bool limited; /* the rule has `fetches` */
+    bool limited;        /* the rule has `fetches` */
+    struct tally *tally; /* of the rule; only set for a read */
 };
 /* Call it before a request is forwarded, if protect_on(). Returns false if there is nothing to remember. The
  * other functions must then not be called for this request. */

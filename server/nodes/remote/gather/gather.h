@@ -69,6 +69,7 @@ struct gather {
     bool stores;                 /* it may fill keys that the session has missed */
     bool insists;                /* a key has a rule of herd-protect, so the request waits for its value */
     bool may_block_itself;       /* so the wait must hold up nothing; see remote_misses.h */
+    struct tally *tally;         /* with `insists`: of the first rule that a key has */
     size_t mark;                 /* where the reply to this request begins in the client's output */
     const struct request *whole; /* set while the handler runs; NULL in a transaction */
     uint32_t first_key, step;    /* which words of it are keys */

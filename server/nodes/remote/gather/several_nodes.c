@@ -114,7 +114,8 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
             continue;
         }
         g->from[k] = gather_from(x, g, round, holder);
-        g->insists |= protect_on(x) && protect_has_rule(x, key);
+        if (protect_on(x) && !g->insists)
+            g->insists = (g->tally = herd_tally(x->server, key)) != NULL;
         g->may_block_itself |= g->insists && remote_misses_may_block_itself(x, key);
         open |= g->from[k] == FROM_OPEN;
     }

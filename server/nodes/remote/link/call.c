@@ -554,8 +554,9 @@ static void replace_link(struct link *l)
     if (l->state != LINK_UP || l->ends)
         return;
     node_id_to_text(&l->node, name);
-    log_event(LOG_LEVEL_NOTICE, "link_ended", "node=%.*s reason=\"%u abandoned requests have no answer yet\"",
-              NODE_ID_TEXT, name, l->abandoned_len);
+    log_event(LOG_LEVEL_NOTICE, "link_ended",
+              "node=%.*s reason=\"%u abandoned requests have no answer yet\" endpoint=%s", NODE_ID_TEXT, name,
+              l->abandoned_len, l->endpoint);
     link_end(l);
 }
 

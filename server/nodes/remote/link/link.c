@@ -99,8 +99,8 @@ static void fail(struct link *l, const char *why)
         l->down_since_ms = l->silent_since_ms != 0 ? l->silent_since_ms : w->ticks_ms;
         counter_add(w->exec.counters, link_lost, 1);
         if (worker_may_log(w))
-            log_event(LOG_LEVEL_NOTICE, "link_lost", "node=%.*s worker=%u calls=%s reason=\"%s\"",
-                      NODE_ID_TEXT, name, w->index, l->calls != NULL ? "some" : "none", why);
+            log_event(LOG_LEVEL_NOTICE, "link_lost", "node=%.*s worker=%u calls=%s reason=\"%s\" endpoint=%s",
+                      NODE_ID_TEXT, name, w->index, l->calls != NULL ? "some" : "none", why, l->endpoint);
     }
     if (was_reset || port_was_closed)
         control_link_refused(w->server->control, &l->node);
@@ -299,6 +299,7 @@ void link_connect(struct link *l, const struct view_member *member)
     struct sockaddr_storage to;
     socklen_t len = address_of_member(member, &to);
 
+    routes_address(member, l->endpoint);
     l->connects = w->steady;
     if (!open_socket(l, &to, len)) {
         fail(l, strerror(errno));

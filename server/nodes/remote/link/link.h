@@ -92,7 +92,8 @@ struct link {
     struct loop_source source; /* must be the first member, because the event loop passes a pointer to it */
     struct links *links;
     struct node_id node;
-    UT_hash_handle hh; /* in links->by_node */
+    char endpoint[ADDRESS_TEXT_MAX]; /* the node's name in the log */
+    UT_hash_handle hh;               /* in links->by_node */
     enum link_state state;
     int fd;
     unsigned listens_to;
