@@ -131,9 +131,9 @@ static void print_text(const struct herd_options *o, const struct herd_finding *
         printf("  fillers killed   %" PRIu64 "\n", f->killed);
     print_waits("wait ms", f->all_waits);
     print_waits("  if missing", f->met_waits);
-    printf("  of it our own    p99 %.2f max %.2f at the end of a fetch\n", ms_at(f->lags, 0.99),
-           (double)histogram_max(f->lags) / 1e6);
-    printf("  beside it        p99 %.2f max %.2f from an answer's arrival until it was looked at\n",
+    printf("  load delay ms    p99 %.2f max %.2f added to a query because corral-load was busy\n",
+           ms_at(f->lags, 0.99), (double)histogram_max(f->lags) / 1e6);
+    printf("  read delay ms    p99 %.2f max %.2f from a reply's arrival until corral-load read it\n",
            ms_at(f->turns, 0.99), (double)histogram_max(f->turns) / 1e6);
     printf("  errors           %" PRIu64 "%s%s, %" PRIu64 " wrong values, %" PRIu64 " reads unfinished\n",
            f->errors, f->complaint[0] != '\0' ? ", first: " : "", f->complaint, f->wrong, f->unfinished);

@@ -21,7 +21,7 @@
 #include "server/tool/manage_cluster.h"
 #include "server/tool/node.h"
 #include "server/tool/pack_try.h"
-#include "server/tool/protect_keys.h"
+#include "server/tool/protect/protect_keys.h"
 #include "server/tool/record/record_tool.h"
 #include "server/tool/restart.h"
 #include "server/tool/restore/restore.h"

@@ -71,7 +71,7 @@ static bool refuse_for_voters(const struct listed_member *m, const redisReply *i
 {
     char advice[VALUE_MAX];
 
-    complain(m, "is not restarted: not all voters answer and confirm the keys, so the cluster might stop or "
+    complain(m, "is not restarted: not all voters answer and are up to date, so the cluster might stop or "
                 "lose keys without this node");
     field(info, "cluster_advice", advice);
     if (advice[0] != '\0')
@@ -154,9 +154,9 @@ static void say(const char *what)
 static void say_stops(const struct before *b)
 {
     if (b->granules > 0)
-        say(" hands over,");
+        say(" moving its keys to other nodes ...");
     else if (!b->in_cluster)
-        say(" saves its keys,");
+        say(" saving its keys ...");
 }
 
 static bool refuse(const struct listed_member *m, const char *why)
@@ -209,7 +209,7 @@ static enum answer ask_node(const struct listed_member *m, const char *password,
     } else {
         say_stops(b);
         if (redisBufferRead(node.link) != REDIS_OK && node.link->err == REDIS_ERR_EOF)
-            say(" has stopped,"); /* the connection ends when the old process does */
+            say(" stopped ..."); /* the connection ends when the old process does */
     }
     freeReplyObject(reply);
     redisFree(node.link);
@@ -275,7 +275,7 @@ static pid_t start_again(const struct listed_member *m, const char *password, co
     if (prepare(m, password, b, &process)) {
         say_stops(b);
         if (stop(m, password, b, timeout_s)) {
-            say(" has stopped,");
+            say(" stopped ...");
             if ((pid = process_start(&process)) == 0)
                 complain(m, "cannot be started: its new process has ended");
         }
@@ -389,7 +389,7 @@ static bool wait_until_back(const struct listed_member *m, const char *password,
         if (way == WAY_UNCHANGED)
             b->seen_running = seconds();
         if (way == WAY_RUNS && last != WAY_RUNS)
-            say(" runs,");
+            say(" started ...");
         if (has_failed(pid)) {
             say("\n");
             return complain(m, "has ended right after its start: see its log");

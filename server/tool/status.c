@@ -7,6 +7,8 @@
 
 #include "cluster/placement.h"
 #include "server/base/escape.h"
+#include "server/tool/status_json.h"
+#include "server/tool/survey/health.h"
 #include "server/tool/survey/node_texts.h"
 #include "server/tool/survey/replicas.h"
 #include "server/tool/survey/totals.h"
@@ -161,53 +163,6 @@ static void show_share(const redisReply *info, const struct totals *own)
 
 /* ---- the cluster ---- */
 
-/* Returns true if the line of some voter contains this text, for example the id of a node. */
-static bool has_voter(const redisReply *info, const char *text)
-{
-    char voter[VALUE_MAX];
-
-    for (unsigned i = 0; nth_field(info, "cluster_seat", i, voter); i++) {
-        if (strstr(voter, text) != NULL)
-            return true;
-    }
-    return false;
-}
-
-/* The line of a voter that has stopped has no id, but still its address. */
-static bool is_voter(const redisReply *info, const struct absent_member *m)
-{
-    char without_id[sizeof "node=-,addr=," + sizeof m->cluster_address];
-
-    snprintf(without_id, sizeof without_id, "node=-,addr=%s,", m->cluster_address);
-    return has_voter(info, m->id) || has_voter(info, without_id);
-}
-
-/* A voter that has just stopped counts as answering until its last answer is too old. */
-static bool lacks_voter(const redisReply *info)
-{
-    struct absent_member m;
-
-    for (unsigned i = 0; absent_member_read(info, NULL, i, &m); i++) {
-        if (is_voter(info, &m))
-            return true;
-    }
-    return has_voter(info, ",state=absent");
-}
-
-/* A node that was stopped on purpose counts as down only while the cluster misses its vote. */
-static void show_degraded(const redisReply *info, const redisReply *names)
-{
-    struct absent_member m;
-    unsigned down = 0;
-
-    printf("DEGRADED: ");
-    for (unsigned i = 0; absent_member_read(info, names, i, &m); i++) {
-        if (strcmp(m.state, "left") != 0 || is_voter(info, &m))
-            printf("%s%s", down++ > 0 ? ", " : "", m.label);
-    }
-    printf("%s down. ", down == 0 ? "a voter is" : down == 1 ? " is" : " are");
-}
-
 static void show_state(const redisReply *info, const redisReply *names)
 {
     double alive = figure(info, "cluster_members_alive"), suspects = figure(info, "cluster_members_suspect");
@@ -216,14 +171,19 @@ static void show_state(const redisReply *info, const redisReply *names)
     char state[VALUE_MAX];
 
     field(info, "cluster_state", state);
+    if (health_is_down(info)) /* scripts look for the next line, so it stays */
+        printf("cluster   DOWN: no keys are served through this node. Cache reads miss, and writes fail\n");
     printf("cluster   ");
-    if (figure(info, "cluster_members_dead") + suspects == 0 && !lacks_voter(info)) {
+    if (!health_lacks_node(info)) {
         printf("%s, %.0f node%s\n", state, alive, alive == 1 ? "" : "s");
     } else {
-        show_degraded(info, names);
-        printf("%.0f %s up, and %s slots are served\n", alive, alive == 1 ? "node is" : "nodes are",
-               strcmp(state, "ok") == 0 && suspects == 0 ? "all" : "not all");
-        if (strcmp(state, "ok") == 0 && lacks_voter(info) && needs_all_voters)
+        printf("DEGRADED: ");
+        health_print_absent(stdout, info, names);
+        printf(". %.0f %s up, and %s slots are served\n", alive, alive == 1 ? "node is" : "nodes are",
+               health_is_down(info)                        ? "no"
+               : strcmp(state, "ok") == 0 && suspects == 0 ? "all"
+                                                           : "not all");
+        if (strcmp(state, "ok") == 0 && health_lacks_voter(info) && needs_all_voters)
             printf("          If another voter fails, the cluster stops\n");
     }
     if (alive > PLACEMENT_NODES_EVEN)
@@ -252,17 +212,30 @@ static void show_absent(const redisReply *info, const redisReply *names)
     }
 }
 
+static void show_voters(const redisReply *info)
+{
+    double answering = figure(info, "cluster_seats_answering");
+
+    printf("voters    %.0f of %.0f answer", answering, figure(info, "cluster_seats"));
+    if (voters_vouching(info) < answering && !health_is_down(info))
+        printf(", but not all of them know yet which keys this node serves. Wait before you stop a node");
+    putchar('\n');
+}
+
 static void show_consistency(const redisReply *info)
 {
     char promised[VALUE_MAX], advice[VALUE_MAX];
 
     field(info, "cluster_consistency", promised);
     field(info, "cluster_advice", advice);
-    printf("promised  %s", promised[0] != '\0' ? promised : "available, as by all nodes of older versions");
+    if (strcmp(promised, "strict") == 0)
+        printf("promised  no outdated reads in a network partition (consistency strict)");
+    else
+        printf("promised  answers in a network partition, which may be outdated (consistency available%s)",
+               promised[0] != '\0' ? "" : ", as in all older versions");
     printf("%s%s\n", advice[0] != '\0' ? "; " : "", advice);
     if (figure(info, "cluster_seats") > 0)
-        printf("voters    %.0f of %.0f answer, and %.0f confirm the keys of this node\n",
-               figure(info, "cluster_seats_answering"), figure(info, "cluster_seats"), voters_vouching(info));
+        show_voters(info);
     show_advice("disk", info, "cluster_disk_advice");
     show_advice("warning", info, "cluster_zone_advice");
 }
@@ -337,33 +310,91 @@ static void show_cluster(struct node *node, const redisReply *info, const redisR
         show_stats(&own);
 }
 
-int do_status(struct node *node, const struct args *args)
+/* ---- the command ---- */
+
+/* Adds the replies about the other nodes, if there are any. */
+static void ask_cluster(struct node *node, struct status_replies *r)
 {
-    redisReply *info = ask_info(node), *names = NULL, *nodes = NULL;
+    struct node second = *node; /* a connection that can be given up */
+    char why[VALUE_MAX];
+    redisReply *info;
 
-    (void)args;
-    if (figure(info, "cluster_members_alive") > 0) {
-        struct node second = *node; /* a connection that can be given up */
+    if (figure(r->info, "cluster_members_alive") == 0)
+        return;
+    if (try_link(&second)) {
+        r->names = names_ask(&second);
+        r->nodes = node_texts_ask(&second);
+    }
+    redisFree(second.link);
+    /* NODES may have waited for a node that is suspected by now. */
+    if (r->names != NULL && (info = try_asking(node, 1, (const char *[]){"INFO"}, why)) != NULL) {
+        freeReplyObject(r->info);
+        r->info = info;
+    }
+}
 
-        if (try_link(&second)) {
-            names = names_ask(&second);
-            nodes = node_texts_ask(&second);
-        }
-        redisFree(second.link);
-        if (names != NULL) { /* NODES may have waited for a node that is suspected by now */
-            freeReplyObject(info);
-            info = ask_info(node);
-        }
-        show_cluster(node, info, names, nodes);
+static void show_text(struct node *node, struct status_replies *r)
+{
+    open_link(node);
+    r->info = ask_info(node);
+    ask_cluster(node, r);
+    if (figure(r->info, "cluster_members_alive") > 0) {
+        show_cluster(node, r->info, r->names, r->nodes);
     } else {
-        struct totals own = totals_of_node(info);
+        struct totals own = totals_of_node(r->info);
 
-        show_node(info);
+        show_node(r->info);
         show_stats(&own);
     }
-    show_findings(info);
-    freeReplyObject(nodes);
-    freeReplyObject(names);
-    freeReplyObject(info);
-    return 0;
+    show_findings(r->info);
+}
+
+/* A monitor needs a verdict even if the node does not answer. */
+static struct health_verdict ask_health(struct node *node, struct status_replies *r)
+{
+    char why[VALUE_MAX] = "out of memory";
+    struct health_verdict verdict;
+    bool is_silent;
+
+    if (try_link(node) && (r->info = try_asking(node, 1, (const char *[]){"INFO"}, why)) != NULL) {
+        ask_cluster(node, r);
+        return health_judge(r);
+    }
+    is_silent = node->link != NULL && node->link->err != 0;
+    verdict.state = is_silent ? HEALTH_DOWN : HEALTH_UNKNOWN;
+    snprintf(verdict.reason, sizeof verdict.reason, "%.500s %s: %s",
+             node->path != NULL ? node->path : node_label(node), is_silent ? "does not answer" : "refuses",
+             is_silent ? node->link->errstr : why);
+    return verdict;
+}
+
+/* Returns the exit code. */
+static int show_verdict(struct node *node, struct status_replies *r, const struct args *args)
+{
+    static const char *const states[] = {"OK", "DEGRADED", "DOWN", "UNKNOWN"};
+    struct health_verdict verdict = ask_health(node, r);
+
+    if (args->status_json.is_set) {
+        status_json_print(node, r, &verdict);
+    } else {
+        printf("%s: ", states[verdict.state]);
+        escape_print(stdout, slice_of(verdict.reason), false);
+        putchar('\n');
+    }
+    return args->status_check.is_set ? (int)verdict.state : r->info == NULL;
+}
+
+int do_status(struct node *node, const struct args *args)
+{
+    struct status_replies replies = {0};
+    int code = 0;
+
+    if (args->status_check.is_set || args->status_json.is_set)
+        code = show_verdict(node, &replies, args);
+    else
+        show_text(node, &replies);
+    freeReplyObject(replies.nodes);
+    freeReplyObject(replies.names);
+    freeReplyObject(replies.info);
+    return code;
 }

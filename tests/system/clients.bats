@@ -222,7 +222,7 @@ wrong_values()
     is "maxmemory 67108864" corral config get maxmemory
     is "hz is now 20" corral config set hz 20
     is "hz 20" corral config get hz
-    is "all keys are gone" corral flush
+    is "all keys are gone" corral flush </dev/null
     is 0 cli DBSIZE
 }
 
@@ -273,7 +273,7 @@ wrong_values()
     done <"$BATS_TEST_TMPDIR/commands"
 
     # None of these reaches a node.
-    for command in ring drain join forget import 'import --follow' up 'up 33' config 'config get' 'config set hz' restart backup restore 'restore --replace' pack-try record protect 'protect no' 'protect a;b'; do
+    for command in ring drain join forget import 'import --follow' up 'up 33' config 'config get' 'config set hz' restart backup restore 'restore --replace' pack-try record 'protect --remove' 'protect no' 'protect a;b'; do
         # shellcheck disable=SC2086
         run "$CORRAL_BIN/corral" -p 1 $command
         [ "$status" -eq 1 ]

@@ -392,7 +392,7 @@ promises()
     kill -KILL "${PIDS[1]}" "${PIDS[2]}"
     eventually is 0 info_at 0 cluster_granules_held
     use 0
-    says() { corral status | grep -q "^promised  strict; 1 of 3 voters answers.*start the nodes at 127.0.0.1:${PORTS[1]} and .*check the network"; }
+    says() { corral status | grep -q "^promised  no outdated reads .*(consistency strict); 1 of 3 voters answers.*start the nodes at 127.0.0.1:${PORTS[1]} and .*check the network"; }
     eventually says
     corral nodes | grep -q "^$(at 0 CLUSTER MYID) .* voter$"
     is OK at 0 CONFIG SET cluster-forward-timeout 100
@@ -434,7 +434,7 @@ status_of() # FILE
     start_cluster 1
     at 0 INFO | grep -v '^cluster_consistency\|^cluster_advice\|^cluster_seat' >"$BATS_TEST_TMPDIR/info"
     status_of "$BATS_TEST_TMPDIR/info"
-    grep -q '^promised  available, as by all nodes of older versions$' "$BATS_TEST_TMPDIR/status"
+    grep -q '^promised  .* may be outdated (consistency available, as in all older versions)$' "$BATS_TEST_TMPDIR/status"
 }
 
 @test "corral status says how to forget a node that has failed, but not one that is only suspected" {

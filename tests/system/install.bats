@@ -72,6 +72,8 @@ completed()
     is "" completed corral -a sta
     is --cacert completed corral --ca
     is --force completed corral drain 10.0.0.1:6379 --f
+    is --park completed corral -u redis : //host : 1 --port = 2 protect --par
+    is soft completed corral protect --deletes s
     is set completed corral config s
     is maxmemory-policy completed corral config set maxmemory-p
     is --maxmemory-policy completed corral up 3 --maxmemory-p

@@ -201,12 +201,12 @@ restart_as()
     run "$CORRAL_BIN/corral" -p "${PORTS[0]}" restart "127.0.0.1:${PORTS[1]}" --timeout 60
     echo "$output"
     [ "$status" = 0 ]
-    [[ $output == *"hands over, has stopped,"*" is back: "* ]]
+    [[ $output == *"moving its keys to other nodes ... stopped ..."*" is back: "* ]]
     is 0 info_at 1 cluster_granules_held
     run "$CORRAL_BIN/corral" -p "${PORTS[0]}" restart "127.0.0.1:${PORTS[1]}" --timeout 60
     echo "$output"
     [ "$status" = 0 ]
-    [[ $output == *":${PORTS[1]}  has stopped,"*" is back: "* ]]
+    [[ $output == *":${PORTS[1]}  stopped ..."*" is back: "* ]]
 }
 
 # hear TEXT: reads lines from connection 5 until one contains the text

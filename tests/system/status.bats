@@ -9,6 +9,8 @@ setup()
 teardown() { stop_all; }
 
 status_has() { corral status | grep -E -- "$1"; }
+# json_has EXPRESSION [OPTION...]: s is the output of corral status --json.
+json_has() { corral status --json "${@:2}" | python3 -c "import json, sys; s = json.load(sys.stdin); assert $1, s"; }
 herd() { "$CORRAL_BIN/corral-load" herd --port "$PORT" --clients 10 --keys 1 --reads 1 --key-prefix page:; }
 PATIENT=(--herd-protect 'page:* park 30000 lease 30000' --lease-max-ms 30000)
 
@@ -53,6 +55,8 @@ start_with_sessions()
     is OK at 0 CONFIG SET maxmemory-policy allkeys-arc
     kill -KILL "${PIDS[1]}"
     browser "DEGRADED: 127.0.0.1:${PORTS[1]} is down" 'The eviction policies differ'
+    kill -KILL "${PIDS[2]}"
+    browser 'DOWN: no keys are served' DEGRADED
 }
 
 @test "corral status warns of different policies, and corral config set --all ends this" {
@@ -93,6 +97,48 @@ start_with_sessions()
     [[ $output == *"$name: it is down"* && $output == *'at 2 of 3 nodes'* ]]
     start_member 2
     eventually status_has '^cluster +ok, 3 nodes$'
+}
+
+@test "corral status goes from OK to DEGRADED and DOWN, also for monitors and in the log" {
+    needs python3
+    start_cluster 3
+    is OK cli SET k v
+    eventually is 'OK: all keys are served' corral status --check
+    eventually json_has 's["state"] == "ok" and s["totals"]["keys"] == 1 and len(s["cluster"]["nodes"]) == 3'
+    kill -KILL "${PIDS[2]}"
+    eventually together 2
+    run -1 corral status --check
+    [[ $output == DEGRADED:*"127.0.0.1:${PORTS[2]} is down" ]]
+    not status_has DOWN
+    eventually grep "event=member_failed .* endpoint=127.0.0.1:${PORTS[2]}$" "${LOGS[0]}"
+    eventually eval 'corral voters | grep -E " 127.0.0.1:${PORTS[2]} +absent$"'
+
+    kill -KILL "${PIDS[1]}"
+    eventually status_has '^cluster +DEGRADED: .* 1 node is up, and no slots are served$'
+    run -0 corral status
+    [[ ${lines[0]} == 'cluster   DOWN: '* ]]
+    run -2 corral status --check
+    eventually json_has 's["state"] == s["cluster"]["nodes"][0]["state"] == "down" and s["cluster"]["nodes"][0]["slots"] == 0'
+    eventually grep 'warning event=placement .* slots_here=0 ' "${LOGS[0]}"
+}
+
+@test "corral status --check and --json give a verdict if the node refuses or is gone" {
+    needs python3
+    start_node --requirepass secret
+    run -0 corral status --check -a secret
+    json_has 's["state"] == "ok" and s["cluster"] is None' -a secret
+    run -3 corral status --check
+    stop_node
+    run -2 corral status --check --json
+    run -1 corral status --json
+    json_has 's["state"] == "down" and "ä" + chr(34) + chr(92) in s["reason"]' -s "$BATS_TEST_TMPDIR/"$'ä"\\\e\xff\n'
+}
+
+@test "corral config set warns of a size that seems to lack its unit" {
+    start_node
+    is 'maxmemory is now 67108864' eval 'corral config set maxmemory 67108864 2>&1'
+    run -0 corral config set maxmemory 64
+    [[ $output == *'means 64 bytes. For megabytes, write 64mb'* ]]
 }
 
 @test "a node that was drained on purpose makes the cluster DEGRADED only if its vote is missing" {

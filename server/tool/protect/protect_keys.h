@@ -1,4 +1,4 @@
-/* protect_keys.h - `corral protect`: tells all nodes of a cluster that some keys are copies. */
+/* protect_keys.h - `corral protect`: lists, adds, tunes and removes rules of herd-protect at all nodes. */
 #ifndef CORRAL_PROTECT_KEYS_H
 #define CORRAL_PROTECT_KEYS_H
 
