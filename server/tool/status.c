@@ -8,7 +8,7 @@
 #include "cluster/placement.h"
 #include "server/base/escape.h"
 #include "server/tool/status_json.h"
-#include "server/tool/survey/health.h"
+#include "server/tool/survey/health_verdict.h"
 #include "server/tool/survey/node_texts.h"
 #include "server/tool/survey/replicas.h"
 #include "server/tool/survey/totals.h"

@@ -2,7 +2,7 @@
  * its command takes. */
 #include "server/tool/args/args.c"
 #include "server/tool/args/tool_commands.c"
-#include "tests/fuzz/fuzz.h"
+#include "tests/fuzz/target.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
 {

@@ -55,7 +55,7 @@ start_with_sessions()
     is OK at 0 CONFIG SET maxmemory-policy allkeys-arc
     kill -KILL "${PIDS[1]}"
     browser "DEGRADED: 127.0.0.1:${PORTS[1]} is down" 'The eviction policies differ'
-    kill -KILL "${PIDS[2]}"
+    kill -KILL "${PIDS[0]}"
     browser 'DOWN: no keys are served' DEGRADED
 }
 

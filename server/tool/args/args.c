@@ -39,6 +39,8 @@ struct match {
     bool is_loose; /* see rule 4 */
 };
 
+static const struct match no_option = {.len = 1};
+
 static bool lacks_value(struct match m)
 {
     return m.option != NULL && m.option->kind != ARG_FLAG && m.value == NULL;
@@ -78,14 +80,14 @@ static struct match match(const struct parser *p, char **at, enum tool_command_i
         if (o->command == owner && (found == o->letter || found == FIRST_LONG + (int)o->id))
             return (struct match){o, optarg, optarg != NULL && optind == 3 ? 2 : 1, is_loose(*at, o)};
     }
-    return (struct match){.len = 1};
+    return no_option;
 }
 
 static struct match match_exactly(const struct parser *p, char **at, enum tool_command_id owner)
 {
     struct match m = match(p, at, owner);
 
-    return m.is_loose ? (struct match){.len = 1} : m;
+    return m.is_loose ? no_option : m;
 }
 
 /* While the command is not known, the options of all commands match. */

@@ -1,4 +1,4 @@
-#include "server/tool/survey/health.h"
+#include "server/tool/survey/health_verdict.h"
 
 #include <string.h>
 

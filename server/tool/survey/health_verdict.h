@@ -1,6 +1,6 @@
-/* health.h - judges a node and its cluster in one word, for `corral status`. */
-#ifndef CORRAL_TOOL_HEALTH_H
-#define CORRAL_TOOL_HEALTH_H
+/* health_verdict.h - judges a node and its cluster in one word, for `corral status`. */
+#ifndef CORRAL_TOOL_HEALTH_VERDICT_H
+#define CORRAL_TOOL_HEALTH_VERDICT_H
 
 #include <stdio.h>
 
