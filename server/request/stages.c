@@ -29,7 +29,7 @@
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/ask/tracked.h"
-#include "server/nodes/remote/snapshot/share.h"
+#include "server/nodes/remote/snapshot/snapshot_share.h"
 #include "server/request/round.h"
 #include "server/request/memcached.h"
 #include "server/request/origin_reads.h"

@@ -1,6 +1,6 @@
 /* fuzz_snapshot.c - the terms, stamps and redirects of snapshots, and the user of a transaction. */
 #include "server/nodes/remote/snapshot/locate.h"
-#include "server/nodes/remote/snapshot/share.h"
+#include "server/nodes/remote/snapshot/snapshot_share.h"
 #include "server/nodes/remote/transaction_frame.h"
 #include "tests/fuzz/target.h"
 

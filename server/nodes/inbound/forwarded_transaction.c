@@ -7,7 +7,7 @@
 #include "server/core/transaction.h"
 #include "server/nodes/inbound/peer_commands.h"
 #include "server/nodes/remote/gather/expected.h"
-#include "server/nodes/remote/snapshot/share.h"
+#include "server/nodes/remote/snapshot/snapshot_share.h"
 #include "server/nodes/remote/transaction_frame.h"
 #include "server/request/batch_run.h"
 #include "server/request/dispatch.h"

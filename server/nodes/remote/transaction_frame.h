@@ -4,7 +4,7 @@
  *
  *   user         the rights of a limited user, in the data. The transaction's scripts need them
  *   watched      a watched key: gather/expected.h
- *   snapshot     the requests are a share of a snapshot: snapshot/share.h
+ *   snapshot     the requests are a share of a snapshot: snapshot/snapshot_share.h
  *   everywhere   some requests concern all nodes: gather/everywhere_now.h
  *   gathered     the same, and some of them use no keys
  *

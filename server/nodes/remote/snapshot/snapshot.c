@@ -14,7 +14,7 @@
 #include "server/nodes/remote/gather/split_transaction.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/snapshot/locate.h"
-#include "server/nodes/remote/snapshot/share.h"
+#include "server/nodes/remote/snapshot/snapshot_share.h"
 #include "server/nodes/remote/transaction_frame.h"
 #include "server/push/park.h"
 

@@ -1,9 +1,9 @@
-#include "server/nodes/remote/snapshot/share.h"
+#include "server/nodes/remote/snapshot/snapshot_share.h"
 
 #include <sys/param.h>
 
 #include "server/command/admission/kept_writes.h"
-#include "server/core/change_times.h"
+#include "server/base/change_times.h"
 #include "server/core/changes.h"
 #include "server/core/post.h"
 #include "server/nodes/near/read_locks.h"

@@ -1,4 +1,4 @@
-/* share.h - what each node does for its share of a snapshot (snapshot.h): it dates and locks the keys.
+/* snapshot_share.h - what each node does for its share of a snapshot: it dates and locks the keys.
  *
  * A share is a TRANSACTION with an extra part. Its word is "snapshot", and its data is:
  *
