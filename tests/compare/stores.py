@@ -34,9 +34,9 @@ def sessions(trial):
     read(keys)
     trial.crash()
     read(keys, LOST)
-    trial.limits[MISSES] = 0
+    trial.limits.update({MISSES: 0, ABORTS: 0})
     if not trial.borrows_to_read:
-        trial.limits.update({ABORTS: 0, LOST: len(keys) // trial.size})
+        trial.limits[LOST] = len(keys) // trial.size
 
 
 def queue(trial):
@@ -58,11 +58,11 @@ def queue(trial):
             trial.prepare([["LPUSH", name, *(trial.random.randbytes(1000) for _ in batch)]])
     for batch in batches(sets(pages), 20):
         trial.prepare(batch)
-    with trial.counting_messages():
-        for number in range(90):
-            if number % 30 == 0:
-                trial.expect(trial.send([["LLEN", name] for name in lengths]), lengths.values())
-            work(list(lengths)[number % 3], number)
+    for numbers in batches(range(90), 30):
+        with trial.counting_messages():
+            trial.expect(trial.send([["LLEN", name] for name in lengths]), lengths.values())
+            for number in numbers:
+                work(list(lengths)[number % 3], number)
     trial.counts[MISSES] += trial.prepare([["EXISTS", key] for key in pages]).count(0)
     if not trial.borrows_to_read:
         trial.limits[MISSES] = 0

@@ -35,5 +35,7 @@ def failures(results, count):
             yield f"{server}: more than Redis"
         elif now > limit:
             yield f"{server}: more than {limit}"
-        if earlier in results and is_clearly_worse(count, now, results[earlier].counts[count], results[server].has_borrowed):
+        if earlier not in results or count in (MESSAGES, TRAFFIC) and results[earlier].counts[ERRORS] > 0:
+            continue
+        if is_clearly_worse(count, now, results[earlier].counts[count], results[server].has_borrowed):
             yield f"{server}: worse than before"

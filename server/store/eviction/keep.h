@@ -40,6 +40,8 @@ struct keep_total {
     _Atomic uint64_t debt_base;         /* weight above this level is debt, see overdraft.h */
     _Atomic int64_t full_ms, logged_ms; /* see keep_full.h. 0: never */
     _Atomic bool is_watched, has_moves; /* see keep_watch.h */
+    _Atomic uint64_t borrowed[2]; /* bytes of this period and the last one, see store_expect_borrowed() */
+    instant borrowed_since;       /* the beginning of this period */
     /* The large items that have moved lately, by the hashes of their keys; see store_expect_duplicate(). */
     _Atomic uint64_t duplicates; /* the sum of their bytes */
     pthread_mutex_t duplicates_lock;
@@ -61,10 +63,19 @@ static inline uint64_t keep_limit_with(const struct keep_total *total, unsigned 
     return most + hidden - (charged < most / 2 ? charged : most / 2);
 }
 
+/* Returns how many bytes do not count for keep-memory, because they were just borrowed. */
+static inline uint64_t keep_borrowed(const struct keep_total *total)
+{
+    uint64_t bytes = total->borrowed[0] + total->borrowed[1], max = total->weight_max / 2;
+
+    return bytes < max ? bytes : max;
+}
+
 /* Returns how much the kept items may weigh now. */
 static inline uint64_t keep_limit(const struct keep_total *total)
 {
-    return keep_limit_with(total, atomic_load_explicit(&total->stretch, memory_order_relaxed));
+    return keep_limit_with(total, atomic_load_explicit(&total->stretch, memory_order_relaxed)) +
+           keep_borrowed(total);
 }
 
 /* Returns true if a rule names this key. */

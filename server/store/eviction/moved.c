@@ -57,13 +57,36 @@ bool store_is_full_of_unevictable(struct store *store)
 
     if (!store_may_be_full(store))
         return false;
-    if (store_has_both_kinds(store) && kept + kept / MARGIN_PART > store_keep_max(store))
+    if (store_has_both_kinds(store) &&
+        kept + kept / MARGIN_PART + keep_borrowed(&store->kept) > store_keep_max(store))
         return true;
     for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;) {
         capacity += s->capacity;
         used += unevictable_weight(s);
     }
     return used + used / MARGIN_PART > capacity;
+}
+
+/* Small items come and go all the time. A queue that outgrows keep-memory must not gain room with each move.
+ */
+void store_expect_borrowed(struct store *store, uint64_t bytes)
+{
+    uint64_t max = store->kept.weight_max;
+
+    if (bytes >= max / 256 && bytes <= max / 4 * 3)
+        store->kept.borrowed[0] += bytes;
+}
+
+void store_forget_borrowed(struct store *store, instant steady)
+{
+    enum { PERIOD_MS = 3000 };
+    struct keep_total *kept = &store->kept;
+
+    if (since(steady, kept->borrowed_since).ms < PERIOD_MS)
+        return;
+    kept->borrowed_since = steady;
+    kept->borrowed[1] = atomic_load(&kept->borrowed[0]);
+    kept->borrowed[0] -= kept->borrowed[1];
 }
 
 void store_note_lost_key(struct store *store, const struct key *key, instant now)

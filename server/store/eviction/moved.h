@@ -41,6 +41,11 @@ enum { STORE_DUPLICATE_MS = 60 * 1000 };
 void store_expect_duplicate(struct store *store, uint64_t hash, uint64_t bytes, instant now);
 void store_forget_duplicates(struct store *store, instant now);
 
+/* A large kept item that the joint node borrows for one request must not make other writes fail. So for a few
+ * seconds, it does not count for keep-memory. One thread calls store_forget_borrowed() regularly. */
+void store_expect_borrowed(struct store *store, uint64_t bytes);
+void store_forget_borrowed(struct store *store, instant steady);
+
 /* Returns true if the store has a dictionary for its values. */
 bool store_packs(const struct store *store);
 /* With PACK_WHEN_FULL, begins to pack without waiting until the store is full. */

@@ -11,6 +11,7 @@
 #include "server/nodes/handover/retention.h"
 #include "server/nodes/handover/joint/joint_inside.h"
 #include "server/nodes/locations/joint_keys.h"
+#include "server/store/eviction/moved.h"
 
 enum {
     ORPHAN_MS = 300, /* a retained guest is usually confirmed within this time */
@@ -55,6 +56,8 @@ bool hosting_store(struct worker *w, const struct key *key, const struct wire_it
     if (host != 0 && !notes_record(server, w->exec.local, NOTE_GUEST, key, &note,
                                    !store_keeps(server->store, key->db, key_slice(key))))
         return false;
+    if (wire_item != NULL && store_keeps(server->store, key->db, key_slice(key)))
+        store_expect_borrowed(server->store, wire_item->value.len);
     if (wire_item != NULL && !move_store_item(w, wire_item, settled, NULL))
         counter_add(&w->counters, joined_lost, 1);
     journal_end_notes(server->journal, w->exec.local);

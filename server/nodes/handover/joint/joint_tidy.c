@@ -192,6 +192,7 @@ void joint_tick(struct worker *w)
     if (w->index != 0 || w->links == NULL)
         return;
     joint_report_lost(w);
+    store_forget_borrowed(w->server->store, w->steady);
     sizes = joint_keys_sizes(j);
     if (sizes.away + sizes.guests + notes_count(w->server->notes, NOTE_GUEST) == 0)
         return;
