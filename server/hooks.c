@@ -2,7 +2,7 @@
 #include "server/core/hooks.h"
 
 #include "server/core/blocked_pops.h"
-#include "server/base/change_times.h"
+#include "server/filter/change_times.h"
 #include "server/core/changes.h"
 #include "server/core/state.h"
 #include "server/core/transaction.h"

@@ -10,7 +10,7 @@
 
 #include "server/base/check.h"
 #include "server/core/blocked_pops.h"
-#include "server/base/change_times.h"
+#include "server/filter/change_times.h"
 #include "server/core/hooks.h"
 #include "server/core/state.h"
 #include "server/core/watch.h"

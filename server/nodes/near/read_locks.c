@@ -7,7 +7,7 @@
 #include "server/base/check.h"
 #include "server/base/lock.h"
 #include "server/base/pages.h"
-#include "server/base/change_times.h"
+#include "server/filter/change_times.h"
 
 enum { BACKOFF_MAX_MS = 50 };
 

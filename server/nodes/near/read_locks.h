@@ -3,7 +3,7 @@
  * The locks only help the transaction to finish. It validates its reads in any case (snapshot/snapshot.h), so
  * a lock may be refused, expire or be ignored without harm.
  *
- * A lock covers the first cell of its key in base/change_times.h, and delays all writes that would change
+ * A lock covers the first cell of its key in filter/change_times.h, and delays all writes that would change
  * this cell. Otherwise, writes of other keys would make a large transaction fail again and again.
  *
  * Any thread may call these functions. `now` is the time of the steady clock. */

@@ -30,7 +30,8 @@ bool keep_lacks(const struct store *store, uint64_t bytes)
 
 bool keep_needs_stretch(const struct store *store)
 {
-    uint64_t usual = keep_limit_with(&store->kept, 0), most = store_keep_max(store);
+    uint64_t usual = keep_limit_with(&store->kept, 0) + keep_borrowed(&store->kept),
+             most = store_keep_max(store);
 
     return most > usual && keep_lacks(store, most - usual);
 }

@@ -3,7 +3,7 @@
 #include <sys/param.h>
 
 #include "server/command/admission/kept_writes.h"
-#include "server/base/change_times.h"
+#include "server/filter/change_times.h"
 #include "server/core/changes.h"
 #include "server/core/post.h"
 #include "server/nodes/near/read_locks.h"

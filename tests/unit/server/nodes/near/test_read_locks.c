@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "server/base/change_times.h"
+#include "server/filter/change_times.h"
 #include "server/nodes/near/read_locks.h"
 
 static const instant start = {1000};

@@ -1,4 +1,4 @@
-#include "server/base/change_times.h"
+#include "server/filter/change_times.h"
 
 #include <stdatomic.h>
 #include <sys/param.h>
