@@ -328,7 +328,6 @@ const struct hooks hooks = {
     .joint_doubt = joint_doubt,
     .keys_are_still_here = joint_still_here,
     .has_become_late = inbound_has_become_late,
-    .bring_keys = joint_bring,
     .fetches_key = joint_fetches,
     .connect = joint_connect,
     .tell_mark = expected_tell,

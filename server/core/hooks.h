@@ -195,8 +195,6 @@ struct hooks {
     void (*joint_doubt)(struct exec *x, struct slice name);
     bool (*keys_are_still_here)(struct exec *x);
     bool (*has_become_late)(struct exec *x);
-    enum joint_bring (*bring_keys)(struct exec *x, const struct command *command, const struct request *rq,
-                                   bool restarts);
     enum joint_bring (*connect)(struct exec *x, bool restarts);
     bool (*fetches_key)(struct exec *x, struct slice name);
     /* Replies to a WATCH that another node has sent. */

@@ -3,6 +3,7 @@
 As in a job library, the scripts first pop a job, which a full node allows, and then need memory to note it elsewhere."""
 import itertools
 import math
+import random
 
 from caller import Callers
 from history import GET, OK, SET, UNKNOWN
@@ -22,6 +23,10 @@ for i, key in ipairs(KEYS) do
     numbers[i] = value and string.match(value, '^%d+')
 end
 return numbers"""
+# Reads some missing keys first, so that the node reads the group ahead, and also the last argument, which is not used.
+READ_AHEAD = """for i = 1, #ARGV - 4 do redis.call('EXISTS', ARGV[i]) end
+local KEYS = {unpack(ARGV, #ARGV - 3, #ARGV - 1)}
+""" + READ
 WRITE = """redis.call('RPOP', KEYS[1])
 redis.call('LPUSH', KEYS[1], ARGV[1])
 redis.call('HSET', KEYS[2] or ARGV[2], 'job', ARGV[1])
@@ -63,17 +68,23 @@ class Wholes(Callers):
     def __init__(self, *scene):
         super().__init__(*scene)
         self.history, self.stopped, self.numbers = [], {}, itertools.count(1)
+        self.reads_ahead = random.Random("read ahead %d" % self.seed).random() < 0.5
         for group in range(GROUPS):
             write = self.dice.choice([script, undeclared, transaction, mset])
             name = "whole:{%d}:" % group if write is mset or self.dice.random() < 0.4 else "whole:%d:" % group
             for _ in range(CLIENTS):
                 self.run(self.play, self.caller(), write, name, [name + part for part in "abc"])
 
+    def read(self, name, keys):
+        if self.reads_ahead and "{" in name and not self.weather.declares_keys:
+            return ["EVAL", READ_AHEAD, 0, name + "x", name + "y", *keys, name + "z"]
+        return ["EVAL", READ, 3, *keys]
+
     def play(self, call, write, name, keys):
         while not self.over.wait(call.dice.uniform(0, PAUSE)):
             if call.dice.random() < 0.5:
                 in_place = self.plan.options.get("cluster-transactions") != "split" and call.dice.random() < 0.5
-                o = call(GET, name, *(reading_transaction(write, keys) if in_place else [["EVAL", READ, 3, *keys]]))
+                o = call(GET, name, *(reading_transaction(write, keys) if in_place else [self.read(name, keys)]))
                 self.history.append(o._replace(value=tuple(map(number_in, o.value))) if o.outcome == OK else o)
                 continue
             if write is undeclared and self.weather.declares_keys:

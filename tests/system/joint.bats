@@ -429,3 +429,8 @@ slots()
     is OK at "$joint" CLIENT UNPAUSE
     is '-CLUSTERDOWN the node that has the data has not answered, so the outcome is unknown' lines "$client" 1
 }
+
+# bats test_tags=extended
+@test "scripts that loop over a list get their undeclared keys in batches" {
+    python3 -B "$BATS_TEST_DIRNAME/joint/read_ahead.py" 5000
+}

@@ -18,6 +18,7 @@
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
+#include "server/push/park.h"
 #include "server/request/origin_writes.h"
 
 enum { REPLY_KEPT = 64 * 1024 }; /* a larger reply buffer is freed after the call */
@@ -168,6 +169,7 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
     const struct routes *routes = x->worker->routes.routes;
     bool restarts = i->run.restarts && !i->run.has_written;
     struct key_place place = {0};
+    bool are_here;
 
     if (routes_all_here(x->server, routes))
         return NULL;
@@ -185,11 +187,16 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
         keys_place(x, c, rq, &place);
     if (place.joint_keys)
         keys_each(x, c, rq, note_guest, &i->run);
-    if (!place.some || (!place.many_holders && place.holder == ROUTE_HERE))
+    are_here = !place.some || (!place.many_holders && place.holder == ROUTE_HERE);
+    /* A script that has started again finds the keys that its earlier runs have asked for. */
+    if (!are_here || (place.joint_keys && restarts && exec_outcome(x) != PARK_FRESH))
+        read_ahead_start(&i->run.ahead, x, i->run.rq);
+    read_ahead_on_call(&i->run.ahead, x, c, rq);
+    if (are_here)
         return NULL;
     if (!restarts && uses_only_declared_keys(&i->run, c, rq) && joint_keeps_declared(x, c, rq))
         return NULL;
-    return result_of(hooks.bring_keys(x, c, rq, restarts));
+    return result_of(joint_bring(x, c, rq, restarts, &i->run.ahead));
 }
 
 /* Like refused_in_cluster(), but also waits for items that are still moving to this node. */
@@ -354,6 +361,8 @@ static int call(lua_State *lua, bool raises)
         if (i->run.everywhere != EVERYWHERE_REFUSED && i->run.everywhere != EVERYWHERE_GATHERED && !failed &&
             !everywhere_now(i->run.x, i->run.everywhere, &rq, &i->reply))
             wrong = no_answer;
+        if (i->worker->links != NULL)
+            read_ahead_on_reply(&i->run.ahead, i->run.x, command, &rq, &i->reply);
         lua_settop(lua, 0); /* frees the stack, because the words may have filled it */
         if (wrong == NULL && !push_reply(lua, i))
             wrong = "ERR not enough memory";

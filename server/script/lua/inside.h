@@ -11,6 +11,7 @@
 #include "server/core/command.h"
 #include "server/core/libraries.h"
 #include "server/command/admission/admission.h"
+#include "server/nodes/handover/joint/read_ahead.h"
 #include "server/script/script.h"
 
 /* The text of a script, and the Lua function that this worker has compiled from it. */
@@ -59,6 +60,7 @@ struct run {
     int64_t looked_ns;    /* when its running time was last checked */
     int look_every;       /* after how many instructions the time is checked again */
     bool keeps_to_keys;   /* see key_proof.h */
+    struct read_ahead ahead;
 };
 
 /* A growing text buffer. A function that builds a text remembers `len` at its start, and sets it back at the

@@ -131,6 +131,7 @@ void interpreter_free(struct interpreter **interpreter)
     }
     i->lua = NULL;
     tell_bytes(i);
+    read_ahead_end(&i->run.ahead);
     out_free(&i->reply);
     free(i->words);
     free(i);
@@ -433,12 +434,14 @@ void interpreter_end(lua_State *lua, struct interpreter *i, const char *why)
 }
 
 /* Returns for how many milliseconds a script may run before it pauses; 0 means without limit. Another node
- * that waits for the reply would declare the connection lost after cluster-forward-timeout. When the request
- * is marked as waiting, that node is informed and waits longer. */
+ * that waits for the reply would declare the connection lost after cluster-forward-timeout and
+ * cluster-busy-timeout. When the request is marked as waiting, that node is informed and waits longer. */
 static int64_t turn_ms(const struct exec *x)
 {
     int64_t threshold = option_live(x->options, busy_reply_threshold);
-    int64_t max_wait = option_live(x->options, cluster_forward_timeout) / 2;
+    int64_t max_wait =
+        (option_live(x->options, cluster_forward_timeout) + option_live(x->options, cluster_busy_timeout)) /
+        2;
 
     if (scripts_is_busy_for(x->server, x->session))
         return TURN_MS;
@@ -619,6 +622,7 @@ static void end_run(struct interpreter *i, struct exec *x)
         x->session->db = i->run.db;
         x->db = server_db(x->server, x->session->db);
     }
+    read_ahead_end(&i->run.ahead);
     i->run = (struct run){0};
     own_writes_end(x->local);
     out_clear(&i->reply, TOLD_BYTES);
@@ -677,6 +681,7 @@ static void run_on(struct interpreter *i, struct exec *x, const struct script_ca
 
 static void give_up(struct interpreter *i, struct server *server)
 {
+    read_ahead_end(&i->run.ahead);
     i->run = (struct run){0};
     own_writes_end(i->worker->exec.local);
     scripts_end_busy(server);

@@ -3,7 +3,8 @@ node that it has to wait for the last ones while it runs. It still gets them."""
 from machine import sleep
 
 SETUP = {"latency": 0.01}
-COUNT = "local n = 0 for _, key in ipairs(ARGV) do n = n + redis.call('EXISTS', key) end return n"
+# The names are reversed, so that the node cannot read them ahead.
+COUNT = "local n = 0 for _, key in ipairs(ARGV) do n = n + redis.call('EXISTS', key:reverse()) end return n"
 
 
 def play(s):
@@ -14,7 +15,7 @@ def play(s):
     s.store(healthy, keys, "v")
     client = s.client(joint)
     with s.cut([bad], [joint]):
-        client.send(["EVAL", COUNT, 0, lost])
+        client.send(["EVAL", COUNT, 0, lost[::-1]])
         sleep(1)
-        assert s.ask(joint, "EVAL", COUNT, 0, *keys) == len(keys)
+        assert s.ask(joint, "EVAL", COUNT, 0, *(key[::-1] for key in keys)) == len(keys)
         assert client.error().startswith("CLUSTERDOWN")

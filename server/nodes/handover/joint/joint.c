@@ -11,6 +11,7 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint/joint_inside.h"
+#include "server/nodes/handover/joint/read_ahead.h"
 #include "server/nodes/locations/joint_keys.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/ask.h"
@@ -240,7 +241,7 @@ static struct question *question_to(struct search *s, uint16_t home)
 
 /* Granule 0 can move only without kept guests. So while it is claimed, only a script that cannot wait gets
  * some. */
-static void ask_for(struct search *s, uint16_t home, struct slice name)
+void joint_ask_for(struct search *s, uint16_t home, struct slice name)
 {
     struct exec *x = s->x;
     struct joint_keys *j = x->server->joint_keys;
@@ -292,7 +293,7 @@ void joint_look_for(void *arg, struct slice name)
             if (!s->now && move_lacks_room(x->worker, store_key_in(x->store, x->db, name).hash))
                 s->lacks_room = true;
             else
-                ask_for(s, holder, name);
+                joint_ask_for(s, holder, name);
         }
     }
     s->all = false;
@@ -347,7 +348,7 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
         if (here)
             here = hosting_store(w, &key, what == TAKEN_WIRE_ITEM ? &wire_item : NULL, q->settled, host,
                                  grant.number);
-        else if (valid && what == TAKEN_NO_ROOM)
+        else if (valid && what == TAKEN_NO_ROOM && keys.len >= q->guessed_len)
             move_note_no_room(w, key.hash, true);
         else if (valid ? what == TAKEN_WIRE_ITEM : answer->end == CALL_BUSY && !is_retained(q, &key))
             joint_note_lost(w, &key);
@@ -395,11 +396,14 @@ uint64_t joint_ask(struct question *q, enum move_urge urge)
     return move;
 }
 
-struct search joint_look_for_all(struct exec *x, const struct command *c, const struct request *rq)
+struct search joint_look_for_all(struct exec *x, const struct command *c, const struct request *rq,
+                                 struct read_ahead *ahead)
 {
     struct search s = {.x = x, .all = true};
 
     keys_each(x, c, rq, joint_look_for, &s);
+    if (ahead != NULL)
+        read_ahead_add(ahead, &s);
     for (struct question *q; (q = s.questions) != NULL;) {
         s.questions = q->next;
         if (q->len > JOINT_PROCESS_BYTES)
@@ -423,7 +427,7 @@ bool joint_ready(struct exec *x, const struct command *c, const struct request *
         joint_wait(x, c, rq);
         return false;
     }
-    s = joint_look_for_all(x, c, rq);
+    s = joint_look_for_all(x, c, rq, NULL);
     if (s.all)
         counter_add(x->counters, joint_requests, 1);
     else if (s.lacks_room)

@@ -35,6 +35,7 @@
 #include "server/base/gate.h"
 #include "server/core/command.h"
 
+struct read_ahead;
 struct routes;
 
 /* Implements hooks.place_of_joint_keys: returns which node serves a key, if `holder` serves its slot:
@@ -61,10 +62,10 @@ bool joint_is_guest(const struct exec *x, struct slice name);
 /* Remembers that the running script needs undeclared keys of other nodes. From now on, it runs at the joint
  * node from the start. `restarts`: it has not written anything yet. */
 void joint_note_script(struct exec *x, bool restarts);
-/* A script runs alone, and is about to use keys that it has not declared and that are not here. Implements
- * hooks.bring_keys. `restarts`: the script has not written anything yet. */
+/* A script runs alone, and is about to use keys that it has not declared and that are not here.
+ * `restarts`: the script has not written anything yet. */
 enum joint_bring joint_bring(struct exec *x, const struct command *command, const struct request *rq,
-                             bool restarts);
+                             bool restarts, struct read_ahead *ahead);
 /* Like joint_bring(), for a script that is about to ask all other nodes. Implements hooks.connect. */
 enum joint_bring joint_connect(struct exec *x, bool restarts);
 /* Like joint_bring(), for keys that this node serves. Their items may still be at the previous node

@@ -4,6 +4,7 @@
  *   joint_question.c  questions between nodes, and the items in their answers
  *   joint_home.c      the other side: sends keys away, and takes them back
  *   joint_script.c    brings keys that a script, or SORT, has not declared
+ *   read_ahead.c      adds the keys that the script will probably need next
  *   hosting.c         kept keys at the joint node, with the option standby
  *   joint_tidy.c      gives back what is not needed any more */
 #ifndef CORRAL_JOINT_INSIDE_H
@@ -53,6 +54,7 @@ struct question {
     bool brings_loads; /* the other node has PEER_KNOWS_LOADS */
     bool failed;       /* memory was short */
     size_t len, cap;
+    size_t guessed_len; /* the keys in these last bytes of the body are only read ahead */
     uint8_t *body;
 };
 
@@ -102,8 +104,11 @@ struct search {
     bool now;        /* for a script that cannot wait */
 };
 void joint_look_for(void *search, struct slice name);
-/* Asks for the keys that are not here. */
-struct search joint_look_for_all(struct exec *x, const struct command *c, const struct request *rq);
+/* Adds a key to the question for its home, unless it is here or on its way. */
+void joint_ask_for(struct search *s, uint16_t home, struct slice name);
+/* Asks for the keys that are not here. `ahead` may be NULL. */
+struct search joint_look_for_all(struct exec *x, const struct command *c, const struct request *rq,
+                                 struct read_ahead *ahead);
 /* Sends a JOIN, or ends it at once if that is impossible. Returns the number of its move, or 0. */
 uint64_t joint_ask(struct question *q, enum move_urge urge);
 /* Asks a home for a longer grant, if it ends soon. */

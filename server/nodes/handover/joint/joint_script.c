@@ -7,6 +7,7 @@
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/joint/joint_inside.h"
+#include "server/nodes/handover/joint/read_ahead.h"
 #include "server/nodes/locations/joint_keys.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/key_places.h"
@@ -21,6 +22,7 @@ enum { PRIORITY_MS = 10 /* after this time, no more guests leave until the waiti
 enum {
     REST_ATTEMPTS = 10 /* after the last attempt for a script, a breaker is open for so many times as long */
 };
+enum { LONG_LOOP = 256 /* elements of a list */ };
 enum { STATUS_AGE_MS = 100 /* how old the result of control_status() may be */ };
 
 static int64_t bring_ms(const struct exec *x)
@@ -72,38 +74,59 @@ static struct bringing begin_bringing(struct exec *x)
         .x = x, .until_ms = clock_ticks_ms() + bring_ms(x), .answers = true, .silent = NOBODY};
 }
 
-/* Waits for the keys while the script runs. */
-static bool bring(struct bringing *b, const struct command *c, const struct request *rq)
+/* Sends the questions, and returns how many keys they have brought. */
+static uint64_t ask_and_await(struct bringing *b, struct question *questions)
+{
+    const struct counters *counters = &b->x->worker->counters;
+    uint64_t before = counters->joined_keys_taken;
+    struct question *next;
+
+    for (struct question *q = questions; q != NULL; q = next) {
+        uint16_t member = q->member;
+
+        next = q->next;
+        await_move(b, joint_ask(q, URGE_UTMOST), member);
+    }
+    return counters->joined_keys_taken - before;
+}
+
+/* Waits for the keys while the script runs. A command with many keys may need many answers, so its time
+ * begins again with each batch that arrives. `ahead` may be NULL. */
+static bool bring(struct bringing *b, const struct command *c, const struct request *rq,
+                  struct read_ahead *ahead)
 {
     static const struct timespec pause = {.tv_nsec = 200 * 1000};
     struct exec *x = b->x;
+    int64_t began_ms = clock_ticks_ms();
 
     for (unsigned round = 0; b->answers && clock_ticks_ms() < b->until_ms; round++) {
         struct search s = {.x = x, .all = true, .now = true};
-        struct question *next;
+        bool guesses = ahead != NULL && round == 0;
+        uint64_t arrived;
 
         if (round > 1) /* the answer was "later" */
             nanosleep(&pause, NULL);
         keys_each(x, c, rq, joint_look_for, &s);
-        for (struct question *q = s.questions; q != NULL; q = next) {
-            uint16_t member = q->member;
-
-            next = q->next;
-            await_move(b, joint_ask(q, URGE_UTMOST), member);
-        }
         if (s.all)
             return true;
+        if (guesses)
+            read_ahead_add(ahead, &s);
+        if ((arrived = ask_and_await(b, s.questions)) > 1)
+            b->until_ms = clock_ticks_ms() + bring_ms(x);
+        if (guesses && arrived > 0)
+            read_ahead_adapt(ahead, clock_ticks_ms() - began_ms, arrived);
         joint_call_back(x->worker);
         keys_each(x, c, rq, await_key, b);
     }
     return false;
 }
 
-static bool bring_now(struct exec *x, const struct command *c, const struct request *rq)
+static bool bring_now(struct exec *x, const struct command *c, const struct request *rq,
+                      struct read_ahead *ahead)
 {
     struct bringing b = begin_bringing(x);
 
-    return bring(&b, c, rq);
+    return bring(&b, c, rq, ahead);
 }
 
 /* ---- the circuit breakers ---- */
@@ -141,14 +164,15 @@ static void open_breaker(void *arg, struct slice name)
 
 /* Like bring_now(), for a script that loses no write if its keys do not come. If the attempt fails, the home
  * is left alone for `rest`. */
-static bool try_to_bring(struct exec *x, const struct command *c, const struct request *rq, span rest)
+static bool try_to_bring(struct exec *x, const struct command *c, const struct request *rq,
+                         struct read_ahead *ahead, span rest)
 {
     struct bringing b = begin_bringing(x);
 
     keys_each(x, c, rq, check_breaker, &b);
     if (!b.answers)
         return false;
-    if (bring(&b, c, rq))
+    if (bring(&b, c, rq, ahead))
         return true;
     b.rest = rest;
     keys_each(x, c, rq, open_breaker, &b);
@@ -179,7 +203,7 @@ static bool are_guests(struct exec *x, const struct command *c, const struct req
 bool joint_keeps_declared(struct exec *x, const struct command *c, const struct request *rq)
 {
     if (are_guests(x, c, rq))
-        (void)try_to_bring(x, c, rq, (span){option_live(x->options, cluster_lease_ms)});
+        (void)try_to_bring(x, c, rq, NULL, (span){option_live(x->options, cluster_lease_ms)});
     return are_guests(x, c, rq);
 }
 
@@ -349,8 +373,17 @@ static bool has_waited_enough(struct exec *x, const struct command *c, const str
     return most.ms != 0 && since(x->steady, x->session->parked_first).ms >= most.ms;
 }
 
-enum joint_bring joint_bring(struct exec *x, const struct command *c, const struct request *rq, bool restarts)
+/* Returns true if the script would repeat much work if it started again for each batch. While slots move, it
+ * still does, because a key may take long to come. */
+static bool is_in_long_loop(const struct exec *x, const struct read_ahead *ahead)
 {
+    return ahead->longest_streak >= LONG_LOOP && script_blocker(x) == BLOCKER_NONE;
+}
+
+enum joint_bring joint_bring(struct exec *x, const struct command *c, const struct request *rq, bool restarts,
+                             struct read_ahead *ahead)
+{
+    span rest = {REST_ATTEMPTS * bring_ms(x)};
     uint16_t node;
 
     if (x->session->redirects || !joint_node(x->worker, &node) ||
@@ -361,17 +394,19 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
         return go_to_joint_node(x, restarts);
     counter_add(x->counters, joint_undeclared, 1);
     if (restarts && has_waited_enough(x, c, rq)) {
-        if (try_to_bring(x, c, rq, (span){REST_ATTEMPTS * bring_ms(x)}))
+        if (try_to_bring(x, c, rq, ahead, rest))
             return JOINT_BROUGHT;
         wait_budget_charge(x, x->session->parked_first);
         return JOINT_FAILED;
     }
+    if (restarts && is_in_long_loop(x, ahead) && try_to_bring(x, c, rq, ahead, rest))
+        return JOINT_BROUGHT;
     /* If the script has written something, it cannot move to the joint node, so this node gets the key. */
     if (restarts && start_again(x, (span){JOINT_LOOK_MS})) {
-        (void)joint_look_for_all(x, c, rq); /* the keys arrive meanwhile, and other requests can go on */
+        (void)joint_look_for_all(x, c, rq, ahead); /* other requests go on until the keys arrive */
         return JOINT_STARTS_AGAIN;
     }
-    return bring_now(x, c, rq) ? JOINT_BROUGHT : JOINT_FAILED;
+    return bring_now(x, c, rq, ahead) ? JOINT_BROUGHT : JOINT_FAILED;
 }
 
 /* ---- items that have not moved to this node yet ---- */
@@ -433,5 +468,6 @@ bool joint_fetches(struct exec *x, struct slice name)
 
     if (keys_holder(x->worker, x->db, name) == ROUTE_HERE)
         return !handover_is_settled(x->worker, &key);
-    return !joint_look_for_all(x, command_find(words[0]), &(struct request){.argv = words, .argc = 2}).all;
+    return !joint_look_for_all(x, command_find(words[0]), &(struct request){.argv = words, .argc = 2}, NULL)
+                .all;
 }
