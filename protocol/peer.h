@@ -110,8 +110,9 @@ enum peer_knows {
     PEER_KNOWS_FLAGS = 1 << 8, /* all PEER_FLAGS */
     PEER_KNOWS_LOANS = 1 << 9,
     PEER_KNOWS_JOINS = 1 << 10,
-    PEER_KNOWS_LOADS = 1 << 13,  /* a MOVE also brings the open loads of its keys */
-    PEER_KNOWS_BALLOTS = 1 << 11 /* the next feature takes the next bit */
+    PEER_KNOWS_BALLOTS = 1 << 11,
+    PEER_KNOWS_LOADS = 1 << 13, /* a MOVE also brings the open loads of its keys */
+    PEER_KNOWS_COUNTS = 1 << 14 /* the next feature takes the next bit */
 };
 /* The features of this version. */
 enum {

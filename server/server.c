@@ -23,6 +23,7 @@
 #include "server/core/blocked_pops.h"
 #include "server/core/changes.h"
 #include "server/core/clients.h"
+#include "server/nodes/locations/peer_counts.h"
 #include "server/core/stats/hot_keys.h"
 #include "server/core/stats/slow_requests.h"
 #include "server/core/stats/statistics.h"
@@ -335,6 +336,9 @@ static bool open_pubsub(struct server *server)
 {
     if ((server->event_interest = event_interest_new()) == NULL || (server->pubsub = pubsub_new()) == NULL)
         return false;
+    if (server->options.cluster_enabled && (server->peer_counts = peer_counts_new()) == NULL)
+        return false;
+    pubsub_report_to(server->pubsub, server->peer_counts);
     events_apply(server);
     return true;
 }
@@ -435,6 +439,7 @@ void server_free(struct server **server)
     journal_free(&s->journal);
     tracking_free(&s->tracking);
     pubsub_free(&s->pubsub);
+    peer_counts_free(&s->peer_counts);
     event_interest_free(&s->event_interest);
     rule_news_free(&s->rule_news);
     protection_news_free(&s->protection_news);

@@ -34,6 +34,7 @@
 #include "server/net/withheld.h"
 #include "server/push/maint_notifications.h"
 #include "server/push/push.h"
+#include "server/nodes/remote/ask/count_news.h"
 #include "server/nodes/remote/ask/event_news.h"
 #include "server/nodes/remote/ask/protection_news.h"
 #include "server/nodes/remote/ask/rule_news.h"
@@ -340,6 +341,7 @@ static void worker_tick(struct worker *w)
     } else {
         watch_clock();
         rule_news_tick(w);
+        count_news_tick(w);
         handover_tick(w);
         last_report_tick(w);
         joint_tick(w);
@@ -499,7 +501,7 @@ static void turn(struct worker *w, int n)
     shed_if_told(w);
     if (atomic_load_explicit(&w->inbox.holds, memory_order_relaxed)) {
         withheld_release(w);
-        if (w->server->standby == NULL)
+        if (w->server->aof != NULL)
             aof_note_waiting(w->server->aof, withheld_are_many(w));
     }
     if (w->links != NULL) {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/core/batch.h"
 #include "server/core/state.h"
 #include "server/options/announce.h"
 
@@ -25,9 +26,42 @@ bool sees_cluster(const struct exec *x)
     return option_live(x->options, cluster_enabled) && (x->session->redirects || x->server->control == NULL);
 }
 
-bool may_find_cluster(const struct exec *x)
+bool may_list_nodes(const struct exec *x)
 {
     return sees_cluster(x) || (option_live(x->options, cluster_enabled) && !tries_every_server(x->session));
+}
+
+bool may_find_cluster(const struct exec *x)
+{
+    return sees_cluster(x) || (may_list_nodes(x) && option_live(x->options, cluster_discovery));
+}
+
+/* Returns true for tools that switch to cluster mode by themselves, and name their connections. */
+static bool is_detecting_tool(const struct session *s)
+{
+    return s->name != NULL && (strncmp(s->name, "redisinsight", strlen("redisinsight")) == 0 ||
+                               strcmp(s->name, "redis-commander") == 0);
+}
+
+/* A client that has selected another database would lose it as a cluster client. */
+bool announces_cluster(const struct exec *x)
+{
+    return sees_cluster(x) || (may_find_cluster(x) && !is_detecting_tool(x->session) &&
+                               (x->session->db == 0 || x->options->cluster_databases > 1));
+}
+
+/* Frameworks such as LangChain ask for this section to choose their client. The cluster client of redis-py
+ * reads the whole INFO, and the tools of operators name no library. */
+bool announces_cluster_in_section(const struct exec *x)
+{
+    return sees_cluster(x) || (announces_cluster(x) && x->session->lib_name == NULL);
+}
+
+struct peer_counts *visible_peer_counts(const struct exec *x)
+{
+    bool is_local = x->session->redirects || (x->asked != NULL && (x->asked->header.flags & PEER_LOCAL));
+
+    return is_local ? NULL : x->server->peer_counts;
 }
 
 void own_place(struct exec *x, struct place *place)

@@ -17,6 +17,16 @@ bool sees_cluster(const struct exec *x);
  * Cluster clients may, even at `port`, because some of them know only the address of that port. redis-py 4
  * and 5 also look for cluster_enabled:1 in INFO, like redis-cli --cluster and the exporter for Prometheus. */
 bool may_find_cluster(const struct exec *x);
+/* The same for CLUSTER NODES, which the tool `corral` needs even without cluster-discovery. */
+bool may_list_nodes(const struct exec *x);
+/* Returns true if CLUSTER INFO works, and INFO says cluster_enabled:1. Many tools choose their mode by these.
+ */
+bool announces_cluster(const struct exec *x);
+/* The same for a request that asks for just this section of INFO. */
+bool announces_cluster_in_section(const struct exec *x);
+
+/* Returns the counts of the other nodes, or NULL if the request concerns only this node. */
+struct peer_counts *visible_peer_counts(const struct exec *x);
 
 struct place {
     char host[OPTION_VALUE_MAX];

@@ -143,11 +143,11 @@ static void nodes_of_one(struct exec *x)
 
 /* Returns false if it has replied with an error, because the client would become a cluster client if it found
  * a cluster. The error begins like that of redis, because some clients look for its words. */
-static bool may_know(struct exec *x)
+static bool may_know(struct exec *x, bool is_allowed)
 {
     struct place place;
 
-    if (may_find_cluster(x))
+    if (is_allowed)
         return true;
     find_place(x, &place);
     return reply_error(x,
@@ -173,7 +173,7 @@ static void cluster_slots(struct exec *x, struct request *rq)
     const struct routes *r = several(x);
 
     (void)rq;
-    if (!may_know(x))
+    if (!may_know(x, may_find_cluster(x)))
         return;
     if (r != NULL)
         describe(x, options_prefer_names(x->options) ? &r->description->named_slots : &r->description->slots);
@@ -186,7 +186,7 @@ static void cluster_shards(struct exec *x, struct request *rq)
     const struct routes *r = several(x);
 
     (void)rq;
-    if (!may_know(x))
+    if (!may_know(x, may_find_cluster(x)))
         return;
     if (r != NULL)
         describe(x,
@@ -200,7 +200,7 @@ static void cluster_nodes(struct exec *x, struct request *rq)
     const struct routes *r = several(x);
 
     (void)rq;
-    if (!may_know(x))
+    if (!may_know(x, may_list_nodes(x)))
         return;
     if (r != NULL)
         describe(x, &r->description->nodes);
@@ -245,7 +245,7 @@ static void cluster_info(struct exec *x, struct request *rq)
     int len;
 
     (void)rq;
-    if (!may_know(x))
+    if (!may_know(x, announces_cluster(x)))
         return;
     if (r != NULL) {
         control_status(x->server->control, &status);

@@ -5,6 +5,7 @@
 #include "protocol/resp.h"
 #include "server/core/hooks.h"
 #include "server/core/state.h"
+#include "server/command/appearance.h"
 #include "server/command/handlers.h"
 #include "server/command/walk.h"
 #include "server/net/conn.h"
@@ -28,6 +29,16 @@ static int64_t count_of(const struct session *s, enum pubsub_kind kind)
            atomic_load_explicit(&n[PUBSUB_PATTERN], memory_order_relaxed);
 }
 
+/* Withholds the reply until the other nodes know the change, so that a later PUBLISH at any of them counts
+ * it. */
+static void await_other_nodes(struct exec *x)
+{
+    const struct peer_counts *peers = visible_peer_counts(x);
+
+    if (peers != NULL && peer_counts_confirmed(peers) < peer_counts_version(peers))
+        x->session->counts_version = peer_counts_version(peers);
+}
+
 /* Confirms a subscription or its end. `name` is NULL if the client had no subscription. A confirmation is a
  * push message, so the client gets it even after CLIENT REPLY OFF. */
 static void confirm(struct exec *x, const char *word, enum pubsub_kind kind, const struct slice *name)
@@ -47,6 +58,7 @@ static void confirm(struct exec *x, const char *word, enum pubsub_kind kind, con
         reply_null(x);
     reply_integer(x, count_of(x->session, kind));
     x->out = replies;
+    await_other_nodes(x);
 }
 
 /* Delivers the messages that were published before the client unsubscribed. They come before the
@@ -143,10 +155,13 @@ void cmd_sunsubscribe(struct exec *x, struct request *rq)
  * the message after their reply, like in redis 7.2 and later. */
 static void publish(struct exec *x, const struct request *rq, enum pubsub_kind kind)
 {
+    struct peer_counts *peers = visible_peer_counts(x);
+    uint64_t elsewhere = peers != NULL ? peer_counts_receivers(peers, (enum count_kind)kind, rq->argv[1]) : 0;
+
     /* Send pending invalidations first. A subscriber may react to the message by reading a key that was
      * written before, and must not use an outdated copy. */
     push_flush(x->worker);
-    reply_integer(x, (int64_t)pubsub_publish(x->server, kind, rq->argv[1], rq->argv[2]));
+    reply_integer(x, (int64_t)(elsewhere + pubsub_publish(x->server, kind, rq->argv[1], rq->argv[2])));
     if (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_CLUSTER)
         hooks.tell_others(x, rq);
 }
@@ -163,6 +178,13 @@ void cmd_spublish(struct exec *x, struct request *rq)
 
 /* ---- PUBSUB: counts the subscribers of all nodes, because a message reaches all of them ---- */
 
+/* A script or transaction uses the replicated counts, because it cannot wait for other nodes. Returns NULL
+ * for other requests. These ask each node, and so include nodes of older versions. */
+static struct peer_counts *replicated_counts(const struct exec *x)
+{
+    return x->alone ? visible_peer_counts(x) : NULL;
+}
+
 /* A walk through all names that have subscribers. */
 struct names_walk {
     struct walk walk;
@@ -170,6 +192,7 @@ struct names_walk {
     struct pubsub_place place;
     struct slice *elsewhere; /* the names that other nodes have sent, sorted and without duplicates */
     size_t elsewhere_len;
+    struct out replicated; /* the names of replicated_counts(), in the form of a reply */
     struct slice pattern;
     uint8_t bytes[]; /* the bytes of `pattern` */
 };
@@ -191,6 +214,13 @@ static bool look_on(struct walk *walk)
     return !pubsub_look_on(names->pubsub, &names->place, NAMES, names->pattern, list_name, walk);
 }
 
+/* In a transaction, the answers belong to EXEC. */
+static void forget_answers(struct exec *x)
+{
+    if (!x->alone)
+        hooks.forget_answers(x);
+}
+
 static void answer_names(struct exec *x, struct walk *walk)
 {
     const struct names_walk *names = (const struct names_walk *)walk;
@@ -199,13 +229,13 @@ static void answer_names(struct exec *x, struct walk *walk)
     walk_reply_listed(x, walk);
     for (size_t i = 0; i < names->elsewhere_len; i++)
         reply_bulk(x, names->elsewhere[i]);
-    hooks.forget_answers(x);
+    forget_answers(x);
 }
 
 static void answer_number(struct exec *x, struct walk *walk)
 {
     reply_integer(x, walk->count + (int64_t)((const struct names_walk *)walk)->elsewhere_len);
-    hooks.forget_answers(x);
+    forget_answers(x);
 }
 
 static void end_names(struct walk *walk)
@@ -214,6 +244,16 @@ static void end_names(struct walk *walk)
 
     pubsub_look_end(names->pubsub, &names->place);
     free(names->elsewhere);
+    out_free(&names->replicated);
+}
+
+static bool names_of_node(const struct exec *x, const struct names_walk *names, uint32_t i,
+                          struct slice *answer)
+{
+    if (!x->alone)
+        return hooks.answer_of_node(x, i, answer);
+    *answer = (struct slice){names->replicated.data, names->replicated.len};
+    return i == 0 && answer->len > 0;
 }
 
 /* Reads the names from the replies of other nodes. Returns false if there is no memory. */
@@ -222,13 +262,13 @@ static bool read_names(const struct exec *x, struct names_walk *names)
     struct slice answer, name, left;
     size_t all = 0, n, len = 0;
 
-    for (uint32_t i = 0; hooks.answer_of_node(x, i, &answer); i++)
+    for (uint32_t i = 0; names_of_node(x, names, i, &answer); i++)
         all += cut_array(&answer, &n) ? n : 0;
     if (all == 0)
         return true;
     if ((names->elsewhere = calloc(all, sizeof *names->elsewhere)) == NULL)
         return false;
-    for (uint32_t i = 0; hooks.answer_of_node(x, i, &answer); i++) {
+    for (uint32_t i = 0; names_of_node(x, names, i, &answer); i++) {
         if (!cut_array(&answer, &n))
             continue;
         while (len < all && cut_reply(&answer, &left) && cut_bulk(left, &name))
@@ -253,7 +293,9 @@ static void walk_names(struct exec *x, enum pubsub_kind kind, struct slice patte
         memcpy(names->bytes, pattern.data, pattern.len);
     names->pattern = (struct slice){names->bytes, pattern.len};
     names->pubsub = x->server->pubsub;
-    names->walk.failed = !read_names(x, names);
+    if (replicated_counts(x) != NULL)
+        peer_counts_list(replicated_counts(x), (enum count_kind)kind, pattern, &names->replicated);
+    names->walk.failed = names->replicated.failed || !read_names(x, names);
     pubsub_look_begin(names->pubsub, kind, &names->place);
     walk_run(x, &names->walk);
 }
@@ -292,10 +334,13 @@ static void count_names(struct exec *x, const struct request *rq, enum pubsub_ki
         x->out->failed = true;
         return;
     }
-    for (uint32_t i = 0; hooks.answer_of_node(x, i, &answer); i++)
+    for (uint32_t i = 0; !x->alone && hooks.answer_of_node(x, i, &answer); i++)
         add_counts(answer, counts, len);
     reply_array(x, 2 * (size_t)len);
     for (uint32_t i = 0; i < len; i++) {
+        if (replicated_counts(x) != NULL)
+            counts[i] =
+                (int64_t)peer_counts_sum(replicated_counts(x), (enum count_kind)kind, rq->argv[i + 2]);
         reply_bulk(x, rq->argv[i + 2]);
         reply_integer(x, counts[i] + (int64_t)pubsub_subscribers(x->server->pubsub, kind, rq->argv[i + 2]));
     }
@@ -329,9 +374,9 @@ static void pubsub_numpat(struct exec *x, struct request *rq)
     static const struct walk_kind number = {.step = look_on, .answer = answer_number, .end = end_names};
     struct slice answer;
 
-    if (x->asked != NULL && x->gathered == NULL)
+    if (x->asked != NULL && !x->alone)
         list_names(x, rq, PUBSUB_PATTERN);
-    else if (hooks.answer_of_node(x, 0, &answer))
+    else if (replicated_counts(x) != NULL || hooks.answer_of_node(x, 0, &answer))
         walk_names(x, PUBSUB_PATTERN, slice_of("*"), &number);
     else
         reply_integer(x, (int64_t)pubsub_names(x->server->pubsub, PUBSUB_PATTERN));

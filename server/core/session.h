@@ -223,6 +223,8 @@ struct session {
     _Atomic uint64_t bytes_in, bytes_out; /* received from the client and sent to it, after decryption */
     uint64_t position;                    /* how many bytes from the client have been processed */
     uint64_t journal_seen;    /* the last group of the journal that its replies depend on; net/withheld.h */
+    uint64_t counts_version;  /* its next replies wait until this is confirmed (peer_counts.h); or 0 */
+    uint64_t sizes_version;   /* the same for its waiting INFO */
     uint64_t journal_awaited; /* the group for whose sync WAITAOF waits */
     /* Its writes at other nodes since its last WAIT; remote/ask/protection_news.h */
     struct unconfirmed_writes {

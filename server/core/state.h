@@ -183,6 +183,7 @@ struct server {
     /* The store's number for each database; SWAPDB swaps two of them. */
     _Atomic uint8_t databases[STORE_DATABASES_MAX];
     struct pubsub *pubsub;
+    struct peer_counts *peer_counts; /* NULL without a cluster */
     struct event_interest *event_interest;
     struct key_rules *key_rules;
     struct rule_news *rule_news;

@@ -192,6 +192,13 @@ void conn_log_stalled_link(const struct conn *c)
 
 /* ---- messages without a request ---- */
 
+static struct out *end_of_replies(struct conn *c)
+{
+    struct out *withheld = c->withheld != NULL ? withheld_end(c) : NULL;
+
+    return c->worker->serving == c ? &c->worker->out : withheld != NULL ? withheld : &c->pending;
+}
+
 struct out *conn_push_buffer(struct conn *c)
 {
     struct worker *w = c->worker;
@@ -202,7 +209,7 @@ struct out *conn_push_buffer(struct conn *c)
         return out_pending(aside) <= conn_output_limit(c) ? aside : NULL;
     }
     if (c->session.queue != NULL) /* a message must not overtake replies that were written before it */
-        hooks.put_held(&c->session, w->serving == c ? &w->out : &c->pending);
+        hooks.put_held(&c->session, end_of_replies(c));
     if (w->serving == c && c->session.replies == REPLY_ON)
         return &w->out;
     /* A client must not get an invalidation before the older value to which it refers. */

@@ -5,6 +5,7 @@
 #include <utlist.h>
 
 #include "server/aof/aof.h"
+#include "server/nodes/locations/peer_counts.h"
 #include "server/net/group_io.h"
 #include "server/net/sending.h"
 #include "server/net/turn.h"
@@ -88,12 +89,26 @@ static bool keep(struct conn *c, struct withheld *h, size_t mark, size_t pins)
     return !h->out.failed && !conn_is_over_limit(c, bytes);
 }
 
+static struct withheld *place_for_client(struct conn *c)
+{
+    struct withheld *h = last_of(c);
+    bool waits_for_counts = c->session.counts_version != 0;
+
+    /* Here, too, the first replies never wait for later changes. */
+    if ((h != NULL ? h->until == 0 : waits_for_counts) && !withheld_needs_commit(c))
+        return h == NULL || (h == c->withheld && waits_for_counts) ? add(c, h, 0) : h;
+    return c->worker->server->standby != NULL ? place_for_standbys(c, c->session.journal_seen, 0)
+                                              : place_for_file(c);
+}
+
 bool withheld_keep(struct conn *c, size_t mark, size_t pins)
 {
-    bool has_standbys = c->worker->server->standby != NULL;
+    struct withheld *h = place_for_client(c);
 
-    return keep(c, has_standbys ? place_for_standbys(c, c->session.journal_seen, 0) : place_for_file(c), mark,
-                pins);
+    if (h != NULL && c->session.counts_version != 0)
+        h->counts_version = c->session.counts_version;
+    c->session.counts_version = 0;
+    return keep(c, h, mark, pins);
 }
 
 bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t until, uint32_t fence_count)
@@ -146,6 +161,8 @@ static bool is_void(const struct conn *c)
 {
     struct server *server = c->worker->server;
 
+    if (c->withheld->until == 0 && !conn_is_link(c))
+        return false;
     return server->standby != NULL && (serving_is_over(&server->serving, c->withheld->term) ||
                                        (c->withheld->fence_count != 0 &&
                                         c->withheld->fence_count != atomic_load(&server->fence_count) + 1));
@@ -153,7 +170,13 @@ static bool is_void(const struct conn *c)
 
 static bool is_settled(const struct conn *c)
 {
-    return journal_committed(c->worker->server->journal) >= c->withheld->until;
+    const struct withheld *h = c->withheld;
+    struct server *server = c->worker->server;
+
+    if (h->counts_version != 0 && h->counts_version > peer_counts_confirmed(server->peer_counts) &&
+        since(c->worker->steady, h->began).ms < PEER_COUNTS_WAIT_MS)
+        return false;
+    return h->until == 0 || journal_committed(server->journal) >= h->until;
 }
 
 /* Returns true if the replies have waited too long for the disk. Nobody knows whether their changes will

@@ -3,7 +3,11 @@
  * No client may get a result that a crash could take back. In a cluster, the standby may not have the change
  * yet (standby/standby.h). At a single node, it may not be in the journal's file (aof/aof.h). So the replies
  * stay here, for about the time of one message to another node and back, or of one sync. The worker goes on
- * with other clients, and also executes the next requests of this one. */
+ * with other clients, and also executes the next requests of this one.
+ *
+ * In the same way, the reply to SUBSCRIBE waits until the other nodes count the subscriber
+ * (peer_counts.h).
+ */
 #ifndef CORRAL_WITHHELD_H
 #define CORRAL_WITHHELD_H
 
@@ -15,20 +19,26 @@
 /* Some replies of one connection, in their order. */
 struct withheld {
     struct withheld *next;
-    uint64_t until; /* the number of the journal's group */
-    instant began;  /* on the steady clock */
-    uint64_t term;  /* see serving.h */
+    uint64_t until; /* the number of the journal's group; 0 for a client that only waits for the counts */
+    uint64_t counts_version;
+    instant began; /* on the steady clock */
+    uint64_t term; /* see serving.h */
     /* For answers with items: 1 + server->fence_count, because a fence cancels them. 0 for all others. */
     uint32_t fence_count;
     struct out out;
     struct out instead; /* for another node: the answers to send if these become invalid */
 };
 
+static inline bool withheld_needs_commit(const struct conn *c)
+{
+    return c->session.journal_seen != 0 &&
+           c->session.journal_seen > journal_committed(c->worker->server->journal);
+}
+
 /* Returns true if the replies in the worker's `out` must not be sent yet. */
 static inline bool withheld_waits(const struct conn *c)
 {
-    return c->session.journal_seen != 0 &&
-           (c->withheld != NULL || c->session.journal_seen > journal_committed(c->worker->server->journal)) &&
+    return (c->withheld != NULL || c->session.counts_version != 0 || withheld_needs_commit(c)) &&
            !conn_is_link(c);
 }
 

@@ -41,6 +41,7 @@ struct pubsub {
     struct topic *topics[PUBSUB_KINDS];
     struct pubsub_place *places; /* the positions of all running loops over the names */
     size_t bytes;                /* memory of all topics and subscriptions */
+    struct peer_counts *counts;  /* or NULL */
     _Atomic size_t clients;
     _Atomic uint64_t event_names; /* pubsub_event_names_version() */
 };
@@ -71,6 +72,16 @@ void pubsub_free(struct pubsub **pubsub)
     pthread_rwlock_destroy(&(*pubsub)->lock);
     free(*pubsub);
     *pubsub = NULL;
+}
+
+void pubsub_report_to(struct pubsub *p, struct peer_counts *counts)
+{
+    p->counts = counts;
+}
+
+size_t pubsub_bytes_max(struct server *server)
+{
+    return server_at_most(server, option_live(&server->options, pubsub_max_memory), SHARE);
 }
 
 /* ---- topics; call these functions under the lock ---- */
@@ -160,6 +171,12 @@ static void count_ordinary(struct pubsub *p, struct topic *t, const struct subsc
         atomic_fetch_add_explicit(&p->event_names, 1, memory_order_relaxed);
 }
 
+static void report(const struct pubsub *p, const struct topic *t)
+{
+    if (p->counts != NULL)
+        peer_counts_set(p->counts, (enum count_kind)t->kind, (struct slice){t->name, t->name_len}, t->len);
+}
+
 static bool topic_add(struct pubsub *p, struct topic *t, struct subscription *sub, post_address who)
 {
     if (t->len == t->cap && !topic_grow(p, t))
@@ -168,6 +185,7 @@ static bool topic_add(struct pubsub *p, struct topic *t, struct subscription *su
     t->to[t->len] = who;
     t->owners[t->len++] = sub;
     count_ordinary(p, t, sub, 1);
+    report(p, t);
     p->bytes += sizeof *sub;
     return true;
 }
@@ -181,6 +199,7 @@ static void topic_remove(struct pubsub *p, struct topic *t, struct subscription 
     t->owners[sub->place]->place = sub->place;
     p->bytes -= sizeof *sub;
     count_ordinary(p, t, sub, -1);
+    report(p, t);
 }
 
 /* ---- subscriptions ---- */
@@ -250,7 +269,7 @@ static bool fits(struct exec *x, const struct pubsub *p, struct slice name)
     size_t needed = sizeof(struct topic) + sizeof(struct subscription) + name.len;
 
     return total(x->session) < (uint32_t)option_live(x->options, pubsub_max_subscriptions) &&
-           p->bytes + needed <= server_at_most(x->server, option_live(x->options, pubsub_max_memory), SHARE);
+           p->bytes + needed <= pubsub_bytes_max(x->server);
 }
 
 bool pubsub_subscribe(struct exec *x, struct push *push, enum pubsub_kind kind, struct slice name)

@@ -9,8 +9,14 @@
 #define CORRAL_PUBSUB_H
 
 #include "server/core/exec.h"
+#include "server/nodes/locations/peer_counts.h"
 
-enum pubsub_kind { PUBSUB_CHANNEL, PUBSUB_PATTERN, PUBSUB_SHARD, PUBSUB_KINDS };
+enum pubsub_kind {
+    PUBSUB_CHANNEL = COUNT_CHANNEL,
+    PUBSUB_PATTERN = COUNT_PATTERN,
+    PUBSUB_SHARD = COUNT_SHARD,
+    PUBSUB_KINDS
+};
 
 struct pubsub;
 struct push;
@@ -19,6 +25,10 @@ struct subscription;
 /* Returns NULL if memory is short. */
 struct pubsub *pubsub_new(void);
 void pubsub_free(struct pubsub **pubsub);
+/* From now on, `counts` gets the number of subscribers of each name. It may be NULL. */
+void pubsub_report_to(struct pubsub *pubsub, struct peer_counts *counts);
+/* Returns how much memory the subscriptions may use. The names of other nodes may use as much again. */
+size_t pubsub_bytes_max(struct server *server);
 
 /* Subscribes the client of `x`. If it has already subscribed to this name, nothing changes. Returns false if
  * there are too many subscriptions. */

@@ -785,6 +785,17 @@ struct store_db_count store_db_count(struct store *store, unsigned db)
     return sum;
 }
 
+void store_used_dbs(struct store *store, bool is_used[UINT8_MAX + 1])
+{
+    for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;) {
+        for (unsigned db = 0; db <= UINT8_MAX; db++) {
+            uint64_t items = shard_count_of(s, (uint8_t)db).items;
+
+            is_used[db] |= items > 0 && items > flushed_count(s, db).items;
+        }
+    }
+}
+
 void store_check(struct store *store)
 {
     uint64_t lent = 0, needed = 0, debt = 0;

@@ -768,6 +768,8 @@ struct store_db_count {
     uint64_t items, expiring;
 };
 struct store_db_count store_db_count(struct store *store, unsigned db);
+/* Sets the entries of the databases that have items. */
+void store_used_dbs(struct store *store, bool is_used[UINT8_MAX + 1]);
 /* The results of the shadows. */
 enum { STORE_CURVE_POINTS = 5, STORE_AUTO_CANDIDATES = 10 };
 struct store_shadow_report {

@@ -181,7 +181,7 @@ static bool wait_for_end(struct node *node)
     redisReply *info;
 
     while ((info = redisCommand(node->link, "INFO cluster")) != NULL) {
-        if (figure(info, "cluster_enabled") == 1) /* otherwise, the reply is an error */
+        if (info_has_cluster(info)) /* otherwise, the reply is an error */
             needed = figure(info, "cluster_vote_needed") > 0;
         told = told || disk_is_in_the_way(info);
         freeReplyObject(info);

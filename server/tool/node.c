@@ -272,6 +272,11 @@ double percent(double part, double whole)
     return whole > 0 ? 100 * part / whole : 0;
 }
 
+bool info_has_cluster(const redisReply *info)
+{
+    return figure(info, "cluster_enabled") == 1 || figure(info, "cluster_members_alive") > 0;
+}
+
 double keys_held(const redisReply *info, const char *which)
 {
     double sum = 0;

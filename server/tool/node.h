@@ -52,6 +52,8 @@ double figure(const redisReply *info, const char *name);
 bool nth_field(const redisReply *info, const char *name, unsigned n, char value[VALUE_MAX]);
 /* Returns true if the tool may be at cluster-client-port, where a command concerns only this node. */
 bool node_is_at_other_port(const struct node *node, const redisReply *info);
+/* Also works if the node hides its cluster from other tools (command/appearance.h). */
+bool info_has_cluster(const redisReply *info);
 /* Adds up a number of the lines of all databases, which look like "db0:keys=12,expires=3,..." */
 double keys_held(const redisReply *info, const char *which);
 

@@ -94,7 +94,7 @@ static void note(const redisReply *info, struct before *b)
     b->pid = (pid_t)figure(info, "process_id");
     b->granules = figure(info, "cluster_granules_held");
     b->voters = voters_vouching(info);
-    b->in_cluster = figure(info, "cluster_enabled") == 1;
+    b->in_cluster = info_has_cluster(info);
 }
 
 /* If only two of three voters know which keys a node serves, the node loses its keys when one of these two
@@ -560,8 +560,8 @@ static bool is_set(struct node *node, const char *section, const char *flag)
 /* Sets *is_complete, unless it is NULL. */
 static struct listed_members find_members(struct node *node, bool *is_complete)
 {
-    redisReply *info = ask(node, 2, (const char *[]){"INFO", "server"});
-    bool cluster = is_set(node, "cluster", "cluster_enabled");
+    redisReply *info = ask(node, 1, (const char *[]){"INFO"});
+    bool cluster = info_has_cluster(info);
     struct listed_members members;
 
     if (cluster) {

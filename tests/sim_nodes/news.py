@@ -8,7 +8,7 @@ from caller import Callers
 from dialects import read_resp, resp
 from history import OK, SET, Operation
 from machine import now
-from news_history import PUBLISH, check
+from news_history import PUBLISH, check, check_counts
 from workload import PORT
 
 SENDERS, SUBSCRIBERS = 2, 3
@@ -26,7 +26,7 @@ class News(Callers):
 
     def __init__(self, *scene):
         super().__init__(*scene)
-        self.sent, self.stays, self.numbers = [], [], itertools.count(1)
+        self.sent, self.counts, self.stays, self.numbers = [], [], [], itertools.count(1)
         self.kinds = [PUBLISH] + [SET] * ("notify-keyspace-events" in self.plan.options)
         for _ in range(SENDERS):
             self.run(self.send, self.caller())
@@ -37,6 +37,7 @@ class News(Callers):
         while not self.over.wait(call.dice.uniform(0, PAUSE)):
             messages = [(call.dice.choice(self.kinds), next(self.numbers)) for _ in range(call.dice.choice([1, 4]))]
             done = call.pipeline([(kind, "news", [request(kind, n)]) for kind, n in messages])
+            self.counts += [o._replace(value=int(o.value)) for o in done if o.kind == PUBLISH and o.outcome == OK]
             self.sent += [o._replace(value=n, connection=call.connection) for o, (_, n) in zip(done, messages)]
 
     def subscribe(self, dice):
@@ -60,4 +61,5 @@ class News(Callers):
         unsure = self.weather.faulty + self.weather.moves
         if "cluster-calls-max" in self.plan.options:  # messages beyond this limit are lost (server/push/README.md)
             unsure = [(0, math.inf)]
-        return [violation for stay in self.stays for violation in check(self.sent, stay, unsure)]
+        found = [violation for stay in self.stays for violation in check(self.sent, stay, unsure)]
+        return found + check_counts(self.counts, self.stays, unsure)

@@ -5,12 +5,14 @@ the reply to SUBSCRIBE until the connection ends, and its value is the list of t
 
 (1) A message arrives at most once, and only if it was sent.
 (2) It arrives if it was sent during the stay, unless a node may have been unreachable.
-(3) The messages that one connection has published arrive in their order."""
+(3) The messages that one connection has published arrive in their order.
+(4) PUBLISH counts each subscriber that must get the message, once the nodes have recovered from a fault."""
 from history import OK, REFUSED, Violation
 from job_history import is_upset
 
 PUBLISH = "PUBLISH"
 TRAVELS = 1  # seconds that a message or a subscription may need to reach all nodes
+RECOVERS = 11  # seconds after which a node has checked that the others still have its counts
 
 
 def check(sent, stay, upsets=()):
@@ -31,3 +33,11 @@ def check(sent, stay, upsets=()):
     due = [o for o in sent if o.outcome == OK and stay.begin + TRAVELS < o.begin and o.end + TRAVELS < stay.end]
     return found + [Violation(stay.key, "a message did not arrive", [o, brief]) for o in due
                     if o.value not in arrived and not is_upset(upsets, o.begin - TRAVELS, o.end + TRAVELS)]
+
+
+def check_counts(published, stays, upsets=()):
+    """The value of each Operation in `published` is its reply."""
+    def due(o):
+        return sum(stay.begin + TRAVELS < o.begin and o.end + TRAVELS < stay.end for stay in stays)
+    return [Violation(o.key, "PUBLISH has not counted all %d subscribers" % due(o), [o]) for o in published
+            if o.value < due(o) and not is_upset(upsets, o.begin - RECOVERS, o.end + TRAVELS)]

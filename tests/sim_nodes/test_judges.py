@@ -75,6 +75,11 @@ class News(Judge):
         self.gets(None, [1, 2, 5], [(5, 5.2)])
         self.gets(None, [3], begin=3.5, end=8)
 
+    def test_publish_counts_all_subscribers(self):
+        stays = [op("SUBSCRIBE", 0, [], length=20)] * 2
+        self.finds(None, news_history.check_counts([op("PUBLISH", 5, 2)], stays))
+        self.finds("PUBLISH has not counted all 2 subscribers", news_history.check_counts([op("PUBLISH", 5, 1)], stays))
+
     def test_only_the_messages_of_one_publisher_keep_their_order(self):
         self.gets("messages of one sender changed their order", [2, 1, 3, 5])
         self.gets(None, [5, 3, 1, 2])

@@ -114,6 +114,25 @@ last_line()
     [[ $(last_line "$PORT" 'HELLO 3' 'CLUSTER SLOTS') != -* ]]
 }
 
+@test "tools that detect a cluster stay at port" {
+    serve_cluster
+    local hello
+    for hello in 'SELECT 1' 'CLIENT SETNAME redis-commander' 'CLIENT SETNAME redisinsight-common-1'; do
+        told "$PORT" "$hello" INFO | grep '^cluster_enabled:0$'
+        [[ $(last_line "$PORT" "$hello" 'CLUSTER INFO') == -ERR* ]]
+        [[ $(last_line "$PORT" "$hello" 'CLUSTER SLOTS') != -* ]]
+    done
+    told "$PORT" 'CLIENT SETINFO LIB-NAME redis-py' 'INFO cluster' | grep '^cluster_enabled:0$'
+    told "$PORT" 'CLIENT SETINFO LIB-NAME redis-py' INFO | grep '^cluster_enabled:1$'
+
+    is OK node 0 CONFIG SET cluster-discovery no
+    is 0 info_at 0 cluster_enabled
+    [[ $(last_line "${PORTS[0]}" 'CLUSTER INFO') == -ERR* ]]
+    [[ $(last_line "${PORTS[0]}" 'CLUSTER SLOTS') == -ERR* ]]
+    slots 0 INFO cluster | grep '^cluster_enabled:1'
+    corral -p "${PORTS[0]}" status | grep '^This node only'
+}
+
 @test "cluster-client-port refuses what a redis cluster refuses" {
     serve_cluster
     is "ERR SELECT is not allowed in cluster mode" slots 0 SELECT 1
@@ -467,7 +486,8 @@ told()
         is 'shard0 shard1' sorted "$i" PUBSUB SHARDCHANNELS
         eventually is 1 node "$i" PUBSUB NUMPAT
     done
-    is 2 node 1 PUBLISH news hello
+    eventually is $'news\n6' node 1 EVAL "return redis.call('PUBSUB', 'NUMSUB', 'news')" 0
+    is 6 node 1 PUBLISH news hello
     for i in 0 1 2 c0 c1 c2; do
         eventually grep -q hello "$OUT.$i" # messages of different nodes can arrive in any order, so wait for each of them
     done

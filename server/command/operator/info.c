@@ -37,6 +37,7 @@
 #include "server/nodes/loss/losses.h"
 #include "server/options/options_doubts.h"
 #include "server/origin/origins.h"
+#include "server/push/park.h"
 #include "server/push/pubsub.h"
 #include "server/push/tracking.h"
 #include "server/store/prefix_sizes.h"
@@ -46,6 +47,7 @@ enum { LINE_MAX_BYTES = 1024 };
 struct info {
     struct exec *x;
     struct server *server;
+    struct slice only; /* the name of the section if the client has asked for just one */
     struct out text;
     struct counters counters;
     struct store_stats store;
@@ -443,7 +445,7 @@ static void info_stats(struct info *info)
     number(info, "pubsub_channels", pubsub_names(pubsub, PUBSUB_CHANNEL));
     number(info, "pubsub_patterns", pubsub_names(pubsub, PUBSUB_PATTERN));
     number(info, "pubsubshard_channels", pubsub_names(pubsub, PUBSUB_SHARD));
-    counters(info, "push_dropped subscriptions_refused");
+    counters(info, "push_dropped subscriptions_refused subscriptions_uncounted");
     number(info, "tracking_total_keys", tracking.keys);
     number(info, "tracking_total_items", tracking.items);
     number(info, "tracking_total_prefixes", tracking.prefixes);
@@ -662,7 +664,9 @@ static void info_cluster(struct info *info)
     size_t n = cluster_stats(info->server, &info->counters, stats);
     char text[CLUSTER_LINE_MAX];
 
-    number(info, "cluster_enabled", may_find_cluster(info->x));
+    number(info, "cluster_enabled",
+           slice_is(info->only, "cluster") ? announces_cluster_in_section(info->x)
+                                           : announces_cluster(info->x));
     if (n > 0)
         line(info, "cluster_state:%s", cluster_is_whole(info->server) ? "ok" : "fail");
     for (size_t i = 0; i < n; i++)
@@ -696,12 +700,45 @@ static void info_misses(struct info *info)
     line(info, "misses_advice:%s", why_advice(info->server, info->x->now));
 }
 
+/* Key browsers send INFO keyspace, so it counts all nodes, like DBSIZE. Monitoring reads the whole INFO of
+ * each node, and adds the numbers up itself. */
+static bool counts_all_keys(const struct info *info)
+{
+    return slice_is(info->only, "keyspace") && visible_peer_counts(info->x) != NULL && exec_may_park(info->x);
+}
+
+/* Returns true if the request has to wait for the numbers of other nodes. */
+static bool waits_for_sizes(struct exec *x)
+{
+    struct session *s = x->session;
+
+    if (exec_outcome(x) == PARK_FRESH || s->sizes_version == 0)
+        s->sizes_version = peer_counts_ask_sizes(x->server->peer_counts);
+    if (s->sizes_version > peer_counts_confirmed(x->server->peer_counts) &&
+        exec_park_early(x, (span){PEER_COUNTS_WAIT_MS}, after(x->steady, (span){1}), "another-node"))
+        return true;
+    s->sizes_version = 0;
+    return false;
+}
+
 static void info_keyspace(struct info *info)
 {
-    for (int db = 0; db < info->server->options.databases && info->store.items > 0; db++) {
-        struct store_db_count count = store_db_count(info->server->store, server_db(info->server, db));
+    struct peer_counts *peers = visible_peer_counts(info->x);
 
-        if (count.items > 0)
+    for (int db = 0; db < info->server->options.databases; db++) {
+        struct store_db_count count = store_db_count(info->server->store, server_db(info->server, db));
+        uint8_t name = (uint8_t)db;
+        bool is_elsewhere = false;
+
+        if (counts_all_keys(info)) {
+            struct store_db_count others = peer_counts_size(peers, name);
+
+            count.items += others.items;
+            count.expiring += others.expiring;
+        } else if (peers != NULL) {
+            is_elsewhere = peer_counts_sum(peers, COUNT_DATABASE, (struct slice){&name, 1}) > 0;
+        }
+        if (count.items > 0 || is_elsewhere)
             line(info, "db%d:keys=%llu,expires=%llu,avg_ttl=0", db, (unsigned long long)count.items,
                  (unsigned long long)count.expiring);
     }
@@ -784,8 +821,10 @@ static bool is_asked_for(const struct section *section, const struct request *rq
 
 void cmd_info(struct exec *x, struct request *rq)
 {
-    struct info info = {.x = x, .server = x->server};
+    struct info info = {.x = x, .server = x->server, .only = rq->argc == 2 ? rq->argv[1] : slice_of("")};
 
+    if (counts_all_keys(&info) && waits_for_sizes(x))
+        return;
     server_counters(x->server, &info.counters);
     server_store_stats(x->server, &info.store);
     for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {

@@ -171,7 +171,7 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
     struct key_place place = {0};
     bool are_here;
 
-    if (routes_all_here(x->server, routes))
+    if (routes_all_here(x->server, routes) || everywhere_is_known_here(c))
         return NULL;
     if (command_asks_all(c) && x->session->redirects && c->asks != ASK_ALL_AGREED)
         return NULL;

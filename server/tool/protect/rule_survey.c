@@ -49,7 +49,7 @@ void rule_survey_take(struct rule_survey *s, const struct node *first)
     *s = (struct rule_survey){.len = 1};
     open_link(&node);
     info = ask(&node, 2, (const char *[]){"INFO", "cluster"});
-    if (figure(info, "cluster_enabled") == 1)
+    if (info_has_cluster(info))
         s->members = members_ask_named(&node, SLOTS);
     freeReplyObject(info);
     (void)ask_option(&node, "keep", s->keep, why);

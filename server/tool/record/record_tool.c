@@ -47,7 +47,7 @@ static struct listed_members explore(struct recorder *r, struct node *first)
     if (info->type == REDIS_REPLY_STRING) {
         field(info, "corral_version", version);
         r->setup.server = version[0] != '\0' ? RECORD_CORRAL : RECORD_REDIS;
-        if (figure(info, "cluster_enabled") > 0)
+        if (info_has_cluster(info))
             members = members_ask(first, 0);
     }
     r->setup.forwards = r->setup.server == RECORD_CORRAL && members.len > 1;

@@ -65,7 +65,7 @@ static struct holding holding_read(const struct listed_member *member, const red
                         .known = true,
                         .live = figure(info, "store_live"),
                         .capacity = figure(info, "store_capacity"),
-                        .in_cluster = figure(info, "cluster_enabled") == 1,
+                        .in_cluster = info_has_cluster(info),
                         .has_copies = has_field(info, "cluster_standby_percent"),
                         .misses_members = figure(info, "cluster_members_dead") > 0,
                         .packs = figure(info, "packed_items") > 0,

@@ -84,7 +84,7 @@ def messages():
     for one in listeners:
         one.subscribe("news")
         same("subscribed", one.get_message(timeout=60)["type"], "subscribe")
-    same("one hears it from this node", r.publish("news", "hello"), 1)
+    same("all nodes count", r.publish("news", "hello"), len(listeners))
     for one in listeners:
         same("heard", one.get_message(timeout=60)["data"], b"hello")
 

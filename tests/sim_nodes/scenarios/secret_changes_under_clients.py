@@ -28,7 +28,7 @@ def play(s):
         links = s.info(1, "cluster_link_made")
         load(s, [old + 1], first)
         for number in range(150):
-            assert publisher.pipeline([["PUBLISH", "news", number], ["SET", key, number]]) == [0, "OK"]
+            assert publisher.pipeline([["PUBLISH", "news", number], ["SET", key, number]]) == [1, "OK"]
             sleep(0.002)
         assert s.info(1, "cluster_link_made") > links
         load(s, [old + 1], second)

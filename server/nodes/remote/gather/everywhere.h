@@ -21,8 +21,8 @@
  * are listed at least once, and so are those that visit the joint node (joint/joint_scan.h). A key whose
  * slot moves may be listed twice, or not at all.
  *
- * PUBLISH and SPUBLISH send the message to the other nodes without waiting for replies. So the returned
- * count contains only the receivers at this node, like in redis cluster. All messages of one client arrive
+ * PUBLISH and SPUBLISH send the message to the other nodes without waiting for replies. The number of
+ * receivers at those nodes is known beforehand (peer_counts.h). All messages of one client arrive
  * everywhere in the order in which the client sent them. If the link to a node has no room for a message,
  * the message is lost, and counted. */
 #ifndef CORRAL_EVERYWHERE_H

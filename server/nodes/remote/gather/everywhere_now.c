@@ -34,6 +34,11 @@ enum everywhere_kind everywhere_now_kind(const struct command *c, const struct r
     return EVERYWHERE_SCAN;
 }
 
+bool everywhere_is_known_here(const struct command *c)
+{
+    return c->asks == ASK_ALL_LIST && strcmp(c->name, "pubsub") == 0;
+}
+
 void everywhere_now_begin(enum everywhere_kind kind, const struct command **command, struct request *rq)
 {
     struct slice pattern = slice_of("*");
@@ -245,7 +250,8 @@ void everywhere_run_queued(struct exec *x, const struct command *command, struct
     struct gather *of_transaction = s->gather;
     enum everywhere_kind kind = EVERYWHERE_REFUSED;
 
-    if (!routes_all_here(x->server, x->worker->routes.routes) && !s->redirects)
+    if (!routes_all_here(x->server, x->worker->routes.routes) && !s->redirects &&
+        !everywhere_is_known_here(command))
         kind = everywhere_now_kind(command, rq);
     s->gather = x->gathered = NULL;
     if (kind == EVERYWHERE_REFUSED)

@@ -15,13 +15,14 @@ enum everywhere_kind {
     EVERYWHERE_KEYS,
     EVERYWHERE_SCAN,
     EVERYWHERE_ANY,
-    /* Requests that use no keys, such as PUBSUB and SCRIPT. The handler gets the replies of the other nodes.
-     */
+    /* Requests that use no keys, such as SCRIPT. The handler gets the replies of the other nodes. */
     EVERYWHERE_GATHERED
 };
 
 /* Returns whether a script or transaction can use this request, which concerns all nodes. */
 enum everywhere_kind everywhere_now_kind(const struct command *command, const struct request *rq);
+/* Returns true for PUBSUB, whose handler uses the replicated counts (peer_counts.h) instead. */
+bool everywhere_is_known_here(const struct command *command);
 /* Makes SCAN a KEYS, because the next call could otherwise continue at another node. */
 void everywhere_now_begin(enum everywhere_kind kind, const struct command **command, struct request *rq);
 /* `reply` is the reply of this node. Adds those of the others. Returns false if a node does not answer. */

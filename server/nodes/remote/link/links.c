@@ -7,6 +7,7 @@
 #include "server/core/state.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/remote/ask/count_news.h"
 #include "server/nodes/remote/ask/event_news.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/near.h"
@@ -270,6 +271,7 @@ void links_turn(struct links *links)
         notices_turn(links);
     tracked_turn(links);
     event_news_turn(links);
+    count_news_turn(w);
     calls_end_unsent(links);
     if (links->taken != NULL)
         put_back_turn(links);

@@ -1,0 +1,44 @@
+"""As soon as SUBSCRIBE or UNSUBSCRIBE has its reply, all nodes count the change, in each form of request. PUBLISH waits for
+no other node, and the counts recover after a partition, a crash and a restart."""
+SETUP = {"latency": 0.01, "workers": 2}
+CALL = "return redis.call(unpack(ARGV))"
+
+
+def expect(s, reply, *words):
+    key = s.key_of(2)
+    for k in 1, 3:
+        assert s.ask(k, *words) == reply
+        assert s.ask(k, "EVAL", CALL, 1, key, *words) == reply
+        assert s.pipeline(k, [["MULTI"], ["GET", key], words, ["EXEC"]])[-1] == [None, reply]
+
+
+def play(s):
+    s.until_voting()
+    subscribers, publisher = {k: s.client(k) for k in (1, 2, 3)}, s.client(1)
+    for k, subscriber in subscribers.items():
+        assert subscriber("SUBSCRIBE", "once") == ["subscribe", "once", 1]
+        assert publisher("PUBLISH", "once", "x") == 1
+        assert subscriber.receive() == ["message", "once", "x"]
+        subscriber("UNSUBSCRIBE")
+        assert publisher("PUBLISH", "once", "x") == 0
+        with s.within(0.2):
+            subscriber.pipeline([["SUBSCRIBE", "news"], ["PSUBSCRIBE", "n*"], *(["SSUBSCRIBE", n] for n in range(100))])
+    expect(s, 6, "PUBLISH", "news", "x")
+    expect(s, 3, "SPUBLISH", 99, "x")
+    expect(s, ["news", 3, "none", 0], "PUBSUB", "NUMSUB", "news", "none")
+    expect(s, ["news"], "PUBSUB", "CHANNELS")
+    expect(s, 1, "PUBSUB", "NUMPAT")
+    assert s.cluster_client(1)("PUBLISH", "news", "x") == 2
+
+    late = s.client(3)
+    with s.cut([3]):
+        with s.within(0.5):
+            assert publisher("PUBLISH", "news", "x") == 6
+            late("SUBSCRIBE", "news")
+        s.until(lambda: publisher("PUBLISH", "news", "x") == 4)
+    s.until_agreed()
+    s.until(lambda: [s.ask(k, "PUBLISH", "news", "x") for k in (1, 2, 3)] == [7] * 3, 2)
+    s.nodes.kill(2)
+    s.start(2)
+    s.until_agreed()
+    s.until(lambda: [s.ask(k, "PUBLISH", "news", "x") for k in (1, 2, 3)] == [5] * 3, 2)
