@@ -48,8 +48,7 @@ REPLAY_INLINE unsigned evict_host_cost(const struct evict_host *host, evict_id i
 }
 REPLAY_INLINE uint64_t evict_host_hash(const struct evict_host *host, evict_id id)
 {
-    (void)host;
-    return replay_mix(id); /* this one is for sketches and random choices, never for a ghost list */
+    return host_hash(replay_of(host), id);
 }
 REPLAY_INLINE evict_id evict_host_any(const struct evict_host *host, uint64_t rng)
 {
@@ -60,23 +59,10 @@ REPLAY_INLINE evict_id evict_host_any(const struct evict_host *host, uint64_t rn
 #define JOIN_(a, b)               a##b
 #define JOIN(a, b)                JOIN_(a, b)
 #define TYPE                      JOIN(compiled_, POLICY)
-#define evict_wtinylfu_doorkeeper compiled_wtinylfu_doorkeeper
+#define evict_wtinylfu_doorkeeper JOIN(TYPE, _doorkeeper)
 #include POLICY_SOURCE
 
 #include "server/evict/evict_list.h"
-
-/* A ghost list uses the number of a key as its hash. A sketch (wtinylfu) needs a mixed hash. */
-#ifdef CORRAL_FILTER_SKETCH_H
-enum { MIXES = true };
-#else
-enum { MIXES = false };
-#endif
-
-static inline uint64_t host_hash(const struct replay *r, uint32_t key)
-{
-    (void)r;
-    return MIXES ? replay_mix(key) : key;
-}
 
 /* Prefetches in two steps: first the data of a key that comes later, then the neighbours in its list when the
  * node has arrived (see evict_list.h). If a node contains something else, the address is wrong, but this is
@@ -99,10 +85,8 @@ REPLAY_INLINE void fetch_ahead(const struct replay *r, uint32_t far, uint32_t ne
         __builtin_prefetch(&r->ghosts[i][far], 1);
 #endif
 #ifdef CORRAL_EVICT_STAMPS_H
-    __builtin_prefetch(stamps_at(r->policy->stamps, far), 1);
-#endif
-#ifdef CORRAL_FILTER_SKETCH_H
-    __builtin_prefetch(block_of(r->policy->sketch, replay_mix(far)), 1);
+    if (r->stamps != NULL)
+        __builtin_prefetch(&r->stamps[far], 1);
 #endif
 }
 
@@ -151,4 +135,4 @@ static uint64_t many(struct replay *r, const uint32_t *keys, const uint32_t *siz
 }
 
 extern const struct replay_compiled JOIN(replay_compiled_, POLICY);
-const struct replay_compiled JOIN(replay_compiled_, POLICY) = {.type = &TYPE, .mixes = MIXES, .many = many};
+const struct replay_compiled JOIN(replay_compiled_, POLICY) = {.type = &TYPE, .many = many};

@@ -36,7 +36,6 @@ struct replay_queue {
 struct replay_compiled {
     /* the same policy, but its ghost lists use arrays by key instead of fingerprints */
     const struct evict_type *type;
-    bool mixes; /* the hash of a key is replay_mix(key); otherwise it is the key */
     /* Requests n keys and returns the number of misses. All weights are 1, or the sizes if `weighted` is set.
      * If there are sizes, adds those of the misses to *missed_bytes. */
     uint64_t (*many)(struct replay *, const uint32_t *keys, const uint32_t *sizes, size_t n, bool weighted,
@@ -63,6 +62,7 @@ struct replay {
     /* by key, one for each ghost list of a compiled policy (bench/dense/) */
     uint32_t *ghosts[REPLAY_GHOST_LISTS_MAX];
     unsigned ghost_lists;
+    const uint64_t *stamps;  /* by key, if a compiled policy has some. Only for prefetching */
     uint32_t *next_use;      /* by key; NULL if the next requests are unknown */
     int64_t *expires;        /* by key; NULL if no key expires */
     uint8_t *costs;          /* by key, as classes of evict_cost.h; NULL if all are unknown */
@@ -93,6 +93,16 @@ REPLAY_INLINE uint64_t replay_mix(uint64_t x)
     x = (x ^ (x >> 31)) * UINT64_C(0x7FB5D329728EA185);
     x = (x ^ (x >> 27)) * UINT64_C(0x81DADEF4BC2DD44D);
     return x ^ (x >> 33);
+}
+
+/* The inverse of replay_mix(), for the ghost lists of compiled policies. If a policy gives them anything but
+ * the hash of a key, it can only be simulated with --as-served. */
+REPLAY_INLINE uint32_t replay_key_of(uint64_t x)
+{
+    x = (x ^ (x >> 33)) * UINT64_C(0x4D6DFF26C61D8485);
+    x = (x ^ (x >> 27) ^ (x >> 54)) * UINT64_C(0x4C5FF4596F4A2F4D);
+    CHECK(x >> 28 == 0); /* so the first shift of replay_mix() had no effect */
+    return (uint32_t)x;
 }
 
 /* For compiled policies: returns the mark of a node. */
@@ -187,17 +197,15 @@ REPLAY_INLINE evict_id host_any(const struct replay *r, uint64_t rng)
     return r->residents[((rng >> 32) * r->resident_count) >> 32];
 }
 
-/* Returns the hash of a key. If ghost lists are arrays by key, the hash is the key. */
-#ifdef EVICT_HOST_INLINED
-static inline uint64_t host_hash(const struct replay *r, uint32_t key);
-#else
 REPLAY_INLINE uint64_t host_hash(const struct replay *r, uint32_t key)
 {
-    if (r->compiled != NULL)
-        return r->compiled->mixes ? replay_mix(key) : key;
+#ifdef EVICT_HOST_INLINED
+    (void)r;
+    return replay_mix(key);
+#else
     return r->hashes != NULL ? r->hashes[key] : replay_mix(key);
-}
 #endif
+}
 
 /* Return whether queues or a list of items are kept. If the policy may change (replay_auto), both are always
  * kept. */

@@ -3,9 +3,9 @@
  *
  * The compiler finds this file instead of server/evict/fingerprints.h when it builds a policy into a replay
  * (replay_compiled.c). The epochs are the same: each one ends after a certain weight, and is dropped as a
- * whole. But the "hash" is the key, and its epoch is in an array by key. So two keys are never confused, no
- * bucket overflows, and a lookup is a single load that can be prefetched. Rules (1) and (2) of fingerprints.c
- * apply. Its other rules are about the hash table. */
+ * whole. But each hash is turned back into its key, whose epoch is in an array by key. So two keys are never
+ * confused, no bucket overflows, and a lookup is a single load that can be prefetched. Rules (1) and (2) of
+ * fingerprints.c apply. Its other rules are about the hash table. */
 #ifndef CORRAL_EVICT_PRINTS_H
 #define CORRAL_EVICT_PRINTS_H
 
@@ -92,7 +92,7 @@ REPLAY_INLINE void prints_fit(struct fingerprints *p, uint64_t weight)
         prints_drop_oldest_epoch(p);
 }
 
-REPLAY_INLINE void fingerprints_add(struct fingerprints *p, uint64_t key, uint32_t weight)
+REPLAY_INLINE void fingerprints_add(struct fingerprints *p, uint64_t hash, uint32_t weight)
 {
     uint64_t *epoch = &p->epoch_weight[p->newest % PRINT_EPOCHS];
 
@@ -102,7 +102,7 @@ REPLAY_INLINE void fingerprints_add(struct fingerprints *p, uint64_t key, uint32
         prints_fit(p, weight);
         epoch = &p->epoch_weight[p->newest % PRINT_EPOCHS];
     }
-    p->epochs[key] = p->newest + 1;
+    p->epochs[replay_key_of(hash)] = p->newest + 1;
     p->weight += weight;
     p->added += weight;
     *epoch += weight;
@@ -113,20 +113,20 @@ REPLAY_INLINE void fingerprints_add(struct fingerprints *p, uint64_t key, uint32
     prints_begin_epoch(p);
 }
 
-REPLAY_INLINE void prints_add_tagged(struct fingerprints *p, uint64_t key, uint32_t weight, unsigned tag)
+REPLAY_INLINE void prints_add_tagged(struct fingerprints *p, uint64_t hash, uint32_t weight, unsigned tag)
 {
-    p->tags[key] = (uint8_t)tag;
-    fingerprints_add(p, key, weight);
+    p->tags[replay_key_of(hash)] = (uint8_t)tag;
+    fingerprints_add(p, hash, weight);
 }
 
-REPLAY_INLINE void fingerprints_prefetch(const struct fingerprints *p, uint64_t key)
+REPLAY_INLINE void fingerprints_prefetch(const struct fingerprints *p, uint64_t hash)
 {
-    __builtin_prefetch(&p->epochs[key]);
+    __builtin_prefetch(&p->epochs[replay_key_of(hash)]);
 }
 
-REPLAY_INLINE bool fingerprints_take(struct fingerprints *p, uint64_t key, uint32_t weight)
+REPLAY_INLINE bool fingerprints_take(struct fingerprints *p, uint64_t hash, uint32_t weight)
 {
-    uint32_t epoch = p->epochs[key];
+    uint32_t key = replay_key_of(hash), epoch = p->epochs[key];
     uint64_t *left;
 
     if (epoch <= p->oldest) /* the value is the number of the epoch + 1 */
@@ -140,9 +140,9 @@ REPLAY_INLINE bool fingerprints_take(struct fingerprints *p, uint64_t key, uint3
     return true;
 }
 
-REPLAY_INLINE struct print prints_set_tag_bits(struct fingerprints *p, uint64_t key, unsigned bits)
+REPLAY_INLINE struct print prints_set_tag_bits(struct fingerprints *p, uint64_t hash, unsigned bits)
 {
-    uint32_t epoch = p->epochs[key];
+    uint32_t key = replay_key_of(hash), epoch = p->epochs[key];
     struct print print = {0};
 
     if (epoch > p->oldest) {
@@ -152,11 +152,11 @@ REPLAY_INLINE struct print prints_set_tag_bits(struct fingerprints *p, uint64_t 
     return print;
 }
 
-REPLAY_INLINE struct print prints_take_tagged(struct fingerprints *p, uint64_t key, uint32_t weight)
+REPLAY_INLINE struct print prints_take_tagged(struct fingerprints *p, uint64_t hash, uint32_t weight)
 {
-    struct print print = prints_set_tag_bits(p, key, 0);
+    struct print print = prints_set_tag_bits(p, hash, 0);
 
-    (void)fingerprints_take(p, key, weight);
+    (void)fingerprints_take(p, hash, weight);
     return print;
 }
 
@@ -164,6 +164,11 @@ static inline void fingerprints_set_capacity(struct fingerprints *p, uint64_t ca
 {
     prints_set_grain(p, capacity);
     prints_fit(p, 0);
+}
+
+static inline uint64_t fingerprints_weight(const struct fingerprints *p)
+{
+    return p->weight;
 }
 
 static inline size_t fingerprints_bytes(const struct fingerprints *p)

@@ -2,8 +2,9 @@
  * are small consecutive numbers.
  *
  * The compiler finds this file instead of server/evict/ghost.h when it builds a policy into a replay
- * (replay_compiled.c). The functions are the same, but the "hash" is the key, and an array by key replaces
- * the hash table. So two keys are never confused, and a lookup is a single load that can be prefetched.
+ * (replay_compiled.c). The functions are the same, but each hash is turned back into its key, and an array by
+ * key replaces the hash table. So two keys are never confused, and a lookup is a single load that can be
+ * prefetched.
  *
  * Each ghost list has its own array, because a key may be in several of them. */
 #ifndef CORRAL_EVICT_GHOST_H
@@ -114,28 +115,28 @@ static __attribute__((noinline)) void ghost_rebuild(struct ghost *g)
     g->last = to;
 }
 
-REPLAY_INLINE uint32_t ghost_append(struct ghost *g, uint64_t key, uint32_t weight)
+REPLAY_INLINE uint32_t ghost_append(struct ghost *g, uint32_t key, uint32_t weight)
 {
     uint32_t at;
 
     if (g->last - g->first == g->size)
         ghost_rebuild(g);
     at = g->last++ & (g->size - 1);
-    g->ring[at] = (struct ghost_entry){(uint32_t)key, ghost_rounded(weight)};
+    g->ring[at] = (struct ghost_entry){key, ghost_rounded(weight)};
     g->places[key] = at + 1;
     g->count++;
     g->weight += g->ring[at].weight;
     return at;
 }
 
-REPLAY_INLINE void ghost_push(struct ghost *g, uint64_t key, uint32_t weight)
+REPLAY_INLINE void ghost_push(struct ghost *g, uint64_t hash, uint32_t weight)
 {
-    ghost_append(g, key, weight);
+    ghost_append(g, replay_key_of(hash), weight);
 }
 
-REPLAY_INLINE void ghost_push_stamped(struct ghost *g, uint64_t key, uint32_t weight, uint64_t stamp)
+REPLAY_INLINE void ghost_push_stamped(struct ghost *g, uint64_t hash, uint32_t weight, uint64_t stamp)
 {
-    uint32_t at = ghost_append(g, key, weight);
+    uint32_t at = ghost_append(g, replay_key_of(hash), weight);
 
     g->stamps[at] = stamp;
 }
@@ -145,9 +146,9 @@ REPLAY_INLINE uint64_t ghost_oldest_stamp(const struct ghost *g)
     return g->count > 0 ? g->stamps[g->first & (g->size - 1)] : UINT64_MAX;
 }
 
-REPLAY_INLINE bool ghost_has(const struct ghost *g, uint64_t key)
+REPLAY_INLINE bool ghost_has(const struct ghost *g, uint64_t hash)
 {
-    return g->places[key] != 0;
+    return g->places[replay_key_of(hash)] != 0;
 }
 
 REPLAY_INLINE void ghost_forget(struct ghost *g, struct ghost_entry *entry)
@@ -159,13 +160,13 @@ REPLAY_INLINE void ghost_forget(struct ghost *g, struct ghost_entry *entry)
     ghost_skip_holes(g);
 }
 
-REPLAY_INLINE bool ghost_take(struct ghost *g, uint64_t key)
+REPLAY_INLINE bool ghost_take(struct ghost *g, uint64_t hash)
 {
     struct ghost_entry *entry;
 
-    if (!ghost_has(g, key))
+    if (!ghost_has(g, hash))
         return false;
-    entry = &g->ring[(g->places[key] - 1) & (g->size - 1)];
+    entry = &g->ring[(g->places[replay_key_of(hash)] - 1) & (g->size - 1)];
     ghost_forget(g, entry);
     return true;
 }

@@ -19,8 +19,10 @@ static inline struct stamps *stamps_new(void)
     size_t bytes = sizeof(struct stamps) + ((size_t)replay_being_made->unique + 1) * sizeof(uint64_t);
     struct stamps *s = calloc(1, bytes);
 
-    if (s != NULL)
-        s->bytes = bytes;
+    if (s == NULL)
+        return NULL;
+    s->bytes = bytes;
+    replay_being_made->stamps = s->at;
     return s;
 }
 
