@@ -34,6 +34,8 @@ struct evict_policy *evict_new(const struct evict_type *type, const struct evict
     if (p == NULL)
         return NULL;
     *(const struct evict_host **)(void *)p = host;
+    for (const struct evict_parameter *row = type->parameters; row != NULL && row->name != NULL; row++)
+        memcpy((char *)p + row->offset, &row->value, sizeof(row->value));
     if (type->begin != NULL && !type->begin(p, config))
         evict_free(type, &p);
     return p;

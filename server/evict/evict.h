@@ -123,6 +123,20 @@ struct evict_config {
     uint64_t seed;
 };
 
+/* A constant of a policy that corral-sim can vary, as in s3fifo:small=0.05. It is a double in struct
+ * evict_policy, which evict_new() sets. A node always uses the value of the table. */
+struct evict_parameter {
+    const char *name;
+    size_t offset;
+    double value, least, most;
+    const char *help;
+};
+/* clang-format off */
+#define EVICT_PARAMETER(field, value, least, most, help) \
+    {#field, _Generic(((struct evict_policy *)0)->field, double: offsetof(struct evict_policy, field)), \
+     value, least, most, help}
+/* clang-format on */
+
 /* Describes a policy. There is one for each row of policies.def. A function may be NULL only if its
  * comment says so. */
 struct evict_type {
@@ -133,9 +147,9 @@ struct evict_type {
 
     size_t size; /* of its struct evict_policy */
 
-    /* evict_new() calls begin() when everything in the struct except `host` is 0. It returns false if there
-     * is not enough memory. end() frees what begin() has allocated, also after such a failure. Both may be
-     * NULL. */
+    /* evict_new() calls begin() when everything in the struct except `host` and the parameters is 0. It
+     * returns false if there is not enough memory. end() frees what begin() has allocated, also after such a
+     * failure. Both may be NULL. */
     bool (*begin)(struct evict_policy *p, const struct evict_config *config);
     void (*end)(struct evict_policy *p);
 
@@ -184,6 +198,8 @@ struct evict_type {
     size_t (*more_bytes)(const struct evict_policy *p);
     /* Aborts if an invariant does not hold. This looks at all items, so it is slow. */
     void (*check)(const struct evict_policy *p);
+
+    const struct evict_parameter *parameters; /* the last row is {0}. May be NULL */
 };
 
 /* Returns NULL if there is not enough memory. `host` must stay valid until evict_free(). */

@@ -31,7 +31,6 @@
 #include "server/evict/small_queue.h"
 
 enum { IN_WINDOW, IN_SMALL, IN_MAIN, LISTS };
-enum { WINDOW_OF_SMALL = 4 };
 
 /* The mark of a node contains the list in two bits, and the hits in two more. */
 struct evict_policy {
@@ -42,12 +41,20 @@ struct evict_policy {
     struct evict_list lists[LISTS];
     struct warming warming;
     struct search_limit search;
+    double small, ghosts, window;
+};
+
+static const struct evict_parameter parameters[] = {
+    EVICT_PARAMETER(small, SMALL_PERCENT / 100.0, 0, 1, "the share of the small queue"),
+    EVICT_PARAMETER(ghosts, GHOST_PERCENT / 100.0, 0, 8, "the size of the ghost, relative to the cache"),
+    EVICT_PARAMETER(window, .25, 0, 1, "the part of the small queue in which hits do not count"),
+    {0},
 };
 
 static bool clock2q_begin(struct evict_policy *p, const struct evict_config *config)
 {
     p->capacity = config->capacity;
-    p->ghost = fingerprints_new(small_queue_ghost(p->capacity));
+    p->ghost = fingerprints_new(evict_share(p->capacity, p->ghosts));
     return p->ghost != NULL;
 }
 
@@ -89,12 +96,12 @@ static uint64_t small_share(const struct evict_policy *p)
         count += p->lists[i].count;
         weight += p->lists[i].weight;
     }
-    return small_queue_share(&p->warming, p->capacity, count, weight);
+    return small_queue_share(&p->warming, p->capacity, evict_share(p->capacity, p->small), count, weight);
 }
 
 static void leave_window(struct evict_policy *p)
 {
-    uint64_t most = small_share(p) / WINDOW_OF_SMALL;
+    uint64_t most = evict_share(small_share(p), p->window);
 
     for (unsigned left = SEARCH_STEPS; left > 0 && p->lists[IN_WINDOW].weight > most; left--)
         move_to(p, p->lists[IN_WINDOW].tail, IN_SMALL, 0);
@@ -196,7 +203,7 @@ static void clock2q_moved(struct evict_policy *p, evict_id from, evict_id to)
 static void clock2q_set_capacity(struct evict_policy *p, uint64_t capacity)
 {
     p->capacity = capacity;
-    fingerprints_set_capacity(p->ghost, small_queue_ghost(capacity));
+    fingerprints_set_capacity(p->ghost, evict_share(capacity, p->ghosts));
 }
 
 static void clock2q_each_cold_first(struct evict_policy *p, void (*visit)(void *arg, evict_id id), void *arg)
@@ -240,4 +247,5 @@ const struct evict_type evict_clock2q = {
     .each_cold_first = clock2q_each_cold_first,
     .fingerprints = clock2q_fingerprints,
     .check = clock2q_check,
+    .parameters = parameters,
 };

@@ -34,7 +34,7 @@
 #include "server/evict/stamps.h"
 
 enum { IS_LIR = 1, IS_HIR = 2, HAS_STAMP = 4 }; /* the mark of a node */
-enum { HIR_PER_CAPACITY = 100, GHOSTS_PER_ITEM = 1 };
+enum { GHOSTS_PER_ITEM = 1 };
 
 struct evict_policy {
     const struct evict_host *host;
@@ -43,6 +43,12 @@ struct evict_policy {
     struct ghost *ghosts;
     struct stamps *stamps; /* 0: the item is not in S */
     bool known;            /* the ghost of the new item was in S */
+    double small;
+};
+
+static const struct evict_parameter parameters[] = {
+    EVICT_PARAMETER(small, .01, 0, .9, "the share of the HIR items"),
+    {0},
 };
 
 static bool lirs_begin(struct evict_policy *p, const struct evict_config *config)
@@ -95,7 +101,7 @@ static bool in_stack(const struct evict_policy *p, evict_id id)
 
 static uint64_t lir_share(const struct evict_policy *p)
 {
-    uint64_t hir = p->capacity / HIR_PER_CAPACITY;
+    uint64_t hir = evict_share(p->capacity, p->small);
 
     if (hir == 0)
         hir = 1;
@@ -274,4 +280,5 @@ const struct evict_type evict_lirs = {
     .each_cold_first = lirs_each_cold_first,
     .more_bytes = lirs_more_bytes,
     .check = lirs_check,
+    .parameters = parameters,
 };

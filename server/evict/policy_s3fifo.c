@@ -24,7 +24,6 @@
 #include "server/evict/small_queue.h"
 
 enum { QUEUE_SMALL, QUEUE_MAIN };
-enum { PROMOTE_HITS = 2 };
 
 struct evict_policy {
     const struct evict_host *host;
@@ -34,12 +33,20 @@ struct evict_policy {
     uint64_t count[2];
     struct warming warming;
     struct search_limit search;
+    double small, ghosts, promote;
+};
+
+static const struct evict_parameter parameters[] = {
+    EVICT_PARAMETER(small, SMALL_PERCENT / 100.0, 0, 1, "the share of the small queue"),
+    EVICT_PARAMETER(ghosts, GHOST_PERCENT / 100.0, 0, 8, "the size of the ghost, relative to the cache"),
+    EVICT_PARAMETER(promote, 2, 1, EVICT_HITS_MAX, "the hits that an item needs for the main queue"),
+    {0},
 };
 
 static bool s3fifo_begin(struct evict_policy *p, const struct evict_config *config)
 {
     p->capacity = config->capacity;
-    p->ghost = fingerprints_new(small_queue_ghost(p->capacity));
+    p->ghost = fingerprints_new(evict_share(p->capacity, p->ghosts));
     return p->ghost != NULL;
 }
 
@@ -82,7 +89,7 @@ static void s3fifo_adopted(struct evict_policy *p, uint64_t count, uint64_t weig
 
 static uint64_t main_share(const struct evict_policy *p)
 {
-    return p->capacity - small_queue_share(&p->warming, p->capacity,
+    return p->capacity - small_queue_share(&p->warming, p->capacity, evict_share(p->capacity, p->small),
                                            p->count[QUEUE_SMALL] + p->count[QUEUE_MAIN],
                                            p->weight[QUEUE_SMALL] + p->weight[QUEUE_MAIN]);
 }
@@ -93,7 +100,7 @@ static evict_id small_gives(struct evict_policy *p, evict_id id)
     const struct evict_host *host = p->host;
     uint32_t weight;
 
-    if (evict_host_hits(host, id) < PROMOTE_HITS)
+    if (evict_host_hits(host, id) < p->promote)
         return id;
     weight = evict_host_weight(host, id);
     evict_host_requeue(host, id, QUEUE_MAIN, 0);
@@ -161,7 +168,7 @@ static void s3fifo_resized(struct evict_policy *p, evict_id id, uint32_t before,
 static void s3fifo_set_capacity(struct evict_policy *p, uint64_t capacity)
 {
     p->capacity = capacity;
-    fingerprints_set_capacity(p->ghost, small_queue_ghost(capacity));
+    fingerprints_set_capacity(p->ghost, evict_share(capacity, p->ghosts));
 }
 
 static const struct fingerprints *s3fifo_fingerprints(const struct evict_policy *p)
@@ -194,4 +201,5 @@ const struct evict_type evict_s3fifo = {
     .set_capacity = s3fifo_set_capacity,
     .fingerprints = s3fifo_fingerprints,
     .check = s3fifo_check,
+    .parameters = parameters,
 };

@@ -27,12 +27,19 @@ struct evict_policy {
     uint64_t capacity;
     struct evict_list fresh, main; /* A1in, Am */
     bool known;                    /* Aout remembers the new key */
+    double small, ghosts;
+};
+
+static const struct evict_parameter parameters[] = {
+    EVICT_PARAMETER(small, .25, 0, 1, "the share of A1in"),
+    EVICT_PARAMETER(ghosts, .5, 0, 8, "the size of Aout, relative to the cache"),
+    {0},
 };
 
 static bool twoq_begin(struct evict_policy *p, const struct evict_config *config)
 {
     p->capacity = config->capacity;
-    p->out = fingerprints_new(p->capacity / 2);
+    p->out = fingerprints_new(evict_share(p->capacity, p->ghosts));
     return p->out != NULL;
 }
 
@@ -75,7 +82,8 @@ static void twoq_touched(struct evict_policy *p, evict_id id)
 
 static evict_id twoq_victim(struct evict_policy *p)
 {
-    bool fresh_pays = p->main.count == 0 || (p->fresh.count > 0 && p->fresh.weight > p->capacity / 4);
+    bool fresh_pays =
+        p->main.count == 0 || (p->fresh.count > 0 && p->fresh.weight > evict_share(p->capacity, p->small));
 
     return fresh_pays ? p->fresh.tail : p->main.tail;
 }
@@ -106,7 +114,7 @@ static void twoq_moved(struct evict_policy *p, evict_id from, evict_id to)
 static void twoq_set_capacity(struct evict_policy *p, uint64_t capacity)
 {
     p->capacity = capacity;
-    fingerprints_set_capacity(p->out, capacity / 2);
+    fingerprints_set_capacity(p->out, evict_share(capacity, p->ghosts));
 }
 
 static void twoq_each_cold_first(struct evict_policy *p, void (*visit)(void *arg, evict_id id), void *arg)
@@ -145,4 +153,5 @@ const struct evict_type evict_twoq = {
     .each_cold_first = twoq_each_cold_first,
     .fingerprints = twoq_fingerprints,
     .check = twoq_check,
+    .parameters = parameters,
 };

@@ -42,12 +42,9 @@
 enum { IN_WINDOW = 1, IN_PROBATION = 2, IN_PROTECTED = 3, LISTS = 4 }; /* the mark of a node. 0 is not used */
 enum { SKETCH_MIN = 256, FAMOUS = 6, LUCK = 128, TRANSFERS_MAX = 1000 };
 
-#define WINDOW_SHARE    .01
-#define PROTECTED_SHARE .80
-#define STEP_SHARE      .0625
-#define STEP_DECAY      .98
-#define RESTART_CHANGE  .05
-#define DOOR_ERROR      .1
+#define STEP_DECAY     .98
+#define RESTART_CHANGE .05
+#define DOOR_ERROR     .1
 
 struct evict_policy {
     const struct evict_host *host;
@@ -60,18 +57,26 @@ struct evict_policy {
     /* these adapt the size of the window */
     uint64_t hits, requests; /* counted in this period */
     double ratio_before, step;
+    double window, protect, climb;
+};
+
+static const struct evict_parameter parameters[] = {
+    EVICT_PARAMETER(window, .01, 0, 1, "the initial share of the window"),
+    EVICT_PARAMETER(protect, .8, 0, 1, "the part of the rest that is protected"),
+    EVICT_PARAMETER(climb, .0625, 0, .5, "the first step of the window; 0 keeps its size fixed"),
+    {0},
 };
 
 static void set_shares(struct evict_policy *p, uint64_t capacity)
 {
-    uint64_t window = (uint64_t)((double)capacity * WINDOW_SHARE);
+    uint64_t window = (uint64_t)((double)capacity * p->window);
 
     p->capacity = capacity;
     p->window_max = window > 0 ? window : 1;
     if (p->window_max > capacity)
         p->window_max = capacity;
-    p->protected_max = (uint64_t)((double)(capacity - p->window_max) * PROTECTED_SHARE);
-    p->step = STEP_SHARE * (double)capacity;
+    p->protected_max = (uint64_t)((double)(capacity - p->window_max) * p->protect);
+    p->step = p->climb * (double)capacity;
     p->ratio_before = 0;
     p->hits = p->requests = 0;
 }
@@ -159,7 +164,7 @@ static void climb(struct evict_policy *p)
     p->ratio_before = ratio;
     p->hits = p->requests = 0;
     if (change >= RESTART_CHANGE || change <= -RESTART_CHANGE)
-        p->step = STEP_SHARE * (double)p->capacity * (amount >= 0 ? 1 : -1);
+        p->step = p->climb * (double)p->capacity * (amount >= 0 ? 1 : -1);
     else
         p->step = amount * STEP_DECAY;
     if (amount >= 0) {
@@ -361,7 +366,7 @@ static void wtinylfu_check(const struct evict_policy *p)
         .touched = wtinylfu_touched, .victim = wtinylfu_victim, .gone = wtinylfu_gone,                       \
         .resized = wtinylfu_resized, .moved = wtinylfu_moved, .set_capacity = wtinylfu_set_capacity,         \
         .each_cold_first = wtinylfu_each_cold_first, .more_bytes = wtinylfu_more_bytes,                      \
-        .check = wtinylfu_check,                                                                             \
+        .check = wtinylfu_check, .parameters = parameters,                                                   \
     }
 
 const struct evict_type evict_wtinylfu = WTINYLFU("wtinylfu", wtinylfu_begin);

@@ -67,12 +67,13 @@ static inline void warming_left(struct warming *w, uint32_t weight, bool evicted
         w->in_vain = warming_plus(w->in_vain, weight, capacity);
 }
 
-/* `count` is the number of objects in the whole cache, and `weight` their total weight. */
-static inline uint64_t small_queue_share(const struct warming *w, uint64_t capacity, uint64_t count,
-                                         uint64_t weight)
+/* `usual` is the size of the small queue if nothing else applies. `count` is the number of objects in the
+ * whole cache, and `weight` their total weight. */
+static inline uint64_t small_queue_share(const struct warming *w, uint64_t capacity, uint64_t usual,
+                                         uint64_t count, uint64_t weight)
 {
     bool warms = warming_counts(w->unasked, capacity) && !warming_counts(w->in_vain, capacity);
-    uint64_t small = warms ? capacity / 2 : percent_of(capacity, SMALL_PERCENT);
+    uint64_t small = warms && usual < capacity / 2 ? capacity / 2 : usual;
     uint64_t floor = count > 0 ? weight / count * SMALL_OBJECTS_MIN : 0;
 
     if (floor > capacity / 2)
