@@ -296,6 +296,19 @@ static void note_facts(struct sim_trace *t, const struct recording_facts *facts)
     t->facts.wholesale += before.wholesale;
 }
 
+static bool has_plausible_keys(const struct sim_trace *t, const struct reader *r, const char *path)
+{
+    if (!reader_doubts_key(r) || t->requests < DOUBTFUL_KEYS_MIN ||
+        t->unique < t->requests - t->requests / 200)
+        return true;
+    fprintf(stderr, "corral-sim: %s: hardly any key comes twice, so %s\n", LOG_STRING(path),
+            strcmp(reader_format(r), "keys") == 0
+                ? "a line is probably more than a key: say which column it is, as in --columns -,key, or "
+                  "confirm it with --format keys"
+                : "`id` probably identifies the request: name the right column or member `key`");
+    return false;
+}
+
 static bool read_one(struct loading *l, const char *path, bool first)
 {
     struct reader *r = reader_open(path, &l->read);
@@ -320,7 +333,7 @@ static bool read_one(struct loading *l, const char *path, bool first)
         if (!ok)
             complain_of_memory(l, r, path);
     }
-    ok = ok && !reader_failed(r) && note_time_unit(l, r, path);
+    ok = ok && !reader_failed(r) && has_plausible_keys(&l->trace, r, path) && note_time_unit(l, r, path);
     if (ok)
         note_times(l, r, path);
     l->no_sizes |= ok && !reader_has_sizes(r);

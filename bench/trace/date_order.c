@@ -36,7 +36,8 @@ enum date_order date_order_find(const struct reader *r, unsigned column)
     char *line;
     size_t len;
 
-    if (order != ORDER_UNKNOWN || strcmp(r->path, "stdin") == 0 || (in = input_open(r->path)) == NULL)
+    if (order != ORDER_UNKNOWN || strcmp(r->path, "stdin") == 0 || input_member(r->in) != NULL ||
+        (in = input_open(r->path)) == NULL)
         return order;
     (void)input_is_text(in);
     while (order == ORDER_UNKNOWN && input_line(in, &line, &len))

@@ -3,10 +3,15 @@
  * Rules:
  * 1. The options --format and --columns always apply.
  * 2. Otherwise, a line that names the columns decides, also if it is below a title or behind a #.
- * 3. Otherwise, the first line decides, unless the lines below it agree on another format. */
+ * 3. Otherwise, the first line decides, unless the lines below it agree on another format.
+ * 4. The result shows each guess. If the data speaks against a guess, the file is refused. */
+#include "bench/trace/doubt.h"
+#include "bench/trace/file_name.h"
 #include "bench/trace/glance.h"
 #include "bench/trace/json.h"
+#include "bench/trace/key_width.h"
 #include "bench/trace/members.h"
+#include "bench/trace/published.h"
 #include "bench/trace/server_log.h"
 #include "bench/trace/weblog.h"
 #include "bench/trace/wrapped.h"
@@ -137,24 +142,6 @@ static void detect_log(struct reader *r, const struct glance *g)
 
 /* ---- rows without names ---- */
 
-static bool ends_with(const char *text, const char *end)
-{
-    size_t a = strlen(text), b = strlen(end);
-
-    return a >= b && strcasecmp(text + a - b, end) == 0;
-}
-
-static bool name_says(const char *path, const char *what)
-{
-    char packed[32];
-
-    snprintf(packed, sizeof(packed), "%s.gz", what);
-    if (ends_with(path, what) || ends_with(path, packed))
-        return true;
-    snprintf(packed, sizeof(packed), "%s.zst", what);
-    return ends_with(path, packed);
-}
-
 /* Guesses the separator of a line. */
 static char separator_of(const char *line, size_t len)
 {
@@ -199,7 +186,7 @@ static enum format format_of(const struct reader *r, const struct glance *g, uns
     }
     if (*separator != ' ')
         return FORMAT_TABLE;
-    if (name_says(r->path, ".lis") || (row.count == 4 && field_is(row.fields[2], "0")))
+    if (file_has_extension(r->path, ".lis") || (row.count == 4 && field_is(row.fields[2], "0")))
         return FORMAT_LIS;
     return row.count >= 3 ? FORMAT_TR : FORMAT_KEYS;
 }
@@ -277,6 +264,14 @@ static bool is_time_and_key(const struct glance *g)
     return steps >= 3;
 }
 
+static bool has_several_words(const struct glance *g, unsigned i)
+{
+    for (const char *separator = " \t,;|"; *separator != '\0'; separator++)
+        if (memchr(g->lines[i].text, *separator, g->lines[i].len) != NULL)
+            return true;
+    return false;
+}
+
 static void take_known(struct reader *r)
 {
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
@@ -294,6 +289,27 @@ static bool is_long_json(const struct glance *g, unsigned i)
 
     return (g->lines[i].len == 1 && strchr("{[", text[0]) != NULL) ||
            (g->lines[i].len > 1 && memcmp(text, "[{", 2) == 0);
+}
+
+static bool check_guess(struct reader *r)
+{
+    bool is_tr = r->format == FORMAT_TR;
+    const char *doubt;
+    char text[256];
+
+    if (file_has_extension(r->path, is_tr ? ".tr" : ".lis"))
+        return true;
+    r->guess =
+        is_tr
+            ? "Guessed the columns time,key,size (see --columns)."
+            : "Guessed that column 1 is the first block, and column 2 the number of blocks (see --columns).";
+    if ((doubt = doubt_columns(r)) == NULL)
+        return true;
+    snprintf(text, sizeof(text),
+             "looks like %s, but %s: say which is which, as in --columns time,key,-,size, or confirm it with "
+             "--format %s",
+             is_tr ? "TIME KEY SIZE" : "BLOCK COUNT 0 NUMBER", doubt, format_names[r->format]);
+    return refuse(r, text);
 }
 
 static bool detect_rows(struct reader *r, const struct glance *g)
@@ -314,7 +330,9 @@ static bool detect_rows(struct reader *r, const struct glance *g)
     if (first > title)
         glance_pass(r, g, first - 1);
     take_known(r);
-    return true;
+    r->doubts_key = r->format == FORMAT_KEYS && has_several_words(g, g->count - 1);
+    r->guess = r->doubts_key ? "Guessed that each whole line is a key (see --columns)." : NULL;
+    return (r->format != FORMAT_TR && r->format != FORMAT_LIS) || check_guess(r);
 }
 
 /* ---- text or records ---- */
@@ -337,15 +355,28 @@ static bool looks_like_oracle(const struct reader *r)
     return true;
 }
 
+/* Each record of VMware's vscsiStats has a SCSI command and the version 1. */
+static bool looks_like_vscsi(const char *at, size_t len)
+{
+    enum { RECORD = 32, VERSION = 13 };
+
+    for (size_t i = 0; i + RECORD <= len; i += RECORD)
+        if (memcmp(at + i + VERSION, "\0\0\1", 3) != 0 || at[i + VERSION - 1] == 0)
+            return false;
+    return len >= 2 * RECORD;
+}
+
 static bool refuse_bytes(const struct reader *r)
 {
     const char *at;
     size_t len = input_peek(r->in, INPUT_PEEK_MAX, &at), i = 0;
-    char why[128];
+    char why[256];
 
     while (i + 1 < len && ((unsigned char)at[i] >= ' ' || (at[i] != '\0' && strchr("\t\r\n", at[i]) != NULL)))
         i++;
-    snprintf(why, sizeof(why), "is neither text, for its byte %zu is 0x%02x, nor records of oracleGeneral",
+    snprintf(why, sizeof(why),
+             "is neither text, for its byte %zu is 0x%02x, nor records of oracleGeneral. If it has only "
+             "binary keys, say --format keys32 or keys64",
              i + 1, (unsigned)(unsigned char)at[i]);
     return refuse(r, why);
 }
@@ -360,13 +391,24 @@ static bool is_utf32(const struct reader *r)
 
 static bool detect_records(struct reader *r)
 {
-    if (r->format == FORMAT_DETECT && is_utf32(r))
+    const char *at;
+    size_t len = input_peek(r->in, INPUT_PEEK_MAX, &at);
+    unsigned width;
+
+    if (is_utf32(r))
         return refuse(r, "is UTF-32: take - as the trace, and iconv -f UTF-32 -t UTF-8 before a pipe");
-    if (r->format == FORMAT_DETECT && !looks_like_oracle(r))
-        return refuse_bytes(r);
-    r->format = FORMAT_ORACLE;
-    r->time_unit = 1;
-    return true;
+    if (file_has_extension(r->path, ".trc.bin")) { /* the name that cache2k uses */
+        r->format = FORMAT_KEYS32;
+    } else if (looks_like_vscsi(at, len)) {
+        r->format = FORMAT_VSCSI;
+    } else if (looks_like_oracle(r)) {
+        r->format = FORMAT_ORACLE;
+    } else if ((width = key_width_guess(at, len)) > 0) {
+        r->format = width == 4 ? FORMAT_KEYS32 : FORMAT_KEYS64;
+        r->guess = width == 4 ? "Guessed that every 4 bytes are a key (see --format)."
+                              : "Guessed that every 8 bytes are a key (see --format).";
+    }
+    return r->format != FORMAT_DETECT || refuse_bytes(r);
 }
 
 /* Handles the line "sep=;", which Excel writes. */
@@ -520,6 +562,8 @@ static bool detect_text(struct reader *r, struct glance *g)
         detect_given(r, g);
         return true;
     }
+    if (is_table && r->options.op_count == 0 && published_find(r, g))
+        return true;
     if (is_table && header_find(r, g)) {
         r->format = FORMAT_TABLE;
         return true;
@@ -541,7 +585,9 @@ bool reader_detect(struct reader *r)
 
     if (input_peek(r->in, 1, &at) == 0)
         return refuse(r, "is empty");
-    if (r->format == FORMAT_ORACLE || (!input_is_text(r->in) && r->format == FORMAT_DETECT))
+    if (record_bytes(r->format) > 0)
+        return true;
+    if (!input_is_text(r->in) && r->format == FORMAT_DETECT)
         return detect_records(r);
     g = malloc(sizeof(*g));
     ok = g != NULL && detect_text(r, g);

@@ -16,16 +16,17 @@ static unsigned best_name(const struct column_name *names, unsigned count, enum 
     return best;
 }
 
-/* Decides between a URL and another key. In the log of a web server, `id` is the number of the row, and
- * `request` is the URL. In other tables, `id` is the key, and `request` may be the operation. */
+/* Decides between a URL and another key. Beside a URL, `id` is the number of the row. `request` is only taken
+ * for a URL if there is a method or a status, because it may also be the operation. */
 static bool is_web_log(const struct column_name *names, unsigned count)
 {
     unsigned key = best_name(names, count, COLUMN_KEY, true), url = best_name(names, count, COLUMN_URL, true);
 
     if (key == count || url == count)
         return url < count;
-    return names[url].rank < names[key].rank && (best_name(names, count, COLUMN_METHOD, true) < count ||
-                                                 best_name(names, count, COLUMN_STATUS, true) < count);
+    return names[url].rank < names[key].rank &&
+           (!names[url].is_vague || best_name(names, count, COLUMN_METHOD, true) < count ||
+            best_name(names, count, COLUMN_STATUS, true) < count);
 }
 
 /* Tables and JSON that are made from the Common Log Format keep its names: host, ident, user. There, `host`
@@ -59,6 +60,8 @@ bool header_choose(struct reader *r, struct column_name *names, unsigned count)
     judge_host(r, names, count);
     memset(r->columns, 0, sizeof(r->columns)); /* COLUMN_NONE */
     r->column_count = count;
+    r->doubts_key = false;
+    r->guess = NULL;
     r->time_unit = r->ttl_unit = r->size_unit = 0;
     for (enum column column = COLUMN_NONE + 1; column < COLUMN_KINDS; column++) {
         unsigned i = best_name(names, count, column, in_web_logs);
@@ -67,6 +70,10 @@ bool header_choose(struct reader *r, struct column_name *names, unsigned count)
             continue;
         r->columns[i] = column;
         has_key |= column == COLUMN_KEY || column == COLUMN_URL;
+        if (column == COLUMN_KEY && names[i].is_vague) {
+            r->doubts_key = true;
+            r->guess = "Guessed that `id` is the key, and not the id of a request.";
+        }
         if (column == COLUMN_TIME)
             r->time_unit = names[i].unit;
         if (column == COLUMN_TTL)

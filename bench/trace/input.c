@@ -1,8 +1,8 @@
 /* input.c - buffers the decompressed data, and returns records or lines that point into the buffer.
  *
- *   unpacker -> (UTF-16: wide ->) plain: | consumed | at .. at+held | free | */
+ *   unpacker -> (container ->) (UTF-16: wide ->) plain: | consumed | at .. at+held | free | */
 #include "bench/trace/input.h"
-#include "bench/trace/unpack.h"
+#include "bench/trace/container.h"
 #include "server/base/encoding.h"
 
 #include <stdlib.h>
@@ -17,7 +17,8 @@ struct buffer {
 
 struct input {
     struct unpacker *unpacker;
-    struct buffer plain, wide; /* wide: UTF-16 text that is not converted yet */
+    struct container *container; /* NULL for most files */
+    struct buffer plain, wide;   /* wide: UTF-16 text that is not converted yet */
     enum encoding encoding;
     /* unpacked: no more data comes from the file. ended: no more data will be added to `plain` */
     bool unpacked, ended;
@@ -69,7 +70,9 @@ static void fill_from_file(struct input *in, struct buffer *b)
 {
     memmove(b->data, b->data + b->at, b->held);
     b->at = 0;
-    if (!in->unpacked)
+    if (!in->unpacked && in->container != NULL)
+        b->held += container_read(in->container, b->data + b->held, BUFFER_SIZE - b->held);
+    else if (!in->unpacked)
         b->held += unpack_read(in->unpacker, b->data + b->held, BUFFER_SIZE - b->held);
     in->unpacked = b->held < BUFFER_SIZE;
 }
@@ -131,6 +134,17 @@ bool input_is_text(struct input *in)
     return !in->ended;
 }
 
+static bool read_head(struct input *in)
+{
+    size_t len = unpack_read(in->unpacker, in->plain.data, CONTAINER_HEAD_MAX);
+
+    if (container_begins(in->plain.data, len))
+        return (in->container = container_open(in->unpacker, in->plain.data, len)) != NULL;
+    in->plain.held = len;
+    fill(in);
+    return true;
+}
+
 struct input *input_open(const char *path)
 {
     struct input *in = calloc(1, sizeof(*in));
@@ -138,7 +152,7 @@ struct input *input_open(const char *path)
     if (in == NULL)
         return NULL;
     in->plain.data = malloc(BUFFER_SIZE);
-    if (in->plain.data == NULL || (in->unpacker = unpack_open(path)) == NULL)
+    if (in->plain.data == NULL || (in->unpacker = unpack_open(path)) == NULL || !read_head(in))
         input_close(&in);
     return in;
 }
@@ -149,12 +163,31 @@ void input_close(struct input **inp)
 
     if (in == NULL)
         return;
+    container_close(&in->container);
     unpack_close(&in->unpacker);
     free(in->plain.data);
     free(in->wide.data);
     free(in->long_line);
     free(in);
     *inp = NULL;
+}
+
+bool input_next_member(struct input *in)
+{
+    if (in->container == NULL || !container_next(in->container)) {
+        container_close(&in->container);
+        return false;
+    }
+    free(in->wide.data);
+    free(in->long_line);
+    *in = (struct input){
+        .unpacker = in->unpacker, .container = in->container, .plain = {.data = in->plain.data}};
+    return true;
+}
+
+const char *input_member(const struct input *in)
+{
+    return in->container != NULL ? container_member(in->container) : NULL;
 }
 
 size_t input_peek(struct input *in, size_t want, const char **at)

@@ -8,9 +8,15 @@
 
 struct input;
 
-/* Accepts the same files as unpack.h. If the file cannot be read, prints an error and returns NULL. */
+/* Accepts the same files as unpack.h and container.h. If the file cannot be read, prints an error and returns
+ * NULL. */
 struct input *input_open(const char *path);
 void input_close(struct input **);
+/* At the end of a member of an archive, goes on as if the next one had been opened. Returns false if there is
+ * none. */
+bool input_next_member(struct input *);
+/* Returns the name of this member, or NULL if the file is no archive. */
+const char *input_member(const struct input *);
 /* Looks at the next bytes without consuming them. Returns at most `want` bytes, and less only at the end.
  * `want` must not exceed INPUT_PEEK_MAX. */
 enum { INPUT_PEEK_MAX = 65536 };

@@ -32,6 +32,8 @@ static const struct {
     {"cachekey", COLUMN_KEY, false},
     {"request", COLUMN_URL, false},
     {"requesturi", COLUMN_URL, false},
+    {"httprequesturi", COLUMN_URL, false},
+    {"httpurl", COLUMN_URL, false},
     {"requesturl", COLUMN_URL, false},
     {"requestpath", COLUMN_URL, false},
     {"urloriginal", COLUMN_URL, false},
@@ -60,6 +62,7 @@ static const struct {
     {"responsecode", COLUMN_STATUS, true},
     {"downstreamstatus", COLUMN_STATUS, true},
     {"httpresponsestatuscode", COLUMN_STATUS, true},
+    {"httpresponsestatus", COLUMN_STATUS, true},
     {"code", COLUMN_CODE, true},
     {"response", COLUMN_CODE, true},
     {"remote", COLUMN_VISITOR, true},
@@ -84,6 +87,7 @@ static const struct {
     {"responsesize", COLUMN_SIZE, true},
     {"downstreamcontentsize", COLUMN_SIZE, true},
     {"httpresponsebodybytes", COLUMN_SIZE, true},
+    {"httpresponsewritten", COLUMN_SIZE, true},
     {"keysize", COLUMN_KEY_SIZE, false},
     {"op", COLUMN_OP, false},
     {"operation", COLUMN_OP, false},
@@ -151,10 +155,12 @@ static bool find_column(struct field f, struct column_name *found)
     plain[len] = '\0';
     for (unsigned i = 0; i < LENGTH(columns); i++)
         if (strcmp(columns[i].name, plain) == 0) {
-            *found = (struct column_name){.column = columns[i].column,
-                                          .rank = i,
-                                          .in_web_logs = columns[i].in_web_logs,
-                                          .may_be_visitor = strcmp(plain, "host") == 0};
+            *found =
+                (struct column_name){.column = columns[i].column,
+                                     .rank = i,
+                                     .in_web_logs = columns[i].in_web_logs,
+                                     .may_be_visitor = strcmp(plain, "host") == 0,
+                                     .is_vague = strcmp(plain, "id") == 0 || strcmp(plain, "request") == 0};
             return true;
         }
     return false;

@@ -36,6 +36,7 @@ struct column_name {
     uint64_t unit;
     bool in_web_logs;    /* the name has this meaning only if there is a COLUMN_URL, too */
     bool may_be_visitor; /* in the Common Log Format, `host` is the client */
+    bool is_vague;       /* `id` may identify the request, and `request` may be the operation */
 };
 
 /* Finds the meaning of a column name. Upper and lower case are equal, and words may be separated by blanks, _

@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-const char *const format_names[FORMATS] = {"detect",  "keys",      "csv",     "tr",   "lis",
-                                           "twitter", "oracle",    "ibm",     "msr",  "weblog",
-                                           "json",    "recording", "monitor", "watch"};
+const char *const format_names[FORMATS] = {"detect",  "keys",  "csv",    "tr",     "lis",  "twitter",
+                                           "oracle",  "ibm",   "msr",    "weblog", "json", "recording",
+                                           "monitor", "watch", "keys32", "keys64", "vscsi"};
 
 #define TEXT_OF(field) LOG_TEXT(((struct slice){(const uint8_t *)(field).at, (field).len}))
 
@@ -65,7 +65,7 @@ bool read_format(const char *name, enum format *format)
         }
     fprintf(stderr,
             "%s: there is no format '%s'; they are keys csv tr lis twitter oracle ibm msr weblog json "
-            "recording monitor watch\n",
+            "recording monitor watch keys32 keys64 vscsi\n",
             program_invocation_short_name, LOG_STRING(name));
     return false;
 }

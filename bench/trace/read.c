@@ -11,6 +11,8 @@
  *   json     one object on each line; the names of its members are known names of columns
  *   recording, monitor, watch                      the logs of cache servers (server_log.c)
  *   oracle   24 bytes: u32 time, u64 key, u32 size, i64 next use (libCacheSim)
+ *   vscsi    32 bytes with size, block and time (CloudPhysics)
+ *   keys32, keys64                                 binary keys of 4 or 8 bytes (cache2k, Caffeine)
  *
  * Rules:
  * 1. A key is identified by a hash of 64 bits. The probability that any two of n keys are confused is n^2 /
@@ -21,6 +23,7 @@
  * 4. Logs contain other lines, too: messages of the server, and requests that make no sense. They are skipped
  *    and counted. */
 #include "bench/trace/members.h"
+#include "bench/trace/published.h"
 #include "bench/trace/server_log.h"
 #include "bench/trace/size.h"
 #include "bench/trace/take.h"
@@ -57,6 +60,12 @@ static bool has_digit(struct field f)
     return false;
 }
 
+/* Public traces write "-" or -1 for a value that they lack. */
+static bool is_unknown(struct field f)
+{
+    return field_is(f, "-") || field_is(f, "-1");
+}
+
 static bool table_row(struct reader *r, const struct field *fields, unsigned n, struct request *q)
 {
     struct field method = {"", 0}, status = {"", 0}, code = {"", 0};
@@ -72,6 +81,13 @@ static bool table_row(struct reader *r, const struct field *fields, unsigned n, 
             continue;
         if (i >= n)
             return reader_complain(r, n, "the line ends before all columns were there", fields[n - 1]);
+        if (r->published != NULL && is_unknown(fields[i])) {
+            q->op = r->columns[i] == COLUMN_KEY && fields[i].len == 1 ? REQUEST_OTHER : q->op;
+            if (r->columns[i] != COLUMN_KEY)
+                continue;
+        }
+        if (r->published != NULL && r->columns[i] == COLUMN_SIZE && q->size > 0)
+            continue;
         has_size |= r->columns[i] == COLUMN_SIZE && fields[i].len > 0;
         switch (r->columns[i]) {
         case COLUMN_TIME: ok = take_time(r, fields[i], i + 1, &q->time); break;
@@ -309,42 +325,71 @@ static bool next_text_row(struct reader *r)
     return true;
 }
 
-/* In this format, gets that found no value in Twitter's traces have size 0. libCacheSim skips them, too. */
+/* The binary formats: the length of a record, and the offset and length of its fields. The byte order of a
+ * key does not matter. */
+static const struct record_format {
+    unsigned bytes;
+    struct place {
+        unsigned at, len;
+    } key, time, size;
+    uint64_t time_unit;
+} records[FORMATS] = {
+    [FORMAT_ORACLE] = {24, .key = {4, 8}, .time = {0, 4}, .size = {12, 4}, .time_unit = 1},
+    [FORMAT_VSCSI] = {32, .key = {16, 8}, .time = {24, 8}, .size = {4, 4}, .time_unit = 1000000},
+    [FORMAT_KEYS32] = {4, .key = {0, 4}},
+    [FORMAT_KEYS64] = {8, .key = {0, 8}},
+};
+
+unsigned record_bytes(enum format format)
+{
+    return records[format].bytes;
+}
+
+static uint64_t number_at(const char *record, struct place place)
+{
+    uint64_t number = 0;
+
+    if (place.len == 8)
+        memcpy(&number, record + place.at, 8);
+    else if (place.len == 4)
+        memcpy(&number, record + place.at, 4);
+    return number;
+}
+
+/* In oracleGeneral, gets that found no value in Twitter's traces have size 0. libCacheSim skips them, too. */
 static bool next_record(struct reader *r, struct request *q)
 {
-    enum { ROW = 24 };
+    const struct record_format *f = &records[r->format];
     const char *at;
-    uint32_t time, size;
-    uint64_t key;
+    char fault[128];
 
-    for (;;) {
-        size_t got = input_peek(r->in, ROW, &at);
+    for (;; r->passed_over++) {
+        size_t got = input_peek(r->in, f->bytes, &at);
 
         r->line++;
         if (got == 0 || input_failed(r->in))
             return false;
-        if (got < ROW)
-            return reader_complain(
-                r, (unsigned)got,
-                "the file ends in the middle of a record of 24 bytes (line and column are record and byte)",
-                (struct field){NULL, 0});
-        memcpy(&time, at, 4);
-        memcpy(&key, at + 4, 8);
-        memcpy(&size, at + 12, 4);
-        input_skip(r->in, ROW);
-        if (size > 0 || r->options.with_size_0)
-            break;
-        r->passed_over++;
+        if (got < f->bytes) {
+            snprintf(
+                fault, sizeof(fault),
+                "the file ends in the middle of a record of %u bytes (line and column are record and byte)",
+                f->bytes);
+            return reader_complain(r, (unsigned)got, fault, (struct field){NULL, 0});
+        }
+        *q = (struct request){.key = key_of_number(number_at(at, f->key)),
+                              .time = (int64_t)(number_at(at, f->time) & INT64_MAX / 2),
+                              .size = number_at(at, f->size)};
+        input_skip(r->in, f->bytes);
+        if (q->size > 0 || f->size.len == 0 || r->options.with_size_0)
+            return true;
     }
-    *q = (struct request){.key = key_of_number(key), .time = time, .size = size};
-    return true;
 }
 
-bool reader_next(struct reader *r, struct request *q)
+static bool next_in_file(struct reader *r, struct request *q)
 {
     if (r->log != NULL)
         return server_log_next(r, q);
-    if (r->format == FORMAT_ORACLE) {
+    if (record_bytes(r->format) > 0) {
         if (!next_record(r, q))
             return false;
         order_add(&r->order, q->time);
@@ -362,34 +407,88 @@ bool reader_next(struct reader *r, struct request *q)
     return true;
 }
 
-struct reader *reader_open(const char *path, const struct read_options *o)
+/* Detects the format of a file, or of a member of an archive. */
+static bool begin_file(struct reader *r)
 {
-    struct reader *r = calloc(1, sizeof(*r));
+    const struct read_options *o = &r->options;
 
-    if (r == NULL)
-        return NULL;
-    r->path = strcmp(path, "-") == 0 ? "stdin" : path;
-    r->options = *o;
+    r->path = r->file;
+    if (input_member(r->in) != NULL) {
+        snprintf(r->member_path, sizeof(r->member_path), "%s/%s", r->file, input_member(r->in));
+        r->path = r->member_path;
+        r->members_read++;
+    }
     r->format = o->format;
     memcpy(r->columns, o->columns, sizeof(r->columns));
     r->column_count = o->column_count;
     r->time_unit = o->time_unit;
     r->ttl_unit = o->ttl_unit;
     r->size_unit = o->size_unit;
-    if ((r->in = input_open(path)) == NULL || !reader_detect(r)) {
-        reader_close(&r);
-        return NULL;
-    }
+    if (!reader_detect(r))
+        return false;
+    if (record_bytes(r->format) > 0)
+        r->time_unit = records[r->format].time_unit;
     r->time_unit = o->time_unit > 0 ? o->time_unit : r->time_unit;
     r->ttl_unit = r->ttl_unit > 0 ? r->ttl_unit : 1;
     r->size_unit = r->size_unit > 0 ? r->size_unit : 1;
-    r->has_sizes = r->has_times = r->format == FORMAT_TR || r->format == FORMAT_ORACLE || r->log != NULL;
+    r->has_sizes = r->has_times = r->format == FORMAT_TR || records[r->format].size.len > 0 || r->log != NULL;
     for (unsigned i = 0; i < r->column_count; i++) {
         r->has_sizes |= r->columns[i] == COLUMN_SIZE;
         r->has_costs |= r->columns[i] == COLUMN_COST;
         r->has_times |= r->columns[i] == COLUMN_TIME;
         r->in_web_logs |= r->columns[i] == COLUMN_URL;
     }
+    return true;
+}
+
+/* The members of an archive are the parts of one trace, so they must be alike. */
+static bool next_member(struct reader *r)
+{
+    struct reader before = *r;
+
+    if (reader_failed(r) || !input_next_member(r->in))
+        return false;
+    server_log_close(r);
+    *r = (struct reader){.in = before.in,
+                         .file = before.file,
+                         .options = before.options,
+                         .members_read = before.members_read,
+                         .passed_over = before.passed_over,
+                         .order = before.order,
+                         .date_order = before.date_order,
+                         .facts = before.facts};
+    r->failed = !begin_file(r);
+    if (!r->failed &&
+        (r->format != before.format || r->format == FORMAT_RECORDING || r->published != before.published ||
+         r->has_sizes != before.has_sizes || r->has_times != before.has_times ||
+         r->has_costs != before.has_costs || (r->time_unit > 0 && r->time_unit != before.time_unit))) {
+        fprintf(stderr,
+                "%s: %s: does not continue the trace in the files before it: unpack the archive, and name "
+                "its files or their directory\n",
+                program_invocation_short_name, LOG_STRING(r->path));
+        r->failed = true;
+    }
+    return !r->failed;
+}
+
+bool reader_next(struct reader *r, struct request *q)
+{
+    while (!next_in_file(r, q))
+        if (!next_member(r))
+            return false;
+    return true;
+}
+
+struct reader *reader_open(const char *path, const struct read_options *o)
+{
+    struct reader *r = calloc(1, sizeof(*r));
+
+    if (r == NULL)
+        return NULL;
+    r->file = strcmp(path, "-") == 0 ? "stdin" : path;
+    r->options = *o;
+    if ((r->in = input_open(path)) == NULL || !begin_file(r))
+        reader_close(&r);
     return r;
 }
 
@@ -446,7 +545,7 @@ static void describe_unused(const struct reader *r, FILE *f)
 {
     unsigned told = 0;
 
-    if (r->format != FORMAT_TABLE || r->options.column_count > 0)
+    if (r->format != FORMAT_TABLE || r->options.column_count > 0 || r->published != NULL)
         return;
     for (unsigned i = 0; i < r->column_count; i++)
         if (r->columns[i] == COLUMN_NONE) {
@@ -476,6 +575,26 @@ static void describe_hosts(const struct reader *r, FILE *f)
             -HOSTS_SEEN * log(1 - fmin(bits, HOSTS_SEEN - 1) / HOSTS_SEEN));
 }
 
+static bool is_unclear(struct points seen)
+{
+    return seen.either && !seen.decimal;
+}
+
+static void describe_guesses(const struct reader *r, FILE *f)
+{
+    if (r->published != NULL)
+        fprintf(f, "%sTaken for %s, with the columns %s.", ftell(f) > 0 ? " " : "", r->published->title,
+                r->published->columns);
+    else if (r->guess != NULL)
+        fprintf(f, "%s%s", ftell(f) > 0 ? " " : "", r->guess);
+    if (is_unclear(r->time_points) || is_unclear(r->ttl_points) || is_unclear(r->cost_points))
+        fprintf(f, "%sGuessed that numbers like 1.500 have decimals, not thousands.",
+                ftell(f) > 0 ? " " : "");
+    if (r->members_read > 1)
+        fprintf(f, "%sThe %u files of the archive are read as one trace.", ftell(f) > 0 ? " " : "",
+                r->members_read);
+}
+
 void reader_describe_key(const struct reader *r, char *to, size_t room)
 {
     unsigned count = key_columns(r), told = 0;
@@ -497,6 +616,7 @@ void reader_describe_key(const struct reader *r, char *to, size_t room)
             }
         fprintf(f, " together are the key.");
     }
+    describe_guesses(r, f);
     describe_hosts(r, f);
     describe_unused(r, f);
     fclose(f);
@@ -507,7 +627,7 @@ double reader_progress(const struct reader *r)
 }
 const char *reader_format(const struct reader *r)
 {
-    return format_names[r->format];
+    return r->published != NULL ? r->published->name : format_names[r->format];
 }
 bool reader_has_sizes(const struct reader *r)
 {
@@ -524,6 +644,10 @@ bool reader_has_urls(const struct reader *r)
 const struct recording_facts *reader_facts(const struct reader *r)
 {
     return r->log != NULL ? &r->facts : NULL;
+}
+bool reader_doubts_key(const struct reader *r)
+{
+    return r->doubts_key;
 }
 bool reader_has_times(const struct reader *r)
 {

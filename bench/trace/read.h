@@ -33,6 +33,9 @@ enum format {
     FORMAT_RECORDING,
     FORMAT_MONITOR,
     FORMAT_WATCH,
+    FORMAT_KEYS32,
+    FORMAT_KEYS64,
+    FORMAT_VSCSI,
     FORMATS
 };
 
@@ -73,9 +76,9 @@ bool reader_failed(const struct reader *);
 /* Return the position of the last request: its line or record, and the column of its key. */
 uint64_t reader_line(const struct reader *);
 unsigned reader_key_column(const struct reader *);
-/* Writes what the key is, unless it is a single column, and which columns of a table are not used. Call this
- * after the last request. */
-enum { KEY_TEXT_MAX = 512 };
+/* Writes what was guessed, what the key is, unless it is a single column, and which columns of a table are
+ * not used. Call this after the last request. */
+enum { KEY_TEXT_MAX = 1024 };
 void reader_describe_key(const struct reader *, char *to, size_t room);
 double reader_progress(const struct reader *);    /* like input_progress() */
 const char *reader_format(const struct reader *); /* "csv" */
@@ -86,6 +89,10 @@ bool reader_has_urls(const struct reader *); /* the keys are URLs */
 /* Returns NULL unless the trace is the log of a cache server. The facts are complete after the last request.
  */
 const struct recording_facts *reader_facts(const struct reader *);
+/* Returns true if the key may really be the id of a request, or a whole line of a log. It takes so many
+ * requests without a repeated key to tell. */
+enum { DOUBTFUL_KEYS_MIN = 100 };
+bool reader_doubts_key(const struct reader *);
 bool reader_has_times(const struct reader *);
 bool reader_has_costs(const struct reader *);
 /* Returns the number of time units per second, or 0 if neither the format nor the name of the column says it.

@@ -8,9 +8,24 @@
 
 enum { MEMBERS_SEEN = 4096, HOSTS_SEEN = 4096 };
 
+/* The kinds of numbers that a column has had. They show whether 1.500 means 1500. */
+struct points {
+    bool none;      /* 900 */
+    bool decimal;   /* 0.125, 1.5 */
+    bool thousands; /* 1.500.000 */
+    bool either;    /* 1.234, 1.500 */
+    bool padded;    /* 1.500 */
+};
+
 struct reader {
     struct input *in;
-    const char *path;
+    const char *file, *path; /* path: for messages. It also names the member of an archive */
+    char member_path[512];
+    unsigned members_read;
+    const struct published *published; /* NULL unless the columns are those of a known trace */
+    const char *guess;                 /* a sentence for the result, or NULL */
+    bool doubts_key;
+    struct points time_points, ttl_points, cost_points;
     struct read_options options;
     enum format format;
     char separator; /* ' ' stands for any number of blanks */
@@ -45,6 +60,8 @@ struct reader {
 /* Names like "csv". */
 extern const char *const format_names[FORMATS];
 
+/* Returns the length of a record, or 0 if the format is text. */
+unsigned record_bytes(enum format);
 /* Detects the format by the first lines or bytes. They will be read again, except for lines that are not
  * requests. Prints an error and returns false if this fails. */
 bool reader_detect(struct reader *);

@@ -1,5 +1,6 @@
 #include "bench/trace/server_log.h"
 #include "bench/trace/take.h"
+#include "bench/trace/wrapped.h"
 #include "server/base/encoding.h"
 #include "server/traffic/monitor_events.h"
 #include "server/traffic/watch_events.h"
@@ -37,7 +38,10 @@ static bool is_title(const char *text, size_t len)
 enum format server_log_detect(const struct glance *g)
 {
     for (unsigned i = 0; i < g->count; i++) {
-        struct slice line = slice_of_line(g->lines[i].text, g->lines[i].len);
+        char copy[LINE_BYTES];
+        size_t len = g->lines[i].len;
+        const char *text = unwrap_server_log(memcpy(copy, g->lines[i].text, len), &len);
+        struct slice line = slice_of_line(text, len);
 
         if (is_title(g->lines[i].text, g->lines[i].len))
             return FORMAT_RECORDING;
@@ -96,7 +100,10 @@ bool server_log_open(struct reader *r, const struct glance *g)
 {
     if ((r->log = calloc(1, sizeof(*r->log))) == NULL)
         return false;
-    r->log->sink = (struct traffic_sink){.take = take_event, .arg = r};
+    r->log->sink = (struct traffic_sink){.take = take_event,
+                                         .arg = r,
+                                         .lost = (uint64_t)r->facts.lost, /* in earlier files of an archive */
+                                         .wholesale = (uint64_t)r->facts.wholesale};
     r->column_count = 0;
     r->options.time_unit = r->time_unit = 1000;
     r->separator = ',';
@@ -188,6 +195,9 @@ static void read_line(struct reader *r, char *line, size_t len)
         recorded_row(r, line, len);
         return;
     }
+    line = unwrap_server_log(line, &len);
+    if (len == 0)
+        return;
     if (r->format == FORMAT_WATCH) {
         is_used = watch_events(&log->watch, slice_of_line(line, len), &log->sink);
     } else if (monitor_line_read(&log->line, (uint8_t *)line, len)) {

@@ -160,6 +160,31 @@ static enum date take_date(struct reader *r, struct field f, unsigned column, in
     return date == DATE_OK && order != ORDER_UNKNOWN && order != r->date_order ? DATE_ORDER : date;
 }
 
+/* Refuses numbers like 1.500 if their point may well separate thousands. A program that pads its decimals
+ * with zeros would not write 900 in the same column. */
+static bool check_point(struct reader *r, struct field f, unsigned column, struct points *seen)
+{
+    const char *point = memchr(f.at, '.', f.len), *end = f.at + f.len;
+
+    if (point == NULL) {
+        seen->none |= f.at[0] != '0';
+    } else if (memrchr(f.at, '.', f.len) != point) {
+        seen->thousands = true;
+    } else if (end - point == 4 && point > f.at && point - f.at <= 3 && f.at[0] != '0') {
+        seen->either = true;
+        seen->padded |= end[-1] == '0';
+    } else {
+        seen->decimal = true;
+    }
+    if (!seen->either || seen->decimal ||
+        !(r->separator == ';' || seen->thousands || (seen->none && seen->padded)))
+        return true;
+    return reader_complain(
+        r, column,
+        "the points in this column may separate thousands or decimals: write its numbers like 1250 or 1.2500",
+        f);
+}
+
 /* If one time is a date, all must be dates. Only half of the range is accepted, so that a time to live can be
  * added to any time. */
 bool take_time(struct reader *r, struct field f, unsigned column, int64_t *time)
@@ -171,6 +196,8 @@ bool take_time(struct reader *r, struct field f, unsigned column, int64_t *time)
     if (number == NUMBER_EITHER && r->separator == ';')
         return reader_complain(r, column, "a time that has thousands or decimals: write it without a comma",
                                f);
+    if (number != NUMBER_NONE && !check_point(r, f, column, &r->time_points))
+        return false;
     if (number != NUMBER_NONE && v <= INT64_MAX / 2) {
         *time = (int64_t)v;
     } else if (number != NUMBER_NONE || (date = take_date(r, f, column, time)) == DATE_NONE) {
@@ -203,7 +230,7 @@ static const char *size_fault(const struct reader *r, struct field f, uint64_t u
     if ((unit > 1 || number == NUMBER_NONE || number == NUMBER_DECIMALS) &&
         !size_read(f, unit, r->separator == ',', size))
         return "a size is expected, bytes as a whole number or like 1.5 KB";
-    if (r->in_web_logs && *size > UINT32_MAX)
+    if ((r->in_web_logs || r->published != NULL) && *size > UINT32_MAX)
         *size = UINT32_MAX; /* a download. It is larger than the cache */
     if (*size > UINT32_MAX)
         return "a size beyond 4 GiB, which no node stores: take out such rows";
@@ -254,7 +281,7 @@ bool take_ttl(struct reader *r, struct field f, unsigned column, uint64_t *ttl)
         return reader_complain(r, column, "a time to live is expected, as a number", f);
     *ttl += number == NUMBER_DECIMALS;
     *ttl = *ttl / r->ttl_unit + (*ttl % r->ttl_unit > 0);
-    return true;
+    return check_point(r, f, column, &r->ttl_points);
 }
 
 /* Where semicolons separate the columns, 1.250 and 1,250 may both mean a little more than one, or more than a
@@ -274,9 +301,10 @@ bool take_cost(struct reader *r, struct field f, unsigned column, double *cost)
         return true;
     if (field_real(f, cost) == NUMBER_NONE || *cost >= UINT32_MAX)
         return reader_complain(r, column, "a cost is expected, as a number below 2^32", f);
-    return !has_two_meanings(r, f, *cost) ||
-           reader_complain(r, column, "a cost that has thousands or decimals: write it like 1250 or 1.2500",
-                           f);
+    if (has_two_meanings(r, f, *cost))
+        return reader_complain(r, column,
+                               "a cost that has thousands or decimals: write it like 1250 or 1.2500", f);
+    return check_point(r, f, column, &r->cost_points);
 }
 
 bool take_count(struct reader *r, struct field f, unsigned column, uint64_t *count)

@@ -203,35 +203,6 @@ static bool is_zstd(const char *raw, size_t len)
     return len - at >= 4 && little_endian(raw + at) == data;
 }
 
-/* Formats that are not supported. Without this check, their bytes would be read as requests. */
-static const struct {
-    const char *start, *what;
-    size_t len;
-} strangers[] = {
-    {"\xfd"
-     "7zXZ",
-     "is packed with xz: take - as the trace, and xz -dc before a pipe", 5},
-    {"BZh", "is packed with bzip2: take - as the trace, and bzip2 -dc before a pipe", 3},
-    {"\x04\x22\x4d\x18", "is packed with lz4: take - as the trace, and lz4 -dc before a pipe", 4},
-    {"PK\x03\x04", "is a zip archive or a workbook: take out the trace, or save it as CSV", 4},
-};
-
-static bool is_stranger(struct unpacker *u)
-{
-    for (size_t i = 0; i < sizeof(strangers) / sizeof(strangers[0]); i++) {
-        size_t len = strangers[i].len;
-
-        /* A text may begin with BZh, too. But compressed data soon contains a zero byte, and a text never
-         * does. */
-        if (u->raw_held > len && memcmp(u->raw, strangers[i].start, len) == 0 &&
-            memchr(u->raw, '\0', u->raw_held < 4096 ? u->raw_held : 4096) != NULL) {
-            unpack_fail(u, strangers[i].what);
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool start_unpacking(struct unpacker *u)
 {
     read_raw(u);
@@ -239,8 +210,6 @@ static bool start_unpacking(struct unpacker *u)
         u->packing = GZIP;
     else if (is_zstd(u->raw, u->raw_held))
         u->packing = ZSTD;
-    else if (is_stranger(u))
-        return false;
 #ifdef CORRAL_ZLIB
     if (u->packing == GZIP && inflateInit2(&u->gzip, 15 + 16) != Z_OK)
         return false;

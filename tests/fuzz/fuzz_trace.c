@@ -25,8 +25,8 @@ static struct read_options options_of(uint8_t byte)
 }
 
 /* Returns the number of requests, or REQUESTS_MAX + 1 if there are more. `whole` is true if all of them could
- * be read. */
-static unsigned count(const char *path, const struct read_options *o, bool *whole)
+ * be read. Unless `is_sure`, the simulator may refuse keys that never repeat. */
+static unsigned count(const char *path, const struct read_options *o, bool *whole, bool *is_sure)
 {
     struct reader *r = reader_open(path, o);
     struct request q;
@@ -40,6 +40,7 @@ static unsigned count(const char *path, const struct read_options *o, bool *whol
         HOLDS(q.size <= UINT32_MAX && q.time >= 0 && q.op <= REQUEST_DELETE && reader_line(r) > 0);
     }
     *whole = !reader_failed(r);
+    *is_sure = !reader_doubts_key(r);
     HOLDS(reader_key_column(r) > 0 && reader_format(r)[0] != '\0');
     reader_close(&r);
     return n;
@@ -70,7 +71,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
     char path[64], *said = NULL;
     size_t said_len = 0;
     unsigned n;
-    bool whole;
+    bool whole, is_sure = false;
     int fd;
 
     if (len < 1 || len > 65536)
@@ -81,8 +82,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
     snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     HOLDS((complaints = open_memstream(&said, &said_len)) != NULL);
     stderr = complaints;
-    n = count(path, &o, &whole);
-    if (n > 0 && n <= REQUESTS_MAX && whole)
+    n = count(path, &o, &whole, &is_sure);
+    if (n > 0 && n <= REQUESTS_MAX && whole && (is_sure || n < DOUBTFUL_KEYS_MIN))
         simulate(path, &o);
     stderr = before;
     fclose(complaints);

@@ -336,10 +336,6 @@ setup()
     [ "$status" -eq 1 ]
     [[ "$output" == *"long: is packed by zstd --long: "*"zstd -dc --long=31 before a pipe" ]]
     [ "$(zstd -dc --long=31 long | sim - --sizes 10 --policies lru | ratio lru)" = "$expected" ]
-    xz -c keys >keys.xz
-    run sim keys.xz
-    [ "$status" -eq 1 ]
-    [[ "$output" == *"keys.xz: is packed with xz: "*"xz -dc before a pipe" ]]
 }
 
 @test "times to live are in seconds, whatever the unit of the times" {
@@ -473,7 +469,8 @@ END
     expected="wide: is UTF-32: take - as the trace, and iconv -f UTF-32 -t UTF-8 before a pipe" refuses wide
     [ "$(iconv -f UTF-32 -t UTF-8 wide | sim - --sizes 10 --policies lru | ratio lru)" = "$(sim keys --sizes 10 --policies lru | ratio lru)" ]
     expected="No such file" refuses nowhere
-    expected="is a directory" refuses .
+    mkdir nothing
+    expected="is a directory" refuses nothing
     awk 'BEGIN { for (i = 0; i < 200000; i++) print i }' >many
     printf '1 7 100\n9223372036854775807 8 5\n' >late.tr
     expected="late.tr:2: column 1: a time is expected" refuses late.tr

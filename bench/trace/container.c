@@ -1,0 +1,250 @@
+#include "bench/trace/container.h"
+
+#include <string.h>
+
+static bool has_at(const char *head, size_t len, size_t offset, const char *magic)
+{
+    return len >= offset + strlen(magic) && memcmp(head + offset, magic, strlen(magic)) == 0;
+}
+
+/* A text may contain "BZh" or "ustar", too. So these need a second sign. */
+bool container_begins(const char *head, size_t len)
+{
+    enum { TAR_MAGIC_AT = 257 };
+
+    return has_at(head, len, 0, "\3757zXZ") || has_at(head, len, 0, "\x04\x22\x4d\x18") ||
+           has_at(head, len, 0, "PK\3\4") ||
+           (has_at(head, len, 0, "BZh") &&
+            (has_at(head, len, 4, "1AY&SY") || has_at(head, len, 4, "\x17rE8P"))) ||
+           (has_at(head, len, TAR_MAGIC_AT, "ustar") && memchr(head, '\0', TAR_MAGIC_AT) != NULL);
+}
+
+#if __has_include(<archive.h>)
+
+#include "bench/trace/file_name.h"
+#include "server/base/escape.h"
+#include "server/base/process/library.h"
+
+#include <archive.h>
+#include <archive_entry.h>
+#include <stdlib.h>
+
+/* clang-format off */
+#define ARCHIVE_FUNCTIONS(F) \
+    F(entry_filetype) F(entry_pathname) F(error_string) F(format) F(read_data) F(read_free) F(read_new) \
+    F(read_next_header) F(read_open) F(read_support_filter_bzip2) F(read_support_filter_gzip) \
+    F(read_support_filter_lz4) F(read_support_filter_xz) F(read_support_filter_zstd) \
+    F(read_support_format_empty) F(read_support_format_raw) F(read_support_format_tar) \
+    F(read_support_format_zip_streamable)
+/* clang-format on */
+static struct {
+#define FUNCTION(name) __typeof__(&archive_##name) name;
+    ARCHIVE_FUNCTIONS(FUNCTION)
+#undef FUNCTION
+} lib;
+
+/* The data passes through three stages. Each reads from the one before it. */
+enum { DECOMPRESS, SPLIT, DECOMPRESS_MEMBER, STAGES };
+
+struct stage {
+    struct container *container;
+    struct archive *archive;
+    char input[CONTAINER_HEAD_MAX];
+    size_t held; /* bytes in `input` that the stage has not seen yet */
+};
+
+struct container {
+    struct unpacker *file;
+    struct stage stages[STAGES];
+    const char *member;
+};
+
+static const char *missing(void)
+{
+#define FUNCTION(name) {"archive_" #name, (void **)&lib.name},
+    static const struct loaded_function functions[] = {ARCHIVE_FUNCTIONS(FUNCTION)};
+#undef FUNCTION
+    static struct library_file file = {.name = "libarchive.so.13",
+                                       .need = "this file needs libarchive (on Debian: libarchive13)",
+                                       .functions = functions,
+                                       .len = sizeof functions / sizeof *functions};
+
+    return library_missing(&file);
+}
+
+static bool fail(const struct stage *s)
+{
+    const char *why = s->archive != NULL ? lib.error_string(s->archive) : "not enough memory";
+    char text[LOG_TEXT_MAX + 64];
+
+    snprintf(text, sizeof(text), "cannot be unpacked: %s",
+             LOG_STRING(why != NULL ? why : "the data is damaged or ends too early"));
+    unpack_fail(s->container->file, text);
+    return false;
+}
+
+static size_t stage_read(struct stage *s, char *to, size_t room)
+{
+    size_t held = 0;
+    la_ssize_t got = 1;
+
+    while (held < room && !unpack_failed(s->container->file) &&
+           (got = lib.read_data(s->archive, to + held, room - held)) > 0)
+        held += (size_t)got;
+    if (got < 0)
+        fail(s);
+    return held;
+}
+
+static la_ssize_t feed(struct archive *archive, void *arg, const void **data)
+{
+    struct stage *s = arg;
+    struct container *c = s->container;
+    size_t got = s->held;
+
+    (void)archive;
+    if (got == 0)
+        got = s == c->stages ? unpack_read(c->file, s->input, sizeof(s->input))
+                             : stage_read(s - 1, s->input, sizeof(s->input));
+    s->held = 0;
+    *data = s->input;
+    return unpack_failed(c->file) ? -1 : (la_ssize_t)got;
+}
+
+/* Returns false after an error, and if there is no data. */
+static bool begin_decompressing(struct stage *s)
+{
+    struct archive_entry *entry;
+    int status;
+
+    lib.read_free(s->archive);
+    if ((s->archive = lib.read_new()) == NULL)
+        return fail(s);
+    lib.read_support_filter_bzip2(s->archive);
+    lib.read_support_filter_gzip(s->archive);
+    lib.read_support_filter_lz4(s->archive);
+    lib.read_support_filter_xz(s->archive);
+    lib.read_support_filter_zstd(s->archive);
+    lib.read_support_format_raw(s->archive);
+    lib.read_support_format_empty(s->archive);
+    if (lib.read_open(s->archive, s, NULL, feed, NULL) != ARCHIVE_OK)
+        return fail(s);
+    status = lib.read_next_header(s->archive, &entry);
+    return status == ARCHIVE_OK || (status != ARCHIVE_EOF && fail(s));
+}
+
+/* Data that is no archive counts as a single member. */
+static bool begin_splitting(struct stage *s)
+{
+    if ((s->archive = lib.read_new()) == NULL)
+        return fail(s);
+    s->held = stage_read(s - 1, s->input, sizeof(s->input));
+    if (container_begins(s->input, s->held)) {
+        lib.read_support_format_tar(s->archive);
+        lib.read_support_format_zip_streamable(s->archive);
+    } else {
+        lib.read_support_format_raw(s->archive);
+    }
+    return lib.read_open(s->archive, s, NULL, feed, NULL) == ARCHIVE_OK || fail(s);
+}
+
+struct container *container_open(struct unpacker *file, const char *head, size_t len)
+{
+    const char *why = missing();
+    struct container *c = why == NULL ? calloc(1, sizeof(*c)) : NULL;
+
+    if (c == NULL) {
+        unpack_fail(file, why != NULL ? why : "not enough memory");
+        return NULL;
+    }
+    c->file = file;
+    for (unsigned i = 0; i < STAGES; i++)
+        c->stages[i].container = c;
+    memcpy(c->stages[DECOMPRESS].input, head, len);
+    c->stages[DECOMPRESS].held = len;
+    if (!begin_decompressing(&c->stages[DECOMPRESS]) || !begin_splitting(&c->stages[SPLIT]) ||
+        !container_next(c)) {
+        unpack_fail(file, "contains no trace");
+        container_close(&c);
+    }
+    return c;
+}
+
+void container_close(struct container **cp)
+{
+    for (unsigned i = STAGES; *cp != NULL && i-- > 0;)
+        lib.read_free((*cp)->stages[i].archive);
+    free(*cp);
+    *cp = NULL;
+}
+
+bool container_next(struct container *c)
+{
+    struct stage *split = &c->stages[SPLIT];
+    struct archive_entry *entry;
+    int status;
+
+    while (!unpack_failed(c->file) &&
+           (status = lib.read_next_header(split->archive, &entry)) != ARCHIVE_EOF) {
+        const char *name;
+
+        if (status != ARCHIVE_OK && status != ARCHIVE_WARN) /* a warning is about the name or the owner */
+            return fail(split);
+        name = lib.entry_pathname(entry) != NULL ? lib.entry_pathname(entry) : "?";
+        c->member = lib.format(split->archive) == ARCHIVE_FORMAT_RAW ? NULL : name;
+        if (file_has_extension(name, ".xml") || file_has_extension(name, ".rels") ||
+            strcmp(name, "mimetype") == 0)
+            unpack_fail(c->file, "is a workbook, or contains XML: save the trace as CSV");
+        else if (lib.entry_filetype(entry) == AE_IFREG && file_may_be_trace(name) &&
+                 begin_decompressing(&c->stages[DECOMPRESS_MEMBER]))
+            return true;
+    }
+    while (stage_read(&c->stages[DECOMPRESS], split->input, sizeof(split->input)) > 0)
+        continue; /* the checksum comes after the end of the archive */
+    return false;
+}
+
+size_t container_read(struct container *c, char *to, size_t room)
+{
+    return stage_read(&c->stages[DECOMPRESS_MEMBER], to, room);
+}
+
+const char *container_member(const struct container *c)
+{
+    return c->member;
+}
+
+#else
+
+struct container *container_open(struct unpacker *file, const char *head, size_t len)
+{
+    (void)head, (void)len;
+    unpack_fail(file, "this build has no libarchive (libarchive-dev), which it needs for xz, bzip2, lz4, tar "
+                      "and zip: unpack the file first");
+    return NULL;
+}
+
+void container_close(struct container **c)
+{
+    (void)c;
+}
+
+bool container_next(struct container *c)
+{
+    (void)c;
+    return false;
+}
+
+size_t container_read(struct container *c, char *to, size_t room)
+{
+    (void)c, (void)to, (void)room;
+    return 0;
+}
+
+const char *container_member(const struct container *c)
+{
+    (void)c;
+    return NULL;
+}
+
+#endif
