@@ -16,9 +16,9 @@ endif
         deb dist manifest test-bats clean help FORCE
 
 DEPS_BUILD = gcc libc6-dev make pkg-config libjemalloc-dev libxxhash-dev libhiredis-dev libcurl4-openssl-dev \
-             libsodium-dev uthash-dev zlib1g-dev libzstd-dev liblua5.1-0-dev lua-bitop-dev libssl-dev \
+             libsodium-dev uthash-dev zlib1g-dev libzstd-dev libarchive-dev liblua5.1-0-dev lua-bitop-dev libssl-dev \
              libmicrohttpd-dev
-DEPS_TEST  = libcmocka-dev redis-server redis-tools memcached libmemcached-tools zstd xz-utils \
+DEPS_TEST  = libcmocka-dev redis-server redis-tools memcached libmemcached-tools zstd xz-utils bzip2 \
              netcat-openbsd iproute2 procps strace python3 man-db curl openssl postgresql
 # The client libraries for tests/clients. The tests install those from npm. Packages that a release does not have are skipped.
 DEPS_CLIENTS = python3-redis python3-pymemcache python3-pylibmc python3-django python3-django-redis python3-limits python3-dogpile.cache \
@@ -257,6 +257,9 @@ LDFLAGS += --coverage -Wl,-u,__gcov_dump,--export-dynamic-symbol=__gcov_dump
 endif
 
 $(OBJ)/server/web/web.o: server/web/page.html
+# corral-sim contains these files, so that it can compile a policy without a checkout.
+POLICY_KIT := bench/sim/example/car.c $(shell sed -n 's/^HEADER.*"\(.*\)".$$/\1/p' bench/sim/policy_headers.def)
+$(OBJ)/bench/sim/policy_file.o: $(POLICY_KIT)
 
 $(OBJ)/bench/sim/policies/%.o: bench/sim/replay_compiled.c server/evict/policy_%.c config.mk
 	$(call SAY,cc)$(CC) -Ibench/dense $(CPPFLAGS) $(CFLAGS) $(if $(filter release,$(VARIANT)),-O3) -DPOLICY=$* -DPOLICY_SOURCE='"server/evict/policy_$*.c"' -Devict_$*=compiled_$* \
@@ -283,8 +286,9 @@ $(BIN)/corral: $(TOOL_OBJECTS) $(VERSION_OBJECT) $(LIB)
 $(BIN)/corral-load: $(LOAD_OBJECTS) $(VERSION_OBJECT) $(LIB)
 	$(call SAY,link)$(CC) $(LDFLAGS) -o $@ $^ $(ZLIB_LIBS) $(ZSTD_LIBS) $(LIBS)
 
+# -rdynamic lets a user's policy call the ghosts and sketches of the program.
 $(BIN)/corral-sim: $(SIM_OBJECTS) $(VERSION_OBJECT) $(LIB)
-	$(call SAY,link)$(CC) $(LDFLAGS) -o $@ $^ $(ZLIB_LIBS) $(ZSTD_LIBS) $(LIBS)
+	$(call SAY,link)$(CC) $(LDFLAGS) -rdynamic -o $@ $^ $(ZLIB_LIBS) $(ZSTD_LIBS) $(LIBS)
 
 # These libraries are loaded into other programs, so they must not need any other library.
 $(OBJ)/fast_clock.so: bench/fast_clock.c
@@ -601,7 +605,7 @@ SYSCONFDIR := $(if $(shell [ -w /etc ] || [ -w /etc/corral ] || echo no),$(PREFI
 endif
 SHARE = $(DESTDIR)$(PREFIX)/share
 # The manual keeps its folders, so that its links work.
-MANUAL = README.md CONTRIBUTING.md ARCHITECTURE.md $(shell find docs -type f ! -name '*.sh') \
+MANUAL = README.md CONTRIBUTING.md ARCHITECTURE.md $(POLICY_KIT) $(shell find docs -type f ! -name '*.sh') \
     $(shell find bench cluster server tests \( -name '*.md' -o -name '*.svg' \) ! -path '*/node_modules/*' ! -path 'server/deploy/*')
 DEPLOY = README.md compose.yaml kubernetes.yaml Containerfile $(shell cd server/deploy && find chart -type f)
 # copy_files FROM,TO,PATHS

@@ -208,7 +208,9 @@ void advice_write_settings(FILE *f, const struct sim_report *r)
     const char *name = choice->type->name;
 
     fprintf(f, "maxmemory %llumb\n", (unsigned long long)(cell_maxmemory(r, choice) >> 20));
-    if (strcmp(name, "wtinylfu-doorkeeper") == 0)
+    if (is_experiment(choice->type))
+        fprintf(f, "# No node has %s until you build it in: see bench/sim/POLICIES.md\n", name);
+    else if (strcmp(name, "wtinylfu-doorkeeper") == 0)
         fprintf(f, "maxmemory-policy allkeys-wtinylfu\nwtinylfu-doorkeeper yes\n");
     else
         fprintf(f, "maxmemory-policy %s-%s\n", strcmp(name, "ttl") == 0 ? "volatile" : "allkeys", name);

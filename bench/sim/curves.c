@@ -1,10 +1,10 @@
 /* curves.c - draws the misses by cache size, with one curve for each policy.
  *
  * The default policy, LRU, LFU and ARC always have the same colours and marks. If another policy is
- * recommended, it has the colour of the text. Policies that know the future have dashed lines. All others are
- * grey. The names are at one end of the curves, where these are further apart, and are moved if they would
- * overlap. If the pointer is at a size, the picture shows its values. This uses only CSS, because a page
- * without scripts can be stored and sent anywhere. */
+ * recommended or is the user's own, it has the colour of the text. Policies that know the future have dashed
+ * lines. All others are grey. The names are at one end of the curves, where these are further apart, and are
+ * moved if they would overlap. If the pointer is at a size, the picture shows its values. This uses only CSS,
+ * because a page without scripts can be stored and sent anywhere. */
 #include "bench/sim/report_inside.h"
 
 #include <math.h>
@@ -54,10 +54,9 @@ static void choose_looks(struct curves *c)
 
     for (unsigned p = 0; p < policies_shown(c->report); p++) {
         const struct cell *cell = cell_at(c->report, p, 0);
+        bool is_chosen = is_experiment(cell->type) || (choice != NULL && choice->type == cell->type);
 
-        c->look[p] = knows_future(cell)                             ? "future"
-                     : choice != NULL && choice->type == cell->type ? "chosen"
-                                                                    : "grey";
+        c->look[p] = knows_future(cell) ? "future" : is_chosen ? "chosen" : "grey";
         for (unsigned i = 0; i < COLOURS; i++)
             if (strcmp(cell->type->name, marked[i]) == 0)
                 c->look[p] = colours[i];

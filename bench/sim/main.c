@@ -7,7 +7,10 @@
 #include "bench/sim/options.h"
 #include "bench/sim/overview.h"
 #include "bench/sim/packing.h"
+#include "bench/sim/policy_file.h"
+#include "bench/sim/regret.h"
 #include "bench/sim/sizes.h"
+#include "bench/sim/trace_files.h"
 #include "server/base/escape.h"
 #include "server/base/machine.h"
 #include "server/base/process/standard_streams.h"
@@ -195,6 +198,8 @@ static bool run_cells(const struct sim_options *o, struct simulation *s, double 
                                     .policies = o->policy_count,
                                     .sizes = size_count,
                                     .cells = s->cells};
+    if (o->compares_traces) /* there will be no advice */
+        return true;
     check_history(s);
     run_extras(o, s);
     return true;
@@ -244,6 +249,52 @@ static bool report_workloads(const struct sim_options *o)
     return ok;
 }
 
+/* Only one trace is in memory at a time. */
+static bool add_trace(struct regrets *all, char *path)
+{
+    struct sim_options o = *all->options;
+    struct simulation s = {0};
+    bool ok;
+
+    o.paths = &path;
+    o.path_count = 1;
+    ok = simulate(&o, NULL, &s) && check_complete(&s.report);
+    if (ok) {
+        s.report.name = LOG_STRING(path);
+        report_describe_trace(&s.report);
+        fflush(stdout);
+        ok = s.cells[0].reads > 0 && regrets_add(all, path, &s.report);
+    }
+    if (!ok)
+        fprintf(stderr, "corral-sim: %s is left out of the comparison\n", LOG_STRING(path));
+    simulation_clear(&s);
+    return ok;
+}
+
+/* A file that cannot be read does not stop the others, but the result is a failure. */
+static bool report_traces(const struct sim_options *o)
+{
+    struct trace_files files = {0};
+    struct regrets all = {.options = o};
+    bool ok = true;
+
+    for (unsigned i = 0; ok && i < o->path_count; i++)
+        ok = trace_files_add(&files, o->paths[i]);
+    for (unsigned i = 0; ok && i < files.count; i++)
+        all.left_out += !add_trace(&all, files.paths[i]);
+    if (ok && all.traces == 0) {
+        fprintf(stderr, "corral-sim: %s is a directory without a usable trace\n", LOG_STRING(o->paths[0]));
+        ok = false;
+    }
+    if (ok) {
+        regrets_table(&all);
+        ok = (o->out == NULL || regrets_write(&all, o->out)) && all.left_out == 0;
+    }
+    regrets_clear(&all);
+    trace_files_clear(&files);
+    return ok;
+}
+
 int main(int argc, char **argv)
 {
     struct sim_options o = {
@@ -255,6 +306,8 @@ int main(int argc, char **argv)
             sim_options_help();
             return 0;
         }
+        if (strcmp(argv[i], "--example-policy") == 0)
+            return fputs(policy_file_example, stdout) == EOF || fflush(stdout) != 0;
         if (strcmp(argv[i], "--version") == 0) {
             printf("corral-sim %s\n", version_text);
             return 0;
@@ -263,5 +316,7 @@ int main(int argc, char **argv)
     o.trace.memory_max = memory_there() / 4 * 3;
     if (!sim_options_read(&o, argc, argv))
         return 2;
+    if (o.compares_traces)
+        return !report_traces(&o);
     return !(o.workload_count > 1 ? report_workloads(&o) : report_one(&o));
 }

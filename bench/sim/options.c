@@ -1,10 +1,15 @@
 #include "bench/sim/options.h"
 #include "bench/sim/belady.h"
+#include "bench/sim/parameters.h"
+#include "bench/sim/policy_file.h"
 #include "bench/sim/replay.h"
+#include "bench/sim/trace_files.h"
+#include "bench/sim/trial.h"
 #include "server/base/escape.h"
 #include "server/base/nearest.h"
 
 #include <ctype.h>
+#include <limits.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,15 +23,20 @@ static const char help[] =
     "\n"
     "Replays a trace of requests with several eviction policies and cache sizes, and prints how\n"
     "many reads miss, and which maxmemory and maxmemory-policy to choose. TRACE is a file of 'corral\n"
-    "record', the output of MONITOR, a web server's log or a table, also with gzip or zstd, or - for\n"
+    "record', the output of MONITOR, a web server's log or a table, also compressed, or - for\n"
     "standard input. Several files are read as one. Defaults are in brackets. If you have no trace,\n"
     "try: corral-sim --workload all\n"
+    "\n"
+    "If TRACE is a directory, each file in it is a trace of its own. The result then has the mean and\n"
+    "worst regret of each policy, its CPU time and its memory, at the sizes 1%,3%,10%,30%.\n"
     "\n"
     "  --workload LIST   built-in synthetic workloads instead of a trace: zipf scans loop shift sizes,\n"
     "                    or all. The defaults are then lru, lfu, arc, Corral's default policy and\n"
     "                    optimum, at 9 sizes\n"
     "  --seed N          the seed of their random numbers (1)\n"
-    "  --policies LIST   names of policies, separated by commas. 'default' is corrald's default (all)\n"
+    "  --policies LIST   names of policies, separated by commas. 'default' is corrald's default (all).\n"
+    "                    A policy can have parameters, or be a C file: lru,s3fifo:small=0.05,./mine.c\n"
+    "  --example-policy  print the source of a policy, as a start for your own\n"
     "  --sizes LIST      sizes of the cache: a share of all different keys or of their bytes, a\n"
     "                    number, or a size with kb, mb or gb. 'curve' means 20 sizes from 0.1% to\n"
     "                    100% (10 sizes in this range, or multiples of a recorded server's maxmemory)\n"
@@ -36,7 +46,7 @@ static const char help[] =
     "  --by bytes|objects  whether sizes count bytes or keys (bytes if the trace has sizes)\n"
     "  --out DIR         write report.html, report.csv, report.json and pictures into this directory\n"
     "  --format NAME     keys csv tr lis twitter oracle ibm msr weblog json recording monitor watch\n"
-    "                    (detected)\n"
+    "                    keys32 keys64 vscsi (detected)\n"
     "  --columns LIST    the columns of a table, for example time,key,-,size. They can be time key\n"
     "                    size key_size op ttl count cost, or - for any other (from its first line).\n"
     "                    If several columns are named key, they are one key together\n"
@@ -80,6 +90,9 @@ void sim_options_help(void)
     for (unsigned i = 0; i < ORACLES; i++)
         printf("%s ", oracles[i]->name);
     printf("optimum wtinylfu-doorkeeper\n"); /* a variant of wtinylfu: see evict.h */
+    printf("\nparameters, with their defaults:\n");
+    for (size_t i = 0; (type = evict_type_at(i)) != NULL; i++)
+        parameters_list(stdout, type);
 }
 
 /* Compares a name with what the user has typed, whatever its case, hyphens and blanks: S3-FIFO is s3fifo. */
@@ -117,32 +130,96 @@ static const struct evict_type *find_policy(const char *typed, size_t len)
     return is_name(sim_optimum.name, typed, len) ? &sim_optimum : NULL;
 }
 
-/* `all` does not include the policy ttl, because most traces have no times to live. */
-static bool parse_policies(struct sim_options *o, const char *text)
+/* Returns the length of the path in "./mine.c:x=1", or 0 if this is no file. */
+static size_t path_length(const char *typed)
+{
+    for (const char *at = typed; (at = strstr(at, ".c")) != NULL; at++)
+        if (at[2] == '\0' || at[2] == ':')
+            return (size_t)(at + 2 - typed);
+    return 0;
+}
+
+/* A file goes by its own name, or by its path if another policy has that name. */
+static const char *name_of_file(const struct sim_options *o, const char *path, const char *settings)
+{
+    char name[PATH_MAX];
+
+    snprintf(name, sizeof(name), "%.*s%s", NAME_MAX, basename(path), settings);
+    for (unsigned i = 0; i < o->policy_count; i++)
+        if (strcmp(o->policies[i]->name, name) == 0)
+            return path;
+    return basename(path);
+}
+
+/* Returns the next policy of the list. Prints an error and returns NULL if it cannot be used. */
+static const struct evict_type *parse_policy(const struct sim_options *o, const char *typed)
+{
+    static struct variant variants[POLICIES_MAX + 1];
+    static struct checked_type wrappers[POLICIES_MAX + 1];
+    struct variant *variant = &variants[o->policy_count];
+    struct checked_type *wrapper = &wrappers[o->policy_count];
+    size_t len = path_length(typed);
+    const struct evict_type *type;
+    char path[PATH_MAX];
+
+    if (len > 0) {
+        snprintf(path, sizeof(path), "%.*s", (int)len, typed);
+        if ((type = policy_file_load(path)) == NULL ||
+            !variant_make(variant, type, name_of_file(o, path, typed + len), typed + len))
+            return NULL;
+        return checked_wrap(wrapper, &variant->type) && trial_passes(wrapper) ? &wrapper->type : NULL;
+    }
+    len = strcspn(typed, ":");
+    if ((type = find_policy(typed, len)) == NULL)
+        complain("--policies", typed,
+                 memchr(typed, '=', len) != NULL
+                     ? "write a colon before each parameter, as in s3fifo:small=0.05:promote=1"
+                     : "no such policy; --help lists them");
+    if (type == NULL || typed[len] == '\0')
+        return type;
+    return variant_make(variant, type, type->name, typed + len) ? &variant->type : NULL;
+}
+
+static bool add_policy(struct sim_options *o, const struct evict_type *type)
+{
+    if (type == NULL)
+        return false;
+    if (o->policy_count == POLICIES_MAX)
+        return complain("--policies", type->name, "too many policies");
+    o->policies[o->policy_count++] = type;
+    return true;
+}
+
+/* Leaves out the policy ttl, because most traces have no times to live. */
+static bool add_served_policies(struct sim_options *o)
 {
     const struct evict_type *type;
-    char name[32];
 
+    for (size_t i = 0; (type = evict_type_at(i)) != NULL; i++)
+        if (strcmp(type->name, "ttl") != 0 && !add_policy(o, type))
+            return false;
+    return add_policy(o, &replay_auto);
+}
+
+static bool add_policies(struct sim_options *o, const char *typed)
+{
+    if (strcasecmp(typed, "all") == 0)
+        return add_served_policies(o) && add_policy(o, &sim_belady) && add_policy(o, &sim_beladysize);
+    return add_policy(o, parse_policy(o, typed));
+}
+
+static bool parse_policies(struct sim_options *o, const char *text)
+{
     o->policy_count = 0;
-    if (strcasecmp(text, "all") == 0) {
-        for (size_t i = 0; (type = evict_type_at(i)) != NULL; i++)
-            if (strcmp(type->name, "ttl") != 0)
-                o->policies[o->policy_count++] = type;
-        for (unsigned i = 0; i < ORACLES; i++)
-            o->policies[o->policy_count++] = oracles[i];
-        return true;
-    }
     for (const char *at = text;; at++) {
         size_t len = strcspn(at, ",");
+        struct field word = field_trim((struct field){at, len});
+        char typed[PATH_MAX];
 
-        snprintf(name, sizeof(name), "%.*s", len < sizeof(name) ? (int)len : 0, at);
-        type = find_policy(at, len);
-        if (type == NULL || o->policy_count == POLICIES_MAX)
-            return complain("--policies", len < sizeof(name) ? name : text,
-                            "no such policy; --help lists them");
-        o->policies[o->policy_count++] = type;
-        at += len;
-        if (*at == '\0')
+        snprintf(typed, sizeof(typed), "%.*s", (int)word.len, word.at);
+        if (!add_policies(o, typed))
+            return false;
+        if (*(at += len) == '\0')
             return true;
     }
 }
@@ -265,9 +342,10 @@ static bool parse_warm_up(struct sim_options *o, const char *text)
 static bool is_option(const char *name)
 {
     static const char *const names[] = {
-        "--policies",  "--sizes",   "--by",     "--out",      "--format",  "--columns",   "--ops",
-        "--time-unit", "--size-0",  "--sample", "--memory",   "--threads", "--as-served", "--quiet",
-        "--help",      "--version", "--packed", "--workload", "--seed",    "--maxmemory", "--warm-up"};
+        "--policies",  "--sizes",     "--by",      "--out",           "--format", "--columns",
+        "--ops",       "--time-unit", "--size-0",  "--sample",        "--memory", "--threads",
+        "--as-served", "--quiet",     "--help",    "--version",       "--packed", "--workload",
+        "--seed",      "--maxmemory", "--warm-up", "--example-policy"};
     struct nearest near = nearest_to(name);
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
@@ -347,6 +425,14 @@ static bool add_defaults(struct sim_options *o)
 
     if (o->of_maxmemory && o->by != NULL && strcmp(o->by, "bytes") != 0)
         return complain("--by", o->by, "--maxmemory counts bytes");
+    for (unsigned i = 0; i < o->path_count; i++)
+        o->compares_traces |= is_directory(o->paths[i]);
+    if (o->compares_traces) {
+        o->has_sizes = true;
+        o->as_served = true; /* so that time and memory are those of the server's code */
+        return (o->policy_count > 0 || add_served_policies(o)) &&
+               (o->size_count > 0 || parse_sizes(o, "1%,3%,10%,30%"));
+    }
     return (o->policy_count > 0 || parse_policies(o, is_synthetic ? "lru,lfu,arc,default,optimum" : "all")) &&
            (o->size_count > 0 || parse_sizes(o, is_synthetic ? "1%,2%,4%,7%,10%,20%,40%,70%,100%"
                                                              : "0.1%,0.3%,1%,3%,10%,20%,35%,50%,70%,100%"));

@@ -28,6 +28,7 @@ struct sim_options {
     unsigned threads;
     char **paths;
     unsigned path_count;
+    bool compares_traces; /* a path is a directory, so each file is a trace of its own */
     const struct workload *workloads[WORKLOADS]; /* instead of `paths` */
     unsigned workload_count;
     uint64_t seed;

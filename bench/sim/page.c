@@ -5,16 +5,27 @@
 
 #include <stdlib.h>
 
-static void write_escaped(FILE *f, const char *text)
+static void escape(FILE *f, const char *text, const char *before_percent)
 {
     for (; *text != '\0'; text++)
         switch (*text) {
         case '<': fputs("&lt;", f); break;
         case '>': fputs("&gt;", f); break;
         case '&': fputs("&amp;", f); break;
-        case ' ': fputs(text[1] == '%' ? "&nbsp;" : " ", f); break;
+        case ' ': fputs(text[1] == '%' ? before_percent : " ", f); break;
         default: fputc(*text, f);
         }
+}
+
+static void write_escaped(FILE *f, const char *text)
+{
+    escape(f, text, "&nbsp;");
+}
+
+/* The result is also valid in SVG, which has no &nbsp;. */
+void page_write_escaped(FILE *f, const char *text)
+{
+    escape(f, text, " ");
 }
 
 void page_write_head(FILE *f, const char *title)

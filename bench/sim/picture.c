@@ -41,10 +41,15 @@ double on_axis(double value, double low, double high, double pixels)
 
 void picture_begin(FILE *f, const char *label, const struct shape *shape)
 {
+    picture_begin_sized(f, label, shape->width, PICTURE_HEIGHT);
+}
+
+void picture_begin_sized(FILE *f, const char *label, int width, int height)
+{
     fprintf(
         f,
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 %d %d\" role=\"img\" aria-label=\"%s\">\n%s",
-        shape->width, PICTURE_HEIGHT, label, style);
+        width, height, label, style);
 }
 
 double picture_range(double *low, double *high)

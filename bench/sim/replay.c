@@ -130,6 +130,12 @@ size_t replay_policy_bytes(const struct replay *r)
     return evict_bytes(r->type, r->policy);
 }
 
+uint64_t replay_metadata_bytes(const struct replay *r, uint64_t items)
+{
+    return replay_policy_bytes(r) + (r->type->linked ? items * sizeof(r->host.nodes[0]) : 0) +
+           (r->shadows != NULL ? shadows_bytes(r->shadows) : 0);
+}
+
 void replay_check(const struct replay *r)
 {
     uint64_t held = 0;

@@ -63,6 +63,8 @@ uint64_t replay_held(const struct replay *);    /* total weight of the items */
 uint64_t replay_evicted(const struct replay *); /* number of evicted items */
 /* memory that the policy has allocated, without its nodes */
 size_t replay_policy_bytes(const struct replay *);
+/* the same with the nodes of so many items, and with the shadows of replay_auto */
+uint64_t replay_metadata_bytes(const struct replay *, uint64_t items);
 /* Return the shadows and the state of replay_auto, or NULL for other types. */
 const struct shadows *replay_shadows(const struct replay *);
 const struct evict_auto *replay_autos(const struct replay *);

@@ -25,10 +25,11 @@ static const struct {
 #undef EVICT_POLICY
 };
 
+/* Compares the functions, because a policy with other parameters is a copy of its type. */
 static const struct replay_compiled *find_compiled(const struct evict_type *type)
 {
     for (size_t i = 0; i < sizeof(compiled) / sizeof(compiled[0]); i++)
-        if (compiled[i].type == type)
+        if (compiled[i].type->victim == type->victim && compiled[i].type->begin == type->begin)
             return compiled[i].compiled;
     return NULL;
 }
@@ -143,11 +144,12 @@ struct replay *replay_new(const struct evict_type *type, uint64_t capacity, uint
 {
     struct replay *r = calloc(1, sizeof(*r));
     struct evict_config config = {.capacity = capacity, .seed = seed};
+    struct evict_type made;
 
     if (r == NULL)
         return NULL;
     r->compiled = (with & REPLAY_COMPILED) != 0 ? find_compiled(type) : NULL;
-    r->type = type = r->compiled != NULL ? r->compiled->type : type;
+    r->type = r->compiled != NULL ? r->compiled->type : type;
     r->capacity = capacity;
     r->unique = unique;
     r->host = (struct evict_host){.ctx = r,
@@ -162,8 +164,11 @@ struct replay *replay_new(const struct evict_type *type, uint64_t capacity, uint
                                   .any = call_any};
     if (!make_arrays(r, type, with) || (type == &replay_auto && !replay_make_auto(r, seed)))
         goto fail;
+    made = *r->type;
+    if (r->compiled != NULL)
+        made.parameters = type->parameters;
     replay_being_made = r;
-    r->policy = evict_new(r->type, &r->host, &config);
+    r->policy = evict_new(&made, &r->host, &config);
     replay_being_made = NULL;
     if (r->policy == NULL)
         goto fail;

@@ -14,19 +14,22 @@ static void print_matrix(const struct sim_report *r, const char *title, enum mea
 {
     enum { ACROSS = 10 };
     char text[SIZE_TEXT_MAX];
+    int width = 12;
 
+    for (unsigned p = 0; p < r->policies; p++)
+        width = (int)fmax(width, (double)strlen(policy_name(r, p)));
     for (unsigned from = 0; from < r->sizes; from += ACROSS) {
         unsigned to = from + ACROSS < r->sizes ? from + ACROSS : r->sizes;
 
-        printf("\n%-12s", title);
+        printf("\n%-*s", width, title);
         for (unsigned s = from; s < to; s++)
             printf(" %10s", size_text(r, cell_at(r, 0, s)->capacity, text));
-        printf("\n%-12s", "");
+        printf("\n%-*s", width, "");
         for (unsigned s = from; s < to; s++)
             printf(" %9.2f%%", 100 * size_share(r, cell_at(r, 0, s)->capacity));
         printf("\n");
         for (unsigned p = 0; p < r->policies; p++) {
-            printf("%-12s", policy_name(r, p));
+            printf("%-*s", width, policy_name(r, p));
             for (unsigned s = from; s < to; s++) {
                 const struct cell *c = cell_at(r, p, s);
 
@@ -89,12 +92,10 @@ static double fewest_objects(const struct sim_report *r)
     return size_share(r, cell_at(r, 0, 0)->capacity) * r->trace->unique;
 }
 
-void report_table(const struct sim_report *r)
+void report_describe_trace(const struct sim_report *r)
 {
     const struct sim_trace *t = r->trace;
     char text[SIZE_TEXT_MAX];
-    uint64_t expired = 0;
-    double cpu = 0;
 
     printf("%s: %s, %llu requests (%llu reads), %u distinct keys", r->name, t->format,
            (unsigned long long)(t->requests - t->lookups), (unsigned long long)t->reads, t->unique);
@@ -121,6 +122,15 @@ void report_table(const struct sim_report *r)
         printf("the smallest cache is simulated with only %.0f objects: below about %d, its error is larger "
                "than that\n",
                fewest_objects(r), SAMPLED_OBJECTS_MIN);
+}
+
+void report_table(const struct sim_report *r)
+{
+    const struct sim_trace *t = r->trace;
+    uint64_t expired = 0;
+    double cpu = 0;
+
+    report_describe_trace(r);
     printf("\n");
     report_answer(stdout, r);
     printf("\n");

@@ -39,7 +39,9 @@ void report_answer(FILE *f, const struct sim_report *);
 /* For a sample of the keys: returns the largest error of all cells. */
 double report_widest_error(const struct sim_report *, enum measure);
 
-/* Prints the table to stdout. */
+/* Prints to stdout what the trace contains, and how it was read. */
+void report_describe_trace(const struct sim_report *);
+/* Prints this and the table to stdout. */
 void report_table(const struct sim_report *);
 /* Writes report.csv, report.json, report.html and the pictures as .svg into a directory, which is created if
  * necessary. Prints an error and returns false if this fails. */

@@ -8,6 +8,7 @@
 #include "bench/sim/report.h"
 
 #include <stdio.h>
+#include <string.h>
 
 static inline const struct cell *cell_at(const struct sim_report *r, unsigned policy, unsigned size)
 {
@@ -16,6 +17,11 @@ static inline const struct cell *cell_at(const struct sim_report *r, unsigned po
 static inline const char *policy_name(const struct sim_report *r, unsigned policy)
 {
     return cell_at(r, policy, 0)->type->name;
+}
+/* Returns true for a policy with other parameters or from a file, which no node has. */
+static inline bool is_experiment(const struct evict_type *type)
+{
+    return strpbrk(type->name, ":.") != NULL;
 }
 static inline bool knows_future(const struct cell *c)
 {
@@ -99,6 +105,7 @@ static inline int plot_width(const struct shape *shape)
     return shape->width - LEFT - shape->margin;
 }
 void picture_begin(FILE *f, const char *label, const struct shape *shape);
+void picture_begin_sized(FILE *f, const char *label, int width, int height);
 /* Converts a value between `low` and `high` to a position on an axis with this number of pixels. */
 double on_axis(double value, double low, double high, double pixels);
 /* Makes the range a little larger, so that it begins and ends with a round number. Returns the distance
@@ -114,6 +121,7 @@ void popularity_write(FILE *f, const struct sim_report *r, const struct shape *s
 
 /* page.c */
 void page_write(FILE *f, const struct sim_report *r);
+void page_write_escaped(FILE *f, const char *text);
 void page_write_head(FILE *f, const char *title);
 void page_begin_table(FILE *f, const char *label);
 void page_write_curves(FILE *f, const struct sim_report *r, enum measure m);

@@ -436,6 +436,8 @@ static void run_cell(struct run *run, struct cell *cell)
     conclude(&p, from, full);
     if (run->options.packed_power > 0 && run->count == 1)
         measure_packing(&p);
+    if (run->options.as_served && !knows)
+        cell->metadata_bytes = replay_metadata_bytes(p.replay, cell->items);
     cell->done = true;
     pass_free(&p);
 }

@@ -18,6 +18,8 @@ struct cell {
     /* corrected if only a sample of the keys was simulated. ORIGIN_WORK is 0 without costs */
     double ratio[MEASURES];
     double error[MEASURES]; /* for a sample: 1.96 standard errors, otherwise 0 */
+    /* The memory of the policy at the end. It is only known with as_served. */
+    uint64_t metadata_bytes;
     /* The part of the miss ratio that a cache with a longer history might not have, see run.c. */
     double doubt;
     double late_doubt;       /* the same for the second half of the trace, even without a warm-up */

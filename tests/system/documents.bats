@@ -7,7 +7,7 @@ setup()
     load helper
     cd "$CORRAL_ROOT" || return 1
     # the manual, and the pages beside the code that have its details
-    PAGES=(*.md docs/*.md server/*/*.md server/*/*/*.md cluster/OPERATING.md bench/sim/README.md tests/clients/README.md)
+    PAGES=(*.md docs/*.md server/*/*.md server/*/*/*.md cluster/OPERATING.md bench/sim/*.md tests/clients/README.md)
 }
 teardown() { stop_all; }
 
@@ -186,6 +186,8 @@ plays()
 @test "the commands of ARCHITECTURE.md do what it says" { plays ARCHITECTURE.md; }
 # bats test_tags=extended
 @test "the commands of bench/sim/README.md do what it says" { plays bench/sim/README.md; }
+# bats test_tags=extended
+@test "the commands of bench/sim/POLICIES.md do what it says" { plays bench/sim/POLICIES.md; }
 @test "the commands of docs/CLIENTS.md do what it says" { plays docs/CLIENTS.md; }
 # bats test_tags=extended
 @test "the commands of docs/CLUSTER.md do what it says" { plays docs/CLUSTER.md; }
