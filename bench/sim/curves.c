@@ -1,10 +1,10 @@
 /* curves.c - draws the misses by cache size, with one curve for each policy.
  *
- * The default policy, LRU, LFU and ARC always have the same colours and marks. If another policy is
- * recommended or is the user's own, it has the colour of the text. Policies that know the future have dashed
- * lines. All others are grey. The names are at one end of the curves, where these are further apart, and are
- * moved if they would overlap. If the pointer is at a size, the picture shows its values. This uses only CSS,
- * because a page without scripts can be stored and sent anywhere. */
+ * The default policy, LRU, LFU and ARC always have the same colours and marks. Experiments get the colours
+ * that are left. If another policy is recommended, it has the colour of the text. Policies that know the
+ * future have dashed lines. All others are grey. The names are at one end of the curves, where these are
+ * further apart, and are moved if they would overlap. If the pointer is at a size, the picture shows its
+ * values. This uses only CSS, because a page without scripts can be stored and sent anywhere. */
 #include "bench/sim/report_inside.h"
 
 #include <math.h>
@@ -19,6 +19,7 @@ struct curves {
     enum measure measure;
     double low, high; /* lowest and highest value of the vertical axis */
     bool names_left;
+    int box_width;
     double from;                      /* where the plot begins */
     double smallest, largest;         /* logarithms of the smallest and the largest size */
     const char *look[POLICIES_SHOWN]; /* CSS class of each policy */
@@ -46,11 +47,23 @@ static double y_of(const struct curves *c, const struct cell *cell)
     return PICTURE_HEIGHT - BOTTOM - on_axis(cell_share(cell, c->measure), c->low, c->high, PLOT_HEIGHT);
 }
 
+/* Returns how many more pixels the longest name needs than that of a built-in policy. */
+static int extra_width(const struct sim_report *r)
+{
+    enum { USUAL_LETTERS = 10, LETTER_WIDTH = 8 };
+    size_t most = USUAL_LETTERS;
+
+    for (unsigned p = 0; p < policies_shown(r); p++)
+        most = strlen(policy_name(r, p)) > most ? strlen(policy_name(r, p)) : most;
+    return (int)(most - USUAL_LETTERS) * LETTER_WIDTH;
+}
+
 static void choose_looks(struct curves *c)
 {
     static const char *const colours[COLOURS] = {"c0", "c1", "c2", "c3"};
     const char *const marked[COLOURS] = {default_policy()->name, "lru", "lfu", "arc"};
     const struct cell *choice = report_choice(c->report);
+    unsigned used = 0;
 
     for (unsigned p = 0; p < policies_shown(c->report); p++) {
         const struct cell *cell = cell_at(c->report, p, 0);
@@ -58,8 +71,18 @@ static void choose_looks(struct curves *c)
 
         c->look[p] = knows_future(cell) ? "future" : is_chosen ? "chosen" : "grey";
         for (unsigned i = 0; i < COLOURS; i++)
-            if (strcmp(cell->type->name, marked[i]) == 0)
+            if (strcmp(cell->type->name, marked[i]) == 0) {
                 c->look[p] = colours[i];
+                used |= 1u << i;
+            }
+    }
+    for (unsigned p = 0; p < policies_shown(c->report); p++) {
+        unsigned spare = (unsigned)__builtin_ctz(~used);
+
+        if (spare < COLOURS && is_experiment(cell_at(c->report, p, 0)->type)) {
+            c->look[p] = colours[spare];
+            used |= 1u << spare;
+        }
     }
 }
 
@@ -223,7 +246,7 @@ static const char *label_of(const struct curves *c, unsigned policy, char to[SIZ
     if (cell_at(c->report, policy, 0)->type != default_policy())
         return policy_name(c->report, policy);
     snprintf(to, SIZE_TEXT_MAX, "%s (default)", default_policy()->name);
-    return c->shape == &shape_narrow ? "default" : to;
+    return c->shape->names == shape_narrow.names ? "default" : to;
 }
 
 static void write_names(FILE *f, const struct curves *c)
@@ -257,7 +280,7 @@ static void write_values(FILE *f, const struct curves *c, unsigned size)
     const struct sim_report *r = c->report;
     double x = x_of(c, size), left = size > 0 ? (x_of(c, size - 1) + x) / 2 : x - 20,
            right = size + 1 < r->sizes ? (x_of(c, size + 1) + x) / 2 : x + 20;
-    double box = x > c->from + plot_width(c->shape) / 2.0 ? x - BOX_WIDTH - 12 : x + 12;
+    double box = x > c->from + plot_width(c->shape) / 2.0 ? x - c->box_width - 12 : x + 12;
     struct label rows[POLICIES_SHOWN] = {{0}};
     unsigned n = 0, shown;
     char text[SIZE_TEXT_MAX];
@@ -277,7 +300,7 @@ static void write_values(FILE *f, const struct curves *c, unsigned size)
     fprintf(f,
             "<rect class=\"box\" x=\"%.1f\" y=\"%d\" width=\"%d\" height=\"%u\" rx=\"4\"/>"
             "<text class=\"ink\" x=\"%.1f\" y=\"%d\">%s (%.3g %%)</text>",
-            box, TOP + 4, BOX_WIDTH, (shown + 1) * ROW_HEIGHT + 10, box + 8, TOP + 20,
+            box, TOP + 4, c->box_width, (shown + 1) * ROW_HEIGHT + 10, box + 8, TOP + 20,
             size_text(r, cell_at(r, 0, size)->capacity, text),
             100 * size_share(r, cell_at(r, 0, size)->capacity));
     for (unsigned i = 0; i < shown; i++)
@@ -286,7 +309,7 @@ static void write_values(FILE *f, const struct curves *c, unsigned size)
             "<text class=\"name %s\" x=\"%.1f\" y=\"%u\">%s</text><text class=\"ink\" x=\"%.1f\" y=\"%u\" "
             "text-anchor=\"end\">%.2f %%</text>",
             c->look[rows[i].policy], box + 8, TOP + 20 + (i + 1) * ROW_HEIGHT, policy_name(r, rows[i].policy),
-            box + BOX_WIDTH - 8, TOP + 20 + (i + 1) * ROW_HEIGHT, 100 * rows[i].at);
+            box + c->box_width - 8, TOP + 20 + (i + 1) * ROW_HEIGHT, 100 * rows[i].at);
     fprintf(f, "</g></g>\n");
 }
 
@@ -296,15 +319,17 @@ void curves_write(FILE *f, const struct sim_report *r, enum measure m, const str
                                                  "the origin's work by cache size"};
     /* The grey curves come first, so that they do not cover the others. */
     static const char *const order[] = {"grey", "future", "chosen", "c3", "c2", "c1", "c0"};
-    struct curves c = {.report = r, .shape = shape, .measure = m};
+    int extra = extra_width(r);
+    struct shape wider = {shape->width + extra, shape->margin + extra, shape->names};
+    struct curves c = {.report = r, .shape = &wider, .box_width = BOX_WIDTH + extra, .measure = m};
     double step;
 
     c.smallest = log((double)cell_at(r, 0, 0)->capacity);
     c.largest = log((double)cell_at(r, 0, r->sizes - 1)->capacity);
     choose_looks(&c);
     step = choose_range(&c);
-    picture_begin(f, labels[m], shape);
-    picture_shares(f, c.low, c.high, step, c.from, shape);
+    picture_begin(f, labels[m], &wider);
+    picture_shares(f, c.low, c.high, step, c.from, &wider);
     write_sizes(f, &c);
     write_doubt(f, &c);
     for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++)

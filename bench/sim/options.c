@@ -130,7 +130,7 @@ static const struct evict_type *find_policy(const char *typed, size_t len)
     return is_name(sim_optimum.name, typed, len) ? &sim_optimum : NULL;
 }
 
-/* Returns the length of the path in "./mine.c:x=1", or 0 if this is no file. */
+/* Returns the length of the path before its parameters, or 0 if this is no C file. */
 static size_t path_length(const char *typed)
 {
     for (const char *at = typed; (at = strstr(at, ".c")) != NULL; at++)
