@@ -398,6 +398,7 @@ waits_for_pause() # COMMAND...
     eventually corral backup "$BACKUP"
     kill -KILL "${PIDS[@]}"
     for pid in "${PIDS[@]}"; do eventually gone "$pid"; done
+    rm -r "$DIR"/state.*
     start_cluster 3 --keep 'k:*'
     fill 101
     eventually corral backup "$BACKUP"
