@@ -214,6 +214,18 @@ static bool may_be_snapshot(struct exec *x, const struct transaction *t)
            snapshot_is_possible(x, t);
 }
 
+/* Returns true for a script that has waited for other nodes before. Two of them would wait for each other,
+ * unless both run at the joint node. */
+static bool has_late_script(const struct exec *x, const struct transaction *t)
+{
+    const struct queued *q = t->first;
+
+    while (q != NULL && !(command_is_script(q->command) &&
+                          joint_keys_is_late_script(x->server->joint_keys, q->request.argv[1])))
+        q = q->next;
+    return q != NULL;
+}
+
 struct plan plan_of_transaction(struct exec *x)
 {
     struct transaction *t = x->session->transaction;

@@ -181,6 +181,10 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
                "node alone";
     if (i->run.everywhere != EVERYWHERE_REFUSED) {
         everywhere_now_begin(i->run.everywhere, command, rq);
+        if (!restarts && routes->holders[0] != ROUTE_HERE) {
+            joint_keys_note_script(x->server->joint_keys, i->run.rq->argv[1]);
+            joint_keys_note_late_script(x->server->joint_keys, i->run.rq->argv[1]);
+        }
         return result_of(hooks.connect(x, restarts));
     }
     if (!(c->flags & CMD_PUBSUB))

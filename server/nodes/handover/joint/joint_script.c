@@ -267,7 +267,8 @@ enum joint_bring joint_connect(struct exec *x, bool restarts)
 
     if (x->session->redirects || !joint_node(x->worker, &node))
         return JOINT_REFUSED;
-    if (node != ROUTE_HERE)
+    /* A script that cannot start again asks from here. Its next runs go to the joint node. */
+    if (node != ROUTE_HERE && restarts)
         return go_to_joint_node(x, restarts);
     x->worker->links->joint->scripts_ask_all |= !restarts;
     /* While a key is on its way to this node, neither this node nor the previous one has it. So the script

@@ -1,8 +1,8 @@
 /* everywhere_now.h - requests for all nodes, such as KEYS, DBSIZE and PUBSUB, in scripts and transactions.
  *
  * The script or EXEC waits for the other nodes (link_now.h). If a key moves to another node at this moment,
- * it may be missing or appear twice. Only the joint node waits in this way, because two nodes could otherwise
- * wait for each other. */
+ * it may be missing or appear twice. Two nodes could wait for each other, so only the joint node does this,
+ * apart from the first run of a script that cannot start again. */
 #ifndef CORRAL_EVERYWHERE_NOW_H
 #define CORRAL_EVERYWHERE_NOW_H
 
