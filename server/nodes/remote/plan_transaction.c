@@ -243,7 +243,9 @@ struct plan plan_of_transaction(struct exec *x)
     place = place_of(x, t, everywhere_in_queue(t));
     if (x->asked == NULL && option_live(x->options, cluster_transactions) == REFUSE)
         place.many_holders |= place.many_homes; /* also if the joint node has all keys at the moment */
-    if (keys_are_here(&place))                  /* with PLAN_JOINT, borrowed keys stay longer */
+    if (has_late_script(x, t) && may_be_joint(x, t, &(struct key_place){.many_holders = true}, &node))
+        place.some = place.many_holders = true;
+    if (keys_are_here(&place)) /* with PLAN_JOINT, borrowed keys stay longer */
         return (struct plan){.where =
                                  place.joint_keys && !snapshot_is_possible(x, t) ? PLAN_JOINT : PLAN_HERE};
     if (may_be_joint(x, t, &place, &node)) {
