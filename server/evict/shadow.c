@@ -704,6 +704,32 @@ void shadows_expiry_changed(struct shadows *all, const struct shadow_item *item)
         take_in(all, id);
 }
 
+void shadows_resized(struct shadows *all, uint64_t hash, uint32_t weight)
+{
+    uint32_t id = find(all, hash);
+
+    if (id != 0 &&
+        settle(all, id, &(struct shadow_item){.weight = weight, .expires = all->entries[id].expires}) != 0)
+        forget_if_unheld(all, id);
+}
+
+bool shadows_find(struct shadows *all, uint64_t hash, int64_t now, struct shadow_item *out)
+{
+    uint32_t id = find(all, hash);
+    const struct entry *e = &all->entries[id];
+
+    if (id == 0 || has_expired(all, id, now))
+        return false;
+    *out = (struct shadow_item){.hash = hash, .weight = e->weight, .db = e->db, .expires = e->expires};
+    return true;
+}
+
+void shadows_drop_expired(struct shadows *all, int64_t now)
+{
+    for (uint32_t id = 1; id <= all->entries_used; id++)
+        (void)has_expired(all, id, now);
+}
+
 void shadows_dropped(struct shadows *all, uint64_t hash)
 {
     uint32_t id = in_sample(all, hash) ? find(all, hash) : 0;

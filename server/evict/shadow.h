@@ -72,11 +72,17 @@ void shadows_missed(struct shadows *, const struct shadow_item *item, int64_t no
 void shadows_stored(struct shadows *, const struct shadow_item *item, int64_t now);
 /* The item exists and has got another expiry. */
 void shadows_expiry_changed(struct shadows *, const struct shadow_item *item);
+/* The item has another weight, for example because it was compressed. This is no use of it. */
+void shadows_resized(struct shadows *, uint64_t hash, uint32_t weight);
 void shadows_dropped(struct shadows *, uint64_t hash);
 void shadows_flushed(struct shadows *);
 void shadows_flushed_db(struct shadows *, uint8_t db);
 /* Counts reads, no matter whether their keys are in the sample. */
 void shadows_count_reads(struct shadows *, uint64_t reads);
+/* Returns true if a shadow has the key, and sets `out`. Drops the key if it has expired. */
+bool shadows_find(struct shadows *, uint64_t hash, int64_t now, struct shadow_item *out);
+/* Without this call, expired keys stay until they are used or evicted. It looks at all keys. */
+void shadows_drop_expired(struct shadows *, int64_t now);
 
 /* ---- the window ---- */
 

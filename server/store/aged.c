@@ -4,6 +4,7 @@
  * Brief values have ITEM_META_BRIEF. Nothing makes their life longer. */
 #include <stdio.h>
 
+#include "server/store/eviction/sampling.h"
 #include "server/store/dropped.h"
 #include "server/store/edit_inside.h"
 
@@ -57,6 +58,8 @@ void store_hide_old(const struct store *store, instant now)
 
 void store_edit_deleted(const struct store_edit *e)
 {
+    if (__builtin_expect(e->shard->sampled, 0)) /* a larger cache may have a key that this one lacks */
+        sampling_dropped(e);
     if (__builtin_expect(e->shard->followed != NULL, 0))
         followed_deleted(e->shard->followed, e->key.db, key_slice(&e->key), e->key.hash, e->now);
 }

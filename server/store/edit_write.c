@@ -368,6 +368,8 @@ void store_edit_changed(struct store_edit *e)
     e->fetched = false;
     if (state_is_collection(e->state))
         shard_note_due(e->shard, &f);
+    if (__builtin_expect(e->shard->sampled, 0))
+        sampling_stored(e, shard_weight_of(&f), e->expires);
     tell_noting(e, (struct store_change){.kind = CHANGE_WRITTEN},
                 state_is_filter(e->state) ? NOTED_BYTES : NOTED_VALUE);
 }

@@ -9,17 +9,17 @@
 #include "server/store/eviction/overdraft.h"
 #include "server/store/prefetch_queue.h"
 
-enum sample_event { SAMPLE_HIT, SAMPLE_MISSED, SAMPLE_STORED, SAMPLE_EXPIRES, SAMPLE_DROPPED };
 /* events of sampled keys that a worker collects before it sends them to the shadows */
 enum { SAMPLE_RING = 32 };
 
 struct sample {
     struct shadow_item item;
-    uint8_t event; /* enum sample_event */
+    uint8_t event; /* enum sample_op */
 };
 struct sample_ring {
     uint32_t count;
-    uint64_t reads; /* all reads, also of keys that are not in the sample */
+    uint64_t reads;       /* all reads, also of keys that are not in the sample */
+    uint64_t last_queued; /* the hash of the key that was used last, if sample_queue.h has got it; or 0 */
     struct sample samples[SAMPLE_RING];
 };
 
@@ -29,6 +29,7 @@ struct sampling {
     _Atomic uint64_t threshold;
     /* the policy that allkeys-auto has chosen. NULL: the policy is configured, not chosen */
     _Atomic(const struct evict_type *) wanted;
+    struct sample_queue *queue;
     /* protects all following fields. A thread that needs several locks takes this one last */
     pthread_mutex_t lock;
     struct shadows *shadows;

@@ -15,6 +15,7 @@
 #include "server/core/stats/statistics.h"
 #include "server/core/hooks.h"
 #include "server/core/protection.h"
+#include "server/store/eviction/sample_queue.h"
 #include "server/nodes/control/cluster_report.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
@@ -455,17 +456,20 @@ static void nodes(struct server *server, struct out *to)
     routes_unpin(&r);
 }
 
-/* If mrc-enabled is set, prints the expected hit ratio for other sizes of memory. */
+/* If mrc-enabled is set, or corral advise has run, prints the expected hit ratio for other sizes of memory.
+ */
 static void curve(struct server *server, struct out *to)
 {
     struct store_shadow_report r;
+    double advised[STORE_CURVE_POINTS];
 
     store_shadow_report(server->store, &r);
-    if (!r.curve)
+    if (!r.curve && !sample_queue_curve(server->store, advised))
         return;
     head(to, "mrc_hit_ratio", "gauge", "Estimated hit ratio if the node had so many times its memory.");
     for (unsigned i = 0; i < STORE_CURVE_POINTS; i++)
-        say(to, "corral_mrc_hit_ratio{times=\"%g\"} %.6g\n", r.points[i].scale, r.points[i].stats.hit_ratio);
+        say(to, "corral_mrc_hit_ratio{times=\"%g\"} %.6g\n", .25 * (1 << i),
+            r.curve ? r.points[i].stats.hit_ratio : advised[i]);
 }
 
 static bool is_counted_elsewhere(const char *name)

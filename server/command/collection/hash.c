@@ -11,6 +11,7 @@
 #include "server/command/handlers.h"
 #include "server/command/string/float.h"
 #include "server/herd/refresh.h"
+#include "server/store/eviction/sample_queue.h"
 
 /* ---- writing ---- */
 
@@ -202,8 +203,12 @@ void cmd_hincrbyfloat(struct exec *x, struct request *rq)
 static void reply_value_in(struct exec *x, const struct reading *r, struct slice field)
 {
     struct slice value;
+    bool is_found = reading_find(r, field, &value);
 
-    if (reading_find(r, field, &value))
+    if (__builtin_expect(sample_queue_is_on(x->store), 0) && !x->no_touch)
+        sample_queue_field(x->local, field, is_found, r->image != NULL ? collection_count(r->image) : 0,
+                           x->now);
+    if (is_found)
         reply_bulk(x, value);
     else
         reply_null(x);

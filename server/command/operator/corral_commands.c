@@ -6,6 +6,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "server/core/hooks.h"
 #include "server/command/dump/dump.h"
@@ -15,6 +16,7 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/loss/losses.h"
+#include "server/store/eviction/sample_queue.h"
 
 struct lines {
     shadow_line *at;
@@ -85,6 +87,8 @@ size_t mrc_lines(struct server *server, shadow_line at[SHADOW_LINES_MAX])
 
     store_shadow_report(server->store, &r);
     say(&lines, "mrc_enabled:%d", r.curve);
+    say(&lines, "mrc_memory:%llu", (unsigned long long)memory_at(server, 1));
+    say(&lines, "mrc_sample_readers:%d", sample_queue_is_on(server->store));
     if (!r.curve)
         return lines.count;
     say(&lines, "mrc_policy:%s", r.policy);
@@ -113,6 +117,69 @@ static void corral_mrc(struct exec *x, struct request *rq)
         reply_array(x, 2);
         reply_integer(x, (int64_t)memory_at(x->server, r.points[i].scale));
         reply_double(x, r.points[i].stats.hit_ratio);
+    }
+}
+
+/* ---- the sample for corral advise ---- */
+
+static void sample_start(struct exec *x, struct slice word)
+{
+    uint64_t halvings;
+
+    if (!slice_to_u64(word, &halvings) || halvings > SAMPLE_HALVINGS_MAX)
+        reply_not_integer(x);
+    else if (!sample_queue_start(x->store, x->session->id, (unsigned)halvings))
+        reply_error(x, "ERR another client reads the sample, or did so in the last %d seconds",
+                    SAMPLE_READER_TIMEOUT_MS / 1000);
+    else
+        reply_ok(x);
+}
+
+static void sample_read(struct exec *x)
+{
+    uint8_t *events;
+    size_t len;
+
+    switch (sample_queue_read(x->store, x->session->id, &events, &len)) {
+    case SAMPLE_READ_OK: reply_bulk(x, len > 0 ? (struct slice){events, len} : slice_of("")); break;
+    case SAMPLE_READ_OVERFLOW:
+        reply_error(x, "OVERFLOW events were lost: start again with a smaller sample");
+        break;
+    case SAMPLE_READ_NOT_STARTED: reply_err(x, "the sample was not started, or has timed out"); break;
+    }
+    free(events);
+}
+
+static void sample_curve(struct exec *x, const struct slice *words)
+{
+    enum { MILLION = 1000000 };
+    double hit_ratios[STORE_CURVE_POINTS];
+    uint64_t hits;
+
+    for (unsigned i = 0; i < STORE_CURVE_POINTS; i++) {
+        if (!slice_to_u64(words[i], &hits) || hits > MILLION) {
+            reply_not_integer(x);
+            return;
+        }
+        hit_ratios[i] = (double)hits / MILLION;
+    }
+    sample_queue_set_curve(x->store, hit_ratios);
+    reply_ok(x);
+}
+
+static void corral_sample(struct exec *x, struct request *rq)
+{
+    if (rq->argc == 4 && slice_is(rq->argv[2], "start")) {
+        sample_start(x, rq->argv[3]);
+    } else if (rq->argc == 3 && slice_is(rq->argv[2], "read")) {
+        sample_read(x);
+    } else if (rq->argc == 3 && slice_is(rq->argv[2], "stop")) {
+        sample_queue_stop(x->store, x->session->id);
+        reply_ok(x);
+    } else if (rq->argc == 3 + STORE_CURVE_POINTS && slice_is(rq->argv[2], "curve")) {
+        sample_curve(x, &rq->argv[3]);
+    } else {
+        reply_syntax_error(x);
     }
 }
 
@@ -177,6 +244,7 @@ static const struct subcommand corral_subcommands[] = {
     {"losses", "corral|losses", 3, corral_losses},
     {"mrc", "corral|mrc", 2, corral_mrc},
     {"names", "corral|names", 2, corral_names},
+    {"sample", "corral|sample", -3, corral_sample},
     {"trace", "corral|trace", -3, corral_trace},
     {"why", "corral|why", -2, corral_why},
     {0},
@@ -198,6 +266,8 @@ static const char *const corral_help[] = {
     "    Returns sizes of memory in bytes, each with the estimated hit ratio. It needs mrc-enabled.",
     "NAMES",
     "    Returns the id of each node of the cluster, with the address and port by which the tools name it.",
+    "SAMPLE (START <halvings> | READ | STOP | CURVE <hits per million> ...)",
+    "    For corral advise: returns what happens to a sample of the keys, and takes the result.",
     "TRACE <command> [<arg> ...]",
     "    Executes a command that reads or writes keys, and returns the way that it has taken.",
     "WHY [<key>]",

@@ -10,6 +10,7 @@
 #include "server/base/check.h"
 #include "server/base/log.h"
 #include "server/evict/policies.h"
+#include "server/store/eviction/sample_queue.h"
 
 enum {
     CAPACITY_SLACK = 64,
@@ -32,7 +33,7 @@ bool sampling_init(struct store *store)
     if (store->sampling == NULL)
         return false;
     pthread_mutex_init(&store->sampling->lock, NULL);
-    return true;
+    return (store->sampling->queue = sample_queue_new()) != NULL;
 }
 
 void sampling_destroy(struct store *store)
@@ -41,6 +42,7 @@ void sampling_destroy(struct store *store)
 
     if (g == NULL)
         return;
+    sample_queue_free(&g->queue);
     auto_free(&g->autos);
     shadows_free(&g->shadows);
     pthread_mutex_destroy(&g->lock);
@@ -130,6 +132,7 @@ void sampling_measure(struct store *store)
     struct capacities c = {0};
     uint64_t built;
 
+    sample_queue_tick(store);
     if (atomic_load_explicit(&g->threshold, memory_order_relaxed) == 0)
         return;
     pthread_mutex_lock(&g->lock);
@@ -148,10 +151,10 @@ void sampling_measure(struct store *store)
 
 /* ---- life of the shadows ---- */
 
-static void want_samples(struct store *store, bool wanted)
+void sampling_tell_shards(struct store *store)
 {
     for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;) {
-        s->sampled = wanted;
+        s->sampled = store->sampling->threshold != 0 || sample_queue_is_on(store);
         shard_say_wants(s);
     }
 }
@@ -205,7 +208,7 @@ bool sampling_rebuild(struct store *store, const struct evict_type *first, bool 
     pthread_mutex_unlock(&g->lock);
     auto_free(&old_autos);
     shadows_free(&old_shadows);
-    want_samples(store, shadows != NULL);
+    sampling_tell_shards(store);
     return true;
 }
 
@@ -250,14 +253,15 @@ static bool apply(struct store *store, const struct sample *sample, int64_t now,
 {
     struct sampling *g = store->sampling;
 
-    switch ((enum sample_event)sample->event) {
+    switch ((enum sample_op)sample->event) {
     case SAMPLE_HIT: shadows_hit(g->shadows, &sample->item, now); return weigh(store, stats);
     case SAMPLE_MISSED: shadows_missed(g->shadows, &sample->item, now); return weigh(store, stats);
     case SAMPLE_STORED: shadows_stored(g->shadows, &sample->item, now); return false;
     case SAMPLE_EXPIRES: shadows_expiry_changed(g->shadows, &sample->item); return false;
     case SAMPLE_DROPPED: shadows_dropped(g->shadows, sample->item.hash); return false;
+    case SAMPLE_RESIZED: shadows_resized(g->shadows, sample->item.hash, sample->item.weight); return false;
+    default: CHECK_UNREACHABLE();
     }
-    CHECK_UNREACHABLE();
 }
 
 /* Gives the collected samples of this worker to the simulated caches. */
@@ -284,12 +288,13 @@ static void drain(struct store_local *local, instant now)
                   stats.now->name, 100 * stats.margin, stats.reads, (unsigned long long)stats.switches);
 }
 
-static void remember(struct store_local *local, enum sample_event event, const struct key *key,
-                     uint64_t weight, instant expires, instant now)
+static void remember(struct store_local *local, enum sample_op event, const struct key *key, uint64_t weight,
+                     instant expires, instant now, bool has_lock)
 {
     struct sampling *g = local->store->sampling;
     struct sample_ring *ring = &local->samples;
 
+    sample_queue_add(local, event, key, expires, now, has_lock);
     if (shadow_draw(key->hash) >= atomic_load_explicit(&g->threshold, memory_order_relaxed))
         return;
     if (ring->count == SAMPLE_RING)
@@ -306,34 +311,42 @@ void sampling_hit(struct store_local *local, const struct key *key, uint64_t wei
                   instant now)
 {
     local->samples.reads++;
-    remember(local, SAMPLE_HIT, key, weight, expires, now);
+    remember(local, SAMPLE_HIT, key, weight, expires, now, false);
 }
 
 void sampling_missed(struct store_local *local, const struct key *key, instant now)
 {
     local->samples.reads++;
-    remember(local, SAMPLE_MISSED, key, 0, (instant){0}, now);
+    remember(local, SAMPLE_MISSED, key, 0, (instant){0}, now, false);
 }
 
 void sampling_touched(struct store_edit *e, uint64_t weight, instant expires)
 {
     e->local->samples.reads++;
-    remember(e->local, SAMPLE_HIT, &e->key, weight, expires, e->now);
+    remember(e->local, SAMPLE_HIT, &e->key, weight, expires, e->now, true);
 }
 
 void sampling_stored(struct store_edit *e, uint64_t weight, instant expires)
 {
-    remember(e->local, SAMPLE_STORED, &e->key, weight, expires, e->now);
+    remember(e->local, SAMPLE_STORED, &e->key, weight, expires, e->now, true);
 }
 
 void sampling_expires(struct store_edit *e, uint64_t weight, instant expires)
 {
-    remember(e->local, SAMPLE_EXPIRES, &e->key, weight, expires, e->now);
+    remember(e->local, SAMPLE_EXPIRES, &e->key, weight, expires, e->now, true);
 }
 
-void sampling_dropped(struct store_edit *e)
+void sampling_dropped(const struct store_edit *e)
 {
-    remember(e->local, SAMPLE_DROPPED, &e->key, 0, (instant){0}, e->now);
+    remember(e->local, SAMPLE_DROPPED, &e->key, 0, (instant){0}, e->now, true);
+}
+
+void sampling_resized(struct store_local *local, struct shard *s, const struct key *key)
+{
+    struct found f = shard_find(s, key);
+
+    if (f.ref != 0)
+        remember(local, SAMPLE_RESIZED, key, shard_weight_of(&f), (instant){0}, s->now, true);
 }
 
 void store_local_tick(struct store_local *local, instant now)
@@ -345,8 +358,9 @@ void store_local_tick(struct store_local *local, instant now)
 void sampling_flushed(struct store *store, unsigned db)
 {
     struct sampling *g = store->sampling;
-    LOCKED(&g->lock);
 
+    sample_queue_flushed(store, db);
+    LOCKED(&g->lock);
     if (g->shadows != NULL && db == STORE_ALL_DATABASES)
         shadows_flushed(g->shadows);
     else if (g->shadows != NULL)

@@ -19,6 +19,8 @@ void sampling_destroy(struct store *store);
  * afterwards. If `first` is set, the shadows choose the policy from now on, beginning with this one.
  * Returns false if there is not enough memory. Then nothing has changed. */
 bool sampling_rebuild(struct store *store, const struct evict_type *first, bool curve, uint32_t items);
+/* Call this when the shadows or the reader of sample_queue.h have come or gone. */
+void sampling_tell_shards(struct store *store);
 
 /* Reports a read of a key that was found or not found. The caller has no lock. */
 void sampling_hit(struct store_local *local, const struct key *key, uint64_t weight, instant expires,
@@ -28,7 +30,8 @@ void sampling_missed(struct store_local *local, const struct key *key, instant n
 void sampling_stored(struct store_edit *e, uint64_t weight, instant expires);
 void sampling_expires(struct store_edit *e, uint64_t weight, instant expires);
 void sampling_touched(struct store_edit *e, uint64_t weight, instant expires);
-void sampling_dropped(struct store_edit *e);
+void sampling_dropped(const struct store_edit *e);
+void sampling_resized(struct store_local *local, struct shard *s, const struct key *key);
 void sampling_flushed(struct store *store, unsigned db); /* STORE_ALL_DATABASES: all of them */
 
 /* Computes the capacities of the shadows from those of the shards. Worker 0 calls this with each tick. */

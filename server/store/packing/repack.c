@@ -4,6 +4,7 @@
 #include "server/base/ticks.h"
 #include "server/store/edit_inside.h"
 #include "server/store/eviction/policy_change.h"
+#include "server/store/eviction/sampling.h"
 #include "server/store/packing/packing.h"
 #include "server/store/packing/training.h"
 
@@ -143,7 +144,7 @@ static item_ref move_with_result(struct shard *s, struct found f, const struct j
 /* ---- packing ---- */
 
 /* Returns false if there is not enough memory. Then the item waits again. */
-static bool swap_packed(struct shard *s, const struct job *job)
+static bool swap_packed(struct store_local *local, struct shard *s, const struct job *job)
 {
     struct found f;
 
@@ -162,6 +163,8 @@ static bool swap_packed(struct shard *s, const struct job *job)
         packing_later(s, shard_find(s, &job->key).ref);
         return false;
     }
+    if (s->sampled)
+        sampling_resized(local, s, &job->key);
     return true;
 }
 
@@ -223,7 +226,7 @@ static bool pack_step(struct store_local *local, struct shard *s, instant now)
         local->repacking.debt -= with != NULL ? (int64_t)shard_weight_of(&f) : ITEM_HEADER;
         if (with != NULL) {
             job_convert(local, s, now, &job);
-            return swap_packed(s, &job);
+            return swap_packed(local, s, &job);
         }
     }
     return true;
@@ -290,6 +293,8 @@ static void thaw(struct store_local *local, uint64_t hash, item_ref ref, instant
         (f = job_find(s, &job)).ref == 0 || (to = move_with_result(s, f, &job)) == 0)
         return;
     s->packing.thawed++;
+    if (s->sampled)
+        sampling_resized(local, s, &job.key);
     if (packing_is_on(s))
         packing_later(s, to);
     if (job.result.len > s->log_item_max / 2) /* it may be a blob now, which needs memory beside the log */
