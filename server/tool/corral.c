@@ -9,6 +9,7 @@
 #include "server/base/process/secret_file.h"
 #include "server/base/process/standard_streams.h"
 #include "server/base/process/version.h"
+#include "server/tool/advise/advise_tool.h"
 #include "server/tool/args/help.h"
 #include "server/tool/backup_tool.h"
 #include "server/tool/config_tool.h"

@@ -6,8 +6,8 @@
  * Each worker writes its reads and edits of sampled keys into a ring of its own. The ring is emptied into
  * the shadows when it is full, and with each tick. This needs the lock of the shadows. A thread that also
  * needs the lock of a shard takes that one first, and takes no other lock after the lock of the shadows.
- * Each shard has a flag that says whether samples are wanted. So if there are no shadows, they cost
- * nothing: reads check the flag together with those of the policy. */
+ * Each shard has a flag that says whether samples are wanted. So without shadows and sample_queue.h, they
+ * cost nothing: reads check the flag together with those of the policy. */
 #ifndef CORRAL_SAMPLING_H
 #define CORRAL_SAMPLING_H
 
