@@ -2,6 +2,7 @@
  * mean, why they may be wrong, and the lines for a configuration file. */
 #include "bench/sim/node_memory.h"
 #include "bench/sim/report_inside.h"
+#include "bench/sim/server_check.h"
 
 #include <math.h>
 #include <string.h>
@@ -67,14 +68,9 @@ static unsigned choose_rows(const struct sim_report *r, const struct cell *rows[
     return n;
 }
 
-static const char *misses_text(const struct cell *c, char to[ADVICE_TEXT_MAX])
+const char *misses_text(const struct cell *c, char to[ADVICE_TEXT_MAX])
 {
-    if (is_in_doubt(c))
-        snprintf(to, ADVICE_TEXT_MAX, "%.1f%% to %.1f%%", 100 * (c->ratio[MISSES] - c->doubt),
-                 100 * c->ratio[MISSES]);
-    else
-        snprintf(to, ADVICE_TEXT_MAX, "%.1f%%", 100 * c->ratio[MISSES]);
-    return to;
+    return sizing_misses_text(c->ratio[MISSES], is_in_doubt(c) ? c->doubt : 0, to);
 }
 
 static void make_row(const struct sim_report *r, const struct cell *c, char text[][ADVICE_TEXT_MAX])
@@ -90,6 +86,8 @@ static void make_row(const struct sim_report *r, const struct cell *c, char text
         snprintf(text[2], ADVICE_TEXT_MAX, "%.1f%%", 100 * c->ratio[ORIGIN_WORK]);
     else
         misses_text(c, text[2]);
+    sizing_queries_text(c->ratio[MISSES] * (double)r->trace->reads_all / fmax(r->trace->facts.seconds, 1),
+                        text[3]);
 }
 
 void advice_make_table(const struct sim_report *r, struct advice_table *table)
@@ -107,6 +105,8 @@ void advice_make_table(const struct sim_report *r, struct advice_table *table)
                  node_policy(r->trace) != NULL ? "now" : "default");
     strcpy(head[1], "best policy");
     strcpy(head[2], main_measure(r) == ORIGIN_WORK ? "its origin work" : "its misses");
+    if (r->trace->facts.seconds > 0)
+        strcpy(table->text[0][table->columns++], "DB queries/s");
     n = choose_rows(r, rows);
     for (unsigned i = 0; i < n; i++) {
         make_row(r, rows[i], table->text[i + 1]);
@@ -118,29 +118,16 @@ void advice_make_table(const struct sim_report *r, struct advice_table *table)
 
 /* ---- texts ---- */
 
-static double counted_misses(const struct recording_facts *facts)
-{
-    return 100 * facts->misses / (facts->hits + facts->misses);
-}
-
 void advice_write_notes(FILE *f, const struct sim_report *r)
 {
     const struct recording_facts *facts = &r->trace->facts;
-    char text[ADVICE_TEXT_MAX];
 
     if (r->run.warm_up > 0)
         fprintf(f, "The first %.3g%% of the trace warms up the cache, and is not counted.\n",
                 100 * r->run.warm_up);
     if (facts->nodes > 1)
         fprintf(f, "Each of the %.0f nodes has this maxmemory.\n", facts->nodes);
-    if (r->as_recorded != NULL && r->as_recorded->done)
-        fprintf(f, "The node itself counted %.1f%% misses. Simulating its maxmemory and policy gives %s.\n",
-                counted_misses(facts), misses_text(r->as_recorded, text));
-    else if (facts->hits + facts->misses > 0)
-        fprintf(f,
-                "The server (%s) counted %.1f%% misses. The table is for Corral with the policies that it "
-                "names.\n",
-                facts->server, counted_misses(facts));
+    server_write_comparison(f, r);
 }
 
 static void warn_of_length(FILE *f, const struct sim_report *r)
@@ -168,6 +155,7 @@ static void warn_of_length(FILE *f, const struct sim_report *r)
 void advice_write_warnings(FILE *f, const struct sim_report *r)
 {
     const struct recording_facts *facts = &r->trace->facts;
+    char why[OBJECTION_MAX];
 
     warn_of_length(f, r);
     if (facts->lost > 0)
@@ -178,21 +166,13 @@ void advice_write_warnings(FILE *f, const struct sim_report *r)
                 "misses.\n",
                 facts->wholesale);
     if (facts->hidden_deletes > 0)
-        fprintf(f, "memcached showed %.0f deletes as reads, so there may be more misses.\n",
+        fprintf(f, "memcached showed %.0f deletes as reads. They were inferred from the misses after them.\n",
                 facts->hidden_deletes);
     if (r->trace->is_edited)
         fprintf(f, "The recording was cut or changed, so it cannot be checked against what the server has "
                    "counted.\n");
-    if (is_contradicted(r) && lacks_fills(r))
-        fprintf(f,
-                "Do not rely on these figures. They assume that the application stores each key that it has "
-                "missed,\n"
-                "but the trace shows a miss for only %.1f%% of the reads.\n",
-                100 * r->trace->seen_misses);
-    else if (is_contradicted(r))
-        fprintf(f, "Do not rely on these figures. The node may have been warming up, or its memory may hold "
-                   "keys that\n"
-                   "the trace does not show, for example replicas or growing collections.\n");
+    if (server_objects(r, why))
+        fprintf(f, "Do not rely on these figures. %s\n", why);
 }
 
 const char *advice_settings_heading(const struct sim_report *r)
@@ -210,8 +190,6 @@ void advice_write_settings(FILE *f, const struct sim_report *r)
     fprintf(f, "maxmemory %llumb\n", (unsigned long long)(cell_maxmemory(r, choice) >> 20));
     if (is_experiment(choice->type))
         fprintf(f, "# No node has %s until you build it in: see bench/sim/POLICIES.md\n", name);
-    else if (strcmp(name, "wtinylfu-doorkeeper") == 0)
-        fprintf(f, "maxmemory-policy allkeys-wtinylfu\nwtinylfu-doorkeeper yes\n");
     else
-        fprintf(f, "maxmemory-policy %s-%s\n", strcmp(name, "ttl") == 0 ? "volatile" : "allkeys", name);
+        sizing_write_policy(f, name);
 }

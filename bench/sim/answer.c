@@ -5,16 +5,19 @@
  * is no such size: if popularity follows Zipf's law, each doubling of the memory saves about the same number
  * of misses, so the bend depends only on the sizes that were simulated.
  *
+ * For a recording, only those sizes count that server_check.h accepts.
+ *
  * If policies differ by less than half a percent, they count as equal. Then the first one in the table is
  * recommended. The table begins with the default policy. */
 #include "bench/sim/node_memory.h"
 #include "bench/sim/report_inside.h"
+#include "bench/sim/server_check.h"
 
 #include <math.h>
 #include <string.h>
 
 static const double EQUAL = 1.005;
-static const double DOUBT_MAX = .015, DISAGREEMENT_MAX = .02, WORTH_DOUBLING = .02;
+static const double DOUBT_MAX = .015, WORTH_DOUBLING = .02;
 
 bool has_measure(const struct sim_report *r, enum measure m)
 {
@@ -110,6 +113,24 @@ static bool nothing_helps(const struct sim_report *r, enum measure m)
     return least_share(r, m) >= .995 && least_share(r, m) <= 1;
 }
 
+/* Returns NULL if the trace is no recording, or if none of the sizes is safe. */
+static const struct cell *choice_for_server(const struct sim_report *r)
+{
+    const struct cell *choice = NULL;
+    double least = 1;
+
+    for (unsigned s = r->sizes; has_counted_misses(r->trace) && s-- > 0;) {
+        const struct cell *c = good_cell_at(r, s, MISSES);
+
+        if (c == NULL || !server_can_become(r, c))
+            continue;
+        least = fmin(least, c->ratio[MISSES]);
+        if (sizing_is_nearly_as_good(c->ratio[MISSES], least))
+            choice = c;
+    }
+    return choice;
+}
+
 const struct cell *report_choice(const struct sim_report *r)
 {
     enum measure m = main_measure(r);
@@ -117,6 +138,8 @@ const struct cell *report_choice(const struct sim_report *r)
 
     if (r->cells[0].reads == 0 || r->trace->workload != NULL || nothing_helps(r, m) || least > 1)
         return NULL;
+    if (choice_for_server(r) != NULL)
+        return choice_for_server(r);
     for (unsigned s = 0; s < r->sizes; s++)
         if (is_nearly_as_good(best_at(r, s, m), least))
             return good_cell_at(r, s, m);
@@ -125,35 +148,29 @@ const struct cell *report_choice(const struct sim_report *r)
 
 bool is_in_doubt(const struct cell *c)
 {
-    return c->doubt > DOUBT_MAX;
+    return c->doubt > fmin(DOUBT_MAX, sizing_tolerance(c->ratio[MISSES]));
 }
 
 bool is_too_short_for(const struct cell *c)
 {
-    return c->late_doubt > DOUBT_MAX;
+    return c->late_doubt > DOUBT_MAX || is_far_from_warm(c);
 }
 
-/* Pipelined reads of one key may share a fill, so the limit is generous. */
-bool lacks_fills(const struct sim_report *r)
+bool is_far_from_warm(const struct cell *c)
 {
-    const struct sim_trace *t = r->trace;
-    double reads = t->facts.hits + t->facts.misses;
-
-    return reads > 0 && t->facts.origins == 0 &&
-           t->facts.misses / reads > 1.5 * t->seen_misses + DISAGREEMENT_MAX;
+    return c->late_doubt > sizing_tolerance(c->ratio[MISSES]);
 }
 
-bool is_contradicted(const struct sim_report *r)
+static bool is_contradicted(const struct sim_report *r)
 {
-    const struct recording_facts *facts = &r->trace->facts;
-    const struct cell *c = r->as_recorded;
-    double real, most;
+    char ignored[OBJECTION_MAX];
 
-    if (c == NULL || !c->done)
-        return lacks_fills(r);
-    real = facts->misses / (facts->hits + facts->misses);
-    most = DISAGREEMENT_MAX + c->error[MISSES];
-    return real > c->ratio[MISSES] + most || real < c->ratio[MISSES] - c->doubt - most;
+    return server_objects(r, ignored);
+}
+
+static bool is_unchecked_recording(const struct sim_report *r)
+{
+    return r->trace->facts.server[0] != '\0' && !has_counted_misses(r->trace);
 }
 
 static const struct cell *doubled(const struct sim_report *r)
@@ -166,11 +183,18 @@ enum verdict report_verdict(const struct sim_report *r)
     const struct cell *choice = report_choice(r), *twice = doubled(r);
     enum measure m = main_measure(r);
 
-    if (choice == NULL || is_contradicted(r))
+    if (choice == NULL || is_contradicted(r) || is_unchecked_recording(r))
         return NO_VERDICT;
+    if (has_counted_misses(r->trace) && !server_can_become(r, choice)) {
+        const struct cell *largest = cell_at(r, 0, r->sizes - 1);
+
+        return largest->evicted > 0 && !is_far_from_warm(largest) ? TOO_SMALL : TOO_SHORT;
+    }
     if (twice != NULL && twice->capacity > cell_at(r, 0, r->sizes - 1)->capacity &&
         cell_share(choice, m) - cell_share(twice, m) > WORTH_DOUBLING)
         return TOO_SMALL;
+    if (!has_counted_misses(r->trace) && is_far_from_warm(choice))
+        return TOO_SHORT;
     return is_too_short_for(choice) || (twice != NULL && is_too_short_for(twice)) ? AT_LEAST : ENOUGH;
 }
 
@@ -233,6 +257,10 @@ static void write_maxmemory(FILE *f, const struct sim_report *r, const struct ce
         [ENOUGH] = "Set maxmemory to"};
     enum verdict verdict = report_verdict(r);
 
+    if (verdict == TOO_SHORT) {
+        fprintf(f, " The trace is too short to tell how much memory is enough, so there is no advice.");
+        return;
+    }
     fprintf(f, " %s %llumb%s%s%s.", texts[verdict], (unsigned long long)(cell_maxmemory(r, c) >> 20),
             r->trace->facts.nodes > 1 ? " on each node" : "",
             r->trace->has_sizes ? "" : " if a key and its value take 1 KB",
@@ -265,6 +293,8 @@ void report_answer(FILE *f, const struct sim_report *r)
         fprintf(f, "All reads are in the warm-up: try --warm-up 0.");
     else if (r->trace->reads > 0 && nothing_helps(r, m))
         write_no_choice(f, r, cell_at(r, 0, r->sizes - 1)->capacity);
+    else if (is_unchecked_recording(r))
+        fprintf(f, "The simulation cannot be compared with the recorded server, so there is no advice.");
     if (report_verdict(r) == NO_VERDICT)
         return;
     now = cell_share(choice, m);

@@ -1,10 +1,12 @@
 #include "bench/sim/fills.h"
+#include "bench/sim/hidden_deletes.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum {
-    FILL_MS = 2000, /* the longest time from a miss to its fill */
     /* An application may also read a value, change it, and write it back, which renews its TTL. MONITOR does
      * not say whether the read was a hit. It probably was if the key is read often, or is written after each
      * read. */
@@ -16,11 +18,13 @@ enum {
 struct key {
     uint64_t read;   /* the last read, if no write has followed it yet */
     uint64_t fill;   /* the last write, if it was a fill */
+    uint64_t write;  /* the last write of the whole value */
     int64_t expires; /* in ms; 0: never, or unknown */
     uint32_t size, ttl;
     uint8_t packed;
     uint8_t rewrites; /* reads in a row that a write has followed */
-    bool is_absent, is_read_often, was_set, was_found;
+    bool is_absent, is_read_often, was_set, was_changed, was_found;
+    bool is_ever_written;
 };
 
 static uint32_t size_at(const struct sim_trace *t, uint64_t i)
@@ -35,21 +39,47 @@ static uint32_t ttl_at(const struct sim_trace *t, uint64_t i)
 
 /* ---- what is known about a key before its first write ---- */
 
+/* The size in a lookup includes what the server's allocator has rounded up. The census has exact lengths, so
+ * keys with both show how much that is. Uses `popularity` as scratch space. */
+static void correct_lookups(struct sim_trace *t)
+{
+    enum { PAIRS_MIN = 50 };
+    uint32_t *found = memset(t->popularity, 0, ((size_t)t->unique + 1) * sizeof(found[0]));
+    double pairs = 0, rounded = 0, exact = 0;
+
+    for (uint64_t i = 0; i < t->requests; i++) {
+        if (t->ops[i] == TRAFFIC_CENSUS && found[t->keys[i]] > 0) {
+            pairs++;
+            rounded += found[t->keys[i]];
+            exact += size_at(t, i);
+        } else if (t->ops[i] != TRAFFIC_GET) {
+            found[t->keys[i]] = t->ops[i] == TRAFFIC_FOUND ? size_at(t, i) : 0;
+        }
+    }
+    for (uint64_t i = 0; pairs >= PAIRS_MIN && exact < rounded && i < t->requests; i++)
+        if (t->ops[i] == TRAFFIC_FOUND)
+            t->sizes[i] = (uint32_t)ceil(t->sizes[i] * exact / rounded);
+}
+
 /* Walks backwards, so the first size and TTL remain. A lookup finds only the rest of a TTL, so it is the
  * second choice. */
 static void look_ahead(const struct sim_trace *t, struct key *keys)
 {
     for (uint64_t i = t->requests; i-- > 0;) {
         struct key *k = &keys[t->keys[i]];
-        bool is_part = t->ops[i] == TRAFFIC_CHANGE, is_found = t->ops[i] == TRAFFIC_FOUND;
+        bool is_part = t->ops[i] == TRAFFIC_CHANGE,
+             is_found = t->ops[i] == TRAFFIC_FOUND || t->ops[i] == TRAFFIC_CENSUS;
 
-        if (size_at(t, i) > (is_part ? k->size : 0))
+        if (t->ops[i] == TRAFFIC_REPLACE) /* the key may not exist */
+            continue;
+        if (size_at(t, i) > (is_part ? k->size : 0) && t->ops[i] != TRAFFIC_CENSUS)
             k->size = size_at(t, i);
         if (ttl_at(t, i) > (is_found ? k->ttl : 0))
             k->ttl = ttl_at(t, i);
         if (t->packed != NULL && t->packed[i] > 0)
             k->packed = t->packed[i];
-        k->was_found |= is_found;
+        k->was_found |= t->ops[i] == TRAFFIC_FOUND;
+        k->is_ever_written |= t->ops[i] == TRAFFIC_SET || t->ops[i] == TRAFFIC_ADD || is_part;
         k->is_absent |= t->ops[i] == TRAFFIC_ABSENT || t->ops[i] == TRAFFIC_MISS;
     }
     for (uint32_t key = 1; key <= t->unique; key++)
@@ -77,20 +107,24 @@ static void guess_sizes(struct sim_trace *t, struct key *keys)
             guessed);
 }
 
-/* A key whose value was not seen packs like another one of about its size. */
+/* A key whose value was not seen packs like another one of about its size. Keys that were written stand only
+ * for each other if possible, because a node may evict just those values that pack badly. */
 static void guess_packing(const struct sim_trace *t, struct key *keys)
 {
-    uint8_t latest[33] = {0};
+    uint8_t latest[33][2] = {{0}};
 
     for (int guesses = 0; guesses < 2 && t->packed != NULL; guesses++)
         for (uint32_t key = 1; key <= t->unique; key++) {
             struct key *k = &keys[key];
-            uint8_t *similar = &latest[32 - __builtin_clz(k->size | 1)];
+            uint8_t *similar = latest[32 - __builtin_clz(k->size | 1)];
 
             if (k->packed > 0)
-                *similar = k->packed;
+                similar[k->is_ever_written] = k->packed;
+            else if (guesses && similar[k->is_ever_written] > 0)
+                k->packed = similar[k->is_ever_written];
             else if (guesses)
-                k->packed = *similar > 0 ? *similar : SIM_PACKED_PLAIN;
+                k->packed =
+                    similar[!k->is_ever_written] > 0 ? similar[!k->is_ever_written] : SIM_PACKED_PLAIN;
         }
 }
 
@@ -129,7 +163,12 @@ static enum sim_op on_write(struct sim_trace *t, uint64_t i, struct key *k)
 
     if (op == TRAFFIC_ADD && !follows_read && !k->is_absent && k->was_set)
         return SIM_FILL;
+    if (op == TRAFFIC_REPLACE && k->is_absent)
+        return SIM_NOTHING;
+    follows_read &= op != TRAFFIC_REPLACE;
+    k->was_changed = op == TRAFFIC_CHANGE;
     if (follows_read) {
+        t->seen_part_fills += op == TRAFFIC_CHANGE && i >= t->requests / 2;
         has_missed |= t->ops[k->read - 1] == SIM_LOOK;
         t->ops[k->read - 1] = SIM_LOOK;
     }
@@ -138,6 +177,7 @@ static enum sim_op on_write(struct sim_trace *t, uint64_t i, struct key *k)
     if (op != TRAFFIC_CHANGE) {
         k->ttl = ttl_at(t, i);
         k->was_set = true;
+        k->write = i + 1;
         set_ttl(t, i, k);
     }
     if (op != TRAFFIC_CHANGE || size_at(t, i) > k->size)
@@ -149,6 +189,8 @@ static enum sim_op on_write(struct sim_trace *t, uint64_t i, struct key *k)
     k->fill = (follows_read && !is_rewrite) || op == TRAFFIC_ADD ? i + 1 : 0;
     if (k->fill > 0)
         return SIM_FILL;
+    if (op == TRAFFIC_REPLACE)
+        return SIM_REPLACE;
     return op == TRAFFIC_CHANGE ? SIM_CHANGE : follows_read ? SIM_REWRITE : SIM_WRITE;
 }
 
@@ -162,6 +204,30 @@ static enum sim_op on_expire(struct sim_trace *t, uint64_t i, struct key *k)
     if (t->ttls != NULL)
         t->ttls[k->fill - 1] = k->ttl;
     return SIM_NOTHING;
+}
+
+static bool expire_applies(const struct sim_trace *t, uint64_t i, const struct key *k)
+{
+    int64_t then = t->times[i] + (int64_t)ttl_at(t, i) * SIM_TICK_MS;
+
+    if (k->is_absent)
+        return false;
+    switch (t->ops[i]) {
+    case TRAFFIC_EXPIRE_NX: return k->expires == 0;
+    case TRAFFIC_EXPIRE_XX: return k->expires > 0;
+    case TRAFFIC_EXPIRE_GT: return k->expires > 0 && then > k->expires;
+    default: return k->expires == 0 || then < k->expires;
+    }
+}
+
+/* memcached logs gat and touch as plain reads. So a hit after the TTL has ended shows that it was renewed. */
+static void extend_ttl(struct sim_trace *t, uint64_t i, struct key *k)
+{
+    int64_t ttl_ms = (int64_t)k->ttl * SIM_TICK_MS, written = t->times[k->write - 1];
+    bool is_renewed = t->times[i] > written + ttl_ms + MEMCACHED_CLOCK_MS;
+
+    k->expires = t->times[i] + (is_renewed ? ttl_ms : SIM_TICK_MS);
+    t->ttls[k->write - 1] = (uint32_t)((k->expires - written) / SIM_TICK_MS + 1);
 }
 
 /* A write knows better than a lookup, which may have raced with it. */
@@ -179,9 +245,11 @@ static enum sim_op on_lookup(struct sim_trace *t, uint64_t i, struct key *k)
 
 static enum sim_op translate(struct sim_trace *t, uint64_t i, struct key *k)
 {
-    bool is_gone = t->ops[i] == TRAFFIC_DELETE || (k->expires > 0 && t->times[i] >= k->expires);
+    bool has_expired = k->expires > 0 && t->times[i] >= k->expires;
 
-    if (is_gone) {
+    if (has_expired && t->ops[i] == TRAFFIC_GET && size_at(t, i) > 0 && k->write > 0) {
+        extend_ttl(t, i, k);
+    } else if (has_expired || t->ops[i] == TRAFFIC_DELETE) {
         k->is_absent = t->facts.origins == 0;
         k->expires = 0;
     }
@@ -190,8 +258,14 @@ static enum sim_op translate(struct sim_trace *t, uint64_t i, struct key *k)
     case TRAFFIC_MISS: return on_read(t, i, k);
     case TRAFFIC_SET:
     case TRAFFIC_ADD:
+    case TRAFFIC_REPLACE:
     case TRAFFIC_CHANGE: return on_write(t, i, k);
     case TRAFFIC_EXPIRE: return on_expire(t, i, k);
+    case TRAFFIC_EXPIRE_NX:
+    case TRAFFIC_EXPIRE_XX:
+    case TRAFFIC_EXPIRE_GT:
+    case TRAFFIC_EXPIRE_LT: return expire_applies(t, i, k) ? on_expire(t, i, k) : SIM_NOTHING;
+    case TRAFFIC_CENSUS:
     case TRAFFIC_FOUND:
     case TRAFFIC_ABSENT: return on_lookup(t, i, k);
     case TRAFFIC_DELETE:
@@ -201,7 +275,7 @@ static enum sim_op translate(struct sim_trace *t, uint64_t i, struct key *k)
 }
 
 /* The server counts its misses in the second half, too. */
-static double share_of_looks(const struct sim_trace *t)
+static void count_looks(struct sim_trace *t)
 {
     uint64_t reads = 0, looks = 0;
 
@@ -209,18 +283,41 @@ static double share_of_looks(const struct sim_trace *t)
         reads += sim_is_read(t->ops[i]);
         looks += t->ops[i] == SIM_LOOK;
     }
-    return reads > 0 ? (double)looks / (double)reads : 1;
+    t->seen_misses = reads > 0 ? (double)looks / (double)reads : 1;
+    t->seen_part_fills /= fmax((double)reads, 1);
+}
+
+/* The census has the rows from t->requests to `end`. Its sizes include the server's overhead for a
+ * collection. */
+static void compare_with_census(struct sim_trace *t, const struct key *keys, uint64_t end)
+{
+    enum { OVERHEAD_BYTES = 128 };
+    const double rounding = 1.3;
+    double bytes = 0, unseen = 0;
+
+    for (uint64_t i = t->requests; i < end; i++) {
+        const struct key *k = &keys[t->keys[i]];
+
+        bytes += size_at(t, i);
+        if (k->was_changed && size_at(t, i) > rounding * k->size + OVERHEAD_BYTES)
+            unseen += size_at(t, i) - k->size;
+    }
+    t->census_growth = unseen / fmax(bytes, 1);
 }
 
 bool fills_find(struct sim_trace *t)
 {
-    struct key *keys = calloc((size_t)t->unique + 1, sizeof(keys[0]));
+    uint64_t rows = t->requests;
+    struct key *keys;
 
-    if (keys == NULL)
+    if (!hidden_deletes_find(t) || (keys = calloc((size_t)t->unique + 1, sizeof(keys[0]))) == NULL)
         return false;
+    correct_lookups(t);
     look_ahead(t, keys);
     guess_sizes(t, keys);
     guess_packing(t, keys);
+    while (t->requests > 1 && t->ops[t->requests - 1] == TRAFFIC_CENSUS)
+        t->requests--;
     for (uint64_t i = 0; i < t->requests; i++) {
         struct key *k = &keys[t->keys[i]];
 
@@ -232,7 +329,8 @@ bool fills_find(struct sim_trace *t)
         if (t->ttls != NULL && t->ops[i] != SIM_EXPIRE)
             t->ttls[i] = k->ttl;
     }
+    compare_with_census(t, keys, rows);
+    count_looks(t);
     free(keys);
-    t->seen_misses = share_of_looks(t);
     return true;
 }

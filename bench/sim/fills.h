@@ -13,6 +13,11 @@
 
 #include "bench/sim/trace.h"
 
+enum {
+    FILL_MS = 2000,            /* the longest time from a miss to its fill */
+    MEMCACHED_CLOCK_MS = 1000, /* its keys expire up to this much too early or too late */
+};
+
 /* The operations of the trace are `enum traffic_op` before, and `enum sim_op` afterwards. Each request gets a
  * size and a TTL. The times must be sorted, and in milliseconds. Returns false if memory is short. */
 bool fills_find(struct sim_trace *);

@@ -1,20 +1,25 @@
 #include "bench/sim/node_memory.h"
 #include "bench/sim/replay.h"
+#include "server/pack/sample.h"
+#include "server/traffic/sizing.h"
 
 #include <math.h>
 #include <string.h>
 
-enum { MB = 1 << 20, NODE_BYTES = 8 * MB }; /* a node takes 4 MB, and 1 MB for each thread */
+/* A node takes nearly 4 MB, and 1 MB for each thread. */
+enum { MB = 1 << 20, ONE_THREAD_BYTES = 9 * MB / 2, NODE_BYTES = 8 * MB };
 
 unsigned node_item_overhead(const struct sim_trace *t, const struct evict_type *type)
 {
-    return (type->linked || type == &replay_auto ? 29u : 19u) + (t->ttls != NULL ? 4 : 0);
+    enum { HEADER_BYTES = 6, TTL_BYTES = 4 };
+
+    return sizing_index_bytes(type->linked || type == &replay_auto) + HEADER_BYTES +
+           (t->ttls != NULL ? TTL_BYTES : 0);
 }
 
-/* The store keeps a share of its log free for evicted items that it has not compacted yet (store/room.c). */
 static double usable_share(const struct evict_type *type)
 {
-    return 1 - (type->queues > 0 ? 1 / 128.0 : type->linked || type == &replay_auto ? 1 / 36.0 : 1 / 12.0);
+    return sizing_usable_share(type->queues > 0, type->linked || type == &replay_auto);
 }
 
 const struct evict_type *node_policy(const struct sim_trace *t)
@@ -27,24 +32,52 @@ const struct evict_type *node_policy(const struct sim_trace *t)
     return strcmp(name, replay_auto.name) == 0 ? &replay_auto : evict_type_find(name);
 }
 
-/* Returns what a node needs for itself and its clients. A recorded Corral has told this. */
-static double own_bytes(const struct sim_trace *t)
+/* For the recording of another server. Compression leaves holes in the log, and large values get plain copies
+ * (server/pack/README.md). */
+static double likely_yield(const struct sim_trace *t)
 {
-    const struct evict_type *type = node_policy(t);
+    enum { COPIED_BYTES_MIN = 2048 };
+    double packed = 0;
 
-    if (type == NULL || t->facts.reserved == 0)
-        return NODE_BYTES;
-    return fmax(t->facts.maxmemory - (t->facts.maxmemory - t->facts.reserved) / usable_share(type), 0);
+    for (unsigned i = 1; i <= SIM_PACKED_PLAIN; i++)
+        packed += (double)t->footprint_by_packed[i] * i / SIM_PACKED_PLAIN;
+    if (packed == 0 || 100 * packed > SAMPLE_WORTH_IT * (double)t->footprint)
+        return 1;
+    return t->footprint / t->unique > COPIED_BYTES_MIN ? .71 : .9;
+}
+
+/* A recorded Corral has told what it needs for itself and its clients. Older recordings have only `reserved`.
+ */
+static struct sizing_line line_for(const struct sim_trace *t, const struct evict_type *type, bool is_larger)
+{
+    const struct recording_facts *facts = &t->facts;
+    const struct evict_type *own = node_policy(t);
+    struct sizing_line line = {NODE_BYTES, 1};
+
+    if (own != NULL && facts->yield > 0)
+        line = (struct sizing_line){facts->fixed, facts->yield / usable_share(own)};
+    else if (own != NULL && facts->reserved > 0)
+        line.fixed = fmax(facts->maxmemory - (facts->maxmemory - facts->reserved) / usable_share(own), 0);
+    else if (facts->census_keys > 0)
+        line = (struct sizing_line){ONE_THREAD_BYTES, likely_yield(t)};
+    if (is_larger && own != NULL && facts->yield > 0)
+        line = sizing_line_above(line, facts->maxmemory);
+    line.yield *= usable_share(type);
+    return line;
 }
 
 double node_room(const struct sim_trace *t, const struct evict_type *type, double maxmemory)
 {
-    return fmax(maxmemory - own_bytes(t), 0) * usable_share(type) * fmax(t->facts.nodes, 1);
+    struct sizing_line line = line_for(t, type, maxmemory > t->facts.maxmemory);
+
+    return fmax(maxmemory - line.fixed, 0) * line.yield * fmax(t->facts.nodes, 1);
 }
 
 uint64_t node_maxmemory(const struct sim_trace *t, const struct evict_type *type, double room)
 {
-    return (uint64_t)ceil((room / fmax(t->facts.nodes, 1) / usable_share(type) + own_bytes(t)) / MB) * MB;
+    struct sizing_line line = line_for(t, type, room > node_room(t, type, t->facts.maxmemory));
+
+    return (uint64_t)ceil((room / fmax(t->facts.nodes, 1) / line.yield + line.fixed) / MB) * MB;
 }
 
 double node_room_for_all(const struct sim_trace *t, const struct evict_type *type, double packed)

@@ -48,20 +48,9 @@ static void print_matrix(const struct sim_report *r, const char *title, enum mea
 static void print_advice(const struct sim_report *r)
 {
     struct advice_table table;
-    int widths[ADVICE_COLUMNS_MAX] = {0};
 
     advice_make_table(r, &table);
-    for (unsigned row = 0; row < table.rows; row++)
-        for (unsigned c = 0; c < table.columns; c++)
-            widths[c] = (int)fmax(widths[c], (double)strlen(table.text[row][c]));
-    for (unsigned row = 0; row < table.rows; row++) {
-        printf("%s", row == 0 ? "\n " : row == table.chosen ? ">" : " ");
-        for (unsigned c = 0; c < table.columns; c++)
-            printf("%*s", widths[c] + (c > 0 ? 3 : 1), table.text[row][c]);
-        printf("\n");
-    }
-    if (table.rows > 0)
-        printf("\n");
+    sizing_write_table(stdout, &table);
     advice_write_notes(stdout, r);
     advice_write_warnings(stdout, r);
     if (table.chosen == 0)

@@ -6,6 +6,7 @@
 
 #include "bench/sim/belady.h"
 #include "bench/sim/report.h"
+#include "server/traffic/sizing.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -58,13 +59,12 @@ uint64_t cell_maxmemory(const struct sim_report *r, const struct cell *c);
 bool is_in_doubt(const struct cell *c);
 /* Returns true if a warm-up does not change that, because the trace is too short. */
 bool is_too_short_for(const struct cell *c);
-/* Returns true if the server has counted many more misses than the trace has fills. */
-bool lacks_fills(const struct sim_report *r);
-/* Returns true if the simulation does not fit the misses that the recorded server has counted. */
-bool is_contradicted(const struct sim_report *r);
+/* Returns true if the trace is so short that no advice can rest on this cell. */
+bool is_far_from_warm(const struct cell *c);
 
 enum verdict {
     NO_VERDICT, /* there is no choice, or it cannot be trusted */
+    TOO_SHORT,  /* the trace cannot show that any of the sizes is enough */
     TOO_SMALL,  /* a larger cache than all that were simulated is clearly better */
     AT_LEAST,   /* the trace is too short to tell how much more memory helps */
     ENOUGH
@@ -72,12 +72,7 @@ enum verdict {
 enum verdict report_verdict(const struct sim_report *r);
 
 /* advice.c */
-enum { ADVICE_ROWS_MAX = 8, ADVICE_COLUMNS_MAX = 4, ADVICE_TEXT_MAX = 64 };
-/* Memory against miss ratio. The first row has the headings. There are no rows if there is no advice. */
-struct advice_table {
-    unsigned rows, columns, chosen; /* chosen: the recommended row, or 0 */
-    char text[1 + ADVICE_ROWS_MAX][ADVICE_COLUMNS_MAX][ADVICE_TEXT_MAX];
-};
+const char *misses_text(const struct cell *c, char to[ADVICE_TEXT_MAX]);
 void advice_make_table(const struct sim_report *r, struct advice_table *);
 /* Each function writes lines of plain text, or nothing. */
 void advice_write_notes(FILE *f, const struct sim_report *r);    /* what the figures mean */

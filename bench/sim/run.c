@@ -204,6 +204,7 @@ static bool apply(struct pass *p, uint64_t i, uint32_t key, enum sim_op op)
     case SIM_REWRITE: return is_there || !replay_get(p->replay, key, weight_of(p, i));
     case SIM_WRITE: replay_put(p->replay, key, weight_of(p, i)); return true;
     case SIM_CHANGE: return !replay_put(p->replay, key, weight_of(p, i));
+    case SIM_REPLACE: return is_there && replay_put(p->replay, key, weight_of(p, i));
     case SIM_EXPIRE: return is_there;
     case SIM_DELETE: drop(p, key); break;
     case SIM_NOTHING: break;
@@ -560,7 +561,9 @@ void sim_check_history(const struct sim_trace *trace, struct cell *const *cells,
         struct cell *c = cells[i];
         double saved = again[i].done ? fmin(again[i].ratio[MISSES] - c->ratio[MISSES], c->ratio[MISSES]) : 0;
 
-        if (strcmp(c->type->name, "lru") == 0) /* once it is full, its history does not matter */
+        /* Without evictions, only the first reads are in doubt. Once LRU is full, its history does not
+         * matter. */
+        if (c->evicted == 0 || strcmp(c->type->name, "lru") == 0)
             continue;
         c->doubt = fmax(c->doubt, saved);
         c->late_doubt = fmax(c->late_doubt, saved);

@@ -1,6 +1,8 @@
 #include "bench/sim/sizes.h"
 #include "bench/sim/node_memory.h"
+#include "bench/sim/server_check.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 bool sizes_are_maxmemory(const struct sim_options *o, const struct sim_trace *t)
@@ -16,13 +18,15 @@ static int ascending(const void *a, const void *b)
 }
 
 /* The server's maxmemory and twice as much, and more steps of a factor of two up to a size that holds all
- * keys with any of the usual policies. */
+ * keys of the trace or the server with any of the usual policies. */
 static unsigned around_maxmemory(const struct sim_trace *t, double packed, uint64_t *sizes)
 {
     enum { MB = 1 << 20, SMALLER_MAX = 4 };
     const struct evict_type *lru = evict_type_find("lru");
+    double headroom = t->facts.keys > 0 ? 1.25 : 1; /* what the server holds is an estimate */
     uint64_t now = (uint64_t)t->facts.maxmemory,
-             all = node_maxmemory(t, lru, node_room_for_all(t, lru, packed));
+             all = node_maxmemory(t, lru,
+                                  headroom * fmax(node_room_for_all(t, lru, packed), server_room(t, lru)));
     uint64_t size = now;
     unsigned n = 0;
 

@@ -515,6 +515,7 @@ static void estimate_all_reads(struct loading *l)
         t->facts.hits = t->facts.misses = 0;
     else if (t->facts.reads_written > 0)
         more = fmax(t->facts.reads / t->facts.reads_written, 1);
+    t->reads_all -= (uint64_t)fmin((double)t->false_reads / t->sample, (double)(t->reads_all - t->reads));
     t->read_bytes_all =
         more * (t->has_sizes ? sum_of_all(t, l->sizes, 1, sums->read_bytes) : (double)t->reads_all);
     t->read_cost_all = sum_of_all(t, t->has_costs ? l->costs : none, l->cost_scale, sums->read_cost);

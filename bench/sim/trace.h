@@ -19,6 +19,7 @@ enum sim_op {
     SIM_FILL,    /* stores the key if it is missing */
     SIM_REWRITE, /* the same, but also renews the TTL of a key that is there */
     SIM_CHANGE,  /* a write that keeps the TTL */
+    SIM_REPLACE, /* a write to a key that is there */
     SIM_EXPIRE,  /* sets the TTL of a key that is there */
     SIM_NOTHING
 };
@@ -53,8 +54,11 @@ struct sim_trace {
     uint8_t
         *idle_reads; /* by key: its reads, up to 255, if the second half of the trace does not use it; or 0 */
     bool is_server_log;
-    double seen_misses; /* in such a log: the share of the later reads that have visibly missed */
-    bool is_edited;     /* a recording has not the number of reads that its facts say */
+    double seen_misses;     /* in such a log: the share of the later reads that have visibly missed */
+    double seen_part_fills; /* those of them that a write of a part of the value has followed */
+    double census_growth;   /* the share of the bytes in the census that collections have gained unseen */
+    uint64_t false_reads;   /* see hidden_deletes.h */
+    bool is_edited;         /* a recording has not the number of reads that its facts say */
     struct recording_facts facts;
     uint32_t unique; /* the keys are 1..unique */
     bool has_sizes, has_costs;

@@ -60,6 +60,7 @@ static enum request_op request_op_of(enum traffic_op op)
     case TRAFFIC_MISS: return REQUEST_READ;
     case TRAFFIC_SET:
     case TRAFFIC_ADD:
+    case TRAFFIC_REPLACE:
     case TRAFFIC_CHANGE: return REQUEST_WRITE;
     case TRAFFIC_DELETE: return REQUEST_DELETE;
     default: return REQUEST_OTHER;

@@ -88,7 +88,7 @@ static int64_t ttl_of_exptime(const struct decoding *d, struct slice text)
 static void emit(struct decoding *d, enum traffic_op op, struct slice key, struct monitor_word value,
                  int64_t ttl)
 {
-    bool has_size = op == TRAFFIC_SET || op == TRAFFIC_ADD || op == TRAFFIC_CHANGE;
+    bool has_size = op == TRAFFIC_SET || op == TRAFFIC_ADD || op == TRAFFIC_REPLACE || op == TRAFFIC_CHANGE;
     struct traffic_event event = {.op = op,
                                   .time_us = d->line->time_us,
                                   .db = d->line->db,
@@ -96,6 +96,8 @@ static void emit(struct decoding *d, enum traffic_op op, struct slice key, struc
                                   .value = value.text,
                                   .may_repeat = d->of_one_key && !d->line->in_script};
 
+    if (ttl == EXPIRED && (op == TRAFFIC_ADD || op == TRAFFIC_EXPIRE_GT))
+        return; /* a key that exists stays as it is */
     if (ttl == EXPIRED) {
         event.op = TRAFFIC_DELETE;
     } else {
@@ -167,6 +169,11 @@ static void store_for_memcached(struct decoding *d, enum traffic_op op, size_t f
 
 static void on_replace(struct decoding *d)
 {
+    store_for_memcached(d, TRAFFIC_REPLACE, 2);
+}
+
+static void on_store(struct decoding *d)
+{
     store_for_memcached(d, TRAFFIC_SET, 2);
 }
 
@@ -211,6 +218,7 @@ static bool find_flag(const struct decoding *d, size_t first, size_t end, uint8_
 static enum traffic_op op_of_mode(uint8_t mode)
 {
     return (mode | 0x20) == 'e'                           ? TRAFFIC_ADD
+           : (mode | 0x20) == 'r'                         ? TRAFFIC_REPLACE
            : (mode | 0x20) == 'a' || (mode | 0x20) == 'p' ? TRAFFIC_CHANGE
                                                           : TRAFFIC_SET;
 }
@@ -250,6 +258,12 @@ static void on_read(struct decoding *d)
     use(d, TRAFFIC_GET, 1, NO_TTL);
 }
 
+static void on_field_read(struct decoding *d)
+{
+    d->sink->field_reads++;
+    on_read(d);
+}
+
 static void on_reads(struct decoding *d)
 {
     use_each(d, TRAFFIC_GET, 1, d->line->count);
@@ -280,14 +294,21 @@ static void on_nothing(struct decoding *d)
     (void)d;
 }
 
+static enum traffic_op op_of_set(const struct decoding *d, size_t options)
+{
+    return find_option(d, options, "nx") > 0   ? TRAFFIC_ADD
+           : find_option(d, options, "xx") > 0 ? TRAFFIC_REPLACE
+                                               : TRAFFIC_SET;
+}
+
 static void on_set(struct decoding *d)
 {
     if (is_memcached_store(d, 2))
-        on_replace(d);
+        on_store(d);
     else if (find_option(d, 3, "keepttl") > 0)
         store(d, TRAFFIC_CHANGE, 1, 2, NO_TTL);
     else
-        store(d, find_option(d, 3, "nx") > 0 ? TRAFFIC_ADD : TRAFFIC_SET, 1, 2, ttl_in_options(d, 3));
+        store(d, op_of_set(d, 3), 1, 2, ttl_in_options(d, 3));
 }
 
 static bool counts_in_ms(const struct decoding *d)
@@ -336,7 +357,7 @@ static void on_msetex(struct decoding *d)
 {
     size_t end = 2 + 2 * key_count(d, 1);
 
-    store_pairs(d, find_option(d, end, "nx") > 0 ? TRAFFIC_ADD : TRAFFIC_SET, 2, end, ttl_in_options(d, end));
+    store_pairs(d, op_of_set(d, end), 2, end, ttl_in_options(d, end));
 }
 
 static void on_counted_reads(struct decoding *d)
@@ -365,12 +386,22 @@ static void on_getdel(struct decoding *d)
     on_delete(d);
 }
 
+static enum traffic_op op_of_expire(const struct decoding *d)
+{
+    static const char *const conditions[] = {"nx", "xx", "gt", "lt"};
+
+    for (unsigned i = 4; i-- > 0;) /* XX may come together with GT or LT */
+        if (find_option(d, 3, conditions[i]) > 0)
+            return TRAFFIC_EXPIRE_NX + i;
+    return TRAFFIC_EXPIRE;
+}
+
 static void on_expire(struct decoding *d)
 {
     bool is_moment = letter(d, word(d, 0).len - 1) == 't';
 
     if (is_number(d, 2))
-        use(d, TRAFFIC_EXPIRE, 1, ttl_of(d, number_of(word(d, 2)), counts_in_ms(d) ? 1 : 1000, is_moment));
+        use(d, op_of_expire(d), 1, ttl_of(d, number_of(word(d, 2)), counts_in_ms(d) ? 1 : 1000, is_moment));
 }
 
 static void on_persist(struct decoding *d)
@@ -416,6 +447,7 @@ static const struct {
 } specials[] = {
     {on_reads, "get gets bget lease-get"},
     {on_read, "getlease hgetex hgetdel georadius georadiusbymember sort"},
+    {on_field_read, "hget hmget"},
     {on_counted_reads, "sintercard zunion zinter zdiff zintercard"},
     {on_xread, "xread"},
     {on_getex, "getex"},
@@ -425,7 +457,8 @@ static const struct {
     {on_setex, "setex psetex"},
     {on_setlease, "setlease"},
     {on_lease_set, "lease-set"},
-    {on_replace, "replace cas"},
+    {on_store, "cas"},
+    {on_replace, "replace"},
     {on_add, "add setnx"},
     {on_append, "append prepend"},
     {on_restore, "restore restore-asking"},

@@ -4,8 +4,9 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-const char *const traffic_op_names[TRAFFIC_OPS] = {"get",    "miss",   "set",   "add",   "change",
-                                                   "expire", "delete", "found", "absent"};
+const char *const traffic_op_names[TRAFFIC_OPS] = {
+    "get",       "miss",      "set",       "add",       "change", "expire", "delete", "replace",
+    "expire_nx", "expire_xx", "expire_gt", "expire_lt", "found",  "absent", "census"};
 
 #define FACT(name) #name, offsetof(struct recording_facts, name)
 
@@ -14,11 +15,35 @@ static const struct {
     size_t offset;
     double most; /* 0 for a name */
 } known_facts[] = {
-    {FACT(server), 0},       {FACT(policy), 0},           {FACT(nodes), 1e4},
-    {FACT(maxmemory), 1e14}, {FACT(reserved), 1e14},      {FACT(packed), 1},
-    {FACT(sample), 1},       {FACT(reads_written), 1e15}, {FACT(reads), 1e15},
-    {FACT(hits), 1e15},      {FACT(misses), 1e15},        {FACT(lost), 1e15},
-    {FACT(wholesale), 1e15}, {FACT(origins), 1e6},        {FACT(hidden_deletes), 1e15},
+    {FACT(server), 0},
+    {FACT(policy), 0},
+    {FACT(nodes), 1e4},
+    {FACT(maxmemory), 1e14},
+    {FACT(reserved), 1e14},
+    {FACT(fixed), 1e14},
+    {FACT(yield), 1},
+    {FACT(packed), 1},
+    {FACT(sample), 1},
+    {FACT(reads_written), 1e15},
+    {FACT(reads), 1e15},
+    {FACT(hits), 1e15},
+    {FACT(misses), 1e15},
+    {FACT(lost), 1e15},
+    {FACT(wholesale), 1e15},
+    {FACT(field_reads), 1e15},
+    {FACT(origins), 1e6},
+    {FACT(hidden_deletes), 1e15},
+    {FACT(missed_deletes), 1e15},
+    {FACT(false_reads), 1e15},
+    {FACT(unrecorded), 1e4},
+    {FACT(seconds), 1e9},
+    {FACT(keys), 1e15},
+    {FACT(evicted), 1e18},
+    {FACT(held), 1e16},
+    {FACT(census_keys), 1e9},
+    {FACT(census_packed), 1},
+    {FACT(unused), 1},
+    {FACT(unused_ttl), 1e10},
 };
 
 enum { FACTS = sizeof known_facts / sizeof *known_facts };

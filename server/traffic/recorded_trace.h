@@ -26,14 +26,28 @@ struct recording_facts {
     char policy[RECORDING_NAME_MAX]; /* maxmemory-policy */
     double nodes, maxmemory;         /* the memory is that of each node */
     double reserved;        /* the part of maxmemory that Corral cannot use for items and their index */
+    double fixed, yield;    /* see struct sizing_line */
     double packed;          /* the share of their size that the items in this Corral take */
     double sample;          /* the share of the keys that is in the file */
     double reads_written;   /* if the file has another number of reads, it was cut or filtered */
     double reads;           /* of all keys */
     double hits, misses;    /* as the server has counted them, in the second half of the recording */
     double lost, wholesale; /* see struct traffic_sink */
-    double hidden_deletes;  /* deletes that memcached has shown as reads */
+    double field_reads;     /* likewise */
+    double hidden_deletes;  /* deletes that memcached has shown as hits */
+    double missed_deletes;  /* those that it has shown as misses */
+    double false_reads;     /* other requests that it has shown as reads */
     double origins;         /* the node loads missing keys itself, which MONITOR does not show */
+    double unrecorded;      /* servers with the same keys whose reads are missing: replicas, or the master */
+    double seconds;
+    /* All nodes together, at the end: */
+    double keys, evicted; /* evicted: since the server has started */
+    double held;          /* the bytes that its items would take in Corral */
+    /* The census of random keys: */
+    double census_keys,
+        census_packed; /* their number, and the share of their size that is left by compression */
+    double unused;     /* the share of their bytes whose keys are not in the trace */
+    double unused_ttl; /* the seconds until all of these have expired */
 };
 
 extern const char *const traffic_op_names[TRAFFIC_OPS];

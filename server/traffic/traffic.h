@@ -15,10 +15,17 @@ enum traffic_op {
     TRAFFIC_CHANGE, /* a write of a part of the value. It creates a missing key, and keeps the TTL */
     TRAFFIC_EXPIRE, /* sets or removes the TTL */
     TRAFFIC_DELETE,
-    /* These two are not requests. The recorder has looked the key up, and has found its size and remaining
+    TRAFFIC_REPLACE, /* a write that takes effect only if the key exists */
+    /* These set the TTL only if the key has none, has one, has a shorter one, or has a longer one. */
+    TRAFFIC_EXPIRE_NX,
+    TRAFFIC_EXPIRE_XX,
+    TRAFFIC_EXPIRE_GT,
+    TRAFFIC_EXPIRE_LT,
+    /* The others are not requests. The recorder has looked the key up, and has found its size and remaining
      * TTL, or nothing. */
     TRAFFIC_FOUND,
     TRAFFIC_ABSENT,
+    TRAFFIC_CENSUS, /* like TRAFFIC_FOUND, for a random key after the last request */
     TRAFFIC_OPS
 };
 
@@ -41,8 +48,9 @@ struct traffic_sink {
     void (*take)(void *arg, const struct traffic_event *);
     void *arg;
     /* The decoders add to these. */
-    uint64_t lost;      /* lines or keys that the server says it has left out */
-    uint64_t wholesale; /* requests that delete keys without naming them, for example FLUSHALL */
+    uint64_t lost;        /* lines or keys that the server says it has left out */
+    uint64_t wholesale;   /* requests that delete keys without naming them, for example FLUSHALL */
+    uint64_t field_reads; /* HGET and HMGET, which may miss although the key exists */
 };
 
 /* Sizes and TTLs are cut to these limits, so that sums cannot overflow. */

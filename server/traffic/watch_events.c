@@ -21,7 +21,7 @@ static uint64_t number_of(struct slice line, const char *label, uint64_t most)
     return !slice_to_u64(value_of(line, label), &number) ? 0 : number < most ? number : most;
 }
 
-static struct slice decode_key(struct slice text, uint8_t to[WATCH_KEY_MAX])
+struct slice watch_decode_key(struct slice text, uint8_t to[WATCH_KEY_MAX])
 {
     size_t len = 0;
 
@@ -69,6 +69,11 @@ static bool read_event(struct slice line, struct traffic_event *event)
     } else if (slice_is(type, "item_store")) {
         event->op = slice_is(status, "stored") ? TRAFFIC_SET : TRAFFIC_ABSENT;
         event->ttl_ms = 1000 * number_of(line, " ttl=", TRAFFIC_TTL_MAX_MS / 1000);
+        if (event->op == TRAFFIC_SET &&
+            number_of(line, " ttl=", UINT32_MAX) > INT32_MAX) { /* a negative one */
+            event->op = TRAFFIC_DELETE;
+            event->ttl_ms = 0;
+        }
     } else if (slice_is(type, "deleted")) {
         event->op = TRAFFIC_DELETE;
     } else {
@@ -82,7 +87,7 @@ static bool read_event(struct slice line, struct traffic_event *event)
 bool watch_events(struct watch_decoder *w, struct slice line, struct traffic_sink *sink)
 {
     uint8_t key[WATCH_KEY_MAX];
-    struct traffic_event event = {.key = decode_key(value_of(line, " key="), key)};
+    struct traffic_event event = {.key = watch_decode_key(value_of(line, " key="), key)};
     uint64_t connection = number_of(line, " cfd=", UINT64_MAX);
 
     if (slice_begins_with(line, slice_of("skipped=")))
@@ -91,10 +96,12 @@ bool watch_events(struct watch_decoder *w, struct slice line, struct traffic_sin
         return false;
     if (event.op == TRAFFIC_GET || event.op == TRAFFIC_MISS) {
         watch_events_end(w, sink);
-        *w = (struct watch_decoder){.holds_read = true, .read = event, .connection = connection};
+        *w = (struct watch_decoder){
+            .holds_read = true, .read = event, .connection = connection, .deletes = w->deletes};
         memcpy(w->key, key, event.key.len);
         return true;
     }
+    w->deletes += event.op == TRAFFIC_DELETE && slice_is(value_of(line, " type="), "deleted");
     if (slice_equals((struct slice){w->key, w->read.key.len}, event.key) &&
         (connection == w->connection || event.op == TRAFFIC_DELETE)) /* deletions have no cfd */
         w->holds_read = false;

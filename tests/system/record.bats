@@ -20,6 +20,15 @@ start_redis() # [OPTION]...
     eventually cli PING
 }
 
+start_memcached()
+{
+    needs memcached
+    choose_port MC_PORT
+    memcached -u "$(id -un)" -l 127.0.0.1 -p "$MC_PORT" 3>&- &
+    STARTED+=("$!")
+    eventually memcache version
+}
+
 start_recording() # ADDRESS [OPTION]...
 {
     "$CORRAL_BIN/corral" record "$@" >said 2>&1 3>&- &
@@ -100,11 +109,7 @@ delete last@2 0 0' rows
 }
 
 @test "memcached is recorded with its hits and sizes, and without the lookups of its writes" {
-    needs memcached
-    choose_port MC_PORT
-    memcached -u "$(id -un)" -l 127.0.0.1 -p "$MC_PORT" 3>&- &
-    STARTED+=("$!")
-    eventually memcache version
+    start_memcached
     start_recording "127.0.0.1:$MC_PORT"
     memcache 'get a:1' 'set a:1 0 100 3' abc 'get a:1' 'add a:1 0 0 1' x 'delete a:1' 'set last 0 0 1' x
     stop_recording set,last
@@ -229,4 +234,53 @@ delete last@2 0 0' rows
     not wait "$RECORDER"
     grep 'the recorder could not keep up, and the server had to buffer' said
     not eval "cli CLIENT LIST | grep cmd=monitor"
+}
+
+@test "the census finds the keys that the trace lacks, in all databases, and changes none" {
+    start_node
+    for db in 0 3; do echo "SELECT $db" && seq 100 | sed "s/.*/SET k& secret$(printf '%0500d' 0) EX 900/"; done | cli --pipe
+    start_recording "127.0.0.1:$PORT"
+    cli MGET k{1..100} >/dev/null
+    stop_recording get,k100
+    is 200 fact keys
+    is 0.5 fact unused
+    fact census_packed | grep '^0\.[01]'
+    rows census | grep -qE '^census k[0-9]{2} 509 [89][0-9]{5}$'
+    not grep -e secret -e @3 trace.csv
+    is 0 info keyspace_misses
+    sim trace.csv --policies lru | grep '% of the bytes were not used during the recording. They expire within '
+}
+
+@test "the keys of two databases are looked up together" {
+    start_node
+    start_recording "127.0.0.1:$PORT"
+    seq 100 | sed 's/.*/SELECT 0\nGET a&\nSELECT 1\nGET b&/' | cli --pipe
+    stop_recording absent,b100
+    [ "$(rows absent | cut -c 8 | uniq | wc -l)" -lt 100 ]
+}
+
+@test "the census of memcached says how well its values compress, and leaves a stale item to the application" {
+    start_memcached
+    mapfile -t lines < <(seq 300 | awk '{ printf "set k%d 0 0 500\n%0500d\n", $1, $1 }')
+    memcache "${lines[@]}" 'set stale 0 0 1' x 'md stale I' 'set unread 0 0 1' x >/dev/null
+    start_recording "127.0.0.1:$MC_PORT"
+    memcache "get $(echo k{1..300})" 'set last 0 0 1' x >/dev/null
+    stop_recording set,last
+    sim trace.csv --policies lru | grep '^values are packed: each item takes 0\.[01]'
+    memcache 'mg stale s' | grep W
+    memcache 'me unread' | grep fetch=no
+}
+
+@test "the reads at a replica of redis are recorded, and each write only once" {
+    start_redis --repl-diskless-sync-delay 0
+    master=$PORT
+    unset PORT
+    start_redis --replicaof 127.0.0.1 "$master"
+    eventually is up info master_link_status
+    start_recording "127.0.0.1:$master"
+    printf '%s\n' 'SET a v' 'WAIT 1 0' | redis-cli -p "$master"
+    cli GET a
+    stop_recording get,a
+    grep '^trace.csv has 1 reads, 1 writes' said
+    is 1 fact nodes
 }

@@ -78,11 +78,11 @@ figure() { awk -F, -v policy="$1" -v name="$2" 'NR == 1 { while ($++c != name); 
     zipf 400000 20000 | sed 's/.*/0 & 20000/' >long
     head -n 10000 long | sim - --maxmemory 128mb --policies lru --out out | tee table
     grep '^The trace is too short for 128mb' table
-    not grep 'Set maxmemory to [0-9]\|change almost nothing' table
+    not grep 'Set maxmemory\|^maxmemory\|change almost nothing' table
     grep -q '<p class="warning">The trace is too short' out/report.html
     sim long --maxmemory 128mb --policies lru --out out >warm
     not grep 'too short for' warm
-    awk -v warm="$(figure lru miss_ratio)" '/^[ >] +128mb .* to / { found = $4 < 100 * warm && 100 * warm < $6 } END { exit !found }' <(tr -d % <table)
+    awk -v warm="$(figure lru miss_ratio)" '/^[ >] +128mb .* to / { found = $3 < 100 * warm && 100 * warm < $5 } END { exit !found }' <(tr -d % <table)
 }
 
 @test "a full cache that is still learning which keys are popular counts as not warm" {
@@ -192,4 +192,61 @@ recording()
     [[ $output == *'a second recording begins here'* ]]
     run -1 sim trace.csv trace.csv
     [[ $output == *'cannot be read together'* ]]
+}
+
+# recorded FACT...: simulates the rows of standard input as a recording of 10 s, and writes the result to `table`.
+recorded()
+{
+    { echo '# corral record' && awk '{ print } /,(get|miss),/ { n++ } END { print "# reads_written=" n "\n# reads=" n }' &&
+        printf '# %s\n' seconds=10 maxmemory=134217728 "$@"; } | sim - --policies lru --out out | tee table
+}
+
+@test "a cache without misses is not shrunk for a trace that has seen little of it" {
+    rare() { seq 20000 | awk -v every="$1" '{ print $1 ",get,k" ($1 % every ? $1 % 10 : $1) ",2000,," }'; }
+    facts=(server=memcached hits=10000 keys=41000 held=82000000 census_keys=3000 unused=0.99)
+    rare 150 | recorded "${facts[@]}"
+    grep 'too short to tell how much memory is enough' table
+    not grep '^maxmemory \|Set maxmemory' table
+    for every in 1500 99999; do
+        rare $every | recorded "${facts[@]}"
+        grep -x 'maxmemory 1[0-2][0-9]mb' table
+    done
+}
+
+@test "one point of misses is a mismatch at 99% hits" {
+    seq 2000 | awk '{ print $1 ",get,k" $1 % 10 ",,," }' | recorded server=corral policy=allkeys-lru hits=990 misses=10
+    grep '^The simulation does not match' table
+}
+
+@test "there is no advice for collections that grow" {
+    { seq 1000 | awk '{ print $1 ",change,k" $1 % 10 ",1000,,\n" $1 ",get,other,,," }' && echo 1000,census,k1,100000,,; } | recorded server=redis hits=500
+    grep 'The trace lacks 99% of the bytes in the census' table
+    not grep '^maxmemory ' table
+    seq 1000 | awk '{ print $1 ",get,k" $1 % 7 ",,," } $1 % 20 == 0 { print $1 ",change,k" $1 % 7 ",1000,," }' | recorded server=redis hits=500
+    grep 'the application adds to a collection that exists' table
+    not grep '^maxmemory ' table
+    seq 1000 | sed 's/$/,get,k,,,/' | recorded server=redis hits=500 field_reads=1000
+    grep 'reads single fields' table
+    not grep '^maxmemory ' table
+}
+
+@test "deletes that memcached has logged as reads are inferred, and the table has the database queries" {
+    # A miss, its fill, a hit, a delete, and a delete of the missing key.
+    seq 400 | sed 's/.*/&,miss,k,,,\n&,set,k,100,,\n&,get,k,100,,\n&,get,k,100,,\n&,miss,k,,,/' >rows
+    recorded server=memcached hits=200 misses=200 hidden_deletes=400 missed_deletes=400 <rows
+    grep -E '\(now\) 128mb +lru +50.0% +40$' table
+    grep '^maxmemory ' table
+    recorded server=memcached hits=200 misses=200 false_reads=400 <rows
+    not grep '^maxmemory ' table
+}
+
+@test "a hit after the end of a TTL shows that gat has renewed it" {
+    { echo 0,set,k,100,5000, && seq 100 | sed 's/.*/&000,get,k,100,,/'; } | recorded server=memcached hits=50
+    is 0 figure lru misses
+}
+
+@test "conditional writes and TTLs take effect only if their condition holds" {
+    is 2,2 reads_and_misses 5 < <(printf '%s\n' '0 DEL a' '1 SET a v XX' '2 GET a' '3 SET b v XX' '4 GET b' | monitor)
+    is 1,1 reads_and_misses 5 < <(printf '%s\n' '0 INCR a' '0 EXPIRE a 10 NX' '8 EXPIRE a 10 NX' '9 EXPIRE a 10 LT' '12 GET a' | monitor)
+    is 1,0 reads_and_misses 5 < <(printf '%s\n' '0 SET a v' '0 EXPIRE a 1 XX' '0 EXPIRE a 1 GT' '5 GET a' | monitor)
 }

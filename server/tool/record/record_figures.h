@@ -2,16 +2,16 @@
 #ifndef CORRAL_TOOL_RECORD_FIGURES_H
 #define CORRAL_TOOL_RECORD_FIGURES_H
 
-#include "server/tool/node.h"
+#include "server/tool/node_sizing.h"
 #include "server/traffic/recorded_trace.h"
 
 struct record_figures {
     /* These count since the server's start. */
-    double hits, misses, near_hits, deletes, commands, cpu_seconds, evicted;
-    double dropped; /* lines that the server could not send */
-    double maxmemory;
+    double hits, misses, near_hits, deletes, missed_deletes, commands, cpu_seconds, evicted;
+    double dropped;               /* lines that the server could not send */
+    double maxmemory, keys, held; /* held: the bytes of its items */
     /* Only Corral has these. */
-    double room;                    /* for items that may be evicted, and their index */
+    struct sizing_node memory;
     double item_bytes, saved_bytes; /* keys and values as they are stored, and what packing has saved */
     double origins;
     char policy[RECORDING_NAME_MAX];
@@ -30,10 +30,13 @@ struct record_history {
 };
 
 void record_history_add(struct record_history *, const struct record_figures *);
-/* Adds what this node contributes to the facts. `bytes` sums up its items, to calculate `packed`. */
+/* Adds the requests of this node to the facts, and returns how many reads it has counted. */
+double record_history_sum_requests(const struct record_history *, struct recording_facts *);
+/* Adds its memory and keys. `bytes` sums up its items, to calculate `packed`. */
 struct record_bytes {
     double stored, plain;
 };
-void record_history_sum(const struct record_history *, struct recording_facts *, struct record_bytes *bytes);
+void record_history_sum_memory(const struct record_history *, struct recording_facts *,
+                               struct record_bytes *bytes);
 
 #endif

@@ -12,7 +12,7 @@
 #include "server/tool/record/record_packing.h"
 
 /* The table of keys has a fixed size. If a key displaces another one, that one is only looked up again. */
-enum { KNOWN_KEYS = 1 << 22, AWAITED = 1, SIZE_KNOWN = 2, PACKED = 4, STATE_BITS = 7 };
+enum { KNOWN_KEYS = 1 << 22, AWAITED = 1, SIZE_KNOWN = 2, PACKED = 4, USED = 8, STATE_BITS = 15 };
 
 struct record_file {
     pthread_mutex_t lock;
@@ -22,6 +22,7 @@ struct record_file {
     uint8_t secret[crypto_shorthash_KEYBYTES];
     uint64_t threshold; /* keys with a higher hash are not in the sample */
     bool hashes_keys;
+    int64_t latest_ms;
     struct record_counts counts;
     uint32_t *known;                /* a part of the hash, and the state in the lowest bits */
     struct record_packing *packing; /* may be NULL */
@@ -128,9 +129,12 @@ bool record_file_awaits(struct record_file *f, unsigned db, struct slice key)
 
 static void count(struct record_counts *counts, enum traffic_op op)
 {
-    counts->reads += op == TRAFFIC_GET || op == TRAFFIC_MISS;
-    counts->writes += op == TRAFFIC_SET || op == TRAFFIC_ADD || op == TRAFFIC_CHANGE || op == TRAFFIC_EXPIRE;
-    counts->deletes += op == TRAFFIC_DELETE;
+    if (op == TRAFFIC_GET || op == TRAFFIC_MISS)
+        counts->reads++;
+    else if (op == TRAFFIC_DELETE)
+        counts->deletes++;
+    else if (op < TRAFFIC_FOUND)
+        counts->writes++;
 }
 
 /* The values of one key resemble each other, so one of them is enough to tell how well they pack. */
@@ -143,11 +147,24 @@ static void learn_from_write(struct record_file *f, uint64_t hash, struct traffi
     set_state(f, hash, state | (row->packed > 0 ? PACKED : 0) | (row->op != TRAFFIC_CHANGE ? SIZE_KNOWN : 0));
 }
 
+static void write_row(struct record_file *f, int64_t time_ms, uint64_t hash, struct traffic_event row)
+{
+    char name[24];
+
+    if (f->hashes_keys) { /* the letter keeps spreadsheets from reading a number */
+        snprintf(name, sizeof name, "k%016llx", (unsigned long long)hash);
+        row.key = slice_of(name);
+        row.db = 0;
+    }
+    f->latest_ms = time_ms > f->latest_ms ? time_ms : f->latest_ms;
+    recording_write_row(f->out, time_ms, &row);
+    note_error(f);
+}
+
 bool record_file_add(struct record_file *f, int64_t time_ms, const struct traffic_event *event)
 {
     uint64_t hash = hash_of(f, event->db, event->key);
     struct traffic_event row = *event;
-    char name[24];
     LOCKED(&f->lock);
 
     f->counts.reads_of_all_keys += event->op == TRAFFIC_GET || event->op == TRAFFIC_MISS;
@@ -155,16 +172,24 @@ bool record_file_add(struct record_file *f, int64_t time_ms, const struct traffi
         return false;
     if (row.op == TRAFFIC_SET || row.op == TRAFFIC_ADD || row.op == TRAFFIC_CHANGE)
         learn_from_write(f, hash, &row);
-    if (f->hashes_keys) { /* the letter keeps spreadsheets from reading a number */
-        snprintf(name, sizeof name, "k%016llx", (unsigned long long)hash);
-        row.key = slice_of(name);
-        row.db = 0;
-    }
-    recording_write_row(f->out, time_ms, &row);
-    note_error(f);
+    set_state(f, hash, state_of(f, hash) | USED);
+    write_row(f, time_ms, hash, row);
     count(&f->counts, event->op);
     return (event->op == TRAFFIC_CHANGE || (event->op == TRAFFIC_GET && event->size == 0)) &&
            !(state_of(f, hash) & (AWAITED | SIZE_KNOWN));
+}
+
+enum key_use record_file_add_census(struct record_file *f, const struct traffic_event *row)
+{
+    uint64_t hash = hash_of(f, row->db, row->key);
+    LOCKED(&f->lock);
+
+    if (hash > f->threshold)
+        return KEY_NOT_SAMPLED;
+    if (!(state_of(f, hash) & USED))
+        return KEY_UNUSED;
+    write_row(f, f->latest_ms, hash, *row);
+    return KEY_USED;
 }
 
 struct record_counts record_file_counts(struct record_file *f)

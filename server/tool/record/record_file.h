@@ -26,6 +26,10 @@ void record_file_await(struct record_file *, unsigned db, struct slice key);
 /* Returns false if a write has told the size since record_file_await(). */
 bool record_file_awaits(struct record_file *, unsigned db, struct slice key);
 
+enum key_use { KEY_NOT_SAMPLED, KEY_UNUSED, KEY_USED };
+/* Writes a row behind all others, if the trace has the key. */
+enum key_use record_file_add_census(struct record_file *, const struct traffic_event *);
+
 struct record_counts record_file_counts(struct record_file *);
 
 #endif

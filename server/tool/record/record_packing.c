@@ -9,8 +9,8 @@
 #include "server/tool/import/must.h"
 
 enum {
-    SAMPLING_MS = 1000,     /* after this time, a sample that is not full will do */
-    TRIED_BYTES = 8 * 1024, /* the beginning of a longer value stands for all of it, to save time */
+    SAMPLING_MS = 1000, /* after this time, a sample that is not full will do */
+    VALUES_MIN = 50,
 };
 
 struct record_packing {
@@ -19,7 +19,7 @@ struct record_packing {
     int64_t start_ms;
     /* Training takes too long for the thread that reads the streams. */
     pthread_t trainer;
-    bool has_trainer;
+    bool has_trainer, is_finished;
     struct dictionary *_Atomic dictionary;
 };
 
@@ -69,16 +69,29 @@ static void learn(struct record_packing *p, struct slice value)
         p->has_trainer = pthread_create(&p->trainer, NULL, train, p) == 0;
 }
 
+void record_packing_finish(struct record_packing *p)
+{
+    if (p->has_trainer)
+        pthread_join(p->trainer, NULL);
+    else if (sample_count(p->sample) >= VALUES_MIN)
+        train(p);
+    p->has_trainer = false;
+    p->is_finished = p->dictionary != NULL;
+}
+
 uint64_t record_packing_size(struct record_packing *p, const struct traffic_event *event)
 {
-    enum { COLLECTION_MAX = 2048 }; /* larger ones are never packed */
     const struct dictionary *dictionary = p->dictionary;
-    struct slice tried = {event->value.data, event->value.len < TRIED_BYTES ? event->value.len : TRIED_BYTES};
+    struct slice tried = {event->value.data,
+                          event->value.len < RECORD_TRIED_BYTES ? event->value.len : RECORD_TRIED_BYTES};
     uint64_t len = event->size - event->key.len, packed;
 
-    if (tried.len < PACK_VALUE_MIN || len > (event->op == TRAFFIC_CHANGE ? COLLECTION_MAX : PACK_VALUE_MAX))
+    if (len < PACK_VALUE_MIN ||
+        len > (event->op == TRAFFIC_CHANGE ? RECORD_PACKED_COLLECTION_MAX : PACK_VALUE_MAX))
         return event->size;
-    if (!p->has_trainer)
+    if (tried.len < PACK_VALUE_MIN)
+        return 0;
+    if (!p->has_trainer && !p->is_finished)
         learn(p, event->value);
     if (dictionary == NULL)
         return 0;

@@ -35,7 +35,8 @@ struct record_probe {
     int stream_fd;
     long long client_id;
     unsigned db, turns_behind;
-    double own_hits, own_misses; /* the server counts PTTL as a read */
+    double own_hits, own_misses; /* servers count PTTL as a read, except for Corral with NO-TOUCH */
+    bool is_no_touch;
     struct record_probe_result result;
     atomic_bool is_over, has_failed; /* `failure` is complete before has_failed is set */
     char failure[VALUE_MAX];
@@ -126,15 +127,14 @@ void record_probe_look_up(struct record_probe *p, unsigned db, struct slice key)
     record_file_await(p->setup->file, db, key);
 }
 
-/* Takes the next keys that still have no size. All are of one database. */
+/* Takes the next keys that still have no size. */
 static size_t take_batch(struct record_probe *p, struct lookup *batch[BATCH])
 {
     int64_t now_ms = clock_ticks_ms();
     size_t n = 0;
     LOCKED(&p->lock);
 
-    while (p->queued > 0 && n < BATCH && p->queue[p->first]->due_ms <= now_ms &&
-           (n == 0 || p->queue[p->first]->db == batch[0]->db)) {
+    while (p->queued > 0 && n < BATCH && p->queue[p->first]->due_ms <= now_ms) {
         struct lookup *l = p->queue[p->first];
 
         p->first = (p->first + 1) % QUEUE_MAX;
@@ -180,15 +180,21 @@ static long long next_number(struct record_probe *p)
     return number;
 }
 
+uint64_t record_size_of_usage(enum record_server server, long long usage, size_t key_len)
+{
+    long long size =
+        usage - (server == RECORD_CORRAL ? 17 : 48); /* what it adds to a small string and its key */
+
+    return (uint64_t)fmin(fmax((double)size, (double)key_len + 1), (double)TRAFFIC_SIZE_MAX);
+}
+
 static void write_lookup(struct record_probe *p, const struct lookup *l, long long usage, long long ttl_ms)
 {
-    /* what MEMORY USAGE adds to a small string and its key */
-    long long size = usage - (p->setup->server == RECORD_CORRAL ? 17 : 48);
     struct traffic_event event = {.op = TRAFFIC_ABSENT, .db = l->db, .key = {l->key, l->len}};
 
     if (usage >= 0) {
         event.op = TRAFFIC_FOUND;
-        event.size = (uint64_t)fmin(fmax((double)size, (double)l->len + 1), (double)TRAFFIC_SIZE_MAX);
+        event.size = record_size_of_usage(p->setup->server, usage, l->len);
         event.ttl_ms = (uint64_t)fmin(fmax((double)ttl_ms, 0), (double)TRAFFIC_TTL_MAX_MS);
     }
     record_file_add(p->setup->file, clock_ticks_ms() - p->setup->start_ms, &event);
@@ -217,13 +223,25 @@ static void ask_about(struct record_probe *p, struct lookup *const *batch, size_
     p->result.lookups += n;
 }
 
+static int by_database(const void *a, const void *b)
+{
+    const struct lookup *x = *(struct lookup *const *)a, *y = *(struct lookup *const *)b;
+
+    return (x->db > y->db) - (x->db < y->db);
+}
+
 static void look_up(struct record_probe *p)
 {
     struct lookup *batch[BATCH];
     size_t n = take_batch(p, batch);
 
-    if (n > 0 && p->result.lookups_refused[0] == '\0' && select_db(p, batch[0]->db))
-        ask_about(p, batch, n);
+    qsort(batch, n, sizeof *batch, by_database);
+    for (size_t first = 0, end = 0; first < n; first = end) {
+        while (end < n && batch[end]->db == batch[first]->db)
+            end++;
+        if (p->result.lookups_refused[0] == '\0' && select_db(p, batch[first]->db))
+            ask_about(p, batch + first, end - first);
+    }
     while (n > 0)
         free(batch[--n]);
 }
@@ -261,8 +279,10 @@ static bool ask_figures(struct record_probe *p, struct record_figures *f, char w
 {
     if (!record_figures_ask(&p->node, p->setup->server == RECORD_MEMCACHED, f, why))
         return false;
-    f->hits -= p->own_hits;
-    f->misses -= p->own_misses;
+    if (p->setup->server != RECORD_CORRAL || !p->is_no_touch) {
+        f->hits -= p->own_hits;
+        f->misses -= p->own_misses;
+    }
     f->commands -= (double)p->result.lookups + p->own_hits + p->own_misses;
     return true;
 }
@@ -336,8 +356,12 @@ struct record_probe *record_probe_new(const struct record_setup *setup, struct n
         return NULL;
     }
     record_history_add(&p->result.history, &first);
-    if (setup->server != RECORD_MEMCACHED) /* a lookup is no use of the key. Older servers refuse this */
-        freeReplyObject(redisCommand(p->node.link, "CLIENT NO-TOUCH ON"));
+    if (setup->server != RECORD_MEMCACHED) { /* a lookup is no use of the key. Older servers refuse this */
+        redisReply *reply = redisCommand(p->node.link, "CLIENT NO-TOUCH ON");
+
+        p->is_no_touch = reply != NULL && reply->type == REDIS_REPLY_STATUS;
+        freeReplyObject(reply);
+    }
     if (setup->forwards)
         ask_slots(p);
     return p;
@@ -365,6 +389,11 @@ void record_probe_stop(struct record_probe *p)
 const struct record_probe_result *record_probe_result(const struct record_probe *p)
 {
     return &p->result;
+}
+
+struct node *record_probe_node(struct record_probe *p)
+{
+    return &p->node;
 }
 
 void record_probe_free(struct record_probe **probe)

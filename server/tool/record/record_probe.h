@@ -27,6 +27,9 @@ struct record_setup {
     struct record_file *file;
 };
 
+/* Returns the size of a key and its value, from the reply to MEMORY USAGE. */
+uint64_t record_size_of_usage(enum record_server, long long usage, size_t key_len);
+
 struct record_probe;
 
 /* Connects, and asks for the first figures. Returns NULL if this fails, and sets `why`. */
@@ -50,6 +53,7 @@ struct record_probe_result {
     char lookups_refused[VALUE_MAX]; /* the server's error, or empty */
 };
 const struct record_probe_result *record_probe_result(const struct record_probe *);
+struct node *record_probe_node(struct record_probe *);
 bool record_probe_figures(struct record_probe *, struct record_figures *);
 bool record_probe_packs(struct record_probe *); /* false if the option pack is off */
 

@@ -1,5 +1,6 @@
 #include "server/tool/record/record_report.h"
 
+#include <math.h>
 #include <poll.h>
 #include <unistd.h>
 
@@ -30,22 +31,30 @@ static double packed_share(const struct recorder *r, struct record_bytes bytes)
 
 struct recording_facts record_report_facts(const struct recorder *r)
 {
-    struct recording_facts facts = {.nodes = (double)r->count,
+    struct recording_facts facts = {.unrecorded = r->unrecorded,
                                     .sample = r->sample,
                                     .reads_written = (double)record_file_counts(r->setup.file).reads,
                                     .reads = (double)record_file_counts(r->setup.file).reads_of_all_keys};
     struct record_bytes bytes = {0, 0};
+    double counted = 0;
 
     snprintf(facts.server, sizeof facts.server, "%s", server_names[r->setup.server]);
     for (size_t i = 0; i < r->count; i++) {
-        record_history_sum(&result_of(r, i)->history, &facts, &bytes);
+        counted += record_history_sum_requests(&result_of(r, i)->history, &facts);
+        if (!r->streams[i].is_replica)
+            record_history_sum_memory(&result_of(r, i)->history, &facts, &bytes);
+        facts.field_reads += (double)r->streams[i].sink.field_reads;
         facts.wholesale += (double)r->streams[i].sink.wholesale;
         if (r->setup.server != RECORD_MEMCACHED) /* its figures contain these */
             facts.lost += (double)r->streams[i].sink.lost;
     }
     facts.maxmemory /= facts.nodes;
+    facts.fixed /= facts.nodes;
+    facts.yield /= facts.nodes;
     facts.reserved /= facts.nodes;
-    facts.hidden_deletes = r->streams[0].shows_deletes ? 0 : facts.hidden_deletes;
+    facts.hidden_deletes = fmax(facts.hidden_deletes - (double)r->streams[0].watch.deletes, 0);
+    if (r->setup.server == RECORD_MEMCACHED)
+        facts.false_reads = fmax(facts.reads - counted - facts.hidden_deletes - facts.missed_deletes, 0);
     facts.packed = packed_share(r, bytes);
     return facts;
 }
@@ -101,20 +110,32 @@ static void add_cpu_use(struct cpu_use *sum, const struct record_figures *from,
     sum->commands += to->commands - from->commands;
 }
 
+/* Returns false if a node does not answer. */
+static bool add_cpu_totals(const struct recorder *r, struct cpu_use *sum, int sign)
+{
+    struct record_figures now;
+
+    for (size_t i = 0; i < r->count; i++) {
+        if (!record_probe_figures(r->streams[i].probe, &now))
+            return false;
+        sum->seconds += sign * now.cpu_seconds;
+        sum->commands += sign * now.commands;
+    }
+    return true;
+}
+
 static void print_cpu_time(const struct recorder *r)
 {
     enum { COMMANDS_MIN = 1000, AFTERWARDS_MS = 1000 };
     struct cpu_use during = {0, 0}, afterwards = {0, 0};
-    struct record_figures now;
 
     for (size_t i = 0; i < r->count; i++)
         add_cpu_use(&during, result_of(r, i)->history.at, last_figures(r, i));
     if (during.commands < 10 * COMMANDS_MIN)
         return;
-    poll(NULL, 0, AFTERWARDS_MS);
-    for (size_t i = 0; i < r->count; i++)
-        if (record_probe_figures(r->streams[i].probe, &now))
-            add_cpu_use(&afterwards, last_figures(r, i), &now);
+    if (!add_cpu_totals(r, &afterwards, -1) || poll(NULL, 0, AFTERWARDS_MS) < 0 ||
+        !add_cpu_totals(r, &afterwards, 1))
+        afterwards.commands = 0;
     printf("It used %.1f microseconds of CPU time for each command", 1e6 * during.seconds / during.commands);
     if (afterwards.commands >= COMMANDS_MIN)
         printf(", and %.1f in the second after the recording",
@@ -153,13 +174,17 @@ void record_report_end(const struct recorder *r, const struct recording_facts *f
         printf(", for %g%% of the keys", 100 * r->sample);
     printf(".\n");
     print_cost(r);
+    if (facts->census_keys > 0)
+        printf("A census of %.0f random keys shows that the trace has %.0f%% of the server's data.\n",
+               facts->census_keys, 100 * (1 - facts->unused));
     if (refusal[0] != '\0')
         printf("Keys that were only read have no size, because the server refused the lookups: %s\n",
                LOG_STRING(refusal));
     if (facts->lost > 0)
         printf("%.0f lines are missing, because the server dropped or truncated them.\n", facts->lost);
     if (facts->hidden_deletes > 0)
-        printf("%.0f deletes count as reads, because this version of memcached does not log deletes.\n",
-               facts->hidden_deletes);
+        printf(
+            "%.0f deletes count as reads, because memcached has not logged them. corral-sim infers them.\n",
+            facts->hidden_deletes);
     printf("To see how much memory this traffic needs, run: corral-sim %s\n", LOG_STRING(r->path));
 }

@@ -11,6 +11,8 @@ struct recorder {
     bool hashes_keys, packs;
     struct record_stream *streams; /* one for each node */
     size_t count;
+    struct record_clock clock;
+    unsigned unrecorded; /* see struct recording_facts */
 };
 
 /* Call this only while the threads of the probes do not run. */

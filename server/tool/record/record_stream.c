@@ -19,6 +19,21 @@ static bool fail(struct record_stream *s, const char *why)
     return false;
 }
 
+/* The clocks of the nodes may differ. If they seem to agree, they get the same offset, so that a miss at a
+ * replica stays before its fill at the master. */
+static void set_offset(struct record_stream *s, int64_t time_us)
+{
+    enum { DELAY_MS_MAX = 1000 };
+    struct record_clock *common = s->common_clock;
+    int64_t own_ms = clock_ticks_ms() - s->setup->start_ms - time_us / 1000;
+
+    if (!common->is_set)
+        *common = (struct record_clock){true, own_ms};
+    s->clock =
+        llabs(own_ms - common->offset_ms) < DELAY_MS_MAX ? *common : (struct record_clock){true, own_ms};
+    s->clock.offset_ms -= s->is_replica;
+}
+
 static void take_event(void *arg, const struct traffic_event *event)
 {
     struct record_stream *s = arg;
@@ -28,10 +43,11 @@ static void take_event(void *arg, const struct traffic_event *event)
         row.value.len = 0;
     if (s->setup->forwards && event->may_repeat && !record_probe_serves(s->probe, event->key))
         return;
-    if (!s->has_offset) /* the clocks of the nodes may differ */
-        s->offset_ms = clock_ticks_ms() - s->setup->start_ms - event->time_us / 1000;
-    s->has_offset = true;
-    if (record_file_add(s->setup->file, event->time_us / 1000 + s->offset_ms, &row))
+    if (s->is_replica && event->op != TRAFFIC_GET)
+        return;
+    if (!s->clock.is_set)
+        set_offset(s, event->time_us);
+    if (record_file_add(s->setup->file, event->time_us / 1000 + s->clock.offset_ms, &row))
         record_probe_look_up(s->probe, event->db, event->key);
 }
 
@@ -77,11 +93,9 @@ static bool is_accepted(struct record_stream *s, const char *command)
 
 bool record_stream_begin(struct record_stream *s)
 {
-    s->shows_deletes =
-        is_accepted(s, s->setup->server == RECORD_MEMCACHED ? "watch fetchers mutations deletions"
-                                                            : "*1\r\n$7\r\nMONITOR");
-    return s->shows_deletes ||
-           (s->setup->server == RECORD_MEMCACHED && is_accepted(s, "watch fetchers mutations"));
+    if (s->setup->server != RECORD_MEMCACHED)
+        return is_accepted(s, "*1\r\n$7\r\nMONITOR");
+    return is_accepted(s, "watch fetchers mutations deletions") || is_accepted(s, "watch fetchers mutations");
 }
 
 static void take_line(struct record_stream *s, uint8_t *text, size_t len)
@@ -138,4 +152,5 @@ void record_stream_free(struct record_stream *s)
     redisFree(s->node.link);
     monitor_line_clear(&s->line);
     free(s->buffer);
+    free(s->host);
 }

@@ -7,18 +7,23 @@
 #include "server/traffic/monitor_line.h"
 #include "server/traffic/watch_events.h"
 
+struct record_clock {
+    bool is_set;
+    int64_t offset_ms; /* from a node's clock to the time in the trace */
+};
+
 struct record_stream {
     const struct record_setup *setup;
     struct node node;
     struct record_probe *probe;
     long long client_id;
-    bool shows_deletes;
+    bool is_replica; /* of Redis. Only its reads count, because its master shows the writes */
     uint8_t *buffer; /* begins with an incomplete line */
     size_t held, room;
     uint64_t bytes; /* all that the server has sent */
     bool is_behind; /* more has arrived than one read takes */
-    bool has_offset;
-    int64_t offset_ms; /* from the node's clock to the time in the trace */
+    struct record_clock clock, *common_clock;
+    char *host; /* owns the address of a replica; otherwise NULL */
     struct monitor_line line;
     struct watch_decoder watch;
     struct traffic_sink sink;

@@ -12,7 +12,7 @@
 #include "server/base/escape.h"
 #include "server/tool/import/must.h"
 #include "server/tool/node_list.h"
-#include "server/tool/record/record_report.h"
+#include "server/tool/record/record_census.h"
 #include "server/tool/server_sample.h"
 
 /* ---- connecting ---- */
@@ -56,12 +56,50 @@ static struct listed_members explore(struct recorder *r, struct node *first)
     return members;
 }
 
-/* A replica of redis would show each write again. */
+enum { REPLICAS_MAX = 16 }; /* of each master */
+
+/* `line` is like "ip=10.0.0.2,port=6379,state=online". */
+static bool add_replica(struct recorder *r, struct node node, const char *line)
+{
+    struct record_stream *s = &r->streams[r->count];
+    char *host = must_have(calloc(1, VALUE_MAX));
+    bool ok = sscanf(line, "ip=%255[^,],port=%d", host, &node.port) == 2;
+
+    node.host = host;
+    node.path = node.label = NULL;
+    node.link = NULL;
+    ok = ok && record_stream_open(s, &r->setup, node);
+    s->host = host;
+    s->is_replica = true;
+    r->count += ok;
+    if (!ok) {
+        fprintf(stderr, "corral: the replica %s cannot be recorded: %s\n", LOG_STRING(node_label(&node)),
+                LOG_STRING(s->why));
+        record_stream_free(s);
+        memset(s, 0, sizeof *s);
+    }
+    return ok;
+}
+
+/* Applications may read at the replicas of Redis. */
+static void add_replicas(struct recorder *r, struct node *master)
+{
+    char line[VALUE_MAX];
+    redisReply *info = try_asking(master, 2, (const char *[]){"INFO", "replication"}, line);
+
+    if (info != NULL && info->type == REDIS_REPLY_STRING) {
+        r->unrecorded += strstr(info->str, "role:slave") != NULL;
+        for (unsigned n = 0; nth_field(info, "slave", n, line); n++)
+            r->unrecorded += n >= REPLICAS_MAX || !add_replica(r, *master, line);
+    }
+    freeReplyObject(info);
+}
+
 static bool connect_all(struct recorder *r, struct node first, const struct listed_members *members)
 {
     bool ok = true;
 
-    r->streams = must_have(calloc(members->len + 1, sizeof *r->streams));
+    r->streams = must_have(calloc((members->len + 1) * (1 + REPLICAS_MAX), sizeof *r->streams));
     for (size_t i = 0; ok && members->len > 1 && i < members->len; i++) {
         struct node node = member_node(&members->all[i], first.password);
 
@@ -70,7 +108,13 @@ static bool connect_all(struct recorder *r, struct node first, const struct list
         if (strstr(members->all[i].flags, "master") != NULL && strstr(members->all[i].flags, "fail") == NULL)
             ok = add_stream(r, node);
     }
-    return ok && (r->count > 0 || add_stream(r, first));
+    ok = ok && (r->count > 0 || add_stream(r, first));
+    for (size_t i = 0; ok && i < r->count; i++) {
+        r->streams[i].common_clock = &r->clock;
+        if (r->setup.server == RECORD_REDIS && !r->streams[i].is_replica)
+            add_replicas(r, &r->streams[i].node);
+    }
+    return ok;
 }
 
 /* ---- recording ---- */
@@ -137,8 +181,7 @@ static bool begin(struct recorder *r)
 {
     struct recording_facts facts;
 
-    r->packs = r->setup.server == RECORD_REDIS ||
-               (r->setup.server == RECORD_CORRAL && record_probe_packs(r->streams[0].probe));
+    r->packs = r->setup.server != RECORD_CORRAL || record_probe_packs(r->streams[0].probe);
     if ((r->setup.file = record_file_create(r->path, r->sample, r->hashes_keys, r->packs)) == NULL)
         return false;
     facts = record_report_facts(r);
@@ -181,6 +224,9 @@ static bool record(struct recorder *r, int signals)
 
     end(r);
     facts = record_report_facts(r);
+    facts.seconds = seconds;
+    if (is_whole && r->setup.looks_up && has_requests(r))
+        record_census(r, &facts);
     if ((error = record_file_flush(r->setup.file, &facts)) != 0)
         fprintf(stderr, "corral: %s is incomplete: %s\n", LOG_STRING(r->path), strerror(error));
     else if (!has_requests(r))

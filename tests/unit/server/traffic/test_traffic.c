@@ -66,6 +66,10 @@ static void each_command_has_its_events(void **state)
         {"EXPIREAT a 1700000007", "expire a 0 7000"},
         {"EXPIRE a 0", "delete a 0 0"},
         {"EXPIRE a 9223372036854775807", "expire a 0 315360000000"},
+        {"EXPIRE a 5 NX", "expire_nx a 0 5000"},
+        {"PEXPIRE a 5 XX GT", "expire_gt a 0 5"},
+        {"SET a v XX", "replace a 2 0"},
+        {"add a 0 -1 1 v", ""},
         {"PERSIST a", "expire a 0 0"},
         {"RENAME a b", "change b 1 0; delete a 0 0"},
         {"INVALIDATE a b", "delete a 0 0; delete b 0 0"},
@@ -112,6 +116,7 @@ static void the_lookup_of_a_write_is_no_read(void **state)
         "type=item_store key=a%3A status=stored cmd=set ttl=0 clsid=1 cfd=25 size=4",
         "type=item_get key=a%3A status=found clsid=1 cfd=26 size=4",
         "type=deleted key=a%3A cmd=delete clsid=1 size=4",
+        "type=item_store key=c status=stored cmd=set ttl=4294967235 clsid=1 cfd=25 size=1",
         "type=item_get key=b status=expired clsid=0 cfd=25 size=0",
     };
     struct traffic_sink sink = {.take = note};
@@ -126,8 +131,9 @@ static void the_lookup_of_a_write_is_no_read(void **state)
     }
     watch_events(&decoder, slice_of("skipped=12"), &sink);
     watch_events_end(&decoder, &sink);
-    assert_string_equal(seen,
-                        "miss a: 0 0; set a: 5 100000; get a: 5 0; set a: 6 0; delete a: 0 0; miss b 0 0");
+    assert_string_equal(
+        seen,
+        "miss a: 0 0; set a: 5 100000; get a: 5 0; set a: 6 0; delete a: 0 0; delete c 0 0; miss b 0 0");
     assert_int_equal(sink.lost, 12);
 }
 
