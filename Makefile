@@ -543,7 +543,7 @@ bench-workloads: all $(OBJ)/fast_clock.so ## count the misses of Corral, redis a
 bench-size: all ## compare the CPU time per request in nodes of 0.7 and 7 million keys, and count the tags that a cluster drops
 	@bench/size.py --bin $(BIN) $(ONLY)
 
-bench-predict: all ## compare what corral-sim predicts from `corral record` with live nodes [PREDICT_ARGS=mixed]
+bench-predict: all ## compare the predictions of `corral advise` and of recordings with live nodes [PREDICT_ARGS=ttls-80]
 	@bench/predict --bin $(BIN) $(PREDICT_ARGS)
 
 # Replays a trace or the built-in workloads, and writes a report for the browser.
