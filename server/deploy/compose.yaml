@@ -8,7 +8,8 @@
 # The other services connect to corral:6379 or corral:11211 with the password. Every node answers for every key.
 # Most memcached clients send no password. To admit them, add their network and their keys to .env, for example
 # MEMCACHED_NETWORKS=172.18.0.0/16 and MEMCACHED_KEYS=page:*. `docker network inspect` shows the network. It includes the
-# gateway, from which clients of published ports may seem to come.
+# gateway, from which clients of published ports may seem to come. Without MEMCACHED_KEYS, they may use all keys of
+# database 0, including kept ones.
 #
 #   docker compose down                 # keeps the keys for the next `up`; with --volumes, it deletes them
 #   podman-compose down -t 150          # without -t, podman-compose 1.0 kills each node after a second
@@ -17,8 +18,8 @@ x-node: &node
   command: >-
     --requirepass ${PASSWORD:?}
     --memcache-trusted-networks "${MEMCACHED_NETWORKS:-}"
-    --memcache-trusted-user memcached
-    --user memcached on "~${MEMCACHED_KEYS:-*}" +@read +@write -@dangerous +info
+    --memcache-trusted-user trusted-clients
+    --user trusted-clients on "~${MEMCACHED_KEYS:-*}" +@read +@write -@dangerous +info
     --cluster-enabled yes
     --cluster-secret-file /run/secrets/cluster.key
     --cluster-seeds "corral-1 corral-2 corral-3"

@@ -128,7 +128,7 @@ has_all()
 # memcached clients log in with a `set`.
 is_cached() # KEY VALUE
 {
-    printf 'set login 0 0 %d\r\nany %s\r\nget %s\r\nquit\r\n' $((${#PASSWORD} + 4)) "$PASSWORD" "$1" |
+    printf 'set login 0 0 %d\r\nmemcached %s\r\nget %s\r\nquit\r\n' $((${#PASSWORD} + 10)) "$PASSWORD" "$1" |
         inside nc -N -w 60 127.0.0.1 11211 | grep -x "$2"$'\r'
 }
 

@@ -217,6 +217,7 @@ END
     NODE_FILE=("$PWD/corral.conf")
     start_node --requirepass secret
     is $'STORED\nEND\nCLIENT_ERROR no permission' memcache "set page:1 0 0 1" x "get user:1" "get session:1"
+    is $'STORED\nEND' memcache "set login 0 0 16" "memcached secret" "get session:1"
 }
 
 @test "the chart refuses values that cannot work" {

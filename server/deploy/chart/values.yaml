@@ -27,6 +27,7 @@ memcached:
   # For example the network of your pods: ["10.244.0.0/16"]. Use networkPolicy.clients to admit only some of them.
   trustedNetworks: []
   # The keys of database 0 that these clients may use, for example ["page:*"]. They cannot flush or configure a node.
+  # "*" includes the kept keys of that database, such as sessions.
   trustedKeys: ["*"]
 
 # The key by which the nodes recognise each other, from `corral keygen`.

@@ -10,8 +10,8 @@ include /etc/corral/secret/password.conf
 {{- end }}
 {{- with (.Values.memcached).trustedNetworks }}
 memcache-trusted-networks {{ join " " . }}
-memcache-trusted-user memcached
-user memcached on {{ range $.Values.memcached.trustedKeys | default (list "*") }}{{ printf "~%s" . | quote }} {{ end }}+@read +@write -@dangerous +info
+memcache-trusted-user trusted-clients
+user trusted-clients on {{ range $.Values.memcached.trustedKeys | default (list "*") }}{{ printf "~%s" . | quote }} {{ end }}+@read +@write -@dangerous +info
 {{- end }}
 {{- if include "corral.isCluster" . }}
 cluster-enabled yes
