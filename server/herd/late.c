@@ -24,13 +24,21 @@ bool protect_is_in_doubt_slow(const struct exec *x, const struct key *key)
     return load.is_deleted || (load.until.ms != 0 && load.drops != (uint32_t)store_last_drop(x->store));
 }
 
+/* Returns true if the key counts as deleted only because all forgotten keys do. On a busy node, this may
+ * never end, so fresh values cannot wait for it. */
+static bool is_presumed_deleted(const struct fetching *f, const struct fetching_by *by)
+{
+    return by->now.ms < f->forgotten->all_deleted_until_ms && by->now.ms >= f->lost_until_ms &&
+           !forgotten_find(f->forgotten, by->key, false, by->now).is_deleted;
+}
+
 /* Returns true if the value belongs to a load that the node counts. If several threads use the connection,
  * that is only likely, and with a rule it is not enough while the uncounted values are still due. */
-static bool is_explained(const struct fetching_by *by, const struct fetching_value *v, bool is_shared,
-                         instant uncounted_until)
+static bool is_explained(const struct fetching *f, const struct fetching_by *by,
+                         const struct fetching_value *v, bool is_shared, instant uncounted_until)
 {
     if (is_shared && by->own != OWN_UNKNOWN &&
-        since(uncounted_until, by->now).ms > by->longest.ms - by->most.ms)
+        since(uncounted_until, by->now).ms > by->longest.ms - by->most.ms && !is_presumed_deleted(f, by))
         return false;
     return (v->fills && (!v->strayed || is_shared)) || (by->own == OWN_FRESH && !by->own_dropped);
 }
@@ -41,7 +49,7 @@ static bool is_doubtful(const struct exec *x, const struct key *key, const struc
 {
     struct forgotten_load load = loads_uncounted(x->worker, key);
 
-    if (load.until.ms == 0 || is_explained(by, v, is_shared, load.until))
+    if (load.until.ms == 0 || is_explained(x->server->herd->fetching, by, v, is_shared, load.until))
         return false;
     /* Readers wait for this value, and its connection looks like a writer's. */
     if (v->fills && by->waiting > 0 && by->own == OWN_NONE &&

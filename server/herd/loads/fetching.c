@@ -34,7 +34,7 @@ struct fetching_rows {
     struct set sets[FETCHING_SETS];
     struct name names[FETCHING_SETS][FETCHING_WAYS]; /* under the lock of the set */
     struct pools pools;
-    struct forgotten forgotten;
+    struct forgotten forgotten, forgotten_copies;
 };
 
 struct fetching *fetching_new(void)
@@ -63,6 +63,29 @@ void fetching_free(struct fetching **fetching)
     pages_release(f->rows, sizeof *f->rows);
     free(f);
     *fetching = NULL;
+}
+
+/* ---- loads without a row ---- */
+
+void fetching_forget(struct fetching *f, uint64_t key, struct forgotten_load load, bool is_copy, instant now)
+{
+    struct forgotten *copies = &f->rows->forgotten_copies;
+
+    forgotten_add(f->forgotten, key, load, now);
+    if (!is_copy)
+        return;
+    if (copies->longest_ms != f->forgotten->longest_ms)
+        copies->longest_ms = f->forgotten->longest_ms;
+    load.is_deleted = false; /* one table of deletes is enough */
+    forgotten_add(copies, key, load, now);
+}
+
+struct forgotten_load fetching_find_forgotten_copy(const struct fetching *f, uint64_t key, instant now)
+{
+    struct forgotten_load load = forgotten_find(&f->rows->forgotten_copies, key, true, now);
+
+    load.is_deleted = load.until.ms != 0 && forgotten_find(f->forgotten, key, true, now).is_deleted;
+    return load;
 }
 
 /* ---- rows ---- */
@@ -153,7 +176,7 @@ static void leave_to_forgotten(struct fetching *f, const struct row *r, instant 
                                   .is_deleted = (r->stale.old > 0 && r->stale.copies) ||
                                                 (r->copies && r->stale.flushes != flushes_of(f))};
 
-    forgotten_add(f->forgotten, r->key, load, now);
+    fetching_forget(f, r->key, load, r->copies, now);
 }
 
 /* Readers stop waiting for a fetch after by->most. It still counts for as long as its value may come. */

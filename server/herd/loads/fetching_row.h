@@ -76,4 +76,13 @@ static inline int row_find_sent(const struct row *r, uint64_t client)
     return i;
 }
 
+/* ---- loads without a row ---- */
+
+/* Like forgotten_add(). Known copies also go into filters of their own, which other misses cannot fill. */
+void fetching_forget(struct fetching *fetching, uint64_t key, struct forgotten_load load, bool is_copy,
+                     instant now);
+/* Like forgotten_find() for a key with a rule. It has to be in both sets of filters. */
+struct forgotten_load fetching_find_forgotten_copy(const struct fetching *fetching, uint64_t key,
+                                                   instant now);
+
 #endif

@@ -47,8 +47,8 @@ void loads_note_lost(struct worker *w, const struct key *key)
 
     note_delete(w, key, (span){0});
     if (f != NULL)
-        forgotten_add(f->forgotten, key->hash, unknown_load(w, key, after(w->steady, longest_load(w))),
-                      w->steady);
+        fetching_forget(f, key->hash, unknown_load(w, key, after(w->steady, longest_load(w))),
+                        has_rule(w, key), w->steady);
 }
 
 void loads_follow_routes(struct server *server, const struct routes *before, const struct routes *next)
@@ -71,7 +71,7 @@ struct forgotten_load loads_uncounted(const struct worker *w, const struct key *
     struct forgotten_load load = forgotten_find(f->forgotten, key->hash, false, w->steady);
 
     if (load.until.ms != 0 && has_rule(w, key))
-        load = forgotten_find(f->forgotten, key->hash, true, w->steady);
+        load = fetching_find_forgotten_copy(f, key->hash, w->steady);
     if (!load.is_deleted && r != NULL && is_before(w->steady, lost_until) &&
         r->failed_over[routes_granule(r, slot_of_key(key_slice(key)))])
         return unknown_load(w, key, lost_until);
@@ -239,7 +239,7 @@ static void take_forgotten(const struct arrival *a, struct forgotten_load load)
 
     load.until.ms = least(load.until.ms, after(a->moment.now, longest).ms);
     load.drops = drops_before(a, load.drops, after(a->moment.now, (span){-longest.ms}));
-    forgotten_add(a->fetching->forgotten, a->key->hash, load, a->worker->steady);
+    fetching_forget(a->fetching, a->key->hash, load, has_rule(a->worker, a->key), a->worker->steady);
 }
 
 static void take_entry(struct arrival *a, struct load_entry *entry)
