@@ -619,6 +619,14 @@ static void measure(struct row *r, const struct fetching_by *by, bool twice, str
         r->values = VALUES_MOST;
 }
 
+/* Returns true if the value may be a stale one whose miss is forgotten. Then it is no sign of a pool. */
+static bool may_be_forgotten(const struct fetching *f, const struct fetching_by *by)
+{
+    struct forgotten_load load = forgotten_find(f->forgotten, by->key, false, by->now);
+
+    return !by->copies && load.until.ms != 0 && (load.is_deleted || fetching_was_dropped(by, load.drops));
+}
+
 struct fetching_value fetching_stored(struct fetching *f, const struct fetching_by *by, struct slice value)
 {
     LOCKED(&set_of(f, by->key)->lock);
@@ -628,6 +636,8 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
 
     if (!v.fills)
         return v;
+    if (v.strayed && !may_be_forgotten(f, by))
+        pools_mark(f->pools, by->client, POOLS_STRAYED);
     own = row_find_sent(r, by->client);
     v.took.ms = row_age(r->missed_ms, by->now);
     measure(r, by,

@@ -223,8 +223,6 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
 
     note_took(r, by);
     v.strayed = by->own == OWN_NONE ? own < 0 || !r->sent[own].fresh : by->own == OWN_UNKNOWN && own < 0;
-    if (v.strayed)
-        pools_mark(p, by->client, POOLS_STRAYED);
     /* In a pool, the miss of this connection was probably another thread's. So only the key counts. */
     is_mixed = by->own == OWN_MIXED && !by->pooled && judge_mixed(r, by, marks);
     is_fresh = own >= 0 && take_sent(p, r, by, own);

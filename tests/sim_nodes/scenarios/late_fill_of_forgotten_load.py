@@ -41,6 +41,8 @@ def play(s):
 
     for kind in "page", "tag", "prefix", "key", "session":
         reader("MGET", *keys_of(kind))
+    slow = s.client(1)
+    slow("MGET", *keys_of("reread"))
     sleep(0.1)
     flood(s, "page", 30000)
     s.pipeline(1, [["DEL", *keys_of("page"), *keys_of("session")], ["INVALIDATE", *keys_of("key")],
@@ -48,3 +50,6 @@ def play(s):
     for kind in "page", "tag", "prefix", "key":
         refuses_only_stale(reader, s.client(1), kind)
     assert stored(reader, "session") == 20 and stored(reader, "unread") == 20
+    s.ask(1, "INVALIDATE", "TAG", "reread")
+    reader("MGET", *keys_of("reread"))
+    assert stored(slow, "reread") == 0, "stale values were taken for those of a pool"
