@@ -203,7 +203,7 @@ static bool add_nodes(struct advise_watch *w, struct node *first)
     redisReply *info = ask_info(first);
     bool ok = true;
 
-    if (info->type == REDIS_REPLY_STRING && figure(info, "cluster_enabled") > 0)
+    if (info->type == REDIS_REPLY_STRING && info_has_cluster(info))
         w->members = members_ask_named(first, 0);
     freeReplyObject(info);
     w->nodes = must_have(calloc(w->members.len + 1, sizeof *w->nodes));
