@@ -55,3 +55,11 @@ with Cluster(3, "--maxmemory", "256mb", "--cluster-forward-timeout", 30000, "--b
     assert client("EXISTS", *("app2:stops:%d" % i for i in range(1000))) == 950
     assert run("sample", MEMBERS + "for i = 1, #ids, 50 do del(ids[i]) end", 500)[2] <= 20
     assert run("tight", EACH, 100)[::2] == (100, 0)
+
+    for node in cluster.nodes:
+        node.ask("ACL", "SETUSER", "tenant", "on", "nopass", "~own:*", "+@all")
+    client("AUTH", "tenant", "any")
+    earlier = counters()[1]
+    client("EVAL", "for _, key in ipairs(ARGV) do if key:find('^own') then redis.call('DEL', key) end end", 0,
+           *(("own:%d" if i % 10 < 3 else "foreign:%d") % i for i in range(330)))
+    assert 0 < counters()[1] - earlier <= 100, "only the user's own keys are read ahead"

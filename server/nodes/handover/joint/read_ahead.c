@@ -2,6 +2,7 @@
 
 #include "cluster/slot.h"
 #include "protocol/cut.h"
+#include "server/access/users.h"
 #include "server/nodes/handover/joint/hosting.h"
 #include "server/nodes/handover/joint/joint_inside.h"
 #include "server/nodes/handover/joint/key_predictor.h"
@@ -141,6 +142,20 @@ struct guessing {
     bool has_room, may_keep; /* rule 3 */
 };
 
+/* Returns true if the script's user has any right to this key. */
+static bool may_use(const struct session *s, struct slice name)
+{
+    const struct request_word key = {.name = name};
+    const struct request_rights request = {.command = -1, .keys = &key, .keys_len = 1};
+    const struct rights *rights;
+    uint32_t word;
+
+    if (!(s->modes & SESSION_LIMITED))
+        return true;
+    rights = s->user->rights;
+    return rights != NULL && rights_check(rights, &request, &word) == ACCESS_GIVEN;
+}
+
 /* A kept key with a host has rules of its own (hosting.h). A guess must not impose them on the question, nor
  * keep granule 0 from moving. */
 static bool is_harmless(const struct guessing *g, struct slice name)
@@ -166,7 +181,8 @@ static bool guess(void *arg, struct slice name)
         q->len >= option_live(x->options, cluster_link_buffer) / LINK_BUFFER_PART)
         return false;
     if (name.len <= STORE_KEY_MAX &&
-        routes_holder(x->worker->routes.routes, slot_of_key(name)) == q->member && is_harmless(g, name))
+        routes_holder(x->worker->routes.routes, slot_of_key(name)) == q->member &&
+        may_use(x->session, name) && is_harmless(g, name))
         joint_ask_for(g->search, q->member, name);
     g->question->guessed_len += q->len - before;
     g->left -= q->len > before;
