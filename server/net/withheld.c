@@ -168,15 +168,23 @@ static bool is_void(const struct conn *c)
                                         c->withheld->fence_count != atomic_load(&server->fence_count) + 1));
 }
 
+/* Messages pile up behind a subscriber's reply, so the wait ends long before they reach its limit. */
+static bool awaits_counts(const struct conn *c)
+{
+    enum { LIMIT_PART = 8 };
+    const struct withheld *h = c->withheld;
+
+    return h->counts_version != 0 &&
+           h->counts_version > peer_counts_confirmed(c->worker->server->peer_counts) &&
+           since(c->worker->steady, h->began).ms < PEER_COUNTS_WAIT_MS &&
+           withheld_bytes(c) < conn_output_limit(c) / LIMIT_PART;
+}
+
 static bool is_settled(const struct conn *c)
 {
-    const struct withheld *h = c->withheld;
-    struct server *server = c->worker->server;
+    uint64_t until = c->withheld->until;
 
-    if (h->counts_version != 0 && h->counts_version > peer_counts_confirmed(server->peer_counts) &&
-        since(c->worker->steady, h->began).ms < PEER_COUNTS_WAIT_MS)
-        return false;
-    return h->until == 0 || journal_committed(server->journal) >= h->until;
+    return !awaits_counts(c) && (until == 0 || journal_committed(c->worker->server->journal) >= until);
 }
 
 /* Returns true if the replies have waited too long for the disk. Nobody knows whether their changes will
