@@ -24,7 +24,7 @@ struct key {
     uint8_t packed;
     uint8_t rewrites; /* reads in a row that a write has followed */
     bool is_absent, is_read_often, was_set, was_changed, was_found;
-    bool is_ever_written;
+    bool is_ever_written, is_packing_guessed;
 };
 
 static uint32_t size_at(const struct sim_trace *t, uint64_t i)
@@ -118,6 +118,7 @@ static void guess_packing(const struct sim_trace *t, struct key *keys)
             struct key *k = &keys[key];
             uint8_t *similar = latest[32 - __builtin_clz(k->size | 1)];
 
+            k->is_packing_guessed = k->packed == 0;
             if (k->packed > 0)
                 similar[k->is_ever_written] = k->packed;
             else if (guesses && similar[k->is_ever_written] > 0)
@@ -126,6 +127,53 @@ static void guess_packing(const struct sim_trace *t, struct key *keys)
                 k->packed =
                     similar[!k->is_ever_written] > 0 ? similar[!k->is_ever_written] : SIM_PACKED_PLAIN;
         }
+}
+
+static double saved_share(const struct key *k)
+{
+    return 1 - k->packed / (double)SIM_PACKED_PLAIN;
+}
+
+/* Returns the standard error of the bytes that the guessed keys save, as a share of these bytes. */
+static double error_of_guesses(const struct sim_trace *t, const struct key *keys)
+{
+    struct sums {
+        double bytes, squares, saved;
+    } seen = {0}, guessed = {0};
+    double variance = 0;
+
+    for (const struct key *k = keys + 1; k <= keys + t->unique; k++) {
+        struct sums *sums = k->is_packing_guessed ? &guessed : &seen;
+
+        sums->bytes += k->size;
+        sums->squares += pow(k->size, 2);
+        sums->saved += k->size * saved_share(k);
+    }
+    if (seen.bytes == 0 || guessed.saved == 0)
+        return 0;
+    for (const struct key *k = keys + 1; k <= keys + t->unique; k++)
+        if (!k->is_packing_guessed)
+            variance += pow(k->size * (saved_share(k) - seen.saved / seen.bytes), 2);
+    /* The seen keys are a sample, and the guesses are drawn from that. */
+    return sqrt(variance * (pow(guessed.bytes / seen.bytes, 2) + guessed.squares / seen.squares)) /
+           guessed.saved;
+}
+
+/* If the data nearly fits, a few percent of its size change the misses by a third. So some of the guessed
+ * keys stay plain, as a margin of two standard errors. A Corral needs none, because it reports its saving. */
+static void add_packing_margin(const struct sim_trace *t, struct key *keys)
+{
+    double margin = t->packed != NULL && t->facts.packed == 0 ? 2 * error_of_guesses(t, keys) : 0, due = 0;
+
+    for (struct key *k = keys + 1; margin > 0 && k <= keys + t->unique; k++) {
+        double saved = k->is_packing_guessed ? k->size * saved_share(k) : 0;
+
+        if (saved > 0 && due > 0) {
+            k->packed = SIM_PACKED_PLAIN;
+            due -= saved;
+        }
+        due += margin * saved;
+    }
 }
 
 /* ---- requests ---- */
@@ -316,6 +364,7 @@ bool fills_find(struct sim_trace *t)
     look_ahead(t, keys);
     guess_sizes(t, keys);
     guess_packing(t, keys);
+    add_packing_margin(t, keys);
     while (t->requests > 1 && t->ops[t->requests - 1] == TRAFFIC_CENSUS)
         t->requests--;
     for (uint64_t i = 0; i < t->requests; i++) {

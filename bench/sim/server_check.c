@@ -4,6 +4,7 @@
 
 #include <math.h>
 #include <stdarg.h>
+#include <string.h>
 
 static const double UNUSED_MAX = .05, GROWTH_MAX = .1, LOST_MAX = .1, KEYS_FACTOR_MAX = 1.5,
                     FIELD_READS_MAX = .05;
@@ -201,4 +202,6 @@ void server_write_comparison(FILE *f, const struct sim_report *r)
         write_contents(f, r);
     if (t->facts.packed + t->facts.census_packed == 0 && r->run.packed == 1)
         fprintf(f, "The census has no compressed sizes. If the values compress, Corral needs less memory.\n");
+    if (r->run.packed < 1 && strcmp(t->facts.server, "corral") != 0)
+        fprintf(f, "Corral compresses in its idle time. If it will be short of CPU time, add --packed 1.\n");
 }

@@ -5,14 +5,18 @@
 #include "server/tool/node.h"
 #include "server/traffic/sizing.h"
 
+/* A member of a cluster needs more memory for itself. That does not shrink with maxmemory, so it counts like
+ * kept keys. */
 static inline struct sizing_node node_sizing(const redisReply *info, double maxmemory)
 {
+    enum { CLUSTER_BYTES = 4 << 20 };
+    double for_cluster = figure(info, "cluster_members_alive") > 0 ? CLUSTER_BYTES : 0;
     double beside = figure(info, "store_index") + figure(info, "store_policy") - figure(info, "kept_bytes");
 
     return (struct sizing_node){.maxmemory = maxmemory,
                                 .room = figure(info, "store_capacity") + beside,
                                 .used = figure(info, "store_live") + beside,
-                                .kept = figure(info, "kept_bytes"),
+                                .kept = figure(info, "kept_bytes") + for_cluster,
                                 .blobs = figure(info, "store_blobs"),
                                 .plain_copies = figure(info, "packed_plain_copies_bytes"),
                                 .threads = figure(info, "worker_threads")};

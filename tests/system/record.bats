@@ -266,9 +266,21 @@ delete last@2 0 0' rows
     start_recording "127.0.0.1:$MC_PORT"
     memcache "get $(echo k{1..300})" 'set last 0 0 1' x >/dev/null
     stop_recording set,last
-    sim trace.csv --policies lru | grep '^values are packed: each item takes 0\.[01]'
+    sim trace.csv --policies lru >table
+    grep '^values are packed: each item takes 0\.[01]' table
+    grep 'short of CPU time, add --packed 1' table
     memcache 'mg stale s' | grep W
     memcache 'me unread' | grep fetch=no
+}
+
+@test "the census keeps the CAS number of a stale item" {
+    start_memcached
+    memcache 'set stale 0 0 1' x 'md stale I E777' | grep -x HD || skip "this memcached cannot set a CAS number"
+    start_recording "127.0.0.1:$MC_PORT"
+    memcache 'get last' 'set last 0 0 1' x >/dev/null
+    stop_recording set,last
+    is 1 fact census_keys
+    memcache 'mg stale c' | grep -w c777 | grep -w W
 }
 
 @test "the reads at a replica of redis are recorded, and each write only once" {
@@ -283,4 +295,13 @@ delete last@2 0 0' rows
     stop_recording get,a
     grep '^trace.csv has 1 reads, 1 writes' said
     is 1 fact nodes
+}
+
+@test "the memory that a node needs for its cluster is not expected to shrink with maxmemory" {
+    start_cluster 2 --maxmemory 16mb --threads 1 --pack no
+    seq 2500 | sed 's/.*/SETRANGE k& 8000 x/' | cli --pipe
+    start_recording "127.0.0.1:$PORT" --no-lookups
+    cli GET last
+    stop_recording get,last
+    [ "$(fact fixed)" -gt $(($(fact reserved) * 9 / 10)) ]
 }

@@ -250,3 +250,10 @@ recorded()
     is 1,1 reads_and_misses 5 < <(printf '%s\n' '0 INCR a' '0 EXPIRE a 10 NX' '8 EXPIRE a 10 NX' '9 EXPIRE a 10 LT' '12 GET a' | monitor)
     is 1,0 reads_and_misses 5 < <(printf '%s\n' '0 SET a v' '0 EXPIRE a 1 XX' '0 EXPIRE a 1 GT' '5 GET a' | monitor)
 }
+
+@test "values that were not seen are assumed to pack a little worse, if the seen ones differ" {
+    # census PACKED PACKED: has each tenth of 1000 keys, with these two sizes in turn.
+    census() { seq 1000 | awk -v a="$1" -v b="$2" '{ print $1 ",get,k" $1 ",1000,," } $1 % 10 == 0 { print $1 ",census,k" $1 ",1000,," ($1 % 20 ? a : b) }'; }
+    census 400 400 | recorded server=memcached | grep 'each item takes 0.4 '
+    census 100 700 | recorded server=memcached | grep 'each item takes 0.4[56]'
+}

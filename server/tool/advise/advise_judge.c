@@ -62,7 +62,7 @@ static bool is_possible(const struct advise_watch *w, unsigned size)
 {
     for (const struct watched_node *n = w->nodes; size < SIZE_NOW && n < w->nodes + w->count; n++)
         if (advise_room(n, n->policy, size) < ROOM_MIN ||
-            n->figures.memory.kept > KEPT_SHARE_MAX * n->figures.kept_max * advise_scale(size))
+            n->figures.kept > KEPT_SHARE_MAX * n->figures.kept_max * advise_scale(size))
             return false;
     return true;
 }

@@ -24,7 +24,7 @@ static inline double advise_scale(unsigned size)
 /* From INFO. */
 struct node_figures {
     double reads, misses, requests_per_s, evicted, granules;
-    double keys, kept_max;
+    double keys, kept, kept_max;
     struct sizing_node memory;
     bool is_packed;
 };

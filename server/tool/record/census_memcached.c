@@ -57,12 +57,17 @@ static unsigned list_keys(struct node node, struct listed_key *keys, unsigned mo
 }
 
 /* The first client that reads a stale item is chosen to reload it. This passes that duty on to the next one.
- */
-static bool return_token(FILE *in, const char *name, uint64_t cas)
+ * The flag E keeps the CAS number, but older servers refuse it. */
+static bool return_token(FILE *in, const char *name, unsigned long long cas)
 {
     char line[LINE_BYTES];
 
-    dprintf(fileno(in), "md %s b I C%llu\r\n", name, (unsigned long long)cas);
+    dprintf(fileno(in), "md %s b I C%llu E%llu\r\n", name, cas, cas);
+    if (fgets(line, sizeof line, in) == NULL)
+        return false;
+    if (strstr(line, "ERROR") == NULL)
+        return true;
+    dprintf(fileno(in), "md %s b I C%llu\r\n", name, cas);
     return fgets(line, sizeof line, in) != NULL;
 }
 
