@@ -10,6 +10,7 @@
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/expected.h"
 #include "server/nodes/remote/gather/split_transaction.h"
+#include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/plan.h"
 #include "server/nodes/remote/snapshot/snapshot.h"
 
@@ -216,14 +217,20 @@ static bool may_be_snapshot(struct exec *x, const struct transaction *t)
 
 /* Returns true for a script that has waited for other nodes before. Two of them would wait for each other,
  * unless both run at the joint node. */
-static bool has_late_script(const struct exec *x, const struct transaction *t)
+static bool has_late_script(struct exec *x, const struct transaction *t)
 {
-    const struct queued *q = t->first;
+    uint16_t joint = x->worker->routes.routes->holders[0];
 
-    while (q != NULL && !(command_is_script(q->command) &&
-                          joint_keys_is_late_script(x->server->joint_keys, q->request.argv[1])))
-        q = q->next;
-    return q != NULL;
+    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+        if (!command_is_script(q->command))
+            continue;
+        if (joint == ROUTE_HERE && x->asked != NULL)
+            return true; /* perhaps only the asking node knows it */
+        /* A joint node from before this feature would hand the transaction back. */
+        if (joint_keys_is_late_script(x->server->joint_keys, q->request.argv[1]))
+            return joint >= ROUTE_HERE || link_knows(links_find(x->worker->links, joint), PEER_KNOWS_COUNTS);
+    }
+    return false;
 }
 
 struct plan plan_of_transaction(struct exec *x)
@@ -243,7 +250,8 @@ struct plan plan_of_transaction(struct exec *x)
     place = place_of(x, t, everywhere_in_queue(t));
     if (x->asked == NULL && option_live(x->options, cluster_transactions) == REFUSE)
         place.many_holders |= place.many_homes; /* also if the joint node has all keys at the moment */
-    if (has_late_script(x, t) && may_be_joint(x, t, &(struct key_place){.many_holders = true}, &node))
+    if (!(keys_are_here(&place) && x->worker->routes.routes->holders[0] == ROUTE_HERE) &&
+        has_late_script(x, t) && may_be_joint(x, t, &(struct key_place){.many_holders = true}, &node))
         place.some = place.many_holders = true;
     if (keys_are_here(&place)) /* with PLAN_JOINT, borrowed keys stay longer */
         return (struct plan){.where =

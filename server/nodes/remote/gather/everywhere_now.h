@@ -1,4 +1,4 @@
-/* everywhere_now.h - requests for all nodes, such as KEYS, DBSIZE and PUBSUB, in scripts and transactions.
+/* everywhere_now.h - requests for all nodes, such as KEYS, DBSIZE and SCRIPT, in scripts and transactions.
  *
  * The script or EXEC waits for the other nodes (link_now.h). If a key moves to another node at this moment,
  * it may be missing or appear twice. Two nodes could wait for each other, so only the joint node does this,
