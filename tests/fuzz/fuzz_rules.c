@@ -34,6 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
     log_set_level(LOG_LEVEL_WARNING);
     if (server.store == NULL)
         HOLDS((server.store = store_new(&config, err, sizeof err)) != NULL);
+    server.last_loss = (struct last_loss){0};
     options_defaults(&server.options);
     HOLDS((server.key_rules = key_rules_new(&server.options)) != NULL);
     (void)key_rules_take(&server, (struct slice){in, len}, &theirs);

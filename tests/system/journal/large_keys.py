@@ -124,7 +124,7 @@ def disturb(port, how, corral, file):
     errors, keys = tool.stderr.read(), ask("KEYS", "*")
     assert tool.returncode == {"none": 0, "terminate": -signal.SIGTERM, "kill": -signal.SIGKILL}.get(how, 1), (how, errors)
     assert ask("LLEN", "queue") == {"none": 1000, "create": 1}.get(how, 0), how
-    assert (b'"queue"' in errors) == (how in ("evict", "disconnect")), (how, errors)
+    assert (b'"queue"' in errors) == (how in ("evict", "disconnect", "create")), (how, errors)
     if how == "kill":
         assert 0 < ask("TTL", *keys) <= 60
     else:
