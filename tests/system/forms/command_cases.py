@@ -28,7 +28,7 @@ READS = {
 }
 
 WITHOUT_KEYS = [
-    "PING", "ECHO a", "TIME", "INFO memory", "UNWATCH", "AUTH limited any", "HELLO", "HELLO 2",
+    "PING", "ECHO a", "TIME", "INFO memory", "UNWATCH", "AUTH USER any", "HELLO", "HELLO 2",
     "CLIENT SETNAME K; CLIENT GETNAME", "CLIENT ID", "CLIENT TRACKING OFF", "WAIT 0 0", "WAITAOF 0 0 0", "COMMAND COUNT",
     "CONFIG GET maxmemory", "CONFIG SET slowlog-max-len 100", "DEBUG SLEEP 0", "SCRIPT LOAD return(2)", "SCRIPT EXISTS SHA",
     "FUNCTION LIST", "PUBLISH nobody a", "SPUBLISH nobody a", "PUBSUB CHANNELS", "PUBSUB NUMSUB news", "PUBSUB NUMPAT",

@@ -13,6 +13,7 @@ from lib.servers import Cluster, Corral  # noqa: E402
 from sim_nodes.write_cases import CASES, PARTS, TYPES, WORDS  # noqa: E402
 
 SCRIPT, CALL = "return 1", "return redis.pcall(unpack(ARGV))"
+SHA = hashlib.sha1(SCRIPT.encode()).hexdigest()
 LIBRARY = "#!lua name=forms\nredis.register_function{function_name='one', callback=function() return 1 end, flags={'no-writes'}}"
 OTHERS = [f"other:{n}" for n in range(12)]  # keys of all nodes
 
@@ -66,7 +67,7 @@ def requests_of(case, words):
 
 def play(client, kind, case, form, number):
     """Returns what the case replies, and what its keys are afterwards."""
-    words = {**WORDS, "SHA": hashlib.sha1(SCRIPT.encode()).hexdigest(), **{key: f"{key}:{number}:" for key in "KJNT"}}
+    words = {**WORDS, "SHA": SHA, "USER": client.user, **{key: f"{key}:{number}:" for key in "KJNT"}}
     client.pipeline(request for key in "KJ" for request in requests_of(TYPES[kind].create, {**words, "K": words[key]}))
     requests = requests_of(case, words)
     if "$" in requests[-1]:
@@ -81,6 +82,7 @@ def play(client, kind, case, form, number):
 
 def connect(node, user):
     client = Client(node.port, raises=False)
+    client.user = user
     assert client("ACL", "SETUSER", "limited", "on", "nopass", "~*", "&*", "+@all", "-shutdown") == b"OK"
     assert client("AUTH", user, "any") == b"OK"
     client.pipeline([["SCRIPT", "LOAD", SCRIPT], ["FUNCTION", "LOAD", "REPLACE", LIBRARY]])
