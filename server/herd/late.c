@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "server/base/gate.h"
+#include "server/groups/drop_times.h"
 #include "server/herd/known_key.h"
 #include "server/herd/misses.h"
 #include "server/herd/moves/moving_loads.h"
@@ -54,6 +55,9 @@ static bool is_doubtful(const struct exec *x, const struct key *key, const struc
     /* Readers wait for this value, and its connection looks like a writer's. */
     if (v->fills && by->waiting > 0 && by->own == OWN_NONE &&
         !pools_is_reader(x->server->herd->fetching->pools, by->client))
+        return false;
+    /* After a failure, nothing suggests that the key was missed at all, so locks and counters must work. */
+    if (how == PROTECT_CONDITIONAL && (uint32_t)by->drops - load.drops >= DROP_TIMES_LONG_AGO)
         return false;
     /* A lock is deleted all the time, and may match the rule of the key that it guards. */
     return (load.is_deleted && how != PROTECT_CONDITIONAL) || fetching_was_dropped(by, load.drops);
