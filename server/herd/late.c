@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "server/base/gate.h"
-#include "server/groups/drop_times.h"
 #include "server/herd/known_key.h"
 #include "server/herd/misses.h"
 #include "server/herd/moves/moving_loads.h"
@@ -46,7 +45,7 @@ static bool is_explained(const struct fetching *f, const struct fetching_by *by,
 
 /* Returns true if the value may come from a load that the node does not count, and that was overtaken. */
 static bool is_doubtful(const struct exec *x, const struct key *key, const struct fetching_by *by,
-                        const struct fetching_value *v, enum protect_store how, bool is_shared)
+                        const struct fetching_value *v, bool is_shared)
 {
     struct forgotten_load load = loads_uncounted(x->worker, key);
 
@@ -56,11 +55,7 @@ static bool is_doubtful(const struct exec *x, const struct key *key, const struc
     if (v->fills && by->waiting > 0 && by->own == OWN_NONE &&
         !pools_is_reader(x->server->herd->fetching->pools, by->client))
         return false;
-    /* After a failure, nothing suggests that the key was missed at all, so locks and counters must work. */
-    if (how == PROTECT_CONDITIONAL && (uint32_t)by->drops - load.drops >= DROP_TIMES_LONG_AGO)
-        return false;
-    /* A lock is deleted all the time, and may match the rule of the key that it guards. */
-    return (load.is_deleted && how != PROTECT_CONDITIONAL) || fetching_was_dropped(by, load.drops);
+    return load.is_deleted || fetching_was_dropped(by, load.drops);
 }
 
 /* Ends the misses of the client in both places of misses.h. Only its connection knows those that a previous
@@ -199,8 +194,9 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     by.waiting = waiters_count(h->waiters, by.key, edit->key.db);
     is_shared = by.pooled || pools_marks(h->fetching->pools, by.client) != 0;
     v = fetching_stored(h->fetching, &by, value != NULL ? value->head : (struct slice){0});
-    if (how != PROTECT_PART && (k.rule != NULL || !by.limited))
-        v.refused |= is_doubtful(x, &edit->key, &by, &v, how, is_shared);
+    /* A conditional store may take a lock or start a counter, so a mere doubt must not refuse it. */
+    if (how == PROTECT_WHOLE && (k.rule != NULL || !by.limited))
+        v.refused |= is_doubtful(x, &edit->key, &by, &v, is_shared);
     v.refused &= !(how == PROTECT_PART && k.rule == NULL);
     if (k.rule != NULL) {
         v.late |= protect_was_missed_elsewhere(x) ||
