@@ -1,7 +1,7 @@
 """INVALIDATE waits for a failover, and asks the other nodes again meanwhile. This must not fill their tables of drops."""
 from scenarios.common import standbys
 
-SETUP = {"nodes": 4, "options": {**standbys.OPTIONS, "maxmemory": "4mb"}}
+SETUP = {"nodes": 4, "options": {**standbys.OPTIONS, "maxmemory": "4mb", "cluster-forward-timeout": 4000}}
 
 
 def play(s):
