@@ -501,7 +501,7 @@ static void turn(struct worker *w, int n)
     shed_if_told(w);
     if (atomic_load_explicit(&w->inbox.holds, memory_order_relaxed)) {
         withheld_release(w);
-        if (w->server->standby == NULL && w->server->aof != NULL)
+        if (w->server->standby == NULL)
             aof_note_waiting(w->server->aof, withheld_are_many(w));
     }
     if (w->links != NULL) {
