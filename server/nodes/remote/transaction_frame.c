@@ -78,7 +78,7 @@ size_t transaction_frame_put(struct exec *x, uint8_t *body)
 
 struct slice transaction_frame_user(struct slice body)
 {
-    struct slice word, part;
+    struct slice word = {0}, part;
     struct request first = {.argv = &word, .argv_max = 1};
     uint64_t asker;
 
