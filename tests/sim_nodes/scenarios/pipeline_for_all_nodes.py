@@ -1,11 +1,12 @@
 """A pipeline of requests for all nodes waits once for a node that cannot be reached. The next one gets the whole time."""
-from machine import now
+from machine import now, sleep
 
 
 def play(s):
     s.until_voting()
     client, key = s.client(1), s.key_of(1)
     assert client("DBSIZE") == 0
+    sleep(0.01)  # an answer in the millisecond of the next request would count as a sign of life
     with s.cut([1], [3]):
         for _ in range(2):
             began = now()
