@@ -21,3 +21,9 @@ compare() { "$CORRAL_ROOT/tests/compare/compare" "$@" 3>&-; }
     needs redis-server
     compare --only sessions/pipeline --before "$CORRAL_BIN"
 }
+
+# bats test_tags=extended
+@test "a joint node that borrowed queues have filled still accepts writes" {
+    needs redis-server
+    compare --only queue/script
+}

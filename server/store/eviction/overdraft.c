@@ -1,5 +1,7 @@
 #include "server/store/eviction/overdraft.h"
 
+#include <sys/param.h>
+
 #include "server/store/eviction/keep_full.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/store_inside.h"
@@ -77,15 +79,23 @@ static uint64_t quarter_of(const struct store *store)
     return store_overdraft_bytes(store) / 4;
 }
 
+/* Returns the debt up to which every write is accepted. Borrowed items and the buffers that have brought them
+ * may fill the node, but they leave again at once. */
+static uint64_t debt_for_borrowed(const struct store *store)
+{
+    return MIN(keep_borrowed(&store->kept), OVERDRAFT_HALF * quarter_of(store));
+}
+
 bool overdraft_covers(const struct store_edit *e, uint64_t more)
 {
     struct shard *s = e->shard;
+    uint64_t max = MAX(e->local->overdraft * quarter_of(e->store), debt_for_borrowed(e->store));
 
-    if (e->local->overdraft == OVERDRAFT_NONE)
+    if (max == 0)
         return false;
     overdraft_refresh(s);
     uint64_t debt = minus(shard_used(s) + more, s->debt_base);
-    if (more > 0 && e->store->debt - s->debt + debt > e->local->overdraft * quarter_of(e->store))
+    if (more > 0 && e->store->debt - s->debt + debt > max)
         return false;
     set_debt(s, debt); /* so that the next write sees it in any shard */
     return true;
@@ -222,6 +232,8 @@ static enum store_room room_of_shard(struct store *store, struct shard *s, uint6
     if (s->weight <= s->capacity && fits)
         return ROOM_FREE;
     overdraft_refresh(s);
+    if (store->debt + bytes <= debt_for_borrowed(store))
+        return ROOM_FREE;
     return room_with(store->debt, quarter_of(store), fits);
 }
 
