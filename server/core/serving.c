@@ -15,10 +15,29 @@ int64_t serving_clock_us(enum serving_clock clock)
     return ts.tv_sec * INT64_C(1000000) + ts.tv_nsec / 1000;
 }
 
-void serving_extend(struct serving *serving, int64_t left_us)
+void clock_sample_now(struct clock_sample *now)
 {
     for (enum serving_clock c = 0; c < SERVING_CLOCKS; c++)
-        atomic_store_explicit(&serving->until_us[c], serving_clock_us(c) + left_us, memory_order_release);
+        now->us[c] = serving_clock_us(c);
+}
+
+static bool has_run_out(const struct serving *serving, const struct clock_sample *at)
+{
+    for (enum serving_clock c = 0; c < SERVING_CLOCKS; c++) {
+        if (at->us[c] >= atomic_load_explicit(&serving->until_us[c], memory_order_relaxed))
+            return true;
+    }
+    return false;
+}
+
+/* A node that has lost its granules gets time again, so that it can forward requests. But it may still
+ * withhold replies about these granules, which must stay void. */
+void serving_extend(struct serving *serving, const struct clock_sample *from, int64_t left_us)
+{
+    if (left_us > 0 && serving_is_strict(serving) && has_run_out(serving, from))
+        serving_lapsed(serving);
+    for (enum serving_clock c = 0; c < SERVING_CLOCKS; c++)
+        atomic_store_explicit(&serving->until_us[c], from->us[c] + left_us, memory_order_release);
 }
 
 void serving_lapsed(struct serving *serving)

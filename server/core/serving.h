@@ -32,10 +32,17 @@ struct serving {
 /* Returns the time of a clock. */
 int64_t serving_clock_us(enum serving_clock clock);
 
+/* One moment, as shown by all clocks. */
+struct clock_sample {
+    int64_t us[SERVING_CLOCKS];
+};
+void clock_sample_now(struct clock_sample *now);
+
 /* ---- for the control thread ---- */
 
-/* Sets how much time is left, counted from now. */
-void serving_extend(struct serving *serving, int64_t left_us);
+/* Sets how much time is left, counted from `from`. Take that sample before you compute the time, because the
+ * process may freeze in between. If the time had run out, a new term begins. */
+void serving_extend(struct serving *serving, const struct clock_sample *from, int64_t left_us);
 /* Ends the term. Batches that are being executed belong neither to this term nor to the next one. Call this
  * before serving_extend(). */
 void serving_lapsed(struct serving *serving);

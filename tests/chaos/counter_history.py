@@ -74,7 +74,7 @@ class Counter:
         return why
 
     def is_unknown(self, life, number):
-        return life < number and self.history[life].kind == COUNT and self.history[life].outcome == UNKNOWN
+        return 0 <= life < number and self.history[life].kind == COUNT and self.history[life].outcome == UNKNOWN
 
     def may_be_gone(self, o):
         if self.life is None or self.life in self.ended or is_upset(self.upsets, self.seen, o.end):

@@ -14,7 +14,7 @@ PAIRS = 3       # of each client
 PAUSE = 0.1     # seconds at most between two requests of a client
 HURRIED = 0.01  # the same while the second to last node hands over its slots
 DROPS = 0.01    # of all requests
-LIFE = 10 ** 7  # a counter is its life times this number, plus its count
+LIFE = 10 ** 7  # a counter is its life plus 1 times this number, plus its count. So a skipped SET shows as life -1
 SCRIPT = """local counts = {}
 for i, key in ipairs(KEYS) do redis.call('SET', key, ARGV[1], 'NX') counts[i] = redis.call('INCR', key) end
 return counts"""
@@ -25,7 +25,7 @@ class Counters(Workload):
 
     def __init__(self, *scene):
         super().__init__(*scene)
-        self.histories = {"pair:%d:" % n: [] for n in range(CLIENTS * PAIRS)}
+        self.histories = {("pair:{%d}:" if n % 5 == 4 else "pair:%d:") % n: [] for n in range(CLIENTS * PAIRS)}
         # Only these pairs are dropped by their prefix. They may be lost at any time, because a node deletes the items of a
         # dropped group that it gets until it knows that all nodes have noted the drop (server/groups/groups.h).
         self.groups = set(list(self.histories)[:CLIENTS])
@@ -42,8 +42,8 @@ class Counters(Workload):
             words = ["PREFIX", pair] if pair in self.groups and not self.weather.is_quiet else keys
             history.append(self.attempt(client, DROP, pair, lambda: client("INVALIDATE", *words)))
             return
-        o = self.attempt(client, COUNT, pair, lambda: client("EVAL", SCRIPT, 2, *keys, len(history) * LIFE))
-        history.append(o._replace(value=tuple(divmod(n, LIFE) for n in o.value)) if o.outcome == OK else o)
+        o = self.attempt(client, COUNT, pair, lambda: client("EVAL", SCRIPT, 2, *keys, (len(history) + 1) * LIFE))
+        history.append(o._replace(value=tuple(divmod(n - LIFE, LIFE) for n in o.value)) if o.outcome == OK else o)
 
     def violations(self, upsets):
         return [violation for pair, history in self.histories.items()

@@ -184,7 +184,9 @@ static inline struct node node_start(unsigned setup)
     n.server->modes |= SERVER_CLUSTER;
     n.server->serving.strict = true;
     n.server->control->has_quorum = setup & SETUP_SENTINEL;
-    serving_extend(&n.server->serving, 3600 * INT64_C(1000000));
+    struct clock_sample from;
+    clock_sample_now(&from);
+    serving_extend(&n.server->serving, &from, 3600 * INT64_C(1000000));
     HOLDS(standby_start(n.server));
     post_set_me(n.worker);
     worker_look_at_clock(n.worker);

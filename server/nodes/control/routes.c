@@ -117,11 +117,10 @@ void routes_enter(struct server *server, struct routes_user *user)
 {
     for (;;) {
         atomic_store(&user->acting_by, user->routes != NULL ? user->routes->version : 0);
+        user->term = serving_term(&server->serving); /* first, so that old routes never get a new term */
         /* This worker's table has a pin, so no newer table can have the same address. */
-        if (atomic_load(&server->routes) == user->routes) {
-            user->term = serving_term(&server->serving);
+        if (atomic_load(&server->routes) == user->routes)
             return;
-        }
         atomic_store(&user->acting_by, 0); /* so that routes_publish() does not wait for this worker */
         take_latest(server, user);
     }

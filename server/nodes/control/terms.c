@@ -52,7 +52,8 @@ void terms_look(struct control *c)
     struct serving *serving = &c->server->serving;
     const struct transport seam = real_transport_seam(c->transport);
     const struct routes *r = atomic_load(&c->server->routes); /* only this thread replaces the routes */
-    int64_t now = seam.now_us(seam.ctx), least = now + NOTHING_HELD_US;
+    struct clock_sample from;
+    int64_t now, least;
     bool changed, runs = false;
 
     if (!cluster_is_bound(c->cluster)) {
@@ -64,6 +65,9 @@ void terms_look(struct control *c)
     }
     if (r == NULL)
         return;
+    clock_sample_now(&from);
+    now = seam.now_us(seam.ctx);
+    least = now + NOTHING_HELD_US;
     if ((changed = has_changed(c, r)))
         serving_lapsed(serving);
     for (unsigned g = 0; g < r->view->rules.granules; g++) {
@@ -77,7 +81,7 @@ void terms_look(struct control *c)
         atomic_store_explicit(&serving->cut_off, !runs, memory_order_relaxed);
     else if (serving_is_cut_off(serving) && needs_no_lease(c, r))
         atomic_store_explicit(&serving->cut_off, false, memory_order_relaxed);
-    serving_extend(serving, least > now ? least - now : 0);
+    serving_extend(serving, &from, least > now ? least - now : 0);
     /* a thread that reads `strict` as true then also sees the end of the leases */
     atomic_store_explicit(&serving->strict, true, memory_order_release);
 }

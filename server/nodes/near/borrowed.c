@@ -37,12 +37,6 @@ struct borrowed {
     struct place places[BORROWED_MOST];
 };
 
-void clock_sample_now(struct clock_sample *now)
-{
-    for (enum serving_clock c = 0; c < SERVING_CLOCKS; c++)
-        now->us[c] = serving_clock_us(c);
-}
-
 /* This reserves half a megabyte. A node that borrows no keys uses only one page of it. */
 struct borrowed *borrowed_new(void)
 {

@@ -24,12 +24,6 @@ struct borrowed;
 
 enum { BORROWED_MOST = 4096 }; /* keys */
 
-/* One moment, as shown by all clocks. */
-struct clock_sample {
-    int64_t us[SERVING_CLOCKS];
-};
-void clock_sample_now(struct clock_sample *now);
-
 /* Returns NULL if there is not enough memory. */
 struct borrowed *borrowed_new(void);
 void borrowed_free(struct borrowed **borrowed);
