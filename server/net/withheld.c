@@ -127,7 +127,10 @@ size_t withheld_bytes(const struct conn *c)
 
 struct out *withheld_end(struct conn *c)
 {
-    return withheld_bytes(c) <= conn_output_limit(c) ? &last_of(c)->out : NULL;
+    struct withheld *first = c->withheld;
+
+    first->has_overflowed = first->has_overflowed || conn_is_over_limit(c, withheld_bytes(c));
+    return first->has_overflowed ? NULL : &last_of(c)->out;
 }
 
 struct out *withheld_instead(struct conn *c)
@@ -227,6 +230,10 @@ static void release(struct conn *c)
 {
     bool some = false;
 
+    if (c->withheld != NULL && c->withheld->has_overflowed) {
+        conn_close(c);
+        return;
+    }
     while (c->withheld != NULL) {
         bool was_settled = is_settled(c); /* first, because a fence cancels replies before it commits */
 

@@ -25,6 +25,7 @@ struct withheld {
     uint64_t term; /* see serving.h */
     /* For answers with items: 1 + server->fence_count, because a fence cancels them. 0 for all others. */
     uint32_t fence_count;
+    bool has_overflowed; /* in the first one: a message was dropped, so the connection must end */
     struct out out;
     struct out instead; /* for another node: the answers to send if these become invalid */
 };
