@@ -365,7 +365,7 @@ static bool build(struct server *server, char *err, size_t err_len)
            open_pubsub(server) && (server->key_rules = key_rules_new(&server->options)) != NULL &&
            (server->rule_news = rule_news_new()) != NULL && (server->monitors = monitors_new()) != NULL &&
            (server->protection_news = protection_news_new(workers)) != NULL &&
-           (server->registry = clients_new()) != NULL &&
+           (server->registry = clients_new(workers)) != NULL &&
            (server->address_limit = address_limit_new()) != NULL &&
            (server->history = history_new()) != NULL && open_slow_requests(server, err, err_len) &&
            open_hot_keys(server, workers) && origins_init(server, err, err_len) &&

@@ -31,7 +31,8 @@ static post_address address_of_id(struct exec *x, uint64_t id)
     post_address found = 0;
 
     clients_lock(x->server->registry);
-    for (struct session *s = clients_first(x->server->registry); s != NULL; s = clients_next(s)) {
+    for (struct session *s = clients_first(x->server->registry); s != NULL;
+         s = clients_next(x->server->registry)) {
         if (s->id == id)
             found = address_of(s);
     }
@@ -372,7 +373,8 @@ void client_unblock(struct exec *x, struct request *rq)
         return;
     }
     clients_lock(x->server->registry);
-    for (struct session *s = clients_first(x->server->registry); s != NULL; s = clients_next(s)) {
+    for (struct session *s = clients_first(x->server->registry); s != NULL;
+         s = clients_next(x->server->registry)) {
         /* The thread that clears `waiting` unblocks the client. So if several clients send CLIENT UNBLOCK,
          * only one gets the reply 1. */
         if (s->id == (uint64_t)id && atomic_exchange_explicit(&s->waiting, false, memory_order_relaxed))

@@ -38,17 +38,17 @@ static bool text_is_right(struct exec *x, struct slice what, struct slice text)
 /* The registry must be locked, because CLIENT LIST of other workers reads these strings. */
 static void set_text(struct exec *x, char **field, struct slice text)
 {
-    clients_lock(x->server->registry);
+    clients_lock_session(x->server->registry, x->session);
     if (!session_set_text(field, text.data, text.len))
         x->out->failed = true; /* there is no memory for a few bytes, so the connection cannot continue */
-    clients_unlock(x->server->registry);
+    clients_unlock_session(x->server->registry, x->session);
 }
 
 static void set_protocol(struct exec *x, int resp)
 {
-    clients_lock(x->server->registry);
+    clients_lock_session(x->server->registry, x->session);
     x->session->resp = resp;
-    clients_unlock(x->server->registry);
+    clients_unlock_session(x->server->registry, x->session);
 }
 
 /* ---- login and protocol ---- */
@@ -352,7 +352,8 @@ static void list_sessions(struct exec *x, const struct id_list *ids, const struc
     struct out lines = {.limit = x->out->limit};
 
     clients_lock(x->server->registry);
-    for (struct session *s = clients_first(x->server->registry); s != NULL; s = clients_next(s)) {
+    for (struct session *s = clients_first(x->server->registry); s != NULL;
+         s = clients_next(x->server->registry)) {
         char *line;
 
         /* sentinel-port may have no password, so it must not reveal the clients of other ports. */
@@ -447,7 +448,7 @@ static int64_t kill_sessions(struct exec *x, const struct kill_filter *filter)
     int64_t killed = 0;
 
     clients_lock(server->registry);
-    for (struct session *s = clients_first(server->registry); s != NULL; s = clients_next(s)) {
+    for (struct session *s = clients_first(server->registry); s != NULL; s = clients_next(server->registry)) {
         if (!is_target(x, s, filter))
             continue;
         killed++;

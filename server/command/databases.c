@@ -42,9 +42,9 @@ bool read_database(struct exec *x, struct slice word, int *db)
 
 void select_database(struct exec *x, int db)
 {
-    clients_lock(x->server->registry); /* CLIENT LIST of other workers reads it */
+    clients_lock_session(x->server->registry, x->session); /* CLIENT LIST of other workers reads it */
     x->session->db = db;
-    clients_unlock(x->server->registry);
+    clients_unlock_session(x->server->registry, x->session);
     x->db = server_db(x->server, db);
 }
 

@@ -1,8 +1,8 @@
 /* clients.h - the list of all connected clients, for example for CLIENT LIST and CLIENT KILL.
  *
- * One lock protects the list. It is taken when a client connects or disconnects, and when a command reads the
- * list, but never for ordinary requests. Take no other lock while you hold it, because it is the last one in
- * the order of locks. */
+ * Each worker has a part of the list with its own lock, so clients connect and disconnect without waiting for
+ * other workers. A command that reads the list locks all parts. Take no other lock meanwhile, because these
+ * are the last ones in the order of locks. */
 #ifndef CORRAL_CLIENTS_H
 #define CORRAL_CLIENTS_H
 
@@ -10,7 +10,7 @@
 
 struct clients;
 
-struct clients *clients_new(void);
+struct clients *clients_new(unsigned workers);
 void clients_free(struct clients **clients);
 
 /* Gives a session its id without adding it to the list. This is for sessions that clients must not see. */
@@ -23,12 +23,11 @@ void clients_remove(struct clients *clients, struct session *session);
  * other workers read. */
 void clients_lock(struct clients *clients);
 void clients_unlock(struct clients *clients);
-/* Returns the oldest session. clients_next() returns NULL after the last one. Only call them while the list
- * is locked. */
+/* The owner of a session calls these around such a change. */
+void clients_lock_session(struct clients *clients, const struct session *session);
+void clients_unlock_session(struct clients *clients, const struct session *session);
+/* Return the sessions from the oldest one on, and then NULL. Only call them while the list is locked. */
 struct session *clients_first(struct clients *clients);
-static inline struct session *clients_next(struct session *session)
-{
-    return session->next;
-}
+struct session *clients_next(struct clients *clients);
 
 #endif

@@ -58,7 +58,7 @@ bool conn_open(struct conn *c, struct worker *w)
     c->listens_to = LOOP_READ;
     if (!loop_add(w->loop, c->session.fd, LOOP_READ, &c->source)) {
         c->worker = NULL;
-        address_limit_leave(w->server->address_limit, &c->peer);
+        address_limit_leave(&c->peer);
         conn_close(c);
         return false;
     }
@@ -137,7 +137,7 @@ static void leave_worker(struct conn *c)
     if (c->session.hung_up)
         atomic_fetch_sub_explicit(&w->server->hung_up, 1, memory_order_relaxed);
     clients_remove(w->server->registry, &c->session);
-    address_limit_leave(w->server->address_limit, &c->peer);
+    address_limit_leave(&c->peer);
     atomic_fetch_sub_explicit(&w->server->clients, 1, memory_order_relaxed);
 }
 

@@ -234,12 +234,12 @@ static void welcome(struct listener *l, int fd, const struct sockaddr_storage *f
 
     addresses(l, fd, from, remote, local);
     if ((refusal = refusal_for(l, remote, standing, from_there)) != NULL) {
-        address_limit_leave(server->address_limit, &peer);
+        address_limit_leave(&peer);
         turn_away(l, fd, refusal);
         return;
     }
     if ((c = conn_new(l->dialect, fd, remote, local, l->acceptor->steady)) == NULL || !may_encrypt(l, c)) {
-        address_limit_leave(server->address_limit, &peer);
+        address_limit_leave(&peer);
         if (c != NULL)
             conn_close(c);
         return;

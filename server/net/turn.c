@@ -539,7 +539,7 @@ static bool hang_up(struct conn *c)
     atomic_fetch_add_explicit(&server->hung_up, 1, memory_order_relaxed);
     c->session.hung_up = true;
     /* the client may already have connected again */
-    address_limit_leave(server->address_limit, &c->peer);
+    address_limit_leave(&c->peer);
     /* continue to wait, but behind the other clients: herd_wait_until() */
     return c->session.parked != PARK_WAITING || wake(c, PARK_WOKEN);
 }

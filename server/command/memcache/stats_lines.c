@@ -38,7 +38,8 @@ static void conns(struct exec *x)
     char seconds[24];
 
     clients_lock(x->server->registry);
-    for (struct session *s = clients_first(x->server->registry); s != NULL; s = clients_next(s)) {
+    for (struct session *s = clients_first(x->server->registry); s != NULL;
+         s = clients_next(x->server->registry)) {
         int64_t idle = x->steady.ms - atomic_load_explicit(&s->last_active_ms, memory_order_relaxed);
 
         if (s->dialect != DIALECT_MEMCACHE)

@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -15,9 +16,9 @@
 enum { BUCKETS_FIRST = 64 };
 
 struct address_count {
-    struct address_count *next; /* in its bucket */
-    uint64_t network;           /* an IPv4 address, or the upper half of an IPv6 address */
-    uint32_t connections;
+    struct address_count *next;   /* in its bucket */
+    uint64_t network;             /* an IPv4 address, or the upper half of an IPv6 address */
+    _Atomic uint32_t connections; /* only increases under the lock */
     bool is_v6;
 };
 
@@ -44,6 +45,22 @@ struct address_limit *address_limit_new(void)
     return p;
 }
 
+/* Frees the addresses that have no connections any more. */
+static void sweep(struct address_limit *p)
+{
+    for (size_t i = 0; i < p->buckets_len; i++) {
+        for (struct address_count **at = &p->buckets[i], *peer; (peer = *at) != NULL;) {
+            if (peer->connections > 0) {
+                at = &peer->next;
+                continue;
+            }
+            *at = peer->next;
+            p->len--;
+            free(peer);
+        }
+    }
+}
+
 void address_limit_free(struct address_limit **limit)
 {
     struct address_limit *p = *limit;
@@ -51,6 +68,7 @@ void address_limit_free(struct address_limit **limit)
     *limit = NULL;
     if (p == NULL)
         return;
+    sweep(p);
     CHECK(p->len == 0);
     pthread_mutex_destroy(&p->lock);
     free(p->buckets);
@@ -62,14 +80,17 @@ static struct address_count **bucket_of(struct address_limit *p, uint64_t networ
     return &p->buckets[XXH3_64bits_withSeed(&network, sizeof network, p->seed) & (p->buckets_len - 1)];
 }
 
-/* Doubles the number of buckets if there are too many addresses. If memory is short, the buckets just get
- * longer. */
+/* If there are too many addresses, frees the unused ones, and doubles the number of buckets unless that was
+ * enough. If memory is short, the buckets just get longer. */
 static void make_room(struct address_limit *p)
 {
     struct address_count **old = p->buckets, **more;
     size_t old_len = p->buckets_len;
 
-    if (p->len < old_len || (more = calloc(2 * old_len, sizeof(struct address_count *))) == NULL)
+    if (p->len < old_len)
+        return;
+    sweep(p);
+    if (p->len < old_len / 2 || (more = calloc(2 * old_len, sizeof(struct address_count *))) == NULL)
         return;
     p->buckets = more;
     p->buckets_len = 2 * old_len;
@@ -126,22 +147,13 @@ struct address_count *address_limit_enter(struct address_limit *p, const struct 
     return peer;
 }
 
-void address_limit_leave(struct address_limit *p, struct address_count **peer)
+void address_limit_leave(struct address_count **peer)
 {
-    struct address_count *gone = *peer, **at;
+    struct address_count *gone = *peer;
 
     *peer = NULL;
-    if (gone == NULL)
-        return;
-    LOCKED(&p->lock);
-    CHECK(gone->connections > 0);
-    if (--gone->connections == 0) {
-        for (at = bucket_of(p, gone->network); *at != gone; at = &(*at)->next)
-            CHECK(*at != NULL);
-        *at = gone->next;
-        p->len--;
-        free(gone);
-    }
+    if (gone != NULL)
+        CHECK(atomic_fetch_sub(&gone->connections, 1) > 0);
 }
 
 bool address_is_local(const struct sockaddr_storage *from)

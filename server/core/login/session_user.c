@@ -8,9 +8,9 @@ void session_set_user(struct server *server, struct session *s, struct user *use
 
     if (user != NULL)
         user_pin(user);
-    clients_lock(server->registry);
+    clients_lock_session(server->registry, s);
     s->user = user;
-    clients_unlock(server->registry);
+    clients_unlock_session(server->registry, s);
     user_unpin(&before);
     session_look_at_user(s);
 }

@@ -47,13 +47,13 @@ static void each_address_is_counted_separately(void **state)
     assert_int_equal(enter(address_limit, "2001:db8::1", &d), 1);
     assert_int_equal(enter(address_limit, "2001:db8::2:1", &e), 2); /* in the same /64 network */
     assert_int_equal(enter(address_limit, "2001:db8:0:1::1", &f), 1);
-    address_limit_leave(address_limit, &a);
-    address_limit_leave(address_limit, &a); /* does nothing, because the pointer is NULL now */
+    address_limit_leave(&a);
+    address_limit_leave(&a); /* does nothing, because the pointer is NULL now */
     assert_int_equal(enter(address_limit, "10.0.0.1", &a), 2);
     assert_int_equal(enter(address_limit, "/run/socket", &(struct address_count *){NULL}), 0);
     struct address_count **all[] = {&a, &b, &c, &d, &e, &f};
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
-        address_limit_leave(address_limit, all[i]);
+        address_limit_leave(all[i]);
     address_limit_free(&address_limit); /* aborts if an address is left */
 }
 
@@ -71,7 +71,7 @@ static void counts_are_right_for_many_addresses(void **state)
             assert_int_equal(enter(address_limit, text, &there[i]), 1);
         }
         for (int i = 0; i < MANY; i++)
-            address_limit_leave(address_limit, &there[(i * 7) % MANY]);
+            address_limit_leave(&there[(i * 7) % MANY]);
     }
     address_limit_free(&address_limit);
 }
