@@ -116,25 +116,42 @@ static bool is_unobserved(const struct exec *x, const struct gate_keys *keys)
     return true;
 }
 
-/* The overdraft is treated like a key, with this hash. A script claims it, because it may need all of it.
- * Small transactions only declare it, because together they need little. */
+/* The overdraft is treated like a key, with this hash. A script with the turn claims it, because it may need
+ * all of it. Requests that run at once only declare it, because there is enough for all of them. */
 static const uint64_t overdraft_key = 0;
 
-/* Returns true if the request may run beside other atomic ones, and will need nothing but these keys. */
-static bool needs_no_turn(const struct exec *x, const struct command *command, const struct gate_keys *keys)
+/* Returns how many workers may run such a request at once, with nothing but its keys. */
+static unsigned concurrency_of(struct exec *x, const struct command *command, const struct request *rq,
+                               const struct gate_keys *keys)
 {
-    return is_unobserved(x, keys) && (!store_may_be_full(x->store) || admission_is_small(x, command));
+    return is_unobserved(x, keys) ? admission_concurrency(x, command, rq) : 1;
 }
 
-/* Other requests can change the conditions until the keys are claimed, so they are checked twice. */
-static bool claim_own_keys(struct exec *x, const struct command *command, const struct gate_keys *keys)
+/* If not all workers may run such requests at once, each one claims one of so many further hashes, like the
+ * permits of a semaphore. Returns false if the list is full. */
+static bool add_permit(const struct exec *x, struct gate_keys *keys, unsigned concurrency)
 {
-    struct gate *gate = x->server->gate;
+    enum { STEP = 65 }; /* so that their claims share no cache line */
 
-    if (!gate_claim_now(gate, x->worker->index, keys))
-        close_for(x, keys);
-    return needs_no_turn(x, command, keys) &&
-           (!store_may_be_full(x->store) || gate_declare_too(gate, x->worker->index, overdraft_key));
+    return concurrency == x->server->workers_len ||
+           gate_keys_add(keys, overdraft_key + STEP * (1 + x->worker->index % concurrency));
+}
+
+/* Returns false if the request may need the overdraft, and a script has claimed it. */
+static bool declare_overdraft(struct exec *x, const struct command *command, const struct request *rq)
+{
+    return !store_may_be_full(x->store) ||
+           gate_declare_too(x->server->gate, x->worker->index, overdraft_key) ||
+           !admission_may_overdraw(x, command, rq);
+}
+
+static bool claim_own_keys(struct exec *x, const struct command *command, const struct request *rq,
+                           const struct gate_keys *keys)
+{
+    if (gate_claim_now(x->server->gate, x->worker->index, keys) && declare_overdraft(x, command, rq))
+        return true;
+    close_for(x, keys);
+    return declare_overdraft(x, command, rq);
 }
 
 static bool claim_with_turn(struct exec *x, struct gate_keys *keys)
@@ -145,17 +162,21 @@ static bool claim_with_turn(struct exec *x, struct gate_keys *keys)
     return has_overdraft || !store_may_be_full(x->store);
 }
 
-/* Returns true if the worker has claimed the keys, and this is enough for the request. */
+/* Returns true if the worker has claimed the keys, and this is enough for the request. Other requests can
+ * change the conditions until then, so they are checked twice. */
 static bool claim(struct exec *x, const struct command *command, const struct request *rq, enum reach reach)
 {
     uint8_t db = x->db;
     struct gate_keys keys;
+    unsigned concurrency;
     bool is_enough;
 
     if (x->server->workers_len == 1 || !used_keys_to_claim(x, command, rq, &keys))
         return false;
-    if (reach == REACH_OWN_KEYS && needs_no_turn(x, command, &keys))
-        is_enough = claim_own_keys(x, command, &keys);
+    concurrency = reach == REACH_OWN_KEYS ? concurrency_of(x, command, rq, &keys) : 1;
+    if (concurrency > 1 && add_permit(x, &keys, concurrency))
+        is_enough =
+            claim_own_keys(x, command, rq, &keys) && concurrency_of(x, command, rq, &keys) >= concurrency;
     else if (command_is_script(command) && keys.len > 0)
         is_enough = claim_with_turn(x, &keys);
     else
@@ -207,7 +228,8 @@ bool command_begin_group(struct exec *x, const struct request *rq, uint32_t key_
         return true;
     for (uint32_t i = 1; i < rq->argc && kept < 2; i += key_step)
         kept += store_keeps(x->store, x->db, rq->argv[i]);
-    return kept < 2 || command_begin_ordered(x, began);
+    *began = kept == 2;
+    return !*began || command_begin_alone_for(x, command_find(rq->argv[0]), rq, REACH_OWN_KEYS);
 }
 
 void command_end_ordered(struct exec *x, bool began)

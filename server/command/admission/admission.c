@@ -3,6 +3,7 @@
 #include "server/core/hooks.h"
 #include "server/core/state.h"
 #include "server/core/transaction.h"
+#include "server/command/admission/kept_writes.h"
 #include "server/command/handlers.h"
 #include "server/herd/protect.h"
 
@@ -217,21 +218,6 @@ static enum store_room room_for_queue(struct exec *x, const struct transaction *
     return some ? store_room_for(&e.need, x->local, x->now) : ROOM_FREE;
 }
 
-bool admission_is_small(const struct exec *x, const struct command *command)
-{
-    enum { ALL_WORKERS_BYTES = 128 * 1024 };
-    const struct transaction *t = x->session->transaction;
-
-    if (command->asks != ASK_BY_QUEUE || t == NULL || t->bytes * x->server->workers_len > ALL_WORKERS_BYTES)
-        return false;
-    /* These commands may copy any number of bytes from other keys. */
-    for (const struct queued *q = t->first; q != NULL; q = q->next) {
-        if ((q->command->flags & CMD_EXCLUSIVE) || q->command->consumes)
-            return false;
-    }
-    return true;
-}
-
 bool admit_transaction(struct exec *x, const struct transaction *t)
 {
     if (!store_may_be_full(x->store) ||
@@ -244,6 +230,49 @@ bool admit_transaction(struct exec *x, const struct transaction *t)
     }
     counter_add(x->counters, oom_refused, 1);
     return false;
+}
+
+/* ---- several workers ---- */
+
+/* Returns true if the overdraft is enough for such a transaction of each worker. */
+static bool is_small(const struct exec *x, const struct transaction *t)
+{
+    enum { ALL_WORKERS_BYTES = 128 * 1024 };
+
+    if (t->bytes * x->server->workers_len > ALL_WORKERS_BYTES)
+        return false;
+    /* These commands may copy any number of bytes from other keys. */
+    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+        if ((q->command->flags & CMD_EXCLUSIVE) || q->command->consumes)
+            return false;
+    }
+    return true;
+}
+
+bool admission_may_overdraw(struct exec *x, const struct command *c, const struct request *rq)
+{
+    return !store_can_evict_enough(x->store) ||
+           (c->asks == ASK_BY_QUEUE ? transaction_may_use_kept_key(x) : request_names_kept_key(x, c, rq));
+}
+
+unsigned admission_concurrency(struct exec *x, const struct command *c, const struct request *rq)
+{
+    const struct transaction *t = c->asks == ASK_BY_QUEUE ? x->session->transaction : NULL;
+    unsigned all = x->server->workers_len;
+    uint64_t spare;
+
+    if (!store_may_be_full(x->store) || (t != NULL && is_small(x, t)))
+        return all;
+    if (!(c->flags & CMD_EXCLUSIVE) && !command_is_script(c))
+        return all; /* MSET and DEL are atomic only for the journal */
+    /* Other workers could take the room with which so large a request is admitted. */
+    if ((t != NULL ? t->bytes : (uint64_t)bytes_of(rq, 1, rq->argc)) > store_overdraft_bytes(x->store) / 4)
+        return 1;
+    if (!admission_may_overdraw(x, c, rq))
+        return all;
+    /* One request has the overdraft, and each further one needs as much free memory. */
+    spare = store_spare_overdrafts(x->store);
+    return spare < all ? (unsigned)spare + 1 : all;
 }
 
 /* ---- scripts ---- */

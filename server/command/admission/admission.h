@@ -28,9 +28,11 @@ bool admit_values(struct exec *x, const struct request *rq, struct key_words key
  * room after admit_values(). The request must then run alone. */
 bool admission_needs_to_be_alone(const struct exec *x, const struct request *rq);
 
-/* Returns true if an atomic request needs so little that all workers may execute such requests at once, and
- * still find enough overdraft. This is only known for transactions. */
-bool admission_is_small(const struct exec *x, const struct command *command);
+/* Returns false if the request needs no overdraft for the keys that it names, because they can be evicted. */
+bool admission_may_overdraw(struct exec *x, const struct command *command, const struct request *rq);
+/* Returns how many workers may execute such atomic requests at once, so that each one finds enough memory to
+ * finish. The request must use only the keys that it names. */
+unsigned admission_concurrency(struct exec *x, const struct command *command, const struct request *rq);
 /* Returns true if the transaction may begin. If it is split between nodes, only this node's share counts. */
 bool admit_transaction(struct exec *x, const struct transaction *t);
 

@@ -7,7 +7,6 @@
 #include "server/base/gate.h"
 #include "server/core/command.h"
 #include "server/core/state.h"
-#include "server/herd/protect.h"
 
 enum {
     /* In these modes, only the handler of a request uses keys. */
@@ -26,7 +25,7 @@ static inline unsigned used_keys_modes(const struct exec *x)
  * let other clients see in which order they are executed. */
 static inline bool used_keys_are_known(const struct exec *x)
 {
-    return (used_keys_modes(x) & ~(unsigned)USED_KEYS_KNOWN_MODES) == 0 && !protect_on(x);
+    return (used_keys_modes(x) & ~(unsigned)USED_KEYS_KNOWN_MODES) == 0;
 }
 
 /* Returns true for most commands: they use only their first key. `first` is this key, or has no data. */

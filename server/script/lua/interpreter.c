@@ -16,6 +16,7 @@
 #include "server/core/state.h"
 #include "server/command/run.h"
 #include "server/net/group_io.h"
+#include "server/nodes/remote/ask/key_places.h"
 #include "server/push/monitor.h"
 #include "server/push/park.h"
 #include "server/script/lua/key_proof.h"
@@ -630,15 +631,32 @@ static void end_run(struct interpreter *i, struct exec *x)
     look_at_memory(i, x);
 }
 
-/* A script that continues after a pause has no `call`. In a cluster, any script may have to wait for another
- * node, even for its declared keys. */
+/* Returns true if a script may have to wait for another node even for its declared keys: for an item that is
+ * moving here, or for the right to keep a guest. Other keys cannot leave while they are claimed. */
+static bool may_wait_for_node(struct exec *x, const struct command *command, const struct request *rq)
+{
+    const struct routes *routes = x->worker->routes.routes;
+    struct key_place place = {0};
+
+    if (x->worker->links == NULL)
+        return false;
+    if (routes == NULL || routes->pulls)
+        return true;
+    keys_place(x, command, rq, &place);
+    return place.joint_keys || !keys_are_here(&place);
+}
+
+/* A script that continues after a pause has no `call`. */
 static bool begin_alone(const struct interpreter *i, struct exec *x, const struct script_call *call)
 {
+    const struct command *command;
+    bool is_simple;
+
     if (call == NULL)
         return command_begin_alone(x);
-    return command_begin_alone_for(x, command_find(call->rq->argv[0]), call->rq,
-                                   i->run.keeps_to_keys && x->worker->links == NULL ? REACH_OWN_KEYS
-                                                                                    : REACH_ANY_KEYS);
+    command = command_find(call->rq->argv[0]);
+    is_simple = i->run.keeps_to_keys && !may_wait_for_node(x, command, call->rq);
+    return command_begin_alone_for(x, command, call->rq, is_simple ? REACH_OWN_KEYS : REACH_ANY_KEYS);
 }
 
 /* Runs the script until it ends or pauses. */

@@ -161,6 +161,30 @@ bool store_may_be_full(const struct store *store)
            atomic_load_explicit(&store->keep_rules, memory_order_relaxed) != NULL;
 }
 
+/* Returns the memory that is free or can be evicted. The shards do not get all of maxmemory, so this leaves a
+ * reserve. If the policy spares other items than kept ones, their weight is unknown, and the result is 0. */
+static uint64_t evictable_bytes(const struct store *store)
+{
+    if (scope_of(store) != EVICT_ALLKEYS)
+        return 0;
+    return minus(atomic_load_explicit(&store->memory_max, memory_order_relaxed),
+                 atomic_load_explicit(&store->kept.weight, memory_order_relaxed) +
+                     store_overdraft_bytes(store));
+}
+
+bool store_can_evict_enough(const struct store *store)
+{
+    return evictable_bytes(store) >= store_overdraft_bytes(store);
+}
+
+uint64_t store_spare_overdrafts(const struct store *store)
+{
+    uint64_t weight = atomic_load_explicit(&store->kept.weight, memory_order_relaxed);
+    uint64_t allowed = minus(keep_limit(&store->kept), weight), there = evictable_bytes(store);
+
+    return (allowed < there ? allowed : there) / store_overdraft_bytes(store);
+}
+
 void store_need_begin(struct store_need *need, struct store *store)
 {
     need->store = store;

@@ -26,6 +26,10 @@ uint64_t store_changes_by(const struct store_local *local);
 
 /* Returns false if the store can evict all its items, so that it is never full. */
 bool store_may_be_full(const struct store *store);
+/* Returns true if the kept items leave so much memory that writes of other keys need no overdraft. */
+bool store_can_evict_enough(const struct store *store);
+/* Returns how many times the size of the overdraft is still free for kept keys. */
+uint64_t store_spare_overdrafts(const struct store *store);
 
 /* The memory that a request is going to use. */
 struct store_need {

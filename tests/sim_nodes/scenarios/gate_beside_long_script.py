@@ -1,17 +1,9 @@
 """Atomic requests for other keys pass a long script. Those that wait for it never see its unfinished changes."""
-import re
-
 from machine import sleep
+from scenarios.common.workers import one_for_each_worker
 from steps import BUSY
 
 SETUP = {"nodes": 1, "workers": 4, "options": {"busy-reply-threshold": 200}}
-
-
-def one_for_each_worker(s):
-    """The workers get connections in turn. Returns None if the driver has opened one in between."""
-    clients = [s.client(1) for _ in range(4)]
-    ports = [int(re.search(r" addr=\S+:(\d+)", client("CLIENT", "INFO"))[1]) for client in clients]
-    return clients if ports[-1] - ports[0] == 3 else None
 
 
 def play(s):

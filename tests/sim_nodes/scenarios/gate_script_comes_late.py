@@ -3,6 +3,7 @@ from machine import sleep
 from steps import BUSY
 
 SETUP = {"nodes": 2, "workers": 2, "options": {"cluster-forward-timeout": 100, "cluster-busy-timeout": 100}}
+LATE = "for _, key in ipairs(KEYS) do redis.call('SET', key, 'late') end"  # without a loop, it would not have to wait
 
 
 def play(s):
@@ -12,7 +13,7 @@ def play(s):
     for script in [s.client(2), s.client(2)]:  # one of them does not have the worker of the writer's link
         script.send(["EVAL", BUSY, 1, long_key, 0.6])
         sleep(0.05)
-        assert writer.error("EVAL", "redis.call('SET', KEYS[1], 'late')", 1, key).startswith("CLUSTERDOWN")
+        assert writer.error("EVAL", LATE, 1, key).startswith("CLUSTERDOWN")
         script.receive()
         sleep(0.05)
         assert script("GET", key) == "first"

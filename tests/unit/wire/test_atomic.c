@@ -284,7 +284,7 @@ static void play(struct client *clients, unsigned len)
     assert_int_equal(atomic_load(&faults), 0);
 }
 
-static void play_all(char *policy)
+static void play_all(void)
 {
     struct client clients[] = {
         {.job = {send_exec, check_exec}, .pipeline = PIPELINE},
@@ -305,20 +305,34 @@ static void play_all(char *policy)
     };
 
     (void)check_total;
-    start_node("256mb", policy);
     play(clients, sizeof clients / sizeof *clients);
 }
 
 static void test_transfers(void **unused)
 {
     (void)unused;
-    play_all("allkeys-lru");
+    start_node("256mb", "allkeys-lru");
+    play_all();
 }
 
 static void test_transfers_if_memory_may_be_full(void **unused)
 {
     (void)unused;
-    play_all("noeviction");
+    start_node("256mb", "noeviction");
+    play_all();
+}
+
+/* keep-memory has room for the scripts of only three of the four workers. */
+static void test_transfers_of_protected_and_kept_keys(void **unused)
+{
+    redisContext *c;
+
+    (void)unused;
+    start_node("256mb", "allkeys-lru");
+    c = connect_to_node();
+    (void)ask(c, "CONFIG SET herd-protect a* keep %s keep-memory 40mb", "b0* b1* here* there*");
+    hang_up(c);
+    play_all();
 }
 
 /* So many ordinary requests are in between that the gate stops asking for declarations. */
@@ -423,6 +437,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_transfers, stop_node),
         cmocka_unit_test_teardown(test_transfers_if_memory_may_be_full, stop_node),
+        cmocka_unit_test_teardown(test_transfers_of_protected_and_kept_keys, stop_node),
         cmocka_unit_test_teardown(test_rare_transfers, stop_node),
         cmocka_unit_test_teardown(test_a_waiting_client_is_served_before_anybody_else, stop_node),
         cmocka_unit_test_teardown(test_a_key_that_a_transaction_reads_is_not_evicted, stop_node),
