@@ -234,6 +234,7 @@ static void __attribute__((noinline)) end_marked(struct store_edit *e)
 
 void store_edit_end(struct store_edit *e)
 {
+    atomic_store_explicit(&e->shard->writes_blob, false, memory_order_release); /* pairs with pin_seen() */
     if (__builtin_expect(e->marks != 0, 0))
         end_marked(e);
     else

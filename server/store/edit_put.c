@@ -9,6 +9,7 @@
 #include "server/store/eviction/policy_change.h"
 #include "server/store/eviction/sampling.h"
 #include "server/store/eviction/moved.h"
+#include "server/store/memory/hazard.h"
 #include "server/store/packing/packing.h"
 #include "server/store/removal_log.h"
 
@@ -226,6 +227,7 @@ static void put_over(struct shard *s, const struct found *f, item_ref ref, const
     if (is_blob) {
         s->stats.blob_items--;
         shard_count_blob(s, 0, blob.blob->capacity);
+        hazard_wait(blob.blob);
         blob_unpin(&blob.blob);
     }
 }

@@ -4,6 +4,7 @@
 #include "server/store/eviction/keep_full.h"
 #include "server/store/eviction/policy_change.h"
 #include "server/store/eviction/sampling.h"
+#include "server/store/memory/hazard.h"
 #include "server/store/packing/packing.h"
 
 /* Writes a copy of `old` to `to` and the new bytes over it. If there is a gap between them, it is filled
@@ -34,6 +35,12 @@ static size_t room_to_grow(const struct shard *s, size_t old, size_t size)
                : 0;
 }
 
+/* Until the edit ends, new readers of large values have to take the lock. */
+static void hold_up_readers(struct shard *s)
+{
+    atomic_store_explicit(&s->writes_blob, true, memory_order_relaxed);
+}
+
 static enum store_status write_as_blob(struct store_edit *e, struct store_value *v, struct slice old,
                                        size_t size, size_t offset, struct slice bytes)
 {
@@ -51,6 +58,7 @@ static enum store_status write_as_blob(struct store_edit *e, struct store_value 
     compose(blob->data, old, offset, bytes);
     v->head = (struct slice){blob->data, size};
     v->backing = blob;
+    hold_up_readers(s);
     status = edit_put_quietly(e, v);
     blob_unpin(&blob);
     return status;
@@ -97,6 +105,8 @@ static bool write_in_blob(struct store_edit *e, const struct found *f, size_t of
     size_t end = offset + bytes.len;
     uint8_t *value = b.blob->data + at;
 
+    hold_up_readers(e->shard);
+    hazard_wait(b.blob);
     if (!blob_is_sole(b.blob) || end > b.blob->capacity - at)
         return false;
     if (offset > b.len)

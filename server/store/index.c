@@ -97,6 +97,8 @@ void index_clear(struct index *ix)
     ix->overflow_free = 0;
     ix->overflow_live = 0;
     ix->items = 0;
+    /* A reader that has begun meanwhile may have seen an old item, and its bucket's version can recur. */
+    new_generation(ix, BUCKETS_AT_START);
 }
 
 /* ---- slots ---- */

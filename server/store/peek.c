@@ -3,6 +3,7 @@
 #include "server/base/spin.h"
 #include "server/store/dropped.h"
 #include "server/store/eviction/sampling.h"
+#include "server/store/memory/hazard.h"
 #include "server/store/packing/packing.h"
 
 /* ---- keys ---- */
@@ -258,8 +259,29 @@ static bool shows_herd(struct store_peek *peek, const uint8_t *item, const struc
     return !peek->expired;
 }
 
-/* Pins a blob. This needs the lock, because the memory of a blob can be freed at any time, unlike the
- * memory of the log. */
+/* Pins the blob of the item that `peek` describes, without the lock. Returns false if the item may have
+ * changed. The memory of a blob can be freed at any time, unlike that of the log. So writers call
+ * hazard_wait() before they unpin the blob of an item, or change it in place. */
+static bool pin_seen(const struct shard *s, struct store_peek *peek)
+{
+    struct item_blob b;
+    bool is_unchanged;
+
+    racy_read(&b, peek->value, sizeof b);
+    if (!hazard_begin(b.blob))
+        return false;
+    is_unchanged = !atomic_load_explicit(&s->writes_blob, memory_order_acquire) && store_peek_ok(peek);
+    if (is_unchanged) {
+        blob_pin(b.blob);
+        peek->blob = b.blob;
+        peek->value = b.data;
+        peek->len = (uint32_t)b.len;
+    }
+    hazard_end();
+    return is_unchanged;
+}
+
+/* Pins a blob under the lock. Collections and filters always need this, because their writers rely on it. */
 static enum peek_status peek_blob(struct shard *s, struct store_local *local, const struct key *key,
                                   instant now, struct store_peek *peek)
 {
@@ -455,6 +477,8 @@ peek_at(struct store *store, struct store_local *local, const struct key *key, i
         }
         if (!store_peek_ok(peek))
             continue;
+        if (!state_is_typed(peek->state) && pin_seen(s, peek))
+            return PEEK_BLOB;
         enum peek_status status = peek_blob(s, local, key, now, peek);
         if (status != PEEK_HIT)
             return status;

@@ -10,6 +10,7 @@
 #include "server/store/copied.h"
 #include "server/store/dropped.h"
 #include "server/store/eviction/policy_change.h"
+#include "server/store/memory/hazard.h"
 #include "server/store/packing/packing.h"
 #include "server/store/visits.h"
 
@@ -89,6 +90,7 @@ static void unpin_blobs(struct shard *s)
                 item_read(f.item, &f.shape);
                 if ((word0_flags(f.shape.word0) & (ITEM_BLOB | ITEM_DEAD)) == ITEM_BLOB) {
                     struct blob *blob = item_blob_of(&f).blob;
+                    hazard_wait(blob);
                     blob_unpin(&blob);
                 }
                 at += f.shape.size;
@@ -217,6 +219,7 @@ void shard_drop(struct shard *s, const struct found *f, enum evict_reason why)
         s->stats.blob_items--;
         shard_count_blob(s, 0, b.blob->capacity);
         bury(s, f);
+        hazard_wait(b.blob);
         blob_unpin(&b.blob);
     } else {
         bury(s, f);
@@ -317,6 +320,8 @@ void shard_relocate_as(struct shard *s, const struct found *f, item_ref to, stru
     on_moved(s, f, to);
     on_new_weight(s, f, to, before, (uint32_t)shard_weight_of(&now));
     shard_count_blob(s, shard_weight_of(&now) - now.shape.size, before - f->shape.size);
+    if (old != NULL)
+        hazard_wait(old);
     blob_unpin(&old);
 }
 
@@ -481,10 +486,10 @@ void shard_flush(struct shard *s)
     struct evict_config config = {s->capacity, s->seed};
 
     s->policy_capacity = s->capacity;
-    unpin_blobs(s);
     compact_forget(s, 0);
     policy_change_abandon(&s->policy_change);
     index_clear(&s->index);
+    unpin_blobs(s); /* only now can no reader find them */
     segment_clear(&s->log);
     segment_hand_back(&s->log);
     keep_weighs_nothing(s);

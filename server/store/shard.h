@@ -216,7 +216,8 @@ struct shard {
     uint8_t cost;
     /* number of further items without an expiry that get room for one, see shard_expects_expiry() */
     uint8_t late_expiries;
-    item_ref tail; /* where the next new item probably begins */
+    _Atomic bool writes_blob; /* the open edit may change a large string in several steps; see pin_seen() */
+    item_ref tail;            /* where the next new item probably begins */
 
     _Alignas(64) enum evict_scope scope;
     const struct evict_type *type; /* NULL: the shard evicts nothing */

@@ -9,17 +9,22 @@
 #include "server/base/check.h"
 #include "server/base/lock.h"
 #include "server/filter/sketch.h"
+#include "server/pack/pack.h"
+#include "server/store/memory/hazard.h"
 
 enum {
     COPIES_MOST = 4096, /* values further down the ranking get few reads */
     READS_LEAST = 2,    /* many values are read only once */
     DROPS_AT_ONCE = 32, /* then readers get the lock */
+    HOT_PLACES = 64,
+    HOT_READS = SKETCH_COUNT_MAX, /* in one round. The sketch would not count further ones anyway */
 };
 
 struct entry {
     struct plain_copy copy; /* its blob has the plain value, then the packed one */
     uint64_t key_hash, dictionary;
     uint32_t read_in; /* the round of its last read */
+    uint32_t reads;   /* in that round */
     struct entry *in_bucket, *next, *prev;
 };
 
@@ -32,6 +37,7 @@ struct plain_copies {
     /* These two exist once a large value was read. */
     struct entry **buckets;
     struct sketch *reads;
+    _Atomic(struct entry *) hot[HOT_PLACES]; /* read with a hazard pointer instead of the lock */
 };
 
 static size_t bytes_of(const struct blob *blob)
@@ -44,7 +50,54 @@ static struct slice packed_of(struct plain_copy copy)
     return (struct slice){copy.value.data + copy.value.len, copy.blob->capacity - copy.value.len};
 }
 
+/* ---- hot copies ---- */
+
+static _Atomic(struct entry *) *hot_place(struct plain_copies *c, uint64_t key_hash)
+{
+    return &c->hot[key_hash % HOT_PLACES];
+}
+
+/* Like pin(), but finds only hot copies. */
+static struct plain_copy pin_hot(struct plain_copies *c, const struct packed_value *value)
+{
+    _Atomic(struct entry *) *place = hot_place(c, value->key_hash);
+    const struct entry *e = atomic_load(place);
+    struct plain_copy copy = {0};
+
+    if (e == NULL || !hazard_begin(e))
+        return copy;
+    if (atomic_load(place) == e && e->key_hash == value->key_hash && e->dictionary == value->dictionary) {
+        copy = e->copy;
+        blob_pin(copy.blob);
+    }
+    hazard_end();
+    return copy;
+}
+
 /* ---- the set, with its lock ---- */
+
+/* Returns true if the entry was hot. */
+static bool end_hot(struct plain_copies *c, const struct entry *e)
+{
+    if (atomic_load(hot_place(c, e->key_hash)) != e)
+        return false;
+    atomic_store(hot_place(c, e->key_hash), NULL);
+    return true;
+}
+
+static void make_newest(struct plain_copies *c, struct entry *e)
+{
+    DL_DELETE(c->by_age, e);
+    DL_APPEND(c->by_age, e);
+}
+
+/* The reads of a hot entry do not move it in the list, so it gets a second chance. */
+static struct entry *oldest(struct plain_copies *c)
+{
+    while (end_hot(c, c->by_age))
+        make_newest(c, c->by_age);
+    return c->by_age;
+}
 
 /* Returns the link to the entry of this key, or the end of its bucket. */
 static struct entry **link_to(struct plain_copies *c, uint64_t key_hash)
@@ -66,6 +119,8 @@ static void drop(struct plain_copies *c, struct entry *e)
     DL_DELETE(c->by_age, e);
     c->bytes -= bytes;
     c->len--;
+    (void)end_hot(c, e);
+    hazard_wait(e);
     blob_unpin(&e->copy.blob);
     atomic_fetch_sub_explicit(c->total, bytes, memory_order_relaxed);
     free(e);
@@ -91,13 +146,13 @@ static bool has_room(const struct plain_copies *c, size_t bytes)
     return c->len < COPIES_MOST && c->bytes + bytes <= c->limit;
 }
 
-static bool deserves_copy(const struct plain_copies *c, uint64_t key_hash)
+static bool deserves_copy(struct plain_copies *c, uint64_t key_hash)
 {
-    enum { LARGEST = 128 * 1024 };
+    enum { LARGEST = 2 * (PACK_VALUE_MAX + 1) };
     unsigned reads = sketch_count(c->reads, mixed(key_hash));
 
     return reads >= READS_LEAST && (c->by_age == NULL || has_room(c, LARGEST) ||
-                                    reads > sketch_count(c->reads, mixed(c->by_age->key_hash)));
+                                    reads > sketch_count(c->reads, mixed(oldest(c)->key_hash)));
 }
 
 /* Returns the pinned copy of this key, which may be of an older value. */
@@ -107,7 +162,6 @@ static struct plain_copy pin(struct plain_copies *c, const struct packed_value *
     struct entry *e;
     LOCKED(&c->lock);
 
-    *is_wanted = false;
     if (c->limit == 0 || !has_tables(c))
         return none;
     (void)sketch_add(c->reads, mixed(value->key_hash));
@@ -115,9 +169,11 @@ static struct plain_copy pin(struct plain_copies *c, const struct packed_value *
         *is_wanted = e != NULL || deserves_copy(c, value->key_hash);
         return none;
     }
+    e->reads = e->read_in == c->round ? e->reads + 1 : 1;
     e->read_in = c->round;
-    DL_DELETE(c->by_age, e);
-    DL_APPEND(c->by_age, e);
+    if (e->reads % HOT_READS == 0)
+        atomic_store(hot_place(c, e->key_hash), e);
+    make_newest(c, e);
     blob_pin(e->copy.blob);
     return e->copy;
 }
@@ -132,7 +188,7 @@ static bool insert(struct plain_copies *c, struct entry *e)
     if (*link_to(c, e->key_hash) != NULL)
         drop(c, *link_to(c, e->key_hash));
     while (!has_room(c, bytes))
-        drop(c, c->by_age);
+        drop(c, oldest(c));
     e->read_in = c->round;
     *link_to(c, e->key_hash) = e;
     DL_APPEND(c->by_age, e);
@@ -185,8 +241,11 @@ void plain_copies_free(struct plain_copies **copies)
 
 struct plain_copy plain_copies_find(struct plain_copies *c, const struct packed_value *value, bool *is_wanted)
 {
-    struct plain_copy copy = pin(c, value, is_wanted);
+    struct plain_copy copy = pin_hot(c, value);
 
+    *is_wanted = false;
+    if (copy.blob == NULL)
+        copy = pin(c, value, is_wanted);
     if (copy.blob == NULL || slice_equals(packed_of(copy), value->bytes))
         return copy;
     blob_unpin(&copy.blob);
@@ -216,6 +275,12 @@ void plain_copies_round(struct plain_copies *c, size_t limit)
 {
     pthread_mutex_lock(&c->lock);
     c->limit = limit;
+    for (unsigned i = 0; i < HOT_PLACES; i++) {
+        struct entry *e = atomic_load(&c->hot[i]);
+
+        if (e != NULL && end_hot(c, e))
+            make_newest(c, e);
+    }
     c->round++;
     pthread_mutex_unlock(&c->lock);
     while (drop_some(c))

@@ -7,6 +7,7 @@
  * (1) A copy is only returned for the same packed bytes. So writers need not know about copies.
  * (2) If the copies have reached their limit, a value only replaces one that is read less often (TinyLFU).
  * (3) A copy that is not read for PLAIN_COPIES_IDLE_ROUNDS rounds is dropped.
+ * (4) Once a copy is *hot*, because it was read often in this round, its readers need no lock.
  * Any thread may call the functions. */
 #ifndef CORRAL_PLAIN_COPIES_H
 #define CORRAL_PLAIN_COPIES_H

@@ -1,5 +1,6 @@
 /* test_plain_copies.c - the values that are read most often get the memory, and no reader gets an outdated
  * copy. */
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -132,6 +133,40 @@ static void a_lower_limit_leaves_pinned_bytes_intact(void **state)
     blob_unpin(&copy.blob);
 }
 
+static void a_hot_copy_is_neither_outdated_nor_replaced(void **state)
+{
+    make_copy(*state, 0);
+    for (unsigned key = 1; key < 200; key++) {
+        for (unsigned i = 0; i < 20; i++)
+            assert_true(read_key(*state, 0));
+        for (unsigned i = 0; i < 2 + key / 20; i++)
+            (void)read_key(*state, key);
+    }
+    assert_true(read_key(*state, 199));
+    assert_false(read_value(*state, (struct version){.dictionary = 1}));
+    assert_false(read_value(*state, (struct version){.number = 1, .dictionary = 1}));
+}
+
+static void *read_and_replace(void *copies)
+{
+    for (unsigned i = 0; i < 20000; i++) {
+        (void)read_value(copies, (struct version){.number = i % 100 == 0});
+        if (i % 1000 == 0)
+            plain_copies_round(copies, LIMIT);
+    }
+    return NULL;
+}
+
+static void threads_read_a_hot_copy_while_it_is_replaced(void **state)
+{
+    pthread_t threads[3];
+
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(pthread_create(&threads[i], NULL, read_and_replace, *state), 0);
+    for (unsigned i = 0; i < 3; i++)
+        pthread_join(threads[i], NULL);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -140,6 +175,8 @@ int main(void)
         TEST(another_value_or_dictionary_replaces_the_copy),
         TEST(idle_copies_are_dropped),
         TEST(a_lower_limit_leaves_pinned_bytes_intact),
+        TEST(a_hot_copy_is_neither_outdated_nor_replaced),
+        TEST(threads_read_a_hot_copy_while_it_is_replaced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
