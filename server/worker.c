@@ -161,7 +161,7 @@ void worker_free(struct worker **worker)
     while (w->inbox.arrived != NULL) { /* connections that arrived after the worker had stopped */
         struct conn *next = w->inbox.arrived->next;
 
-        address_limit_leave(w->server->address_limit, &w->inbox.arrived->peer);
+        address_limit_leave(&w->inbox.arrived->peer);
         conn_close(w->inbox.arrived);
         w->inbox.arrived = next;
     }

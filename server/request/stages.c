@@ -431,7 +431,8 @@ static inline __attribute__((always_inline)) bool is_simply_here(const struct ex
     return routes_holder(routes, slot) == ROUTE_HERE && !joint_keys_in_slot(server->joint_keys, slot) &&
            (!(command_flags(e->command, &e->request) & CMD_WRITE) ||
             (!read_locks_cover(server->read_locks, e->key.hash) &&
-             (!loans_some(server->loans) || !loans_have(server->loans, e->key.hash, x->steady))));
+             (!loans_watch_changes(server->loans, x->steady) ||
+              !loans_have(server->loans, e->key.hash, x->steady))));
 }
 
 bool stages_run_here(struct exec *x, struct entry *e, unsigned modes)

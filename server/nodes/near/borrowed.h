@@ -12,6 +12,9 @@
  *     the reply that grants the loan arrives later.
  * (3) When a loan is renewed, it keeps its ticket only if the other node confirms that there was no gap
  *     between the two loans. Otherwise, the key may have changed in the gap.
+ * (4) A key that is only warm (heat.h) saves few hops, and a write that has to end its loan waits for a round
+ *     trip. So after each such write, no further warm key is borrowed for a while. And warm keys get
+ *     only half of the places.
  *
  * Keys are identified by 64 bits, of which the last one is 1. Any thread may call these functions. Looking up
  * a key takes no lock. */
@@ -20,7 +23,9 @@
 
 #include "server/core/serving.h"
 
+struct answers;
 struct borrowed;
+struct heat_table;
 
 enum { BORROWED_MOST = 4096 }; /* keys */
 
@@ -29,6 +34,9 @@ struct borrowed *borrowed_new(void);
 void borrowed_free(struct borrowed **borrowed);
 /* Returns a seed that is different in each process. Use it for the hashes of requests. */
 uint64_t borrowed_seed(const struct borrowed *borrowed);
+/* Return what all workers share besides the loans. */
+struct heat_table *borrowed_heat(struct borrowed *borrowed);
+struct answers *borrowed_answers(struct borrowed *borrowed);
 
 /* Returns the ticket of the key if it was borrowed at that moment. Otherwise, returns 0. */
 uint64_t borrowed_ticket(const struct borrowed *borrowed, uint64_t key, unsigned most,
@@ -41,13 +49,15 @@ bool borrowed_is_good(const struct borrowed *borrowed, uint64_t ticket);
  * been read after the request arrived. Returns true if the ticket was valid at this moment and the other
  * node has not ended the loan since. */
 bool borrowed_was_good(const struct borrowed *borrowed, uint64_t ticket, const struct clock_sample *then);
-/* Returns true if half of the loan's time is over, so that it should be renewed. */
+/* Returns true if half of the loan's time is over, and no worker has asked to renew it. */
 bool borrowed_ends_soon(const struct borrowed *borrowed, uint64_t ticket);
 
+/* For a hot or warm key without a loan: returns true if it is time to ask for one. This takes no lock. */
+bool borrowed_wants(const struct borrowed *borrowed, uint64_t key, unsigned most, bool is_hot);
 /* Returns the ticket with which to ask the other node for the key. Returns 0 if this node has already
  * asked, or if there are `most` loans. *renews is true if the key is still borrowed. If the result is not
  * 0, the caller must call borrowed_answered() later. */
-uint64_t borrowed_ask(struct borrowed *borrowed, uint64_t key, unsigned most, bool *renews);
+uint64_t borrowed_ask(struct borrowed *borrowed, uint64_t key, unsigned most, bool is_hot, bool *renews);
 struct borrowed_answer {
     uint64_t ticket;
     bool renews;

@@ -9,9 +9,11 @@
 enum {
     LOANS_MAX = 4096,
     LINES = 1024,        /* lists of the hash table */
+    CELLS = 32 * LINES,  /* of the filter. The keys of a cell are in the same list */
     RESTS = 1024,        /* number of keys for which the module remembers how often they change */
     REST_LEAST_MS = 10,  /* pause after a change, for a key that seldom changes */
     REST_MOST_MS = 1000, /* pause for a key that changes all the time */
+    QUIET_MS = 250,      /* so long must such a key stay unchanged at the end of its pause */
     WORTH = 8,           /* lending a key is worthwhile if it is lent this many times longer than the pause */
 };
 
@@ -24,7 +26,8 @@ struct record {
 };
 
 struct rest {
-    uint64_t key;
+    _Atomic uint64_t key;
+    _Atomic int64_t changed_ms; /* when the key last changed; written without the lock */
     instant until;
     int64_t ms;
 };
@@ -33,6 +36,9 @@ enum { HOLDERS = 64 };
 
 struct loans {
     _Atomic uint32_t count;
+    _Atomic int64_t last_end_ms;    /* no loan lasts longer */
+    _Atomic int64_t watch_until_ms; /* see loans_watch_changes() */
+    _Atomic uint16_t filter[CELLS]; /* how many records have a key of each cell; read without the lock */
     pthread_mutex_t lock;
     instant closed_until;
     uint16_t lines[LINES], free;
@@ -72,11 +78,22 @@ bool loans_some(const struct loans *l)
     return atomic_load(&l->count) > 0;
 }
 
+bool loans_watch_changes(const struct loans *l, instant now)
+{
+    return loans_some(l) || now.ms < atomic_load_explicit(&l->watch_until_ms, memory_order_relaxed);
+}
+
 /* ---- records ---- */
 
 static uint16_t *line_of(struct loans *l, uint64_t key)
 {
     return &l->lines[key % LINES];
+}
+
+static void count_record(struct loans *l, uint64_t key, int change)
+{
+    atomic_fetch_add(&l->filter[key % CELLS], (uint16_t)change);
+    atomic_fetch_add(&l->count, (uint32_t)change);
 }
 
 static void drop(struct loans *l, uint16_t *at)
@@ -87,7 +104,7 @@ static void drop(struct loans *l, uint16_t *at)
     *at = r->next;
     r->next = l->free;
     l->free = number;
-    atomic_fetch_sub(&l->count, 1);
+    count_record(l, r->loan.key, -1);
 }
 
 /* Calls `each` for every running loan of the list, and removes those that have ended. */
@@ -104,6 +121,19 @@ static void look_through(struct loans *l, uint16_t *at, instant now, void *arg,
         each(arg, r);
         at = &r->next;
     }
+}
+
+/* Notes a change without taking the lock. Returns false if the key is certainly not lent. */
+static bool may_be_lent(struct loans *l, uint64_t key, instant now)
+{
+    struct rest *rest = &l->rests[key % RESTS];
+
+    if (rest->key == key && rest->changed_ms < now.ms)
+        atomic_store_explicit(&rest->changed_ms, now.ms, memory_order_relaxed);
+    /* This only removes the loans that have ended, so that later writes see that there are none. */
+    if (now.ms > atomic_load_explicit(&l->last_end_ms, memory_order_relaxed) && loans_some(l))
+        (void)loans_close(l, now, (instant){0});
+    return atomic_load(&l->filter[key % CELLS]) > 0;
 }
 
 /* ---- lending ---- */
@@ -126,10 +156,14 @@ static void compare(void *arg, struct record *r)
         s->same = r;
 }
 
-static bool is_resting(const struct loans *l, uint64_t key, instant now)
+/* Also prolongs the pause if the key has changed again. */
+static bool is_resting(struct loans *l, uint64_t key, instant now)
 {
-    const struct rest *rest = &l->rests[key % RESTS];
+    struct rest *rest = &l->rests[key % RESTS];
+    instant prolonged = {rest->changed_ms + (rest->ms < QUIET_MS ? rest->ms : QUIET_MS)};
 
+    if (is_before(rest->until, prolonged))
+        rest->until = prolonged;
     return is_before(now, l->closed_until) || is_before(now, l->all.until) ||
            (rest->key == key && is_before(now, rest->until));
 }
@@ -168,11 +202,11 @@ static bool add(struct loans *l, const struct loan *loan)
 
     if (number == 0)
         return false;
-    atomic_fetch_add(&l->count, 1);
+    count_record(l, loan->key, 1);
     /* This pairs with loans_hold(). Either this thread sees that another one has called loans_hold(), or
      * that thread sees that there are loans. */
     if (is_held(l)) {
-        atomic_fetch_sub(&l->count, 1);
+        count_record(l, loan->key, -1);
         return false;
     }
     *take_record(l, number) = (struct record){.loan = *loan, .next = *line};
@@ -188,8 +222,12 @@ enum loans_answer loans_lend(struct loans *l, const struct loan *loan, instant n
     struct search s = {.loan = loan};
 
     look_through(l, line_of(l, loan->key), now, &s, compare);
-    if (s.called_in || is_resting(l, loan->key, now))
+    if (s.called_in || is_resting(l, loan->key, now)) {
+        l->watch_until_ms = now.ms + REST_MOST_MS;
         return LOANS_REFUSED;
+    }
+    if (l->last_end_ms < loan->until.ms)
+        l->last_end_ms = loan->until.ms;
     if (s.same != NULL) {
         if (is_before(s.same->loan.until, loan->until))
             s.same->loan.until = loan->until;
@@ -205,8 +243,10 @@ bool loans_have(struct loans *l, uint64_t key, instant now)
 {
     const struct loan loan = {.key = key};
     struct search s = {.loan = &loan};
-    LOCKED(&l->lock);
 
+    if (!may_be_lent(l, key, now))
+        return false;
+    LOCKED(&l->lock);
     look_through(l, line_of(l, key), now, &s, compare);
     return s.lent;
 }
@@ -253,12 +293,16 @@ bool loans_call_in(struct loans *l, uint64_t key, instant now, struct loans_due 
 {
     struct calling c = {.due = due, .key = key};
     struct rest *r = &l->rests[key % RESTS];
-    LOCKED(&l->lock);
 
+    if (!may_be_lent(l, key, now))
+        return false;
+    LOCKED(&l->lock);
     look_through(l, line_of(l, key), now, &c, call_in);
     if (c.news) {
-        if (r->key != key)
-            *r = (struct rest){.key = key};
+        if (r->key != key) {
+            r->key = key;
+            r->until.ms = r->ms = 0;
+        }
         rest(r, now);
     }
     return c.some;
@@ -325,7 +369,7 @@ instant loans_close(struct loans *l, instant now, instant until)
 
 void loans_check(struct loans *l)
 {
-    unsigned used = 0, unused = 0;
+    unsigned used = 0, unused = 0, filtered = 0;
     LOCKED(&l->lock);
 
     for (unsigned i = 0; i < LINES; i++) {
@@ -334,5 +378,7 @@ void loans_check(struct loans *l)
     }
     for (uint16_t at = l->free; at != 0; at = l->records[at - 1].next)
         unused++;
-    CHECK(used == atomic_load(&l->count) && used + unused == l->touched);
+    for (unsigned i = 0; i < CELLS; i++)
+        filtered += l->filter[i];
+    CHECK(used == filtered && used == atomic_load(&l->count) && used + unused == l->touched);
 }

@@ -14,7 +14,8 @@
  *     because they are waiting to run alone themselves. They call loans_hold(), and then no keys are lent
  *     until loans_go_on().
  * (4) After a loan was ended early, the key is not lent for some time. The sooner the key changes again,
- *     the longer this time is.
+ *     the longer this time is. Further changes prolong it, so the writes of a key that changes
+ *     all the time soon wait for no loans at all.
  *
  * Any thread may call these functions. The caller passes the time of its steady clock. Keys are
  * identified by 64 bits. If two keys have the same bits, this only causes an unnecessary request. */
@@ -38,8 +39,11 @@ struct loan {
 struct loans *loans_new(void);
 void loans_free(struct loans **loans);
 
-/* Returns true if there are any loans. If not, changes of keys need no further checks. */
+/* Returns true if there are any loans. */
 bool loans_some(const struct loans *loans);
+/* Returns false if changes of keys need no further calls, because there are no loans, and no node is waiting
+ * for the end of a pause (rule 4). */
+bool loans_watch_changes(const struct loans *loans, instant now);
 
 enum loans_answer {
     LOANS_REFUSED,
@@ -49,7 +53,8 @@ enum loans_answer {
 };
 enum loans_answer loans_lend(struct loans *loans, const struct loan *loan, instant now, bool alone);
 
-/* Returns true if this key is lent. */
+/* Call this before changing a key. Returns true if it is lent. For most other keys, this and loans_call_in()
+ * take no lock. */
 bool loans_have(struct loans *loans, uint64_t key, instant now);
 
 /* The loans that the caller must now ask the other nodes to give back. */

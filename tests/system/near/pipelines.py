@@ -32,7 +32,7 @@ while near_hits() < NEAR_HITS and rounds < ROUNDS_MOST:
     rounds += 1
     asked = []
     for _ in range(LENGTH):
-        key = b"near:%d" % dice.randrange(KEYS)
+        key = b"near:%d:%d" % (rounds // 8, dice.randrange(KEYS))  # a key that keeps changing soon gets no copies
         if key not in values or dice.random() < WRITES:
             written += 1
             values[key] = b"%d" % written

@@ -46,6 +46,7 @@ struct ask {
     instant deadline;  /* no node may begin to execute it after this time. It moves if the request waits */
     instant last;      /* the latest deadline if the other node is busy; ms 0: it was not found busy */
     instant look;      /* when to send it again if the routes stay the same */
+    uint64_t tickets;  /* for the part of a multi-get, see near_find_part() */
     struct node_id to; /* only set by gather.c */
     uint32_t link;     /* only set by gather.c: links_serial() when it was last sent */
     uint8_t room[128];

@@ -324,7 +324,7 @@ bool lend_ready(struct exec *x, const struct command *c, const struct request *r
         loans_hold(l, x->worker->index);
         x->worker->links->lend.holds_loans = true;
     }
-    if (!loans_some(l))
+    if (!loans_watch_changes(l, x->steady))
         return true;
     due.len = 0;
     due.until = (instant){0};

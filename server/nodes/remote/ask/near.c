@@ -4,32 +4,33 @@
 
 #include <xxhash.h>
 
+#include "protocol/cut.h"
 #include "protocol/memcache_binary.h"
+#include "protocol/memcache_text.h"
+#include "server/base/check.h"
 #include "server/core/stats/command_stats.h"
 #include "server/core/node_question.h"
 #include "server/core/state.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/near/borrowed.h"
+#include "server/nodes/near/heat.h"
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/link/link.h"
 
 enum {
-    COUNTED = 1024,    /* maximum number of keys whose reads are counted */
-    WINDOW_BITS = 7,   /* length of the counting period in milliseconds, as a power of two */
-    HOT = 24,          /* number of reads in a period that are worth a loan: about 200 a second */
+    COUNTED_PER_MS = 16, /* beyond so many reads, a worker counts only a sample */
+    COUNTING_MS = 128,   /* the period for this limit */
+    SAMPLE_BITS = 3,     /* one in eight */
+    PART_KEYS_MAX = 128, /* a larger part of a multi-get hardly ever has only hot keys */
     REQUEST_MAX = 512, /* maximum size of the words of a request; replies to longer requests are not stored */
-};
-
-/* The reads of one key. Several keys may share a place in the table, and the most used one of them gets
- * it. */
-struct heat {
-    uint32_t key, window;
-    uint32_t reads;
 };
 
 struct near {
     struct answers *answers;
-    struct heat heat[COUNTED];
+    struct out reply; /* room to put one together */
+    int64_t period;
+    uint64_t reads;    /* in this period */
+    uint32_t sequence; /* chooses the sample */
     /* Reading the clocks takes long, so this is the time when the requests of the batch had arrived, or when
      * the last one got a copy. */
     struct clock_sample now;
@@ -48,7 +49,7 @@ static struct near *near_of(struct worker *w)
 
     if (n != NULL || (n = calloc(1, sizeof *n)) == NULL)
         return n;
-    if ((n->answers = answers_new()) == NULL)
+    if ((n->answers = answers_new(borrowed_answers(w->server->borrowed))) == NULL)
         near_free(&n);
     w->links->near = n;
     return n;
@@ -62,6 +63,7 @@ void near_free(struct near **near)
     if (n == NULL)
         return;
     answers_free(&n->answers);
+    out_free(&n->reply);
     free(n);
 }
 
@@ -97,6 +99,12 @@ static bool identify(const struct worker *w, const struct session *s, const stru
     return true;
 }
 
+/* The store's hash uses a secret seed, so nobody can choose keys with the same mark. */
+static uint64_t mark_of(struct key key)
+{
+    return key.hash | 1;
+}
+
 static bool lasts(const struct session *s, const struct command *c, const struct request *rq)
 {
     return (command_flags(c, rq) & CMD_LASTS) &&
@@ -105,20 +113,29 @@ static bool lasts(const struct session *s, const struct command *c, const struct
 
 /* ---- asking for a loan ---- */
 
-/* Counts a read of another node's key. Returns true if there are so many that a copy is worth its cost. */
-static bool is_hot(struct near *n, uint64_t key, int64_t now_ms)
+/* Returns true if the worker counts a read of so many keys. All workers write to the same table, which would
+ * slow down busy ones. */
+static bool is_counted(const struct worker *w, uint32_t keys)
 {
-    struct heat *h = &n->heat[key / 2 % COUNTED];
-    uint32_t tag = (uint32_t)(key >> 32), window = (uint32_t)(now_ms >> WINDOW_BITS);
+    struct near *n = w->links->near;
 
-    if (h->window != window)
-        *h = (struct heat){.key = tag, .window = window};
-    if (h->key != tag && h->reads > 0) {
-        h->reads--;
-        return false;
+    if (n->period != w->ticks_ms / COUNTING_MS) {
+        n->period = w->ticks_ms / COUNTING_MS;
+        n->reads = 0;
     }
-    h->key = tag;
-    return ++h->reads % HOT == 0; /* so that the node does not ask with each read until it gets the loan */
+    n->reads += keys;
+    n->sequence += UINT32_C(0x9e3779b9); /* the golden ratio, so that no pattern of requests matches it */
+    return n->reads <= COUNTED_PER_MS * COUNTING_MS || n->sequence >> (32 - SAMPLE_BITS) == 0;
+}
+
+static enum heat count_read(const struct worker *w, uint64_t mark)
+{
+    return heat_count(borrowed_heat(w->server->borrowed), mark, w->ticks_ms);
+}
+
+static bool wants_loan(const struct worker *w, uint64_t mark, enum heat heat)
+{
+    return heat != HEAT_COLD && borrowed_wants(w->server->borrowed, mark, most(w), heat == HEAT_HOT);
 }
 
 struct asking {
@@ -144,7 +161,7 @@ static void on_answer(void *arg, struct call *call, const struct call_answer *an
 
 /* Asks for a loan. No client waits for the answer, so nothing is lost if it does not arrive. */
 static void ask_for(struct worker *w, const struct session *s, uint16_t holder, struct slice name,
-                    uint64_t key)
+                    uint64_t key, enum heat heat)
 {
     struct borrowed *b = w->server->borrowed;
     const struct link *l = holder < ROUTE_HERE ? links_find(w->links, holder) : NULL;
@@ -159,7 +176,7 @@ static void ask_for(struct worker *w, const struct session *s, uint16_t holder, 
         return;
     *a = (struct asking){.worker = w};
     clock_sample_now(&a->answer.sent);
-    a->answer.ticket = borrowed_ask(b, key, most(w), &a->answer.renews);
+    a->answer.ticket = borrowed_ask(b, key, most(w), heat == HEAT_HOT, &a->answer.renews);
     if (a->answer.ticket == 0) {
         free(a);
         return;
@@ -225,21 +242,21 @@ struct slice near_find(struct exec *x, const struct entry *e, const struct key *
 {
     struct worker *w = x->worker;
     const struct session *s = x->session;
-    /* The store's hash uses a secret seed, so nobody can choose keys with the same hash. */
-    uint64_t mark = key->hash | 1, ticket, stored_with;
-    struct slice reply;
+    uint64_t mark = mark_of(*key), ticket;
+    struct slice reply = {0};
+    enum heat heat;
 
     if (most(w) == 0 || !lasts(s, e->command, &e->request) || near_of(w) == NULL)
-        return (struct slice){0};
-    ticket = ticket_of(w, e, mark);
-    if (ticket == 0 ? is_hot(w->links->near, mark, w->ticks_ms)
-                    : borrowed_ends_soon(w->server->borrowed, ticket))
-        ask_for(w, s, holder, key_slice(key), mark);
-    if (ticket == 0 || !identify(w, s, e->command, &e->request, &read->id))
-        return (struct slice){0};
-    read->ticket = ticket;
-    reply = answers_find(w->links->near->answers, read->id, &stored_with);
-    return reply.data != NULL && stored_with == ticket ? reply : (struct slice){0};
+        return reply;
+    heat = is_counted(w, 1) ? count_read(w, mark) : HEAT_COLD;
+    if ((ticket = ticket_of(w, e, mark)) != 0 && identify(w, s, e->command, &e->request, &read->id)) {
+        read->ticket = ticket;
+        reply = answers_find(w->links->near->answers, read->id, ticket);
+    }
+    if (ticket == 0 ? wants_loan(w, mark, heat)
+                    : reply.data != NULL && borrowed_ends_soon(w->server->borrowed, ticket))
+        ask_for(w, s, holder, key_slice(key), mark, heat);
+    return reply;
 }
 
 /* A reply in the binary protocol repeats a number from the request, so this number is replaced. */
@@ -274,6 +291,189 @@ bool near_give(struct exec *x, const struct entry *e, struct slice reply, const 
         stats_count(&stats_of(x->worker->stats, e->command)->calls);
     return true;
 }
+
+/* ---- multi-gets ---- */
+
+/* The keys that one node has of a multi-get. Each one shares its copy with a read of only this key. */
+struct part {
+    struct exec *x;
+    const struct command *single; /* the command of such a read */
+    size_t end_len;               /* of the line that ends a reply */
+    uint32_t len;
+    struct part_key {
+        struct slice name;
+        uint64_t mark, ticket;
+        enum heat heat;
+    } keys[PART_KEYS_MAX];
+};
+
+static void read_part(struct part *p, struct exec *x, const struct command *c, const struct request *rq)
+{
+    CHECK(rq->argc - 1 <= PART_KEYS_MAX);
+    p->x = x;
+    p->single = c;
+    p->end_len = c->asks == ASK_HOLDERS_HITS ? strlen(MEMCACHE_END) : 0;
+    p->len = rq->argc - 1;
+    if (c->asks == ASK_HOLDERS_LIST)
+        p->single = command_find(slice_of("get"));
+    for (uint32_t i = 0; i < p->len; i++) {
+        struct slice name = rq->argv[i + 1];
+
+        p->keys[i] = (struct part_key){.name = name, .mark = mark_of(store_key_in(x->store, x->db, name))};
+    }
+}
+
+static bool identify_key(const struct part *p, const struct part_key *key, struct answer_id *id)
+{
+    struct slice words[] = {{0}, key->name};
+
+    return identify(p->x->worker, p->x->session, p->single, &(struct request){.argv = words, .argc = 2}, id);
+}
+
+/* Counts the reads if `counts` is set. Returns false if some key is neither borrowed nor worth a loan. */
+static bool count_part(struct part *p, bool counts)
+{
+    const struct worker *w = p->x->worker;
+    bool is_worth = true;
+
+    for (struct part_key *k = p->keys; k < p->keys + p->len; k++) {
+        k->heat = counts ? count_read(w, k->mark) : HEAT_COLD;
+        is_worth = is_worth && k->name.len <= REQUEST_MAX &&
+                   (k->heat != HEAT_COLD || borrowed_may_have(w->server->borrowed, k->mark, most(w)));
+    }
+    return is_worth;
+}
+
+/* Looks up the tickets. Returns their sum, or 0 if a key has none. A key's next ticket is always higher, so
+ * if two calls return the same sum, no key has changed in between. */
+static uint64_t find_tickets(struct part *p)
+{
+    const struct worker *w = p->x->worker;
+    struct clock_sample now;
+    uint64_t sum = 0;
+    bool has_all = true;
+
+    clock_sample_now(&now);
+    for (struct part_key *k = p->keys; k < p->keys + p->len; k++) {
+        k->ticket = borrowed_ticket(w->server->borrowed, k->mark, most(w), &now);
+        has_all &= k->ticket != 0;
+        sum += k->ticket;
+    }
+    return has_all ? sum : 0;
+}
+
+/* Returns false if a key has no copy. */
+static bool join_copies(const struct part *p, struct out *out)
+{
+    out_clear(out, ANSWERS_LONGEST);
+    if (p->end_len == 0)
+        out_commit(out, resp_put_array(out_room(out, RESP_HEADER_MAX), p->len));
+    for (const struct part_key *k = p->keys; k < p->keys + p->len; k++) {
+        struct slice copy = {0};
+        struct answer_id id;
+
+        if (identify_key(p, k, &id))
+            copy = answers_find(p->x->worker->links->near->answers, id, k->ticket);
+        if (copy.len <= p->end_len)
+            return false;
+        out_append(out, copy.data, copy.len - p->end_len);
+    }
+    out_append(out, MEMCACHE_END, p->end_len);
+    return !out->failed;
+}
+
+/* Asks for the loans that are missing, but only if it may ask for all of them. */
+static void borrow_part(const struct part *p, uint16_t holder)
+{
+    for (const struct part_key *k = p->keys; k < p->keys + p->len; k++) {
+        if (k->ticket == 0 && !wants_loan(p->x->worker, k->mark, k->heat))
+            return;
+    }
+    for (const struct part_key *k = p->keys; k < p->keys + p->len; k++) {
+        if (k->ticket == 0)
+            ask_for(p->x->worker, p->x->session, holder, k->name, k->mark, k->heat);
+    }
+}
+
+static void renew_part(const struct part *p, uint16_t holder)
+{
+    for (const struct part_key *k = p->keys; k < p->keys + p->len; k++) {
+        if (borrowed_ends_soon(p->x->server->borrowed, k->ticket))
+            ask_for(p->x->worker, p->x->session, holder, k->name, k->mark, k->heat);
+    }
+}
+
+/* MONITOR shows a part where it is executed. */
+static bool may_use_copies(const struct exec *x, const struct command *c, const struct request *rq)
+{
+    return (c->asks == ASK_HOLDERS_LIST || c->asks == ASK_HOLDERS_HITS) && x->asked == NULL && rq->argc > 1 &&
+           rq->argc - 1 <= PART_KEYS_MAX && most(x->worker) > 0 && lasts(x->session, c, rq) &&
+           !(atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_MONITORED);
+}
+
+struct slice near_find_part(struct exec *x, const struct command *c, const struct request *rq,
+                            uint16_t holder, uint64_t *tickets)
+{
+    static const struct slice none;
+    struct worker *w = x->worker;
+    struct near *n;
+    struct part p;
+    bool counts;
+
+    *tickets = 0;
+    if (!may_use_copies(x, c, rq) || (n = near_of(w)) == NULL)
+        return none;
+    if (!(counts = is_counted(w, rq->argc - 1)) &&
+        !borrowed_may_have(x->server->borrowed, mark_of(store_key_in(x->store, x->db, rq->argv[1])), most(w)))
+        return none;
+    read_part(&p, x, c, rq);
+    if (!count_part(&p, counts))
+        return none;
+    if ((*tickets = find_tickets(&p)) == 0)
+        borrow_part(&p, holder);
+    /* The second look shows that all loans were running at the same moment. */
+    if (*tickets == 0 || !join_copies(&p, &n->reply) || find_tickets(&p) != *tickets)
+        return none;
+    renew_part(&p, holder);
+    counter_add(x->counters, near_hits, p.len);
+    *tickets = 0;
+    return (struct slice){n->reply.data, n->reply.len};
+}
+
+/* Cuts the reply for this key off that for its part. Returns false if it has none. */
+static bool cut_for_key(const struct part *p, const struct part_key *key, struct slice *left,
+                        struct slice *one)
+{
+    struct slice name;
+
+    return p->end_len == 0 ? cut_reply(left, one)
+                           : cut_value(left, &name, one) && slice_equals(name, key->name);
+}
+
+void near_part_answered(struct exec *x, const struct command *c, const struct request *rq, uint64_t tickets,
+                        struct slice reply)
+{
+    struct near *n = x->worker->links->near;
+    struct answer_id id;
+    struct slice one;
+    struct part p;
+    size_t count;
+
+    read_part(&p, x, c, rq);
+    if (find_tickets(&p) != tickets || (p.end_len == 0 && (!cut_array(&reply, &count) || count != p.len)))
+        return;
+    for (const struct part_key *k = p.keys; k < p.keys + p.len && cut_for_key(&p, k, &reply, &one); k++) {
+        if (!is_value(one) || one.len > ANSWERS_LONGEST || !identify_key(&p, k, &id))
+            continue;
+        out_clear(&n->reply, ANSWERS_LONGEST);
+        out_append(&n->reply, one.data, one.len);
+        out_append(&n->reply, MEMCACHE_END, p.end_len);
+        if (!n->reply.failed)
+            answers_keep(n->answers, id, k->ticket, (struct slice){n->reply.data, n->reply.len});
+    }
+}
+
+/* ---- loans that are called in ---- */
 
 enum peer_status near_returns(struct worker *w, const struct node_question *q, struct out *out)
 {

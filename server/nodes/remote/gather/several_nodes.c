@@ -10,6 +10,7 @@
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/near.h"
 #include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/ask/remote_misses.h"
 #include "server/nodes/remote/ask/tracked.h"
@@ -91,6 +92,32 @@ static bool is_cut_off(struct exec *x, const struct command *command, const stru
     return place.joint_keys;
 }
 
+/* Returns true if near copies have answered the part with these words. */
+static bool answer_from_copies(struct exec *x, struct ask *p, const struct command *command,
+                               const struct request *words)
+{
+    uint16_t holder = view_find(x->worker->routes.routes->view, &p->to);
+    struct slice reply = near_find_part(x, command, words, holder, &p->tickets);
+
+    if (reply.data == NULL || !ask_answer(p, reply))
+        return false;
+    gather_of(x)->bytes += reply.len;
+    return true;
+}
+
+static void keep_copies(struct exec *x, struct gather *g, const struct command *command,
+                        const struct request *rq)
+{
+    for (uint32_t i = 0; i < g->parts_len; i++) {
+        const struct ask *p = g->parts[i];
+
+        if (p->tickets == 0 || p->state != ASK_ANSWERED)
+            continue;
+        several_nodes_write(g, command, rq, 0, (uint16_t)i, &g->words);
+        near_part_answered(x, command, &g->words, p->tickets, p->reply);
+    }
+}
+
 /* Finds the holder of each key, and sends the parts that were not sent yet. Returns true if some keys have
  * no holder or could not be sent. */
 static bool ask(struct exec *x, struct gather *g, const struct command *command, const struct request *rq)
@@ -121,7 +148,8 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
     }
     for (uint32_t i = round; i < g->parts_len; i++) {
         several_nodes_write(g, command, rq, 0, (uint16_t)i, &g->words);
-        gather_ask(x, g->parts[i], &g->words, 0);
+        if (round > 0 || !answer_from_copies(x, g->parts[i], command, &g->words))
+            gather_ask(x, g->parts[i], &g->words, 0);
         open |= g->parts[i]->state == ASK_OPEN;
     }
     return open;
@@ -411,6 +439,7 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
     g->is_cut_off = open && is_cut_off(x, command, *rq);
     if (gather_waits(x, g, open && !g->is_cut_off) || gather_is_too_long(x, g))
         return false;
+    keep_copies(x, g, command, *rq);
     g->lost = several_nodes_begin(g, g->keys, command->asks == ASK_HOLDERS_LIST);
     if (g->lost && !g->abandoned)
         wait_budget_charge(x, ask_wait_began(x->options, g->deadline));

@@ -20,7 +20,7 @@ static struct borrowed_answer ask(struct borrowed *b, uint64_t key, int64_t ago)
     clock_sample_now(&a.sent);
     for (enum serving_clock c = 0; c < SERVING_CLOCKS; c++)
         a.sent.us[c] -= ago * 1000;
-    a.ticket = borrowed_ask(b, key, MOST, &a.renews);
+    a.ticket = borrowed_ask(b, key, MOST, true, &a.renews);
     return a;
 }
 
@@ -115,7 +115,7 @@ static void refused_loans_and_a_full_table(void **state)
     a.ms = 0;
     borrowed_answered(b, &a);
     assert_int_equal(ticket_of(b, 7), 0);
-    assert_int_equal(borrowed_ask(b, 9, 0, &a.renews), 0);
+    assert_int_equal(borrowed_ask(b, 9, 0, true, &a.renews), 0);
     for (uint64_t key = 101; key < 10000; key += 2) { /* as in near.c, the last bit of all keys is 1 */
         a = ask(b, key, 0);
         if (a.ticket == 0)
@@ -124,6 +124,21 @@ static void refused_loans_and_a_full_table(void **state)
         lent++;
     }
     assert_int_equal(lent, MOST);
+    borrowed_free(&b);
+}
+
+static void warm_keys_leave_room_for_hot_ones(void **state)
+{
+    struct borrowed *b = borrowed_new();
+    unsigned asked = 0;
+    bool renews;
+
+    (void)state;
+    for (uint64_t key = 101; key < 10000; key += 2)
+        asked += borrowed_ask(b, key, MOST, false, &renews) != 0;
+    assert_int_equal(asked, MOST / 2);
+    assert_false(borrowed_wants(b, 7, MOST, false));
+    assert_true(borrowed_wants(b, 7, MOST, true));
     borrowed_free(&b);
 }
 
@@ -152,6 +167,7 @@ int main(void)
         cmocka_unit_test(a_loan_begins_when_the_copy_is_requested),
         cmocka_unit_test(a_loan_can_be_extended_only_before_it_ends),
         cmocka_unit_test(refused_loans_and_a_full_table),
+        cmocka_unit_test(warm_keys_leave_room_for_hot_ones),
         cmocka_unit_test(closing_waits_for_answers_and_loans),
     };
 

@@ -122,7 +122,7 @@ static void no_key_is_lent_after_a_writer_has_checked(void **state)
     loans_free(&l);
 }
 
-/* A key that changes every 20 ms is soon lent at most once a second. A key that changes rarely is lent again
+/* A key that changes every 20 ms is soon not lent any more. A key that changes rarely is lent again
  * at once. */
 static void keys_that_change_often_are_not_lent(void **state)
 {
@@ -136,7 +136,7 @@ static void keys_that_change_often_are_not_lent(void **state)
         if (call_in(l, 7, now + 10, &due))
             loans_returned(l, &due.loans[0]);
     }
-    assert_in_range(lent, 5, 25);
+    assert_in_range(lent, 1, 3);
     for (int64_t now = 20000; now < 200000; now += 10000) {
         assert_int_equal(lend(l, 7, 1, now, true), LOANS_LENT);
         assert_true(call_in(l, 7, now + 10, &due));
@@ -164,6 +164,21 @@ static void there_is_a_highest_number_of_loans(void **state)
     loans_free(&l);
 }
 
+static void a_write_of_another_key_removes_the_last_loans(void **state)
+{
+    struct loans *l = loans_new();
+
+    (void)state;
+    lend(l, 7, 1, 0, true);
+    lend(l, 7, 1, 100, false);
+    assert_false(loans_have(l, 8, at(349)));
+    assert_true(loans_have(l, 7, at(349)));
+    assert_false(loans_have(l, 8, at(351)));
+    assert_false(loans_some(l));
+    loans_check(l);
+    loans_free(&l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -173,6 +188,7 @@ int main(void)
         cmocka_unit_test(no_key_is_lent_after_a_writer_has_checked),
         cmocka_unit_test(keys_that_change_often_are_not_lent),
         cmocka_unit_test(there_is_a_highest_number_of_loans),
+        cmocka_unit_test(a_write_of_another_key_removes_the_last_loans),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
