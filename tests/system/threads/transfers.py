@@ -2,6 +2,7 @@
 
 The accounts are protected, kept or plain keys. They get near copies, and some visit the joint node."""
 import random
+import select
 import sys
 from pathlib import Path
 
@@ -10,10 +11,10 @@ from lib.client import Client  # noqa: E402
 from lib.servers import Cluster  # noqa: E402
 from lib.waiting import until  # noqa: E402
 
-THREADS, ROUNDS, PIPELINE, TOTAL = 3, 12, 60, 1000
+THREADS, ROUNDS, PIPELINE, TOTAL = 3, 8, 60, 1000
 BANKS = [[f"{kind}:{{{tag}}}:{account}" for account in "ab"] for kind in ("page", "kept", "plain") for tag in "xyz"]
-# A thread that loses its core in the middle of a transfer gives the others a chance to see it.
-TRANSFER = "local a = redis.call('DECRBY', KEYS[1], 5) string.rep('x', 9000) return {a, redis.call('INCRBY', %s, 5)}"
+TRANSFER = "local a = redis.call('DECRBY', KEYS[1], 5) return {a, redis.call('INCRBY', %s, 5)}"
+SLOW_TRANSFER = TRANSFER.replace("return", "string.rep('x', 8e6) return") % "KEYS[2]"
 dice = random.Random(1)
 
 
@@ -44,6 +45,17 @@ def play(clients, joins):
             assert sum(map(int, accounts)) == TOTAL, (requests, accounts)
 
 
+def watch_slow_transfer(writer, readers, bank):
+    """The transfer outlasts a time slice, so other threads run meanwhile even on a busy machine."""
+    writer.send(["EVAL", SLOW_TRANSFER, 2, *bank])
+    while not select.select([writer.socket], [], [], 0)[0]:
+        for reader in readers:
+            reader.send(["MGET", *bank], ["EVAL", TRANSFER % "KEYS[2]", 2, *bank])
+        seen = [accounts for reader in readers for accounts in reader.receive(2)]
+        assert all(sum(map(int, accounts)) == TOTAL for accounts in seen), (bank, seen)
+    assert sum(writer.receive(1)[0]) == TOTAL
+
+
 def near_hits(cluster):
     return sum(int(node.info()["cluster_near_hits"]) for node in cluster.nodes)
 
@@ -71,6 +83,8 @@ def main():
             if n % 4 == 0:
                 borrow(cluster, clients)
             play(clients, joins=False)
+        for bank in BANKS:
+            watch_slow_transfer(clients[0], clients[1:], bank)
         for _ in range(ROUNDS // 2):
             play(clients, joins=True)
 
