@@ -192,7 +192,7 @@ static void lose_turn(struct worker *w, struct session *s)
 }
 
 /* Finds the rule because of which a read waits: here, at the node of its key, or at one of several nodes. */
-static void count_hang_up(const struct session *s)
+static void count_hang_up(struct server *server, const struct session *s)
 {
     const struct forward_notes *notes = queue_waits_long(s) ? queue_first(s)->notes : NULL;
     struct tally *tally = s->waiter.tally;
@@ -201,8 +201,8 @@ static void count_hang_up(const struct session *s)
         tally = notes->miss.tally;
     if (tally == NULL && s->gather != NULL && s->yields)
         tally = s->gather->tally;
-    if (tally != NULL)
-        tally_add(&tally->disconnected, 1);
+    if (tally != NULL || s->waiter.candidate_since_ms != 0)
+        herd_note_disconnected(server, tally);
 }
 
 /* ---- routes ---- */

@@ -7,7 +7,7 @@ from options import Case, Options
 from results import Result, p99_ms
 from workload import JITTER, SLOW_RANK, query_s
 
-DEFAULT_PARK_MS = 1000
+DEFAULT_PARK_MS, MEMCACHED_PARK_MS = 800, 400
 MAX_PER_EXPIRY = 2
 MAX_TIMES_REDIS = {"cold": 1.1, "delete": 1.5}
 # Herds do not begin at exactly the same times in two caches, so "equal" needs a tolerance.
@@ -29,7 +29,7 @@ def longest_query_s(case: Case) -> float:
 
 def every_reader_can_wait(case: Case) -> bool:
     park = re.search(r"\bpark (\d+)", case.server)
-    park_ms = int(park[1]) if park else DEFAULT_PARK_MS
+    park_ms = int(park[1]) if park else MEMCACHED_PARK_MS if case.store == "memcached" else DEFAULT_PARK_MS
     return case.shape in ("threads", "rails") and case.server != "none" and longest_query_s(case) * 1000 < park_ms
 
 
@@ -48,7 +48,9 @@ def query_limits(options: Options, result: Result, redis: Result, cause: str) ->
         yield MAX_PER_EXPIRY * needed, "a plain rule"
     elif case.server == "rule":
         yield MAX_TIMES_REDIS[cause] * redis.queries[cause], f"{MAX_TIMES_REDIS[cause]} times Redis"
-    if uses_leases(case) or every_reader_can_wait(case):
+    if every_reader_can_wait(case) and cause != "expiry" and "reload off" not in case.server:
+        yield round_up(PERFECT_TOLERANCE * 2 * needed), "one query for each load, and its reload"
+    elif uses_leases(case) or every_reader_can_wait(case):
         factor = early_refresh_factor(options, case) if cause == "expiry" and case.server != "none" else 1
         yield round_up(PERFECT_TOLERANCE * factor * needed), "one query for each load"
 

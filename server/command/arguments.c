@@ -2,6 +2,7 @@
 
 #include "server/base/racy.h"
 #include "server/collection/collection.h"
+#include "server/herd/refresh.h"
 
 static bool reply_bad_expiry(struct exec *x, const char *command)
 {
@@ -96,6 +97,8 @@ bool look_at_key(struct exec *x, const struct key *key, bool used, struct store_
     bool hit = peek_at_key(x, key, used, found);
 
     count_lookup(x, hit, found->expired);
+    if (hit)
+        refresh_note_probe(x, key, found->herded);
     return hit;
 }
 

@@ -69,9 +69,10 @@ read_value(struct exec *x, const struct key *key, const struct value_form *form,
     for (;; out_rollback(x->out, mark)) {
         enum peek_status status = exec_peek(x, key, &peek);
         bool expired = status == PEEK_MISS && peek.expired;
+        bool is_plain = status != PEEK_MISS && reads_is_plain(x, &peek);
 
-        if (status != PEEK_MISS && __builtin_expect(read_shows(x, key, peek.state, form->memcached), 1)) {
-            if (__builtin_expect(peek.herded, 0) && reads_refresh(x, key, &peek)) {
+        if (is_plain || (status != PEEK_MISS && read_shows(x, key, peek.state, form->memcached))) {
+            if (!is_plain && reads_hide_value(x, key, &peek)) {
                 (void)read_let_go(status, &peek);
                 return READ_MISSED;
             }

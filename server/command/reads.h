@@ -7,6 +7,7 @@
 #ifndef CORRAL_COMMAND_READS_H
 #define CORRAL_COMMAND_READS_H
 
+#include "server/herd/loads/reload.h"
 #include "server/herd/refresh.h"
 #include "server/origin/origins.h"
 
@@ -34,6 +35,22 @@ static inline bool reads_refresh(struct exec *x, const struct key *key, const st
         origins_hit(x, key, peek);
     return refresh_is_due(peek->expires, &peek->herd, x->now) && protect_on(x) && state_shows(peek->state) &&
            refresh_send(x, key, &peek->herd);
+}
+
+/* Returns true if a value needs no further checks. This takes a single branch, because every hit asks. */
+static inline bool reads_is_plain(const struct exec *x, const struct store_peek *peek)
+{
+    _Static_assert(ITEM_LIVE == 0, "a live item has no bit set");
+    if (__builtin_expect((uint8_t)(peek->state | peek->herded | x->woken) == 0, 1))
+        return true;
+    atomic_signal_fence(memory_order_seq_cst); /* or else each hit loads the three bytes into registers */
+    return false;
+}
+
+/* Returns true if the client should get a miss, so that it loads a value again. */
+static inline bool reads_hide_value(struct exec *x, const struct key *key, const struct store_peek *peek)
+{
+    return reload_send(x, key) || (peek->herded && reads_refresh(x, key, peek));
 }
 
 /* Returns true if the item is only a placeholder that a lease has left, and must look like a miss. Otherwise,

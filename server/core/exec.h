@@ -52,6 +52,7 @@ struct exec {
     bool no_touch;   /* reads do not count as use of the key: CLIENT NO-TOUCH */
     bool renews;     /* the request is memcached's `gat`, which sets a new TTL after the read */
     bool wants_cas;  /* the request is memcached's `gets` */
+    bool woken;      /* the requests of a connection are executed because its wait has ended */
     unsigned errors; /* number of errors returned for the current request */
     /* The batch ends when its replies have this number of bytes. 0: it ends now, because other clients wait
      * for a key that it has written. */
@@ -66,6 +67,7 @@ struct exec {
     /* The replies of other nodes that take part in the request, see remote/plan.h; else NULL. */
     struct gather *gathered;
     uint32_t writes;      /* counts some writes, to note a part of them; see herd/protect.h */
+    uint64_t reloader;    /* with `woken`: the client that reloads a key, or 0; see herd/loads/reload.h */
     struct blob *backing; /* the blob that contains the request's bytes, or NULL */
 };
 

@@ -119,7 +119,7 @@ struct hooks {
      * the queue for a key, and the next waiting request gets its turn. */
     void (*lose_turn)(struct worker *worker, struct session *session);
     /* The client has disconnected while its request waits. Only for statistics. */
-    void (*count_hang_up)(const struct session *session);
+    void (*count_hang_up)(struct server *server, const struct session *session);
 
     /* ---- net/, push/, remote/: connections from other nodes ("links"); inbound/inbound.h ---- */
     bool (*link_open)(struct conn *link);

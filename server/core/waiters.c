@@ -200,6 +200,21 @@ uint64_t waiters_first(struct waiters *t, uint64_t hash, uint8_t db)
     return first != NULL ? first->who : 0;
 }
 
+bool waiters_choose_last(struct waiters *t, uint64_t hash, uint8_t db, int64_t after_ms)
+{
+    struct stripe *s = stripe_of(t, hash);
+    LOCKED(&s->lock);
+    const struct waiter *first = *find(s, hash, db);
+    struct waiter *w = first != NULL ? first->last : NULL;
+
+    while (w != NULL && w->candidate_since_ms == 0)
+        w = w->prev;
+    if (w == NULL || w->candidate_since_ms <= after_ms)
+        return false;
+    w->is_chosen = true;
+    return true;
+}
+
 uint32_t waiters_count(struct waiters *t, uint64_t hash, uint8_t db)
 {
     struct stripe *s = stripe_of(t, hash);

@@ -35,6 +35,9 @@ struct waiter {
     bool turned_away;       /* the request must be answered with an error; herd/protect.h */
     struct tally *tally;    /* the statistics in which this request counts as waiting; NULL: none */
     _Atomic uint32_t *pool; /* how many requests of the same pool wait; NULL: not counted. herd/max_wait.h */
+    /* Any worker may use these two; see waiters_choose_last(). */
+    _Atomic int64_t candidate_since_ms; /* when the request began to wait; 0: it cannot be chosen */
+    _Atomic bool is_chosen;
     /* The following fields are protected by the lock of the stripe. */
     bool queued;
     uint8_t db;
@@ -66,6 +69,9 @@ uint64_t waiters_leave(struct waiters *waiters, struct waiter *waiter);
 
 /* Returns the first waiter of a key, which stays in the queue, or 0 if there is none. */
 uint64_t waiters_first(struct waiters *waiters, uint64_t hash, uint8_t db);
+/* Chooses the last candidate of a key, unless it has been waiting since `after_ms` or longer. Returns true if
+ * it did. */
+bool waiters_choose_last(struct waiters *waiters, uint64_t hash, uint8_t db, int64_t after_ms);
 /* Returns how many requests wait for the key. */
 uint32_t waiters_count(struct waiters *waiters, uint64_t hash, uint8_t db);
 /* Removes at most `most` waiters from the front of a key's queue, and writes them to `who` in this order.

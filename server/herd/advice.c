@@ -1,18 +1,39 @@
 #include "server/herd/advice.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #include "server/base/log.h"
 #include "server/herd/herd_inside.h"
 #include "server/herd/known_key.h"
 
-enum { LOG_PERIOD_MS = 3600 * 1000 };
+enum { LOG_PERIOD_MS = 3600 * 1000, HASH_LEAST = 16 };
+
+/* Returns the length of "flask_cache_" in such a name with a hash in base64 or hex behind it, or else 0. */
+static size_t length_before_hash(struct slice key)
+{
+    size_t i = 0, len = 0;
+    bool is_word = true;
+
+    for (; i < key.len && (islower(key.data[i]) || key.data[i] == '_' || key.data[i] == '-'); i++)
+        len = islower(key.data[i]) ? len : i + 1;
+    for (; i < key.len && (isalnum(key.data[i]) || memchr("+/=", key.data[i], 3) != NULL); i++)
+        is_word &= !isdigit(key.data[i]) && !isupper(key.data[i]);
+    return i == key.len && !is_word && key.len - len >= HASH_LEAST ? len : 0;
+}
+
+static size_t kind_length(struct slice key)
+{
+    size_t len = length_before_hash(key);
+
+    return len > 0 ? len : prefix_length(key);
+}
 
 /* Writes a pattern for all keys of the same kind. '?' stands for each byte that has a meaning in a pattern,
  * in herd-protect, in a shell or in INFO. */
 static void write_glob(char glob[ADVICE_GLOB_MAX], struct slice key)
 {
-    size_t prefix = prefix_length(key), len = prefix > 0 ? prefix : key.len;
+    size_t prefix = kind_length(key), len = prefix > 0 ? prefix : key.len;
     bool cut = len > ADVICE_GLOB_MAX - 2;
 
     if (cut)
@@ -24,6 +45,16 @@ static void write_glob(char glob[ADVICE_GLOB_MAX], struct slice key)
     }
     if (prefix > 0 || cut)
         glob[len] = '*';
+}
+
+/* Only the rule's own pattern changes its settings. If that cannot be shown, this writes a placeholder. */
+static void write_rule(char glob[ADVICE_GLOB_MAX], const struct herd_rule *rule)
+{
+    size_t len = 0;
+
+    while (rule->glob[len] > ' ' && rule->glob[len] <= '~' && rule->glob[len] != '\'')
+        len++;
+    strcpy(glob, rule->glob[len] == '\0' && len < ADVICE_GLOB_MAX ? rule->glob : "<pattern>");
 }
 
 /* Returns the row of this kind. A new kind gets an empty row, if necessary that of the oldest event. */
@@ -45,7 +76,8 @@ static struct advice_kind *row_for(struct advice *a, const char *glob, enum advi
 
 void advice_note(struct advice *a, struct slice key, struct advice_cause cause)
 {
-    bool has_rule = a->server != NULL && known_rule(a->server, key) != NULL;
+    const struct herd_rule *rule = a->server != NULL ? known_rule(a->server, key) : NULL;
+    bool has_rule = rule != NULL;
     char glob[ADVICE_GLOB_MAX] = {0};
     struct advice_kind *row;
 
@@ -55,9 +87,11 @@ void advice_note(struct advice *a, struct slice key, struct advice_cause cause)
     if (row->has_rule != has_rule) /* the advice changes, so earlier events do not count */
         *row = (struct advice_kind){.has_rule = has_rule};
     memcpy(row->glob, glob, sizeof glob);
+    if (has_rule)
+        write_rule(row->rule, rule);
     row->cause = cause;
     row->values++;
-    row->is_key = prefix_length(key) == 0;
+    row->is_key = kind_length(key) == 0;
     row->last_event = ++a->events;
 }
 
@@ -75,8 +109,24 @@ const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MA
     else if (c.reason == ADVICE_SLOW)
         snprintf(text, ADVICE_TEXT_MAX,
                  "loads of %s take %.1f s, and readers may wait %.1f s. Herds that reached the database: "
-                 "%llu. If these are copies, and your clients' timeout allows it: herd-protect '%s park %u'",
-                 glob, c.took_ms / 1000.0, c.max_wait_ms / 1000.0, n, glob, (c.took_ms / 1000 + 1) * 2000);
+                 "%llu. If these are copies, give your clients a timeout of at least %u s, and name it: "
+                 "corral protect --client-timeout <time> '%s'",
+                 glob, c.took_ms / 1000.0, c.max_wait_ms / 1000.0, n, c.took_ms * 3 / 2 / 1000 + 1,
+                 kind->has_rule ? kind->rule : glob);
+    else if (c.reason == ADVICE_TIMEOUTS)
+        snprintf(text, ADVICE_TEXT_MAX,
+                 "readers of %s that disconnected during a wait of up to %u ms, probably after a timeout: "
+                 "%llu. %s: "
+                 "corral protect --client-timeout <time> '%s'",
+                 kind->has_rule ? kind->rule : "keys without a rule", c.max_wait_ms, n,
+                 kind->has_rule ? "Name their timeout"
+                                : "Add 'no' to herd-protect. For copies, name their timeout instead",
+                 kind->rule);
+    else if (c.reason == ADVICE_DELETED)
+        snprintf(text, ADVICE_TEXT_MAX,
+                 "without a rule, readers of %s do not wait after a delete. Herds that reached the database: "
+                 "%llu. If these are copies: corral protect '%s'",
+                 glob, n, glob);
     else if (c.reason == ADVICE_CONNECTIONS)
         snprintf(text, ADVICE_TEXT_MAX,
                  "readers of %s cannot wait, because they share one connection or a small pool. Herds that "
@@ -104,23 +154,53 @@ static bool is_followed(const struct herd_rule *rule, const struct advice_kind *
         return rule != NULL;
     if (c.reason == ADVICE_CONNECTIONS)
         return !kind->has_rule || rule->soft_deletes;
-    return rule->grace_ms > 0 ||
-           (rule->park_ms != RULES_PARK_DEFAULT_MS && fetching_fits(c.took_ms, rule->park_ms));
+    return rule->grace_ms > 0 || (rule->names_park && fetching_fits(c.took_ms, rule->park_ms));
+}
+
+/* Describes the timeouts since the rule's `park` was set. */
+static struct advice_kind timeouts_of(const struct herd_rule *rule)
+{
+    const struct tally *t = rule->tally;
+    struct advice_kind kind = {.cause = {ADVICE_TIMEOUTS, .max_wait_ms = rule->park_ms}, .has_rule = true};
+    uint64_t before = tally_get(&t->disconnected_before), all = tally_get(&t->disconnected);
+
+    write_rule(kind.rule, rule);
+    if (all > before &&
+        tally_shows_timeouts(all - before, tally_get(&t->parked) - tally_get(&t->parked_before)))
+        kind.values = all - before;
+    return kind;
+}
+
+static struct advice_kind timeouts_without_rule(const struct herd *h)
+{
+    uint64_t disconnected = tally_get(&h->disconnected), waited = 0;
+
+    for (unsigned i = 0; i < BINS; i++)
+        waited += tally_get(&h->waits[i]);
+    return (struct advice_kind){.rule = "<pattern>",
+                                .cause = {ADVICE_TIMEOUTS, .max_wait_ms = MAX_WAIT_MOST_MS},
+                                .values = tally_shows_timeouts(disconnected, waited) ? disconnected : 0};
 }
 
 bool advice_get(struct server *server, unsigned i, struct advice_kind *kind)
 {
     struct advice *a = &server->herd->advice;
     const struct herd_rules *rules = herd_rules_now(server);
-    bool there;
+    unsigned kinds, rules_len = rules != NULL ? rules->len : 0;
 
     pthread_mutex_lock(&a->lock);
-    if ((there = i < a->len))
+    if (i < (kinds = a->len))
         *kind = a->kinds[i];
     pthread_mutex_unlock(&a->lock);
-    if (there && rules != NULL && is_followed(rules_find(rules, slice_of(kind->glob)), kind))
-        kind->values = 0;
-    return there;
+    if (i < kinds) {
+        if (rules != NULL && is_followed(rules_find(rules, slice_of(kind->glob)), kind))
+            kind->values = 0;
+    } else if (i - kinds < rules_len) {
+        *kind = timeouts_of(&rules->rules[i - kinds]);
+    } else {
+        *kind = timeouts_without_rule(server->herd);
+    }
+    return i <= kinds + rules_len;
 }
 
 void advice_reset(struct advice *a)

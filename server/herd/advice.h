@@ -12,7 +12,14 @@
 enum { ADVICE_KINDS = 32, ADVICE_GLOB_MAX = 100, ADVICE_TEXT_MAX = 480 };
 
 struct advice_cause {
-    enum advice_reason { ADVICE_OLD_VALUES, ADVICE_SLOW, ADVICE_CONNECTIONS, ADVICE_IN_VAIN } reason;
+    enum advice_reason {
+        ADVICE_OLD_VALUES,
+        ADVICE_SLOW,
+        ADVICE_CONNECTIONS,
+        ADVICE_IN_VAIN,
+        ADVICE_DELETED,
+        ADVICE_TIMEOUTS
+    } reason;
     uint32_t took_ms, max_wait_ms; /* of the latest load, and how long its readers might wait */
 };
 
@@ -25,8 +32,9 @@ struct advice {
     unsigned len;
     struct advice_kind {
         char glob[ADVICE_GLOB_MAX]; /* matches the keys of this kind, and needs no quotes inside of '...' */
+        char rule[ADVICE_GLOB_MAX]; /* the pattern of their rule */
         struct advice_cause cause;
-        uint64_t values; /* or herds, depending on the reason */
+        uint64_t values; /* or herds or readers, depending on the reason */
         bool is_key;     /* the name has no prefix, so `glob` shows the name of a single key */
         uint64_t last_event;
         bool has_rule; /* when these events happened */
@@ -36,8 +44,9 @@ struct advice {
 
 /* Call this after such an event. May be called under the lock of a shard. */
 void advice_note(struct advice *advice, struct slice key, struct advice_cause cause);
-/* Gets the i-th kind. Returns false if there is none. values is 0 if nothing is to be said about it, for
- * example because it has a rule now. Call this inside a batch, because it uses the rules. */
+/* Gets the i-th kind. The last ones are about timeouts. Returns false if there is none. values is 0 if
+ * nothing is to be said about it, for example because it has a rule now. Call this inside a batch, because it
+ * uses the rules. */
 bool advice_get(struct server *server, unsigned i, struct advice_kind *kind);
 /* Writes what has happened, and what would help. Returns `text`. */
 const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MAX]);

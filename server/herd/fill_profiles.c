@@ -19,8 +19,9 @@ enum {
                   a rule */
     /* A miss is judged after this time at the earliest, because its value may still come. */
     MAX_WAIT_MS = 300,
-    SAMPLES = 64,   /* in each period of this length */
-    TOOK_SHIFT = 2, /* a longer time changes the average by a quarter of the difference */
+    SAMPLES = 64,        /* in each period of this length */
+    SAMPLES_SETTLED = 4, /* the same, while they only confirm what is known */
+    TOOK_SHIFT = 2,      /* a longer time changes the average by a quarter of the difference */
     /* Of two times that are compared, the longer one counts as at most this, or as twice the other. */
     TOOK_LONG_MS = 800,
     /* After two clients that had to wait for themselves, no client has to. */
@@ -55,6 +56,7 @@ struct row {
     _Atomic uint32_t took_ms, slowest_ms;
     _Atomic uint32_t busy_ms;      /* the lower half of `period`, once it has enough samples */
     _Atomic uint32_t p99_ms, seen; /* of the fills in `bins` */
+    _Atomic struct lock_evidence lock;
     /* The rest is under the stripe's lock. */
     uint32_t sent, filled, repeats, samples;
     uint32_t young[2]; /* the latest misses, which are not in `sent` yet: of this period and the one before */
@@ -147,17 +149,19 @@ struct fill_profile fill_profiles_of(const struct fill_profiles *h, struct prefi
         flags |= atomic_load_explicit(&all->flags, memory_order_relaxed) & RARELY;
     if (!(flags & FILLED) && atomic_load_explicit(&h->tries, memory_order_relaxed) <= 0)
         flags |= IN_VAIN;
-    return (struct fill_profile){.filled = flags & FILLED,
-                                 .rarely = flags & RARELY,
-                                 .never = flags & NEVER,
-                                 .in_vain = flags & IN_VAIN,
-                                 .looks_twice = flags & LOOKS_TWICE,
-                                 .young = atomic_load_explicit(&all->seen, memory_order_relaxed) < MANY,
-                                 .pooled = atomic_load_explicit(&all->flags, memory_order_relaxed) & POOLED,
-                                 .slowest_ms = atomic_load_explicit(&all->slowest_ms, memory_order_relaxed),
-                                 .measured = flags & MEASURED,
-                                 .busy = busy_ms != 0 && (uint32_t)steady.ms - busy_ms < MAX_WAIT_MS,
-                                 .took_ms = atomic_load_explicit(&r->took_ms, memory_order_relaxed)};
+    return (struct fill_profile){
+        .filled = flags & FILLED,
+        .rarely = flags & RARELY,
+        .never = flags & NEVER,
+        .in_vain = flags & IN_VAIN,
+        .looks_twice = flags & LOOKS_TWICE,
+        .lock = own_lock_of(atomic_load_explicit(&all->lock, memory_order_relaxed), steady),
+        .young = atomic_load_explicit(&all->seen, memory_order_relaxed) < MANY,
+        .pooled = atomic_load_explicit(&all->flags, memory_order_relaxed) & POOLED,
+        .slowest_ms = atomic_load_explicit(&all->slowest_ms, memory_order_relaxed),
+        .measured = flags & MEASURED,
+        .busy = busy_ms != 0 && (uint32_t)steady.ms - busy_ms < MAX_WAIT_MS,
+        .took_ms = atomic_load_explicit(&r->took_ms, memory_order_relaxed)};
 }
 
 unsigned fill_profiles_stopped(const struct fill_profiles *h)
@@ -192,6 +196,7 @@ static void forget(struct row *r)
 {
     for (_Atomic uint32_t *at = &r->flags; at <= &r->seen; at++)
         atomic_store_explicit(at, 0, memory_order_relaxed);
+    r->lock = (struct lock_evidence){0};
     memset(&r->sent, 0, sizeof *r - offsetof(struct row, sent));
 }
 
@@ -259,6 +264,12 @@ static uint32_t end(struct row *r, struct stripe *s)
 
 /* ---- noting ---- */
 
+/* Returns true if many misses were sampled, and nearly all of them were filled. */
+static bool is_settled(const struct row *r)
+{
+    return r->filled >= MANY * 2 && r->vain == 0 && r->sent <= r->filled + r->filled / 8;
+}
+
 /* Counts a sample, and begins a new period if it is time. */
 static void count_sample(struct row *r, instant steady)
 {
@@ -268,7 +279,7 @@ static void count_sample(struct row *r, instant steady)
         r->young[0] = r->samples = 0;
         r->period = steady;
     }
-    if (++r->samples == SAMPLES)
+    if (++r->samples >= (is_settled(r) ? SAMPLES_SETTLED : SAMPLES))
         atomic_store_explicit(&r->busy_ms, (uint32_t)r->period.ms, memory_order_relaxed);
 }
 
@@ -382,6 +393,22 @@ void fill_profiles_filled(struct fill_profiles *h, struct prefix prefix, const s
     note_filled(h, prefix, v);
     if (prefix.none)
         note_filled(h, prefix_none(), v);
+}
+
+void fill_profiles_note_sign(struct fill_profiles *h, struct prefix prefix, const struct fetching_value *v,
+                             instant steady)
+{
+    struct place p = place_of(prefix_together(prefix));
+    int way = way_of(h, p);
+    struct lock_evidence before, next;
+
+    if (way < 0)
+        return;
+    before = h->rows[p.set][way].lock;
+    do
+        next = own_lock_learn(before, v, steady);
+    while (memcmp(&next, &before, sizeof next) != 0 &&
+           !atomic_compare_exchange_weak(&h->rows[p.set][way].lock, &before, next));
 }
 
 void fill_profiles_strayed(struct fill_profiles *h, struct prefix prefix, bool was_writer, instant steady)

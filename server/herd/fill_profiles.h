@@ -19,6 +19,7 @@
 #include <stdint.h>
 
 #include "server/base/clock.h"
+#include "server/herd/loads/own_lock.h"
 #include "server/herd/prefix.h"
 
 struct fill_profiles;
@@ -40,6 +41,7 @@ struct fill_profile {
     bool pooled;     /* values often come over another connection than their miss */
     bool measured; /* `took_ms` comes from several loads, or from one for which clients have waited in vain */
     bool busy;     /* there are enough samples for the moment, so do not report ordinary events */
+    enum own_lock lock;  /* only learned for keys with a rule */
     uint32_t took_ms;    /* how long the latest values took, as an average; 0: unknown */
     uint32_t slowest_ms; /* the slowest load of the last minutes */
 };
@@ -67,6 +69,9 @@ void fill_profiles_sent(struct fill_profiles *fill_profiles, struct prefix prefi
 struct fetching_value;
 void fill_profiles_filled(struct fill_profiles *fill_profiles, struct prefix prefix,
                           const struct fetching_value *value);
+/* Call this for each loaded value of a key with a rule. It takes no lock, and rarely writes. */
+void fill_profiles_note_sign(struct fill_profiles *fill_profiles, struct prefix prefix,
+                             const struct fetching_value *value, instant steady);
 /* Call this when a value has come over a connection that had not missed the key. If such a value turns out to
  * have been a writer's, call it again with `was_writer`. */
 void fill_profiles_strayed(struct fill_profiles *fill_profiles, struct prefix prefix, bool was_writer,

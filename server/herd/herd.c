@@ -307,6 +307,8 @@ static void left(struct server *server, struct waiter *w)
     if (w->pool != NULL)
         atomic_fetch_sub_explicit(w->pool, 1, memory_order_relaxed);
     w->pool = NULL;
+    w->candidate_since_ms = 0;
+    w->is_chosen = false;
 }
 
 static void joint_keys_now(struct exec *x, struct waiter *w, const struct store_edit *edit)
@@ -452,6 +454,11 @@ void herd_answered_slow(struct exec *x)
     leave(x->server, w);
     w->ticket = 0;
     w->granted = w->gave_up = w->turned_away = false;
+}
+
+void herd_note_disconnected(struct server *server, struct tally *tally)
+{
+    tally_add(tally != NULL ? &tally->disconnected : &server->herd->disconnected, 1);
 }
 
 void herd_leave(struct server *server, struct session *session)

@@ -91,6 +91,8 @@ static inline void herd_answered(struct exec *x)
 }
 /* Returns the statistics of the key's rule, or NULL. Their memory exists as long as the server. */
 struct tally *herd_tally(struct server *server, struct slice name);
+/* Counts a reader that has disconnected while it waited. `tally` is NULL if its key has no rule. */
+void herd_note_disconnected(struct server *server, struct tally *tally);
 /* Call this when the connection closes. */
 void herd_leave(struct server *server, struct session *session);
 /* Call this when a connection, a client of another node or a whole node is gone; see lessees_leave(). Other

@@ -32,8 +32,11 @@ struct herd {
     /* Fills that still wait for their EXPIRE: the upper bits of the key's hash, and the load time; refresh.c
      */
     _Atomic uint64_t untimed[HERD_UNTIMED];
-    struct tally *tallies;      /* an array of TALLIES structs, which exists as long as the server */
-    struct herd_rules *retired; /* old rules that other workers may still use; under options_lock */
+    struct recent_keys probed;     /* see refresh_note_probe() */
+    struct recent_keys filled;     /* see loads/reload.c */
+    _Atomic uint64_t disconnected; /* like tally.disconnected, for keys without a rule */
+    struct tally *tallies;         /* an array of TALLIES structs, which exists as long as the server */
+    struct herd_rules *retired;    /* old rules that other workers may still use; under options_lock */
 };
 
 /* Returns the current rules, or NULL if there are none. Only use them inside the current batch, because they

@@ -20,6 +20,7 @@ size_t herd_stats(struct server *server, const struct counters *c, struct herd_f
         {"herd_fetches_avoided", c->herd_fetches_avoided},
         {"herd_stale_served", c->herd_stale_served},
         {"herd_early_refreshes", c->herd_early_refreshes},
+        {"herd_reloads", c->herd_reloads},
         {"herd_fills", c->herd_fills},
         {"herd_late_fills", c->herd_late_fills},
         {"herd_leases_expired", c->herd_leases_expired},
@@ -78,6 +79,7 @@ void herd_reset(struct server *server)
 {
     for (unsigned i = 0; i < TALLIES; i++)
         tally_reset(&server->herd->tallies[i]);
+    server->herd->disconnected = 0;
     advice_reset(&server->herd->advice);
     for (unsigned i = 0; i < BINS; i++)
         atomic_store_explicit(&server->herd->waits[i], 0, memory_order_relaxed);

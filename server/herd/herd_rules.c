@@ -61,6 +61,24 @@ static bool set_early(struct herd_rule *rule, struct slice value, unsigned numbe
     return refuse(why, number, "early is on or off, not '%.*s'", QUOTED(value));
 }
 
+static bool set_reload(struct herd_rule *rule, struct slice value, unsigned number, char *why)
+{
+    rule->reloads = slice_is(value, "on");
+    if (rule->reloads || slice_is(value, "off"))
+        return true;
+    return refuse(why, number, "reload is on or off, not '%.*s'", QUOTED(value));
+}
+
+static bool set_lock(struct herd_rule *rule, struct slice value, unsigned number, char *why)
+{
+    rule->lock = slice_is(value, "own")    ? RULE_LOCK_OWN
+                 : slice_is(value, "none") ? RULE_LOCK_NONE
+                                           : RULE_LOCK_AUTO;
+    if (rule->lock != RULE_LOCK_AUTO || slice_is(value, "auto"))
+        return true;
+    return refuse(why, number, "lock is auto, own or none, not '%.*s'", QUOTED(value));
+}
+
 static bool set_deletes(struct herd_rule *rule, struct slice value, unsigned number, char *why)
 {
     rule->soft_deletes = slice_is(value, "soft");
@@ -83,16 +101,40 @@ static bool set_fetches(struct herd_rule *rule, struct slice value, unsigned num
     return true;
 }
 
+typedef bool setter(struct herd_rule *rule, struct slice value, unsigned number, char *why);
+
+/* For the settings that are not times. */
+static setter *find_setter(struct slice name)
+{
+    static const struct {
+        const char *name;
+        setter *set;
+    } all[] = {{"early", set_early},
+               {"reload", set_reload},
+               {"lock", set_lock},
+               {"deletes", set_deletes},
+               {"fetches", set_fetches}};
+
+    for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
+        if (slice_is(name, all[i].name))
+            return all[i].set;
+    }
+    return NULL;
+}
+
 static bool set(struct herd_rule *rule, struct slice name, struct slice value, unsigned number, char *why)
 {
     const struct setting *s = find_setting(name);
+    setter *set_other = find_setter(name);
 
-    if (s != NULL)
-        return set_ms(rule, s, value, number, why);
-    if (slice_is(name, "deletes"))
-        return set_deletes(rule, value, number, why);
-    return slice_is(name, "early") ? set_early(rule, value, number, why)
-                                   : set_fetches(rule, value, number, why);
+    if (s == NULL && set_other == NULL)
+        return refuse(why, number,
+                      "'%.*s' is none of park, lease, grace, early, reload, lock, deletes and fetches",
+                      QUOTED(name));
+    if (value.len == 0)
+        return refuse(why, number, "'%.*s' needs a value", QUOTED(name));
+    rule->names_park |= slice_is(name, "park");
+    return s != NULL ? set_ms(rule, s, value, number, why) : set_other(rule, value, number, why);
 }
 
 static bool parse_rule(struct herd_rule *rule, struct slice glob, const char **text, unsigned number,
@@ -102,18 +144,10 @@ static bool parse_rule(struct herd_rule *rule, struct slice glob, const char **t
 
     if (glob.len >= sizeof rule->glob)
         return refuse(why, number, "its pattern is longer than %zu bytes", sizeof rule->glob - 1);
-    *rule = (struct herd_rule){.park_ms = RULES_PARK_DEFAULT_MS, .early = EARLY_DEFAULT};
+    *rule = (struct herd_rule){.park_ms = RULES_PARK_DEFAULT_MS, .early = EARLY_DEFAULT, .reloads = true};
     memcpy(rule->glob, glob.data, glob.len);
     while ((word = list_word(text)).len > 0) {
-        struct slice value = list_word(text);
-
-        if (find_setting(word) == NULL && !slice_is(word, "early") && !slice_is(word, "deletes") &&
-            !slice_is(word, "fetches"))
-            return refuse(why, number, "'%.*s' is none of park, lease, grace, early, deletes and fetches",
-                          QUOTED(word));
-        if (value.len == 0)
-            return refuse(why, number, "'%.*s' needs a value", QUOTED(word));
-        if (!set(rule, word, value, number, why))
+        if (!set(rule, word, list_word(text), number, why))
             return false;
     }
     return true;

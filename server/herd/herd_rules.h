@@ -1,6 +1,7 @@
 /* herd_rules.h - parses the option herd-protect. It says which ordinary keys are protected, and how.
  *
- *   <glob> [park <ms>] [lease <ms>] [grace <ms>] [early on|off] [deletes hard|soft] [fetches <n>|auto]
+ *   <glob> [park <ms>] [lease <ms>] [grace <ms>] [early on|off] [reload on|off] [deletes hard|soft]
+ *          [lock auto|own|none] [fetches <n>|auto]
  *
  * Rules are separated by ';', so a pattern contains neither ';' nor blanks. The first rule that matches a key
  * is used. The word `no` in place of a rule means that keys without a rule are not protected at all, and
@@ -15,7 +16,8 @@
 #include "protocol/bytes.h"
 #include "server/herd/rule_stats.h"
 
-enum { RULES_MAX = 64, RULES_PARK_DEFAULT_MS = 1000, RULES_PARK_MAX_MS = 600000, RULES_ERROR_MAX = 200 };
+enum { RULES_PARK_DEFAULT_MS = 800 }; /* Rails and WordPress give up after a second */
+enum { RULES_MAX = 64, RULES_PARK_MAX_MS = 600000, RULES_ERROR_MAX = 200 };
 
 struct herd_rule {
     char glob[TALLY_GLOB_MAX];
@@ -28,6 +30,9 @@ struct herd_rule {
     /* One client refreshes the value before it expires (refresh.h). By default, no script or transaction is
      * chosen. */
     enum { EARLY_OFF, EARLY_DEFAULT, EARLY_ON } early;
+    enum { RULE_LOCK_AUTO, RULE_LOCK_OWN, RULE_LOCK_NONE } lock; /* see loads/own_lock.h */
+    bool names_park;   /* otherwise, clients with short timeouts wait less (max_wait.h) */
+    bool reloads;      /* see loads/reload.h */
     bool soft_deletes; /* after a delete, readers get the old value while one of them loads the new one */
     struct tally *tally;
 };

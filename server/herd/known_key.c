@@ -12,6 +12,8 @@ enum {
     LATE_LEAST_MS = 10,
     LATE_UNKNOWN_MS = 100,
     MAX_WAIT_UNKNOWN_MS = 200,
+    PARK_SHORT_MS = 1000, /* a longer `park` says that some loads are slow */
+    COMMIT_MS = 1000,     /* so long after a delete, its change may not be visible yet */
     LOST_LEAST_MS = 1000, /* no fetch counts as lost before this time */
 };
 
@@ -44,6 +46,8 @@ bool known_find(const struct exec *x, const struct key *key, struct known *k)
         return false;
     k->prefix = herd_prefix(x, name);
     k->fill_profile = fill_profiles_of(x->server->herd->fill_profiles, k->prefix, x->steady);
+    if (k->rule != NULL && k->rule->lock != RULE_LOCK_AUTO)
+        k->fill_profile.lock = k->rule->lock == RULE_LOCK_OWN ? OWN_LOCK_EXCLUDES : OWN_LOCK_NONE;
     return true;
 }
 
@@ -51,6 +55,11 @@ bool known_has_origin(struct exec *x, const struct key *key)
 {
     return (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_ORIGINS) &&
            hooks.has_origin(x, key_slice(key));
+}
+
+bool known_was_just_deleted(const struct exec *x, const struct key *key, instant when)
+{
+    return recent_keys_has(&x->server->herd->fetching->deleted, key->hash, when, (span){COMMIT_MS});
 }
 
 /* Returns a number that is the same for all keys that the client asks for at once. Returns 0 for a request
@@ -65,9 +74,9 @@ static uint32_t turn_of(const struct exec *x)
 int64_t known_max_wait_ms(const struct exec *x, const struct herd_rule *rule)
 {
     uint32_t ms = max_wait_ms(x);
+    bool is_hasty = ms < MAX_WAIT_MOST_MS || x->session->dialect != DIALECT_RESP;
 
-    return rule == NULL || (ms < MAX_WAIT_MOST_MS && rule->park_ms == RULES_PARK_DEFAULT_MS) ? ms
-                                                                                             : rule->park_ms;
+    return rule == NULL || (is_hasty && !rule->names_park) ? ms : rule->park_ms;
 }
 
 static int64_t lease_ms(struct exec *x, const struct known *k)
@@ -102,7 +111,7 @@ static int64_t least_lease_ms(const struct herd_rule *rule, const struct fill_pr
 {
     if (fill_profile->took_ms == 0)
         return rule->park_ms / 2;
-    if (rule->park_ms <= RULES_PARK_DEFAULT_MS)
+    if (rule->park_ms <= PARK_SHORT_MS)
         return 0;
     return least((int64_t)fill_profile->slowest_ms * 2, rule->park_ms * 3 / 4);
 }
@@ -113,7 +122,10 @@ static void apply_rule(const struct exec *x, const struct known *k, int64_t leas
     by->slowest.ms = k->fill_profile.slowest_ms;
     by->young = k->fill_profile.young;
     by->pooled = k->fill_profile.pooled;
+    by->lock = k->fill_profile.lock;
+    by->looks_twice |= by->lock == OWN_LOCK_REREADS;
     by->backs_off = k->rule->lease_ms == 0;
+    by->expects_slow = !by->backs_off || k->rule->park_ms > PARK_SHORT_MS;
     by->late.ms = lease;
     known_wait_longer(by,
                       by->backs_off ? least(least_lease_ms(k->rule, &k->fill_profile), by->longest.ms) : 0);

@@ -17,6 +17,10 @@ const struct herd_rule *known_rule(const struct server *server, struct slice nam
 /* Corral loads keys with an origin itself, and a client that gets a miss would not fill them. */
 bool known_has_origin(struct exec *x, const struct key *key);
 
+/* Returns true if the key was deleted so shortly before `when` that the database may still have had the old
+ * row. */
+bool known_was_just_deleted(const struct exec *x, const struct key *key, instant when);
+
 /* Returns how long the client of this request may wait for a value. */
 int64_t known_max_wait_ms(const struct exec *x, const struct herd_rule *rule);
 /* Describes the current request for the table of keys that clients are loading. `tags` are those of the
@@ -35,6 +39,10 @@ void known_wait_longer(struct fetching_by *by, int64_t ms);
  * Returns true if it was sent. */
 bool protect_send_ahead(struct exec *x, const struct key *key, const struct known *known,
                         const struct fetching_by *by);
+
+/* Sends the client to load a key whose first value has just come. Returns false if the rule's limit forbids
+ * it. */
+bool protect_send_again(struct exec *x, const struct key *key, const struct known *known);
 
 static inline int64_t least(int64_t a, int64_t b)
 {

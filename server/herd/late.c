@@ -4,6 +4,7 @@
 
 #include "server/base/gate.h"
 #include "server/herd/known_key.h"
+#include "server/herd/loads/reload.h"
 #include "server/herd/misses.h"
 #include "server/herd/moves/moving_loads.h"
 #include "server/herd/open_misses.h"
@@ -109,6 +110,9 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
     cause.reason = v->blocked                                      ? ADVICE_CONNECTIONS
                    : !fetching_fits(v->took.ms, cause.max_wait_ms) ? ADVICE_SLOW
                                                                    : ADVICE_IN_VAIN;
+    if (cause.reason == ADVICE_IN_VAIN && k->rule == NULL &&
+        known_was_just_deleted(x, &edit->key, v->last_miss))
+        cause.reason = ADVICE_DELETED;
     if (v->herd && cause.max_wait_ms > 0 &&
         (cause.reason != ADVICE_IN_VAIN || (k->fill_profile.filled && k->fill_profile.in_vain)))
         advice_note(&h->advice, herd_name(edit), cause);
@@ -169,6 +173,14 @@ static void refuse(struct exec *x, struct store_edit *edit, const struct fetchin
     herd_changed(x->server, edit->key.db, herd_name(edit), false);
 }
 
+/* Returns false if the value is probably a writer's, which needs no reload. */
+static bool may_be_loaded(const struct fetching *f, const struct fetching_by *by,
+                          const struct fetching_value *v)
+{
+    return v->fills && (!v->strayed || v->reread || by->pooled ||
+                        (by->own == OWN_UNKNOWN ? v->spare > 0 : pools_is_reader(f->pools, by->client)));
+}
+
 enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, struct store_value *value,
                                     bool is_there, enum protect_store how)
 {
@@ -186,6 +198,10 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     }
     if (!known_find(x, &edit->key, &k))
         return PROTECT_IN_TIME;
+    if (value == NULL && edit->found && reload_is_rest_of_fill(x, &edit->key, &k)) {
+        edit->announced = true;
+        return PROTECT_IN_TIME;
+    }
     by = known_fetch(x, &edit->key, value != NULL ? value->tags : NULL, &k);
     own = k.rule != NULL && take_miss(x, &edit->key, &by, &miss);
     /* max-age promises more than a guess can keep, and it stores a doubtful value anyway */
@@ -219,6 +235,15 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     }
     if (v.old && !v.refused && by.limited)
         store_edit_deleted(edit); /* so the value lives only briefly, see groups/age_limits.h */
+    if (accepts && how != PROTECT_CONDITIONAL && !(edit->found && state_exists(edit->state)) &&
+        may_be_loaded(h->fetching, &by, &v))
+        v.spare += reload_choose(x, &edit->key, &k, &by, &v);
+    /* Except in a pool, the holder of a lock has missed the key twice over this connection. */
+    if (own && !miss.several &&
+        (!is_shared || (pools_marks(h->fetching->pools, by.client) & POOLS_MULTIPLEXED)))
+        v.spare = 0;
+    if (k.rule != NULL && v.fills)
+        fill_profiles_note_sign(h->fill_profiles, k.prefix, &v, by.now);
     if (accepts)
         return PROTECT_IN_TIME;
     refuse(x, edit, &v, own);

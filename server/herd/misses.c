@@ -129,7 +129,6 @@ bool miss_take(const struct worker *w, struct miss *at, struct miss *taken)
     at->streak = 0;
     at->lapses =
         after(w->steady, (span){since(w->steady, at->first_at).ms * FETCHING_LOST_AFTER + LAPSE_LEAST_MS});
-    at->awaited_s = 0;
     if (--at->count == 0 || !miss_is_recent(w, taken))
         at->key = 0;
     if (!miss_is_recent(w, taken))

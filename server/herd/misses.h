@@ -28,8 +28,7 @@ struct miss {
     uint32_t link;  /* links_serial() of the read, if an older node may have answered it */
     uint32_t drops; /* the lower half of store_last_drop() at the first miss */
     uint32_t count;
-    uint32_t streak;    /* how many have come since its last value */
-    uint16_t awaited_s; /* for how many seconds at most other clients wait for this one */
+    uint32_t streak; /* how many have come since its last value */
     uint8_t db;
     bool here;    /* it is recorded with its key, so `when` and `drops` count */
     bool several; /* there was more than one */

@@ -1,6 +1,7 @@
 #include "server/herd/protect.h"
 
 #include "server/herd/known_key.h"
+#include "server/herd/loads/reload.h"
 #include "server/herd/misses.h"
 #include "server/herd/open_misses.h"
 #include "server/herd/places.h"
@@ -10,6 +11,8 @@
  * If single misses were chosen, most of their keys would be stored some time later, for example by a program
  * that asks for its next order again and again. */
 enum { SLICE_SHIFT = 8, SLICES = 16 };
+
+enum { LOADER_LOOKS_MS = 20 }; /* so often a waiting client checks whether others now wait for it */
 
 /* ---- which requests may wait ---- */
 
@@ -47,22 +50,25 @@ static bool fills_pool(const struct exec *x)
            atomic_load_explicit(waiting, memory_order_relaxed) >= MAX_WAIT_POOL_WAITS_MAX;
 }
 
-/* Returns true if the client is loading another key. Its SET would come later if it had to wait, and two such
- * clients could wait for each other. But the connections of a pool serve many threads. */
-static bool is_busy(const struct exec *x, const struct key *key)
+/* Says whether the client has missed other keys, and not stored them. If readers wait for one of them, it
+ * must not wait itself, because two such clients could wait for each other. But the connections of a pool
+ * serve many threads. */
+enum other_loads { LOADS_NONE, LOADS_OPEN, LOADS_AWAITED };
+static enum other_loads other_loads_of(const struct exec *x, const struct key *key, const struct known *k)
 {
-    struct fetching *f = x->server->herd->fetching;
-    const struct misses *m = x->session->is_pooled ? NULL : x->session->misses;
-    bool busy = false;
+    struct herd *h = x->server->herd;
+    const struct misses *m =
+        k->rule == NULL || k->fill_profile.pooled || x->session->is_pooled ? NULL : x->session->misses;
+    enum other_loads loads = LOADS_NONE;
 
-    for (unsigned i = 0; m != NULL && !busy && i < m->len; i++) {
+    for (unsigned i = 0; m != NULL && loads != LOADS_AWAITED && i < m->len; i++) {
         const struct miss *miss = &m->list[i];
 
-        busy = miss->key != 0 && miss->key != key->hash &&
-               since(x->steady, miss->at).ms < miss->awaited_s * 1000 &&
-               fetching_has(f, miss->key, miss->client);
+        if (miss->key != 0 && miss->key != key->hash && miss->streak > 0 && miss_is_recent(x->worker, miss) &&
+            fetching_knows(h->fetching, miss->key) && fetching_has(h->fetching, miss->key, miss->client))
+            loads = waiters_count(h->waiters, miss->key, miss->db) > 0 ? LOADS_AWAITED : LOADS_OPEN;
     }
-    return busy;
+    return loads;
 }
 
 static enum pools_trait trait_of(const struct exec *x)
@@ -72,24 +78,38 @@ static enum pools_trait trait_of(const struct exec *x)
 
 static bool may_wait(const struct exec *x, const struct key *key, const struct known *k)
 {
-    if (session_waits_no_more(x->session) || fills_pool(x))
+    if (session_waits_no_more(x->session) || fills_pool(x) || (x->several_keys != NULL && reload_was_sent(x)))
         return false;
     if (k->rule != NULL ? k->rule->park_ms == 0 || !exec_may_wait_for_fill(x) : !exec_may_park(x))
         return false;
     /* If the connection is loading this key itself, the value can only come over another one of a pool. */
     if (fetching_has(x->server->herd->fetching, key->hash, places_owner(x)))
         return holds_up_nothing(x) && trait_of(x) != TRAIT_MULTIPLEXED;
-    return k->rule != NULL ? k->fill_profile.pooled || !is_busy(x, key) : holds_up_nothing(x);
+    return k->rule != NULL ? other_loads_of(x, key, k) != LOADS_AWAITED : holds_up_nothing(x);
 }
 
-/* Returns true if another client will probably store the value. With a rule, a wait that has begun goes on.
- */
-static bool pays_to_wait(const struct exec *x, const struct known *k)
+/* Returns true if the client may hold the application's own lock, so that no other one can load the key. */
+static bool may_hold_lock(const struct exec *x, const struct fetching_by *by)
+{
+    struct miss own;
+
+    if (by->lock != OWN_LOCK_REREADS)
+        return by->lock == OWN_LOCK_EXCLUDES;
+    return open_misses_get(x->worker, by->key, by->client, &own) && own.streak > 0 &&
+           since(by->now, own.at).ms < by->most.ms;
+}
+
+/* Returns true if another client will probably store a fresh value. With a rule, a wait that has begun goes
+ * on. */
+static bool pays_to_wait(const struct exec *x, const struct key *key, const struct known *k,
+                         const struct fetching_by *by)
 {
     const struct fill_profile *fill_profile = &k->fill_profile;
 
-    return k->rule != NULL ? !fill_profile->never || x->session->waiter.joined
-                           : !fill_profile->rarely && !fill_profile->in_vain;
+    if (k->rule != NULL)
+        return by->waits || !(fill_profile->never || may_hold_lock(x, by));
+    return !fill_profile->rarely && !fill_profile->in_vain &&
+           (by->limited || !known_was_just_deleted(x, key, by->now));
 }
 
 /* ---- the limit of a rule ---- */
@@ -138,7 +158,7 @@ static enum protect_verdict turn_away(struct exec *x, const struct herd_rule *ru
 
 /* ---- a client misses a key ---- */
 
-static struct miss miss_of(struct exec *x, const struct key *key, int64_t awaited_ms)
+static struct miss miss_of(struct exec *x, const struct key *key)
 {
     return (struct miss){.key = key->hash,
                          .client = places_owner(x),
@@ -146,14 +166,13 @@ static struct miss miss_of(struct exec *x, const struct key *key, int64_t awaite
                          .at = x->steady,
                          .moved = misses_moved(x->worker, key_slice(key)),
                          .drops = (uint32_t)store_last_drop(x->store),
-                         .db = key->db,
-                         .awaited_s = (uint16_t)least((awaited_ms + 999) / 1000, UINT16_MAX)};
+                         .db = key->db};
 }
 
 /* Remembers that the client may store a value that it reads from now on. */
-static void remember(struct exec *x, const struct key *key, int64_t awaited_ms)
+static void remember(struct exec *x, const struct key *key)
 {
-    struct miss miss = miss_of(x, key, awaited_ms);
+    struct miss miss = miss_of(x, key);
 
     if (x->asked == NULL)
         misses_add(x->worker, x->session, &miss);
@@ -161,27 +180,26 @@ static void remember(struct exec *x, const struct key *key, int64_t awaited_ms)
     open_misses_add(x->worker, &miss);
 }
 
-/* The client gets the miss, and will load the key. `joins`: another client is loading it, too. */
+/* The client gets the miss, and will load the key. */
 static void note_sent(struct exec *x, const struct key *key, const struct known *k,
                       const struct fetching_by *by, enum fetching_answer answer,
-                      const struct fetching_miss *miss, bool joins)
+                      const struct fetching_miss *miss)
 {
     struct herd *h = x->server->herd;
     struct slice name = {key->data, key->len};
-    bool vain = by->waits && since(by->now, by->began).ms >= least(by->late.ms, by->max_wait.ms);
 
     if (k->rule != NULL && x->session->hung_up) /* its connection closes after this reply */
         fetching_left(h->fetching, by->key, by->client);
     else if (k->rule != NULL)
-        remember(x, key, vain || joins ? 0 : by->late.ms);
+        remember(x, key);
     if (answer == FETCH_AGAIN) {
         x->session->waiter.gave_up = x->session->waiter.ticket != 0;
         return;
     }
     if (miss->in_vain && fill_profiles_vain(h->fill_profiles, k->prefix, x->steady))
         counter_add(x->counters, herd_parking_stopped, 1);
-    if (miss->counts ||
-        (miss->repeats && k->rule == NULL && k->fill_profile.took_ms == 0 && !k->fill_profile.rarely))
+    if (miss->counts || (miss->repeats && k->rule == NULL && k->fill_profile.took_ms == 0 &&
+                         !k->fill_profile.rarely && !k->fill_profile.busy))
         fill_profiles_sent(h->fill_profiles, k->prefix, miss->repeats, x->steady);
     if (answer == FETCH_SENT_LATE)
         herd_note_expired(x, name);
@@ -249,6 +267,22 @@ static void watch_connection(struct exec *x, struct fetching_by *by)
                POOLS_READER | (cut_short || x->session->multiplexes ? POOLS_SHARED | POOLS_MULTIPLEXED : 0));
 }
 
+/* Returns false if the request cannot wait any longer. */
+static bool begin_wait(struct exec *x, const struct store_edit *edit, const struct known *k,
+                       const struct fetching_by *by, enum fetching_answer answer, instant until)
+{
+    bool loads = other_loads_of(x, &edit->key, k) != LOADS_NONE;
+
+    if (loads)
+        until.ms = least(until.ms, by->now.ms + LOADER_LOOKS_MS);
+    if (!herd_wait_until(x, edit, (uint32_t)by->max_wait.ms, until, loads || answer == FETCH_WAIT_FOR_ITSELF))
+        return false;
+    reload_note_waiter(x, k);
+    x->session->insists = k->rule != NULL && answer == FETCH_WAIT;
+    x->session->yields = client_yields(x) && !x->session->hung_up;
+    return true;
+}
+
 /* Decides whether a client loads the key, waits, or gets an expired value. `strings`: the command reads
  * strings, and not a collection. If `sends` is false, the client is not sent yet. */
 static enum protect_verdict judge(struct exec *x, const struct key *key, const struct known *k,
@@ -256,7 +290,7 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
 {
     struct fetching *f = x->server->herd->fetching;
     struct fetching_by by = known_fetch(x, key, NULL, k);
-    bool opened = k->rule != NULL, pays = pays_to_wait(x, k), old = false, leased = false, joins;
+    bool opened = k->rule != NULL, pays = pays_to_wait(x, key, k, &by), old = false, leased = false;
     bool is_able = may && trait_of(x) != TRAIT_SMALL_POOL, waits = is_able && pays;
     enum protect_verdict verdict = PROTECT_MISS;
     enum fetching_answer answer;
@@ -275,7 +309,7 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
     }
     if (old && by.backs_off) /* no reader waits, so this load may take as long as the key's last one */
         known_wait_longer(&by, least((int64_t)edit->herd.fill_ms * 2, edit->herd.grace_ms / 2));
-    if ((joins = may && !pays && k->rule != NULL && (leased || fetching_is_loaded(f, &by))))
+    if (may && !pays && k->rule != NULL && (leased || fetching_is_loaded(f, &by)))
         note_not_parked(x, k->rule);
     if (leased || (!sends && fetching_is_loaded(f, &by) && (old || !fetching_has(f, by.key, by.client))))
         answer = FETCH_WAIT;
@@ -287,10 +321,7 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
         if (!opened && (verdict = look(x, key, strings, edit)) != PROTECT_PARKED)
             return verdict;
         opened = true;
-        if (waits &&
-            herd_wait_until(x, edit, (uint32_t)by.max_wait.ms, miss.until, answer == FETCH_WAIT_FOR_ITSELF)) {
-            x->session->insists = k->rule != NULL && answer == FETCH_WAIT;
-            x->session->yields = client_yields(x) && !x->session->hung_up;
+        if (waits && begin_wait(x, edit, k, &by, answer, miss.until)) {
             store_edit_end(edit);
             return PROTECT_PARKED;
         }
@@ -308,7 +339,7 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
     if (opened)
         store_edit_end(edit);
     if (sends)
-        note_sent(x, key, k, &by, answer, &miss, joins);
+        note_sent(x, key, k, &by, answer, &miss);
     return verdict;
 }
 
@@ -459,7 +490,7 @@ bool protect_untold(struct exec *x, struct slice name, bool several, bool *has_p
         tally_add(&rule->tally->turned_away, 1);
         return false;
     }
-    miss = miss_of(x, &key, 0);
+    miss = miss_of(x, &key);
     miss.moved--; /* as if the key had moved since then */
     misses_add(x->worker, misses_owner(x->session, x->asked), &miss);
     return true;
@@ -490,7 +521,19 @@ bool protect_send_ahead(struct exec *x, const struct key *key, const struct know
         fetching_left(f, by->key, by->client);
         return false;
     }
-    note_sent(x, key, k, by, answer, &miss, false);
+    note_sent(x, key, k, by, answer, &miss);
+    return true;
+}
+
+bool protect_send_again(struct exec *x, const struct key *key, const struct known *k)
+{
+    struct fetching_by by = known_fetch(x, key, NULL, k);
+
+    if (!takes_place(x, key, k->rule))
+        return false;
+    by.refreshes = k->rule != NULL;
+    fetching_reload(x->server->herd->fetching, &by);
+    note_sent(x, key, k, &by, FETCH_SENT, &(struct fetching_miss){0});
     return true;
 }
 
@@ -535,7 +578,7 @@ static void load_all(struct exec *x, struct several_keys *several)
         if (verdict == PROTECT_PARKED || x->session->waiter.turned_away)
             return;
         if (verdict == PROTECT_RETRY && k.rule != NULL)
-            remember(x, key, 0); /* the value came at this moment, but the reply contains a miss already */
+            remember(x, key); /* the value came at this moment, but the reply contains a miss already */
     }
 }
 

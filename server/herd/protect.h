@@ -11,6 +11,7 @@
  * - A request waits only while it holds up nothing else. As soon as its client sends another one, it is
  * answered.
  * - It waits for at most half of its client's time-out (max_wait.h), and only if the value can come in time.
+ * - It does not wait right after a delete, and the last one that waits gets its miss (loads/reload.h).
  *
  * A rule of herd-protect says that keys are copies. Then one client is sent, and a value is refused if its
  * key has changed since the client missed it. Who invalidates a key or a group of keys says the same. Keys
@@ -212,6 +213,8 @@ static inline void protect_deleted(struct exec *x, const struct store_edit *edit
     struct fetching *fetching = protect_fetching(x);
 
     store_edit_deleted(edit);
+    if (fetching != NULL && !copy)
+        recent_keys_note(&fetching->deleted, edit->key.hash, x->steady);
     if (fetching != NULL && protect_on(x))
         protect_note_delete(x, &edit->key);
     if (__builtin_expect(fetching != NULL && fetching_knows(fetching, edit->key.hash), 0))

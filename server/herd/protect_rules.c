@@ -43,6 +43,17 @@ static struct tally *find_tally(struct herd *h, const struct herd_rules *fresh, 
     return unused;
 }
 
+/* Timeouts with an earlier `park` say nothing about the new one. */
+static void note_new_park(const struct herd_rule *rule, const struct herd_rules *old)
+{
+    for (unsigned i = 0; old != NULL && i < old->len; i++) {
+        if (old->rules[i].tally == rule->tally && old->rules[i].park_ms == rule->park_ms)
+            return;
+    }
+    rule->tally->disconnected_before = tally_get(&rule->tally->disconnected);
+    rule->tally->parked_before = tally_get(&rule->tally->parked);
+}
+
 /* Finds the statistics for all new rules. Returns NULL, or the reason why it failed. */
 static const char *find_tallies(struct herd *h, struct herd_rules *fresh, const struct herd_rules *old)
 {
@@ -140,6 +151,9 @@ const char *protect_apply(struct server *server)
         free(fresh);
         return problem;
     }
+    for (unsigned i = 0; i < fresh->len; i++)
+        note_new_park(&fresh->rules[i], herd_rules_now(server));
+    server->herd->disconnected = 0; /* other keys may be without a rule now */
     set_limits(fresh);
     if (fresh->limits)
         share_limits(server, fresh);

@@ -7,6 +7,8 @@ enum {
     /* A quicker load counts as this long, because a short pause of its client would make it late. */
     LOAD_LEAST_MS = 20,
     SHORTENED_MS = 1000,
+    PROBED_MS = 10000,
+    PROBED_STEP_MS = 100, /* so that the readers of a hot key rarely write the same memory */
     TOOK_MASK = STORE_LEASE_MAX_MS,
 };
 
@@ -19,14 +21,38 @@ static bool client_watches(const struct exec *x)
     return atomic_load_explicit(&x->session->watched, memory_order_relaxed) > 0;
 }
 
+static bool insists(const struct herd_rule *rule)
+{
+    return rule != NULL && rule->early == EARLY_ON;
+}
+
 /* A script or transaction may rely on a key that it has just seen, or compute a new value from it. So it gets
  * a miss only if the rule asks for it. */
+bool refresh_suits_request(const struct exec *x, const struct herd_rule *rule)
+{
+    if (rule == NULL && (x->session->modes & SESSION_TRACKING)) /* it may cache the miss and store nothing */
+        return false;
+    return !x->session->hung_up && (insists(rule) || !(protect_is_atomic(x) || client_watches(x)));
+}
+
+void refresh_note_probe_slow(struct exec *x, const struct key *key)
+{
+    struct recent_keys *probed = &x->server->herd->probed;
+
+    if (!recent_keys_has(probed, key->hash, x->steady, (span){PROBED_STEP_MS}))
+        recent_keys_note(probed, key->hash, x->steady);
+}
+
+bool refresh_may_hide(struct exec *x, const struct key *key, const struct herd_rule *rule)
+{
+    return refresh_suits_request(x, rule) && !known_has_origin(x, key) &&
+           (insists(rule) || !recent_keys_has(&x->server->herd->probed, key->hash, x->steady,
+                                              (span){PROBED_MS + PROBED_STEP_MS}));
+}
+
 static bool applies(struct exec *x, const struct key *key, const struct herd_rule *rule)
 {
-    bool is_atomic = protect_is_atomic(x) || client_watches(x);
-
-    return rule != NULL && (is_atomic ? rule->early == EARLY_ON : rule->early != EARLY_OFF) && !x->renews &&
-           !x->session->hung_up && !known_has_origin(x, key);
+    return rule != NULL && rule->early != EARLY_OFF && !x->renews && refresh_may_hide(x, key, rule);
 }
 
 bool refresh_send(struct exec *x, const struct key *key, const struct store_herd *herd)

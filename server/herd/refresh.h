@@ -34,6 +34,23 @@ static inline bool refresh_is_due(instant expires, const struct store_herd *herd
  * a miss. */
 bool refresh_send(struct exec *x, const struct key *key, const struct store_herd *herd);
 
+struct herd_rule;
+/* Returns true if this request may get a miss although there is a value. `rule` may be NULL. */
+bool refresh_suits_request(const struct exec *x, const struct herd_rule *rule);
+/* The same, but it also checks the key. */
+bool refresh_may_hide(struct exec *x, const struct key *key, const struct herd_rule *rule);
+
+void refresh_note_probe_slow(struct exec *x, const struct key *key);
+/* Call this when EXISTS, TTL or the like has found the key. Its application may rely on a read that agrees,
+ * over any connection. So for a while, all reads get the value. */
+static inline void refresh_note_probe(struct exec *x, const struct key *key, bool may_be_refreshed)
+{
+    const struct fetching *fetching = protect_fetching(x);
+
+    if (fetching != NULL && (may_be_refreshed || fetching_knows(fetching, key->hash)))
+        refresh_note_probe_slow(x, key);
+}
+
 /* ---- writing ---- */
 
 bool refresh_runs_slow(struct exec *x, const struct store_edit *edit);

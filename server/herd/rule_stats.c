@@ -31,6 +31,8 @@ void tally_reset(struct tally *t)
     zero(&t->not_parked);
     zero(&t->turned_away);
     zero(&t->disconnected);
+    zero(&t->disconnected_before);
+    zero(&t->parked_before);
     for (unsigned i = 0; i < BINS; i++)
         zero(&t->waits[i]);
 }

@@ -3,6 +3,7 @@
 #define CORRAL_RULE_STATS_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/herd/bins.h"
@@ -26,6 +27,7 @@ struct tally {
     /* Readers that disconnected while they waited. The node of the client counts them, not that of the key.
      */
     _Atomic uint64_t disconnected;
+    _Atomic uint64_t disconnected_before, parked_before; /* the counts when `park` was last changed */
     _Atomic uint64_t waits[BINS];
     /* The limit of running fetches; NULL: the rule never had one. Exists as long as the server. */
     struct limit *limit;
@@ -42,6 +44,11 @@ static inline uint64_t tally_get(const _Atomic uint64_t *figure)
 static inline void tally_wait(_Atomic uint64_t *waits, int64_t ms)
 {
     tally_add(&waits[bin_of(ms > 0 ? (ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX) : 0)], 1);
+}
+/* A few clients always disconnect for other reasons, for example in a deployment. */
+static inline bool tally_shows_timeouts(uint64_t disconnected, uint64_t waited)
+{
+    return disconnected > 0 && disconnected * 1000 >= waited;
 }
 /* Returns the time within which `percent` of the requests were answered, or 0 if there was none. */
 uint32_t tally_quantile(const _Atomic uint64_t *waits, unsigned percent);

@@ -61,6 +61,7 @@ static void check_answered(const struct conn *c)
         return;
     CHECK(s->outcome == PARK_FRESH);
     CHECK(w->ticket == 0 && !w->joined && !w->granted && !w->gave_up && !w->turned_away);
+    CHECK(w->candidate_since_ms == 0 && !w->is_chosen);
     CHECK((s->holding & HOLDS_OF_REQUEST) == 0);
 }
 

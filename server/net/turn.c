@@ -481,6 +481,18 @@ void conn_retry(struct conn *c)
     turn_go_on(c, alive);
 }
 
+static bool resume_woken(struct conn *c)
+{
+    struct exec *x = &c->worker->exec;
+    bool alive;
+
+    x->woken = true;
+    x->reloader = 0;
+    alive = resume(c);
+    x->woken = false;
+    return alive;
+}
+
 /* Executes a waiting request again. Returns false if the caller has to close the connection. */
 static bool wake(struct conn *c, enum park_outcome outcome)
 {
@@ -492,7 +504,7 @@ static bool wake(struct conn *c, enum park_outcome outcome)
         s->outcome = outcome;
     conn_unpark(c);
     if (!c->paused)
-        return resume(c) && (!c->finishing || !is_answered(c) || end_of_output(c));
+        return resume_woken(c) && (!c->finishing || !is_answered(c) || end_of_output(c));
     /* The request is tried again when the client has read its replies. Until then, other clients that wait
      * for the same key may go first. */
     hooks.lose_turn(c->worker, s);
@@ -529,7 +541,7 @@ static bool hang_up(struct conn *c)
         return true;
     if (c->session.waits_by_wish)
         return wake(c, PARK_TIMED_OUT);
-    hooks.count_hang_up(&c->session);
+    hooks.count_hang_up(server, &c->session);
     if (atomic_load_explicit(&server->hung_up, memory_order_relaxed) >= most) {
         counter_add(c->worker->exec.counters, client_hung_up_closed, 1);
         return false;

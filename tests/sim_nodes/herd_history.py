@@ -10,7 +10,8 @@ The row in the database has a version. The value of each operation is a version:
     have taken too long, or for a key for which a full node has no room.
 (2) With a rule or with leases, no read returns a version that is older than that of an acknowledged DEL.
 (3) A key has one lease at a time. So when a lease was granted, the fills of all earlier ones are refused.
-(4) If the client with the lease disconnects, a waiting client gets the lease."""
+(4) If the client with the lease disconnects, a waiting client gets the lease.
+(5) If plain reads keep arriving during a load, one of them loads the key again, and so corrects a late commit."""
 from history import DEL, GET, MISS, OK, Violation
 from job_history import is_upset
 
@@ -26,6 +27,25 @@ def too_many_queries(herd, most, disturbances=()):
     if is_upset(disturbances, min(o.begin for o in herd), max(o.end for o in herd)):
         return []
     return [Violation(herd[0].key, "a herd caused more than %d queries" % most, [o for o in herd if o.kind != GET])]
+
+
+def reloads(herd):
+    """Returns 1 if a reader has waited for the first value, and has then got a miss. Otherwise, returns 0."""
+    fills = [o for o in herd if o.kind == FILL]
+    if not fills:
+        return 0
+    begin, end = min(o.begin for o in fills), min(o.end for o in fills)
+    return int(any(o.kind == QUERY and o.begin < end and o.end > begin for o in herd))
+
+
+def uncorrected(herd):
+    """A request may be delayed, so it takes several readers in the middle of the load to prove that one has waited."""
+    queries, fills = ([o for o in herd if o.kind == kind] for kind in (QUERY, FILL))
+    if len(queries) != 1 or any(o.outcome != OK for o in herd):
+        return []
+    margin = load_time(herd) / 4
+    waiters = [o for o in herd if o.kind == GET and queries[0].end + margin < o.begin < fills[0].begin - margin]
+    return [Violation(herd[0].key, "no waiter loaded the key again", herd)] if len(waiters) >= 3 else []
 
 
 def not_taken_over(herd, disturbances=()):

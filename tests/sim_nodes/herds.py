@@ -6,13 +6,14 @@ from functools import partial
 import batch_herds
 import pages
 from caller import Callers
-from herd_history import FILL, QUERY, load_time, not_taken_over, old_versions, too_many_queries, two_leases
+from habit_herds import HABITS, HabitHerd
+from herd_history import FILL, QUERY, load_time, not_taken_over, old_versions, reloads, too_many_queries, two_leases
 from history import DEL, GET, MISS, OK
 from machine import Thread, sleep
 
 RULE = "ruled:* park 2000 lease 1000; page:*; soft:* deletes soft"
 # Each seed has about half of these. README.md explains them.
-FEATURES = ["timestamps", "shared", "pools", "slow keys", "expiry", "deletes", "disconnects", "soft deletes"]
+FEATURES = ["timestamps", "shared", "pools", "slow keys", "expiry", "deletes", "disconnects", "soft deletes", *HABITS]
 READERS = 20
 HANDFUL = 14    # queries without a rule: 8 for a new kind of key, and 2 and 4 more if the value is late
 PAUSE = 1.5     # seconds at most between two herds
@@ -76,7 +77,7 @@ class Herds(Callers):
     def __init__(self, *scene):
         super().__init__(*scene)
         self.herds, self.protection = [], self.plan.options.get("herd-protect")
-        self.features, self.pages = self.plan.herds, []
+        self.features, self.pages, self.habits = self.plan.herds, [], []
         self.applications = {name: [shape(self) for _ in range(3)] for name, shape in pages.SHAPES.items()}
         self.run(self.play, self.caller(), [self.caller() for _ in range(READERS)])
         self.batches = []
@@ -113,6 +114,10 @@ class Herds(Callers):
             if self.protection == RULE and self.dice.random() < 0.5:
                 self.play_page(number, writer)
                 continue
+            if self.protection == RULE and self.dice.random() < 0.4 and (habit := self.choose(None, *HABITS)):
+                (herd := HabitHerd(self, number, habit)).play(writer, readers)
+                self.habits.append(herd)
+                continue
             kind = self.dice.choice(["leased", "ruled" if self.protection == RULE else "herd"])
             is_slow = self.dice.random() < 0.15
             has_own_prefix = is_slow and not (kind == "leased" and "slow keys" in self.features)
@@ -143,13 +148,16 @@ class Herds(Callers):
                 if herd.disconnects and kind not in too_slow:
                     found += not_taken_over(herd.operations, disturbances + self.weather.delays)
             elif has_room and not herd.is_slow and kind not in too_slow and (kind != "herd" or self.protection != "no"):
-                found += too_many_queries(herd.operations, HANDFUL if kind == "herd" else 1, disturbances)
+                most = (HANDFUL if kind == "herd" else 1) + reloads(herd.operations)
+                found += too_many_queries(herd.operations, most, disturbances)
             if (kind == "leased" or not herd.is_slow) and load_time(herd.operations) > TOO_LONG[kind]:  # because of a fault
                 too_slow.add(kind)
             found += old_versions(herd.operations) if kind != "herd" else []
             found += two_leases(herd.operations) if kind == "leased" else []
         for herd in self.batches:
             found += herd.wrong(self.weather.faulty)
+        for herd in self.habits:
+            found += herd.wrong(self.weather.faulty, upsets + self.weather.moves + self.weather.delays)
         for page in self.pages:
             found += page.wrong(self.weather.faulty + self.weather.moves + self.weather.delays)
         return found

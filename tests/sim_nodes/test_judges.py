@@ -247,6 +247,13 @@ class Pages(Judge):
         self.finds(None, page_history.endless([*written, op(QUERY, 2, 1)], 1))
         self.finds("a herd did not end", page_history.endless([*written, op(QUERY, 13, 1)], 1))
 
+    def test_the_last_waiter_reloads(self):
+        herd = [op(QUERY, 0, 1), *[op(GET, 4, 1, length=5)] * 3, op(FILL, 8, 1)]
+        self.finds("no waiter loaded the key again", herd_history.uncorrected(herd))
+        self.finds(None, herd_history.uncorrected([*herd, op(QUERY, 5, 2, length=4)]))
+        for query, allowed in (op(QUERY, 5, length=4), 1), (op(QUERY, 5), 0), (op(QUERY, 9), 0):
+            self.assertEqual(allowed, herd_history.reloads([*herd, query, query]))
+
     def test_a_reload_is_cheap(self):
         self.finds("a reload caused more than 2 queries", page_history.costly_reload([*self.LOADED, *[op(QUERY, 5)] * 3], 2))
         self.finds(None, page_history.costly_reload([*self.LOADED, *[op(QUERY, 5)] * 2], 2))

@@ -634,7 +634,7 @@ head_of()
 # ---- herds and origins ----
 
 @test "a request for several keys waits at any node until other clients have stored them" {
-    serve_cluster --cluster-forward-timeout 5000 --herd-protect 'page:* park 600000 lease 600000'
+    serve_cluster --cluster-forward-timeout 5000 --herd-protect 'page:* park 600000 lease 600000 reload off'
     local i
     exec 5<>"/dev/tcp/127.0.0.1/$PORT"
     for i in $(keys page: 9); do

@@ -72,8 +72,9 @@ said()
     echo 'herd-protect a:* park 100; no' >"$file"
     NODE_FILE=("$file")
     start_node
-    is "page:* is protected at 1 of 1 node, also after a restart" corral protect 'page:*'
-    is "page:* is protected at 1 of 1 node, also after a restart" corral protect 'page:*' # changes nothing
+    waits='Readers wait for up to 800 ms (memcached: 400 ms). If yours give up sooner, add --client-timeout'
+    is "$waits"$'\npage:* is protected at 1 of 1 node, also after a restart' corral protect 'page:*'
+    is "$waits"$'\npage:* is protected at 1 of 1 node, also after a restart' corral protect 'page:*' # changes nothing
     [ "$(cli CONFIG GET herd-protect | tail -1)" = 'a:* park 100; no; page:*' ]
     stop_node
     start_node
@@ -119,7 +120,7 @@ said()
 }
 
 @test "redis and memcached clients wait until the first client has stored the value" {
-    start_node --herd-protect 'page:* park 600000 lease 600000'
+    start_node --herd-protect 'page:* park 600000 lease 600000 reload off'
     is '(nil)' cli --no-raw GET page:1 # this connection ends, so its lease ends, too
     mkfifo "$BATS_TEST_TMPDIR/first"
     cli <"$BATS_TEST_TMPDIR/first" >"$BATS_TEST_TMPDIR/first.out" 3>&- &
@@ -214,7 +215,7 @@ stat()
 }
 
 @test "gat and get of two keys change and count nothing while they wait for the second key" {
-    start_node --herd-protect 'page:* park 600000 lease 600000'
+    start_node --herd-protect 'page:* park 600000 lease 600000 reload off'
     cli SET page:a A EX 1000
     memcache 'stats detail on'
     hold_page_b
@@ -241,7 +242,7 @@ stat()
 }
 
 @test "an expired value counts once, even if its request had to wait for another key" {
-    start_node --herd-protect 'page:* park 600000 grace 600000 lease 600000'
+    start_node --herd-protect 'page:* park 600000 grace 600000 lease 600000 reload off'
     cli SET page:a A PX 1
     eventually is 0 cli EXISTS page:a
     exec 7<>"/dev/tcp/127.0.0.1/$PORT"
@@ -314,7 +315,7 @@ blocked_is()
 # The leases last a minute, so that none of them ends before its query, even on a busy machine.
 @test "clients never send more queries at the same time than the word fetches allows" {
     # The second rule never matches a key, because the first one does.
-    start_node --threads 2 --herd-protect 'item:* park 60000 lease 60000 fetches 7; item:* park 5'
+    start_node --threads 2 --herd-protect 'item:* park 60000 lease 60000 fetches 7 reload off; item:* park 5'
     run /usr/bin/python3 "$BATS_TEST_DIRNAME/herds/crowd.py" --redis "$PORT" --memcached "$MC_PORT" --clients 60 --keys 150 \
         --fetch-ms 50 # long enough to reach the limit
     echo "$output"

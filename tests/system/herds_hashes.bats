@@ -39,7 +39,7 @@ hears()
 }
 
 @test "one client loads a missing hash, and HGETALL, HMGET, HGET and scripts wait for it" {
-    start_node --herd-protect 'page:* park 600000 lease 600000'
+    start_node --herd-protect 'page:* park 600000 lease 600000 reload off'
     for fd in 5 6 7 8 9; do connect $fd; done
     say 5 'HMGET page:1 a b'
     hears 5 '*2' '$-1' '$-1'
@@ -64,7 +64,7 @@ hears()
 }
 
 @test "a script can get the miss, and can store the value" {
-    start_node --herd-protect 'page:* park 600000 lease 600000'
+    start_node --herd-protect 'page:* park 600000 lease 600000 reload off'
     for fd in 5 6 7; do connect $fd; done
     say 5 "EVAL \"return redis.call('HGETALL',KEYS[1])\" 1 page:1"
     hears 5 '*0'
@@ -162,7 +162,7 @@ hears()
 @test "readers of a hash wait for its value at all nodes of a cluster" {
     local i
 
-    start_cluster 3 --cluster-drain-timeout 0 --herd-protect 'page:* park 600000 lease 600000' \
+    start_cluster 3 --cluster-drain-timeout 0 --herd-protect 'page:* park 600000 lease 600000 reload off' \
         --cluster-forward-timeout 60000 --cluster-hold-ms 60000
     for i in 0 1 2; do connect $((5 + i)) "${PORTS[i]}"; done
     say 5 'HGETALL page:1'

@@ -36,6 +36,15 @@ start_with_file()
     is 'b:hot:* early off; a:* lease 2000; no; b:*' rules
 }
 
+@test "the timeout of the clients sets the wait" {
+    start_with_file 'a:* park 100'
+    run -0 corral protect 'a:*' --client-timeout 500ms --reload off
+    [ "${lines[0]}" = 'Readers wait for up to 400 ms' ]
+    run -1 corral protect 'a:*' --client-timeout 1s --park 1s
+    run -1 corral protect 'a:*' --client-timeout 1
+    is 'a:* park 400 reload off' rules
+}
+
 @test "the command says if a removed rule will return" {
     start_with_file 'a:*' --herd-protect 'b:*'
     run -0 corral protect --remove 'b:*'
@@ -65,11 +74,12 @@ start_with_file()
 @test "the list adds up all nodes, and warns of readers that time out at any of them" {
     needs python3
     start_cluster 3 --threads 1 --lease-max-ms 600000
-    corral protect 'page:*' --park 10m --lease 10m
+    corral protect 'page:*' --park 10m --lease 10m --reload off
     python3 "$BATS_TEST_DIRNAME/tool/impatient_readers.py" "$MC_PORT" "${PORTS[@]}"
     run -0 corral protect
-    grep -E '^ +1 +[0-9]+ +[0-9]+ +1 +0 +7  page:\* park 600000 lease 600000$' <<<"$output"
+    grep -E '^ +1 +[0-9]+ +[0-9]+ +1 +0 +7  page:\* park 600000 lease 600000 reload off$' <<<"$output"
     [[ $output == *'7 of 8 waiting readers have disconnected, probably after a timeout'* ]]
+    corral status | grep -F "Name their timeout: corral protect --client-timeout <time> 'page:*'"
 
     is OK redis-cli -p "${CLIENT_PORTS[1]}" CONFIG SET herd-protect 'page:*; b:*' # at this port, only for one node
     corral protect | grep -F 'b:*: only 1 of 3 nodes have the rule'

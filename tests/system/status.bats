@@ -12,7 +12,7 @@ status_has() { corral status | grep -E -- "$1"; }
 # json_has EXPRESSION [OPTION...]: s is the output of corral status --json.
 json_has() { corral status --json "${@:2}" | python3 -c "import json, sys; s = json.load(sys.stdin); assert $1, s"; }
 herd() { "$CORRAL_BIN/corral-load" herd --port "$PORT" --clients 10 --keys 1 --reads 1 --key-prefix page:; }
-PATIENT=(--herd-protect 'page:* park 30000 lease 30000' --lease-max-ms 30000)
+PATIENT=(--herd-protect 'page:* park 30000 lease 30000 reload off' --lease-max-ms 30000)
 
 # Prints the number of avoided queries, as the clients have counted them.
 avoided_by_herd() { herd | sed -n '1s/^10 clients read 1 key: 1 database query, \([0-9]\) avoided\. p99 latency .*/\1/p'; }

@@ -33,7 +33,7 @@ waits()
 }
 
 @test "CORRAL TRACE shows that a read waits for the client that loads the value" {
-    start_node --herd-protect '* park 60000'
+    start_node --herd-protect '* park 60000 reload off'
     exec 7<>"/dev/tcp/127.0.0.1/$PORT"
     printf 'GET user:1\r\n' >&7
     is '$-1' lines 7 1

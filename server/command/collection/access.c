@@ -13,6 +13,7 @@
 #include "server/command/arguments.h"
 #include "server/command/collection/ahead.h"
 #include "server/command/collection/timed.h"
+#include "server/herd/loads/reload.h"
 #include "server/herd/refresh.h"
 
 _Static_assert((int)PACKED_MAX == (int)STORE_COLLECTION_PACKED_MAX, "the store goes by the same length");
@@ -160,10 +161,11 @@ static bool __attribute__((noinline)) sends_to_refresh(struct exec *x, const str
 {
     struct store_peek peek;
 
-    if (store_look(x->store, x->local, key, x->now, false, &peek) == PEEK_MISS || !peek.herded ||
+    if (store_look(x->store, x->local, key, x->now, false, &peek) == PEEK_MISS ||
         !state_is_collection(peek.state) || !store_peek_ok(&peek))
         return false;
-    return refresh_is_due(peek.expires, &peek.herd, x->now) && refresh_send(x, key, &peek.herd);
+    return reload_send(x, key) || (peek.herded && refresh_is_due(peek.expires, &peek.herd, x->now) &&
+                                   refresh_send(x, key, &peek.herd));
 }
 
 enum access_found reading_fetch(struct exec *x, const struct key *key, enum collection_kind kind,
@@ -176,7 +178,7 @@ enum access_found reading_fetch(struct exec *x, const struct key *key, enum coll
     enum access_found found;
     unsigned tries = 0;
 
-    if (protect_on(x) && sends_to_refresh(x, key)) {
+    if ((protect_on(x) || x->woken) && sends_to_refresh(x, key)) {
         begin_reading(x, r);
         count_lookup(x, false, false);
         return ACCESS_ABSENT;

@@ -51,7 +51,7 @@ static bool hides(struct exec *x, const struct meta_request *meta, const struct 
         return false;
     if (peek->state & (ITEM_PENDING | ITEM_NEGATIVE))
         return reads_hide_place(x, key, peek->state);
-    marks->refreshes = peek->herded && reads_refresh(x, key, peek);
+    marks->refreshes = reads_hide_value(x, key, peek);
     return marks->refreshes;
 }
 
@@ -85,8 +85,7 @@ static enum mg_answer answer_mg(struct exec *x, const struct meta_request *meta,
                 blob_unpin(&peek.blob);
             return MG_EDIT_FIRST;
         }
-        if (__builtin_expect(peek.state != ITEM_LIVE || peek.herded, 0) &&
-            hides(x, meta, key, &peek, marks)) {
+        if (!reads_is_plain(x, &peek) && hides(x, meta, key, &peek, marks)) {
             if (status == PEEK_BLOB)
                 blob_unpin(&peek.blob);
             return MG_MISS;

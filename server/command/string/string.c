@@ -17,6 +17,7 @@
 #include "server/command/string/value_options.h"
 #include "server/command/tags.h"
 #include "server/command/value.h"
+#include "server/herd/loads/reload.h"
 #include "server/herd/refresh.h"
 #include "server/store/eviction/own_writes.h"
 
@@ -368,7 +369,12 @@ void cmd_getex(struct exec *x, struct request *rq)
         reply_value_of(x, &key);
         return;
     }
-    get_and_expire(x, &edit, &options);
+    if (reload_send(x, &key)) {
+        count_lookup(x, false, false);
+        reply_null(x);
+    } else {
+        get_and_expire(x, &edit, &options);
+    }
     store_edit_end(&edit);
 }
 

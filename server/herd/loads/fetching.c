@@ -16,6 +16,12 @@ enum {
     VALUES_MOST = 15,
     COPIES_STAY = 16, /* in a full table, loads of known copies stay so many times as long as others */
     NO_VALUE_MS = UINT16_MAX,
+    /* After so many clients that have stored nothing, no reader waits for the key, like Varnish's
+     * hit-for-miss. This lasts until a value comes, or until the key has had no miss for a while. */
+    UNFILLED_SURE = 3,
+    UNFILLED_MS = 10000,
+    ALONE_MS = 200, /* if no other reader comes in this time, there is no stampede to prevent */
+    SECOND_LEAST_MS = 250,
 };
 
 struct set {
@@ -161,7 +167,7 @@ static bool end_if_quiet(struct fetching *f, struct row *r)
         return false;
     if (r->misses && r->in_vain)
         r->slow_ms = NO_VALUE_MS;
-    if (r->slow_ms > 0 || (r->misses && r->counted > 0))
+    if (r->slow_ms > 0 || r->unfilled > 0 || (r->misses && r->counted > 0))
         set->remembered |= 1u << way;
     set_tag(f, r->key, way, 0);
     return true;
@@ -273,6 +279,7 @@ static struct row *make(struct fetching *f, const struct fetching_by *by)
     bool known = (set->remembered >> way & 1) && r->key == by->key;
     uint16_t slow_ms = known ? r->slow_ms : 0;
     bool unanswered = known && r->misses;
+    unsigned unfilled = known && since(by->now, r->last_miss).ms < UNFILLED_MS ? r->unfilled : 0;
 
     if (tag_at(f, by->key, way) != 0 && r->len > 0)
         leave_to_forgotten(f, r, r->last_miss, by->now);
@@ -282,6 +289,7 @@ static struct row *make(struct fetching *f, const struct fetching_by *by)
     r->key = by->key;
     r->stale.flushes = flushes_of(f);
     r->slow_ms = slow_ms;
+    r->unfilled = unfilled & 3;
     r->counted = unanswered ? FETCHING_COUNTED : 0;
     set->remembered &= ~(1u << way);
     set_tag(f, by->key, way, fetching_tag(by->key));
@@ -304,6 +312,7 @@ static void append(struct row *r, const struct fetching_by *by)
                                       .ms = (uint32_t)by->now.ms,
                                       .drops = (uint32_t)by->drops};
     r->last_miss = by->now;
+    r->answered = false;
     r->refreshes = by->refreshes;
     r->pooled = by->pooled;
     r->copies = by->copies;
@@ -355,6 +364,8 @@ static bool is_worth_waiting(const struct row *r, const struct fetching_by *by)
     int64_t age = row_age(r->missed_ms, by->now);
     int64_t took = r->slow_ms > 0 ? r->slow_ms : by->took.ms;
 
+    if (r->unfilled == UNFILLED_SURE && by->backs_off && !by->takes_old)
+        return false;
     if (r->in_vain && r->slow_ms == 0 && age < by->slowest.ms &&
         by->slowest.ms * 7 / 8 <= age + by->max_wait.ms)
         return true;
@@ -368,8 +379,10 @@ static bool is_worth_waiting(const struct row *r, const struct fetching_by *by)
 static bool awaits_old(const struct row *r, const struct fetching_by *by, instant *until)
 {
     const struct stale_guard *g = &r->stale;
-    int64_t left_ms = by->takes_old ? by->late.ms - row_age(g->old_ms, by->now)
-                                    : by->brief.ms - row_age(g->deleted_ms, by->now);
+    uint32_t from_ms =
+        r->answered ? g->old_ms : g->deleted_ms; /* after one value, the others may never come */
+    int64_t left_ms =
+        by->takes_old ? by->late.ms - row_age(g->old_ms, by->now) : by->brief.ms - row_age(from_ms, by->now);
 
     *until = after(by->now, (span){left_ms});
     return g->old > 0 && !g->mixed && g->copies && left_ms > 0 && r->len > 0 &&
@@ -445,6 +458,24 @@ static bool must_wait(struct row *r, const struct fetching_by *by, bool own, ins
     return !(own && waits_for_itself(r, by, until));
 }
 
+/* Behind a lock, one value answers all earlier misses, because their clients read the key again before they
+ * load it. */
+static bool is_answered_behind_lock(const struct fetching *f, const struct row *r,
+                                    const struct fetching_by *by)
+{
+    if (!r->answered || by->lock == OWN_LOCK_NONE || by->refreshes)
+        return false;
+    return by->lock == OWN_LOCK_EXCLUDES || (!by->pooled && pools_marks(f->pools, by->client) == 0);
+}
+
+/* Call this when a waiting request gets a miss. Returns true if the only loader is overdue, and no other
+ * reader has come. */
+static bool has_waited_alone(const struct row *r, const struct fetching_by *by)
+{
+    return by->waiting == 1 && row_fetches(r) == 2 && r->stale.old == 0 && (r->round > 0 || r->in_vain) &&
+           (uint16_t)(by->now.ms - r->pool.joined_ms) >= ALONE_MS;
+}
+
 enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_by *by, bool may_wait,
                                      struct fetching_miss *miss)
 {
@@ -456,6 +487,12 @@ enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_b
     miss->counts = miss->repeats = miss->in_vain = false;
     if (r == NULL) {
         add(make(f, by), by, miss);
+        return FETCH_SENT;
+    }
+    if (is_answered_behind_lock(f, r, by)) {
+        r->more = r->len = 0;
+        r->written_off = true;
+        add(r, by, miss);
         return FETCH_SENT;
     }
     own = row_find_sent(r, by->client) >= 0;
@@ -480,6 +517,8 @@ enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_b
         miss->in_vain = !r->in_vain && r->slow_ms == 0;
         r->in_vain = true;
     }
+    if (by->waits && !own && !by->expects_slow && by->took.ms > 0 && has_waited_alone(r, by))
+        r->unfilled = UNFILLED_SURE;
     if (pools_is_used_up(&r->pool) && !was_small)
         return FETCH_SENT_ALL;
     return r->round > 0 && r->sent_now == 1 ? FETCH_SENT_LATE : FETCH_SENT;
@@ -498,6 +537,29 @@ void fetching_missed_quietly(struct fetching *f, const struct fetching_by *by)
     append(r, by);
 }
 
+void fetching_reload(struct fetching *f, const struct fetching_by *by)
+{
+    LOCKED(&set_of(f, by->key)->lock);
+    struct row *r = find(f, by);
+
+    if (r == NULL)
+        r = make(f, by);
+    if (row_fetches(r) == 0)
+        r->missed_ms = r->came_ms = (uint32_t)by->now.ms;
+    append(r, by);
+    r->answered = !r->misses;
+    if (r->stale.took_ms == 0) /* like any later value of a stampede, it is expected for a few load times */
+        r->stale.took_ms = (uint32_t)by->slowest.ms;
+}
+
+bool fetching_is_only_reloaded(struct fetching *f, uint64_t key)
+{
+    LOCKED(&set_of(f, key)->lock);
+    const struct row *r = row_of(f, key);
+
+    return r != NULL && r->answered && r->refreshes && row_fetches(r) == 1;
+}
+
 static bool leave(struct fetching *f, uint64_t key, uint64_t client, bool disconnects)
 {
     LOCKED(&set_of(f, key)->lock);
@@ -512,6 +574,8 @@ static bool leave(struct fetching *f, uint64_t key, uint64_t client, bool discon
         r->sent[own].client = 0;
         return true;
     }
+    if (disconnects && r->misses && !r->refreshes && row_fetches(r) == 1 && r->unfilled < UNFILLED_SURE)
+        r->unfilled++;
     r->sent[own].client = 0;
     end_fetch(r, (unsigned)own, false);
     r->stale.old = (uint16_t)(r->stale.old - (r->stale.old > 0 && !r->stale.mixed));
@@ -627,6 +691,29 @@ static bool may_be_forgotten(const struct fetching *f, const struct fetching_by 
     return !by->copies && load.until.ms != 0 && (load.is_deleted || fetching_was_dropped(by, load.drops));
 }
 
+/* Says what a value shows about a lock; see own_lock.h. */
+static enum lock_sign sign_of(const struct fetching *f, const struct row *r, const struct fetching_by *by,
+                              const struct fetching_value *v)
+{
+    bool is_shared = by->pooled || pools_marks(f->pools, by->client) != 0;
+
+    if (r->answered) /* much later, the application has probably renewed the value by itself */
+        return since(by->now, r->last_miss).ms < v->slowest.ms * FETCHING_LOST_AFTER + SECOND_LEAST_MS
+                   ? SIGN_SECOND_VALUE
+                   : SIGN_NONE;
+    /* By Little's law, this product would be about one load time if all these fetches were running. */
+    if (v->old && v->spare > 2 && (int64_t)v->spare * row_age(r->came_ms, by->now) > v->slowest.ms * 3 / 2)
+        return SIGN_SERIAL_VALUE;
+    if (v->old || v->late)
+        return is_shared || v->late ? SIGN_OLD_VALUE : SIGN_NONE;
+    if (v->spare == 0)
+        return r->written_off || (by->own != OWN_FRESH && !by->pooled) ? SIGN_NONE : SIGN_ONE_MISS;
+    if (r->refreshes || by->replaces)
+        return SIGN_NONE;
+    return v->spare == 1 && !is_shared && was_sent_twice(r, row_find_sent(r, by->client)) ? SIGN_REREAD
+                                                                                          : SIGN_SPARE_MISSES;
+}
+
 struct fetching_value fetching_stored(struct fetching *f, const struct fetching_by *by, struct slice value)
 {
     LOCKED(&set_of(f, by->key)->lock);
@@ -640,12 +727,22 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
         pools_mark(f->pools, by->client, POOLS_STRAYED);
     own = row_find_sent(r, by->client);
     v.took.ms = row_age(r->missed_ms, by->now);
+    v.last_miss = r->last_miss;
+    v.spare = row_fetches(r) - 1;
+    v.reread = r->asked_again;
+    v.sign = sign_of(f, r, by, &v);
+    if (v.sign == SIGN_SECOND_VALUE && r->written_off && value.data != NULL) { /* so there was no lock */
+        v.refused = true;
+        v.harmless = false;
+    }
     measure(r, by,
             was_sent_twice(r, own) &&
                 (r->asked_again || (r->stale.old == 0 && pools_marks(f->pools, by->client) == 0)),
             &v);
     r->misses = r->refreshes = false;
-    r->counted = 0;
+    r->answered = true;
+    r->written_off &= v.sign != SIGN_SECOND_VALUE;
+    r->counted = r->unfilled = 0;
     end_fetch(r, own < 0 ? 0 : (unsigned)own,
               by->copies && (by->pooled || pools_marks(f->pools, by->client) != 0));
     end_if_quiet(f, r);

@@ -24,7 +24,9 @@
 #include "protocol/bytes.h"
 #include "server/base/clock.h"
 #include "server/herd/loads/forgotten.h"
+#include "server/herd/loads/own_lock.h"
 #include "server/herd/loads/pools.h"
+#include "server/herd/loads/recent_keys.h"
 
 enum {
     FETCHING_SETS = 4096,
@@ -47,6 +49,7 @@ struct fetching {
     /* For keys with a rule: how many changes there were, and the number of the last change of each key, by
      * its hash. If two keys share a place, a value may be refused for nothing. */
     _Atomic uint64_t time, flushed, changed[FETCHING_CHANGES];
+    struct recent_keys deleted;
 };
 
 /* Returns NULL if memory is short. */
@@ -77,6 +80,7 @@ struct fetching_by {
     bool young;    /* too few of them have come to rule that out */
     bool replaces; /* for a value: the key has a different one */
     bool reuses;   /* for a miss: the connection has missed this key before, and has not stored it since */
+    enum own_lock lock;
     enum fetching_own own;
     bool clears;      /* OWN_FRESH, but this transaction has deleted the key before it stores it */
     span own_age;     /* the time since the last of these misses */
@@ -85,12 +89,13 @@ struct fetching_by {
     bool copies;      /* somebody has said that such values can be loaded again */
     /* Values of a mixed key are not refused, because the caller lets them live only briefly. */
     bool limited;
-    uint64_t drops;   /* the number of the last drop of any group of keys (groups/groups.h) */
-    uint64_t dropped; /* the number of the last drop that concerns this key; 0: none */
-    unsigned first;   /* number of clients that may load the key before others wait; 0 and 1 are the same */
-    span late;        /* after this time, a fetch is overdue, and more clients are sent */
-    bool one;         /* only one more at a time */
-    bool backs_off;   /* each of them gets twice the time of the one before */
+    uint64_t drops;    /* the number of the last drop of any group of keys (groups/groups.h) */
+    uint64_t dropped;  /* the number of the last drop that concerns this key; 0: none */
+    unsigned first;    /* number of clients that may load the key before others wait; 0 and 1 are the same */
+    span late;         /* after this time, a fetch is overdue, and more clients are sent */
+    bool one;          /* only one more at a time */
+    bool backs_off;    /* each of them gets twice the time of the one before */
+    bool expects_slow; /* the rule has a `lease` or a long `park` */
     /* So long a request waits for fetches that were overtaken, or for a client that may be its own. */
     span brief;
     span most;    /* after this time, a fetch counts as lost, */
@@ -151,6 +156,11 @@ enum fetching_answer fetching_missed(struct fetching *fetching, const struct fet
 /* The same for a miss that is unlikely to begin a load. Its value is judged, but no reader waits for it. */
 void fetching_missed_quietly(struct fetching *fetching, const struct fetching_by *by);
 
+/* Adds a fetch to a load whose first value has come (reload.h). No reader waits for it. */
+void fetching_reload(struct fetching *fetching, const struct fetching_by *by);
+/* Returns true if such a fetch is the only one, and nothing has overtaken it. */
+bool fetching_is_only_reloaded(struct fetching *fetching, uint64_t key);
+
 /* Call this if the client will not load the key after all. */
 void fetching_left(struct fetching *fetching, uint64_t key, uint64_t client);
 /* Call this when the client's connection closes. Returns false if it was not loading the key. */
@@ -190,8 +200,12 @@ struct fetching_value {
     bool unsure;       /* its client has probably waited, so `took` may be too long */
     bool herd;         /* too many clients have loaded the key; true for one value of a load */
     bool blocked;      /* some of them could not wait because of their connections */
-    span took;         /* the time since the first of them was sent */
-    span slowest;      /* how long the slowest recent load of this key took until its first value */
+    bool reread;       /* a connection that was loading the key has also waited for it, as in a pool */
+    enum lock_sign sign;
+    unsigned spare; /* how many other fetches are under way */
+    instant last_miss;
+    span took;    /* the time since the first of them was sent */
+    span slowest; /* how long the slowest recent load of this key took until its first value */
 };
 /* Call this when a client stores a value. `value` has no data if it is unknown. */
 struct fetching_value fetching_stored(struct fetching *fetching, const struct fetching_by *by,

@@ -42,10 +42,13 @@ struct row {
     bool asked_again : 1;          /* a client that was sent has read the key again, and had to wait */
     bool in_vain : 1;              /* a request has waited in vain */
     uint8_t counted : 3, owed : 3; /* misses that count for the kind, and those that no value has answered */
-    bool refreshes : 1; /* a client was sent although the key has a value, and none has come since */
-    bool pooled : 1;    /* see fetching_by */
-    bool copies : 1;    /* see fetching_by */
-    uint8_t values : 4; /* how many have come since the first round began */
+    bool refreshes : 1;   /* a client was sent although the key has a value, and none has come since */
+    bool pooled : 1;      /* see fetching_by */
+    bool copies : 1;      /* see fetching_by */
+    uint8_t values : 4;   /* how many have come since the first round began */
+    bool answered : 1;    /* a value has come since the last miss, not counting that of a reload */
+    bool written_off : 1; /* earlier fetches no longer count, because the application has a lock */
+    uint8_t unfilled : 2; /* how many clients in a row have stored no value although they were sent */
     struct stale_guard stale;
     struct pool_watch pool;
     struct sent sent[ROW_SENT]; /* the oldest is the first */

@@ -167,7 +167,7 @@ static bool judge_mixed(struct row *r, const struct fetching_by *by, unsigned ma
 {
     struct stale_guard *g = &r->stale;
 
-    if (by->old_age.ms >= stale_horizon(r, by).ms)
+    if (by->old_age.ms >= stale_horizon(r, by).ms || (r->written_off && g->old == 0 && !r->answered))
         return false;
     if (marks != 0 || is_deleted_by_another(g, by))
         return true;
@@ -223,6 +223,8 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
 
     note_took(r, by);
     v.strayed = by->own == OWN_NONE ? own < 0 || !r->sent[own].fresh : by->own == OWN_UNKNOWN && own < 0;
+    v.strayed |=
+        by->own == OWN_OLD && r->written_off && g->old == 0 && !r->answered; /* not the lock's holder */
     /* In a pool, the miss of this connection was probably another thread's. So only the key counts. */
     is_mixed = by->own == OWN_MIXED && !by->pooled && judge_mixed(r, by, marks);
     is_fresh = own >= 0 && take_sent(p, r, by, own);

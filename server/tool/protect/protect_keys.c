@@ -4,17 +4,20 @@
 #include <strings.h>
 
 #include "server/base/escape.h"
+#include "server/herd/max_wait.h"
 #include "server/tool/protect/rule_list.h"
 
 /* ---- the new rules ---- */
 
 /* These options have the names of a rule's settings. */
-static const enum tool_option_id settings[] = {OPT_protect_park,  OPT_protect_lease,   OPT_protect_grace,
-                                               OPT_protect_early, OPT_protect_deletes, OPT_protect_fetches};
+static const enum tool_option_id settings[] = {OPT_protect_park,    OPT_protect_lease,  OPT_protect_grace,
+                                               OPT_protect_early,   OPT_protect_reload, OPT_protect_lock,
+                                               OPT_protect_deletes, OPT_protect_fetches};
 
 static bool tunes(const struct args *args)
 {
-    bool does = args->protect_first.is_set || args->protect_reset.is_set;
+    bool does =
+        args->protect_first.is_set || args->protect_reset.is_set || args->protect_client_timeout.is_set;
 
     for (size_t i = 0; i < sizeof settings / sizeof *settings; i++)
         does |= args->values[settings[i]].is_set;
@@ -23,10 +26,15 @@ static bool tunes(const struct args *args)
 
 static void apply_settings(struct rule_text *rule, const struct args *args)
 {
+    char number[32];
+
+    /* The rest of the timeout is for the network and for busy machines. */
+    snprintf(number, sizeof number, "%lld", (long long)args->protect_client_timeout.integer * 4 / 5);
+    if (args->protect_client_timeout.is_set)
+        rule_text_set(rule, "park", number);
     for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
         const struct tool_option *option = &tool_options[settings[i]];
         const struct arg *value = &args->values[settings[i]];
-        char number[32];
 
         snprintf(number, sizeof number, "%lld", (long long)value->integer);
         if (value->is_set)
@@ -176,6 +184,22 @@ static bool report(const struct rule_survey *s, const char *glob, const char *wh
     return spread.nodes == s->len;
 }
 
+static void report_wait(const struct herd_rules *rules, const char *glob)
+{
+    const struct herd_rule *rule = rules->rules;
+
+    while (rule < rules->rules + rules->len - 1 && strcmp(rule->glob, glob) != 0)
+        rule++;
+    if (rule->lock == RULE_LOCK_OWN && rule->fetches == 0)
+        printf("Readers do not wait, because the application has its own lock\n");
+    else if (rule->names_park)
+        printf("Readers wait for up to %u ms\n", rule->park_ms);
+    else
+        printf("Readers wait for up to %u ms (memcached: %d ms). If yours give up sooner, add "
+               "--client-timeout\n",
+               rule->park_ms, MAX_WAIT_MOST_MS);
+}
+
 /* ---- the command. Each function returns true if it has done all its work ---- */
 
 static bool add_rule(struct rule_survey *s, const char *glob, const struct args *args)
@@ -201,6 +225,8 @@ static bool add_rule(struct rule_survey *s, const char *glob, const struct args 
             stderr,
             "corral: '%s' was taken for a key. If you meant --%s, undo this: corral protect --remove %s\n",
             glob, glob, glob);
+    if (spread.nodes > 0)
+        report_wait(&parsed, glob);
     return report(s, glob, "is protected", spread);
 }
 
@@ -243,6 +269,10 @@ int do_protect(struct node *node, const struct args *args)
         fputs("corral: protect either lists the rules, or changes one, or removes one; see corral protect "
               "--help\n",
               stderr);
+        return 1;
+    }
+    if (args->protect_park.is_set && args->protect_client_timeout.is_set) {
+        fputs("corral: --client-timeout sets --park, so name only one of them\n", stderr);
         return 1;
     }
     if (changes && !is_pattern(glob))

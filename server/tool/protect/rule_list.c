@@ -232,11 +232,9 @@ static void print_warnings(const struct listing *l, unsigned i)
         printf("%sthe option keep cancels the rule, because all its keys are kept\n", prefix);
     else if (!rule_warn_of_order(l->rules, rule->glob, stdout, prefix) && is_unused)
         warn_of_no_match(l, u, prefix);
-    /* A few clients always disconnect for other reasons, for example in a deployment. */
-    if (u->disconnected > 0 && u->disconnected * 1000 >= u->waited)
-        printf("%s%.0f of %.0f waiting readers have disconnected, probably after a timeout. Set --park (now "
-               "%ums) "
-               "below the timeout of your clients\n",
+    if (tally_shows_timeouts((uint64_t)u->disconnected, (uint64_t)u->waited))
+        printf("%s%.0f of %.0f waiting readers have disconnected, probably after a timeout. They may wait "
+               "for %u ms. Name their timeout with --client-timeout\n",
                prefix, u->disconnected, u->waited > u->disconnected ? u->waited : u->disconnected,
                rule->park_ms);
     if (u->turned_away > 0)

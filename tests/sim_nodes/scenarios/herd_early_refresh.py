@@ -1,9 +1,10 @@
 """One reader gets a miss three load times before a value expires, however its client reads and stores it."""
-from machine import sleep
+from machine import now, sleep
 
 SETUP = {"workers": 2, "options": {"herd-protect": "off:* early off; page:*"}}
 SCHEDULES = 2
 LOAD, TTL = 0.2, 3
+STORED = {}  # when each key was filled. PTTL would prevent the refresh
 
 
 class String:
@@ -38,7 +39,7 @@ class Hash(String):
 
     def store(self, key, value):
         self.client.pipeline([["HMSET", key, "data", value, "only in " + value, self.padding], ["EXPIRE", key, TTL]])
-        assert self.client("HLEN", key) == 2
+        assert len(self.client("HKEYS", key)) == 2
 
 
 class DotNetBuffer(Hash):
@@ -68,17 +69,18 @@ def fill(client, key, value, seconds=LOAD):
     assert client.read(key) is None, (client, key)
     sleep(seconds)
     client.store(key, value)
+    STORED[key] = now()
 
 
-def until_left(s, key, seconds):
-    sleep(s.ask(2, "PTTL", key) / 1000 - seconds)
+def until_left(key, seconds):
+    sleep(STORED[key] + TTL - now() - seconds)
 
 
 def refreshes(s, key, one, other):
     fill(one, key, "old")
-    until_left(s, key, 3.5 * LOAD)
+    until_left(key, 3.5 * LOAD)
     assert one.read(key) == "old", one
-    until_left(s, key, 2.5 * LOAD)
+    until_left(key, 2.5 * LOAD)
     assert one.read(key) is None, one
     sleep(LOAD)
     with s.within(0.05):
@@ -90,15 +92,16 @@ def refreshes(s, key, one, other):
 def leaves_alone(s, client, written, slow, shortened):
     for key in "off:1", "no-rule:1":
         fill(client, key, "value")
-        until_left(s, key, 0.03)
+        until_left(key, 0.03)
         assert client.read(key) == "value", key
     client.store(written, "value")
-    until_left(s, written, 0.03)
+    STORED[written] = now()
+    until_left(written, 0.03)
     assert client.read(written) == "value"
     fill(client, slow, "value", TTL)
-    until_left(s, slow, 0.55 * TTL)
+    until_left(slow, 0.55 * TTL)
     assert client.read(slow) == "value"
-    until_left(s, slow, 0.45 * TTL)
+    until_left(slow, 0.45 * TTL)
     assert s.ask(1, "EVAL", "return redis.call('GET', KEYS[1])", 1, slow) == "value"
     assert s.ask(1, "SET", slow, "other", "NX") is None and client.read(slow) is None
     fill(client, shortened, "value")
@@ -109,7 +112,7 @@ def keeps_changes(s, k, keys):
     string, fields = String(s, k), Hash(s, k)
     for client, command, *words in (string, "APPEND", "!"), (string, "PEXPIRE", 0), (fields, "HSET", "data", "changed"):
         fill(client, key := next(keys), "old")
-        until_left(s, key, 2.5 * LOAD)
+        until_left(key, 2.5 * LOAD)
         assert client.read(key) is None and s.ask(3, "SET", key, "a lock", "NX") is None
         s.ask(3, command, key, *words)
         assert client is string or (s.ask(3, "HLEN", key), s.ask(3, "PTTL", key) > 0) == (2, True)
@@ -117,14 +120,26 @@ def keeps_changes(s, k, keys):
         assert s.ask(3, "EXISTS", key) == 0, command
     fill(string, counter := next(keys), "1")
     assert s.ask(3, "INCR", counter) == 2
-    until_left(s, counter, LOAD)
+    until_left(counter, LOAD)
     assert string.read(counter) == "2"
+    key = next(keys)
     for _ in "cold", "refreshed":
         assert fields.read(key) is None
         sleep(LOAD)
         fields.client.pipeline([["MULTI"], ["DEL", key], ["HSET", key, "data", "new"], ["EXPIRE", key, TTL], ["EXEC"]])
+        STORED[key] = now()
         assert fields.read(key) == "new"
-        until_left(s, key, LOAD)
+        until_left(key, LOAD)
+
+
+def agrees_with_probes(s, keys):
+    for kind, command, *words in (String, "EXISTS"), (String, "TTL"), (String, "TYPE"), (Hash, "PTTL"), (Hash, "HEXISTS", "data"):
+        fill(client := kind(s, 1), key := next(keys), "value")
+        assert s.ask(3, command, key, *words)
+        until_left(key, LOAD)
+        assert client.read(key) == "value", command
+    sleep(10)
+    refreshes(s, key, client, client)
 
 
 def hot_key_has_near_copies(s, client, key):
@@ -143,5 +158,6 @@ def play(s):
             refreshes(s, next(keys), kind(s, k), kind(s, 3))
     for k in 1, 2:
         keeps_changes(s, k, s.keys_of(2, "page:%s:" % ("x" * k)))
+    agrees_with_probes(s, keys)
     hot_key_has_near_copies(s, String(s, 1), next(keys))
     leaves_alone(s, ThenExpire(s, 1), next(keys), next(keys), next(keys))

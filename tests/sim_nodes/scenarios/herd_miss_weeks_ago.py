@@ -15,7 +15,7 @@ def play(s):
     with s.frozen(1):  # the simulator skips the time in which nothing runs
         sleep(25 * DAY)
     sleep(0.5)
-    queries, delay = herd(s, Pool(s, READERS + 1), "page:1", 0.01)
+    queries, delay = herd(s, Pool(s, READERS + 1), "page:1", 0.01, apart=0)
     assert queries == 1 and delay < 0.05, (queries, delay)
     s.ask(1, "INVALIDATE", "PREFIX", "user:")
     assert s.pipeline(1, [["SET", "user:1", "row"], ["EXISTS", "user:1"]]) == ["OK", 1]

@@ -14,9 +14,10 @@ def play(s):
         assert queries == expected and delay < 0.02, (kind, queries, delay)
     assert "quick" not in advice(s)
     assert "loads of slow:* take 0.6 s, and readers may wait 0.4 s" in advice(s)
-    assert "loads of ruled-slow:* take 1.5 s, and readers may wait 1.0 s" in advice(s)
+    assert "loads of ruled-slow:* take 1.5 s, and readers may wait 0.8 s" in advice(s)
 
-    s.configure(1, "herd-protect", "; ".join(re.findall("herd-protect '(.*)'", advice(s))))
+    timeouts = re.findall(r"at least (\d+) s, and name it: corral protect --client-timeout <time> '(.*)'", advice(s))
+    s.configure(1, "herd-protect", "; ".join("%s park %d" % (glob, int(seconds) * 800) for seconds, glob in timeouts))
     assert "herd_advice" not in advice(s)
     for kind, query in ("slow", 0.6), ("ruled-slow", 1.5):
         assert herd(s, pool, new_key(s, kind), query)[0] == 1

@@ -58,7 +58,8 @@ def soft_delete(s, k):
         sleep(0.3)
         read = s.meanwhile(lambda: other("GET", key))
         sleep(0.01)
-        assert one("SET", key, "new") == "OK" and read() == "new"
+        assert one("SET", key, "new") == "OK" and read() is None  # the last waiter reloads
+        assert one("GET", key) == "new" and other("SET", key, "new") == "OK"
 
 
 def play(s):

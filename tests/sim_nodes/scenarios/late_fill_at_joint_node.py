@@ -4,7 +4,7 @@ import itertools
 from machine import sleep
 from scenarios.common.loads import Load, each
 
-SETUP = {"workers": 2, "options": {"herd-protect": "page*"}}
+SETUP = {"workers": 2, "options": {"herd-protect": "page_awaited* reload off; page*"}}
 WAYS = [("plain", "MULTI"), ("multi-key", "script"), ("script", "plain"), ("script", "MULTI")]
 
 

@@ -42,9 +42,10 @@ class Judge(unittest.TestCase):
         self.has_limits(CASE._replace(shape="leases", server="none"), expiry=11, cold=11, delete=11, stale=0)
 
     def test_threads_wait_as_long_as_park_allows(self):
-        self.has_limits(CASE._replace(shape="threads"), expiry=13, cold=11, delete=11)
+        self.has_limits(CASE._replace(shape="threads"), expiry=13, cold=22, delete=22)
         self.has_limits(CASE._replace(shape="threads", query="mixed"), cold=110)
-        self.has_limits(CASE._replace(shape="threads", query="2000", server="park 5000"), cold=11)
+        self.has_limits(CASE._replace(shape="threads", query="2000", server="park 5000"), cold=22)
+        self.has_limits(CASE._replace(shape="threads", query="2000", server="park 5000 reload off"), cold=11)
 
     def test_failed_and_empty_runs_do_not_pass(self):
         self.assertEqual(len(misses(CASE, failed=["ERR"])), 1)

@@ -242,12 +242,16 @@ static void all_hear_value(const char *key, unsigned but)
 
 /* ---- tests ---- */
 
+/* Whether a waiter reloads depends on the timing, so the scenario herd_last_waiter_reloads tests that. */
+#define ONE_LOADER "h:* park 600000 lease 600000 reload off"
+
 static void test_one_of_a_thousand_clients_loads_the_key(void **state)
 {
     unsigned one;
 
     (void)state;
     rule("h:* park 600000 lease 600000");
+    manual_clock_stop(); /* so that they come in one burst */
     all_get("h:1");
     await("herd_parked_now", CROWD - 1);
     one = the_one();
@@ -275,7 +279,7 @@ static void test_one_client_loads_the_key_after_each_expiry(void **state)
     int64_t fetched_at = 0, until = now_ms() + MAX_WAIT_MS;
 
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     all_get("h:2");
     for (unsigned i = 0; i < CROWD; i++)
         p[i] = (struct pollfd){.fd = crowd[i], .events = POLLIN};
@@ -316,7 +320,7 @@ static void test_a_client_that_disconnects_returns_its_lease(void **state)
     unsigned first, second;
 
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     all_get("h:3");
     await("herd_parked_now", CROWD - 1);
     first = the_one();
@@ -365,7 +369,7 @@ static void test_after_a_flush_or_delete_one_more_client_loads(void **state)
     unsigned first, second, third;
 
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     all_get("h:5");
     await("herd_parked_now", CROWD - 1);
     first = the_one();
@@ -391,7 +395,7 @@ static void test_waiting_requests_are_answered_in_order(void **state)
     enum { QUEUE = 12 };
 
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     ask("GET h:q\r\n", "$-1\r\n");
     for (unsigned i = 0; i < QUEUE; i++) { /* of both protocols, and so on both workers */
         get(i % 2 == 0 ? i : RESP + i, "h:q");
@@ -414,7 +418,7 @@ static void test_waiting_requests_are_answered_in_order(void **state)
 static void test_disconnected_waiters_leave_nothing_behind(void **state)
 {
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     all_get("h:6");
     await("herd_parked_now", CROWD - 1);
     disperse();
@@ -429,7 +433,7 @@ static void test_a_client_without_a_miss_is_never_late(void **state)
     int holder = client(node.port), other = client(node.port);
 
     (void)state;
-    rule("a:* park 0 lease 600000; b:* park 600000 lease 600000");
+    rule("a:* park 0 lease 600000; b:* park 600000 lease 600000 reload off");
     say(holder, "GET a:1\r\nGET b:1\r\n");
     expect(holder, "$-1\r\n$-1\r\n");
     say(other, "MGET a:1 b:1\r\n");
@@ -509,7 +513,7 @@ static void test_a_client_that_does_not_read_delays_no_other(void **state)
     int64_t id;
 
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     ask("CONFIG SET client-output-buffer-limit 4mb\r\n", "+OK\r\n");
     snprintf(value, sizeof value, "*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$%d\r\n%0*d\r\n", BIG, BIG, 0);
     ask(value, "+OK\r\n");
@@ -563,7 +567,7 @@ static void test_misses_without_a_wait_count_as_loads(void **state)
 static void test_limits(void **state)
 {
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     ask("CONFIG SET herd-waiters-per-key 5 herd-waiters-max 7\r\n", "+OK\r\n");
     for (unsigned i = 0; i < 10; i++)
         get(i, "h:8");
@@ -607,18 +611,20 @@ static void test_requests_stop_waiting_if_no_client_stores(void **state)
 }
 
 /* If two clients waited for each other, neither would get a value. */
-static void test_clients_with_a_lease_do_not_wait(void **state)
+static void test_awaited_clients_do_not_wait(void **state)
 {
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     say(crowd[0], "GET h:a\r\n");
     expect(crowd[0], "$-1\r\n");
     say(crowd[1], "GET h:b\r\nGET h:a\r\n");
-    expect(crowd[1], "$-1\r\n$-1\r\n");
+    expect(crowd[1], "$-1\r\n");
+    await("herd_parked_now", 1); /* nobody waits for its own key */
     say(crowd[0], "GET h:b\r\nGET h:a\r\nMGET h:a h:b\r\n");
     expect(crowd[0], "$-1\r\n$-1\r\n*2\r\n$-1\r\n$-1\r\n");
     say(crowd[0], "SET h:a 1\r\n");
     expect(crowd[0], "+OK\r\n");
+    expect(crowd[1], "$1\r\n1\r\n");
     say(crowd[0], "SET h:b 1\r\n"); /* now this client loads nothing any more */
     expect(crowd[0], "+OK\r\n");
     say(crowd[1], "GET h:c\r\n");
@@ -633,7 +639,7 @@ static void test_clients_with_a_lease_do_not_wait(void **state)
 static void test_a_request_for_several_keys_gets_one_reply(void **state)
 {
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     ask("SET h:x X\r\n", "+OK\r\n");
     ask("GET h:y\r\n", "$-1\r\n");
     ask("CONFIG RESETSTAT\r\n", "+OK\r\n");
@@ -659,7 +665,7 @@ static void test_requests_for_several_keys_wait_before_they_take_leases(void **s
     bool first_waits;
 
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     ask("GET h:held\r\n", "$-1\r\n");
     say(crowd[0], "MGET h:free1 h:held h:free2\r\n");
     say(crowd[RESP], "get h:free1 h:held h:free2\r\n");
@@ -691,7 +697,7 @@ static void test_many_clients_ask_for_many_keys(void **state)
     char request[1024] = "MGET", key[32];
 
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     for (unsigned i = 0; i < KEYS; i++) {
         snprintf(key, sizeof key, " h:many%u", i);
         strcat(request, key);
@@ -719,7 +725,7 @@ static void test_binary_gets_wait(void **state)
     int fd;
 
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     ask("GET h:z\r\n", "$-1\r\n");
     fd = client(memcache_port);
     assert_true(spawn_send(fd, request, sizeof request - 1));
@@ -738,7 +744,7 @@ static void test_binary_gets_wait(void **state)
 static void test_requests_in_a_transaction_do_not_wait(void **state)
 {
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     ask("GET h:t\r\n", "$-1\r\n");
     say(crowd[0], "MULTI\r\nGET h:t\r\nEXEC\r\n");
     expect(crowd[0], "+OK\r\n+QUEUED\r\n*1\r\n$-1\r\n");
@@ -823,9 +829,10 @@ static void test_wrong_rules_change_nothing(void **state)
 {
     (void)state;
     rule("h:* park 5");
-    ask("CONFIG SET herd-protect \"h:* prk 5\"\r\n", "-ERR CONFIG SET failed (possibly related to argument "
-                                                     "'herd-protect') - rule 1: 'prk' is none of park, "
-                                                     "lease, grace, early, deletes and fetches\r\n");
+    ask("CONFIG SET herd-protect \"h:* prk 5\"\r\n",
+        "-ERR CONFIG SET failed (possibly related to argument "
+        "'herd-protect') - rule 1: 'prk' is none of park, "
+        "lease, grace, early, reload, lock, deletes and fetches\r\n");
     ask("CONFIG GET herd-protect\r\n", "*2\r\n$12\r\nherd-protect\r\n$10\r\nh:* park 5\r\n");
 }
 
@@ -833,7 +840,7 @@ static void test_wrong_rules_change_nothing(void **state)
 static void test_a_stopping_node_answers_waiting_clients(void **state)
 {
     (void)state;
-    rule("h:* park 600000 lease 600000");
+    rule(ONE_LOADER);
     all_get("h:end");
     await("herd_parked_now", CROWD - 1);
     close(control);
@@ -909,7 +916,7 @@ int main(void)
         cmocka_unit_test_setup(test_misses_without_a_wait_count_as_loads, fresh),
         cmocka_unit_test_setup(test_limits, fresh),
         cmocka_unit_test_setup(test_requests_stop_waiting_if_no_client_stores, fresh),
-        cmocka_unit_test_setup(test_clients_with_a_lease_do_not_wait, fresh),
+        cmocka_unit_test_setup(test_awaited_clients_do_not_wait, fresh),
         cmocka_unit_test_setup(test_a_request_for_several_keys_gets_one_reply, fresh),
         cmocka_unit_test_setup(test_requests_for_several_keys_wait_before_they_take_leases, fresh),
         cmocka_unit_test_setup(test_many_clients_ask_for_many_keys, fresh),

@@ -341,7 +341,8 @@ static int start(void **state)
         if (port != text_port &&
             spawn_start(&node,
                         (char *[]){path, "--port", ports[1], "--memcache-port", ports[0], "--threads", "2",
-                                   "--herd-protect", "h:* park " TEXT(PARK_MS) " lease " TEXT(LEASE_MS),
+                                   "--herd-protect",
+                                   "h:* reload off park " TEXT(PARK_MS) " lease " TEXT(LEASE_MS),
                                    "--lease-default-ms", TEXT(LEASE_MS), "--lease-min-ms", TEXT(LEASE_MS),
                                    "--lease-max-ms", TEXT(LEASE_MS), NULL},
                         port, "/dev/null")) {

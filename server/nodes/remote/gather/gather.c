@@ -32,6 +32,7 @@ struct gather *gather_new(struct exec *x, uint32_t keys, uint32_t words)
         return NULL;
     }
     g->words.argv_max = words;
+    g->began = x->steady;
     g->deadline = after(x->steady, (span){option_live(x->options, cluster_forward_timeout)});
     g->last = after(g->deadline, (span){option_live(x->options, cluster_busy_timeout)});
     g->outage_deadline = ask_deadline(x);

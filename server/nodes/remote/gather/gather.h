@@ -28,7 +28,7 @@ struct snapshot;
 
 struct gather {
     /* the end of the waiting time. It moves while an asked node is busy or lets the request wait */
-    instant deadline;
+    instant began, deadline;
     instant last; /* the latest end if a node is busy */
     /* With `is_hasty`: the deadline from which outage.h counts. At a third node, it is that of the client's
      * node. */

@@ -447,6 +447,9 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
         return false;
     if (g->lost)
         tracked_unanswered(x, command, *rq);
+    /* A wait for another client's value continues those at the other nodes. An origin gets its full time. */
+    if (g->insists && g->plain && !(x->server->modes & SERVER_ORIGINS))
+        x->waits_since = g->began;
     gather_use(x, g);
     g->whole = *rq;
     several_nodes_write(g, command, *rq, 0, FROM_HERE, &g->words);

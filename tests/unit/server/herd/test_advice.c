@@ -38,6 +38,17 @@ static void a_pattern_needs_no_quotes_and_has_no_special_characters(void **state
     assert_int_equal(advice.kinds[1].glob[ADVICE_GLOB_MAX - 2], '*');
 }
 
+static void hashed_keys_are_counted_together(void **state)
+{
+    (void)state;
+    advice.len = 0;
+    advice_note(&advice, slice_of("flask_cache_q3Zk+1uXbT0aWm9cR2d4Lg"), old);
+    advice_note(&advice, slice_of("flask_cache_Hn/7yPe0sVx2KjQaR2d4Lg"), old);
+    advice_note(&advice, slice_of("front_page"), old);
+    assert_string_equal(advice.kinds[0].glob, "flask_cache_*");
+    assert_string_equal(advice.kinds[1].glob, "front_page");
+}
+
 static void a_new_kind_replaces_the_one_with_the_oldest_event(void **state)
 {
     (void)state;
@@ -64,7 +75,7 @@ static void each_text_has_room_for_the_longest_pattern(void **state)
     (void)state;
     advice.len = 0;
     memset(name, 'x', sizeof name);
-    for (unsigned reason = 0; reason <= ADVICE_IN_VAIN; reason++) {
+    for (unsigned reason = 0; reason <= ADVICE_TIMEOUTS; reason++) {
         advice_note(&advice, (struct slice){(const uint8_t *)name, sizeof name},
                     (struct advice_cause){reason, 60000, 1000});
         assert_int_equal(advice.len, reason + 1);
@@ -79,6 +90,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(similar_keys_are_counted_together),
         cmocka_unit_test(a_pattern_needs_no_quotes_and_has_no_special_characters),
+        cmocka_unit_test(hashed_keys_are_counted_together),
         cmocka_unit_test(a_new_kind_replaces_the_one_with_the_oldest_event),
         cmocka_unit_test(each_text_has_room_for_the_longest_pattern),
     };

@@ -8,6 +8,8 @@
 #define known_has_origin fake_has_origin
 #include "server/herd/refresh.c"
 
+static struct herd herd;
+static struct server node = {.herd = &herd};
 static bool has_origin;
 
 bool fake_has_origin(struct exec *x, const struct key *key)
@@ -23,6 +25,7 @@ static void expect_misses(struct exec x, struct session session, enum when misse
     const struct key key = {0};
 
     x.session = &session;
+    x.server = &node;
     assert_false(applies(&x, &key, NULL));
     assert_false(applies(&x, &key, &(struct herd_rule){.early = EARLY_OFF}));
     assert_int_equal(applies(&x, &key, &(struct herd_rule){.early = EARLY_DEFAULT}), misses == UNLESS_OFF);

@@ -1,0 +1,87 @@
+#include "server/herd/loads/reload.h"
+
+#include "server/herd/known_key.h"
+#include "server/herd/places.h"
+#include "server/herd/refresh.h"
+
+enum {
+    BURST_PART = 10, /* readers within a tenth of the load time count as simultaneous */
+    /* So long the further fields of a hash may take. In a pool, only the time tells them from a write. */
+    REST_MS = 250,
+    REST_POOLED_MS = 20,
+};
+
+/* Behind a lock, the client would read the key again, and load nothing. */
+static bool is_wanted(const struct known *k)
+{
+    return k->rule == NULL || (k->rule->reloads && k->fill_profile.lock == OWN_LOCK_NONE);
+}
+
+/* Stands for the key together with the client that stores it. */
+static uint64_t filler_of(const struct exec *x, const struct key *key, const struct known *k)
+{
+    return key->hash ^ (k->fill_profile.pooled ? 1 : places_owner(x)) * 0x9e3779b97f4a7c15u;
+}
+
+void reload_note_waiter(struct exec *x, const struct known *k)
+{
+    struct session *s = x->session;
+
+    s->waiter.is_chosen = false;
+    s->waiter.candidate_since_ms =
+        s->waiter.joined && refresh_suits_request(x, k->rule) ? s->parked_first.ms : 0;
+}
+
+bool reload_choose(struct exec *x, const struct key *key, const struct known *k, const struct fetching_by *by,
+                   const struct fetching_value *v)
+{
+    struct herd *h = x->server->herd;
+
+    if (!is_wanted(k))
+        return false;
+    if ((k->rule != NULL || v->spare > 0) && !reload_was_sent(x))
+        recent_keys_note(&h->filled, key->hash, by->now);
+    if (by->waiting == 0 ||
+        !waiters_choose_last(h->waiters, key->hash, key->db, v->last_miss.ms + v->took.ms / BURST_PART + 1))
+        return false;
+    recent_keys_note(&h->filled, filler_of(x, key, k), by->now);
+    return true;
+}
+
+bool reload_was_sent(const struct exec *x)
+{
+    return x->woken && x->reloader == places_owner(x);
+}
+
+/* Returns true if this client was chosen, and would have missed the key if it had not waited. */
+static bool is_due(const struct exec *x, const struct key *key)
+{
+    const struct session *s = x->session;
+
+    if (s->waiter.is_chosen && waiters_is_at(&s->waiter, key->hash, key->db) && !reload_was_sent(x))
+        return true;
+    return (s->waiter.is_chosen || (reload_was_sent(x) && protect_has_rule(x, key_slice(key)))) &&
+           recent_keys_has(&x->server->herd->filled, key->hash, s->parked_first, (span){0});
+}
+
+bool reload_send_slow(struct exec *x, const struct key *key)
+{
+    struct known k;
+
+    if (!is_due(x, key) || protect_fetching(x) == NULL || !known_find(x, key, &k) ||
+        !refresh_may_hide(x, key, k.rule) || !protect_send_again(x, key, &k))
+        return false;
+    recent_keys_remove(&x->server->herd->filled, key->hash);
+    x->reloader = places_owner(x);
+    counter_add(x->counters, herd_reloads, 1);
+    return true;
+}
+
+bool reload_is_rest_of_fill(struct exec *x, const struct key *key, const struct known *k)
+{
+    struct herd *h = x->server->herd;
+
+    return recent_keys_has(&h->filled, filler_of(x, key, k), x->steady,
+                           (span){k->fill_profile.pooled ? REST_POOLED_MS : REST_MS}) &&
+           fetching_is_only_reloaded(h->fetching, key->hash);
+}

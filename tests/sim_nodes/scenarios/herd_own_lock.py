@@ -1,0 +1,78 @@
+"""An application that locks a key and reads it again, like dogpile.cache, does not stall. No stale set stays."""
+from machine import now, sleep
+from scenarios.common.herds import Multiplexed, Pool, new_key
+
+SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": "named* lock own; *"}}
+LOAD, READERS = 0.3, 10
+
+
+class RoundRobin(Pool):
+    def __call__(self, *words):
+        self.idle.append(self.idle.pop(0))
+        return super().__call__(*words)
+
+
+class Site:
+    def __init__(self, s, kind, caches):
+        self.s, self.key, self.caches = s, new_key(s, kind), caches
+        self.row, self.queries, self.is_locked = 0, 0, False
+
+    def read(self, number, cache):
+        sleep(number * 0.02)
+        began = now()
+        if cache("GET", self.key) is None:
+            while self.is_locked:
+                sleep(0.01)
+            self.is_locked = True
+            if cache("GET", self.key) is None:
+                value, self.queries = "%d at %f" % (self.row, now()), self.queries + 1
+                sleep(LOAD)
+                cache("SET", self.key, value)
+            self.is_locked = False
+        return now() - began
+
+    def edit(self):
+        self.row += 1
+        self.s.ask(1, "DEL", self.key)
+
+    def stampede(self, edits):
+        """Returns the number of queries, and the time of the slowest page."""
+        self.edit()
+        self.queries, self.caches = 0, self.caches[-1:] + self.caches[:-1]
+        results = [self.s.meanwhile(lambda reader=reader: self.read(*reader)) for reader in enumerate(self.caches)]
+        if edits == 2:
+            sleep(LOAD / 2)
+            self.edit()
+        slowest = max([result() for result in results])
+        assert self.s.ask(1, "GETRANGE", self.key, 0, -1).split()[:1] in ([], [str(self.row)])
+        return self.queries, slowest
+
+
+def loses_its_lock(s, site):
+    one, other, third = site.caches[:3]
+    key = new_key(s, site.key.partition(":")[0])
+    assert one("GET", key) is None and other("GET", key) is None
+    one("SET", key, "old")
+    s.ask(1, "DEL", key)
+    assert third("GET", key) is None
+    third("SET", key, "new")
+    other("SET", key, "old")
+    assert s.ask(1, "GETRANGE", key, 0, -1) != "old", key
+
+
+def play(s):
+    for kind, caches in {"threads": [s.client(1 + n % 2) for n in range(READERS)], "pool": [Pool(s, 16)] * READERS,
+                         "fifo": [RoundRobin(s, 16)] * READERS, "shared": [Multiplexed(s)] * READERS}.items():
+        queries, slowest = Site(s, "named-" + kind, caches).stampede(2)
+        assert queries == 2 and slowest < 2.5 * LOAD, (kind, queries, slowest)
+        restless = Site(s, "restless-" + kind, caches)
+        counts = [restless.stampede(2)[0] for _ in range(3)]
+        assert max(counts) <= 6 and counts[-1] <= 2, (kind, counts)
+        site = Site(s, kind, caches)
+        site.stampede(1)  # the node learns from it
+        sleep(2)
+        assert site.stampede(1)[0] <= 1 + (kind == "fifo")  # this pool shows itself only now
+        for edits in 1, 2, 1, 2, 2, 1:
+            queries, slowest = site.stampede(edits)
+            assert queries == edits and slowest < (edits + 0.5) * LOAD, (kind, edits, queries, slowest)
+        loses_its_lock(s, site)
