@@ -11,7 +11,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: all deps run check test test-all test-extended test-programs test-long test-size test-drill sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-cluster bench-eviction bench-workloads bench-predict bench-size placement \
+.PHONY: all deps run check test test-all test-extended test-programs test-long test-size test-drill sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-apps bench-cluster bench-eviction bench-workloads bench-predict bench-size placement \
         compare test-faults test-upgrade bench-failover bench-clients lab docs install \
         deb dist manifest test-bats clean help FORCE
 
@@ -49,6 +49,18 @@ DEPS_TEST = $(strip $(if $(filter run check,$(MAKECMDGOALS)),redis-tools netcat-
 DEPS_CLIENTS =
 DEPS_TOOLS = $(if $(filter deb,$(MAKECMDGOALS)),debhelper)
 endif
+endif
+# Only `make deps bench-apps` installs the frameworks and their database. None of these packages starts a service.
+DEPS_APPS = mariadb-server-core mariadb-client-core gunicorn python3-django python3-django-redis python3-pymemcache python3-flask \
+            python3-dogpile.cache python3-mysqldb puma ruby-railties ruby-activerecord ruby-mysql2 ruby-redis ruby-connection-pool \
+            php-cgi php-mysql php-redis php-laravel-framework php-symfony-framework-bundle nodejs
+ifeq ($(OTHER_GOALS)$(DEPS),bench-apps)
+DEPS_TEST = redis-server memcached python3
+DEPS_CLIENTS =
+DEPS_TOOLS =
+endif
+ifneq ($(filter bench-apps,$(MAKECMDGOALS)),)
+DEPS_CLIENTS += $(DEPS_APPS) $(if $(shell command -v npm),,npm)
 endif
 
 help: ## list all targets
@@ -521,6 +533,14 @@ bench-herd: all ## measure what happens when many clients miss the same key. Wri
 
 bench-fleet: all ## count the database queries of a fleet of applications [FLEET_ARGS=--check]. Writes obj/reports/fleet.md
 	@bench/fleet/run --bin $(BIN) $(if $(filter 1,$(BENCH_QUICK)),--queries 300 --seconds 12,--report obj/reports/fleet.md) $(FLEET_ARGS)
+
+bench-apps: all obj/apps/installed ## judge the stampede protection with six real frameworks [ONLY=rails]. Writes obj/reports/apps.md
+	@CORRAL_BIN=$(BIN) bench/apps/run $(or $(ONLY),--report obj/reports/apps.md)
+
+obj/apps/installed: bench/apps/sites/package.json
+	@mkdir -p $(@D) && cp $< $(@D)
+	cd $(@D) && npm install --ignore-scripts --no-package-lock --no-audit --no-fund
+	@touch $@
 
 placement: $(OBJ)/tests/cluster/test_placement_figures ## measure how evenly 3 to 1000 nodes share the keys
 	@PLACEMENT_NODES=1000 $<
