@@ -72,7 +72,7 @@ read_value(struct exec *x, const struct key *key, const struct value_form *form,
         bool is_plain = status != PEEK_MISS && reads_is_plain(x, &peek);
 
         if (is_plain || (status != PEEK_MISS && read_shows(x, key, peek.state, form->memcached))) {
-            if (!is_plain && reads_hide_value(x, key, &peek)) {
+            if (!is_plain && (reads_hide_value(x, key, &peek) || reads_pause(x, key))) {
                 (void)read_let_go(status, &peek);
                 return READ_MISSED;
             }

@@ -7,6 +7,7 @@
 #ifndef CORRAL_COMMAND_READS_H
 #define CORRAL_COMMAND_READS_H
 
+#include "server/herd/loads/django_pages.h"
 #include "server/herd/loads/reload.h"
 #include "server/herd/refresh.h"
 #include "server/origin/origins.h"
@@ -51,6 +52,12 @@ static inline bool reads_is_plain(const struct exec *x, const struct store_peek 
 static inline bool reads_hide_value(struct exec *x, const struct key *key, const struct store_peek *peek)
 {
     return reload_send(x, key) || (peek->herded && reads_refresh(x, key, peek));
+}
+
+/* Returns true if the request has to wait although its value has come. */
+static inline bool reads_pause(struct exec *x, const struct key *key)
+{
+    return x->woken && django_pages_pause(x, key);
 }
 
 /* Returns true if the item is only a placeholder that a lease has left, and must look like a miss. Otherwise,

@@ -33,6 +33,7 @@ struct waiter {
     bool granted;           /* the request got the lease, so it loads the value itself */
     bool gave_up;           /* the request was answered without the value */
     bool turned_away;       /* the request must be answered with an error; herd/protect.h */
+    bool has_paused;        /* see herd/loads/django_pages.h */
     struct tally *tally;    /* the statistics in which this request counts as waiting; NULL: none */
     _Atomic uint32_t *pool; /* how many requests of the same pool wait; NULL: not counted. herd/max_wait.h */
     /* Any worker may use these two; see waiters_choose_last(). */

@@ -309,6 +309,7 @@ static void left(struct server *server, struct waiter *w)
     w->pool = NULL;
     w->candidate_since_ms = 0;
     w->is_chosen = false;
+    w->has_paused = false;
 }
 
 static void joint_keys_now(struct exec *x, struct waiter *w, const struct store_edit *edit)

@@ -127,6 +127,10 @@ static void apply_rule(const struct exec *x, const struct known *k, int64_t leas
     by->backs_off = k->rule->lease_ms == 0;
     by->expects_slow = !by->backs_off || k->rule->park_ms > PARK_SHORT_MS;
     by->late.ms = lease;
+    /* Until a load has been measured, a short `lease` is a better estimate than LATE_UNKNOWN_MS. */
+    if (k->fill_profile.took_ms == 0 && k->rule->lease_ms > by->brief.ms &&
+        lease < least(by->max_wait.ms, RULES_PARK_DEFAULT_MS))
+        by->brief.ms = lease;
     known_wait_longer(by,
                       by->backs_off ? least(least_lease_ms(k->rule, &k->fill_profile), by->longest.ms) : 0);
 }

@@ -1,0 +1,38 @@
+"""A burst costs one query, also with Django's two keys for a page, and in the first stampede of a pool."""
+from machine import sleep
+from scenarios.common.herds import new_key
+
+SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": ":1:views.*; pooled* lease 600"}}
+LOAD = 0.25
+
+
+def django_page(s, page_node):
+    header = new_key(s, ":1:views.decorators.cache.cache_header.")
+    page = s.key_of(page_node, ":1:views.decorators.cache.cache_page.")
+
+    def visit(client):
+        if missed := client("GET", header) is None or client("GET", page) is None:
+            sleep(LOAD)
+            client("SET", header, "[]")
+            sleep(0.005)
+            client("SET", page, "html")
+        return missed
+
+    clients = [s.client(1 + k % 2) for k in range(6)]
+    with s.within(LOAD + 0.1):
+        assert sum(result() for result in [s.meanwhile(lambda client=client: visit(client)) for client in clients]) == 1
+
+
+def pool_lends_the_loaders_connection(s):
+    key, lent, other = new_key(s, "pooled"), s.client(1), s.client(1)
+    assert lent("GET", key) is None
+    second_thread = s.meanwhile(lambda: lent("GET", key))
+    sleep(LOAD)
+    other("SET", key, "html")
+    assert second_thread() is not None
+
+
+def play(s):
+    for page_node in 1, 2:
+        django_page(s, page_node)
+    pool_lends_the_loaders_connection(s)
