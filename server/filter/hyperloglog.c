@@ -1,5 +1,6 @@
 #include "server/filter/hyperloglog.h"
 
+#include <endian.h>
 #include <math.h>
 
 enum {
@@ -74,6 +75,17 @@ static uint8_t dense_get(const uint8_t *registers, uint32_t index)
     return two >> (bit % 8) & 63;
 }
 
+static void dense_unpack(const uint8_t *from, uint8_t to[HLL_REGISTERS])
+{
+    for (uint32_t i = 0; i < HLL_REGISTERS; i += 4, from += 3) {
+        uint32_t four = from[0] | (uint32_t)from[1] << 8 | (uint32_t)from[2] << 16;
+
+        four =
+            htole32((four & 0x3f) | (four << 2 & 0x3f00) | (four << 4 & 0x3f0000) | (four << 6 & 0x3f000000));
+        memcpy(to + i, &four, sizeof four);
+    }
+}
+
 static void dense_set(uint8_t *registers, uint32_t index, uint8_t value)
 {
     size_t bit = (size_t)index * 6;
@@ -93,7 +105,7 @@ struct run {
 };
 
 /* Reads the run at `at`. Returns false if it does not end before `end`. */
-static bool run_at(const uint8_t *at, const uint8_t *end, struct run *run)
+static inline bool run_at(const uint8_t *at, const uint8_t *end, struct run *run)
 {
     if (*at & 0x80)
         *run = (struct run){(*at & 3U) + 1, (uint8_t)((*at >> 2 & 31) + 1), 1};
@@ -136,11 +148,11 @@ bool hll_merge(uint8_t registers[HLL_REGISTERS], struct slice value)
     struct run run;
 
     if (hll_is_dense(value)) {
-        for (uint32_t i = 0; i < HLL_REGISTERS; i++) {
-            uint8_t v = dense_get(at, i);
+        uint8_t theirs[HLL_REGISTERS];
 
-            registers[i] = v > registers[i] ? v : registers[i];
-        }
+        dense_unpack(at, theirs);
+        for (uint32_t i = 0; i < HLL_REGISTERS; i++)
+            registers[i] = theirs[i] > registers[i] ? theirs[i] : registers[i];
         return true;
     }
     for (; at < end; at += run.bytes, index += run.len) {
@@ -267,17 +279,56 @@ static double sigma(double x)
     return z;
 }
 
-uint64_t hll_estimate(const uint8_t registers[HLL_REGISTERS])
+/* `counts` says how many registers have each value. */
+static uint64_t estimate_from(const uint32_t counts[64])
 {
     const double m = HLL_REGISTERS, alpha = 0.721347520444481703680; /* 1 / (2 ln 2) */
-    uint32_t counts[64] = {0};
     double z;
 
-    for (uint32_t i = 0; i < HLL_REGISTERS; i++)
-        counts[registers[i] & 63]++;
     z = m * tau((m - counts[HIGHEST]) / m);
     for (unsigned i = HIGHEST - 1; i >= 1; i--)
         z = (z + counts[i]) * 0.5;
     z += m * sigma(counts[0] / m);
     return (uint64_t)llroundl((long double)(alpha * m * m / z));
+}
+
+/* Neighbours often have the same value. With only one table, each increment would wait for the previous one.
+ */
+uint64_t hll_estimate(const uint8_t registers[HLL_REGISTERS])
+{
+    uint32_t counts[4][64] = {{0}};
+
+    for (uint32_t i = 0; i < HLL_REGISTERS; i += 4) {
+        counts[0][registers[i] & 63]++;
+        counts[1][registers[i + 1] & 63]++;
+        counts[2][registers[i + 2] & 63]++;
+        counts[3][registers[i + 3] & 63]++;
+    }
+    for (unsigned v = 0; v < 64; v++)
+        counts[0][v] += counts[1][v] + counts[2][v] + counts[3][v];
+    return estimate_from(counts[0]);
+}
+
+bool hll_count(struct slice value, uint64_t *estimate)
+{
+    const uint8_t *at = value.data + HLL_HEAD, *end = value.data + value.len;
+    uint32_t counts[64] = {0}, index = 0;
+    struct run run;
+
+    if (hll_is_dense(value)) {
+        uint8_t registers[HLL_REGISTERS];
+
+        dense_unpack(at, registers);
+        *estimate = hll_estimate(registers);
+        return true;
+    }
+    for (; at < end; at += run.bytes, index += run.len) {
+        if (!run_at(at, end, &run) || run.len > HLL_REGISTERS - index)
+            return false;
+        counts[run.value] += run.len;
+    }
+    if (index != HLL_REGISTERS)
+        return false;
+    *estimate = estimate_from(counts);
+    return true;
 }

@@ -38,6 +38,8 @@ enum hll_change hll_raise(uint8_t *value, size_t *len, uint32_t index, uint8_t l
 /* Copies each register of `value` that is higher. Returns false if `value` is damaged. */
 bool hll_merge(uint8_t registers[HLL_REGISTERS], struct slice value);
 uint64_t hll_estimate(const uint8_t registers[HLL_REGISTERS]);
+/* Estimates a single value. Returns false if it is damaged. */
+bool hll_count(struct slice value, uint64_t *estimate);
 
 /* Returns the stored estimate in *estimate. Returns false if it is out of date. */
 bool hll_last(struct slice value, uint64_t *estimate);

@@ -106,7 +106,7 @@ static bool merge_key(struct exec *x, const struct key *key, uint8_t registers[H
  * same bytes. */
 static void count_one(struct exec *x, const struct key *key)
 {
-    uint8_t registers[HLL_REGISTERS] = {0}, last[8];
+    uint8_t last[8];
     const struct command *running = x->running;
     struct store_edit edit;
     uint64_t estimate = 0;
@@ -117,8 +117,7 @@ static void count_one(struct exec *x, const struct key *key)
         return;
     count_lookup(x, edit_shows(&edit), edit.expired);
     if (edit_shows(&edit) && !hll_last(store_edit_value(&edit), &estimate) &&
-        (ok = hll_merge(registers, store_edit_value(&edit)))) {
-        estimate = hll_estimate(registers);
+        (ok = hll_count(store_edit_value(&edit), &estimate))) {
         for (unsigned i = 0; i < sizeof last; i++)
             last[i] = (uint8_t)(estimate >> (8 * i));
         x->running = NULL; /* storing the result must not send a keyspace event */
