@@ -372,16 +372,20 @@ static int sleep_ms(const struct worker *w)
 }
 
 /* Sends the frames to other nodes, unless more events are ready. So under load, one message contains the
- * requests of many clients, and wakes the other node only once. Returns the number of these events. */
-static int send_or_go_on(struct worker *w)
+ * requests of many clients, and wakes the other node only once. Returns the number of these events.
+ * If the last turn has `found` only one event, the load is low, and looking for more is a wasted system call.
+ */
+static int send_or_go_on(struct worker *w, int found)
 {
-    int64_t now = clock_ticks_ns();
-    int n = 0;
+    if (found != 1 || w->held_ns != 0) {
+        int64_t now = clock_ticks_ns();
+        int n;
 
-    if (w->held_ns == 0)
-        w->held_ns = now;
-    if (now - w->held_ns < HOLD_NS && (n = loop_wait(w->loop, 0)) > 0)
-        return n;
+        if (w->held_ns == 0)
+            w->held_ns = now;
+        if (now - w->held_ns < HOLD_NS && (n = loop_wait(w->loop, 0)) > 0)
+            return n;
+    }
     w->held_ns = 0;
     links_send(w->links);
     return 0;
@@ -414,7 +418,7 @@ static int wait_for_work(struct worker *w, int found)
     int64_t from, to;
     int n;
 
-    if (w->links != NULL && w->links->dirty != NULL && (n = send_or_go_on(w)) > 0)
+    if (w->links != NULL && w->links->dirty != NULL && (n = send_or_go_on(w, found)) > 0)
         return n;
     if (!w->has_dictionary)
         return wait_for_events(w, found);

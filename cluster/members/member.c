@@ -447,12 +447,12 @@ void membership_set_weight(struct membership *m, uint16_t weight)
     member_arm(m);
 }
 
-void membership_vouch(struct membership *m, const struct node_id *id)
+void membership_vouch(struct membership *m, const struct node_id *id, int64_t age_us)
 {
     uint32_t member = roster_find(m->roster, id);
 
     if (member != NO_MEMBER)
-        roster_at(m->roster, member)->vouched_us = member_now(m);
+        roster_at(m->roster, member)->vouched_us = member_now(m) - age_us;
 }
 
 void membership_link_refused(struct membership *m, const struct node_id *id)

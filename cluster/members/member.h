@@ -143,8 +143,8 @@ void membership_tell_vitals(struct membership *, struct vitals);
 /* Returns the highest epoch that this node has received; 0: none. */
 uint64_t membership_epoch_heard(const struct membership *);
 void membership_set_weight(struct membership *, uint16_t weight);
-/* Reports a reply on the data link. The node then needs no probe for one period. */
-void membership_vouch(struct membership *, const struct node_id *);
+/* Reports a reply on the data link, `age_us` ago. The node needs no probe for one period after it. */
+void membership_vouch(struct membership *, const struct node_id *, int64_t age_us);
 /* Reports that the data link was reset or refused. This counts as hard evidence by one observer. */
 void membership_link_refused(struct membership *, const struct node_id *);
 /* Pings a node whose data link is silent, to tell a busy node from a frozen one. Unlike a probe, this never

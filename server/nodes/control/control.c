@@ -400,7 +400,10 @@ static void open_worker_msg(struct control *c, const struct notice *notice)
     case NOTICE_RELOAD: reload(c); return;
     case NOTICE_DRAIN: drain(c); return;
     case NOTICE_LEAVE: leave(c); return;
-    case NOTICE_VOUCH: membership_vouch(cluster_membership(c->cluster), &notice->id); return;
+    case NOTICE_VOUCH:
+        membership_vouch(cluster_membership(c->cluster), &notice->id,
+                         (clock_ticks_ns() - notice->replied_ns) / 1000);
+        return;
     case NOTICE_LINK_REFUSED: membership_link_refused(cluster_membership(c->cluster), &notice->id); return;
     case NOTICE_PING: mailbox_ping(c, &notice->id); return;
     case NOTICE_VOTERS_LOST: cluster_voters_are_lost(c->cluster); return;
@@ -534,7 +537,7 @@ static void turn(struct control *c, int limit_ms)
     int64_t now;
 
     poll(fds, 2, limit_ms);
-    if (fds[0].revents != 0)
+    if (atomic_exchange(&c->has_quiet_notices, false) || fds[0].revents != 0)
         open_worker_msgs(c);
     real_transport_turn(c->transport, 0);
     if (c->seeds_changed) {

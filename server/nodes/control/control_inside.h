@@ -30,6 +30,7 @@ enum notice_kind {
 struct notice {
     enum notice_kind kind;
     struct node_id id;
+    int64_t replied_ns; /* NOTICE_VOUCH: clock_ticks_ns() */
     char seed[SEED_TEXT_MAX];
 };
 
@@ -113,6 +114,7 @@ struct control {
     /* The mailbox and the status, both protected by `lock`. */
     pthread_mutex_t lock;
     int eventfd;
+    _Atomic bool has_quiet_notices; /* they did not wake the thread */
     struct notice notices[NOTICES_MAX];
     size_t notice_count;
     struct node_id refused; /* the last node that has closed or refused a data link, and when; 0: none */

@@ -30,13 +30,18 @@ static bool is_evidence(enum notice_kind kind)
 bool mailbox_put(struct control *c, const struct notice *notice)
 {
     size_t room = NOTICES_MAX - (is_evidence(notice->kind) ? NOTICES_KEPT : 0);
-    bool fits;
+    bool fits, may_wait;
 
     pthread_mutex_lock(&c->lock);
+    /* Waking the thread costs more than a forwarded request. It needs to know of replies only when it wakes
+     * up for its next probe. */
+    may_wait = notice->kind == NOTICE_VOUCH && c->notice_count < NOTICES_MAX / 4;
     if ((fits = c->notice_count < room))
         c->notices[c->notice_count++] = *notice;
     pthread_mutex_unlock(&c->lock);
-    if (fits)
+    if (may_wait)
+        atomic_store(&c->has_quiet_notices, true);
+    else if (fits)
         eventfd_write(c->eventfd, 1);
     else
         atomic_fetch_add_explicit(&c->letters_dropped, 1, memory_order_relaxed);
@@ -165,7 +170,7 @@ bool control_drains(const struct control *c)
 
 void control_vouch(struct control *c, const struct node_id *id)
 {
-    mailbox_put(c, &(struct notice){.kind = NOTICE_VOUCH, .id = *id});
+    mailbox_put(c, &(struct notice){.kind = NOTICE_VOUCH, .id = *id, .replied_ns = clock_ticks_ns()});
 }
 
 void control_link_refused(struct control *c, const struct node_id *id)

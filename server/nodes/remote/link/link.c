@@ -617,6 +617,29 @@ bool link_read_kept(struct link *l)
     return alive;
 }
 
+/* Returns how many bytes to ask for. The beginning of a large frame is read before its length is known, and
+ * has to be copied. So after one large frame, only a little of the next one is read at first. */
+static size_t next_read_bytes(const struct link *l)
+{
+    enum { BEGINNING_BYTES = 4096 };
+
+    if (l->big != NULL)
+        return l->big->capacity - l->big_len;
+    return l->big_len != 0 && l->rest_len == 0 ? BEGINNING_BYTES : WORKER_INPUT_BYTES - l->rest_len;
+}
+
+/* Returns true if another read is likely to find bytes. Otherwise, the event loop reports them. */
+static bool expects_more(const struct link *l, bool got_all_it_asked_for)
+{
+    bool is_in_frame = l->big != NULL || l->rest_len > 0;
+
+    if (link_has_more(l))
+        return true;
+    if (got_all_it_asked_for)
+        return is_in_frame || l->calls != NULL;
+    return is_in_frame && l->seal != NULL; /* TLS returns one record at a time */
+}
+
 static void read_frames(struct link *l)
 {
     struct worker *w = l->links->worker;
@@ -626,7 +649,7 @@ static void read_frames(struct link *l)
         return;
     while (turn < TURN_BYTES) {
         uint8_t *to = l->big != NULL ? l->big->data + l->big_len : w->input + l->rest_len;
-        size_t room = l->big != NULL ? l->big->capacity - l->big_len : WORKER_INPUT_BYTES - l->rest_len;
+        size_t room = next_read_bytes(l);
         ssize_t n = link_receive(l, to, room);
 
         if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR))
@@ -645,6 +668,7 @@ static void read_frames(struct link *l)
             if (!take_big(l, (size_t)n))
                 return;
         } else {
+            l->big_len = 0;
             if (l->rest_len > 0)
                 memcpy(w->input, l->rest, l->rest_len);
             if (!take_frames(l, w->input, l->rest_len + (size_t)n))
@@ -653,7 +677,7 @@ static void read_frames(struct link *l)
         if (l->state != LINK_UP)
             return; /* the state has changed, so the next bytes are read in another way */
         vouch(l);
-        if ((size_t)n < room && !link_has_more(l))
+        if (!expects_more(l, (size_t)n == room))
             return;
     }
     listen_as_needed(l);

@@ -123,7 +123,7 @@ struct link {
     uint8_t *rest;        /* an incomplete frame of rest_len bytes, or NULL */
     size_t rest_len;
     struct blob *big; /* a large incomplete frame; the blob has room for all of it */
-    size_t big_len;
+    size_t big_len;   /* stays when that frame is complete, until the next read */
     struct link_kept kept;
     struct call *calls;      /* the oldest one is the first */
     struct call *connecting; /* see call_connect() */
