@@ -43,7 +43,9 @@ void packing_as_recorded(const struct sim_trace *t, struct sim_run_options *run)
         return;
     if (t->facts.packed > 0)
         run->packed_power = power_of_node(t);
-    else if (100 * share_of_all(t, 1) <= SAMPLE_WORTH_IT)
+    else if (sample_is_worth_it(
+                 (struct sample_result){share_of_all(t, 1), (double)t->footprint_by_packed[SIM_PACKED_PLAIN] /
+                                                                (double)t->footprint}))
         run->packed_power = 1;
     run->packed = share_of_all(t, run->packed_power);
 }

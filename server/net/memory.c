@@ -8,6 +8,7 @@
 #include "server/base/process/spent_pages.h"
 #include "server/net/group_io.h"
 #include "server/net/overload.h"
+#include "server/pack/pack_buffer.h"
 
 #ifdef CORRAL_JEMALLOC
 #include <jemalloc/jemalloc.h>
@@ -322,6 +323,23 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
+static struct {
+    pthread_mutex_t lock;
+    struct memory_heap heap;
+} measured = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+static void note_measured(struct memory_heap heap)
+{
+    LOCKED(&measured.lock);
+    measured.heap = heap;
+}
+
+struct memory_heap memory_heap_measured(void)
+{
+    LOCKED(&measured.lock);
+    return measured.heap;
+}
+
 /* Another thread may move or store a huge value meanwhile. If its bytes counted twice, even for a moment,
  * many items would be evicted in vain. So the deductions are read before and afterwards. */
 void memory_measure(struct server *server)
@@ -336,7 +354,7 @@ void memory_measure(struct server *server)
     store_stats(server->store, &stats);
     other = minus(heap.active,
                   heap_of_store(&stats) + minus(rounding, blob_bytes_rounding()) + still_untouched(server));
-    other += stats.note_bytes;
+    other += stats.note_bytes + pack_buffers_bytes();
     other += resident_rounding(&stats, other);
     other += (uint64_t)atomic_load_explicit(&server->overload.sockets, memory_order_relaxed);
     becoming = larger(becoming, atomic_load_explicit(&server->becoming_values, memory_order_relaxed));
@@ -348,6 +366,7 @@ void memory_measure(struct server *server)
     used = server_used_memory(server);
     if (used > atomic_load_explicit(&server->memory_peak, memory_order_relaxed))
         atomic_store_explicit(&server->memory_peak, used, memory_order_relaxed);
+    note_measured(heap);
     give_back(server, &heap, used);
 }
 

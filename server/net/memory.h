@@ -68,6 +68,8 @@ struct memory_heap {
     uint64_t allocated, active, resident;
 };
 void memory_heap(struct memory_heap *out);
+/* The same as of the last memory_measure(), which takes far less time. */
+struct memory_heap memory_heap_measured(void);
 const char *memory_allocator(void);
 /* Returns free pages to the system at once. The allocator would otherwise keep them for a while. */
 void memory_give_back(void);

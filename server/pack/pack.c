@@ -1,7 +1,9 @@
 #include "server/pack/pack.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <zdict.h>
+#define ZSTD_STATIC_LINKING_ONLY /* declares the functions "byReference", which libzstd.so has, too */
 #include <zstd.h>
 
 #include "server/base/check.h"
@@ -11,16 +13,19 @@
 enum {
     LEVEL = 1,     /* level 3 saves up to 10 % more, but its tables are four times as large */
     COUNTED = 300, /* samples that say how often each byte occurs. With more, values hardly get smaller */
-    MAGIC = 4,     /* bytes of the number with which each frame of zstd begins */
+    START = 5,     /* bytes with which each frame begins */
+    SLACK = 64,    /* zstd copies faster if it may write beyond the end of a value */
     FRAME_MAX = PACK_VALUE_MAX - PACK_VALUE_MAX / 4,
 };
 
 /* clang-format off */
 #define ZSTD_FUNCTIONS(F) \
     F(ZDICT_finalizeDictionary) F(ZDICT_isError) F(ZSTD_CCtx_refCDict) F(ZSTD_CCtx_reset) F(ZSTD_CCtx_setParameter) \
-    F(ZSTD_compress2) F(ZSTD_createCCtx) F(ZSTD_createCDict) F(ZSTD_createDCtx) F(ZSTD_createDDict) \
+    F(ZSTD_compress2) F(ZSTD_createCCtx) F(ZSTD_createCDict_byReference) F(ZSTD_createDCtx) \
+    F(ZSTD_createDDict_byReference) F(ZSTD_versionNumber) \
     F(ZSTD_decompress_usingDDict) F(ZSTD_freeCCtx) F(ZSTD_freeCDict) F(ZSTD_freeDCtx) F(ZSTD_freeDDict) \
-    F(ZSTD_isError) F(ZSTD_sizeof_CDict) F(ZSTD_sizeof_DDict)
+    F(ZSTD_isError) F(ZSTD_sizeof_CDict) F(ZSTD_sizeof_DDict) F(ZSTD_CCtx_setPledgedSrcSize) \
+    F(ZSTD_compressStream2)
 /* clang-format on */
 static struct {
 #define FUNCTION(name) __typeof__(&name) name;
@@ -47,11 +52,15 @@ struct dictionary {
     uint8_t number;
     ZSTD_CDict *pack;
     ZSTD_DDict *unpack;
+    uint64_t serial;
+    uint8_t *bytes; /* `pack` and `unpack` refer to them */
+    size_t len;
 };
 
 struct dictionary *dictionary_train(uint8_t number, const uint8_t *samples, const size_t *sizes,
                                     unsigned count)
 {
+    static _Atomic uint64_t serials;
     const ZDICT_params_t settings = {.compressionLevel = LEVEL};
     struct dictionary *d = calloc(1, sizeof *d);
     uint8_t *pieces = malloc(PACK_DICTIONARY_MAX), *bytes = malloc(PACK_DICTIONARY_MAX);
@@ -64,9 +73,12 @@ struct dictionary *dictionary_train(uint8_t number, const uint8_t *samples, cons
         len = choose_pieces(samples, total, pieces, PACK_DICTIONARY_MAX);
         len = zstd.ZDICT_finalizeDictionary(bytes, PACK_DICTIONARY_MAX, pieces + PACK_DICTIONARY_MAX - len,
                                             len, samples, sizes, count < COUNTED ? count : COUNTED, settings);
-        if (!zstd.ZDICT_isError(len)) {
-            d->pack = zstd.ZSTD_createCDict(bytes, len, LEVEL);
-            d->unpack = zstd.ZSTD_createDDict(bytes, len);
+        if (!zstd.ZDICT_isError(len) && (d->bytes = malloc(len)) != NULL) {
+            memcpy(d->bytes, bytes, len);
+            d->len = len;
+            d->serial = ++serials;
+            d->pack = zstd.ZSTD_createCDict_byReference(d->bytes, len, LEVEL);
+            d->unpack = zstd.ZSTD_createDDict_byReference(d->bytes, len);
         }
     }
     free(bytes);
@@ -82,6 +94,7 @@ void dictionary_free(struct dictionary **d)
         return;
     zstd.ZSTD_freeCDict((*d)->pack);
     zstd.ZSTD_freeDDict((*d)->unpack);
+    free((*d)->bytes);
     free(*d);
     *d = NULL;
 }
@@ -91,42 +104,107 @@ uint8_t dictionary_number(const struct dictionary *d)
     return d->number;
 }
 
-size_t dictionary_bytes(const struct dictionary *d)
+uint64_t dictionary_serial(const struct dictionary *d)
 {
-    return sizeof *d + zstd.ZSTD_sizeof_CDict(d->pack) + zstd.ZSTD_sizeof_DDict(d->unpack);
+    return d->serial;
 }
 
-/* ---- packing ---- */
+size_t dictionary_bytes(const struct dictionary *d)
+{
+    return sizeof *d + d->len + zstd.ZSTD_sizeof_CDict(d->pack) + zstd.ZSTD_sizeof_DDict(d->unpack);
+}
+
+/* ---- frames ---- */
+
+/* The magic number of zstd, and flags that say: no length, no checksum, no id of a dictionary. The header of
+ * a packed value replaces the last of these bytes. */
+static const uint8_t frame_start[START] = {0x28, 0xb5, 0x2f, 0xfd, 0};
+
+static ZSTD_CCtx *compressor_new(void)
+{
+    static const ZSTD_cParameter unwanted[] = {ZSTD_c_contentSizeFlag, ZSTD_c_checksumFlag,
+                                               ZSTD_c_dictIDFlag};
+    ZSTD_CCtx *c = zstd.ZSTD_createCCtx();
+
+    for (size_t i = 0; c != NULL && i < sizeof unwanted / sizeof *unwanted; i++)
+        CHECK(!zstd.ZSTD_isError(zstd.ZSTD_CCtx_setParameter(c, unwanted[i], 0)));
+    return c;
+}
+
+static void begin_frame(ZSTD_CCtx *c, const ZSTD_CDict *dictionary)
+{
+    (void)zstd.ZSTD_CCtx_reset(c, ZSTD_reset_session_only); /* the last frame may be unfinished */
+    CHECK(!zstd.ZSTD_isError(zstd.ZSTD_CCtx_refCDict(c, dictionary)));
+}
+
+/* Returns the length of the longest frame that is worth keeping for this value. */
+static size_t room_for(struct slice value)
+{
+    CHECK(value.len >= PACK_VALUE_MIN && value.len <= PACK_VALUE_MAX);
+    return value.len - value.len / 4;
+}
+
+/* Turns a frame into a packed value. */
+static struct slice put_header(uint8_t *frame, size_t len, uint8_t number, size_t plain_len)
+{
+    uint8_t *header = frame + START - PACK_HEADER;
+
+    CHECK(memcmp(frame, frame_start, START) == 0);
+    header[0] = number;
+    header[1] = (uint8_t)plain_len;
+    header[2] = (uint8_t)(plain_len >> 8);
+    header[3] = (uint8_t)(plain_len >> 16);
+    return (struct slice){header, len - START + PACK_HEADER};
+}
+
+/* ---- windows ---- */
+
+/* A plain value, and right before it a copy of its dictionary. zstd then treats both as one text, which makes
+ * packing about a sixth faster, and unpacking a little. Only long values are worth the copy. */
+struct window {
+    struct pack_buffer buffer;
+    uint64_t serial; /* of the dictionary. 0: none */
+};
+
+static bool window_init(struct window *w)
+{
+    return pack_buffer_init(&w->buffer, PACK_DICTIONARY_MAX + PACK_VALUE_MAX + SLACK);
+}
+
+static uint8_t *window_value(struct window *w, size_t len)
+{
+    return pack_buffer_use(&w->buffer, PACK_DICTIONARY_MAX + len) + PACK_DICTIONARY_MAX;
+}
+
+/* Returns the copy of the dictionary's bytes. */
+static const uint8_t *window_load(struct window *w, const struct dictionary *d)
+{
+    w->serial = d->serial;
+    return memcpy(window_value(w, 0) - d->len, d->bytes, d->len);
+}
+
+/* ---- packing and unpacking ---- */
 
 struct packer {
     ZSTD_CCtx *pack;
     ZSTD_DCtx *unpack;
+    struct pack_buffer frame;
     size_t taken; /* bytes of the frame that packer_take() has copied */
-    /* Room for a frame. The header of a packed value replaces the last bytes of the magic number, which is
-     * the same for all frames. */
-    uint8_t frame[MAGIC + FRAME_MAX];
-    uint8_t plain[PACK_VALUE_MAX];
+    struct window plain;
+    ZSTD_DDict *in_window; /* may be NULL */
 };
 
 struct packer *packer_new(void)
 {
-    static const struct {
-        ZSTD_cParameter parameter;
-        int value;
-    } settings[] = {{ZSTD_c_contentSizeFlag, 0}, {ZSTD_c_checksumFlag, 0}, {ZSTD_c_dictIDFlag, 0}};
     struct packer *p = calloc(1, sizeof *p);
 
     if (p == NULL)
         return NULL;
-    p->pack = zstd.ZSTD_createCCtx();
+    p->pack = compressor_new();
     p->unpack = zstd.ZSTD_createDCtx();
-    if (p->pack == NULL || p->unpack == NULL) {
+    if (p->pack == NULL || p->unpack == NULL || !pack_buffer_init(&p->frame, START + FRAME_MAX) ||
+        !window_init(&p->plain))
         packer_free(&p);
-        return NULL;
-    }
-    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++)
-        CHECK(!zstd.ZSTD_isError(
-            zstd.ZSTD_CCtx_setParameter(p->pack, settings[i].parameter, settings[i].value)));
     return p;
 }
 
@@ -136,60 +214,159 @@ void packer_free(struct packer **p)
         return;
     zstd.ZSTD_freeCCtx((*p)->pack);
     zstd.ZSTD_freeDCtx((*p)->unpack);
+    zstd.ZSTD_freeDDict((*p)->in_window);
+    pack_buffer_destroy(&(*p)->frame);
+    pack_buffer_destroy(&(*p)->plain.buffer);
     free(*p);
     *p = NULL;
 }
 
 struct slice packer_pack(struct packer *p, const struct dictionary *d, struct slice value)
 {
-    size_t room = value.len - value.len / 4, len;
-    uint8_t *header = p->frame + MAGIC - PACK_HEADER;
+    size_t room = room_for(value), len;
 
-    CHECK(value.len >= PACK_VALUE_MIN && value.len <= PACK_VALUE_MAX);
-    (void)zstd.ZSTD_CCtx_reset(p->pack, ZSTD_reset_session_only); /* in case that the last call has failed */
-    CHECK(!zstd.ZSTD_isError(zstd.ZSTD_CCtx_refCDict(p->pack, d->pack)));
-    len = zstd.ZSTD_compress2(p->pack, p->frame, room, value.data, value.len);
+    begin_frame(p->pack, d->pack);
+    len = zstd.ZSTD_compress2(p->pack, pack_buffer_use(&p->frame, room), room, value.data, value.len);
     if (zstd.ZSTD_isError(len)) /* usually because the result does not fit */
         return (struct slice){NULL, 0};
-    header[0] = d->number;
-    header[1] = (uint8_t)value.len;
-    header[2] = (uint8_t)(value.len >> 8);
-    return (struct slice){header, len - MAGIC + PACK_HEADER};
+    return put_header(p->frame.data, len, d->number, value.len);
 }
 
 unsigned packer_take(struct packer *p, const uint8_t *packed, size_t len)
 {
     if (len < PACK_HEADER || len > FRAME_MAX)
         return 0;
-    p->taken = MAGIC - PACK_HEADER + len;
-    racy_read(p->frame + MAGIC - PACK_HEADER, packed, len);
-    return p->frame[MAGIC - PACK_HEADER];
+    p->taken = START - PACK_HEADER + len;
+    racy_read(pack_buffer_use(&p->frame, p->taken) + START - PACK_HEADER, packed, len);
+    return p->frame.data[START - PACK_HEADER];
 }
 
 struct slice packer_taken(const struct packer *p)
 {
-    return (struct slice){p->frame + MAGIC, p->taken - MAGIC};
+    return (struct slice){p->frame.data + START, p->taken - START};
 }
 
-struct slice packer_unpack_to(struct packer *p, const struct dictionary *d, uint8_t *to)
+static size_t taken_length(const struct packer *p)
 {
-    static const uint8_t magic[MAGIC] = {0x28, 0xb5, 0x2f, 0xfd};
-    uint32_t expected = packed_length(p->frame + MAGIC - PACK_HEADER);
-    size_t len;
+    return packed_length(p->frame.data + START - PACK_HEADER);
+}
 
-    memcpy(p->frame, magic, sizeof magic);
-    len = zstd.ZSTD_decompress_usingDDict(p->unpack, to, PACK_VALUE_MAX, p->frame, p->taken, d->unpack);
+static struct slice unpack(struct packer *p, const ZSTD_DDict *dictionary, uint8_t *to, size_t room)
+{
+    size_t expected = taken_length(p), len;
+
+    memcpy(p->frame.data, frame_start, START);
+    len = zstd.ZSTD_decompress_usingDDict(p->unpack, to, room, p->frame.data, p->taken, dictionary);
     CHECK(len == expected);
     return (struct slice){to, len};
 }
 
+struct slice packer_unpack_to(struct packer *p, const struct dictionary *d, struct pack_buffer *to)
+{
+    return unpack(p, d->unpack, pack_buffer_use(to, taken_length(p)), taken_length(p));
+}
+
+static const ZSTD_DDict *adjacent_dictionary(struct packer *p, const struct dictionary *d)
+{
+    if (p->plain.serial != d->serial) {
+        zstd.ZSTD_freeDDict(p->in_window);
+        p->in_window = zstd.ZSTD_createDDict_byReference(window_load(&p->plain, d), d->len);
+    }
+    return p->in_window != NULL ? p->in_window : d->unpack;
+}
+
 struct slice packer_unpack(struct packer *p, const struct dictionary *d)
 {
-    return packer_unpack_to(p, d, p->plain);
+    size_t len = taken_length(p);
+
+    return unpack(p, len > PACK_VALUE_LONG ? adjacent_dictionary(p, d) : d->unpack,
+                  window_value(&p->plain, len + SLACK), len + SLACK);
 }
 
 struct slice packer_hold(struct packer *p, struct slice plain)
 {
-    CHECK(plain.len <= sizeof p->plain);
-    return (struct slice){memcpy(p->plain, plain.data, plain.len), plain.len};
+    return (struct slice){memcpy(window_value(&p->plain, plain.len), plain.data, plain.len), plain.len};
+}
+
+/* ---- packing in steps ---- */
+
+struct step_packer {
+    ZSTD_CCtx *pack;
+    struct window plain;
+    ZSTD_CDict *in_window; /* NULL: there was not enough memory */
+    struct pack_buffer frame;
+    uint8_t number;
+    struct slice value;
+    size_t read, written;
+};
+
+/* Otherwise, zstd copies the value away from its dictionary. Older versions allow this only if they get the
+ * whole value at once. */
+static void use_our_buffers(ZSTD_CCtx *c)
+{
+#if ZSTD_VERSION_NUMBER >= 10504
+    if (zstd.ZSTD_versionNumber() >= 10504) {
+        (void)zstd.ZSTD_CCtx_setParameter(c, ZSTD_c_stableInBuffer, 1);
+        (void)zstd.ZSTD_CCtx_setParameter(c, ZSTD_c_stableOutBuffer, 1);
+    }
+#else
+    (void)c;
+#endif
+}
+
+struct step_packer *step_packer_new(void)
+{
+    struct step_packer *p = calloc(1, sizeof *p);
+
+    if (p != NULL && (p->pack = compressor_new()) != NULL && window_init(&p->plain) &&
+        pack_buffer_init(&p->frame, FRAME_MAX))
+        use_our_buffers(p->pack);
+    else
+        step_packer_free(&p);
+    return p;
+}
+
+void step_packer_free(struct step_packer **p)
+{
+    if (*p == NULL)
+        return;
+    zstd.ZSTD_freeCCtx((*p)->pack);
+    zstd.ZSTD_freeCDict((*p)->in_window);
+    pack_buffer_destroy(&(*p)->frame);
+    pack_buffer_destroy(&(*p)->plain.buffer);
+    free(*p);
+    *p = NULL;
+}
+
+struct slice step_packer_begin(struct step_packer *p, const struct dictionary *d, struct slice value)
+{
+    if (p->plain.serial != d->serial || p->in_window == NULL) {
+        zstd.ZSTD_freeCDict(p->in_window);
+        p->in_window = zstd.ZSTD_createCDict_byReference(window_load(&p->plain, d), d->len, LEVEL);
+    }
+    begin_frame(p->pack, p->in_window);
+    CHECK(!zstd.ZSTD_isError(zstd.ZSTD_CCtx_setPledgedSrcSize(p->pack, value.len)));
+    p->number = d->number;
+    p->read = p->written = 0;
+    p->value = (struct slice){memcpy(window_value(&p->plain, value.len), value.data, value.len), value.len};
+    return p->value;
+}
+
+bool step_packer_step(struct step_packer *p, size_t most, struct slice *packed)
+{
+    enum { STEP = 16 * 1024 };
+    bool is_last = p->value.len - p->read < STEP + STEP / 4;
+    size_t room = most < room_for(p->value) ? most : room_for(p->value);
+    ZSTD_inBuffer in = {p->value.data, is_last ? p->value.len : p->read + STEP, p->read};
+    ZSTD_outBuffer out = {pack_buffer_use(&p->frame, room), room, p->written};
+
+    *packed = (struct slice){NULL, 0};
+    if (p->in_window == NULL ||
+        zstd.ZSTD_compressStream2(p->pack, &out, &in, is_last ? ZSTD_e_end : ZSTD_e_flush) != 0)
+        return true;
+    p->read = in.pos;
+    p->written = out.pos;
+    if (is_last)
+        *packed = put_header(p->frame.data, out.pos, p->number, p->value.len);
+    return is_last;
 }

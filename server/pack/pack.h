@@ -6,7 +6,7 @@
  *
  * A packed value begins with a header, so that its length is known without unpacking it:
  *
- *   | number of the dictionary 1 | length of the plain value 2 | zstd frame without its magic number |
+ *   | number of the dictionary 1 | length of the plain value 3 | zstd frame without its constant start |
  *
  * Packed values never leave the process. So this format may change with each version. */
 #ifndef CORRAL_PACK_H
@@ -14,11 +14,13 @@
 
 #include "protocol/bytes.h"
 #include "server/base/racy.h"
+#include "server/pack/pack_buffer.h"
 
 enum {
-    PACK_VALUE_MIN = 64,            /* shorter values save too little */
-    PACK_VALUE_MAX = 64 * 1024 - 1, /* the header has two bytes for the length */
-    PACK_HEADER = 3,
+    PACK_VALUE_MIN = 64,         /* shorter values save too little */
+    PACK_VALUE_MAX = 256 * 1024, /* unpacking a longer value would delay other requests too much */
+    PACK_VALUE_LONG = 32 * 1024, /* longer values are worth a step_packer */
+    PACK_HEADER = 4,
     PACK_NUMBERS = 256, /* dictionaries have numbers from 1 to 255 */
     PACK_DICTIONARY_MAX = 64 * 1024,
 };
@@ -35,7 +37,8 @@ struct dictionary *dictionary_train(uint8_t number, const uint8_t *samples, cons
                                     unsigned count);
 void dictionary_free(struct dictionary **dictionary);
 uint8_t dictionary_number(const struct dictionary *dictionary);
-size_t dictionary_bytes(const struct dictionary *dictionary); /* memory that it uses */
+uint64_t dictionary_serial(const struct dictionary *dictionary); /* unlike the number, it is never reused */
+size_t dictionary_bytes(const struct dictionary *dictionary);    /* memory that it uses */
 
 /* What a thread needs to pack and unpack. Only one thread may use it at a time. */
 struct packer;
@@ -56,10 +59,23 @@ struct slice packer_taken(const struct packer *packer);
 /* Returns the plain value, which stays valid until the next packer_unpack() with this packer. */
 struct slice packer_unpack(struct packer *packer, const struct dictionary *dictionary);
 /* The same, but the plain value is written to `to`, which has room for PACK_VALUE_MAX bytes. */
-struct slice packer_unpack_to(struct packer *packer, const struct dictionary *dictionary, uint8_t *to);
+struct slice packer_unpack_to(struct packer *packer, const struct dictionary *dictionary,
+                              struct pack_buffer *to);
 
 /* Copies a plain value to the place where packer_unpack() puts its result. */
 struct slice packer_hold(struct packer *packer, struct slice plain);
+
+/* Packs a long value in steps of about 50 us, so that its thread can serve requests in between. It needs up
+ * to 1 MB. */
+struct step_packer;
+struct step_packer *step_packer_new(void); /* returns NULL if there is not enough memory */
+void step_packer_free(struct step_packer **packer);
+/* Copies the dictionary and the value, and returns the copy of the value. */
+struct slice step_packer_begin(struct step_packer *packer, const struct dictionary *dictionary,
+                               struct slice value);
+/* Returns true after the last step. Then *packed is the result, as with packer_pack(). It is also empty if it
+ * would be longer than `most`. */
+bool step_packer_step(struct step_packer *packer, size_t most, struct slice *packed);
 
 /* These may also read a value that a writer is changing. Then the result may be wrong. */
 static inline uint8_t packed_number(const uint8_t *packed)
@@ -68,7 +84,8 @@ static inline uint8_t packed_number(const uint8_t *packed)
 }
 static inline uint32_t packed_length(const uint8_t *packed)
 {
-    return racy_load8(packed + 1) | (uint32_t)racy_load8(packed + 2) << 8;
+    return racy_load8(packed + 1) | (uint32_t)racy_load8(packed + 2) << 8 |
+           (uint32_t)racy_load8(packed + 3) << 16;
 }
 
 #endif

@@ -13,6 +13,7 @@ struct sample {
     size_t len;
     unsigned count;
     size_t sizes[SAMPLE_VALUES];
+    size_t whole_sizes[SAMPLE_VALUES]; /* before the values were cut */
     const struct dictionary *now[SAMPLE_VALUES];
     uint8_t bytes[BYTES]; /* all values, one after the other */
 };
@@ -42,6 +43,9 @@ void sample_add(struct sample *s, struct slice value, const struct dictionary *n
 {
     if (sample_is_full(s) || value.len < PACK_VALUE_MIN || value.len > PACK_VALUE_MAX)
         return;
+    s->whole_sizes[s->count] = value.len;
+    if (value.len > 4 * PIECE_MAX) /* its beginning says too little about it, so the pieces take turns */
+        value.data += s->count % (value.len / PIECE_MAX) * PIECE_MAX;
     if (value.len > PIECE_MAX)
         value.len = PIECE_MAX;
     memcpy(s->bytes + s->len, value.data, value.len);
@@ -60,23 +64,69 @@ bool sample_is_full(const struct sample *s)
     return s->count == SAMPLE_VALUES || s->len + PIECE_MAX > BYTES;
 }
 
-struct dictionary *sample_train(const struct sample *s, uint8_t number)
+static unsigned trained_count(const struct sample *s)
 {
-    return dictionary_train(number, s->bytes, s->sizes, s->count - s->count / TRIED_PART);
+    return s->count - s->count / TRIED_PART;
 }
 
-double sample_try(const struct sample *s, struct packer *packer, const struct dictionary *d)
+/* Makes a dictionary only from the values that `first` can pack. Returns NULL if this is impossible. */
+static struct dictionary *train_again(const struct sample *s, struct packer *packer,
+                                      const struct dictionary *first)
 {
-    size_t at = s->len, plain = 0, packed = 0;
+    enum { ENOUGH_BYTES = 1 << 20 };
+    struct sample *packable = sample_new();
+    const uint8_t *at = s->bytes;
+    struct dictionary *d = NULL;
 
-    for (unsigned i = 1; i <= s->count / TRIED_PART; i++) {
-        size_t len = s->sizes[s->count - i], less = 0;
-        const struct dictionary *with = d != NULL ? d : s->now[s->count - i];
-        at -= len;
-        if (with != NULL)
-            less = packer_pack(packer, with, (struct slice){s->bytes + at, len}).len;
-        plain += len;
-        packed += less != 0 ? less : len;
+    if (packable == NULL)
+        return NULL;
+    for (unsigned i = 0; i < trained_count(s) && packable->len < ENOUGH_BYTES; at += s->sizes[i++])
+        if (packer_pack(packer, first, (struct slice){at, s->sizes[i]}).len != 0)
+            sample_add(packable, (struct slice){at, s->sizes[i]}, NULL);
+    if (packable->count > 0)
+        d = dictionary_train(dictionary_number(first), packable->bytes, packable->sizes, packable->count);
+    sample_free(&packable);
+    return d;
+}
+
+/* Incompressible values would fill the dictionary with useless pieces, and distort its statistics. */
+struct dictionary *sample_train(const struct sample *s, uint8_t number)
+{
+    struct dictionary *d = dictionary_train(number, s->bytes, s->sizes, trained_count(s)), *second = NULL;
+    struct packer *packer = d != NULL ? packer_new() : NULL;
+    struct sample_result first;
+
+    if (packer == NULL)
+        return d;
+    first = sample_try(s, packer, d);
+    if (first.plain > 0.25 && first.plain < 1 && (second = train_again(s, packer, d)) != NULL &&
+        sample_try(s, packer, second).share < first.share) {
+        dictionary_free(&d);
+        d = second;
+    } else {
+        dictionary_free(&second);
     }
-    return plain != 0 ? (double)packed / (double)plain : 1;
+    packer_free(&packer);
+    return d;
+}
+
+struct sample_result sample_try(const struct sample *s, struct packer *packer, const struct dictionary *d)
+{
+    const uint8_t *at = s->bytes + s->len;
+    double all = 0, plain = 0, packed = 0;
+
+    for (unsigned i = s->count; i-- > trained_count(s);) {
+        const struct dictionary *with = d != NULL ? d : s->now[i];
+        double whole = (double)s->whole_sizes[i];
+        size_t len = 0;
+
+        at -= s->sizes[i];
+        if (with != NULL)
+            len = packer_pack(packer, with, (struct slice){at, s->sizes[i]}).len;
+        all += whole;
+        plain += len == 0 ? whole : 0;
+        packed += whole * (double)len / (double)s->sizes[i];
+    }
+    return all > 0 ? (struct sample_result){(plain + packed) / all, plain / all}
+                   : (struct sample_result){1, 1};
 }

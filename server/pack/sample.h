@@ -7,7 +7,7 @@
 enum {
     SAMPLE_VALUES = 1200,
     SAMPLE_ENOUGH = 300,  /* a smaller sample says too little */
-    SAMPLE_WORTH_IT = 67, /* percent of the plain size. If the values stay larger, they are not packed */
+    SAMPLE_WORTH_IT = 67, /* percent of the plain size, see sample_is_worth_it() */
 };
 
 struct sample;
@@ -22,8 +22,24 @@ unsigned sample_count(const struct sample *sample);
 
 /* Makes a dictionary from five sixths of the sample, see dictionary_train(). */
 struct dictionary *sample_train(const struct sample *sample, uint8_t number);
+
+/* Both are parts of the plain size of all values. */
+struct sample_result {
+    double share; /* their size after packing */
+    double plain; /* the values that packing leaves as they are */
+};
 /* Packs the rest of the sample with a dictionary. If this is NULL, packs each value with the one that
- * sample_add() has got. Returns the size of the result, compared with plain values. */
-double sample_try(const struct sample *sample, struct packer *packer, const struct dictionary *dictionary);
+ * sample_add() has got. */
+struct sample_result sample_try(const struct sample *sample, struct packer *packer,
+                                const struct dictionary *dictionary);
+
+/* Values that stay plain, for example because the client has compressed them, cost readers nothing. So only
+ * the others have to shrink by a third. */
+static inline bool sample_is_worth_it(struct sample_result r)
+{
+    enum { SAVED_LEAST = 3 }; /* percent of all bytes */
+
+    return (r.share - r.plain) * 100 < (1 - r.plain) * SAMPLE_WORTH_IT && (1 - r.share) * 100 >= SAVED_LEAST;
+}
 
 #endif

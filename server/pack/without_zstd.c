@@ -26,6 +26,12 @@ uint8_t dictionary_number(const struct dictionary *dictionary)
     CHECK_UNREACHABLE();
 }
 
+uint64_t dictionary_serial(const struct dictionary *dictionary)
+{
+    (void)dictionary;
+    CHECK_UNREACHABLE();
+}
+
 size_t dictionary_bytes(const struct dictionary *dictionary)
 {
     (void)dictionary;
@@ -66,7 +72,8 @@ struct slice packer_unpack(struct packer *packer, const struct dictionary *dicti
     CHECK_UNREACHABLE();
 }
 
-struct slice packer_unpack_to(struct packer *packer, const struct dictionary *dictionary, uint8_t *to)
+struct slice packer_unpack_to(struct packer *packer, const struct dictionary *dictionary,
+                              struct pack_buffer *to)
 {
     (void)packer, (void)dictionary, (void)to;
     CHECK_UNREACHABLE();
@@ -75,5 +82,28 @@ struct slice packer_unpack_to(struct packer *packer, const struct dictionary *di
 struct slice packer_hold(struct packer *packer, struct slice plain)
 {
     (void)packer, (void)plain;
+    CHECK_UNREACHABLE();
+}
+
+struct step_packer *step_packer_new(void)
+{
+    return NULL;
+}
+
+void step_packer_free(struct step_packer **packer)
+{
+    *packer = NULL;
+}
+
+struct slice step_packer_begin(struct step_packer *packer, const struct dictionary *dictionary,
+                               struct slice value)
+{
+    (void)packer, (void)dictionary, (void)value;
+    CHECK_UNREACHABLE();
+}
+
+bool step_packer_step(struct step_packer *packer, size_t most, struct slice *packed)
+{
+    (void)packer, (void)most, (void)packed;
     CHECK_UNREACHABLE();
 }

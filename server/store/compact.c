@@ -25,7 +25,8 @@ enum {
  * dead. */
 static uint32_t filled(const struct shard *s, const struct segment *g)
 {
-    uint32_t least = s->log.segment_bytes - s->log_item_max;
+    uint32_t least =
+        s->log.segment_bytes - (s->packing.long_items > 0 ? shard_packed_item_max(s) : s->log_item_max);
 
     return g->used > least ? g->used : least;
 }

@@ -544,7 +544,7 @@ static enum store_status put_quietly(struct store_edit *e, const struct store_va
                          ((word0_flags(f.shape.word0) & ITEM_HAS_EXPIRY) != 0 || shard_expects_expiry(s));
     if (__builtin_expect(v->tags != NULL || (f.shape.meta & ITEM_META_TAGS) != 0 || shard_hides(s), 0))
         plan_groups(e, v, &f, &plan);
-    bool is_blob = shard_needs_blob(s, v->state, e->key.len, value_len);
+    bool is_blob = !v->packed && shard_needs_blob(s, v->state, e->key.len, value_len);
     bool packs = packing_is_on(s) && packing_suits(e, v);
     if (packs && !will_track(s, &plan) && packing_pack_if_short(e, v->state, &plan))
         is_blob = false;
@@ -554,7 +554,8 @@ static enum store_status put_quietly(struct store_edit *e, const struct store_va
     if (is_blob) {
         status = put_blob(e, v, &plan);
         f = find_for(e);
-    } else if (f.ref != 0 && (!packs || packing_allows_place(e, &f)) && put_in_place(e, &f, &plan)) {
+    } else if (f.ref != 0 && (!packs || packing_allows_place(e, &f, value_len)) &&
+               put_in_place(e, &f, &plan)) {
         item_read(f.item, &f.shape);
         edit_touch_written(s, &f);
         packs = false;

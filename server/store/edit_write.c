@@ -6,6 +6,7 @@
 #include "server/store/eviction/sampling.h"
 #include "server/store/memory/hazard.h"
 #include "server/store/packing/packing.h"
+#include "server/store/packing/packing.h"
 
 /* Writes a copy of `old` to `to` and the new bytes over it. If there is a gap between them, it is filled
  * with zeros. */
@@ -189,6 +190,7 @@ enum store_status store_edit_write(struct store_edit *e, size_t offset, struct s
         status = write_anew(e, offset, bytes);
     if (status != STORE_OK)
         return status;
+    packing_note_edited(e);
     if (store_edit_is_watched(e))
         e->store->watcher.wrote(e->store->watcher.arg, e, offset, bytes);
     tell_noting(e, (struct store_change){.kind = CHANGE_WRITTEN, .is_new = !existed},

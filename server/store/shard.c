@@ -111,7 +111,7 @@ void shard_destroy(struct shard *s)
     flushed_forget(s);
     while (s->overdue.count > 0)
         free(s->overdue.names[--s->overdue.count]);
-    free(s->packing.plain);
+    pack_buffer_destroy(&s->packing.plain);
     pages_release(s->host.nodes, s->nodes_bytes);
     removals_free(s);
     index_destroy(&s->index);

@@ -128,7 +128,7 @@ struct shard_packing {
     struct dictionaries with; /* pack the values that wait */
     /* These two unpack for edits and scans. They exist if a value may be packed. */
     struct shared_packer *shared;
-    uint8_t *plain;
+    struct pack_buffer plain;
     struct plain_copies *copies; /* for readers, with a lock of their own. They exist like `plain` */
     _Atomic(struct dictionary *) *dictionaries; /* those of the store, by their numbers */
     /* the plain value of the item that is being edited. NULL: it was not unpacked yet */
@@ -138,7 +138,9 @@ struct shard_packing {
     uint64_t thawed;     /* number of values that store_thaw() has made plain */
     uint64_t plain_bytes, packed_bytes; /* of the packed values */
     uint32_t items[PACK_NUMBERS];       /* packed with each dictionary */
+    uint32_t long_items;                /* packed values that are longer than log_item_max */
     uint8_t failures[256];
+    bool is_edited[1024]; /* by the hash of a key, see packing_note_edited() */
 };
 
 /* Keys of hashes that have expired fields. They stay here until the worker asks for them with
@@ -320,6 +322,13 @@ uint64_t shard_hash_of(const struct shard *s, item_ref ref);
 instant shard_expires(const struct shard *s, const struct found *f);
 struct item_blob item_blob_of(const struct found *f);
 uint64_t shard_weight_of(const struct found *f); /* bytes in the log + bytes of the blob */
+
+/* A packed value is never a blob. So that long values can be packed with small segments, too, it may take
+ * more of a segment than other items. */
+static inline uint32_t shard_packed_item_max(const struct shard *s)
+{
+    return 2 * s->log_item_max < ITEM_VALUE_MAX ? 2 * s->log_item_max : ITEM_VALUE_MAX;
+}
 
 /* Commands change a filter or collection in place if it has a blob. A small collection has another layout, so
  * it stays in the log even if its key is very long. */

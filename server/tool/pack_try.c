@@ -9,10 +9,10 @@ enum {
 };
 
 /* Prints what the node would do with these values. */
-static void report(const struct server_sample *found, double share)
+static void report(const struct server_sample *found, struct sample_result result)
 {
     double values = (found->packable_bytes + found->other_bytes) / found->strings;
-    double packed = (found->packable_bytes * share + found->other_bytes) / found->strings;
+    double packed = (found->packable_bytes * result.share + found->other_bytes) / found->strings;
     double key = found->key_bytes / found->strings;
 
     printf("%u of %u random keys are strings, with values of %.0f bytes on average.\n", found->strings,
@@ -25,24 +25,24 @@ static void report(const struct server_sample *found, double share)
         printf("That server uses %.0f bytes for each item. So Corral keeps %.1f times as many in the same "
                "memory.\n",
                found->bytes_each, found->bytes_each / (key + packed + OVERHEAD));
-    if (share * 100 > SAMPLE_WORTH_IT)
+    if (!sample_is_worth_it(result))
         printf("These values have too little in common, so Corral would not pack them.\n");
 }
 
-/* Returns the size of packed values, compared with plain ones. Returns 0 if there is not enough memory. */
-static double try_packing(const struct sample *sample)
+/* Returns false if there is not enough memory. */
+static bool try_packing(const struct sample *sample, struct sample_result *result)
 {
     struct dictionary *dictionary = sample_train(sample, 1);
     struct packer *packer = packer_new();
-    double share = 1; /* without a dictionary, the values have nothing in common */
 
     if (packer == NULL)
-        return 0;
+        return false;
+    *result = (struct sample_result){1, 1}; /* without a dictionary, the values have nothing in common */
     if (dictionary != NULL)
-        share = sample_try(sample, packer, dictionary);
+        *result = sample_try(sample, packer, dictionary);
     packer_free(&packer);
     dictionary_free(&dictionary);
-    return share;
+    return true;
 }
 
 int do_pack_try(struct node *node, const struct args *args)
@@ -52,7 +52,7 @@ int do_pack_try(struct node *node, const struct args *args)
     static struct server_sample found;
     static struct side side = {.only_db = -1};
     const char *missing = pack_missing();
-    double share;
+    struct sample_result result;
 
     (void)node;
     found.sample = sample_new();
@@ -71,12 +71,12 @@ int do_pack_try(struct node *node, const struct args *args)
     }
     if (sample_count(found.sample) < SAMPLE_ENOUGH) {
         printf("Only %u of %u random keys have strings of %d bytes to %d KB. This is too little to try.\n",
-               sample_count(found.sample), found.keys, PACK_VALUE_MIN, (PACK_VALUE_MAX + 1) / 1024);
+               sample_count(found.sample), found.keys, PACK_VALUE_MIN, PACK_VALUE_MAX / 1024);
         return 1;
     }
-    if ((share = try_packing(found.sample)) == 0)
+    if (!try_packing(found.sample, &result))
         return 1;
-    report(&found, share);
+    report(&found, result);
     sample_free(&found.sample);
     return 0;
 }

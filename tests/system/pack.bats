@@ -234,3 +234,13 @@ has_plain_copies() { read_pages && [ "$(info packed_plain_copies_bytes)" -gt 100
     [ "$(cli DBSIZE)" -gt 95000 ]
     echo "$evicted evicted before, $(info evicted_keys) in all"
 }
+
+# bats test_tags=extended
+@test "long pages are packed while clients of both protocols read and overwrite them" {
+    start_node --pack yes --threads 2
+    read_pages --value-size 250000 --keys 60 --requests 60 --preload >/dev/null
+    eventually has_packed 60
+    read_pages --value-size 250000 --keys 60 --requests 300 --ratio 3:1 >/dev/null
+    PORT=$MC_PORT read_pages --value-size 250000 --keys 60 --requests 100 --protocol memcache --multiget 4 >/dev/null
+    eventually has_packed 60
+}

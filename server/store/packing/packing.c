@@ -13,20 +13,22 @@
 
 enum {
     GIVE_UP =
-        100, /* after this number of failures in a row, most values of the prefix are not tried any more */
+        100, /* after this number of failures in a row, most values of the kind are not tried any more */
     TRY_AGAIN = 200 /* after that, one of this number of values is still tried */
 };
 
-/* Two prefixes may share their counter of failures. Images and other values that are compressed already
- * usually have a prefix of their own. */
-static uint8_t *failures_of(struct shard *s, struct slice key)
+/* Failures are counted by prefix and size, because many clients compress only the values above some length.
+ * Two kinds of values may share their counter. */
+static uint8_t *failures_of(struct shard *s, struct slice key, size_t len)
 {
-    return &s->packing.failures[prefix_hash(key, s->packing.with.depth) % sizeof s->packing.failures];
+    uint32_t kind = prefix_hash(key, s->packing.with.depth) + (uint32_t)__builtin_clzll(len);
+
+    return &s->packing.failures[kind % sizeof s->packing.failures];
 }
 
-void packing_note_tried(struct shard *s, struct slice key, bool is_packed)
+void packing_note_tried(struct shard *s, struct slice key, size_t len, bool is_packed)
 {
-    uint8_t *failures = failures_of(s, key);
+    uint8_t *failures = failures_of(s, key, len);
 
     if (is_packed)
         *failures = 0;
@@ -34,12 +36,28 @@ void packing_note_tried(struct shard *s, struct slice key, bool is_packed)
         *failures = *failures >= GIVE_UP ? GIVE_UP : (uint8_t)(*failures + 1);
 }
 
+/* ---- long values that are changed in place ---- */
+
+enum { EDITED_LEAST = 64 * 1024 };
+
+/* Keys share these marks. At worst, a value stays plain, or is packed once more. */
+static bool *edited_mark(struct shard *s, uint64_t hash)
+{
+    return &s->packing.is_edited[hash % sizeof s->packing.is_edited];
+}
+
+void packing_note_edited(const struct store_edit *e)
+{
+    if (e->stored.len >= EDITED_LEAST)
+        *edited_mark(e->shard, e->key.hash) = true;
+}
+
 /* ---- new values ---- */
 
-bool packing_allows_place(const struct store_edit *e, const struct found *f)
+bool packing_allows_place(const struct store_edit *e, const struct found *f, size_t len)
 {
     return segment_packs_later(&e->shard->log, f->ref) ||
-           *failures_of(e->shard, key_slice(&e->key)) >= GIVE_UP;
+           *failures_of(e->shard, key_slice(&e->key), len) >= GIVE_UP;
 }
 
 void packing_later(struct shard *s, item_ref ref)
@@ -70,6 +88,8 @@ void packing_note_stored(struct store_edit *e, const struct store_value *v, cons
     uint64_t weight = shard_weight_of(f);
 
     packing_later(e->shard, f->ref);
+    if (weight >= EDITED_LEAST)
+        *edited_mark(e->shard, e->key.hash) = false;
     r->left_plain += weight;
     /* A full cache evicts its coldest items for plain values. But here the node would refuse writes, or lose
      * items that had room before they moved. With twice the plain size, the worker also catches up. */
@@ -89,14 +109,14 @@ static bool may_pack(uint8_t state, struct slice value)
                                   isinf(collection_next_due(value.data, value.len)));
 }
 
-static const struct dictionary *dictionary_for(const struct shard *s, struct slice key)
+const struct dictionary *packing_dictionary(const struct shard *s, struct slice key)
 {
     return dictionaries_find(&s->packing.with, prefix_hash(key, s->packing.with.depth));
 }
 
 bool packing_is_current(const struct shard *s, struct slice key, struct slice packed)
 {
-    return !packing_is_on(s) || packed_number(packed.data) == dictionary_number(dictionary_for(s, key));
+    return !packing_is_on(s) || packed_number(packed.data) == dictionary_number(packing_dictionary(s, key));
 }
 
 /* Returns the dictionary for a plain value, or NULL if it is not worth trying. */
@@ -107,10 +127,10 @@ static const struct dictionary *dictionary_to_try(struct shard *s, struct slice 
 
     if (!may_pack(state, value))
         return NULL;
-    failures = failures_of(s, key);
+    failures = failures_of(s, key, value.len);
     if (*failures >= GIVE_UP && *failures < TRY_AGAIN && ++*failures < TRY_AGAIN)
         return NULL;
-    return dictionary_for(s, key);
+    return packing_dictionary(s, key);
 }
 
 const struct dictionary *packing_wanted(struct shard *s, const struct found *f)
@@ -118,7 +138,9 @@ const struct dictionary *packing_wanted(struct shard *s, const struct found *f)
     struct slice key = {f->item + f->shape.key_at, f->shape.key_len}, value = packing_stored(f);
 
     if (item_is_packed(&f->shape))
-        return packing_is_current(s, key, value) ? NULL : dictionary_for(s, key);
+        return packing_is_current(s, key, value) ? NULL : packing_dictionary(s, key);
+    if (value.len >= EDITED_LEAST && *edited_mark(s, shard_hash_of(s, f->ref)))
+        return NULL;
     return dictionary_to_try(s, key, f->shape.meta & ITEM_META_STATE, value);
 }
 
@@ -152,9 +174,8 @@ bool packing_pack_if_short(struct store_edit *e, uint8_t state, struct item_plan
     if ((with = dictionary_to_try(s, plan->key, state, value)) == NULL)
         return false;
     packed = packer_pack(e->local->packer, with, value);
-    /* A packed value is never a blob. */
-    bool is_packed = packed.len != 0 && packed.len + plan->key.len + ITEM_OVERHEAD_MAX <= s->log_item_max;
-    packing_note_tried(s, plan->key, is_packed);
+    bool is_packed = packed.len != 0 && packed.len <= packing_room(s, plan->key.len);
+    packing_note_tried(s, plan->key, value.len, is_packed);
     if (!is_packed)
         return false;
     plan->head = packed;
@@ -176,7 +197,7 @@ struct slice packing_unpack(struct shard *s, struct slice packed)
     LOCKED(&p->lock);
     unsigned number = packer_take(p->packer, packed.data, packed.len);
 
-    return packer_unpack_to(p->packer, dictionary_of(s->packing.dictionaries, number), s->packing.plain);
+    return packer_unpack_to(p->packer, dictionary_of(s->packing.dictionaries, number), &s->packing.plain);
 }
 
 /* ---- reading without the lock ---- */
@@ -284,13 +305,15 @@ bool __attribute__((noinline)) packing_unpack_seen(struct store_local *local, co
 void packing_count_item(struct shard *s, struct slice packed, int sign)
 {
     s->packing.items[packed_number(packed.data)] += (uint32_t)sign;
+    if (packed.len > s->log_item_max)
+        s->packing.long_items += (uint32_t)sign;
     s->packing.packed_bytes += (uint64_t)((int64_t)packed.len * sign);
     s->packing.plain_bytes += (uint64_t)((int64_t)packed_length(packed.data) * sign);
 }
 
 void packing_adopt(struct shard *s, const struct dictionaries *dictionaries)
 {
-    CHECK(dictionaries->common == NULL || s->packing.plain != NULL);
+    CHECK(dictionaries->common == NULL || s->packing.plain.data != NULL);
     s->packing.with = *dictionaries;
     memset(s->packing.failures, 0, sizeof s->packing.failures);
     for (unsigned queue = 0; queue < LOG_QUEUES && packing_is_on(s); queue++)
@@ -305,5 +328,6 @@ void packing_flushed(struct shard *s)
     s->packing.with = (struct dictionaries){0};
     atomic_store_explicit(&s->packing.behind, false, memory_order_relaxed);
     s->packing.plain_bytes = s->packing.packed_bytes = 0;
+    s->packing.long_items = 0;
     memset(s->packing.items, 0, sizeof s->packing.items);
 }

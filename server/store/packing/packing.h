@@ -30,6 +30,8 @@ static inline bool packing_is_on(const struct shard *s)
 {
     return s->packing.with.common != NULL;
 }
+/* Returns the dictionary for the values of this key, or NULL if packing is off. */
+const struct dictionary *packing_dictionary(const struct shard *s, struct slice key);
 /* Returns true if a packed value need not be packed again with another dictionary. */
 bool packing_is_current(const struct shard *s, struct slice key, struct slice packed);
 /* Returns true if a value that is about to be stored should wait for packing. */
@@ -46,7 +48,7 @@ static inline bool packing_suits(const struct store_edit *e, const struct store_
  * value, which stays valid until the worker uses its packer again. */
 bool packing_pack_if_short(struct store_edit *e, uint8_t state, struct item_plan *plan);
 /* Returns true if such a value may take the place of the item `f`, without staying plain because of this. */
-bool packing_allows_place(const struct store_edit *e, const struct found *f);
+bool packing_allows_place(const struct store_edit *e, const struct found *f, size_t len);
 /* Call this after such a value was stored as the new item `f`. */
 void packing_note_stored(struct store_edit *e, const struct store_value *v, const struct found *f);
 /* Lets the item at `ref` wait for packing. */
@@ -55,7 +57,17 @@ void packing_later(struct shard *s, item_ref ref);
 /* Returns the dictionary with which the item should be packed now, or NULL if it should stay as it is. */
 const struct dictionary *packing_wanted(struct shard *s, const struct found *f);
 /* Call this after a plain value of this key was tried. */
-void packing_note_tried(struct shard *s, struct slice key, bool is_packed);
+void packing_note_tried(struct shard *s, struct slice key, size_t len, bool is_packed);
+/* Call this after a part of a value was changed. A long bitmap, for example, should stay plain, because each
+ * SETBIT and GETBIT would unpack all of it. */
+void packing_note_edited(const struct store_edit *e);
+/* Returns the length of the longest packed value that the log takes with this key. This needs no lock. */
+static inline size_t packing_room(const struct shard *s, size_t key_len)
+{
+    size_t most = shard_packed_item_max(s), rest = key_len + ITEM_OVERHEAD_MAX;
+
+    return rest < s->log_item_max ? most - rest : 0;
+}
 
 /* Returns the plain value of an item, which stays valid until the shard unpacks another one. */
 struct slice packing_unpack(struct shard *s, struct slice packed);

@@ -1,5 +1,7 @@
 #include "server/store/packing/repack.h"
 
+#include <stdlib.h>
+
 #include "server/base/check.h"
 #include "server/base/ticks.h"
 #include "server/store/edit_inside.h"
@@ -52,30 +54,38 @@ static bool job_begin(struct store_local *local, const struct found *f, const st
     return true;
 }
 
+static struct slice job_plain(struct store_local *local, struct shard *s, const struct job *job)
+{
+    if (!job->was_packed)
+        return job->stored;
+    unsigned number = packer_take(local->packer, job->stored.data, job->stored.len);
+    return packer_unpack(local->packer,
+                         atomic_load_explicit(&s->packing.dictionaries[number], memory_order_acquire));
+}
+
+/* The caller has the shard's lock. Pairs with the acquire loads in is_used(), which cannot look at this shard
+ * before the swap is done. */
+static void release_dictionaries(struct store_local *local)
+{
+    atomic_store_explicit(&local->unpacks_with, 0, memory_order_release);
+    atomic_store_explicit(&local->packs_with, 0, memory_order_release);
+}
+
 /* Computes the result without the lock, which the caller has before and afterwards. */
 static void job_convert(struct store_local *local, struct shard *s, instant now, struct job *job)
 {
     struct slice packed = {NULL, 0};
 
     pthread_mutex_unlock(&s->lock);
-    job->result = job->stored;
-    if (job->was_packed) {
-        unsigned number = packer_take(local->packer, job->stored.data, job->stored.len);
-
-        job->result = packer_unpack(
-            local->packer, atomic_load_explicit(&s->packing.dictionaries[number], memory_order_acquire));
-    }
+    job->result = job_plain(local, s, job);
     if (job->with != NULL)
         packed = packer_pack(local->packer, job->with, job->result);
-    /* A packed value is never a blob. */
-    job->is_packed = packed.len != 0 && packed.len + job->key.len + ITEM_OVERHEAD_MAX <= s->log_item_max;
+    job->is_packed = packed.len != 0 && packed.len <= packing_room(s, job->key.len);
     if (job->is_packed)
         job->result = packed;
     pthread_mutex_lock(&s->lock);
     s->now = now;
-    /* Pairs with the acquire loads in is_used(), which cannot look at this shard before the swap is done. */
-    atomic_store_explicit(&local->unpacks_with, 0, memory_order_release);
-    atomic_store_explicit(&local->packs_with, 0, memory_order_release);
+    release_dictionaries(local);
 }
 
 /* Returns the item, if its value is still the one that was copied. Otherwise, the result has no ref. */
@@ -122,7 +132,7 @@ static item_ref move_with_result(struct shard *s, struct found f, const struct j
     struct item_blob b = {.len = value.len};
     item_ref to;
 
-    if (shard_needs_blob(s, job->state, job->key.len, value.len)) {
+    if (!job->is_packed && shard_needs_blob(s, job->state, job->key.len, value.len)) {
         if ((b.blob = blob_new(value.len)) == NULL)
             return 0;
         b.data = memcpy(b.blob->data, value.data, value.len);
@@ -149,7 +159,7 @@ static bool swap_packed(struct store_local *local, struct shard *s, const struct
     struct found f;
 
     if (!job->was_packed)
-        packing_note_tried(s, key_slice(&job->key), job->is_packed);
+        packing_note_tried(s, key_slice(&job->key), job->stored.len, job->is_packed);
     /* If the dictionary has changed, all items wait again. */
     if (!packing_is_on(s) ||
         (job->is_packed ? !packing_is_current(s, key_slice(&job->key), job->result) : !job->was_packed))
@@ -167,6 +177,88 @@ static bool swap_packed(struct store_local *local, struct shard *s, const struct
         sampling_resized(local, s, &job->key);
     return true;
 }
+
+/* ---- long values ---- */
+
+/* A job that lasts for several turns of the worker, because other requests must not wait for all of it. Its
+ * dictionaries may be freed meanwhile. */
+struct long_job {
+    struct step_packer *packer;
+    struct shard *shard; /* NULL: the last job is done */
+    struct job job;
+    uint8_t *bytes;  /* of the job. They were the worker's scratch buffer */
+    uint64_t serial; /* of the new dictionary */
+    int64_t weight;  /* of the item */
+    instant began;
+};
+
+static bool has_long_job(const struct store_local *local)
+{
+    return local->repacking.long_job != NULL && local->repacking.long_job->shard != NULL;
+}
+
+void repack_free(struct store_local *local)
+{
+    struct long_job *l = local->repacking.long_job;
+
+    if (l == NULL)
+        return;
+    step_packer_free(&l->packer);
+    free(l->bytes);
+    free(l);
+    local->repacking.long_job = NULL;
+}
+
+/* Returns false if the job has to be done at once, because it is short or because memory is. */
+static bool long_job_begin(struct store_local *local, struct shard *s, const struct job *job, int64_t weight)
+{
+    struct long_job *l = local->repacking.long_job;
+
+    if ((job->was_packed ? packed_length(job->stored.data) : job->stored.len) <= PACK_VALUE_LONG)
+        return false;
+    if (l == NULL && (l = local->repacking.long_job = calloc(1, sizeof *l)) == NULL)
+        return false;
+    if (l->packer == NULL && (l->packer = step_packer_new()) == NULL)
+        return false;
+    *l = (struct long_job){.packer = l->packer,
+                           .shard = s,
+                           .job = *job,
+                           .bytes = local->scratch,
+                           .serial = dictionary_serial(job->with),
+                           .weight = weight,
+                           .began = s->now};
+    local->scratch = NULL;
+    local->scratch_cap = 0;
+    pthread_mutex_unlock(&s->lock);
+    l->job.result = step_packer_begin(l->packer, job->with, job_plain(local, s, job));
+    pthread_mutex_lock(&s->lock);
+    release_dictionaries(local);
+    return true;
+}
+
+/* Returns false if there is not enough memory. */
+static bool long_job_step(struct store_local *local, struct long_job *l, instant now)
+{
+    struct shard *s = l->shard;
+    struct slice packed;
+
+    if (!step_packer_step(l->packer, packing_room(s, l->job.key.len), &packed))
+        return true;
+    l->job.is_packed = packed.len != 0;
+    if (l->job.is_packed)
+        l->job.result = packed;
+    LOCKED(&s->lock);
+    s->now = now;
+    const struct dictionary *current = packing_dictionary(s, key_slice(&l->job.key));
+    bool ok = current == NULL || dictionary_serial(current) != l->serial || swap_packed(local, s, &l->job);
+    local->repacking.debt -= l->weight;
+    free(l->bytes);
+    l->bytes = NULL;
+    l->shard = NULL;
+    return ok;
+}
+
+/* ---- the values that wait ---- */
 
 /* Frees the bytes that packing has left behind the items, so that writers need not do it. Returns false if
  * there are too few. */
@@ -223,6 +315,8 @@ static bool pack_step(struct store_local *local, struct shard *s, instant now)
                 return false;
         }
         segment_pack_passed(&s->log, f.ref, f.shape.size);
+        if (with != NULL && long_job_begin(local, s, &job, (int64_t)shard_weight_of(&f)))
+            return true;
         local->repacking.debt -= with != NULL ? (int64_t)shard_weight_of(&f) : ITEM_HEADER;
         if (with != NULL) {
             job_convert(local, s, now, &job);
@@ -230,6 +324,14 @@ static bool pack_step(struct store_local *local, struct shard *s, instant now)
         }
     }
     return true;
+}
+
+/* Like pack_step(), but first finishes a long job. */
+static bool next_step(struct store_local *local, struct shard *s, instant now)
+{
+    if (has_long_job(local))
+        return long_job_step(local, local->repacking.long_job, now);
+    return atomic_load_explicit(&s->packing.behind, memory_order_relaxed) && pack_step(local, s, now);
 }
 
 enum store_pack_need store_pack_need(const struct store_local *local)
@@ -243,14 +345,18 @@ enum store_pack_need store_pack_need(const struct store_local *local)
 
 bool store_pack(struct store_local *local, instant now, unsigned budget_us)
 {
+    enum { IDLE_MS = 1000 };
     struct store *store = local->store;
     struct repacking *r = &local->repacking;
     int64_t stop = clock_ticks_ns() + (int64_t)budget_us * 1000;
 
     for (uint32_t i = 0; i < store->shards_len; i++) {
-        struct shard *s = &store->shards[r->turn++ % store->shards_len];
+        /* A long job counts as one turn. Otherwise, jobs of equal length could always begin in the same
+         * shard. */
+        r->turn += !has_long_job(local);
+        struct shard *s = &store->shards[r->turn % store->shards_len];
 
-        while (atomic_load_explicit(&s->packing.behind, memory_order_relaxed) && pack_step(local, s, now)) {
+        while (next_step(local, s, now)) {
             if (r->debt > 0)
                 continue;
             r->debt = 0;
@@ -258,6 +364,8 @@ bool store_pack(struct store_local *local, instant now, unsigned budget_us)
                 return true;
         }
     }
+    if (r->long_job != NULL && since(now, r->long_job->began).ms > IDLE_MS)
+        repack_free(local);
     r->left_plain = 0;
     r->debt = 0;
     return false;

@@ -32,4 +32,7 @@ void store_thaw(struct store_local *local, instant now, bool goes_on);
 /* Returns all time that the worker's reads have needed for unpacking. */
 int64_t store_unpack_ns(const struct store_local *local);
 
+/* Frees what the worker keeps for long values. A value that it has begun to pack stays as it is. */
+void repack_free(struct store_local *local);
+
 #endif

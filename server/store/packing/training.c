@@ -62,6 +62,7 @@ void training_remove(struct store_local *local)
             break;
         }
     pthread_mutex_unlock(&t->lock);
+    repack_free(local);
     packer_free(&local->packer);
     popular_free(&local->popular);
 }
@@ -103,7 +104,7 @@ static bool make_packers(struct store *store)
         struct shard_packing *p = &store->shards[i].packing;
 
         p->shared = &store->training.shared[i % shared_len(store)];
-        if ((p->plain == NULL && (p->plain = malloc(PACK_VALUE_MAX)) == NULL) ||
+        if ((p->plain.data == NULL && !pack_buffer_init(&p->plain, PACK_VALUE_MAX)) ||
             (p->copies == NULL && (p->copies = plain_copies_new(&store->training.copies_bytes)) == NULL))
             return false;
     }
@@ -132,6 +133,17 @@ static bool has_lost_all_items(struct store *store)
         none_left = !s->packing.behind && s->packing.packed_bytes == 0;
     }
     return none_left;
+}
+
+/* Returns true if a shard with items has tried to pack values, and failed. */
+static bool has_failures(struct store *store)
+{
+    bool some = false;
+
+    for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;)
+        for (size_t i = 0; i < sizeof s->packing.failures && packing_is_on(s) && s->index.items > 0; i++)
+            some |= s->packing.failures[i] > 0;
+    return some;
 }
 
 /* Returns true if an item needs this dictionary, or if new ones may need it. */
@@ -182,14 +194,17 @@ static bool uses_current(struct store *store, const struct trainer *t)
 static bool tidy(struct store *store, struct trainer *t)
 {
     uint64_t bytes = 0;
-    bool others = false;
+    bool others = false, was_in_vain = false;
 
     /* If there is a new item in the meantime, prepare() adopts them again. */
-    if (t->current.common != NULL && has_lost_all_items(store))
+    if (t->current.common != NULL && has_lost_all_items(store)) {
+        was_in_vain = has_failures(store);
         adopt(store, &(struct dictionaries){0}, false);
+    }
     if (t->current.common != NULL && !uses_current(store, t)) { /* all items are gone, so begin again */
         t->current = (struct dictionaries){0};
-        t->items = 0;
+        if (!was_in_vain) /* otherwise, each round would train for the same values again */
+            t->items = 0;
     }
     for (unsigned n = 1; n < PACK_NUMBERS; n++) {
         if (numbered(store, n) == NULL)
@@ -332,13 +347,14 @@ static uint32_t hash_of(const struct prefix_size *p, unsigned depth)
 }
 
 /* Gives large prefixes a dictionary of their own, if this makes their values much smaller and saves more
- * memory than the dictionary needs. Returns which part of all plain bytes this saves. */
+ * memory than the dictionary needs. Returns which part of all plain bytes this saves, and these bytes in
+ * *all. */
 static double specialize(struct store *store, struct trainer *t, struct sample *sample,
-                         struct dictionaries *d)
+                         struct dictionaries *d, double *all)
 {
     struct prefix_size large[PREFIX_SIZES_MOST];
-    double all, saved = 0;
-    unsigned len = prefix_sizes(store, plain_bytes, t->rng, clock_items(), large, &all);
+    double saved = 0;
+    unsigned len = prefix_sizes(store, plain_bytes, t->rng, clock_items(), large, all);
 
     for (unsigned i = 0; i < len; i++)
         if (depth_of(&large[i]) > d->depth)
@@ -351,7 +367,8 @@ static double specialize(struct store *store, struct trainer *t, struct sample *
         take_sample(store, t, sample, d->depth, &hash);
         if (sample_count(sample) < SAMPLE_ENOUGH || (own = train(store, sample)) == NULL)
             continue;
-        double common = sample_try(sample, t->packer, d->common), share = sample_try(sample, t->packer, own);
+        double common = sample_try(sample, t->packer, d->common).share;
+        double share = sample_try(sample, t->packer, own).share;
         double bytes = (common - share) * large[i].bytes;
         if (share * 100 > common * WORTH_ITS_OWN || bytes < (double)dictionary_bytes(own)) {
             discard(store, dictionary_number(own));
@@ -359,57 +376,69 @@ static double specialize(struct store *store, struct trainer *t, struct sample *
         }
         d->prefixes[d->own_len] = hash;
         d->own[d->own_len++] = own;
-        saved += bytes / all;
+        saved += bytes / *all;
     }
     return saved;
 }
 
+struct load {
+    uint64_t items, weight, capacity;
+    bool is_enough; /* packing them would pay off if they shrank by a third */
+    bool keep_is_short;
+};
+
+/* Packing needs memory for the dictionary, for the packers, and for a buffer in each shard. */
+static uint64_t memory_needed(const struct store *store)
+{
+    enum { PACKER_BYTES = 200 * 1024, DICTIONARY_BYTES = 200 * 1024, BUFFER_BYTES = 64 * 1024 };
+    uint64_t packers = (uint64_t)store->workers + shared_len(store);
+
+    return packers * PACKER_BYTES + (uint64_t)store->shards_len * BUFFER_BYTES + DICTIONARY_BYTES;
+}
+
+/* Returns true if a store without dictionaries should begin to pack its values, which have so many bytes. */
+static bool pays_off(const struct store *store, const struct load *load, struct sample_result r, double bytes)
+{
+    enum {
+        BY_CHANCE = 4 * PACK_DICTIONARY_MAX
+    }; /* even random values shrink if the dictionary contains them */
+    uint64_t least = load->keep_is_short ? BY_CHANCE : memory_needed(store);
+
+    return r.share * 100 < SAMPLE_WORTH_IT ||
+           (sample_is_worth_it(r) && (1 - r.share) * bytes > (double)least);
+}
+
 /* Makes new dictionaries, and adopts them if they are better than the current ones. Returns true if they were
  * adopted. */
-static bool replace(struct store *store, struct trainer *t, struct sample *sample, double share, bool always)
+static bool replace(struct store *store, struct trainer *t, const struct load *load, struct sample *sample,
+                    double share, bool always)
 {
     struct dictionaries next = {.common = train(store, sample), .depth = 1};
+    double bytes = 0;
     bool adopts;
-    double better;
+    struct sample_result better;
 
     if (next.common == NULL)
         return false;
     better = sample_try(sample, t->packer, next.common);
-    better -= specialize(store, t, sample, &next);
+    better.share -= specialize(store, t, sample, &next, &bytes);
     t->share = share;
     pthread_mutex_lock(&store->training.lock);
     if (t->current.common == NULL)
-        adopts = better * 100 < SAMPLE_WORTH_IT;
+        adopts = pays_off(store, load, better, bytes);
     else
-        adopts = better * 100 < share * WORTH_IT || next.own_len > t->current.own_len;
+        adopts = better.share * 100 < share * WORTH_IT || next.own_len > t->current.own_len;
     adopts = (adopts || always) && store->training.mode != PACK_NEVER && make_packers(store);
     if (adopts) {
         adopt(store, &next, false);
         t->current = next;
-        t->share = better;
+        t->share = better.share;
         t->made_ms = clock_ticks_ms();
     }
     pthread_mutex_unlock(&store->training.lock);
     if (!adopts)
         discard_all(store, &next);
     return adopts;
-}
-
-struct load {
-    uint64_t items, weight, capacity;
-    bool is_enough; /* packing them would save more memory than it needs */
-    bool keep_is_short;
-};
-
-/* Packing needs memory for the dictionary, for the packers, and for a buffer in each shard. If it makes
- * values a third smaller, it saves as much when the items weigh three times this. */
-static bool is_enough(const struct store *store, uint64_t weight)
-{
-    enum { PACKER_BYTES = 200 * 1024, DICTIONARY_BYTES = 200 * 1024, LEAST_PART = 3 };
-    uint64_t packers = (uint64_t)store->workers + shared_len(store);
-
-    return weight > LEAST_PART * (packers * PACKER_BYTES + (uint64_t)store->shards_len * PACK_VALUE_MAX +
-                                  DICTIONARY_BYTES);
 }
 
 bool training_keep_is_short(const struct store *store, uint64_t limit)
@@ -431,7 +460,7 @@ static struct load load_of(struct store *store, bool keep_is_short)
         load.keep_is_short |= s->stats.refused_kept > 0;
     }
     /* The memory for packing does not count for keep-memory. */
-    load.is_enough = is_enough(store, load.keep_is_short ? load.capacity : load.weight);
+    load.is_enough = (load.keep_is_short ? load.capacity : load.weight) > 3 * memory_needed(store);
     return load;
 }
 
@@ -470,10 +499,10 @@ static bool do_round(struct store *store, bool replaces, bool keep_is_short)
         (t->packer = packer_new()) != NULL && (sample = sample_new()) != NULL) {
         take_sample(store, t, sample, 0, NULL);
         if (sample_count(sample) >= SAMPLE_ENOUGH) {
-            double share = sample_try(sample, t->packer, NULL);
+            double share = sample_try(sample, t->packer, NULL).share;
             bool packs = t->current.common != NULL, old = packs && now - t->made_ms >= DAY_MS;
             if (replaces || old || grown || !packs || share * WORTH_IT > t->share * 100)
-                adopted = replace(store, t, sample, share, replaces || old);
+                adopted = replace(store, t, &load, sample, share, replaces || old);
         }
         t->looked_ms = now;
         t->items = load.items;

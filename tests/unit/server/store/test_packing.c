@@ -547,6 +547,141 @@ static void pages_are_packed_and_thawed(void **state)
     rig_free(r);
 }
 
+static struct slice page_of(struct rig *r, uint32_t len)
+{
+    static uint8_t page[PACK_VALUE_MAX];
+
+    return (struct slice){page, make_value(r, 1, len, page)};
+}
+
+static void begin_to_pack_a_page(struct rig *r)
+{
+    put(r->store, r->local, "page", page_of(r, 200000));
+    for (unsigned step = 0; step < 8; step++)
+        assert_true(store_pack(r->local, r->now, 0));
+    assert_int_equal(stats_of(r).packed, 10000);
+}
+
+static void anything_may_happen_between_the_steps_of_a_page(void **state)
+{
+    struct rig *r = packed_rig(64 * MIB, "adaptive");
+    struct slice page;
+
+    (void)state;
+    begin_to_pack_a_page(r);
+    put(r->store, r->local, "page", page = page_of(r, 200000));
+    tend(r);
+    assert_int_equal(stats_of(r).packed, 10001);
+    assert_value(r, "page", page);
+
+    /* The same value returns, but another dictionary has got the number of the old one. */
+    begin_to_pack_a_page(r);
+    store_flush(r->store);
+    (void)store_train(r->store, false);
+    store_similar(r, 20000, 30000);
+    put(r->store, r->local, "page", page);
+    learn(r);
+    tend(r);
+    assert_int_equal(stats_of(r).packed, 10001);
+    assert_value(r, "page", page);
+
+    begin_to_pack_a_page(r);
+    store_check(r->store);
+    rig_free(r);
+}
+
+/* Packed, these pages are longer than the other items of the log may be. */
+static void a_full_store_keeps_long_pages_packed(void **state)
+{
+    struct rig *r = packed_rig(12 * MIB, "lru");
+    struct slice page = page_of(r, PACK_VALUE_MAX);
+    struct store_edit e;
+    char name[32];
+
+    (void)state;
+    make_value(r, 10, 25000, (uint8_t *)page.data);
+    for (unsigned i = 0; i < 400; i++) {
+        snprintf(name, sizeof name, "page:%u", roll(r, 500));
+        page.len = PACK_VALUE_MAX - roll(r, 10000);
+        put(r->store, r->local, name, page);
+        tend(r);
+        struct key key = store_key(r->store, slice_of(name));
+        store_edit_begin(r->store, r->local, &key, r->now, &e);
+        assert_in_range(e.stored.len, e.shard->log_item_max, shard_packed_item_max(e.shard));
+        assert_int_not_equal(store_edit_cas(&e), 0); /* this stores the item again */
+        store_edit_end(&e);
+        assert_value(r, name, page);
+    }
+    assert_true(stats_of(r).evicted > 0 && stats_of(r).packed_plain_bytes > 36 * MIB);
+    store_check(r->store);
+    rig_free(r);
+}
+
+/* These values shrink to a half, which is still too long for the log. */
+static void a_useless_dictionary_is_not_made_again_at_once(void **state)
+{
+    static uint8_t value[200000];
+    struct rig *r = rig_new(64 * MIB, "lru", 15);
+
+    (void)state;
+    for (size_t i = 0; i < sizeof value; i++)
+        value[i] = (uint8_t)roll(r, 16);
+    for (char name[] = "a"; name[0] <= 'z'; name[0]++)
+        put(r->store, r->local, name, (struct slice){value, sizeof value});
+    learn(r);
+    tend(r);
+    assert_false(store_train(r->store, false));
+    assert_int_equal(stats_of(r).dictionary_bytes, 0);
+    rig_free(r);
+}
+
+static void a_long_value_that_is_changed_in_place_stays_plain(void **state)
+{
+    struct rig *r = packed_rig(64 * MIB, "adaptive");
+    struct key key = store_key(r->store, slice_of("bitmap"));
+    struct store_edit e;
+
+    (void)state;
+    store_edit_begin(r->store, r->local, &key, r->now, &e);
+    assert_int_equal(store_edit_write(&e, 200000, slice_of("x")), STORE_OK);
+    store_edit_end(&e);
+    learn(r);
+    tend(r);
+    assert_int_equal(stats_of(r).packed, 10000);
+    put(r->store, r->local, "bitmap", page_of(r, 200000));
+    tend(r);
+    assert_int_equal(stats_of(r).packed, 10001);
+    rig_free(r);
+}
+
+/* Many clients compress only their longer values. */
+static void compressed_values_do_not_keep_others_plain(void **state)
+{
+    static const char *const prefixes[] = {"views", "more"};
+    uint8_t value[2700];
+    const char *why;
+    char name[32];
+
+    (void)state;
+    for (unsigned p = 0; p < sizeof prefixes / sizeof *prefixes; p++) {
+        struct rig *r = rig_new(64 * MIB, "lru", 14);
+
+        assert_true(store_set_packing(r->store, PACK_NEVER, &why));
+        for (uint32_t k = 0; k < 4000; k++) {
+            snprintf(name, sizeof name, "%s:x%u", prefixes[p], k);
+            put(r->store, r->local, name, (struct slice){value, make_value(r, 10, sizeof value, value)});
+            if (k % 200 == 0)
+                store_similar(r, k, k + 200);
+        }
+        assert_true(store_set_packing(r->store, PACK_ALWAYS, &why));
+        (void)store_train(r->store, false); /* its thread may have been faster */
+        tend(r);
+        assert_in_range(stats_of(r).packed, 4000, 4100); /* the dictionary may contain a few others */
+        assert_true(stats_of(r).packed_bytes * 4 < stats_of(r).packed_plain_bytes);
+        rig_free(r);
+    }
+}
+
 static void read_similar(struct rig *r, uint32_t k)
 {
     char name[32];
@@ -759,6 +894,11 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_full_store_overwrites_packed_values),
         cmocka_unit_test(one_request_stores_more_than_fits_plain),
         cmocka_unit_test(pages_are_packed_and_thawed),
+        cmocka_unit_test(anything_may_happen_between_the_steps_of_a_page),
+        cmocka_unit_test(a_full_store_keeps_long_pages_packed),
+        cmocka_unit_test(a_useless_dictionary_is_not_made_again_at_once),
+        cmocka_unit_test(a_long_value_that_is_changed_in_place_stays_plain),
+        cmocka_unit_test(compressed_values_do_not_keep_others_plain),
         cmocka_unit_test(only_values_with_many_reads_are_thawed),
         cmocka_unit_test(old_dictionaries_are_freed),
         cmocka_unit_test(large_prefixes_have_dictionaries_of_their_own),
