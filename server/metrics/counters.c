@@ -6,11 +6,11 @@
 
 struct counter_row {
     const char *name;
-    size_t offset;
+    size_t name_len, offset;
 };
 
 static const struct counter_row rows[] = {
-#define COUNTER(name, help) {#name, offsetof(struct counters, name)},
+#define COUNTER(name, help) {#name, sizeof #name - 1, offsetof(struct counters, name)},
 #include "server/metrics/counters.def"
 };
 
@@ -63,7 +63,7 @@ uint64_t counters_named(const struct counters *c, struct slice name)
 {
     size_t i = 0;
 
-    while (i < ROWS && !slice_is(name, rows[i].name))
+    while (i < ROWS && (rows[i].name_len != name.len || memcmp(rows[i].name, name.data, name.len) != 0))
         i++;
     return counters_value(c, i);
 }

@@ -233,26 +233,26 @@ static bool doubts_lines(const struct options *o, const struct option_row *row, 
                                lost);
 }
 
-static bool doubts_value(const struct options *o, const char *name, struct option_error *why)
+static bool doubts_value(const struct options *o, const struct option_row *row, struct option_error *why)
 {
     static const struct {
-        const char *name;
+        size_t offset;
         bool (*doubts)(const struct options *o, struct option_error *why);
     } checks[] = {
-        {"keep", doubts_keep},
-        {"keep-memory", doubts_keep_memory},
-        {"maxmemory", doubts_maxmemory},
-        {"maxmemory-policy", doubts_policy},
-        {"maxmemory-policy", doubts_eviction},
-        {"cluster-databases", doubts_databases},
-        {"standby", doubts_standby},
-        {"save-file", doubts_save_file},
-        {"dbfilename", doubts_dbfilename},
-        {"backup-max-age", doubts_backup_age},
+        {offsetof(struct options, keep), doubts_keep},
+        {offsetof(struct options, keep_memory), doubts_keep_memory},
+        {offsetof(struct options, maxmemory), doubts_maxmemory},
+        {offsetof(struct options, maxmemory_policy), doubts_policy},
+        {offsetof(struct options, maxmemory_policy), doubts_eviction},
+        {offsetof(struct options, cluster_databases), doubts_databases},
+        {offsetof(struct options, standby), doubts_standby},
+        {offsetof(struct options, save_file), doubts_save_file},
+        {offsetof(struct options, dbfilename), doubts_dbfilename},
+        {offsetof(struct options, backup_max_age), doubts_backup_age},
     };
 
     for (size_t i = 0; i < sizeof checks / sizeof *checks; i++) {
-        if (strcmp(checks[i].name, name) == 0 && checks[i].doubts(o, why))
+        if (checks[i].offset == row->offset && checks[i].doubts(o, why))
             return true;
     }
     return false;
@@ -266,7 +266,7 @@ bool options_doubt(const struct options *o, size_t i, char text[OPTION_DOUBT_MAX
     if (option_is_redis(row))
         return false;
     if (!doubts_lines(o, row, &why) && !(row->kind == KIND_SHARE && doubts_share(o, row, &why)) &&
-        !doubts_value(o, row->name, &why))
+        !doubts_value(o, row, &why))
         return false;
     snprintf(text, OPTION_DOUBT_MAX, "%.*s: %.*s", OPTION_NAME_MAX, row->name,
              OPTION_DOUBT_MAX - OPTION_NAME_MAX - 3, why.text);

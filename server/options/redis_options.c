@@ -148,8 +148,8 @@ bool options_are_for_redis(const struct options *o)
 {
     if (o->replaces_redis || strstr(o->dbfilename, ".rdb") != NULL)
         return true;
-    for (size_t i = OPTIONS_OWN; i < OPTION_ROWS; i++) {
-        if (*(char **)option_field(o, &option_rows[i]) != NULL)
+    for (size_t i = 0; i < OPTIONS_REDIS; i++) {
+        if (o->redis[i] != NULL)
             return true;
     }
     return false;

@@ -1,4 +1,5 @@
 /* info.c - INFO: shows the state of the node, with the names that dashboards for redis expect. */
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -42,7 +43,7 @@
 #include "server/push/tracking.h"
 #include "server/store/prefix_sizes.h"
 
-enum { LINE_MAX_BYTES = 1024 };
+enum { LINE_MAX_BYTES = 1024, USUAL_BYTES = 12 * 1024 };
 
 struct info {
     struct exec *x;
@@ -72,9 +73,54 @@ __attribute__((format(printf, 2, 3))) static void line(struct info *info, const 
     out_commit(&info->text, (uint8_t *)p + n + 2);
 }
 
+/* Most lines are numbers, and printf() would take several times as long. */
+static void named_number(struct info *info, struct slice name, uint64_t value)
+{
+    uint8_t *p = mempcpy(out_room(&info->text, LINE_MAX_BYTES), name.data, name.len);
+
+    *p++ = ':';
+    p += u64_to_text(p, value);
+    out_commit(&info->text, mempcpy(p, "\r\n", 2));
+}
+
 static void number(struct info *info, const char *name, uint64_t value)
 {
-    line(info, "%s:%llu", name, (unsigned long long)value);
+    named_number(info, slice_of(name), value);
+}
+
+static void integer(struct info *info, const char *name, int64_t value)
+{
+    if (value >= 0)
+        number(info, name, (uint64_t)value);
+    else
+        line(info, "%s:%lld", name, (long long)value);
+}
+
+static void append_text(struct info *info, const char *text)
+{
+    out_append(&info->text, text, strlen(text));
+}
+
+/* `value` is a short text of the node itself. */
+static void word(struct info *info, const char *name, const char *value)
+{
+    append_text(info, name);
+    append_text(info, ":");
+    append_text(info, value);
+    append_text(info, "\r\n");
+}
+
+/* Writes a value that is not negative with two decimals. */
+static void decimal(struct info *info, const char *name, double value, const char *unit)
+{
+    uint64_t hundredths = (uint64_t)llrint(value * 100);
+    char text[32], *p = text + u64_to_text((uint8_t *)text, hundredths / 100);
+
+    *p++ = '.';
+    *p++ = (char)('0' + hundredths / 10 % 10);
+    *p++ = (char)('0' + hundredths % 10);
+    strcpy(p, unit);
+    word(info, name, text);
 }
 
 /* Writes the counters with these names. */
@@ -83,8 +129,7 @@ static void counters(struct info *info, const char *names)
     struct slice name;
 
     while ((name = list_word(&names)).len > 0)
-        line(info, "%.*s:%llu", (int)name.len, name.data,
-             (unsigned long long)counters_named(&info->counters, name));
+        named_number(info, name, counters_named(&info->counters, name));
 }
 
 static void bytes(struct info *info, const char *name, uint64_t value)
@@ -98,10 +143,11 @@ static void bytes(struct info *info, const char *name, uint64_t value)
         v /= 1024;
         i++;
     }
+    append_text(info, name);
     if (i == 0)
-        line(info, "%s_human:%lluB", name, (unsigned long long)value);
+        line(info, "_human:%lluB", (unsigned long long)value);
     else
-        line(info, "%s_human:%.2f%c", name, v, unit[i]);
+        decimal(info, "_human", v, (char[]){unit[i], '\0'});
 }
 
 static double ratio(uint64_t a, uint64_t b)
@@ -109,31 +155,42 @@ static double ratio(uint64_t a, uint64_t b)
     return b > 0 ? (double)a / (double)b : 0;
 }
 
-/* Writes those fields of redis that are not yet in the reply. They have no meaning in Corral, so their values
- * never change. */
+/* Writes fields whose values never change. Most are fields of redis that have no meaning in Corral. */
 static void constants(struct info *info, const char *fields)
 {
-    struct slice field;
-
-    while ((field = list_word(&fields)).len > 0) {
-        const uint8_t *colon = memchr(field.data, ':', field.len);
-        char sought[64];
-        int n = snprintf(sought, sizeof sought, "\n%.*s", (int)(colon + 1 - field.data), field.data);
-
-        if (memmem(info->text.data, info->text.len, sought, (size_t)n) == NULL)
-            line(info, "%.*s", (int)field.len, field.data);
+    for (const char *end; *fields != '\0'; fields = end + (*end == ' ')) {
+        end = strchrnul(fields, ' ');
+        uint8_t *p = mempcpy(out_room(&info->text, LINE_MAX_BYTES), fields, (size_t)(end - fields));
+        out_commit(&info->text, mempcpy(p, "\r\n", 2));
     }
 }
 
 /* ---- sections ---- */
 
+/* Each of these needs a system call, so only the first INFO asks for them. */
+static struct {
+    pthread_once_t once;
+    char executable[LINE_MAX_BYTES], os[sizeof(struct utsname)];
+    uint64_t memory, pid;
+} host = {.once = PTHREAD_ONCE_INIT};
+
+static void look_at_host(void)
+{
+    struct utsname os;
+
+    if (readlink("/proc/self/exe", host.executable, sizeof host.executable - 1) < 0)
+        host.executable[0] = '\0';
+    if (uname(&os) == 0)
+        snprintf(host.os, sizeof host.os, "%s %s %s", os.sysname, os.release, os.machine);
+    host.memory = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    host.pid = (uint64_t)getpid();
+}
+
 static void info_program(struct info *info)
 {
     const char *file = info->server->options.file;
-    char path[LINE_MAX_BYTES - 64];
-    ssize_t len = readlink("/proc/self/exe", path, sizeof path);
 
-    line(info, "executable:%.*s", len > 0 ? (int)len : 0, path);
+    word(info, "executable", host.executable);
     line(info, "config_file:%.400s", file != NULL ? file : "");
 }
 
@@ -158,32 +215,30 @@ static void info_server(struct info *info)
     struct server *server = info->server;
     const struct options *o = &server->options;
     int64_t uptime = since(info->x->steady, server->up_since).ms / 1000;
-    struct utsname os;
 
-    line(info, "redis_version:" SERVER_REDIS_VERSION);
-    line(info, "server_name:corral");
-    line(info, "corral_version:" CORRAL_VERSION);
-    line(info, "redis_mode:%s", sees_cluster(info->x) ? "cluster" : "standalone");
-    if (uname(&os) == 0)
-        line(info, "os:%s %s %s", os.sysname, os.release, os.machine);
+    constants(info, "redis_version:" SERVER_REDIS_VERSION);
+    constants(info, "server_name:corral");
+    constants(info, "corral_version:" CORRAL_VERSION);
+    word(info, "redis_mode", sees_cluster(info->x) ? "cluster" : "standalone");
+    word(info, "os", host.os);
     number(info, "arch_bits", 8 * sizeof(void *));
-    line(info, "io_uring:%d", info->x->worker->group_io != NULL);
+    integer(info, "io_uring", info->x->worker->group_io != NULL);
     line(info, "gcc_version:%d.%d.%d", __GNUC__, __GNUC_MINOR__, __GNUC_PATCHLEVEL__);
-    line(info, "process_id:%d", (int)getpid());
-    line(info, "run_id:%s", server->run_id);
-    line(info, "tcp_port:%d", o->port != 0 ? o->port : o->tls_port);
-    line(info, "memcache_port:%d", o->memcache_port != 0 ? o->memcache_port : o->memcache_tls_port);
+    number(info, "process_id", host.pid);
+    word(info, "run_id", server->run_id);
+    integer(info, "tcp_port", o->port != 0 ? o->port : o->tls_port);
+    integer(info, "memcache_port", o->memcache_port != 0 ? o->memcache_port : o->memcache_tls_port);
     if (o->tls_port != 0)
-        line(info, "tls_port:%d", o->tls_port);
+        integer(info, "tls_port", o->tls_port);
     if (o->memcache_tls_port != 0)
-        line(info, "memcache_tls_port:%d", o->memcache_tls_port);
+        integer(info, "memcache_tls_port", o->memcache_tls_port);
     if (o->sentinel_port != 0)
-        line(info, "sentinel_port:%d", o->sentinel_port);
-    line(info, "server_time_usec:%lld", (long long)clock_now_us());
-    line(info, "uptime_in_seconds:%lld", (long long)uptime);
-    line(info, "uptime_in_days:%lld", (long long)uptime / 86400);
-    line(info, "hz:%d", option_live(&server->options, hz));
-    line(info, "configured_hz:%d", option_live(&server->options, hz));
+        integer(info, "sentinel_port", o->sentinel_port);
+    integer(info, "server_time_usec", clock_now_us());
+    integer(info, "uptime_in_seconds", uptime);
+    integer(info, "uptime_in_days", uptime / 86400);
+    integer(info, "hz", option_live(&server->options, hz));
+    integer(info, "configured_hz", option_live(&server->options, hz));
     number(info, "io_threads_active", server->workers_len > 1);
     number(info, "worker_threads", server->workers_len);
     info_program(info);
@@ -201,7 +256,7 @@ static void info_clients(struct info *info)
 
     tracking_stats(info->server->tracking, &tracking);
     number(info, "connected_clients", atomic_load_explicit(&info->server->clients, memory_order_relaxed));
-    line(info, "maxclients:%d", option_live(&info->server->options, maxclients));
+    integer(info, "maxclients", option_live(&info->server->options, maxclients));
     number(info, "blocked_clients", atomic_load_explicit(&info->server->blocked, memory_order_relaxed));
     number(info, "total_blocking_keys", blocked_pops_keys(info->server));
     number(info, "hung_up_clients", atomic_load_explicit(&info->server->hung_up, memory_order_relaxed));
@@ -228,7 +283,7 @@ static void policy_line(struct info *info)
     bool keeps = store_keeps_db(info->x->store, info->x->db);
     LOCKED(&info->server->options_lock);
 
-    line(info, "maxmemory_policy:%s", keeps ? "noeviction" : info->server->options.maxmemory_policy);
+    word(info, "maxmemory_policy", keeps ? "noeviction" : info->server->options.maxmemory_policy);
 }
 
 static void script_memory(struct info *info)
@@ -250,23 +305,22 @@ static void info_memory(struct info *info)
 {
     struct server *server = info->server;
     const struct store_stats *s = &info->store;
-    uint64_t used = server_used_memory(server), rss = server_rss();
+    uint64_t rss = server_rss(), used = rss != 0 ? rss : server_used_memory(server);
     uint64_t peak = atomic_load_explicit(&server->memory_peak, memory_order_relaxed);
     uint64_t dataset = s->value_bytes < used ? s->value_bytes : used;
     char advice[KEEP_ADVICE_MAX];
-    struct memory_heap heap;
+    struct memory_heap heap = memory_heap_measured();
 
-    memory_heap(&heap);
     if (peak < used)
         peak = used;
     bytes(info, "used_memory", used);
     bytes(info, "used_memory_rss", rss);
     bytes(info, "used_memory_peak", peak);
-    line(info, "used_memory_peak_perc:%.2f%%", 100 * ratio(used, peak));
+    decimal(info, "used_memory_peak_perc", 100 * ratio(used, peak), "%");
     number(info, "used_memory_overhead", used - dataset);
     number(info, "used_memory_startup", server->base_bytes);
     number(info, "used_memory_dataset", dataset);
-    line(info, "used_memory_dataset_perc:%.2f%%", 100 * ratio(dataset, used));
+    decimal(info, "used_memory_dataset_perc", 100 * ratio(dataset, used), "%");
     number(info, "used_memory_heap", atomic_load_explicit(&server->heap_bytes, memory_order_relaxed));
     number(info, "store_memory", s->memory_bytes);
     number(info, "store_live", s->value_bytes);
@@ -292,17 +346,17 @@ static void info_memory(struct info *info)
     number(info, "allocator_allocated", heap.allocated);
     number(info, "allocator_active", heap.active);
     number(info, "allocator_resident", heap.resident);
-    bytes(info, "total_system_memory", (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE));
+    bytes(info, "total_system_memory", host.memory);
     bytes(info, "maxmemory", option_live(&server->options, maxmemory));
     policy_line(info);
-    line(info, "mem_fragmentation_ratio:%.2f", ratio(rss, used));
+    decimal(info, "mem_fragmentation_ratio", ratio(rss, used), "");
     line(info, "mem_fragmentation_bytes:%lld", (long long)(rss - used));
-    line(info, "mem_allocator:%s", memory_allocator());
-    line(info, "allocator_frag_ratio:%.2f", ratio(heap.active, heap.allocated));
+    word(info, "mem_allocator", memory_allocator());
+    decimal(info, "allocator_frag_ratio", ratio(heap.active, heap.allocated), "");
     number(info, "allocator_frag_bytes", heap.active - heap.allocated);
-    line(info, "allocator_rss_ratio:%.2f", ratio(heap.resident, heap.active));
+    decimal(info, "allocator_rss_ratio", ratio(heap.resident, heap.active), "");
     number(info, "allocator_rss_bytes", heap.resident - heap.active);
-    line(info, "rss_overhead_ratio:%.2f", ratio(rss, heap.resident));
+    decimal(info, "rss_overhead_ratio", ratio(rss, heap.resident), "");
     line(info, "rss_overhead_bytes:%lld", (long long)(rss - heap.resident));
     number(info, "mem_clients_normal", server_client_bytes(server));
     number(info, "mem_aof_buffer", journal_backlog(server->journal));
@@ -318,15 +372,15 @@ static void info_backups(struct info *info)
     const struct server_backups *b = &info->server->backups;
     int64_t began_ms = b->began_ms, took_ms = b->took_ms;
 
-    line(info, "rdb_last_bgsave_status:%s", b->has_failed ? "err" : "ok");
+    word(info, "rdb_last_bgsave_status", b->has_failed ? "err" : "ok");
     /* Changes are not counted between backups. So no script takes an old backup for a current one. */
-    line(info, "rdb_changes_since_last_save:%llu", (unsigned long long)info->store.items);
-    line(info, "rdb_bgsave_in_progress:%d", began_ms != 0);
-    line(info, "rdb_last_save_time:%lld", (long long)b->saved_unix_ms / 1000);
+    number(info, "rdb_changes_since_last_save", info->store.items);
+    integer(info, "rdb_bgsave_in_progress", began_ms != 0);
+    integer(info, "rdb_last_save_time", b->saved_unix_ms / 1000);
     line(info, "rdb_last_bgsave_time_sec:%lld", (long long)(took_ms < 0 ? -1 : took_ms / 1000));
     line(info, "rdb_current_bgsave_time_sec:%lld",
          (long long)(began_ms == 0 ? -1 : (clock_steady().ms - began_ms) / 1000));
-    line(info, "rdb_saves:%llu", (unsigned long long)b->count);
+    number(info, "rdb_saves", b->count);
 }
 
 static void info_backup_status(struct info *info)
@@ -344,10 +398,10 @@ static void info_journal(struct info *info)
 {
     struct journal_stats f = journal_stats(info->server->journal);
 
-    line(info, "journal_groups:%llu", (unsigned long long)f.groups);
-    line(info, "journal_bytes:%llu", (unsigned long long)f.bytes);
-    line(info, "journal_large_rewrites:%llu", (unsigned long long)f.puts_of_large);
-    line(info, "journal_self_checks:%llu", (unsigned long long)info->server->copy_checks);
+    number(info, "journal_groups", f.groups);
+    number(info, "journal_bytes", f.bytes);
+    number(info, "journal_large_rewrites", f.puts_of_large);
+    number(info, "journal_self_checks", info->server->copy_checks);
 }
 
 static void info_aof(struct info *info)
@@ -356,8 +410,8 @@ static void info_aof(struct info *info)
 
     number(info, "aof_enabled", r.is_on);
     number(info, "aof_rewrite_in_progress", r.is_compacting);
-    line(info, "aof_last_bgrewrite_status:%s", r.compaction_failures > 0 ? "err" : "ok");
-    line(info, "aof_last_write_status:%s", r.failure[0] != '\0' ? "err" : "ok");
+    word(info, "aof_last_bgrewrite_status", r.compaction_failures > 0 ? "err" : "ok");
+    word(info, "aof_last_write_status", r.failure[0] != '\0' ? "err" : "ok");
     line(info, "aof_last_rewrite_time_sec:%lld",
          (long long)(r.last_compaction_ms < 0 ? -1 : r.last_compaction_ms / 1000));
     line(info, "aof_current_rewrite_time_sec:%lld",
@@ -421,10 +475,10 @@ static void info_stats(struct info *info)
     number(info, "total_net_input_bytes", c->net_input_bytes);
     number(info, "total_net_output_bytes", c->net_output_bytes);
     counters(info, "worker_pauses");
-    line(info, "instantaneous_input_kbps:%.2f",
-         (double)atomic_load_explicit(&rates->input_bytes, memory_order_relaxed) / 1024);
-    line(info, "instantaneous_output_kbps:%.2f",
-         (double)atomic_load_explicit(&rates->output_bytes, memory_order_relaxed) / 1024);
+    decimal(info, "instantaneous_input_kbps",
+            (double)atomic_load_explicit(&rates->input_bytes, memory_order_relaxed) / 1024, "");
+    decimal(info, "instantaneous_output_kbps",
+            (double)atomic_load_explicit(&rates->output_bytes, memory_order_relaxed) / 1024, "");
     number(info, "rejected_connections", c->connections_rejected);
     counters(info, "address_limit_rejected protected_mode_rejected no_file_rejected tls_handshakes "
                    "tls_handshakes_failed cross_protocol_closed evicted_clients");
@@ -455,7 +509,7 @@ static void info_stats(struct info *info)
     constants(info,
               "total_net_repl_input_bytes:0 total_net_repl_output_bytes:0 "
               "instantaneous_input_repl_kbps:0.00 instantaneous_output_repl_kbps:0.00 "
-              "expired_stale_perc:0.00 expired_time_cap_reached_count:0 evicted_clients:0 "
+              "expired_stale_perc:0.00 expired_time_cap_reached_count:0 "
               "total_eviction_exceeded_time:0 current_eviction_exceeded_time:0 migrate_cached_sockets:0 "
               "slave_expires_tracked_keys:0 active_defrag_hits:0 active_defrag_misses:0 "
               "active_defrag_key_hits:0 active_defrag_key_misses:0 total_active_defrag_time:0 "
@@ -470,9 +524,9 @@ static void info_replica(struct info *info)
     struct place place;
 
     own_place(info->x, &place);
-    line(info, "role:slave");
+    constants(info, "role:slave");
     line(info, "master_host:%s", place.endpoint);
-    line(info, "master_port:%d", place.port);
+    integer(info, "master_port", place.port);
     constants(info, "master_link_status:up master_last_io_seconds_ago:0 master_sync_in_progress:0 "
                     "slave_repl_offset:0 slave_priority:100 slave_read_only:0");
 }
@@ -482,10 +536,10 @@ static void info_protection(struct info *info)
     struct protection p;
 
     hooks.protection(info->server, &p);
-    line(info, "kept_protected:%s", p.gap == GAP_NONE ? "yes" : "no");
-    line(info, "kept_unprotected_reason:%s", protection_word(p.gap));
+    word(info, "kept_protected", p.gap == GAP_NONE ? "yes" : "no");
+    word(info, "kept_unprotected_reason", protection_word(p.gap));
     number(info, "kept_protected_changed_seconds_ago", protection_age_ms(&p, info->x->steady) / 1000);
-    line(info, "kept_heir:%s", p.standby_node);
+    word(info, "kept_heir", p.standby_node);
 }
 
 static void info_replication(struct info *info)
@@ -493,8 +547,8 @@ static void info_replication(struct info *info)
     if (info->x->session->role == ROLE_REPLICA)
         info_replica(info);
     else
-        line(info, "role:master");
-    line(info, "master_replid:%s", info->server->run_id);
+        constants(info, "role:master");
+    word(info, "master_replid", info->server->run_id);
     constants(info, "master_replid2:0000000000000000000000000000000000000000 connected_slaves:0 "
                     "master_failover_state:no-failover master_repl_offset:0 second_repl_offset:-1 "
                     "repl_backlog_active:0 repl_backlog_size:0 "
@@ -510,8 +564,8 @@ static void info_cpu(struct info *info)
         return;
     line(info, "used_cpu_sys:%lld.%06lld", (long long)all.ru_stime.tv_sec, (long long)all.ru_stime.tv_usec);
     line(info, "used_cpu_user:%lld.%06lld", (long long)all.ru_utime.tv_sec, (long long)all.ru_utime.tv_usec);
-    line(info, "used_cpu_sys_children:0.000000");
-    line(info, "used_cpu_user_children:0.000000");
+    constants(info, "used_cpu_sys_children:0.000000");
+    constants(info, "used_cpu_user_children:0.000000");
 }
 
 static void info_errorstats(struct info *info)
@@ -608,11 +662,6 @@ struct figure_line {
     bool brief;        /* write only the pattern and the state of the breaker */
 };
 
-static void append_text(struct info *info, const char *text)
-{
-    out_append(&info->text, text, strlen(text));
-}
-
 static void append_figure(void *arg, const char *name, const char *value)
 {
     struct figure_line *l = arg;
@@ -668,9 +717,11 @@ static void info_cluster(struct info *info)
            slice_is(info->only, "cluster") ? announces_cluster_in_section(info->x)
                                            : announces_cluster(info->x));
     if (n > 0)
-        line(info, "cluster_state:%s", cluster_is_whole(info->server) ? "ok" : "fail");
-    for (size_t i = 0; i < n; i++)
-        line(info, "cluster_%s:%llu", stats[i].name, (unsigned long long)stats[i].value);
+        word(info, "cluster_state", cluster_is_whole(info->server) ? "ok" : "fail");
+    for (size_t i = 0; i < n; i++) {
+        append_text(info, "cluster_");
+        number(info, stats[i].name, stats[i].value);
+    }
     for (size_t i = 0; cluster_line(info->server, i, text, sizeof text); i++)
         line(info, "cluster_%s", text);
 }
@@ -692,10 +743,8 @@ static void info_misses(struct info *info)
     const uint64_t *misses = info->store.misses;
 
     for (unsigned i = 0; i < REMOVAL_CAUSES; i++) {
-        char name[64];
-
-        snprintf(name, sizeof name, "sampled_misses_%s", why_reason((enum removal_cause)i));
-        number(info, name, misses[i]);
+        append_text(info, "sampled_misses_");
+        number(info, why_reason((enum removal_cause)i), misses[i]);
     }
     line(info, "misses_advice:%s", why_advice(info->server, info->x->now));
 }
@@ -825,14 +874,18 @@ void cmd_info(struct exec *x, struct request *rq)
 
     if (counts_all_keys(&info) && waits_for_sizes(x))
         return;
+    pthread_once(&host.once, look_at_host);
+    (void)out_room(&info.text, USUAL_BYTES);
     server_counters(x->server, &info.counters);
     server_store_stats(x->server, &info.store);
     for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
         if (!is_asked_for(&sections[i], rq))
             continue;
         if (info.text.len > 0)
-            line(&info, "%s", "");
-        line(&info, "# %s", sections[i].title);
+            append_text(&info, "\r\n");
+        append_text(&info, "# ");
+        append_text(&info, sections[i].title);
+        append_text(&info, "\r\n");
         if (sections[i].write != NULL)
             sections[i].write(&info);
     }
