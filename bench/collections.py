@@ -3,7 +3,8 @@
 time of scripts, compared with redis-server.
 
     bench/collections.py [KIND...]    prints a table: bytes per member, and CPU of the server per command at
-                                      pipeline 16. KIND is hash, set, sorted, list, stream, script, or numbers: a list of ids
+                                      pipeline 16. KIND is hash, set, sorted, list, stream, script, numbers: a list of ids,
+                                      or other: INFO and HyperLogLog
 
     BENCH_CORRALD  the server to measure   (bin/corrald)
     BENCH_PORT     the lowest port to use  (20000)
@@ -124,6 +125,12 @@ def fill(server, kind, size):
 
 
 def commands(kind, size, dice):
+    if kind == "other":
+        def count(keys):
+            key = "seen:%d:%d" % (keys, dice.randrange(keys))
+            return request("PFADD", key, dice.random()) + request("PFCOUNT", key)
+        return {"PFADD, PFCOUNT, sparse": lambda: count(200), "PFADD, PFCOUNT, dense": lambda: count(1),
+                "INFO": lambda: request("INFO")}
     if kind == "script":
         get, text = "return redis.call('GET', KEYS[1])", "text:%d"
         return {"SET": lambda: request("SET", text % dice.randrange(1000), "x" * 20),
@@ -182,8 +189,8 @@ def cost(server, turns):
 def main():
     os.sched_setaffinity(0, {0})
     print("| | members | Corral | redis | Corral / redis |\n|---|---|---|---|---|")
-    for kind in sys.argv[1:] or [*VERBS, "script"]:
-        for size in sizes(kind) if kind != "script" else [1]:
+    for kind in sys.argv[1:] or [*VERBS, "script", "other"]:
+        for size in sizes(kind) if kind in VERBS else [1]:
             with tempfile.TemporaryDirectory() as directory:
                 servers = start(directory)
                 try:
@@ -209,7 +216,7 @@ def row(what, size, pairs, unit):
 
 
 def measure(servers, kind, size):
-    if kind != "script":
+    if kind in VERBS:
         row("memory of an entry of a stream" if kind == "stream" else "memory of a member of a " + {"numbers": "list of numbers", "times": "hash of times", "sorted": "sorted set"}.get(kind, kind), size, [[fill(server, kind, size) for server in servers]], "bytes")
     for name, make in commands(kind, size, random.Random(1)).items():
         rounds = []

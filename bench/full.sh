@@ -118,7 +118,7 @@ full_rows() { # KIND-BYTES
     fi
     # Smaller values would need minutes to settle, and larger ones are never packed.
     if { is_one_of ordinary "$FULL_LOADS" || is_one_of peak "$FULL_LOADS"; } && [ "$bytes" -ge 1000 ] &&
-        [ "$bytes" -le 65535 ] && { [ "$kind" != random ] || [ "$bytes" -eq 1000 ]; }; then
+        [ "$bytes" -le 262144 ] && { [ "$kind" != random ] || [ "$bytes" -eq 1000 ]; }; then
         settle "$@" --requests $((2 * fit)) --pipeline $depth
         if is_one_of ordinary "$FULL_LOADS"; then ordinary_row "$what, $rate requests/s" "$@" --rate $rate; fi
         if is_one_of peak "$FULL_LOADS" && [ "$kind" != random ]; then

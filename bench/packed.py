@@ -2,6 +2,8 @@
 """packed.py - measures how much memory `pack yes` saves, and what it costs, with values of real data.
 
     bench/packed.py [SET...]    prints three tables. `bench/run packed` does the same
+    bench/packed.py misses [WORD]   the misses of full servers, also with clients that compress; only the rows with WORD.
+                                The pages are those of Debian's python3-doc, python-django-doc and postgresql-doc
 
     The first table shows how many bytes of a limit of 64 MB each item takes in memcached, in redis, and in Corral
     with and without `pack`. The second one shows the processor time of the server for each request with `pack yes`,
@@ -32,8 +34,14 @@ import subprocess
 import sys
 import tempfile
 import time
+import zlib
+from concurrent.futures import ThreadPoolExecutor
 
 os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+sys.path.insert(1, "tests")
+from lib import servers as launcher
+from lib.client import Client
+
 CORRALD = os.environ.get("BENCH_CORRALD", "bin/corrald")
 PORT = int(os.environ.get("BENCH_PORT", "20000"))
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", "5"))
@@ -287,7 +295,62 @@ def response_times(directory):
     return rounds[:-1]  # in the last one, it had nothing left to pack
 
 
+# ---- misses ----
+
+def pages(least, most):
+    names = [name for folder in ("python3.*", "python-django-doc", "postgresql-doc-*")
+             for name in glob.glob("/usr/share/doc/%s/html/**/*.html" % folder, recursive=True)]
+    found = [open(name, "rb").read() for name in sorted(set(map(os.path.realpath, names)))
+             if least <= os.path.getsize(name) <= most]
+    return found or sys.exit("there are no pages: apt-get install python3-doc python-django-doc postgresql-doc")
+
+
+MISSES = [  # values, the limit in MB, and how many times as much data there is
+    ("JSON", lambda: [value.encode() for value in SETS["browser-compat-data"]()], 32, 5),
+    ("pages", lambda: pages(35000, 65000), 64, 20),
+    ("long pages", lambda: pages(66000, 250000), 64, 20),
+    ("incompressible", lambda: [random.Random(i).randbytes(4000) for i in range(20000)], 64, 5),
+]
+
+
+def miss_ratio(server, values, reads, depth):
+    """Stores each key that it misses, and leaves Corral the time to pack. Only the last third of the reads counts."""
+    with server, Client(server.port) as client:
+        misses = []
+        for at in range(0, len(reads), depth):
+            some = reads[at:at + depth]
+            missed = {n for n, value in zip(some, client("MGET", *map(key, some))) if value is None}
+            client.pipeline(("SET", key(n), values[n % len(values)]) for n in missed)
+            misses.append(len(missed) / len(some))
+            while isinstance(server, launcher.Corral) and client.info("memory")["packed_backlog_bytes"] != "0":
+                time.sleep(0.003)
+        return statistics.mean(misses[-len(misses) // 3:])
+
+
+def print_misses(word=""):
+    print("| Real values | Data / memory | Redis, LRU | Redis, LFU | Corral | Redis, LRU, zlib | Corral, zlib |")
+    print("|---" * 7 + "|")
+    for name, make, megabytes, times in MISSES:
+        if word not in name:
+            continue
+        values, limit = make(), ("--maxmemory", "%dmb" % megabytes)
+        random.Random(1).shuffle(values)
+        zipped = [zlib.compress(value) if len(value) >= 1024 else value for value in values]  # as Rails does
+        mean = sum(map(len, values)) / len(values)
+        keys = int(times * (megabytes << 20) / (mean + 50))
+        reads = random.Random(1).choices(range(keys), [(n + 1) ** -0.9 for n in range(keys)], k=2 * keys)
+        servers = [launcher.Redis(*limit, "--maxmemory-policy", "allkeys-" + policy) if policy else
+                   launcher.Corral(*limit, program=CORRALD) for policy in ("lru", "lfu", None, "lru", None)]
+        with ThreadPoolExecutor(len(servers)) as pool:
+            ratios = list(pool.map(lambda server, sent: miss_ratio(server, sent, reads, int((megabytes << 20) / 64 / mean)),
+                                   servers, [values] * 3 + [zipped] * 2))
+        print("| %s, %.0f KB | %d | %.1f%% | %s |" % (name, mean / 1000, times, 100 * ratios[0], " | ".join(
+            "%.1f%% (%.2f)" % (100 * ratio, ratio / ratios[0]) for ratio in ratios[1:])), flush=True)
+
+
 def main():
+    if sys.argv[1:2] == ["misses"]:
+        return print_misses(*sys.argv[2:3])
     unknown = [name for name in sys.argv[1:] if name not in SETS]
     if unknown:
         sys.exit("there is no set %s; there are: %s" % (unknown[0], ", ".join(SETS)))

@@ -64,6 +64,8 @@ WRITER_CASES = [
     Case("EXEC with two SET of its own keys", 250, 80, step=Step(
         b"*1\r\n$5\r\nMULTI\r\n" + RESP.set % b"{a}" + RESP.set % b"{b}" + b"*1\r\n$4\r\nEXEC\r\n",
         b"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n", False)),
+    Case("a script with a SET of its own keys", 250, 80, step=Step(
+        b"EVAL \"return redis.call('SET', KEYS[1], ARGV[1])\" 1 {a} value\r\n", RESP.stored, False)),
 ]
 PREFIXES = (b"%04d" % n for n in itertools.count())
 
