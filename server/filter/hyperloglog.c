@@ -292,21 +292,52 @@ static uint64_t estimate_from(const uint32_t counts[64])
     return (uint64_t)llroundl((long double)(alpha * m * m / z));
 }
 
-/* Neighbours often have the same value. With only one table, each increment would wait for the previous one.
- */
+/* How many registers have each value. Neighbours often have the same one, so with a single table, each
+ * increment would wait for the previous one. */
+struct tally {
+    uint32_t counts[4][64];
+};
+
+/* Counts four registers, which are `stride` bits apart. */
+static inline void tally_four(struct tally *t, uint64_t bits, unsigned stride)
+{
+    t->counts[0][bits & 63]++;
+    t->counts[1][bits >> stride & 63]++;
+    t->counts[2][bits >> 2 * stride & 63]++;
+    t->counts[3][bits >> 3 * stride & 63]++;
+}
+
+static uint64_t tally_estimate(struct tally *t)
+{
+    for (unsigned v = 0; v < 64; v++)
+        t->counts[0][v] += t->counts[1][v] + t->counts[2][v] + t->counts[3][v];
+    return estimate_from(t->counts[0]);
+}
+
 uint64_t hll_estimate(const uint8_t registers[HLL_REGISTERS])
 {
-    uint32_t counts[4][64] = {{0}};
+    struct tally t = {0};
+    uint32_t four;
 
-    for (uint32_t i = 0; i < HLL_REGISTERS; i += 4) {
-        counts[0][registers[i] & 63]++;
-        counts[1][registers[i + 1] & 63]++;
-        counts[2][registers[i + 2] & 63]++;
-        counts[3][registers[i + 3] & 63]++;
+    for (uint32_t i = 0; i < HLL_REGISTERS; i += sizeof four) {
+        memcpy(&four, registers + i, sizeof four);
+        tally_four(&t, four, 8);
     }
-    for (unsigned v = 0; v < 64; v++)
-        counts[0][v] += counts[1][v] + counts[2][v] + counts[3][v];
-    return estimate_from(counts[0]);
+    return tally_estimate(&t);
+}
+
+static uint64_t count_dense(const uint8_t *value)
+{
+    struct tally t = {0};
+    uint64_t bits;
+
+    /* Eight registers have six bytes. The two before them always exist, unlike those behind them. */
+    for (size_t at = HLL_HEAD; at < HLL_DENSE; at += 6) {
+        memcpy(&bits, value + at - 2, sizeof bits);
+        tally_four(&t, le64toh(bits) >> 16, 6);
+        tally_four(&t, le64toh(bits) >> 40, 6);
+    }
+    return tally_estimate(&t);
 }
 
 bool hll_count(struct slice value, uint64_t *estimate)
@@ -316,10 +347,7 @@ bool hll_count(struct slice value, uint64_t *estimate)
     struct run run;
 
     if (hll_is_dense(value)) {
-        uint8_t registers[HLL_REGISTERS];
-
-        dense_unpack(at, registers);
-        *estimate = hll_estimate(registers);
+        *estimate = count_dense(value.data);
         return true;
     }
     for (; at < end; at += run.bytes, index += run.len) {
