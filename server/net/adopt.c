@@ -16,12 +16,25 @@ static void open_conn(struct worker *w, struct conn *c)
     }
 }
 
+/* After a freeze, many connections arrive with a request each. A delete must not overtake an earlier SET. */
+static struct conn *oldest_first(struct conn *newest)
+{
+    struct conn *reversed = NULL;
+
+    for (struct conn *c = newest, *next; c != NULL; c = next) {
+        next = c->next;
+        c->next = reversed;
+        reversed = c;
+    }
+    return reversed;
+}
+
 void adopt_arrived(struct worker *w)
 {
     struct conn *c;
 
     pthread_mutex_lock(&w->inbox.lock);
-    c = w->inbox.arrived;
+    c = oldest_first(w->inbox.arrived);
     w->inbox.arrived = NULL;
     pthread_mutex_unlock(&w->inbox.lock);
     while (c != NULL) {
