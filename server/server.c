@@ -235,7 +235,8 @@ static bool open_store(struct server *server, unsigned workers, char *err, size_
         .memory_max = server_memory_limit(o),
         .item_max = o->max_item_size,
         .collection_max = options_given(o, "max-item-size") == OPTION_DEFAULT ? STORE_COLLECTION_MOST : 0,
-        .workers = workers};
+        .workers = workers,
+        .has_write_times = o->cluster_enabled};
     const char *why;
 
     wraps_early = o->self_check;

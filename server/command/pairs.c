@@ -252,7 +252,7 @@ void cmd_msetnx(struct exec *x, struct request *rq)
     }
     for (i = 1; i < rq->argc && status == STORE_OK; i += 2) {
         struct key key = exec_key(x, rq, i);
-        struct store_value item = {.head = rq->argv[i + 1], .backing = x->backing};
+        struct store_value item = {.head = rq->argv[i + 1], .may_be_lock = true, .backing = x->backing};
 
         status = put(x, &key, &item);
     }
@@ -322,8 +322,11 @@ static bool existence_holds(struct exec *x, const struct request *rq, const stru
 static enum store_status put_pair(struct exec *x, const struct request *rq, uint32_t i,
                                   const struct pairs *pairs)
 {
-    struct store_value item = {
-        .head = rq->argv[i + 1], .expires = pairs->expires, .sets_expiry = true, .backing = x->backing};
+    struct store_value item = {.head = rq->argv[i + 1],
+                               .expires = pairs->expires,
+                               .sets_expiry = true,
+                               .may_be_lock = pairs->when == IF_ABSENT,
+                               .backing = x->backing};
     struct key key = exec_key(x, rq, i);
     enum store_status status;
     struct store_edit edit;

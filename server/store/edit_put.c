@@ -12,6 +12,7 @@
 #include "server/store/memory/hazard.h"
 #include "server/store/packing/packing.h"
 #include "server/store/removal_log.h"
+#include "server/store/write_times.h"
 
 static bool lies_in_item(const struct store_edit *e, struct slice part)
 {
@@ -544,6 +545,8 @@ static enum store_status put_quietly(struct store_edit *e, const struct store_va
                          ((word0_flags(f.shape.word0) & ITEM_HAS_EXPIRY) != 0 || shard_expects_expiry(s));
     if (__builtin_expect(v->tags != NULL || (f.shape.meta & ITEM_META_TAGS) != 0 || shard_hides(s), 0))
         plan_groups(e, v, &f, &plan);
+    if (e->store->write_times != NULL)
+        write_times_plan(e, v, &f, &plan);
     bool is_blob = !v->packed && shard_needs_blob(s, v->state, e->key.len, value_len);
     bool packs = packing_is_on(s) && packing_suits(e, v);
     if (packs && !will_track(s, &plan) && packing_pack_if_short(e, v->state, &plan))
@@ -638,6 +641,8 @@ enum store_status store_edit_put(struct store_edit *e, const struct store_value 
     }
     status = edit_put_quietly(e, v);
     e->shard->cost = 0; /* the policy knows the cost now */
+    if (e->store->write_times != NULL && status == STORE_OK)
+        write_times_note(e, v, existed);
     if (__builtin_expect(status != STORE_OK || !(e->found || e->graced), 0))
         note_unstored(e, v, status);
     else if (__builtin_expect(removals_sample(e->key.hash), 0) && v->expires.ms != 0)

@@ -87,6 +87,8 @@ void item_write(uint8_t *to, const struct item_plan *plan, int64_t base)
         at = put64(at, (uint64_t)plan->herd.granted.ms << STORE_LEASE_BITS | plan->herd.length_ms);
         at = put32(at, plan->herd.lease_only_ms);
     }
+    if (plan->meta & ITEM_META_CREATED)
+        at = put64(at, (uint64_t)plan->created.ms);
     if (plan->meta & ITEM_META_SINCE)
         at = put64(at, plan->since);
     if (__builtin_expect(plan->meta & ITEM_META_TAGS, 0)) {

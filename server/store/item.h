@@ -13,6 +13,7 @@
  *   u32 grace, u32 fill if meta says so: how long the expired item is kept, and how long its fill took
  *   u64 token, u64 term if meta says so: the current lease,
  *   u32 lease only      and how much longer than its grace the lease keeps the item
+ *   u64 created         if meta says so: when the key was created, see write_times.h
  *   u64 since           if meta says so: the last drop of a group before the item was written, see dropped.h
  *   u64 for each tag    group_tag() of its name. Unused places repeat the first tag
  *   u32 client flags    ITEM_HAS_FLAGS
@@ -57,9 +58,11 @@ enum item_flag {
 #define ITEM_META_SINCE      0x400u
 #define ITEM_META_TAGS       0x7800u /* selects how many tags have room, see item_tags_room() */
 #define ITEM_META_BRIEF      0x8000u /* the life of the value is limited, see aged.c */
+#define ITEM_META_CREATED    0x1000000u
 #define ITEM_META_HERD       (ITEM_META_GRACE | ITEM_META_LEASE)
-#define ITEM_META_LAYOUT     (ITEM_META_EXPIRY | ITEM_META_HERD | ITEM_META_SINCE | ITEM_META_TAGS)
-#define ITEM_META_DB_SHIFT   16
+#define ITEM_META_LAYOUT                                                                                     \
+    (ITEM_META_EXPIRY | ITEM_META_HERD | ITEM_META_CREATED | ITEM_META_SINCE | ITEM_META_TAGS)
+#define ITEM_META_DB_SHIFT 16
 
 /* The parts of an item. Offsets count from its first byte. */
 struct item_shape {
@@ -89,7 +92,8 @@ static inline uint32_t item_meta_size(uint32_t meta)
     if (__builtin_expect((meta & ITEM_META_LAYOUT) == 0, 1))
         return 4;
     return 4u + (meta & ITEM_META_EXPIRY ? 8u : 0u) + (meta & ITEM_META_GRACE ? 8u : 0u) +
-           (meta & ITEM_META_LEASE ? 20u : 0u) + (meta & ITEM_META_SINCE ? 8u : 0u) +
+           (meta & ITEM_META_LEASE ? 20u : 0u) + (meta & ITEM_META_CREATED ? 8u : 0u) +
+           (meta & ITEM_META_SINCE ? 8u : 0u) +
            (__builtin_expect(meta & ITEM_META_TAGS, 0) ? 8u * item_tags_room(meta) : 0u);
 }
 static inline uint8_t item_db(const struct item_shape *s)
@@ -229,6 +233,16 @@ static inline struct store_herd item_herd(const uint8_t *item, const struct item
     return herd;
 }
 
+/* Returns when the key was created, or ms == 0 if the item does not contain this time. */
+static inline instant item_created(const uint8_t *item, const struct item_shape *s)
+{
+    uint32_t before = s->meta & (ITEM_META_EXPIRY | ITEM_META_HERD);
+
+    if (!(s->meta & ITEM_META_CREATED))
+        return (instant){0};
+    return (instant){(int64_t)racy_load64(item + word0_meta_at(s->word0) + item_meta_size(before))};
+}
+
 /* Returns the number of the last drop of a group before the item was written, or 0 if the item does not
  * contain it. */
 static inline uint64_t item_since(const uint8_t *item, const struct item_shape *s)
@@ -261,6 +275,7 @@ struct item_plan {
     bool expires_later;     /* an expiry will probably follow, so the item gets room for one */
     bool kept;              /* the item stays when memory is full, see keep.h */
     struct store_herd herd; /* valid as far as `meta` announces it */
+    instant created;        /* valid if `meta` announces it */
     uint64_t since;         /* valid if `meta` announces it */
     const uint64_t *tags;   /* valid if `meta` announces them */
     uint32_t flags;         /* enum item_flag */

@@ -14,6 +14,7 @@
 #include "server/store/packing/training.h"
 #include "server/store/prompt_expiry.h"
 #include "server/store/visits.h"
+#include "server/store/write_times.h"
 
 enum {
     MIB = 1 << 20,
@@ -133,7 +134,8 @@ struct store *store_new(const struct store_config *config, char *err, size_t err
     pthread_mutex_init(&store->marks_lock, NULL);
     pthread_mutex_init(&store->kept.duplicates_lock, NULL);
     training_init(store);
-    if (!sampling_init(store) || (store->groups = groups_new(config->seed)) == NULL) {
+    if (!sampling_init(store) || (store->groups = groups_new(config->seed)) == NULL ||
+        (config->has_write_times && (store->write_times = write_times_new()) == NULL)) {
         snprintf(err, err_len, "no memory for the store");
         store_free(&store);
         return NULL;
@@ -184,6 +186,7 @@ void store_free(struct store **store)
     groups_free(&(*store)->groups);
     followed = store_followed(*store);
     followed_free(&followed);
+    write_times_free((*store)->write_times);
     free((*store)->copied);
     pthread_mutex_destroy(&(*store)->drops_lock);
     pthread_mutex_destroy(&(*store)->actors_lock);

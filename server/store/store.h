@@ -136,6 +136,7 @@ struct store_config {
     const struct evict_type *policy; /* may be NULL only if scope is EVICT_NOTHING */
     /* seed for the hashes of keys and for the random numbers of the policies */
     uint64_t seed;
+    bool has_write_times; /* see write_times.h */
 };
 
 /* Returns NULL if there is not enough address space or memory. Then `err` contains the reason in one
@@ -261,7 +262,9 @@ struct store_value {
     bool accepted;
     /* The value is not new: it was stored here or at another node before. So the limit on its age stays. */
     bool again;
-    bool brief; /* with `again`: the life of the value is limited, see groups/age_limits.h */
+    bool brief;       /* with `again`: the life of the value is limited, see groups/age_limits.h */
+    bool may_be_lock; /* the client stores it only if the key does not exist; see write_times.h */
+    instant created;  /* with `again`: what store_edit_created() has returned */
     const struct store_tags *tags; /* NULL: the item keeps its tags */
     struct blob *backing;
     /* private. With `again`: the item gets other tags, so a value that lacks their changes must be brief */

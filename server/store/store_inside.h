@@ -74,6 +74,7 @@ struct store {
     _Atomic uint64_t item_max, memory_max;
     _Atomic(enum evict_scope) scope; /* that of the shards, for threads without a lock */
     struct sampling *sampling;
+    struct write_times *write_times; /* NULL outside of a cluster */
     struct training training;
     struct groups *groups;
     _Atomic(struct followed *) followed; /* NULL: the option max-age was never set */
@@ -143,6 +144,7 @@ struct store_local {
     struct prefetch_queue prefetches;
     struct own_writes own;
     struct keep_notes notes;
+    bool expects_locks; /* see store_expect_locks() */
     bool keep_was_full; /* see store_keep_was_full() */
     /* misses of this worker that no new key has followed yet, see evict_type.unasked */
     uint32_t open_misses;

@@ -12,6 +12,7 @@
 #include "server/command/string/float.h"
 #include "server/herd/refresh.h"
 #include "server/store/eviction/sample_queue.h"
+#include "server/store/write_times.h"
 
 /* ---- writing ---- */
 
@@ -110,7 +111,9 @@ void cmd_hsetnx(struct exec *x, struct request *rq)
     absent = !writing_find(&w, rq->argv[2], NULL);
     if (absent)
         writing_set(&w, rq->argv[2], rq->argv[3]);
+    store_expect_locks(x->local, true);
     status = writing_close(&w);
+    store_expect_locks(x->local, x->scripted);
     reply_collection_count(x, status, absent);
 }
 

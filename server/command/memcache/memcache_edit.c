@@ -73,6 +73,7 @@ static struct store_value whole_value(const struct memcache_put *put)
         .flags = put->flags,
         .expires = put->expires,
         .sets_expiry = true,
+        .may_be_lock = put->how == HOW_ADD,
         .key_binary = put->key_binary,
         .cas = put->cas_new,
         .wants_cas = put->wants_cas,

@@ -122,6 +122,7 @@ static void set_carefully(struct exec *x, const struct key *key, struct slice va
     struct store_value item = {.head = value,
                                .expires = expires,
                                .sets_expiry = options->ttl.option != TTL_KEEP,
+                               .may_be_lock = options->when == IF_ABSENT,
                                .backing = x->backing,
                                .tags = tags,
                                .herd.grace_ms = options->grace_ms};
@@ -208,7 +209,7 @@ void cmd_set(struct exec *x, struct request *rq)
 
 void cmd_setnx(struct exec *x, struct request *rq)
 {
-    struct store_value item = {.head = rq->argv[2], .backing = x->backing};
+    struct store_value item = {.head = rq->argv[2], .may_be_lock = true, .backing = x->backing};
     enum store_status status = STORE_OK;
     struct store_edit edit;
     bool stored = false;

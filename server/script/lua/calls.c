@@ -20,6 +20,7 @@
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/push/park.h"
 #include "server/request/origin_writes.h"
+#include "server/store/write_times.h"
 
 enum { REPLY_KEPT = 64 * 1024 }; /* a larger reply buffer is freed after the call */
 
@@ -301,6 +302,7 @@ static void perform(struct interpreter *i, const struct command *c, struct reque
     keep_to_keys(x, c, rq);
     x->backing = NULL;
     x->scripted = true;
+    store_expect_locks(x->local, true);
     x->restarts = i->run.restarts = i->run.restarts && (c->flags & CMD_READONLY);
     if (s->resp != i->run.resp)
         s->resp = i->run.resp;
@@ -313,6 +315,7 @@ static void perform(struct interpreter *i, const struct command *c, struct reque
     if (s->resp != resp)
         s->resp = resp;
     x->scripted = x->restarts = false;
+    store_expect_locks(x->local, false);
     x->backing = backing;
     x->out = out;
     x->errors = errors;
