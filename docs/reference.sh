@@ -155,7 +155,7 @@ EOF
             name = redis[name]
         else if (name ~ /^(connections_received|commands_processed|net_.*_bytes)$/)
             name = "total_" name
-        else if (name ~ /^(link|call|forward|near|gather|redirect|handover|batches|joint|joined|standby)_/)
+        else if (name ~ /^(link|call|forward|hints|near|gather|redirect|handover|batches|joint|joined|standby)_/)
             name = "cluster_" name
         else if (name !~ /^mc_(dumps|detail_left_out)$/)
             sub(/^mc_/, "", name)
@@ -256,6 +256,7 @@ Field | Meaning
 `cluster_granules_pulling` | Granules whose keys are still arriving
 `cluster_granules_moving` | Granules in the whole cluster that await rebalancing
 `cluster_granules_pulled_from` | Granules that other nodes are still pulling from this one
+`cluster_hints_waiting` | Failed deletes not yet repeated
 `cluster_joined_away` | Keys lent to the [joint node](CLUSTER.md#requests-with-several-keys)
 `cluster_joined_guests` | Keys borrowed as the joint node
 `cluster_standby_percent` | Percentage of keys with [a replica](DURABILITY.md#replicas-of-cache-keys). For kept keys, [rely on `kept_protected`](DURABILITY.md#replicas) instead. A dead node's keys have none until failover. After a burst of writes, the figure may be too high, but it stays below 100 until the node has counted all keys again. 0 while any node is suspected, or if a crash would leave too few vouching voters

@@ -112,12 +112,14 @@ enum peer_knows {
     PEER_KNOWS_JOINS = 1 << 10,
     PEER_KNOWS_BALLOTS = 1 << 11,
     PEER_KNOWS_LOADS = 1 << 13, /* a MOVE also brings the open loads of its keys */
-    PEER_KNOWS_COUNTS = 1 << 14 /* the next feature takes the next bit */
+    PEER_KNOWS_COUNTS = 1 << 14,
+    /* it obeys PEER_GUARDED, and a MOVE brings the ages of locks */
+    PEER_KNOWS_GUARDS = 1 << 15 /* the next feature takes the next bit */
 };
 /* The features of this version. */
 enum {
-    PEER_FEATURES =
-        PEER_KNOWS_FLAGS | PEER_KNOWS_FOLLOWS | PEER_KNOWS_SCANS | PEER_KNOWS_STANDBYS | PEER_KNOWS_LOADS
+    PEER_FEATURES = PEER_KNOWS_FLAGS | PEER_KNOWS_FOLLOWS | PEER_KNOWS_SCANS | PEER_KNOWS_STANDBYS |
+                    PEER_KNOWS_LOADS | PEER_KNOWS_GUARDS
 #define MESSAGE(name, kind, needs, ...) | (needs)
 #include "protocol/messages.def"
 };
@@ -149,6 +151,8 @@ enum peer_marks {
     PEER_PART = 4,        /* the client's request has more keys, at other nodes */
     PEER_NO_BUDGET = 8,   /* the client has waited long enough for unavailable keys; also in a TRANSACTION */
     PEER_WATCHES = 16,    /* the client has sent WATCH, so it relies on what it reads; also in a BUNDLE */
+    PEER_GUARDED =
+        128, /* a late delete, whose guard replaces the epoch (guard_wire.h); also in a TRANSACTION */
 };
 
 enum { PEER_CUT_OFF = 1 /* see ANSWER. Any other value means the same */ };

@@ -37,6 +37,7 @@
 #include "server/script/script.h"
 #include "server/nodes/standby/standby.h"
 #include "server/nodes/handover/move.h"
+#include "server/request/unanswered.h"
 
 /* ---- parts of a session ---- */
 
@@ -273,6 +274,7 @@ const struct hooks hooks = {
     .parts_len = sizeof parts / sizeof *parts,
     .lose_turn = lose_turn,
     .count_hang_up = count_hang_up,
+    .unanswered = unanswered_input,
     .link_open = inbound_open,
     .link_close = inbound_close,
     .link_is_idle = inbound_is_idle,

@@ -6,6 +6,7 @@
 #include "server/base/glob.h"
 #include "server/core/hooks.h"
 #include "server/command/arguments.h"
+#include "server/command/delete_guard.h"
 #include "server/command/handlers.h"
 #include "server/command/run.h"
 #include "server/command/scan/scan_words.h"
@@ -31,9 +32,11 @@ void cmd_del(struct exec *x, struct request *rq)
 
         for (uint32_t k = 0; k < n; k++) {
             store_edit_begin(x->store, x->local, &keys[k], x->now, &edit);
-            dropped += edit_exists(&edit);
-            /* Also drops an item that the client does not see, so that its fill is refused. */
-            protect_drop(x, &edit);
+            if (!delete_spares(x, &edit)) {
+                dropped += edit_exists(&edit);
+                /* Also drops an item that the client does not see, so that its fill is refused. */
+                protect_drop(x, &edit);
+            }
             protect_deleted(x, &edit, false);
             store_edit_end(&edit);
         }

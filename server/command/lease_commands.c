@@ -4,6 +4,7 @@
  * key has a fresh value, GETLEASE reads it without a lock, like GET. Otherwise, it opens an edit and writes
  * the reply before the edit ends. So the state of the lease and the value in the reply belong together. */
 #include "server/command/arguments.h"
+#include "server/command/delete_guard.h"
 #include "server/command/handlers.h"
 #include "server/command/value.h"
 #include "server/command/words.h"
@@ -334,9 +335,11 @@ void cmd_invalidate(struct exec *x, struct request *rq)
 
         for (uint32_t k = 0; k < n; k++) {
             store_edit_begin(x->store, x->local, &keys[k], x->now, &edit);
-            there += edit_exists(&edit);
-            /* Also invalidates an item that the client does not see, so that its fill is refused. */
-            lease_invalidate(&edit, grace_ms);
+            if (!delete_spares(x, &edit)) {
+                there += edit_exists(&edit);
+                /* Also invalidates an item that the client does not see, so that its fill is refused. */
+                lease_invalidate(&edit, grace_ms);
+            }
             protect_deleted(x, &edit, true);
             store_edit_end(&edit);
         }

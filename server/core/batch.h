@@ -19,10 +19,11 @@ struct asked {
     uint64_t writer; /* the same, but also known for a transaction; for NOLOOP */
     /* The status that is returned; PEER_OK unless the code that executes the request changes it. */
     enum peer_status status;
-    struct session *link; /* the connection from which the request came */
-    uint64_t node;        /* a number that identifies the other node */
-    unsigned parts;       /* number of requests in its frame; 0 if it is not the first of them */
-    bool has_waited;      /* the other node knows that the request waits, and allows it more time */
+    struct session *link;      /* the connection from which the request came */
+    uint64_t node;             /* a number that identifies the other node */
+    struct delete_guard guard; /* only with PEER_GUARDED */
+    unsigned parts;            /* number of requests in its frame; 0 if it is not the first of them */
+    bool has_waited;           /* the other node knows that the request waits, and allows it more time */
     bool is_queued; /* its answer is not in the output of the batch, but waits in a buffer of the link */
 };
 

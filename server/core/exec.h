@@ -69,6 +69,8 @@ struct exec {
     uint32_t writes;      /* counts some writes, to note a part of them; see herd/protect.h */
     uint64_t reloader;    /* with `woken`: the client that reloads a key, or 0; see herd/loads/reload.h */
     struct blob *backing; /* the blob that contains the request's bytes, or NULL */
+    const struct delete_guard
+        *guard; /* of a client's delete that has waited, or NULL; see delete_guard_of() */
 };
 
 enum { EXEC_TURN_BYTES = 256 * 1024 };

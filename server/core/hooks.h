@@ -120,6 +120,8 @@ struct hooks {
     void (*lose_turn)(struct worker *worker, struct session *session);
     /* The client has disconnected while its request waits. Only for statistics. */
     void (*count_hang_up)(struct server *server, const struct session *session);
+    /* The connection is broken, and these requests get no reply; request/unanswered.h */
+    void (*unanswered)(struct worker *worker, struct session *session, uint8_t *data, size_t len);
 
     /* ---- net/, push/, remote/: connections from other nodes ("links"); inbound/inbound.h ---- */
     bool (*link_open)(struct conn *link);

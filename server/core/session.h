@@ -127,6 +127,13 @@ struct producer {
     struct out aside;
 };
 
+/* What a late delete must spare; command/delete_guard.h. The times are on the clock of items. */
+struct delete_guard {
+    instant locks_after;
+    instant values_after; /* only for a hint; otherwise ms is 0 */
+    bool goes_last;
+};
+
 struct session {
     uint64_t id;
     unsigned modes;   /* enum session_mode */
@@ -237,6 +244,12 @@ struct session {
     struct queue *queue; /* requests that other nodes execute; remote/ask/queue.h */
     size_t asks_bytes;   /* the memory of all its questions to other nodes, with their replies */
     struct wait_budget budget;
+    /* Its last delete or EXEC that needed a plan; remote/ask/late_delete.h */
+    struct current_delete {
+        uint64_t ends; /* counted like `position` */
+        instant arrived;
+        struct delete_guard guard;
+    } deleting;
     uint64_t refused;            /* with ENDS_REFUSED: where the request ends, counted like `position` */
     struct slow_job *slow_job;   /* with HOLDS_SLOW_JOB */
     struct session *next, *prev; /* links of the registry; only clients.c uses them */

@@ -257,6 +257,7 @@ struct server {
     struct libraries *libraries; /* libraries.h */
     struct prefixes prefixes;    /* statistics for each prefix of keys: memcached's "stats detail" */
     struct control *control;     /* control/control.h; NULL: this node is not in a cluster */
+    _Atomic uint32_t hints;      /* number of failed deletes that will be repeated; remote/ask/hints.h */
     _Atomic uint32_t links;      /* number of connections from other nodes to cluster-link-port */
     /* The latest routes, pinned; NULL: there are none. See control/routes.h */
     _Atomic(const struct routes *) routes;

@@ -226,6 +226,8 @@ static bool work(struct conn *c, const struct window *window)
         if (((status == DISPATCH_MORE && in.len == 0) || status == DISPATCH_PARKED) && group_io_answer(c))
             break;
         if (!conn_send_turn(c)) {
+            if (c->inbound == NULL && (status == DISPATCH_PARKED || status == DISPATCH_FULL))
+                hooks.unanswered(c->worker, &c->session, in.data, in.len);
             c->session.parked = PARK_NOT; /* it has not been counted as waiting yet */
             return false;
         }
@@ -455,9 +457,20 @@ static bool write_turn(struct conn *c)
     return !c->finishing || !is_answered(c) || end_of_output(c);
 }
 
+static void report_unanswered(struct conn *c)
+{
+    if (c->inbound != NULL || c->session.parked == PARK_NOT)
+        return;
+    if (c->big != NULL)
+        hooks.unanswered(c->worker, &c->session, c->big->data, c->big_len);
+    else if (c->rest != NULL)
+        hooks.unanswered(c->worker, &c->session, c->rest, c->rest_len);
+}
+
 void turn_go_on(struct conn *c, bool alive)
 {
     if (!alive) {
+        report_unanswered(c);
         conn_close(c);
         return;
     }

@@ -38,6 +38,7 @@
 #include "server/request/memcached.h"
 #include "server/request/parse.h"
 #include "server/request/stages.h"
+#include "server/request/unanswered.h"
 #include "server/sentinel/sentinel.h"
 #include "server/store/eviction/keep_full.h"
 #include "server/store/removal_log.h"
@@ -374,6 +375,8 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
     unsigned modes = atomic_load_explicit(&w->server->modes, memory_order_relaxed);
     bool routed = (modes & SERVER_CLUSTER) != 0, is_void, is_special;
     bool was_parked = s->outcome != PARK_FRESH;
+    bool watches = atomic_load_explicit(&s->watched, memory_order_relaxed) > 0;
+    int db = s->db;
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
 
     x->session = s;
@@ -411,10 +414,12 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
             x->out->len + x->out->pinned_bytes >= x->turn_bytes)
             break;
     }
-    if ((is_void = batch_is_void(w, routed)))
+    if ((is_void = batch_is_void(w, routed))) {
         answer_anew(w, i, mark, pins);
-    else if (routed && s->parked == PARK_CALL)
+        unanswered_batch(w, in, i, db, watches);
+    } else if (routed && s->parked == PARK_CALL) {
         queue_hold(x, mark == 0 && w->server->standby == NULL);
+    }
     look_at_batch(w, i, batch_leave(w, routed, is_void));
     session_count(&s->commands, i);
     counter_add(x->counters, commands_processed, i);

@@ -25,7 +25,9 @@
 #include "server/push/monitor.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/forward.h"
+#include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/late_delete.h"
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/ask/tracked.h"
@@ -413,6 +415,11 @@ static enum verdict __attribute__((noinline)) begin_specially(struct passage *p)
     return s->trace != NULL ? RUN_NOW : GO_ON;
 }
 
+static inline bool may_go_last(const struct exec *x, const struct entry *e)
+{
+    return is_before(x->steady, late_delete_turn(x->worker)) && request_deletes(e->command, &e->request);
+}
+
 /* Returns true for most requests in a cluster: they have one key, which this node serves, and no stage would
  * do anything with them. */
 static inline __attribute__((always_inline)) bool is_simply_here(const struct exec *x, struct entry *e,
@@ -430,7 +437,7 @@ static inline __attribute__((always_inline)) bool is_simply_here(const struct ex
     slot = entry_slot(e);
     return routes_holder(routes, slot) == ROUTE_HERE && !joint_keys_in_slot(server->joint_keys, slot) &&
            (!(command_flags(e->command, &e->request) & CMD_WRITE) ||
-            (!read_locks_cover(server->read_locks, e->key.hash) &&
+            (!may_go_last(x, e) && !read_locks_cover(server->read_locks, e->key.hash) &&
              (!loans_watch_changes(server->loans, x->steady) ||
               !loans_have(server->loans, e->key.hash, x->steady))));
 }
@@ -502,6 +509,7 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
         lend_done(x);
         joint_done(x);
         x->waits_since = (instant){0};
+        x->guard = NULL;
     }
     x->origin_may_answer = false;
     if (plan_is_open(x))

@@ -161,6 +161,16 @@ static void show_share(const redisReply *info, const struct totals *own)
            own->requests, figure(info, "cluster_forward_served"));
 }
 
+static void show_hints(const redisReply *info)
+{
+    double waiting = figure(info, "cluster_hints_waiting"), dropped = figure(info, "cluster_hints_dropped");
+
+    if (waiting + dropped + figure(info, "cluster_hints_stored") > 0)
+        printf("hints     failed deletes: %.0f repeated, %.0f waiting, %.0f dropped%s\n",
+               figure(info, "cluster_hints_delivered"), waiting, dropped,
+               dropped > 0 ? ". Old values may stay until they expire" : "");
+}
+
 /* ---- the cluster ---- */
 
 static void show_state(const redisReply *info, const redisReply *names)
@@ -306,6 +316,7 @@ static void show_cluster(struct node *node, const redisReply *info, const redisR
     printf("\nThis node only (%s)\n", name[0] != ':' ? LOG_STRING(name) : node_label(node));
     show_node(info);
     show_share(info, &own);
+    show_hints(info);
     if (!has_totals)
         show_stats(&own);
 }

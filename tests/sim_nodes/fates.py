@@ -3,7 +3,7 @@ import itertools
 
 from caller import Callers
 from fate_history import DROP, TTL, WHY, Times, check
-from history import DEL, GET, MISS, OK, SET
+from history import DEL, GET, MISS, OK, REFUSED, SET, UNKNOWN
 from machine import now
 
 CLIENTS = 2
@@ -31,6 +31,8 @@ class Life:
             o = call(TTL, self.key, ["PEXPIRE", self.key, self.ms])._replace(value=self.ms / 1000)
         elif self.fate == "del":
             o = call(DEL, self.key, ["DEL", self.key])
+            if o.outcome == REFUSED and not call.workload.plan.keeps(self.key):  # the node repeats it
+                o = o._replace(outcome=UNKNOWN)
         elif self.fate in ("prefix", "tag"):
             o = call(DROP, self.key, ["INVALIDATE", self.fate, self.key])
         else:

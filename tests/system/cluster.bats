@@ -396,15 +396,19 @@ promises()
     eventually says
     corral nodes | grep -q "^$(at 0 CLUSTER MYID) .* voter$"
     is OK at 0 CONFIG SET cluster-forward-timeout 100
-    for request in "SET k v" "MSET k v l w" "RENAME k l"; do
+    for request in "SET k v" "MSET k v l w" "RENAME k l" "DEL k"; do
         at 0 $request | grep '^CLUSTERDOWN too few voters answer'
     done
+    says_hints() { corral status | grep -x "hints     failed deletes: $1, 0 dropped"; }
+    eventually says_hints '0 repeated, 1 waiting'
     run corral ring k
     [ "$status" = 1 ]
     [[ $output == "k is in slot 7629, which no node has at the moment"*"1 of 3 voters answers"* ]]
     eventually logged 0 'warning event=cluster_consistency promised=strict seats=3 answering=1 advice="1 of 3'
     start_member 1 --cluster-lease-ms $((500 * SLOW))
     eventually together 2 0 1
+    use 0
+    eventually says_hints '1 repeated, 0 waiting'
 }
 
 @test "if a node does not hear a voter that runs, the advice names the possible reasons" {

@@ -1,5 +1,6 @@
 /* binary_writes.c - the opcodes of memcached's binary protocol that store, delete and count. */
 #include "server/base/check.h"
+#include "server/command/delete_guard.h"
 #include "server/core/state.h"
 #include "server/command/memcache/binary_verbs.h"
 #include "server/command/memcache/memcache.h"
@@ -106,15 +107,16 @@ void bin_prepend(struct exec *x, struct request *rq, const struct binary_header 
 void bin_delete(struct exec *x, struct request *rq, const struct binary_header *h, const struct verb *verb)
 {
     struct store_edit edit;
-    bool found, other;
+    bool stays, found, other;
 
     exec_edit(x, rq, 1, &edit);
-    found = memcache_finds(&edit) || memcache_finds_typed(&edit);
+    stays = delete_spares(x, &edit);
+    found = !stays && (memcache_finds(&edit) || memcache_finds_typed(&edit));
     other = found && h->cas != 0 && h->cas != edit.cas;
-    if (!other) {
+    if (!other && !stays)
         protect_drop(x, &edit);
+    if (!other)
         protect_deleted(x, &edit, false);
-    }
     store_edit_end(&edit);
     counter_add(x->counters, mc_delete_hits, found && !other);
     counter_add(x->counters, mc_delete_misses, !found);

@@ -1,6 +1,7 @@
 /* meta_delete.c - md, the delete command of memcached's meta protocol.
  *
  * It removes an item, marks it as stale or empties it. */
+#include "server/command/delete_guard.h"
 #include "server/command/memcache/memcache_edit.h"
 #include "server/command/memcache/meta_line.h"
 #include "server/herd/protect.h"
@@ -83,7 +84,9 @@ void mc_md(struct exec *x, struct request *rq)
         return;
     key = meta_key_of(x, rq, &meta);
     store_edit_begin(x->store, x->local, &key, x->now, &edit);
-    if (memcache_finds_typed(&edit) && !meta.has_cas) {
+    if (delete_spares(x, &edit)) {
+        code = "NF";
+    } else if (memcache_finds_typed(&edit) && !meta.has_cas) {
         counter_add(x->counters, mc_delete_hits, 1);
         /* a filter or collection could not be used any more if it was marked as stale or emptied */
         store_edit_drop(&edit);

@@ -1,6 +1,7 @@
 /* compare.c - DIGEST and DELEX: compare values by their digest, and remove a key if its value matches.
  *
  * With the digest, a client can compare a long value without sending it. */
+#include "server/command/delete_guard.h"
 #include "server/command/handlers.h"
 #include "server/command/string/value_options.h"
 #include "server/command/value.h"
@@ -25,7 +26,7 @@ static void remove_if(struct exec *x, const struct request *rq, enum value_condi
                       struct slice expected)
 {
     struct store_edit edit;
-    bool removes;
+    bool stays, removes;
 
     exec_edit(x, rq, 1, &edit);
     if (condition != IF_ANYTHING && edit_is_typed(&edit)) {
@@ -36,8 +37,9 @@ static void remove_if(struct exec *x, const struct request *rq, enum value_condi
             reply_error(x, "ERR Key should be of string type if conditions are specified");
         return;
     }
-    removes = edit_exists(&edit) && condition_holds(condition, expected, &edit);
-    if (removes || condition == IF_ANYTHING)
+    stays = delete_spares(x, &edit);
+    removes = !stays && edit_exists(&edit) && condition_holds(condition, expected, &edit);
+    if (removes || (condition == IF_ANYTHING && !stays))
         /* Also drops an item that the client does not see, so that its fill is refused. */
         store_edit_drop(&edit);
     store_edit_end(&edit);

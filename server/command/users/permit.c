@@ -160,6 +160,14 @@ bool permit(struct exec *x, const struct command *command, const struct request 
     return false;
 }
 
+bool permit_quietly(const struct exec *x, const struct command *command, const struct request *rq)
+{
+    struct finding f;
+
+    look(rights_of(x), command, rq, &f);
+    return is_good(&f);
+}
+
 bool permit_reads_prefix(const struct exec *x, const struct request *rq, struct slice prefix)
 {
     const struct request_word keys = {.word = 1, .name = prefix, .use = KEY_READ, .is_prefix = true};

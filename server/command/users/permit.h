@@ -15,6 +15,8 @@ bool permit(struct exec *x, const struct command *command, const struct request 
 /* A quick check for most requests, which have one key. Returns true only if permit() would. Otherwise it has
  * done nothing, and permit() has to decide. */
 bool permit_at_once(const struct exec *x, const struct command *command, const struct request *rq);
+/* Like permit(), but sends and notes nothing. */
+bool permit_quietly(const struct exec *x, const struct command *command, const struct request *rq);
 /* For EXEC: checks the queued requests again, because the user's rights may have changed. Returns false if
  * one is refused. Then the transaction has ended, and the error was sent. */
 bool permit_queue(struct exec *x);

@@ -11,8 +11,8 @@
 #include "server/nodes/locations/joint_keys.h"
 
 /* The counters of workers that belong to the cluster report. counters.def says what they count. */
-static const char *const prefixes[] = {"link_",     "call_",    "forward_", "near_",   "gather_", "redirect_",
-                                       "handover_", "batches_", "joint_",   "joined_", "standby_"};
+static const char *const prefixes[] = {"link_",     "call_",     "forward_", "hints_", "near_",   "gather_",
+                                       "redirect_", "handover_", "batches_", "joint_", "joined_", "standby_"};
 
 struct sheet {
     struct cluster_figure *stats;
@@ -130,6 +130,7 @@ size_t cluster_stats(struct server *server, const struct counters *counters,
     control_status(server->control, &status);
     put_view(&sheet, routes);
     put(&sheet, "down", is_down(routes, &status.voters));
+    put(&sheet, "hints_waiting", atomic_load(&server->hints));
     put(&sheet, "joined_away", joint_keys_sizes(server->joint_keys).away);
     put(&sheet, "joined_guests", joint_keys_sizes(server->joint_keys).guests);
     if (server->standby != NULL)

@@ -8,7 +8,7 @@ struct cluster_figure {
     const char *name; /* without the prefix cluster_ */
     uint64_t value;
 };
-enum { CLUSTER_STATS_MAX = 192 };
+enum { CLUSTER_STATS_MAX = 208 };
 
 /* Writes the statistics and returns how many there are; 0 if the node is in no cluster. `counters` are
  * those of the node. The report includes the ones whose name begins with a prefix in cluster_report.c. */

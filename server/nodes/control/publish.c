@@ -90,11 +90,24 @@ static bool has_failed(const struct control *c, const struct view_member *was)
                            now->incarnation >> 16 != routes_boots(was));
 }
 
+/* A planned move also leaves a gap, but it is short, and its recipient has a source. */
+static bool ends_outage(const struct routes *before, const struct routes *r, unsigned g)
+{
+    enum { PLANNED_GAP_MS = 500 };
+
+    if (r->view->holder[g] == NOBODY || is_with_the_same(before->view, r->view, g))
+        return false;
+    return r->failed_over[g] || (before->view->holder[g] == NOBODY &&
+                                 ((holds(r, g) && r->source[g] == NOBODY) ||
+                                  since(r->since, before->unserved_since).ms > PLANNED_GAP_MS));
+}
+
 static void note_failovers(const struct control *c, const struct routes *before, struct routes *r)
 {
     if (before == NULL)
         return;
     r->failed_at = before->failed_at;
+    r->resumed_at = before->resumed_at;
     for (unsigned g = 0; g < r->view->rules.granules; g++) {
         uint16_t was = before->view->holder[g];
 
@@ -102,6 +115,8 @@ static void note_failovers(const struct control *c, const struct routes *before,
             r->failed_over[g] = before->failed_over[g];
         else if ((r->failed_over[g] = has_failed(c, &before->view->members[was])))
             r->failed_at = clock_steady();
+        if (ends_outage(before, r, g))
+            r->resumed_at = clock_steady();
     }
 }
 

@@ -24,6 +24,7 @@ struct routes {
     instant unserved_since;  /* since when some granule has had no holder in the view; 0: all have one */
     instant moving_since;    /* when the number of moving granules last rose; ms 0: never */
     instant failed_at;       /* when a granule last lost its holder by a failure */
+    instant resumed_at;      /* when a granule last got a holder after a failure, or after a long gap */
     uint16_t self;           /* index in view->members */
     bool all_slots;          /* this node serves all slots. For keys, ask routes_all_here() */
     bool pulls;              /* at least one granule has a source */

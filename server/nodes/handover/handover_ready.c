@@ -6,6 +6,7 @@
 #include "server/command/refuse.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/move.h"
+#include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/wait_left.h"
 #include "server/nodes/remote/gather/gather.h"
@@ -138,6 +139,8 @@ bool handover_ready(struct exec *x, const struct command *command, const struct 
         worst = look_for_queued(x, command, rq);
     else if ((worst = look_for_keys(x, command, rq, false)) == HANDOVER_COMES)
         handover_park(x, max_wait(x, command, rq));
+    if (worst == HANDOVER_NO_ROOM || worst == HANDOVER_LATE)
+        (void)hints_note(x, command, rq);
     if (worst == HANDOVER_NO_ROOM)
         move_refuse(x, rq);
     else if (worst == HANDOVER_LATE)

@@ -20,7 +20,7 @@
  * 6. If both nodes have the option standby, the donor also *retains* kept items until the recipient's standby
  *    has them (retention.h). The parts in brackets exist only then, and the highest bit of the kind says so.
  * 7. If both nodes have PEER_KNOWS_LOADS, the open loads of a key move with it (herd/moves/). The
- *    second highest bit of the kind asks for them.
+ *    second highest bit of the kind asks for them. The third highest one asks for the ages of locks.
  *
  * Nodes without PEER_KNOWS_MOVES get and send the bare question. Then none of these rules holds.
  *
@@ -144,7 +144,7 @@ struct move_terms {
     size_t pinned;                /* bytes of its large values */
     bool retains;                 /* both nodes have the option standby, and the next fields are set */
     uint64_t process, move, host; /* of the question */
-    bool takes_loads;
+    bool takes_loads, takes_ages;
 };
 
 /* Writes what the answer says about one key, and takes its item out of the store. `begun` is the length of

@@ -98,6 +98,8 @@ static bool put_key(struct worker *w, const struct node_question *q, struct stor
 
     if (wire_item_of(e, &wire_item)) {
         wire_item.db = key->db;
+        if (q->terms == NULL || !q->terms->takes_ages)
+            wire_item.age_ms = 0;
         wire_item_age(&wire_item, since(q->began, w->now));
         what = put_item(e, q, &wire_item, out, out->len - begun);
     }
@@ -251,7 +253,7 @@ struct move_question {
     struct cached_reply_id id;
     uint64_t floor, room, doubt, host;
     uint8_t kind; /* 0: it only confirms earlier answers */
-    bool retains, takes_loads;
+    bool retains, takes_loads, takes_ages;
     struct slice body;
 };
 
@@ -272,6 +274,7 @@ static bool read_question(struct slice body, struct move_question *m)
     m->room = number_get(body.data + 24, 8);
     m->kind = body.data[MOVE_HEAD - 1] & MOVE_KIND;
     m->takes_loads = body.data[MOVE_HEAD - 1] & MOVE_KIND_LOADS;
+    m->takes_ages = body.data[MOVE_HEAD - 1] & MOVE_KIND_AGES;
     if ((m->retains = body.data[MOVE_HEAD - 1] & MOVE_KIND_RETAINS)) {
         if (body.len < (head += MOVE_DOUBT + MOVE_HOST))
             return false;
@@ -317,6 +320,7 @@ static void ship(struct worker *w, const struct node_question *q, const struct m
                                .move = m->id.number,
                                .may_pin = true,
                                .takes_loads = m->takes_loads,
+                               .takes_ages = m->takes_ages,
                                .host = m->host};
     struct peer_header header = *q->header;
     struct node_question inner = *q;

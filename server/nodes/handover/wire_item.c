@@ -9,9 +9,19 @@
 #include "server/herd/lease.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/eviction/moved.h"
+#include "server/store/write_times.h"
 
 enum { FIXED = 14 };
-enum wire_item_flags { TIMED = 1, HERDED = 2, LEASED = 4, CAS = 8, KEY_BINARY = 16, CLOCK = 32, ALL = 63 };
+enum wire_item_flags {
+    TIMED = 1,
+    HERDED = 2,
+    LEASED = 4,
+    CAS = 8,
+    KEY_BINARY = 16,
+    CLOCK = 32,
+    AGED = 64,
+    ALL = 127
+};
 
 /* Brief values have this additional tag, behind all others. Older nodes refuse unknown flags, but they keep
  * and return such a tag like any other. */
@@ -29,7 +39,7 @@ static unsigned flags_of(const struct wire_item *p)
 {
     return (p->timed ? TIMED : 0) | (p->grace_ms != 0 || p->fill_ms != 0 ? HERDED : 0) |
            (p->leased ? LEASED : 0) | (p->cas != 0 ? CAS : 0) | (p->key_binary ? KEY_BINARY : 0) |
-           (p->clock_ms != 0 ? CLOCK : 0);
+           (p->clock_ms != 0 ? CLOCK : 0) | (p->age_ms != 0 ? AGED : 0);
 }
 
 static unsigned tags_of(const struct wire_item *p)
@@ -40,7 +50,7 @@ static unsigned tags_of(const struct wire_item *p)
 static size_t rest_of(unsigned flags)
 {
     return (flags & TIMED ? 8u : 0) + (flags & HERDED ? 8u : 0) + (flags & LEASED ? 16u : 0) +
-           (flags & CAS ? 8u : 0) + (flags & CLOCK ? 8u : 0);
+           (flags & CAS ? 8u : 0) + (flags & CLOCK ? 8u : 0) + (flags & AGED ? 4u : 0);
 }
 
 size_t wire_item_size(const struct wire_item *p)
@@ -83,6 +93,8 @@ uint8_t *wire_item_put_tail(uint8_t *to, const struct wire_item *p)
         to = number_put(to, p->cas, 8);
     if (flags & CLOCK)
         to = number_put(to, (uint64_t)p->clock_ms, 8);
+    if (flags & AGED)
+        to = number_put(to, p->age_ms, 4);
     for (unsigned i = 0; i < p->tags.len; i++)
         to = number_put(to, p->tags.tags[i], 8);
     if (p->brief)
@@ -118,6 +130,8 @@ static void get_rest(const uint8_t *at, unsigned flags, struct wire_item *p)
         p->cas = get(&at, 8);
     if (flags & CLOCK)
         p->clock_ms = (int64_t)get(&at, 8);
+    if (flags & AGED)
+        p->age_ms = (uint32_t)get(&at, 4);
     for (unsigned i = 0; i < p->tags.len; i++)
         p->tags.tags[i] = get(&at, 8);
 }
@@ -136,7 +150,7 @@ static bool is_valid(const struct wire_item *p, unsigned flags)
         return false;
     if (p->clock_ms < 0 || p->clock_ms > far || (p->clock_ms != 0) != ((flags & CLOCK) != 0))
         return false;
-    return (p->cas != 0) == ((flags & CAS) != 0);
+    return (p->cas != 0) == ((flags & CAS) != 0) && (p->age_ms != 0) == ((flags & AGED) != 0);
 }
 
 bool wire_item_take(struct slice *bytes, struct wire_item *p)
@@ -181,6 +195,11 @@ static uint32_t bounded(int64_t ms)
     return ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
 }
 
+static uint32_t known_age(int64_t ms)
+{
+    return ms > 0 ? bounded(ms) : 1;
+}
+
 bool wire_item_of(struct store_edit *e, struct wire_item *p)
 {
     if (!e->found && !e->graced)
@@ -198,6 +217,8 @@ bool wire_item_of(struct store_edit *e, struct wire_item *p)
                             .fill_ms = e->herd.fill_ms,
                             .cas = e->cas};
     store_edit_tags(e, &p->tags);
+    if (store_edit_created(e).ms != 0) /* rounded up, so that the key never seems to be newer than it is */
+        p->age_ms = known_age(since(e->now, store_edit_created(e)).ms + 1);
     if (state_is_collection(e->state) &&
         collection_next_due(store_edit_value(e).data, store_edit_value(e).len) != HASHED_NEVER)
         p->clock_ms = e->now.ms;
@@ -217,6 +238,8 @@ void wire_item_age(struct wire_item *p, span passed)
         p->left_ms -= passed.ms;
     if (p->clock_ms != 0)
         p->clock_ms += passed.ms;
+    if (p->age_ms != 0)
+        p->age_ms = known_age(p->age_ms + passed.ms);
     if (p->leased) {
         int64_t ago = p->granted_ms_ago + passed.ms;
 
@@ -310,6 +333,7 @@ enum store_status wire_item_store(struct store *store, struct store_local *local
                             .sets_expiry = true,
                             .accepted = true,
                             .again = true,
+                            .created = {p->age_ms != 0 ? now.ms - p->age_ms : 0},
                             .handed = p->trip.handed,
                             .moves = p->trip.has_room,
                             .rank = p->trip.rank,

@@ -13,6 +13,7 @@
  *   flags & LEASED: 8 token   4 length of the lease   4 how long ago it was granted
  *   flags & CAS:    8 cas
  *   flags & CLOCK:  8 the sender's clock, which the expiry times of a hash's fields refer to
+ *   flags & AGED:   4 age of a key that may be a lock; only for nodes with PEER_KNOWS_GUARDS
  *   8 for each tag
  *
  * wire_item_size(), wire_item_put(), wire_item_take() and wire_item_age() do not use the store. */
@@ -48,6 +49,7 @@ struct wire_item {
     uint32_t lease_ms, granted_ms_ago;
     uint64_t cas;     /* 0: the item has no cas number yet */
     int64_t clock_ms; /* 0: no field of the hash expires */
+    uint32_t age_ms;  /* since store_edit_created(); 0: unknown */
     struct store_tags tags;
     struct wire_item_trip trip; /* not in the encoding */
     bool is_spendable;     /* `value` is in memory from malloc(), and may be destroyed when it is stored */

@@ -29,6 +29,7 @@
 #include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/transaction_frame.h"
 #include "server/net/memory.h"
+#include "server/nodes/remote/link/guard_wire.h"
 #include "server/push/park.h"
 #include "server/push/push.h"
 #include "server/request/batch_run.h"
@@ -563,6 +564,8 @@ static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_inp
             continue;
         }
         assume_user(w, h, s, &asked->header, &e->request);
+        if (__builtin_expect(asked->header.marks & PEER_GUARDED, 0))
+            asked->guard = guard_decode(&asked->header, clock_items(), clock_steady());
         /* so that a waiting request has the same position in the copy that it keeps */
         s->position = 0 - (uint64_t)e->begin;
         x->backing = entry_backing(w, in, &e->request);

@@ -5,6 +5,7 @@
 #include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/late_delete.h"
 #include "server/nodes/remote/ask/protection_news.h"
 #include "server/nodes/remote/ask/wait_left.h"
 #include "server/nodes/remote/gather/everywhere.h"
@@ -221,9 +222,18 @@ static bool stays_forwarded(struct exec *x, const struct entry *e)
            ((e->command->flags & CMD_BLOCKING) && queue_is_in_a_hurry(x->worker, x->session, e->command));
 }
 
+/* The request waits at its client's node, as if no node served its keys yet. */
+static struct plan postponed(struct exec *x, struct plan plan)
+{
+    if (x->asked != NULL)
+        return plan_hand_back(x);
+    return (struct plan){.where = PLAN_NODE, .node = ROUTE_NOBODY, .of_one_key = plan.of_one_key};
+}
+
 static struct plan choose(struct exec *x, struct entry *e)
 {
     const struct forward *f = queue_find(x, e);
+    bool goes_last = late_delete_look(x, e, f);
     struct plan plan;
 
     if (x->session->gather != NULL)
@@ -233,6 +243,8 @@ static struct plan choose(struct exec *x, struct entry *e)
     if (f != NULL && f->ask->tries > 0)
         keys_each(x, e->command, &e->request, doubt, x);
     plan = plan_of(x, e, f != NULL);
+    if (goes_last && plan.where != PLAN_REFUSED)
+        plan = postponed(x, plan);
     if (f != NULL && plan.where != PLAN_NODE) {
         wait_left_goes_on_here(x);
         queue_pop(x->session);

@@ -7,6 +7,7 @@
 #include "server/core/state.h"
 #include "server/core/transaction.h"
 #include "server/nodes/control/control.h"
+#include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 
 bool redirect_tells(instant *told, instant created, instant changed, instant steady)
@@ -39,27 +40,32 @@ static void reply_moved(struct exec *x, unsigned slot, const struct view_member 
     reply_error(x, "MOVED %u %s:%u", slot, named ? m->hostname : ip, m->client_port);
 }
 
-static void reply_not_served(struct exec *x)
+static void reply_not_served(struct exec *x, const struct entry *e)
 {
+    (void)hints_note(x, e->command, &e->request);
     counter_add(x->counters, redirect_unserved, 1);
     reply_error(x, "CLUSTERDOWN Hash slot not served");
+}
+
+static bool is_unserved(const struct key_place *place)
+{
+    return place->some && !place->many_slots && place->holder == ROUTE_NOBODY;
 }
 
 /* Returns true if no node serves the slot for a moment, for example because the slot is moving. The
  * request may wait for this. */
 static bool is_on_the_way(const struct exec *x, const struct key_place *place)
 {
-    return place->some && !place->many_slots && place->holder == ROUTE_NOBODY &&
-           !serving_is_cut_off(&x->server->serving);
+    return is_unserved(place) && !serving_is_cut_off(&x->server->serving);
 }
 
 /* Tells the client where the keys are, or why it cannot use them. */
-static struct plan refuse(struct exec *x, const struct key_place *place)
+static struct plan refuse(struct exec *x, const struct entry *e, const struct key_place *place)
 {
     if (place->many_slots)
         reply_cross_slot(x);
     else if (place->holder == ROUTE_NOBODY)
-        reply_not_served(x);
+        reply_not_served(x, e);
     else
         reply_moved(x, place->slot, &x->worker->routes.routes->view->members[place->holder]);
     transaction_spoil(x->session);
@@ -93,7 +99,7 @@ static bool in_multi(const struct exec *x)
 }
 
 /* A transaction is never forwarded. If its slot is moving, it waits. */
-static struct plan plan_of_exec(struct exec *x)
+static struct plan plan_of_exec(struct exec *x, const struct entry *e)
 {
     struct transaction *t = x->session->transaction;
     struct key_place place = {0};
@@ -113,7 +119,7 @@ static struct plan plan_of_exec(struct exec *x)
     if (is_here(&place) || is_on_the_way(x, &place))
         return plan_at(place.some ? place.holder : ROUTE_HERE);
     counter_add(x->counters, transactions_aborted, 1);
-    return refuse(x, &place);
+    return refuse(x, e, &place);
 }
 
 /* ---- all requests ---- */
@@ -152,18 +158,18 @@ struct plan redirect_plan(struct exec *x, struct entry *e, bool was_sent)
     const char *why = command->refused_in_cluster != NULL ? command->refused_in_cluster(rq, port) : NULL;
 
     if (command->asks == ASK_BY_QUEUE)
-        return plan_of_exec(x);
+        return plan_of_exec(x, e);
     if (why != NULL)
         return plan_refuse(x, why);
     keys_place(x, command, rq, &place);
     take_home(x, command, rq, &place);
-    if (is_here(&place) || (in_multi(x) && !(command->flags & CMD_NOT_QUEUED) && is_on_the_way(x, &place)))
+    if (is_here(&place) || (in_multi(x) && !(command->flags & CMD_NOT_QUEUED) && is_unserved(&place)))
         return (struct plan){.where = PLAN_HERE}; /* EXEC checks the keys again */
     if ((was_sent && may_pass_on(x, command)) || (is_on_the_way(x, &place) && !in_multi(x)))
         return plan_elsewhere(x, e, place.holder);
     if (place.many_slots || place.holder == ROUTE_NOBODY || !may_pass_on(x, command) ||
         sends_client_to(x, place.holder))
-        return refuse(x, &place);
+        return refuse(x, e, &place);
     counter_add(x->counters, redirect_passed_on, 1);
     return plan_elsewhere(x, e, place.holder);
 }

@@ -1,11 +1,11 @@
 """A node freezes for less than a failover takes. A client does not learn that its `delete` with `noreply` has failed, so the
-delete has to wait for the node. Otherwise, the old value would stay."""
+delete has to be repeated. Otherwise, the old value would stay."""
 from machine import sleep
 from scenarios.common import outages
 
 
 def replaced_values_do_not_stay(s):
-    """A `set` with `noreply` does not delay the client's next read for so long. It is followed by a delete instead."""
+    """A `set` with `noreply` that has failed is followed by a delete."""
     *keys, other = s.some_keys_of(2, 4, "page:")
     s.store(1, [*keys, other], "old")
     client, own = s.memcached_client(1), s.key_of(1)
@@ -22,12 +22,14 @@ def play(s):
     s.until_voting()
     alone, *bundled, other = keys = s.some_keys_of(2, 4)
     s.store(1, keys, "old")
-    clients = [s.memcached_client(1) for _ in range(2)]
+    clients, own = [s.memcached_client(1) for _ in range(2)], s.key_of(1)
     with s.frozen(2):
         clients[0].write("delete %s noreply" % alone)
         clients[1].write("\r\n".join("delete %s noreply" % key for key in bundled))
-        sleep(0.7)
+        with s.within(0.5):
+            assert [outages.memcached_get(client, own) for client in clients] == [[None]] * 2
+        sleep(0.3)
     for client in clients:
-        assert outages.memcached_get(client, other) == ["old"]
+        s.until(lambda: outages.memcached_get(client, other) == ["old"], 0.1)
     assert s.read(2, keys) == [None, None, None, "old"]
     replaced_values_do_not_stay(s)

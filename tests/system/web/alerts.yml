@@ -8,6 +8,8 @@ tests:
       - {series: 'corral_joined_lost_total{instance="b"}', values: 0x10 1x10}
       - {series: 'corral_control_gifts_lost_total{instance="c"}', values: 0x10 1x10}
       - {series: 'corral_handover_lost_total{instance="well"}', values: 0 7x20}
+      - {series: 'corral_hints_dropped_total{instance="a"}', values: 0x10 1x10}
+      - {series: 'corral_hints_dropped_total{instance="well"}', values: 0 7x20}
       - {series: 'corral_kept_bytes{instance="a"}', values: 91x20}
       - {series: 'corral_kept_limit_bytes{instance="a"}', values: 100x20}
       - {series: 'corral_kept_bytes{instance="well"}', values: 89x20}
@@ -33,6 +35,7 @@ tests:
           - {labels: '{alertname="CorralKeysLostInMove", instance="a"}', value: 1}
           - {labels: '{alertname="CorralKeysLostInMove", instance="b"}', value: 1}
           - {labels: '{alertname="CorralKeysLostInMove", instance="c"}', value: 1}
+          - {labels: '{alertname="CorralDeletesDropped", instance="a"}', value: 1}
           - {labels: '{alertname="CorralKeepMemoryNearlyFull", instance="a"}', value: 1}
           - {labels: '{alertname="CorralKeptKeysLost", instance="a"}', value: 1}
           - {labels: '{alertname="CorralJournalFailing", instance="a"}', value: 1}

@@ -88,6 +88,13 @@ groups:
           summary: "{{ $labels.instance }} reports that kept keys were lost"
           runbook: "docs/TROUBLESHOOTING.md#corralkeptkeyslost"
           description: "If a file has the keys, `corral status` prints the command that restores them."
+      - alert: CorralDeletesDropped
+        expr: increase(corral_hints_dropped_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} could not repeat some failed deletes"
+          runbook: "docs/TROUBLESHOOTING.md#corraldeletesdropped"
+          description: "Their old values may be served until they expire."
       - alert: CorralKeysLostInMove
         expr: >
           increase(corral_handover_lost_total[15m]) > 0

@@ -23,6 +23,7 @@
 #include "server/nodes/remote/snapshot/snapshot.h"
 #include "server/nodes/handover/joint/hosting.h"
 #include "server/core/hooks.h"
+#include "server/nodes/remote/ask/hints.h"
 
 enum { HOST_STAYS_LEASES = 3 };
 
@@ -218,6 +219,7 @@ static void joint_wait(struct exec *x, const struct command *c, const struct req
     }
     if (x->session->outcome != PARK_FRESH && !wait_is_wanted(c, rq))
         wait_budget_charge(x, x->session->parked_first);
+    (void)hints_note(x, c, rq);
     refuse_request(x, rq, "CLUSTERDOWN",
                    refuse_undone(x, "a node that has keys of the request does not answer; nothing was done"));
 }

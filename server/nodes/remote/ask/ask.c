@@ -4,6 +4,7 @@
 
 #include "protocol/memcache_binary.h"
 #include "server/base/check.h"
+#include "server/command/delete_guard.h"
 #include "server/core/hooks.h"
 #include "server/herd/places.h"
 #include "server/net/conn.h"
@@ -129,6 +130,11 @@ static bool says_unavailable(const struct session *s, struct slice reply)
     return begins_with(reply, s->dialect == DIALECT_RESP ? "-CLUSTERDOWN" : "SERVER_ERROR");
 }
 
+bool ask_has_failed_there(const struct ask *a)
+{
+    return a->state == ASK_ANSWERED && says_unavailable(a->session, a->reply);
+}
+
 static void on_done(void *arg, struct call *call, const struct call_answer *answer)
 {
     struct ask *a = arg;
@@ -187,6 +193,7 @@ struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_k
                              .stays = !a->repeats,
                              .probes = true,
                              .asker = call_asker(s),
+                             .guard = delete_guard_of(x),
                              .done = on_done,
                              .told = on_told,
                              .arg = a};

@@ -77,6 +77,9 @@ bool ask_answer(struct ask *ask, struct slice reply);
 /* Drops the reply because it cannot be used. The ask is open again. */
 void ask_again(struct ask *ask);
 
+/* Returns true if the reply is the error with which another node ends the wait for an unavailable key. */
+bool ask_has_failed_there(const struct ask *ask);
+
 /* Returns true if the last call may have been executed, although its reply has not arrived. */
 static inline bool ask_is_lost(const struct ask *ask)
 {

@@ -11,7 +11,9 @@
 #include "server/herd/protect.h"
 #include "server/net/conn.h"
 #include "server/nodes/control/control.h"
+#include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/late_delete.h"
 #include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/ask/protection_news.h"
 #include "server/nodes/remote/ask/script_text.h"
@@ -141,12 +143,14 @@ void forward_send(struct exec *x, const struct forward *f, const struct entry *e
 /* ---- requests without a reply ---- */
 
 /* Why there is no reply of another node. */
-enum failure { NOT_REACHED, OUTCOME_UNKNOWN, TOO_BUSY };
+enum failure { NOT_REACHED, POSTPONED, OUTCOME_UNKNOWN, TOO_BUSY };
 
 static void tell_failure(struct exec *x, const struct request *rq, enum failure why)
 {
     static const char *const texts[] = {
         [NOT_REACHED] = "the node that has the data cannot be reached, so nothing was done; try again later",
+        [POSTPONED] = ("the node that has the data cannot be reached, so nothing was done yet; deletes of "
+                       "cache keys will be repeated"),
         [OUTCOME_UNKNOWN] = "the node that has the data has not answered, so the outcome is unknown",
         [TOO_BUSY] = ("the node that has the data has been busy for longer than cluster-busy-timeout, so the "
                       "outcome is unknown")};
@@ -154,7 +158,7 @@ static void tell_failure(struct exec *x, const struct request *rq, enum failure 
 
     if (s->dialect == DIALECT_MEMCACHE && !s->binary && memcache_noreply(rq))
         return;
-    refuse_request(x, rq, "CLUSTERDOWN", why == NOT_REACHED ? refuse_undone(x, texts[why]) : texts[why]);
+    refuse_request(x, rq, "CLUSTERDOWN", why <= POSTPONED ? refuse_undone(x, texts[why]) : texts[why]);
 }
 
 /* The request came from another node and cannot be forwarded. That node decides what to do. */
@@ -164,13 +168,14 @@ static enum forward_verdict hand_back(struct exec *x, enum peer_status status)
     return FORWARD_DONE;
 }
 
-void forward_refuse(struct exec *x, const struct request *rq)
+void forward_refuse(struct exec *x, const struct command *command, const struct request *rq)
 {
     if (x->asked != NULL) {
         x->asked->status = PEER_OVERLOADED;
         return;
     }
     counter_add(x->counters, forward_writes_failed, 1);
+    (void)hints_note(x, command, rq);
     /* other nodes may have executed their part */
     tell_failure(x, rq, x->session->gather != NULL ? OUTCOME_UNKNOWN : NOT_REACHED);
 }
@@ -255,6 +260,8 @@ static enum forward_verdict fail(struct exec *x, const struct entry *e)
     /* It has waited for a value that another client loads, so the miss is true even if this node stops. */
     if (hurried && x->asked == NULL && of_one_key && why != TOO_BUSY && !(flags_of(e) & CMD_WRITE))
         return give_up_read(x, e);
+    if (hints_note(x, e->command, &e->request) && why == NOT_REACHED)
+        why = POSTPONED;
     return give_up(x, e, of_one_key, why);
 }
 
@@ -369,6 +376,17 @@ static bool stays_unsent(const struct exec *x, const struct forward *f, const st
     return hurries && (blocks || !(flags_of(e) & CMD_WRITE));
 }
 
+/* An older node would take a hint for an ordinary delete. */
+static bool would_lose_guard(const struct exec *x, uint16_t node)
+{
+    const struct link *l;
+
+    if (node == ROUTE_NOBODY || !delete_is_hint(delete_guard_of(x)))
+        return false;
+    l = links_to(x->worker->links, node);
+    return !link_is_up(l) || !link_knows(l, PEER_KNOWS_GUARDS);
+}
+
 /* Sends the request, perhaps by a detour. If this is impossible now, the request is tried again later.
  * Returns false if it should not wait any longer. */
 static bool send_or_pause(struct exec *x, struct forward *f, const struct entry *e, const struct key *key,
@@ -381,7 +399,7 @@ static bool send_or_pause(struct exec *x, struct forward *f, const struct entry 
 
     if (node != ROUTE_NOBODY && x->asked == NULL && !is_transaction(e))
         node = detour_to(x->worker, node, a->tries);
-    if (is_given_up(x, f, e, key, plan->node, &end))
+    if (is_given_up(x, f, e, key, plan->node, &end) || would_lose_guard(x, node))
         return false;
     a->through = node != plan->node;
     if (is_over(x, a, plan->node))
@@ -389,6 +407,8 @@ static bool send_or_pause(struct exec *x, struct forward *f, const struct entry 
     if (node == ROUTE_NOBODY) {
         a->version = version;
         ask_later(a, x->steady);
+        if (late_delete_waits(x->worker, x->guard))
+            a->look = late_delete_turn(x->worker);
     } else if (a->version != version || !is_before(x->steady, a->look)) {
         a->repeats = forward_repeats(x, flags_of(e));
         send(x, f, e, key, node, doubt_of(x, f), 0);
@@ -404,6 +424,8 @@ static enum forward_verdict give_reply(struct exec *x, struct entry *e)
         queue_pop(x->session);
         return FORWARD_HERE;
     }
+    if (queue_first(x->session)->nth == 0 && ask_has_failed_there(queue_first(x->session)->ask))
+        (void)hints_note(x, e->command, &e->request);
     if (!queue_give(x))
         return fail(x, e);
     if (is_transaction(e)) {
@@ -469,18 +491,9 @@ void forward_refused(struct exec *x, const struct entry *e)
 {
     uint8_t room[COMMAND_KEY_ROOM];
     struct key key = entry_key(x, e, room);
-    struct slice words[3] = {slice_of("delete"), key_slice(&key), slice_of("noreply")};
-    struct request drop = {.argv = words, .argc = 3};
-    struct call_options o = {.kind = PEER_REQUEST,
-                             .dialect = PEER_TEXT,
-                             .db = (uint8_t)x->session->db,
-                             /* so that the client's next request does not overtake this one */
-                             .asker = call_asker(x->session),
-                             .max_wait_ms = (uint32_t)option_live(x->options, cluster_forward_timeout)};
-    uint16_t holder = key.data != NULL ? keys_holder(x->worker, x->db, key_slice(&key)) : ROUTE_HERE;
 
-    if (holder < ROUTE_HERE)
-        (void)call_begin(x->worker, holder, &drop, &o);
+    if (key.data != NULL && keys_holder(x->worker, x->db, key_slice(&key)) != ROUTE_HERE)
+        hints_drop_old_value(x, key_slice(&key));
 }
 
 /* ---- new routes ---- */

@@ -15,7 +15,7 @@
  *    the client may have changed its key.
  * 5. When the time is over, a read of one cache key returns a miss in the client's protocol. All other
  *    requests return an error, including reads of kept keys. A write also returns an error if it is unknown
- *    whether it was executed.
+ *    whether it was executed. A failed delete of a cache key is repeated later (hints.h).
  * 6. When a client disconnects, the replies to its unfinished calls are dropped.
  *
  * If another node forwards a request to this one, but a third node serves the key, this module forwards it
@@ -53,7 +53,7 @@ enum forward_verdict forward_request(struct exec *x, struct entry *e, const stru
 enum forward_verdict forward_void(struct exec *x, struct entry *e);
 
 /* Answers a request that cannot be executed now and must not wait any longer. */
-void forward_refuse(struct exec *x, const struct request *rq);
+void forward_refuse(struct exec *x, const struct command *command, const struct request *rq);
 
 /* Returns true if the request `e` is a value of a memcached client that was refused because it is too long.
  * The old value must then be deleted. */

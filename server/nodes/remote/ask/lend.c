@@ -332,7 +332,7 @@ bool lend_ready(struct exec *x, const struct command *c, const struct request *r
         return true;
     ask_for_all(x->worker, address_of(x->session), &due, false);
     if (!wait_for(x, &due))
-        forward_refuse(x, rq);
+        forward_refuse(x, c, rq);
     return false;
 }
 

@@ -6,6 +6,7 @@
 #include "server/core/hooks.h"
 #include "server/herd/protect.h"
 #include "server/nodes/control/control.h"
+#include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
 
@@ -25,10 +26,12 @@ enum max_wait outage_max_wait(const struct exec *x, uint32_t flags, struct slice
     return MAX_WAIT_NONE;
 }
 
-/* With noreply, the client would not learn that its delete has failed, and the old value would stay. */
+/* With noreply, the client would not learn that its delete has failed. Without a hint, the old value would
+ * stay. */
 enum max_wait outage_max_wait_of(const struct exec *x, const struct entry *e, const struct key *key)
 {
-    if (e->command->writes == WRITES_DELETE && !x->session->binary && memcache_noreply(&e->request))
+    if (e->command->writes == WRITES_DELETE && !x->session->binary && memcache_noreply(&e->request) &&
+        !hints_cover(x->server, x->db, key_slice(key)))
         return MAX_WAIT_FULL;
     return outage_max_wait(x, command_flags(e->command, &e->request), key_slice(key));
 }

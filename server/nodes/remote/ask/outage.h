@@ -26,7 +26,7 @@ enum outage {
 };
 
 enum max_wait {
-    MAX_WAIT_FULL, /* for kept keys, blocking commands, writes of Redis clients, and deletes with noreply */
+    MAX_WAIT_FULL, /* for kept keys, blocking commands, and writes of Redis clients */
     /* For memcached's writes of cache keys, and for reads of cache keys that have a replica or a rule of
      * herd-protect. The successor has the value of such a key, or lets only one client load it. */
     MAX_WAIT_HOLD,
@@ -35,7 +35,7 @@ enum max_wait {
 
 /* Returns the max wait of a request with these flags for this key in x->db. */
 enum max_wait outage_max_wait(const struct exec *x, uint32_t flags, struct slice name);
-/* The same for a request with one key. It also recognises a delete with noreply. */
+/* The same for a request with one key. A delete with noreply waits longer if it can get no hint. */
 enum max_wait outage_max_wait_of(const struct exec *x, const struct entry *e, const struct key *key);
 
 /* `node` serves the key by the routes: a member or ROUTE_NOBODY. `last` is the last attempt, or NULL. `name`

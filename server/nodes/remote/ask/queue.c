@@ -208,6 +208,7 @@ static void leave_bundle(struct exec *x, struct forward *f, enum call_end end)
     a->end = end;
     a->lost = ask_is_lost(a);
     a->node = bundle->node;
+    a->began = bundle->began;
     a->version = bundle->version;
     a->tries = bundle->tries;
     a->look = bundle->look;
@@ -349,6 +350,8 @@ void queue_answer(struct worker *w, struct dispatch_input *in)
            x->out->len + x->out->pinned_bytes < EXEC_TURN_BYTES) {
         size_t end = (size_t)(f->ends - s->position);
 
+        if (f->nth == 0 && (f->row->flags & CMD_WRITE) && ask_has_failed_there(f->ask))
+            break; /* it may need a hint, so forward.c has to see it */
         if (!give(x, f))
             break;
         in->consumed = end;

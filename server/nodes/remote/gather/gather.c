@@ -7,6 +7,7 @@
 #include "server/core/post.h"
 #include "server/core/state.h"
 #include "server/net/conn.h"
+#include "server/nodes/remote/ask/late_delete.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/ask/remote_misses.h"
@@ -135,6 +136,8 @@ uint16_t gather_from(struct exec *x, struct gather *g, uint32_t round, uint16_t 
 {
     const struct view *view = x->worker->routes.routes->view;
 
+    if (late_delete_waits(x->worker, x->guard))
+        return FROM_OPEN;
     if (holder == ROUTE_HERE || holder == ROUTE_NOBODY)
         return holder == ROUTE_HERE ? FROM_HERE : FROM_OPEN;
     for (uint32_t i = round; i < g->parts_len; i++) {

@@ -9,6 +9,7 @@
 #include "server/herd/protect.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/forward.h"
+#include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/near.h"
 #include "server/nodes/remote/ask/outage.h"
@@ -294,6 +295,26 @@ bool several_nodes_has(const struct gather *g, uint16_t from)
     return k < g->keys;
 }
 
+static void hint_part(struct exec *x, struct gather *g, const struct command *command,
+                      const struct request *rq, uint32_t first, uint16_t from)
+{
+    several_nodes_write(g, command, rq, first, from, &g->words);
+    if (g->words.argc > 0)
+        (void)hints_note(x, command, &g->words);
+}
+
+void several_nodes_hint(struct exec *x, struct gather *g, const struct command *command,
+                        const struct request *rq, uint32_t first)
+{
+    if (!request_deletes(command, rq))
+        return;
+    hint_part(x, g, command, rq, first, FROM_NOBODY);
+    for (uint16_t i = 0; i < g->parts_len; i++) {
+        if (ask_has_failed_there(g->parts[i]))
+            hint_part(x, g, command, rq, first, i);
+    }
+}
+
 void several_nodes_lost(struct exec *x)
 {
     const struct gather *g = gather_of(x);
@@ -450,6 +471,7 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
     /* A wait for another client's value continues those at the other nodes. An origin gets its full time. */
     if (g->insists && g->plain && !(x->server->modes & SERVER_ORIGINS))
         x->waits_since = g->began;
+    several_nodes_hint(x, g, command, *rq, 0);
     gather_use(x, g);
     g->whole = *rq;
     several_nodes_write(g, command, *rq, 0, FROM_HERE, &g->words);

@@ -62,6 +62,9 @@ bool several_nodes_lack_kept(const struct exec *x, const struct gather *g, struc
                              const struct request *rq);
 /* Replies with an error: a node has not answered, so the outcome is unknown. */
 void several_nodes_lost(struct exec *x);
+/* If the request is a delete, makes hints for its keys without a reply. They begin at g->from[first]. */
+void several_nodes_hint(struct exec *x, struct gather *g, const struct command *command,
+                        const struct request *rq, uint32_t first);
 /* Replaces the reply of the handler, ":n" or "+OK", by that of all nodes. If there was an error, the client
  * gets that. If the handler did not run, there is nothing behind g->mark. */
 void several_nodes_merge(struct exec *x, struct gather *g, enum command_asks asks);

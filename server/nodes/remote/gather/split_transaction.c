@@ -8,6 +8,7 @@
 #include "server/command/handlers.h"
 #include "server/core/state.h"
 #include "server/core/transaction.h"
+#include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/remote_misses.h"
 #include "server/nodes/remote/ask/script_text.h"
@@ -182,6 +183,16 @@ struct gather *split_new(struct exec *x)
     return g;
 }
 
+static void hint_lost_deletes(struct exec *x, struct gather *g)
+{
+    const struct queued *q = x->session->transaction->first;
+
+    for (uint32_t at = 0; q != NULL && !request_may_read(q->command); q = q->next) {
+        several_nodes_hint(x, g, q->command, &q->request, at);
+        at += places_of(q->command, &q->request);
+    }
+}
+
 bool split_ready(struct exec *x)
 {
     struct gather *g = gather_of(x);
@@ -200,6 +211,7 @@ bool split_ready(struct exec *x)
         return false;
     /* EXEC may have to wait for items that are still on another node, and then runs again */
     (void)several_nodes_begin(g, g->keys, true);
+    hint_lost_deletes(x, g);
     gather_use(x, g);
     return true;
 }

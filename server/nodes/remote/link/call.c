@@ -11,6 +11,7 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/remote/link/guard_wire.h"
 #include "server/nodes/remote/link/link_inside.h"
 
 /* The low bits of a call's id are the number of its slot. A slot stays reserved while an answer can arrive
@@ -720,6 +721,10 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
     h.id = c->id;
     if (o->doubt_ms > 0 && o->doubt_ms < o->max_wait_ms && l->clock.known)
         deadline = after(w->steady, (span){o->doubt_ms});
+    if (o->guard != NULL) {
+        h.marks |= PEER_GUARDED;
+        h.epoch = guard_encode(o->guard, w->now, since(deadline, w->steady));
+    }
     if (l->state == LINK_UP)
         put_time(l, &h, deadline);
     else

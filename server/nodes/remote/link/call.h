@@ -95,6 +95,7 @@ struct call_options {
     bool probes;
     /* A number for the client, so that the other node can tell clients apart; 0: no particular client. */
     uint64_t asker;
+    const struct delete_guard *guard; /* for a late delete; otherwise NULL */
     /* Called exactly once, unless the caller uses call_forget(). It may take notes and wake connections,
      * but must not begin or forget calls. */
     void (*done)(void *arg, struct call *call, const struct call_answer *answer);

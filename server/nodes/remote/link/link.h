@@ -213,6 +213,7 @@ struct links {
     uint32_t old; /* number of links that are up, to nodes that do not understand all flags */
     /* What other modules keep for each worker. Only the module that defines a type uses its fields. */
     struct notice *notices; /* for notice.c: those that wait for the next link */
+    struct hints *hints;    /* for hints.c */
     struct taken *taken;    /* for put_back.c */
     struct near *near;      /* for near.c; NULL until it is needed */
     struct lend_state lend;

@@ -10,6 +10,7 @@
 #include "server/nodes/remote/ask/count_news.h"
 #include "server/nodes/remote/ask/event_news.h"
 #include "server/nodes/remote/ask/forward.h"
+#include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/ask/near.h"
 #include "server/nodes/remote/ask/put_back.h"
 #include "server/nodes/remote/ask/tracked.h"
@@ -137,8 +138,11 @@ struct links *links_new(struct worker *w)
 {
     struct links *links = calloc(1, sizeof *links);
 
-    if (links != NULL)
-        links->worker = w;
+    if (links == NULL || (links->hints = hints_new(w)) == NULL) {
+        free(links);
+        return NULL;
+    }
+    links->worker = w;
     return links;
 }
 
@@ -158,6 +162,7 @@ void links_free(struct links **links)
     calls_end_strays(all);
     calls_end_unsent(all);
     put_back_free(all);
+    hints_free(&all->hints);
     notices_free(all);
     CHECK(all->calls == 0);
     for (uint32_t chunk = 0; chunk * 64 < all->slots_len; chunk++)
@@ -237,6 +242,7 @@ static void follow_routes(struct links *links)
         else if (!part_with(l, view))
             forget(l);
     }
+    hints_send(links->hints);
     forward_routes_changed(w);
 }
 
@@ -275,6 +281,7 @@ void links_turn(struct links *links)
     calls_end_unsent(links);
     if (links->taken != NULL)
         put_back_turn(links);
+    hints_turn(links->hints);
 }
 
 void links_send(struct links *links)

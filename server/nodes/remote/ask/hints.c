@@ -1,0 +1,478 @@
+#include "server/nodes/remote/ask/hints.h"
+
+#include <stdlib.h>
+
+#include <utlist.h>
+
+#include "protocol/memcache_text.h"
+#include "server/base/check.h"
+#include "server/base/log.h"
+#include "server/command/handlers.h"
+#include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/queue.h"
+#include "server/nodes/remote/link/detour.h"
+#include "server/nodes/remote/link/link.h"
+#include "server/store/eviction/moved.h"
+
+enum {
+    BYTES_MAX = 16 << 20,
+    SENT_MAX = 512,
+    LINK_SHARE = 4, /* hints use at most this fraction of the calls and of a link's buffer */
+    RETRY_MS = 50,
+    DOUBT_MS = 500,
+    ALONE_MS = 60000, /* how long a hint for a key of this node waits for another node; see find_relay() */
+    FREEZE_MS = 1100, /* even an idle worker has a turn more often */
+    BACKLOG_MS = 200  /* after a freeze, the worker needs this long to read what has arrived meanwhile */
+};
+
+struct hint {
+    UT_hash_handle hh; /* in hints->waiting */
+    struct hint *next, *prev;
+    struct hints *all;
+    struct delete_guard guard;
+    unsigned failures;
+    bool was_late;    /* so the next attempt gets more time */
+    bool invalidates; /* it repeats an INVALIDATE, which leaves a stale value */
+    bool is_quiet;    /* its client has not learnt of the failure */
+    bool is_of_set;
+    uint16_t len;
+    uint8_t id[]; /* the client's number of the database, and `len` bytes of the key */
+};
+
+/* The waiting hints for some neighbouring slots. They usually have one holder, so one look is enough if it
+ * cannot be reached. */
+struct bin {
+    struct bin *next, *prev;
+    struct hint *hints;
+};
+
+struct hints {
+    struct timer timer; /* must be the first member; see on_timer() */
+    struct worker *worker;
+    struct hint *waiting;
+    struct bin bins[GRANULES_DEFAULT], *filled;
+    size_t bytes;
+    unsigned sent;
+    bool has_progress;
+    instant last_turn, froze, woke;
+    struct log_limit log_limit;
+};
+
+/* ---- keeping hints ---- */
+
+static struct slice name_of(const struct hint *h)
+{
+    return (struct slice){h->id + 1, h->len};
+}
+
+static size_t size_for(size_t key_len)
+{
+    return sizeof(struct hint) + 1 + key_len;
+}
+
+static void end(struct hint *h)
+{
+    h->all->bytes -= size_for(h->len);
+    atomic_fetch_sub_explicit(&h->all->worker->server->hints, 1, memory_order_relaxed);
+    free(h);
+}
+
+static void report_drop(struct hints *all, const char *why)
+{
+    counter_add(&all->worker->counters, hints_dropped, 1);
+    if (log_limit_allows(&all->log_limit, all->worker->ticks_ms))
+        log_event(LOG_LEVEL_WARNING, "hints_dropped",
+                  "reason=\"%s\": failed deletes are not repeated, so old values may stay until they expire",
+                  why);
+}
+
+static void drop(struct hint *h, const char *why)
+{
+    if (!h->is_of_set)
+        report_drop(h->all, why);
+    end(h);
+}
+
+static instant later_of(instant a, instant b)
+{
+    return is_before(a, b) ? b : a;
+}
+
+static void merge(struct hint *into, struct hint *h)
+{
+    into->guard.locks_after = later_of(into->guard.locks_after, h->guard.locks_after);
+    into->guard.values_after = later_of(into->guard.values_after, h->guard.values_after);
+    into->invalidates &= h->invalidates;
+    into->is_quiet |= h->is_quiet;
+    into->is_of_set &= h->is_of_set;
+    end(h);
+}
+
+static void enlist(struct hint *h)
+{
+    struct hints *all = h->all;
+    struct bin *bin = &all->bins[slot_of_key(name_of(h)) / (SLOTS / GRANULES_DEFAULT)];
+    struct hint *same;
+
+    HASH_FIND(hh, all->waiting, h->id, 1u + h->len, same);
+    if (same != NULL) {
+        merge(same, h);
+        return;
+    }
+    HASH_ADD(hh, all->waiting, id, 1u + h->len, h);
+    if (h->hh.tbl == NULL) {
+        drop(h, "out of memory");
+        return;
+    }
+    if (bin->hints == NULL)
+        DL_APPEND(all->filled, bin);
+    DL_APPEND(bin->hints, h);
+}
+
+static void unlist(struct bin *bin, struct hint *h)
+{
+    HASH_DEL(h->all->waiting, h);
+    DL_DELETE(bin->hints, h);
+}
+
+/* ---- sending ---- */
+
+/* The first attempt of hints_drop_old_value() has an empty reply. */
+static void on_attempted(void *arg, struct call *call, const struct call_answer *answer)
+{
+    struct hint *h = arg;
+    struct hints *all = h->all;
+
+    (void)call;
+    if (answer->end == CALL_ANSWERED && (answer->bytes.len == 0 || answer->bytes.data[0] == ':')) {
+        counter_add(&all->worker->counters, hints_delivered, 1);
+        all->has_progress = true;
+        end(h);
+        return;
+    }
+    h->failures++;
+    h->was_late = answer->end == CALL_REFUSED;
+    enlist(h);
+}
+
+static void on_done(void *arg, struct call *call, const struct call_answer *answer)
+{
+    struct hint *h = arg;
+
+    CHECK(h->all->sent > 0);
+    h->all->sent--;
+    on_attempted(h, call, answer);
+}
+
+/* With this callback, the call waits for a busy node. Otherwise, its link would count as silent. */
+static void on_told(void *arg, uint32_t ms)
+{
+    (void)arg;
+    (void)ms;
+}
+
+/* A delete needs a session, in which it may have to wait. So if this node is the holder, another one forwards
+ * the hint back to it. */
+static uint16_t find_relay(struct worker *w, unsigned failures)
+{
+    const struct routes *r = w->routes.routes;
+
+    for (size_t i = 0; i < r->view->member_count; i++) {
+        uint16_t other = (uint16_t)((r->self + failures + i) % r->view->member_count);
+        const struct link *l;
+
+        if (other != r->self && view_lives(r->view, other) && link_is_up(l = links_to(w->links, other)) &&
+            link_knows(l, PEER_KNOWS_GUARDS))
+            return other;
+    }
+    return ROUTE_NOBODY;
+}
+
+static unsigned sent_max(const struct hints *all)
+{
+    unsigned share = (unsigned)option_live(all->worker->exec.options, cluster_calls_max) / LINK_SHARE;
+
+    return share < 2 ? 2 : share < SENT_MAX ? share : SENT_MAX;
+}
+
+/* Attempts that will probably time out leave half of the calls to the others. */
+static bool has_room(const struct hints *all, const struct link *l, bool is_doubtful)
+{
+    return all->sent < sent_max(all) / (is_doubtful ? 2 : 1) &&
+           out_pending(&l->out) < option_live(all->worker->exec.options, cluster_link_buffer) / LINK_SHARE;
+}
+
+static bool send(struct hint *h, uint16_t to, bool through)
+{
+    struct worker *w = h->all->worker;
+    struct slice words[2] = {slice_of(h->invalidates ? "invalidate" : "del"), name_of(h)};
+    struct call_options o = {.kind = PEER_REQUEST,
+                             .dialect = PEER_RESP2,
+                             .db = h->id[0],
+                             .guard = &h->guard,
+                             .max_wait_ms = (uint32_t)option_live(w->exec.options, cluster_forward_timeout),
+                             .doubt_ms = h->was_late ? 0 : DOUBT_MS,
+                             .through = through,
+                             .probes = true,
+                             .done = on_done,
+                             .told = on_told,
+                             .arg = h};
+
+    if (call_begin(w, to, &(struct request){.argv = words, .argc = 2}, &o) == NULL)
+        return false;
+    h->all->sent++;
+    return true;
+}
+
+/* A delete whose client has seen no error may take as long as any other request, also without a guard. */
+static bool needs_guard(const struct hint *h)
+{
+    const struct worker *w = h->all->worker;
+
+    return !h->is_quiet ||
+           since(w->now, h->guard.locks_after).ms > option_live(w->exec.options, cluster_forward_timeout);
+}
+
+enum attempt { SENT, LATER, NEVER };
+
+static enum attempt attempt(struct hint *h)
+{
+    struct worker *w = h->all->worker;
+    uint8_t db = server_db(w->server, h->id[0]);
+    uint16_t holder = keys_holder(w, db, name_of(h)), to = holder;
+    const struct link *l;
+
+    if (!hints_cover(w->server, db, name_of(h)))
+        return NEVER;
+    if (holder == ROUTE_HERE && (to = find_relay(w, h->failures)) == ROUTE_NOBODY)
+        return since(w->steady, w->routes.routes->since).ms > ALONE_MS &&
+                       since(w->now, h->guard.values_after).ms > ALONE_MS
+                   ? NEVER
+                   : LATER;
+    if (holder < ROUTE_HERE && (h->failures % 2 == 1 || !link_is_up(links_to(w->links, holder))))
+        to = detour_to(w, holder, h->failures / 2);
+    if (to == ROUTE_NOBODY || !link_is_up(l = links_to(w->links, to)))
+        return LATER;
+    if (!link_knows(l, PEER_KNOWS_GUARDS) && needs_guard(h)) {
+        h->failures++;
+        return to == holder ? NEVER : LATER;
+    }
+    return has_room(h->all, l, link_is_bad(l) || to != holder) && send(h, to, to != holder) ? SENT : LATER;
+}
+
+/* The bins take turns, so the hints for a failed node do not hold up the others. */
+void hints_send(struct hints *all)
+{
+    struct bin *bin, *blocked = NULL;
+
+    while ((bin = all->filled) != NULL && all->sent < sent_max(all)) {
+        struct hint *h = bin->hints;
+        enum attempt result = attempt(h);
+
+        DL_DELETE(all->filled, bin);
+        if (result == LATER) { /* the joint node may have the bin's next key */
+            DL_DELETE(bin->hints, h);
+            DL_APPEND(bin->hints, h);
+            DL_APPEND(blocked, bin);
+            continue;
+        }
+        unlist(bin, h);
+        if (bin->hints != NULL)
+            DL_APPEND(all->filled, bin);
+        if (result == NEVER)
+            drop(h, "no node can repeat them safely, for example during an upgrade");
+    }
+    DL_CONCAT(blocked, all->filled);
+    all->filled = blocked;
+}
+
+static void on_timer(struct timer *timer)
+{
+    hints_send((struct hints *)timer);
+}
+
+static void look_for_freeze(struct hints *all)
+{
+    instant now = all->worker->now;
+
+    if (all->last_turn.ms != 0 && since(now, all->last_turn).ms > FREEZE_MS) {
+        all->froze = all->last_turn;
+        all->woke = now;
+    }
+    all->last_turn = now;
+}
+
+void hints_turn(struct hints *all)
+{
+    struct worker *w = all->worker;
+
+    look_for_freeze(all);
+    if (all->has_progress)
+        hints_send(all);
+    all->has_progress = false;
+    if (all->bytes > 0 && all->timer.place == 0)
+        (void)timers_set(&w->timers, &all->timer, after(w->steady, (span){RETRY_MS}));
+}
+
+/* ---- which requests get hints ---- */
+
+bool request_deletes(const struct command *c, const struct request *rq)
+{
+    if (c->writes == WRITES_DELETE)
+        return command_flags(c, rq) & CMD_REPEATS;
+    return (c->handler == cmd_invalidate && command_row(c, rq) == c) ||
+           (c->handler == cmd_delex && rq->argc == 2);
+}
+
+bool request_may_read(const struct command *c)
+{
+    return (c->flags & (CMD_READONLY | CMD_SHOWS | CMD_EXCLUSIVE)) || command_is_script(c);
+}
+
+/* With origins, a delete may also reach the database. With a volatile- policy, the holder looks at the TTL.
+ */
+bool hints_cover(const struct server *server, uint8_t db, struct slice name)
+{
+    return !(atomic_load_explicit(&server->modes, memory_order_relaxed) & SERVER_ORIGINS) &&
+           !store_is_unevictable(server->store, db, name, true);
+}
+
+/* Returns the earliest time at which the current request may have reached this node. It may have waited
+ * behind other failed requests, or in its socket while this process was frozen. */
+static instant arrival(const struct exec *x, struct hints *all)
+{
+    const struct session *s = x->session;
+    instant steady = wait_budget_began(x), arrived;
+
+    if (s->deleting.ends > s->position && is_before(s->deleting.arrived, steady))
+        steady = s->deleting.arrived;
+    if (s->queue != NULL && is_before(queue_first(s)->ask->began, steady))
+        steady = queue_first(s)->ask->began;
+    arrived = after(x->now, since(wait_budget_end(x, steady, (span){0}), x->steady));
+    look_for_freeze(all);
+    return is_before(all->froze, arrived) && since(arrived, all->woke).ms < BACKLOG_MS ? all->froze : arrived;
+}
+
+/* Returns NULL if the hints would then have more than `bytes_max`. */
+static struct hint *hint_new(const struct exec *x, int db, struct slice name, size_t bytes_max)
+{
+    struct hints *all = x->worker->links->hints;
+    struct hint *h;
+
+    if (all->bytes + size_for(name.len) > bytes_max || (h = malloc(size_for(name.len))) == NULL)
+        return NULL;
+    *h = (struct hint){.all = all,
+                       .guard = {.locks_after = arrival(x, all), .values_after = x->now},
+                       .len = (uint16_t)name.len};
+    h->id[0] = (uint8_t)db;
+    memcpy(h->id + 1, name.data, name.len);
+    all->bytes += size_for(name.len);
+    atomic_fetch_add_explicit(&x->server->hints, 1, memory_order_relaxed);
+    counter_add(x->counters, hints_stored, 1);
+    return h;
+}
+
+struct failed_delete {
+    struct exec *x;
+    int db;
+    bool invalidates, is_quiet, is_noted;
+};
+
+static void note_key(void *arg, struct slice name)
+{
+    struct failed_delete *d = arg;
+    struct hint *h;
+
+    if (!hints_cover(d->x->server, server_db(d->x->server, d->db), name))
+        return;
+    if ((h = hint_new(d->x, d->db, name, BYTES_MAX)) == NULL) {
+        report_drop(d->x->worker->links->hints, "too many are waiting");
+        return;
+    }
+    h->invalidates = d->invalidates;
+    h->is_quiet = d->is_quiet;
+    d->is_noted = true;
+    if (attempt(h) != SENT)
+        enlist(h);
+}
+
+/* Only the client's node keeps hints, because it knows when the request has arrived. */
+bool hints_note_in(struct exec *x, int db, const struct command *c, const struct request *rq)
+{
+    struct failed_delete d = {.x = x, .db = db, .invalidates = c->handler == cmd_invalidate};
+
+    if (!request_deletes(c, rq) || x->asked != NULL || x->worker->routes.routes == NULL ||
+        (x->worker->routes.routes->all_slots && !routes_of_several(x->worker->routes.routes)))
+        return false;
+    d.is_quiet = (c->flags & CMD_QUIET) && !x->session->binary && memcache_noreply(rq);
+    keys_each(x, c, rq, note_key, &d);
+    return d.is_noted;
+}
+
+bool hints_note(struct exec *x, const struct command *c, const struct request *rq)
+{
+    const struct transaction *t = x->session->transaction;
+    bool is_noted = false;
+
+    if (c->asks != ASK_BY_QUEUE)
+        return hints_note_in(x, x->session->db, c, rq);
+    if (t == NULL || t->spoilt || t->watched.len > 0 || t->expected != NULL)
+        return false;
+    for (const struct queued *q = t->first; q != NULL && !request_may_read(q->command); q = q->next)
+        is_noted |= hints_note_in(x, q->db, q->command, &q->request);
+    return is_noted;
+}
+
+/* Most failed sets are fills after a miss, and there are many of them in an outage. They must not take the
+ * room of deletes. */
+void hints_drop_old_value(struct exec *x, struct slice name)
+{
+    struct slice words[3] = {slice_of("delete"), name, slice_of("noreply")};
+    struct hint *h =
+        hints_cover(x->server, x->db, name) ? hint_new(x, x->session->db, name, BYTES_MAX / 4) : NULL;
+    struct call_options o = {.kind = PEER_REQUEST,
+                             .dialect = PEER_TEXT,
+                             .db = (uint8_t)x->session->db,
+                             .asker = call_asker(x->session),
+                             .max_wait_ms = (uint32_t)option_live(x->options, cluster_forward_timeout),
+                             .done = h != NULL ? on_attempted : NULL,
+                             .arg = h};
+    uint16_t holder = keys_holder(x->worker, x->db, name);
+    bool is_sent = holder < ROUTE_HERE &&
+                   call_begin(x->worker, holder, &(struct request){.argv = words, .argc = 3}, &o) != NULL;
+
+    if (h == NULL)
+        return;
+    h->is_of_set = true;
+    if (!is_sent)
+        enlist(h);
+}
+
+/* ---- all hints of a worker ---- */
+
+struct hints *hints_new(struct worker *w)
+{
+    struct hints *all = calloc(1, sizeof *all);
+
+    if (all == NULL)
+        return NULL;
+    all->worker = w;
+    all->timer.fire = on_timer;
+    return all;
+}
+
+void hints_free(struct hints **hints)
+{
+    struct hints *all = *hints;
+
+    *hints = NULL;
+    timers_cancel(&all->worker->timers, &all->timer);
+    for (struct bin *bin = all->filled; bin != NULL; bin = bin->next) {
+        for (struct hint *h; (h = bin->hints) != NULL;) {
+            unlist(bin, h);
+            drop(h, "this node stops");
+        }
+    }
+    CHECK(all->bytes == 0 && all->sent == 0);
+    free(all);
+}

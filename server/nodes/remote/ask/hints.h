@@ -1,0 +1,45 @@
+/* hints.h - repeats the failed deletes of cache keys, like Cassandra's hinted handoff.
+ *
+ * Few applications repeat a delete. If the key's node comes back with its items, the old value would stay.
+ *
+ * Rules:
+ * 1. The client still gets its error, so no acknowledgement depends on a hint.
+ * 2. A hint ends when the node that serves the key has executed it. A failover does not end it, because the
+ *    successor may have the old value, too.
+ * 3. It spares unevictable items, locks that were taken after the delete arrived, and values that were stored
+ *    after it failed (command/delete_guard.h). Older nodes would not, so they get no hints.
+ * 4. A new hint replaces a waiting one for the same key, but never one that is under way.
+ * 5. Each worker keeps at most 16 MB of hints, in memory. It counts and logs those that it drops. */
+#ifndef CORRAL_HINTS_H
+#define CORRAL_HINTS_H
+
+#include "server/core/command.h"
+
+struct hints;
+
+/* Returns NULL if memory is short. */
+struct hints *hints_new(struct worker *worker);
+/* Call it after all calls have ended. */
+void hints_free(struct hints **hints);
+/* Call it at the end of each turn of the worker. */
+void hints_turn(struct hints *hints);
+/* Sends the hints whose keys are served now. */
+void hints_send(struct hints *hints);
+
+/* Returns true if the request deletes its keys without a condition. GETDEL does not count, because its client
+ * would try again to get the value. */
+bool request_deletes(const struct command *command, const struct request *rq);
+/* For the same reason, the deletes of a transaction get no hints after such a request. */
+bool request_may_read(const struct command *command);
+/* Returns true if a failed delete of this key gets a hint. `db` is the store's number of the database. */
+bool hints_cover(const struct server *server, uint8_t db, struct slice name);
+
+/* Call it when a request or a whole transaction has failed. Returns true if a delete will be repeated. */
+bool hints_note(struct exec *x, const struct command *command, const struct request *rq);
+/* The same for a request that belongs to this database, as clients number it. */
+bool hints_note_in(struct exec *x, int db, const struct command *command, const struct request *rq);
+/* Deletes the old value after a memcached `set` has failed. The first attempt is an ordinary delete, which
+ * the client's next request cannot overtake. */
+void hints_drop_old_value(struct exec *x, struct slice name);
+
+#endif

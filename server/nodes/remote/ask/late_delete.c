@@ -1,0 +1,90 @@
+#include "server/nodes/remote/ask/late_delete.h"
+
+#include "server/nodes/remote/ask/hints.h"
+#include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/queue.h"
+#include "server/nodes/remote/gather/gather.h"
+
+enum { ROUND_TRIP_MS = 10 };
+
+static bool is_no_delete(const struct queued *q)
+{
+    return !request_deletes(q->command, &q->request);
+}
+
+static bool only_deletes(const struct session *s, const struct entry *e)
+{
+    const struct transaction *t = s->transaction;
+
+    return e->command->asks != ASK_BY_QUEUE || (t != NULL && !t->spoilt && t->watched.len == 0 &&
+                                                t->expected == NULL && !transaction_has(t, is_no_delete));
+}
+
+struct key_check {
+    struct exec *x;
+    bool all_are_cached, some_are_here;
+};
+
+static void check_key(void *arg, struct slice name)
+{
+    struct key_check *c = arg;
+
+    c->all_are_cached &= hints_cover(c->x->server, c->x->db, name);
+    c->some_are_here |= keys_holder(c->x->worker, c->x->db, name) == ROUTE_HERE;
+}
+
+static bool has_waited(const struct exec *x, const struct forward *f)
+{
+    const struct gather *g = gather_of(x);
+
+    if (g != NULL)
+        return g->failures > 0 || since(x->steady, x->session->deleting.arrived).ms >= ROUND_TRIP_MS;
+    return f != NULL && f->ask->tries > 0;
+}
+
+static bool is_late(struct exec *x, const struct entry *e, bool waited)
+{
+    struct key_check keys = {.x = x, .all_are_cached = true};
+
+    if ((!waited && !is_before(x->steady, late_delete_turn(x->worker))) || !only_deletes(x->session, e))
+        return false;
+    keys_each(x, e->command, &e->request, check_key, &keys);
+    return keys.all_are_cached && (waited || keys.some_are_here);
+}
+
+static bool look_for_client(struct exec *x, const struct entry *e, const struct forward *f)
+{
+    struct current_delete *d = &x->session->deleting;
+    uint64_t ends = queue_place(x->session, e->end);
+    int64_t max_wait_ms = option_live(x->options, cluster_forward_timeout) - 2 * LATE_DELETE_MS;
+
+    /* The guard begins only now, because the client's earlier requests may have created the key. x->now may
+     * be older than the request. */
+    if (d->ends != ends)
+        *d = (struct current_delete){.ends = ends,
+                                     .arrived = f != NULL ? f->ask->began : x->steady,
+                                     .guard.locks_after = clock_items()};
+    if (!is_late(x, e, has_waited(x, f)))
+        return false;
+    d->guard.goes_last =
+        !wait_budget_is_charged(x) && !x->worker->finishing && since(x->steady, d->arrived).ms < max_wait_ms;
+    x->guard = &d->guard;
+    return late_delete_waits(x->worker, x->guard);
+}
+
+/* If a new delete is handed back, it returns with a guard. */
+static bool look_for_node(struct exec *x, const struct entry *e)
+{
+    if (delete_guard_of(x) != NULL)
+        return late_delete_waits(x->worker, delete_guard_of(x));
+    return !wait_budget_is_charged(x) && is_late(x, e, false);
+}
+
+bool late_delete_look(struct exec *x, const struct entry *e, const struct forward *f)
+{
+    if (x->worker->routes.routes == NULL ||
+        (e->command->asks != ASK_BY_QUEUE &&
+         ((x->session->modes & SESSION_MULTI) || !request_deletes(e->command, &e->request))))
+        return false;
+    return x->asked != NULL ? look_for_node(x, e) : look_for_client(x, e, f);
+}
