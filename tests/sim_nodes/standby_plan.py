@@ -1,4 +1,5 @@
 """standby_plan.py - the plan of every fourth seed: a cluster with `keep` and `standby`, whose nodes crash."""
+import deleters
 import illness_steps  # noqa: F401
 import limits
 import locks
@@ -25,6 +26,7 @@ def plan_of(seed):
     sentinels.switch_on(plan, may_add_step=type(plan) is Plan)
     time_steps.switch_on(plan, may_add_step=type(plan) in (Plan, StandbyPlan))
     snapshots.switch_on(plan)
+    deleters.switch_on(plan, may_add_step=type(plan) is Plan)
     limits.switch_on(plan)
     return plan
 

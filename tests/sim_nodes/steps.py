@@ -69,6 +69,7 @@ class Weather:
         self.declares_keys = False         # no undeclared keys now
         self.bystanders = []               # the clients that voter_steps.py tells about its faults
         self.last_copies = []              # the same for loss_steps.py
+        self.deleters = []                 # the clients of the step `failed_deletes`
         self.threads, self.frozen = [], {}
         self.random, self.length = None, 0  # of the current step
 

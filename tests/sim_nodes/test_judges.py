@@ -7,6 +7,7 @@ import unittest
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../chaos"))
 import bystander_history  # noqa: E402
 import copy_history  # noqa: E402
+import delete_history  # noqa: E402
 import durable_history  # noqa: E402
 import fate_history  # noqa: E402
 import herd_history  # noqa: E402
@@ -495,6 +496,21 @@ class Sentinels(Judge):
     def test_the_map_is_whole(self):
         self.finds(None, sentinel_history.holes([op("SLOTS", 1, 16384)]))
         self.finds("the map of slots has a hole", sentinel_history.holes([op("SLOTS", 1, 16368)]))
+
+
+class Deletes(Judge):
+    def check(self, outcome, value, later=None):
+        return delete_history.check([delete_history.Case(op(DEL, 1, outcome=outcome), later, op(GET, 9, value))])
+
+    def test_the_old_value_is_gone(self):
+        self.finds(None, self.check(REFUSED, None))
+        self.finds("a value has outlived its failed delete", self.check(REFUSED, delete_history.OLD))
+        self.finds("a waiting delete has overtaken an earlier SET", self.check(OK, delete_history.FILL))
+
+    def test_a_newer_lock_stays(self):
+        lock = op(SET, 2, delete_history.LOCK)
+        self.finds(None, self.check(UNKNOWN, delete_history.LOCK, lock))
+        self.finds("a late delete has removed a newer lock", self.check(UNKNOWN, None, lock))
 
 
 class Protection(Judge):
