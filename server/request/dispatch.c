@@ -239,7 +239,10 @@ static void __attribute__((noinline)) run_line_specially(struct exec *x, struct 
     if (!stranger && (stages_modes(x, modes) & SESSION_LIMITED) && !memcached_may_fail(x, e))
         return;
     if (!stranger && (modes & SERVER_CLUSTER) && forward_is_refused_set(x->session, e)) {
-        if (!lend_ready(x, e->command, &e->request))
+        bool is_ready = lend_ready(x, e->command, &e->request);
+
+        lend_done(x); /* a refused request never waits for the gate */
+        if (!is_ready)
             return;
         forward_refused(x, e);
     }

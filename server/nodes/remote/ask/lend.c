@@ -314,13 +314,20 @@ static bool wait_for(struct exec *x, const struct loans_due *due)
     return true;
 }
 
+/* MSET, DEL, SORT and flushes decide only in their handlers whether they run alone. */
+static bool may_run_alone(const struct command *c, const struct request *rq)
+{
+    return (c->flags & CMD_EXCLUSIVE) || is_script(c) ||
+           ((command_flags(c, rq) & CMD_WRITE) && !command_is_of_one_key(c, rq));
+}
+
 bool lend_ready(struct exec *x, const struct command *c, const struct request *rq)
 {
     struct loans *l = x->server->loans;
     struct loans_due due;
 
     /* such a command waits for the gate after this check, so no new loans may begin */
-    if ((c->flags & CMD_EXCLUSIVE) || is_script(c)) {
+    if (may_run_alone(c, rq) && !x->worker->links->lend.holds_loans) {
         loans_hold(l, x->worker->index);
         x->worker->links->lend.holds_loans = true;
     }
