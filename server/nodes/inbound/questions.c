@@ -35,13 +35,20 @@ void inbound_end_answer(struct worker *w, struct out *out, size_t mark, size_t p
     put_head(out, mark, pinned, &h, asked->status);
 }
 
+/* After its term, a node counts everything as committed. The worker may have been frozen since its batch. */
+static bool is_committed(const struct worker *w, uint64_t group)
+{
+    return group <= journal_committed(w->server->journal) &&
+           serving_term(&w->server->serving) == w->routes.term;
+}
+
 /* `fence_count` is the field of struct withheld. */
 static bool hold(struct worker *w, const struct inbound *h, const struct peer_header *asked, size_t mark,
                  size_t pins, uint32_t fence_count)
 {
     uint64_t until = withheld_take_seen(&w->exec);
 
-    if ((until == 0 || until <= journal_committed(w->server->journal)) &&
+    if ((until == 0 || is_committed(w, until)) &&
         (fence_count == 0 || fence_count == atomic_load(&w->server->fence_count) + 1))
         return true;
     if (!withheld_keep_answer(h->link, mark, pins, until, fence_count))
