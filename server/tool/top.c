@@ -88,11 +88,16 @@ struct moment {
     double hits, misses, evicted, cpu;
 };
 
+static struct moment moment_of(const redisReply *info)
+{
+    return (struct moment){figure(info, "keyspace_hits") + figure(info, "cluster_near_hits"),
+                           figure(info, "keyspace_misses"), figure(info, "evicted_keys"),
+                           figure(info, "used_cpu_sys") + figure(info, "used_cpu_user")};
+}
+
 static void top_line(const redisReply *info, struct moment *last, unsigned row)
 {
-    struct moment now = {figure(info, "keyspace_hits"), figure(info, "keyspace_misses"),
-                         figure(info, "evicted_keys"),
-                         figure(info, "used_cpu_sys") + figure(info, "used_cpu_user")};
+    struct moment now = moment_of(info);
     double asked = now.hits - last->hits + now.misses - last->misses;
     char used[VALUE_MAX];
 
@@ -115,9 +120,7 @@ static int print_lines(struct node *node)
         redisReply *info = ask_info(node);
 
         if (row == 0)
-            last = (struct moment){figure(info, "keyspace_hits"), figure(info, "keyspace_misses"),
-                                   figure(info, "evicted_keys"),
-                                   figure(info, "used_cpu_sys") + figure(info, "used_cpu_user")};
+            last = moment_of(info);
         else
             top_line(info, &last, row - 1);
         freeReplyObject(info);
