@@ -45,9 +45,10 @@ struct conn {
     /* The worker does not read from it, because too many replies are pending: its own, or those of all
      * clients. */
     bool paused;
-    bool draining; /* will be closed when the pending replies are sent */
-    bool touched;  /* is in the worker's list `touched`, linked by the next two pointers */
-    bool woken;    /* its waiting request has to be tried again */
+    bool must_withhold; /* the replies of this turn were uncommitted when its term was checked */
+    bool draining;      /* will be closed when the pending replies are sent */
+    bool touched;       /* is in the worker's list `touched`, linked by the next two pointers */
+    bool woken;         /* its waiting request has to be tried again */
     enum park_outcome outcome;
     struct conn *touched_next, *touched_prev;
     struct timer timer; /* for the waiting request, or for the next check while `paused` */

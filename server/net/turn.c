@@ -175,9 +175,14 @@ static enum dispatch_status answer(struct conn *c, struct dispatch_input *in)
     status = conn_is_link(c) ? hooks.link_dispatch(c->worker, in) : hooks.dispatch(c->worker, in);
     c->worker->serving = NULL;
     withheld_note_seen(&c->worker->exec, &c->session);
-    /* The replies of all these batches would be withheld together, as if they belonged to the last term. */
-    if (c->session.journal_seen != seen && serving_term(serving) != term && !conn_is_link(c))
-        c->worker->out.failed = true;
+    if (c->session.journal_seen != seen && !conn_is_link(c)) {
+        /* Before the term is checked, because everything counts as committed once it has ended. */
+        c->must_withhold = withheld_needs_commit(c);
+        /* The replies of all these batches would be withheld together, as if they belonged to the last term.
+         */
+        if (serving_term(serving) != term)
+            c->worker->out.failed = true;
+    }
     in->data += in->consumed;
     in->len -= in->consumed;
     if (__builtin_expect(!wait_budget_is_full(&c->session.budget), 0) && in->len == 0 && !c->is_request)

@@ -108,6 +108,7 @@ bool withheld_keep(struct conn *c, size_t mark, size_t pins)
     if (h != NULL && c->session.counts_version != 0)
         h->counts_version = c->session.counts_version;
     c->session.counts_version = 0;
+    c->must_withhold = false;
     return keep(c, h, mark, pins);
 }
 

@@ -33,7 +33,7 @@ struct withheld {
 static inline bool withheld_needs_commit(const struct conn *c)
 {
     return c->session.journal_seen != 0 &&
-           c->session.journal_seen > journal_committed(c->worker->server->journal);
+           (c->must_withhold || c->session.journal_seen > journal_committed(c->worker->server->journal));
 }
 
 /* Returns true if the replies in the worker's `out` must not be sent yet. */
