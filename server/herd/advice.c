@@ -54,7 +54,7 @@ static void write_rule(char glob[ADVICE_GLOB_MAX], const struct herd_rule *rule)
 
     while (rule->glob[len] > ' ' && rule->glob[len] <= '~' && rule->glob[len] != '\'')
         len++;
-    strcpy(glob, rule->glob[len] == '\0' && len < ADVICE_GLOB_MAX ? rule->glob : "<pattern>");
+    strcpy(glob, len < ADVICE_GLOB_MAX && rule->glob[len] == '\0' ? rule->glob : "<pattern>");
 }
 
 /* Returns the row of this kind. A new kind gets an empty row, if necessary that of the oldest event. */
