@@ -73,6 +73,18 @@ has_plain_copies() { read_pages && [ "$(info packed_plain_copies_bytes)" -gt 100
     read_pages >/dev/null
 }
 
+@test "the memory of dropped plain copies is free for items" {
+    MALLOC_CONF=narenas:16 start_node --pack yes --threads 1
+    [[ $(info mem_allocator) == jemalloc* ]] || skip "built without jemalloc"
+    read_pages --value-size 12000 --preload >/dev/null
+    eventually has_packed 400
+    has_many_copies() { read_pages --value-size 12000 && [ "$(info packed_plain_copies_bytes)" -gt 300000 ]; }
+    eventually has_many_copies
+    is OK cli CONFIG SET maxmemory-policy noeviction
+    eventually is 0 info packed_plain_copies_bytes
+    cli MEMORY MALLOC-STATS | grep -E '^tcache_bytes: +0$' # in the arena of the thread that has freed them
+}
+
 @test "existing and new values are packed, and all commands see the plain values" {
     start_node
     fill 0 8000

@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "server/base/process/thread_cache.h"
 #include "server/pack/popular.h"
 #include "server/pack/sample.h"
 #include "server/store/prefix_sizes.h"
@@ -547,6 +548,8 @@ static void *run(void *arg)
     while (!t->stops) {
         pthread_mutex_unlock(&store->training.lock);
         (void)store_train(store, false);
+        if (store_packs(store)) /* from now on, it frees the plain copies of the workers */
+            thread_cache_disable();
         pthread_mutex_lock(&store->training.lock);
         clock_gettime(CLOCK_MONOTONIC, &next);
         next.tv_nsec += ROUND_MS * 1000000L;
