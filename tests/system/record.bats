@@ -275,12 +275,24 @@ delete last@2 0 0' rows
 
 @test "the census keeps the CAS number of a stale item" {
     start_memcached
-    memcache 'set stale 0 0 1' x 'md stale I E777' | grep -x HD || skip "this memcached cannot set a CAS number"
+    memcache 'set stale 0 0 500' "$(printf %0500d 0)" 'get stale' 'md stale I' | grep -x HD
+    cas=$(memcache 'me stale' | grep -Po 'cas=\K[0-9]+')
     start_recording "127.0.0.1:$MC_PORT"
     memcache 'get last' 'set last 0 0 1' x >/dev/null
     stop_recording set,last
-    is 1 fact census_keys
-    memcache 'mg stale c' | grep -w c777 | grep -w W
+    [ "$(fact census_keys)" -ge 1 ]
+    memcache 'mg stale c' | grep -w "c$cas" | grep -w W
+}
+
+@test "the census of memcached has sizes and TTLs, and takes no binary key for a command" {
+    start_memcached
+    key=$(printf 'a\r\nflush_all' | base64)
+    memcache "ms $key 500 b" "$(printf %0500d 0)" "mg $key b s" | grep -w s500
+    start_recording "127.0.0.1:$MC_PORT"
+    memcache 'get last' 'set last 0 5500 3' xyz >/dev/null
+    stop_recording set,last
+    grep -E ',census,last,7,5[0-9]{3}' trace.csv
+    memcache 'mg last s' | grep -w s3
 }
 
 @test "the reads at a replica of redis are recorded, and each write only once" {

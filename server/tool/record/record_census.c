@@ -7,7 +7,7 @@
 #include "server/pack/sample.h"
 #include "server/tool/record/record_packing.h"
 
-enum { CENSUS_KEYS = 3000, CENSUS_MS_MAX = 30000, BYTES_PER_S = 8 << 20, ITEM_HEADER_BYTES = 10 };
+enum { CENSUS_KEYS = 6000, CENSUS_MS_MAX = 30000, BYTES_PER_S = 8 << 20, ITEM_HEADER_BYTES = 10 };
 
 struct census {
     struct record_file *file;
@@ -76,7 +76,7 @@ void record_census(const struct recorder *r, struct recording_facts *facts)
     struct census c = {.file = r->setup.file,
                        .packing = r->packs ? record_packing_new() : NULL,
                        .start_ms = clock_ticks_ms(),
-                       .keys_to_learn = (unsigned)fmin(facts->keys, CENSUS_KEYS) / 3};
+                       .keys_to_learn = (unsigned)fmin(facts->keys / 3, SAMPLE_VALUES)};
 
     for (size_t i = 0; i < r->count; i++) {
         struct node *node = record_probe_node(r->streams[i].probe);

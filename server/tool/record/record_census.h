@@ -2,8 +2,8 @@
  * size.
  *
  * A trace shows only the keys that were used, and only the sizes of single writes. The census tells
- * corral-sim what the server really holds. It is paced like the lookups, reads values only if this does not
- * count as a use of the key, and keeps them only in memory. */
+ * corral-sim what the server really holds. It is paced like the lookups, changes no key, and keeps
+ * values only in memory. */
 #ifndef CORRAL_TOOL_RECORD_CENSUS_H
 #define CORRAL_TOOL_RECORD_CENSUS_H
 
