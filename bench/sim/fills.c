@@ -107,26 +107,45 @@ static void guess_sizes(struct sim_trace *t, struct key *keys)
             guessed);
 }
 
+/* Keys of about the same size form two groups: those that were written, and the others. */
+enum { GROUPS = 2 * 33 };
+
+static unsigned group_of(const struct key *k)
+{
+    return 2 * (32 - (unsigned)__builtin_clz(k->size | 1)) + k->is_ever_written;
+}
+
 /* A key whose value was not seen packs like another one of about its size. Keys that were written stand only
- * for each other if possible, because a node may evict just those values that pack badly. */
+ * for each other if possible, because a node may evict just those values that pack badly. The seen keys take
+ * turns, so that chance gives none of them more weight. */
 static void guess_packing(const struct sim_trace *t, struct key *keys)
 {
-    uint8_t latest[33][2] = {{0}};
+    struct group {
+        uint64_t seen, unseen, seen_passed, unseen_passed;
+        uint32_t model; /* the last seen key that was passed */
+    } groups[GROUPS] = {{0}}, *sources[GROUPS];
+    const struct key *last = keys + t->unique;
 
-    for (int guesses = 0; guesses < 2 && t->packed != NULL; guesses++)
-        for (uint32_t key = 1; key <= t->unique; key++) {
-            struct key *k = &keys[key];
-            uint8_t *similar = latest[32 - __builtin_clz(k->size | 1)];
+    for (struct key *k = keys + 1; k <= last; k++) {
+        k->is_packing_guessed = k->packed == 0;
+        groups[group_of(k)].seen += !k->is_packing_guessed;
+    }
+    for (unsigned i = 0; i < GROUPS; i++)
+        sources[i] = &groups[groups[i].seen > 0 ? i : i ^ 1];
+    for (const struct key *k = keys + 1; k <= last; k++)
+        sources[group_of(k)]->unseen += k->is_packing_guessed;
+    for (struct key *k = keys + 1; k <= last; k++) {
+        struct group *g = sources[group_of(k)];
 
-            k->is_packing_guessed = k->packed == 0;
-            if (k->packed > 0)
-                similar[k->is_ever_written] = k->packed;
-            else if (guesses && similar[k->is_ever_written] > 0)
-                k->packed = similar[k->is_ever_written];
-            else if (guesses)
-                k->packed =
-                    similar[!k->is_ever_written] > 0 ? similar[!k->is_ever_written] : SIM_PACKED_PLAIN;
+        if (!k->is_packing_guessed)
+            continue;
+        for (g->unseen_passed++; g->seen_passed * g->unseen < g->unseen_passed * g->seen;) {
+            const struct key *next = &keys[++g->model];
+
+            g->seen_passed += !next->is_packing_guessed && &groups[group_of(next)] == g;
         }
+        k->packed = g->seen > 0 ? keys[g->model].packed : SIM_PACKED_PLAIN;
+    }
 }
 
 static double saved_share(const struct key *k)
@@ -154,7 +173,7 @@ static double error_of_guesses(const struct sim_trace *t, const struct key *keys
     for (const struct key *k = keys + 1; k <= keys + t->unique; k++)
         if (!k->is_packing_guessed)
             variance += pow(k->size * (saved_share(k) - seen.saved / seen.bytes), 2);
-    /* The seen keys are a sample, and the guesses are drawn from that. */
+    /* The seen keys are a sample, and so are the guessed ones. */
     return sqrt(variance * (pow(guessed.bytes / seen.bytes, 2) + guessed.squares / seen.squares)) /
            guessed.saved;
 }
@@ -163,7 +182,7 @@ static double error_of_guesses(const struct sim_trace *t, const struct key *keys
  * keys stay plain, as a margin of two standard errors. A Corral needs none, because it reports its saving. */
 static void add_packing_margin(const struct sim_trace *t, struct key *keys)
 {
-    double margin = t->packed != NULL && t->facts.packed == 0 ? 2 * error_of_guesses(t, keys) : 0, due = 0;
+    double margin = t->facts.packed == 0 ? 2 * error_of_guesses(t, keys) : 0, due = 0;
 
     for (struct key *k = keys + 1; margin > 0 && k <= keys + t->unique; k++) {
         double saved = k->is_packing_guessed ? k->size * saved_share(k) : 0;
@@ -363,8 +382,10 @@ bool fills_find(struct sim_trace *t)
     correct_lookups(t);
     look_ahead(t, keys);
     guess_sizes(t, keys);
-    guess_packing(t, keys);
-    add_packing_margin(t, keys);
+    if (t->packed != NULL) {
+        guess_packing(t, keys);
+        add_packing_margin(t, keys);
+    }
     while (t->requests > 1 && t->ops[t->requests - 1] == TRAFFIC_CENSUS)
         t->requests--;
     for (uint64_t i = 0; i < t->requests; i++) {

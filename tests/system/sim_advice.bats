@@ -251,6 +251,11 @@ recorded()
     is 1,0 reads_and_misses 5 < <(printf '%s\n' '0 SET a v' '0 EXPIRE a 1 XX' '0 EXPIRE a 1 GT' '5 GET a' | monitor)
 }
 
+@test "all values of the census have the same weight, wherever they are in the trace" {
+    seq 1000 | awk '{ print $1 ",get,k" $1 ",1000,," } $1 <= 100 { print $1 ",census,k" $1 ",1000,," ($1 < 100 ? 500 : 100) }' |
+        recorded server=memcached | grep 'each item takes 0.5'
+}
+
 @test "values that were not seen are assumed to pack a little worse, if the seen ones differ" {
     # census PACKED PACKED: has each tenth of 1000 keys, with these two sizes in turn.
     census() { seq 1000 | awk -v a="$1" -v b="$2" '{ print $1 ",get,k" $1 ",1000,," } $1 % 10 == 0 { print $1 ",census,k" $1 ",1000,," ($1 % 20 ? a : b) }'; }
