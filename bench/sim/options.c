@@ -139,16 +139,29 @@ static size_t path_length(const char *typed)
     return 0;
 }
 
-/* A file goes by its own name, or by its path if another policy has that name. */
-static const char *name_of_file(const struct sim_options *o, const char *path, const char *settings)
+static bool is_name_taken(const struct sim_options *o, const char *name)
 {
-    char name[PATH_MAX];
-
-    snprintf(name, sizeof(name), "%.*s%s", NAME_MAX, basename(path), settings);
     for (unsigned i = 0; i < o->policy_count; i++)
         if (strcmp(o->policies[i]->name, name) == 0)
-            return path;
-    return basename(path);
+            return true;
+    return false;
+}
+
+/* A file goes by its own name, or by its path if another policy has that name. */
+static bool load_variant(const struct sim_options *o, struct variant *variant, const char *typed, size_t len)
+{
+    const char *home =
+        strncmp(typed, "~/", 2) == 0 ? getenv("HOME") : NULL; /* no shell does this in a list */
+    const struct evict_type *type;
+    char path[PATH_MAX];
+
+    if (home != NULL)
+        snprintf(path, sizeof(path), "%s%.*s", home, (int)len - 1, typed + 1);
+    else
+        snprintf(path, sizeof(path), "%.*s", (int)len, typed);
+    if ((type = policy_file_load(path)) == NULL || !variant_make(variant, type, basename(path), typed + len))
+        return false;
+    return !is_name_taken(o, variant->name) || variant_make(variant, type, path, typed + len);
 }
 
 /* Returns the next policy of the list. Prints an error and returns NULL if it cannot be used. */
@@ -160,12 +173,9 @@ static const struct evict_type *parse_policy(const struct sim_options *o, const 
     struct checked_type *wrapper = &wrappers[o->policy_count];
     size_t len = path_length(typed);
     const struct evict_type *type;
-    char path[PATH_MAX];
 
     if (len > 0) {
-        snprintf(path, sizeof(path), "%.*s", (int)len, typed);
-        if ((type = policy_file_load(path)) == NULL ||
-            !variant_make(variant, type, name_of_file(o, path, typed + len), typed + len))
+        if (!load_variant(o, variant, typed, len))
             return NULL;
         return checked_wrap(wrapper, &variant->type) && trial_passes(wrapper) ? &wrapper->type : NULL;
     }

@@ -5,6 +5,7 @@
  * 2. Otherwise, a line that names the columns decides, also if it is below a title or behind a #.
  * 3. Otherwise, the first line decides, unless the lines below it agree on another format.
  * 4. The result shows each guess. If the data speaks against a guess, the file is refused. */
+#include "bench/trace/container.h"
 #include "bench/trace/doubt.h"
 #include "bench/trace/file_name.h"
 #include "bench/trace/glance.h"
@@ -395,6 +396,8 @@ static bool detect_records(struct reader *r)
     size_t len = input_peek(r->in, INPUT_PEEK_MAX, &at);
     unsigned width;
 
+    if (container_begins(at, len))
+        return refuse(r, "is an archive inside an archive: unpack the outer one");
     if (is_utf32(r))
         return refuse(r, "is UTF-32: take - as the trace, and iconv -f UTF-32 -t UTF-8 before a pipe");
     if (file_has_extension(r->path, ".trc.bin")) { /* the name that cache2k uses */
@@ -577,6 +580,14 @@ static bool detect_text(struct reader *r, struct glance *g)
     return true;
 }
 
+static bool is_lfs_pointer(const struct reader *r)
+{
+    static const char start[] = "version https://git-lfs.";
+    const char *at;
+
+    return input_peek(r->in, strlen(start), &at) >= strlen(start) && memcmp(at, start, strlen(start)) == 0;
+}
+
 bool reader_detect(struct reader *r)
 {
     const char *at;
@@ -585,6 +596,8 @@ bool reader_detect(struct reader *r)
 
     if (input_peek(r->in, 1, &at) == 0)
         return refuse(r, "is empty");
+    if (is_lfs_pointer(r))
+        return refuse(r, "is only a Git LFS pointer: download the trace with git lfs pull");
     if (record_bytes(r->format) > 0)
         return true;
     if (!input_is_text(r->in) && r->format == FORMAT_DETECT)

@@ -30,7 +30,9 @@ bool file_may_be_trace(const char *path)
                                          "sha[0-9]*sum*",
                                          "makefile",
                                          "*.md5",
-                                         "*.sha[0-9]*",
+                                         "*.sha1",
+                                         "*.sha[0-9][0-9][0-9]",
+                                         "*.sha[0-9]*sum",
                                          "*.md",
                                          "*.html",
                                          "*.pdf",
@@ -38,8 +40,13 @@ bool file_may_be_trace(const char *path)
                                          "*.png",
                                          "*.[ch]",
                                          "*.py",
-                                         "*.sh"};
+                                         "*.sh",
+                                         "desktop.ini",
+                                         "thumbs.db",
+                                         "*:zone.identifier"};
 
+    if (fnmatch(".git/*", path, 0) == 0 || strstr(path, "/.git/") != NULL) /* the archive of a checkout */
+        return false;
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
         if (fnmatch(others[i], basename(path), FNM_CASEFOLD) == 0)
             return false;

@@ -38,6 +38,16 @@ static bool has_controls(const char *text, size_t len)
     return false;
 }
 
+/* Nearly all random bytes are valid UTF-16. Real text has many ASCII characters, each with a zero byte. */
+static bool has_many_zeros(const char *text, size_t len)
+{
+    size_t zeros = 0;
+
+    for (size_t i = 0; i < len; i++)
+        zeros += text[i] == '\0';
+    return zeros >= len / 16;
+}
+
 static bool is_utf16(enum encoding encoding, const char *text, size_t len)
 {
     char decoded[LOOKED_AT / 2 * 3 + 3];
@@ -118,6 +128,8 @@ bool input_is_text(struct input *in)
 
     len = len - mark < LOOKED_AT ? len - mark : LOOKED_AT;
     if (encoding == ENCODING_UTF8 ? has_controls(at + mark, len) : !is_utf16(encoding, at + mark, len))
+        return false;
+    if (encoding != ENCODING_UTF8 && mark == 0 && !has_many_zeros(at, len))
         return false;
     input_skip(in, mark);
     in->is_text = true;

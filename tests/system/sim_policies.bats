@@ -126,6 +126,23 @@ breaks()
     [[ $output == *'unknown.csv is left out'*'mean regret'*'have no reads: 1.'* ]]
 }
 
+@test "files that are no traces do not lower the mean regret" {
+    mkdir traces
+    printf '%s\n' a b a c a >traces/cdn.sha1keys.txt
+    printf '%s\n' '[ZoneTransfer]' ZoneId=3 | tee traces/desktop.ini >traces/cdn:Zone.Identifier
+    sim traces --sizes 2 --policies fifo,lru --out out
+    is 0.333333 cell summary fifo 2
+}
+
+@test "two policy files with the same name are told apart, and ~ is the home directory" {
+    needs cc
+    mkdir home
+    sim --example-policy | tee mine.c >home/mine.c
+    HOME=home sim keys --sizes 500 --policies 'mine.c:rate=2.0,~/mine.c:rate=2.0' >table
+    grep '^mine.c:rate=2 ' table
+    grep '^home/mine.c:rate=2 ' table
+}
+
 @test "the metadata of a policy includes its lists and its ghosts" {
     sim . --sizes 1000 --policies fifo,lru,arc --out out
     [[ $(cell summary fifo 6) == 0.0* && $(cell summary lru 6) == 8.0* ]]

@@ -35,7 +35,8 @@ rows() { awk -v header="${2:-}" "NR == 1 && header { print header } { print $1 }
     xz -0 -k keys
     bzip2 -k keys
     [[ $(sim keys.xz 2>&1) != *libarchive* ]] || needs libarchive
-    mkdir parts
+    mkdir -p parts/.git
+    echo main >parts/.git/HEAD
     echo 'about, this trace' >parts/README
     { echo key && head -n 400 keys; } | head -c -1 >parts/1.csv
     { echo key && tail -n 600 keys; } | gzip >parts/2.csv.gz
@@ -54,11 +55,20 @@ rows() { awk -v header="${2:-}" "NR == 1 && header { print header } { print $1 }
     echo '1 2 3' >parts/3.tr
     tar --sort=name -cf mixed.tar parts
     refuses mixed.tar 'mixed.tar/parts/3.tr: does not continue the trace'
+    tar -cf nested.tar a.tar.gz
+    refuses nested.tar 'an archive inside an archive'
     tar -cf none.tar parts/README
     refuses none.tar 'contains no trace'
     cp keys '[Content_Types].xml'
     python3 -m zipfile -c book.xlsx ./*.xml
     refuses book.xlsx 'is a workbook'
+}
+
+@test "a Git LFS pointer, and binary data that begins like UTF-16, are not taken for keys" {
+    printf '%s\n' 'version https://git-lfs.github.com/spec/v1' 'oid sha256:4d7a' 'size 12345' >trace
+    refuses trace 'git lfs pull'
+    python3 -c 'import random; open("trace", "wb").write(b"]\0" + random.Random(1).randbytes(4000))'
+    refuses trace 'is neither text'
 }
 
 @test "binary keys are told apart by their width, and other records are refused" {
