@@ -36,14 +36,16 @@ const struct evict_type *node_policy(const struct sim_trace *t)
  * (server/pack/README.md). */
 static double likely_yield(const struct sim_trace *t)
 {
-    enum { COPIED_BYTES_MIN = 2048 };
+    enum { COPIED_BYTES_MIN = 2048, COPIES_PART = 7 };
     double packed = 0;
 
     for (unsigned i = 1; i <= SIM_PACKED_PLAIN; i++)
         packed += (double)t->footprint_by_packed[i] * i / SIM_PACKED_PLAIN;
     if (packed == 0 || 100 * packed > SAMPLE_WORTH_IT * (double)t->footprint)
         return 1;
-    return t->footprint / t->unique > COPIED_BYTES_MIN ? .71 : .9;
+    if (t->footprint / t->unique <= COPIED_BYTES_MIN)
+        return 1 - SIZING_SLACK;
+    return (1 - SIZING_SLACK) * (1 - SIZING_COPY_COST / COPIES_PART);
 }
 
 /* A recorded Corral has told what it needs for itself and its clients. Older recordings have only `reserved`.
@@ -70,7 +72,7 @@ double node_room(const struct sim_trace *t, const struct evict_type *type, doubl
 {
     struct sizing_line line = line_for(t, type, maxmemory > t->facts.maxmemory);
 
-    return fmax(maxmemory - line.fixed, 0) * line.yield * fmax(t->facts.nodes, 1);
+    return sizing_room_at_least((maxmemory - line.fixed) * line.yield, maxmemory) * fmax(t->facts.nodes, 1);
 }
 
 uint64_t node_maxmemory(const struct sim_trace *t, const struct evict_type *type, double room)

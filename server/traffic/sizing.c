@@ -19,9 +19,10 @@ double sizing_usable_share(bool has_queues, bool is_linked)
 struct sizing_line sizing_line_of(const struct sizing_node *n)
 {
     const double megabyte = 1 << 20, idle = (3.25 + fmax(n->threads, 1)) * megabyte;
-    double overhead = n->maxmemory - n->room, used = fmax(n->used, 1);
-    double growing = fmin(fmax(overhead - idle - n->kept, 0),
-                          .22 * used + 1.25 * n->plain_copies + .3 * fmin(n->blobs, used));
+    const double reserve = SIZING_SLACK + 1 / 40.0; /* the most for a policy with lists */
+    double overhead = n->maxmemory - n->room, used = fmax(n->used, 1), blobs = fmin(n->blobs, used);
+    double most = (used - blobs) * reserve / (1 - reserve) + SIZING_COPY_COST * n->plain_copies + blobs / 2;
+    double growing = fmin(fmax(overhead - idle - n->kept, 0), most);
 
     return (struct sizing_line){overhead - growing, used / (used + growing)};
 }
@@ -33,6 +34,13 @@ struct sizing_line sizing_line_above(struct sizing_line line, double maxmemory)
     double rest = fmax(maxmemory - line.fixed, 0), yield = 1 - (1 - line.yield) * rest / fmax(maxmemory, 1);
 
     return (struct sizing_line){maxmemory - rest * line.yield / yield, yield};
+}
+
+double sizing_room_at_least(double room, double maxmemory)
+{
+    enum { MAXMEMORY_MIN = 10 << 20 };
+
+    return fmax(room, maxmemory >= MAXMEMORY_MIN ? SIZING_ROOM_MIN : 0);
 }
 
 /* This leaves a margin to the promised accuracy, which is a fifth of the misses or 0.3 points. */

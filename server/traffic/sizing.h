@@ -6,6 +6,11 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+/* If compaction is expensive, it gets up to this share of the log in addition (store/room.c). */
+#define SIZING_SLACK (6 / 64.0)
+/* The allocator rounds a plain copy up by at most a quarter. */
+#define SIZING_COPY_COST 1.25
+
 /* Returns the bytes that the index and the policy need for each item. */
 unsigned sizing_index_bytes(bool is_linked);
 /* Returns the share of the log that live items can use. The rest waits for compaction (store/room.c). */
@@ -22,6 +27,11 @@ struct sizing_line {
 struct sizing_line sizing_line_of(const struct sizing_node *);
 /* Returns the line for sizes above the present maxmemory. */
 struct sizing_line sizing_line_above(struct sizing_line, double maxmemory);
+
+/* The log has a least size (shard_room_least()), even if the node then exceeds its maxmemory. */
+enum { SIZING_ROOM_MIN = 1 << 20 };
+/* Raises the room to this size, unless maxmemory is too small for any prediction. */
+double sizing_room_at_least(double room, double maxmemory);
 
 /* Returns how far a miss ratio may be off. The database feels the misses, so one point matters at 99% hits,
  * but hardly at 70%. */

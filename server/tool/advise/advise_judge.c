@@ -4,7 +4,7 @@
 
 #include "server/traffic/sizing.h"
 
-enum { SAMPLED_READS_MIN = 5000, ROOM_MIN = 1 << 20 };
+enum { SAMPLED_READS_MIN = 5000 };
 static const double WORTH_A_CHANGE = .92, GROWTH_MAX = .05, KEPT_SHARE_MAX = .8, HEADROOM = 1.25;
 
 struct window {
@@ -46,14 +46,16 @@ static double misses_in(struct window in, unsigned cache)
 }
 
 /* A policy goes on learning when its cache is full. What the last doubling of the time has changed is about
- * what all further ones would change together. */
+ * what all further ones would change together. But the simulation of the node itself has nothing left to
+ * learn once it is as good as the node. */
 static struct advise_estimate estimate(struct window late, struct window early, unsigned cache)
 {
     double misses = misses_in(late, cache),
            doubt = share_of_reads(late, GAIN(late, sampled.caches[cache].doubtful));
+    double excess = misses - counted_in(late), learnt = misses_in(early, cache) - counted_in(early) - excess;
 
     if (late.to->fill_levels[cache % ADVISE_SIZES] >= 1)
-        doubt = fmax(doubt, (misses_in(early, cache) - counted_in(early)) - (misses - counted_in(late)));
+        doubt = fmax(doubt, cache == SIZE_NOW ? fmin(learnt, excess) : learnt);
     doubt = fmin(doubt, misses);
     return (struct advise_estimate){misses, doubt > sizing_tolerance(misses) ? doubt : 0};
 }
@@ -61,7 +63,7 @@ static struct advise_estimate estimate(struct window late, struct window early, 
 static bool is_possible(const struct advise_watch *w, unsigned size)
 {
     for (const struct watched_node *n = w->nodes; size < SIZE_NOW && n < w->nodes + w->count; n++)
-        if (advise_room(n, n->policy, size) < ROOM_MIN ||
+        if (advise_room(n, n->policy, size) < SIZING_ROOM_MIN ||
             n->figures.kept > KEPT_SHARE_MAX * n->figures.kept_max * advise_scale(size))
             return false;
     return true;
@@ -96,9 +98,13 @@ static bool is_safe(const struct advise_watch *w, const struct advise_judgement 
         return false;
     if (size >= SIZE_NOW)
         return true;
-    for (size_t i = 0; i < w->count; i++)
-        holds_all &= advise_room(&w->nodes[i], w->policies[row->best_policy], size) >=
-                     HEADROOM * w->nodes[i].figures.memory.used;
+    for (size_t i = 0; i < w->count; i++) {
+        double room = advise_room(&w->nodes[i], w->policies[row->best_policy], size);
+
+        if (room <= SIZING_ROOM_MIN)
+            return false;
+        holds_all &= room >= HEADROOM * w->nodes[i].figures.memory.used;
+    }
     /* With other scopes, a full node refuses writes. */
     return w->scope == SHADOW_EVICTS_ALL && sizing_is_nearly_as_good(row->best.misses, j->counted) &&
            (holds_all || w->history[w->moments - 1].fill_levels[size] >= 1);

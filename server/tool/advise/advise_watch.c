@@ -75,11 +75,12 @@ static double usable_share(const struct evict_type *type)
 double advise_room(const struct watched_node *n, const struct evict_type *type, unsigned size)
 {
     struct sizing_line line = sizing_line_of(&n->figures.memory);
+    double maxmemory = advise_scale(size) * n->figures.memory.maxmemory;
 
     if (size > SIZE_NOW)
         line = sizing_line_above(line, n->figures.memory.maxmemory);
-    return (advise_scale(size) * n->figures.memory.maxmemory - line.fixed) * line.yield * usable_share(type) /
-           usable_share(n->policy);
+    line.yield *= usable_share(type) / usable_share(n->policy);
+    return sizing_room_at_least((maxmemory - line.fixed) * line.yield, maxmemory);
 }
 
 static void fit_model(const struct advise_watch *w, struct watched_node *n)
@@ -88,7 +89,7 @@ static void fit_model(const struct advise_watch *w, struct watched_node *n)
     for (unsigned i = 0; i < w->policy_count * ADVISE_SIZES; i++) {
         double room = advise_room(n, w->policies[i / ADVISE_SIZES], i % ADVISE_SIZES);
 
-        cache_model_set_room(n->model, i, ldexp(fmax(room, 0), -(int)w->halvings),
+        cache_model_set_room(n->model, i, ldexp(room, -(int)w->halvings),
                              i % ADVISE_SIZES >= SIZE_NOW || room >= n->figures.memory.used);
     }
 }

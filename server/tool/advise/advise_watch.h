@@ -67,7 +67,7 @@ bool advise_watch_read(struct advise_watch *, bool is_last);
 void advise_watch_publish(struct advise_watch *, const double miss_ratios[ADVISE_SIZES]);
 void advise_watch_close(struct advise_watch *);
 
-/* Returns the room that the node would have with this policy and size. It may be negative. */
+/* Returns the room that the node would have with this policy and size. */
 double advise_room(const struct watched_node *, const struct evict_type *, unsigned size);
 
 #endif
