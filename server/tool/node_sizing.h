@@ -9,7 +9,7 @@
  * kept keys. */
 static inline struct sizing_node node_sizing(const redisReply *info, double maxmemory)
 {
-    enum { CLUSTER_BYTES = 4 << 20 };
+    enum { CLUSTER_BYTES = 4608 << 10 }; /* by which store_capacity of an empty node falls in a cluster */
     double for_cluster = figure(info, "cluster_members_alive") > 0 ? CLUSTER_BYTES : 0;
     double beside = figure(info, "store_index") + figure(info, "store_policy") - figure(info, "kept_bytes");
 
