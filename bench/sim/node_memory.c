@@ -32,20 +32,20 @@ const struct evict_type *node_policy(const struct sim_trace *t)
     return strcmp(name, replay_auto.name) == 0 ? &replay_auto : evict_type_find(name);
 }
 
-/* For the recording of another server. Compression leaves holes in the log, and large values get plain copies
- * (server/pack/README.md). */
+/* For the recording of another server. Compression leaves holes in the log, and large values get plain
+ * copies, which take a part of the memory or of the saving (server/pack/README.md). */
 static double likely_yield(const struct sim_trace *t)
 {
     enum { COPIED_BYTES_MIN = 2048, COPIES_PART = 7 };
-    double packed = 0;
+    double all = (double)t->footprint, plain = (double)t->footprint_by_packed[SIM_PACKED_PLAIN], packed = 0;
 
     for (unsigned i = 1; i <= SIM_PACKED_PLAIN; i++)
         packed += (double)t->footprint_by_packed[i] * i / SIM_PACKED_PLAIN;
-    if (packed == 0 || 100 * packed > SAMPLE_WORTH_IT * (double)t->footprint)
+    if (packed == 0 || !sample_is_worth_it((struct sample_result){packed / all, plain / all}))
         return 1;
     if (t->footprint / t->unique <= COPIED_BYTES_MIN)
         return 1 - SIZING_SLACK;
-    return (1 - SIZING_SLACK) * (1 - SIZING_COPY_COST / COPIES_PART);
+    return (1 - SIZING_SLACK) * (1 - SIZING_COPY_COST * fmin((all - packed) / packed, 1) / COPIES_PART);
 }
 
 /* A recorded Corral has told what it needs for itself and its clients. Older recordings have only `reserved`.
