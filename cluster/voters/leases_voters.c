@@ -211,6 +211,8 @@ void leases_adopt(struct cluster *c, const struct voters_record *next)
         l->round_us = cluster_now(c) + 1;
     if (c->hooks.voters != NULL)
         c->hooks.voters(c->hooks.owner, next);
+    if (leases_kept(c) && c->started) /* the change may have ended leases */
+        leases_look(c);
 }
 
 void leases_replace_lost(struct cluster *c, struct voters_record *next)
