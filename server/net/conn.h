@@ -38,6 +38,7 @@ struct conn {
     uint64_t staged_hash;      /* hash of the first key, for prefetching; 0: no key was found */
     bool sends_much;           /* its last turn has brought more bytes than can be read ahead */
     bool answered;             /* its replies are sent together with those of its group (group_io.h) */
+    bool must_withhold;        /* the replies of this turn were uncommitted when its term was checked */
     struct out pending;        /* replies that the kernel did not accept yet */
     struct withheld *withheld; /* replies that must not be sent yet, see withheld.h */
     struct conn *holding_next, *holding_prev; /* in the worker's list `holding` */
@@ -45,18 +46,12 @@ struct conn {
     /* The worker does not read from it, because too many replies are pending: its own, or those of all
      * clients. */
     bool paused;
-    bool must_withhold; /* the replies of this turn were uncommitted when its term was checked */
-    bool draining;      /* will be closed when the pending replies are sent */
-    bool touched;       /* is in the worker's list `touched`, linked by the next two pointers */
-    bool woken;         /* its waiting request has to be tried again */
+    bool draining; /* will be closed when the pending replies are sent */
+    bool touched;  /* is in the worker's list `touched`, linked by the next two pointers */
+    bool woken;    /* its waiting request has to be tried again */
     enum park_outcome outcome;
     struct conn *touched_next, *touched_prev;
     struct timer timer; /* for the waiting request, or for the next check while `paused` */
-    bool finishing;     /* the node is stopping, but still answers requests that it has read */
-    bool asked_all;     /* `finishing`, and all bytes that the client had sent by then are read */
-    bool has_sent_all;  /* `asked_all`, and the client has closed its sending side */
-    /* All replies are sent. Whatever the client still sends is discarded until it closes the connection. */
-    bool lingering;
     struct client_memory client_memory;
     struct backlog backlog;
     struct socket_memory socket;
@@ -74,9 +69,14 @@ struct conn {
     /* in the queue for the next step of the TLS handshake: handshakes.h */
     struct conn *shaking_next, *shaking_prev;
     bool shaking;
+    bool is_request;   /* a forwarded request of another node, which has no socket */
+    bool finishing;    /* the node is stopping, but still answers requests that it has read */
+    bool asked_all;    /* `finishing`, and all bytes that the client had sent by then are read */
+    bool has_sent_all; /* `asked_all`, and the client has closed its sending side */
+    /* All replies are sent. Whatever the client still sends is discarded until it closes the connection. */
+    bool lingering;
     /* The link from another node to which this connection belongs (inbound/). NULL: this is a client. */
     struct inbound *inbound;
-    bool is_request; /* a forwarded request of another node, which has no socket */
     struct session session;
 };
 
