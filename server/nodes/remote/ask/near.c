@@ -11,6 +11,7 @@
 #include "server/core/stats/command_stats.h"
 #include "server/core/node_question.h"
 #include "server/core/state.h"
+#include "server/herd/protect.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/near/borrowed.h"
 #include "server/nodes/near/heat.h"
@@ -22,6 +23,7 @@ enum {
     COUNTING_MS = 128,   /* the period for this limit */
     SAMPLE_BITS = 3,     /* one in eight */
     PART_KEYS_MAX = 128, /* a larger part of a multi-get hardly ever has only hot keys */
+    PROBE_MS = 1000,     /* see probe_period() */
     REQUEST_MAX = 512, /* maximum size of the words of a request; replies to longer requests are not stored */
 };
 
@@ -75,17 +77,27 @@ static uint8_t *put(uint8_t *p, const void *bytes, size_t len)
     return p + len;
 }
 
+/* After EXISTS and the like, the key's node must not give an early miss (refresh_note_probe()). So with
+ * rules, one such request goes there in each period. Returns 0 for plain reads. */
+static uint32_t probe_period(const struct worker *w, const struct command *c)
+{
+    return !(c->flags & CMD_ASKS_LATE) && protect_on(&w->exec) ? (uint32_t)(w->ticks_ms / PROBE_MS) : 0;
+}
+
 /* Computes the id of a request. Returns false if the request is too long to store its reply. */
 static bool identify(const struct worker *w, const struct session *s, const struct command *c,
                      const struct request *rq, struct answer_id *id)
 {
     uint8_t room[REQUEST_MAX], *p = room;
     uint32_t dialect = (uint32_t)s->dialect << 8 | (uint32_t)s->resp;
+    uint32_t period = probe_period(w, c);
     XXH128_hash_t hash;
 
     p = put(p, &c, sizeof c);
     p = put(p, &dialect, sizeof dialect);
     p = put(p, &s->db, sizeof s->db);
+    if (period != 0)
+        p = put(p, &period, sizeof period);
     for (uint32_t i = 1; i < rq->argc; i++) {
         uint32_t len = (uint32_t)rq->argv[i].len;
 
