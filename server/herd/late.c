@@ -198,10 +198,6 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     }
     if (!known_find(x, &edit->key, &k))
         return PROTECT_IN_TIME;
-    if (value == NULL && edit->found && reload_is_rest_of_fill(x, &edit->key, &k)) {
-        edit->announced = true;
-        return PROTECT_IN_TIME;
-    }
     by = known_fetch(x, &edit->key, value != NULL ? value->tags : NULL, &k);
     own = k.rule != NULL && take_miss(x, &edit->key, &by, &miss);
     /* max-age promises more than a guess can keep, and it stores a doubtful value anyway */

@@ -10,6 +10,7 @@
 #include "server/command/collection/scan.h"
 #include "server/command/handlers.h"
 #include "server/command/string/float.h"
+#include "server/herd/loads/reload.h"
 #include "server/herd/refresh.h"
 #include "server/store/eviction/sample_queue.h"
 #include "server/store/write_times.h"
@@ -27,6 +28,17 @@ static bool has_pairs(const struct writing *w, const struct request *rq)
     return true;
 }
 
+static bool only_adds_fields(const struct writing *w, const struct request *rq)
+{
+    struct slice value;
+
+    for (uint32_t i = 2; i < rq->argc; i += 2) {
+        if (writing_find(w, rq->argv[i], &value))
+            return false;
+    }
+    return true;
+}
+
 /* Returns true if the client missed the key, but fills it too late (see protect.h). Then the edit has ended,
  * and nothing is stored. The client gets the same reply as after a successful store, because there is no
  * other reply. Many programs fill a hash field by field. */
@@ -39,6 +51,10 @@ static bool refuse_if_late(struct exec *x, const struct request *rq, struct writ
     refreshes = w->image != NULL && refresh_runs(x, &w->edit);
     if (refreshes && rq->argc - 2 <= collection_count(w->image))
         return false; /* at most half of the fields, so it is a change and not the new copy */
+    if (w->image != NULL && only_adds_fields(w, rq) && reload_is_rest_of_fill(x, &w->edit.key)) {
+        w->edit.announced = true;
+        return false;
+    }
     if (protect_came_slow(x, &w->edit, NULL, has_pairs(w, rq), part ? PROTECT_PART : PROTECT_WHOLE) !=
         PROTECT_IN_TIME) {
         store_edit_end(&w->edit);

@@ -193,7 +193,7 @@ static void forget_lost(struct fetching *f, struct row *r, const struct fetching
     while (r->len > 0 && (idle_ms >= horizon_ms || row_age(r->sent[0].ms, by->now) >= horizon_ms)) {
         int64_t age_ms = row_age(r->sent[0].ms, by->now);
 
-        if (!r->copies) /* no record of its miss is left, and the load may only be slow */
+        if (!r->copies || r->reloads) /* the load may only be slow, and nothing else may show its miss */
             leave_to_forgotten(f, r, after(by->now, (span){age_ms > idle_ms ? -age_ms : -idle_ms}), by->now);
         remove_at(r, 0);
     }
@@ -302,6 +302,7 @@ static struct row *make(struct fetching *f, const struct fetching_by *by)
 static void append(struct row *r, const struct fetching_by *by)
 {
     stale_missed(r, by);
+    r->reloads &= row_fetches(r) > 0;
     if (r->len == ROW_SENT) {
         remove_at(r, 1);
         if (r->more < UINT16_MAX)
@@ -548,6 +549,7 @@ void fetching_reload(struct fetching *f, const struct fetching_by *by)
         r->missed_ms = r->came_ms = (uint32_t)by->now.ms;
     append(r, by);
     r->answered = !r->misses;
+    r->reloads = true;
     if (r->stale.took_ms == 0) /* like any later value of a stampede, it is expected for a few load times */
         r->stale.took_ms = (uint32_t)by->slowest.ms;
 }

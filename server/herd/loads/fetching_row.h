@@ -49,6 +49,7 @@ struct row {
     bool answered : 1;    /* a value has come since the last miss, not counting that of a reload */
     bool written_off : 1; /* earlier fetches no longer count, because the application has a lock */
     uint8_t unfilled : 2; /* how many clients in a row have stored no value although they were sent */
+    bool reloads : 1;     /* one of the fetches may be a reload, see reload.h */
     struct stale_guard stale;
     struct pool_watch pool;
     struct sent sent[ROW_SENT]; /* the oldest is the first */

@@ -77,11 +77,12 @@ bool reload_send_slow(struct exec *x, const struct key *key)
     return true;
 }
 
-bool reload_is_rest_of_fill(struct exec *x, const struct key *key, const struct known *k)
+bool reload_is_rest_of_fill(struct exec *x, const struct key *key)
 {
     struct herd *h = x->server->herd;
+    struct known k;
 
-    return recent_keys_has(&h->filled, filler_of(x, key, k), x->steady,
-                           (span){k->fill_profile.pooled ? REST_POOLED_MS : REST_MS}) &&
-           fetching_is_only_reloaded(h->fetching, key->hash);
+    return fetching_is_only_reloaded(h->fetching, key->hash) && known_find(x, key, &k) &&
+           recent_keys_has(&h->filled, filler_of(x, key, &k), x->steady,
+                           (span){k.fill_profile.pooled ? REST_POOLED_MS : REST_MS});
 }

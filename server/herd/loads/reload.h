@@ -33,8 +33,9 @@ static inline bool reload_send(struct exec *x, const struct key *key)
 /* Returns true if this request or its pipeline has got such a miss. */
 bool reload_was_sent(const struct exec *x);
 
-/* Returns true if this HSET adds further fields to the first value while the key is reloaded. If it counted
- * as a change, the reload's first HSET would delete the hash, and its other fields would remain alone. */
-bool reload_is_rest_of_fill(struct exec *x, const struct key *key, const struct known *known);
+/* Call this for an HSET that only adds fields. Returns true if they belong to the first value of a key that
+ * is being reloaded. If they counted as a change, the reload's first HSET would delete the hash, and its
+ * other fields would remain alone. */
+bool reload_is_rest_of_fill(struct exec *x, const struct key *key);
 
 #endif
