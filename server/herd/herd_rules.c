@@ -79,6 +79,14 @@ static bool set_lock(struct herd_rule *rule, struct slice value, unsigned number
     return refuse(why, number, "lock is auto, own or none, not '%.*s'", QUOTED(value));
 }
 
+static bool set_pool(struct herd_rule *rule, struct slice value, unsigned number, char *why)
+{
+    rule->has_pool = slice_is(value, "large");
+    if (rule->has_pool || slice_is(value, "auto"))
+        return true;
+    return refuse(why, number, "pool is auto or large, not '%.*s'", QUOTED(value));
+}
+
 static bool set_deletes(struct herd_rule *rule, struct slice value, unsigned number, char *why)
 {
     rule->soft_deletes = slice_is(value, "soft");
@@ -109,11 +117,8 @@ static setter *find_setter(struct slice name)
     static const struct {
         const char *name;
         setter *set;
-    } all[] = {{"early", set_early},
-               {"reload", set_reload},
-               {"lock", set_lock},
-               {"deletes", set_deletes},
-               {"fetches", set_fetches}};
+    } all[] = {{"early", set_early}, {"reload", set_reload},   {"lock", set_lock},
+               {"pool", set_pool},   {"deletes", set_deletes}, {"fetches", set_fetches}};
 
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
         if (slice_is(name, all[i].name))
@@ -129,7 +134,7 @@ static bool set(struct herd_rule *rule, struct slice name, struct slice value, u
 
     if (s == NULL && set_other == NULL)
         return refuse(why, number,
-                      "'%.*s' is none of park, lease, grace, early, reload, lock, deletes and fetches",
+                      "'%.*s' is none of park, lease, grace, early, reload, lock, pool, deletes and fetches",
                       QUOTED(name));
     if (value.len == 0)
         return refuse(why, number, "'%.*s' needs a value", QUOTED(name));

@@ -48,6 +48,7 @@ bool known_find(const struct exec *x, const struct key *key, struct known *k)
     k->fill_profile = fill_profiles_of(x->server->herd->fill_profiles, k->prefix, x->steady);
     if (k->rule != NULL && k->rule->lock != RULE_LOCK_AUTO)
         k->fill_profile.lock = k->rule->lock == RULE_LOCK_OWN ? OWN_LOCK_EXCLUDES : OWN_LOCK_NONE;
+    k->fill_profile.pooled |= k->rule != NULL && k->rule->has_pool;
     return true;
 }
 
@@ -127,10 +128,9 @@ static void apply_rule(const struct exec *x, const struct known *k, int64_t leas
     by->backs_off = k->rule->lease_ms == 0;
     by->expects_slow = !by->backs_off || k->rule->park_ms > PARK_SHORT_MS;
     by->late.ms = lease;
-    /* Until a load has been measured, a short `lease` is a better estimate than LATE_UNKNOWN_MS. */
-    if (k->fill_profile.took_ms == 0 && k->rule->lease_ms > by->brief.ms &&
-        lease < least(by->max_wait.ms, RULES_PARK_DEFAULT_MS))
-        by->brief.ms = lease;
+    /* LATE_UNKNOWN_MS is short in case the read blocks its own value, which a large pool rules out. */
+    if (k->rule->has_pool && k->fill_profile.took_ms == 0 && by->max_wait.ms / 2 > by->brief.ms)
+        by->brief.ms = by->max_wait.ms / 2;
     known_wait_longer(by,
                       by->backs_off ? least(least_lease_ms(k->rule, &k->fill_profile), by->longest.ms) : 0);
 }

@@ -14,8 +14,7 @@ application, region = Flask(__name__), make_region()
 
 def connect() -> None:
     region.configure("dogpile.cache.redis", arguments=dict(
-        host="127.0.0.1", port=int(PORTS[0]), redis_expiration_time=7200, distributed_lock=True, thread_local_lock=False,
-        lock_sleep=0.02))  # with the default of 0.1 s, chance decides whether a burst takes 0.6 or 1.1 s
+        host="127.0.0.1", port=int(PORTS[0]), redis_expiration_time=7200, distributed_lock=True, thread_local_lock=False))
 
 
 def query(*statements: str) -> Any:

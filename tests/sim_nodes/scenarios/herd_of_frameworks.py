@@ -2,7 +2,7 @@
 from machine import sleep
 from scenarios.common.herds import new_key
 
-SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": ":1:views.*; pooled* lease 600"}}
+SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": ":1:views.*; pooled* pool large"}}
 LOAD = 0.25
 
 
@@ -30,6 +30,12 @@ def pool_lends_the_loaders_connection(s):
     sleep(LOAD)
     other("SET", key, "html")
     assert second_thread() is not None
+
+    # The first miss of `lent` was answered over another connection, so it does not make this value stale.
+    other("DEL", key)
+    assert other("GET", key) is None
+    lent("SET", key, "newer")
+    assert other("STRLEN", key) == len("newer")
 
 
 def play(s):

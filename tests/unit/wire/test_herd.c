@@ -832,7 +832,7 @@ static void test_wrong_rules_change_nothing(void **state)
     ask("CONFIG SET herd-protect \"h:* prk 5\"\r\n",
         "-ERR CONFIG SET failed (possibly related to argument "
         "'herd-protect') - rule 1: 'prk' is none of park, "
-        "lease, grace, early, reload, lock, deletes and fetches\r\n");
+        "lease, grace, early, reload, lock, pool, deletes and fetches\r\n");
     ask("CONFIG GET herd-protect\r\n", "*2\r\n$12\r\nherd-protect\r\n$10\r\nh:* park 5\r\n");
 }
 

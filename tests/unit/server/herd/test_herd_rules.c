@@ -103,11 +103,12 @@ static void test_errors_in_rules(void **state)
     refused("a park", "rule 1: 'park' needs a value");
     refused("a; b park x", "rule 2: park takes 0 to 600000 milliseconds, not 'x'");
     refused("a park 600001", "rule 1: park takes 0 to 600000 milliseconds, not '600001'");
+    refused("a pool 8", "rule 1: pool is auto or large, not '8'");
     refused("a lease 0", "rule 1: lease takes 1 to 1048575 milliseconds, not '0'");
     refused("a grace -1", "rule 1: grace takes 0 to 2147483647 milliseconds, not '-1'");
     refused("a early maybe", "rule 1: early is on or off, not 'maybe'");
     refused("a ttl 5",
-            "rule 1: 'ttl' is none of park, lease, grace, early, reload, lock, deletes and fetches");
+            "rule 1: 'ttl' is none of park, lease, grace, early, reload, lock, pool, deletes and fetches");
     refused("a reload no", "rule 1: reload is on or off, not 'no'");
     refused("a deletes on", "rule 1: deletes is hard or soft, not 'on'");
     for (unsigned i = 0; i <= RULES_MAX; i++)
