@@ -15,6 +15,7 @@ from key_scans import KeyScans
 from last_copies import LastCopies
 from locks import Locks
 from news import News
+from pipelines import Pipelines
 from protection import Protection
 from pushes import Pushes
 from quitters import Quitters
@@ -33,7 +34,7 @@ from writes import Writes
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
     Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes, LastCopies, Sentinels,
-    Pushes, Impatient, Snapshots, Deleters)}
+    Pushes, Impatient, Snapshots, Deleters, Pipelines)}
 # Only for the seeds about kept keys, or with an option or a step of their own
 SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes", "last_copies", "sentinels",
-           "impatient", "snapshots", "deleters"]
+           "impatient", "snapshots", "deleters", "pipelines"]

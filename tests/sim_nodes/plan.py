@@ -9,6 +9,7 @@ import batch_herds
 import copies
 import herds
 import journal_steps
+import pipelines
 import steps
 import writes
 from clients import SPECIAL, WORKLOADS
@@ -81,6 +82,7 @@ class Plan:
             self.choose_journal()
         self.choose_arbiter(3)
         self.choose_lone_fault()
+        pipelines.switch_on(self)
 
     def happens(self, share):
         return self.random.random() < share
